@@ -3,7 +3,7 @@
 The ``audit.`` and ``releases.`` prefixes are historical. Recorded event types never change.
 """
 
-from audit.names import EventName
+from audit.recording.event_types import EventName
 
 
 class PackEvent(EventName):
@@ -21,7 +21,7 @@ class PackEvent(EventName):
 
 
 class ExportEvent(EventName):
-    BEGUN = (
+    STARTED = (
         "audit.list_export_begun",
         "{actor} started exporting the {object} as {format}: {scope}.",
     )

@@ -9,7 +9,7 @@ class StreamConverter(StringConverter):
     regex = r"[a-z-]{1,60}/[A-Za-z0-9_.-]{1,100}"
 
 
-class TableKindConverter(StringConverter):
+class ExportFormatConverter(StringConverter):
     """Matches an export file extension."""
 
     regex = "csv|json"

@@ -3,24 +3,24 @@
 from django.db.models import Q
 
 from assurance.models import AccessDecision, AccessReview, Pack, SavedView
-from audit.privacy.erasers import Erased
-from audit.sentences import ERASED
+from audit.privacy.erasers import ErasureResult
+from audit.reading.descriptions import ERASED
 from catalog.models import User
 
 
-def erase(person: User) -> Erased:
+def erase(person: User) -> ErasureResult:
     """Clear pack purposes and review texts. Delete saved views, whose filters can name anyone."""
     removed, _ = SavedView.objects.filter(owner=person).delete()
-    return Erased(
+    return ErasureResult(
         {
-            "purposes": _purposes_of(person),
+            "purposes": _erase_pack_purposes(person),
             "saved views": removed,
-            "texts in access reviews": _erase_in_reviews(person),
+            "texts in access reviews": _erase_review_texts(person),
         }
     )
 
 
-def _purposes_of(person: User) -> int:
+def _erase_pack_purposes(person: User) -> int:
     erased = 0
     for pack in Pack.objects.filter(requested_by=person):
         if pack.scope.get("purpose"):
@@ -29,7 +29,7 @@ def _purposes_of(person: User) -> int:
     return erased
 
 
-def _erase_in_reviews(person: User) -> int:
+def _erase_review_texts(person: User) -> int:
     """Erase review comments and notes.
 
     Signed documents stay, because they contain only pseudonyms and commitments. The salt is erased

@@ -2,29 +2,29 @@
 
 from django.urls import URLPattern, URLResolver, path, register_converter
 
-from assurance import health
 from assurance.access import pages as access
 from assurance.controls import pages as controls
-from assurance.converters import StreamConverter, TableKindConverter
-from assurance.delivery.pages import DeliveryPage
+from assurance.converters import ExportFormatConverter, StreamConverter
 from assurance.destinations import pages as streaming
+from assurance.dora_metrics.pages import DoraMetricsPage
 from assurance.exports import page as export_page
+from assurance.integrity import pages as health
 from assurance.log import pages as views
-from assurance.moment import pages as moment
 from assurance.packs import pages
+from assurance.point_in_time import pages as moment
 from assurance.saved_views import pages as saved_pages
 
 register_converter(StreamConverter, "stream")
-register_converter(TableKindConverter, "table_kind")
+register_converter(ExportFormatConverter, "table_kind")
 
 app_name = "audit"
 
 ACCESS = "projects/<slug:slug>/access/"
 REVIEW = "access-reviews/<int:pk>/"
 
-of_access: list[URLPattern | URLResolver] = [
-    path("access-reviews/", access.ReviewsPage.as_view(), name="access-reviews"),
-    path(REVIEW, access.ReviewPage.as_view(), name="access-review"),
+access_patterns: list[URLPattern | URLResolver] = [
+    path("access-reviews/", access.AccessReviewsPage.as_view(), name="access-reviews"),
+    path(REVIEW, access.AccessReviewPage.as_view(), name="access-review"),
     path(f"{REVIEW}decide/", access.DecideAccess.as_view(), name="decide-access"),
     path(f"{REVIEW}sign/", access.SignReview.as_view(), name="sign-access-review"),
     path(f"{REVIEW}export.<table_kind:kind>", access.ReviewExport.as_view(), name="export-review"),
@@ -34,41 +34,67 @@ of_access: list[URLPattern | URLResolver] = [
 ]
 
 urlpatterns: list[URLPattern | URLResolver] = [
-    *of_access,
+    *access_patterns,
     path(
         "projects/<slug:slug>/environments/<slug:name>/at/",
-        moment.MomentPage.as_view(),
+        moment.PointInTimePage.as_view(),
         name="moment",
     ),
-    path("audit/at/", moment.MomentsPage.as_view(), name="moments"),
-    path("delivery/", DeliveryPage.as_view(), name="delivery"),
-    path("audit/", views.events, name="events"),
-    path("audit/health/", health.health, name="health"),
-    path("audit/health/verify/", health.verify, name="verify"),
-    path("audit/health/verifying/", health.verifying, name="verifying"),
-    path("audit/destinations/", streaming.destinations, name="destinations"),
-    path("audit/destinations/new/<str:kind>/", streaming.new, name="destination-new"),
-    path("audit/destinations/<int:pk>/", streaming.destination, name="destination"),
-    path("audit/destinations/<int:pk>/live/", streaming.live, name="destination-live"),
-    path("audit/destinations/<int:pk>/change/", streaming.change, name="destination-change"),
-    path("audit/destinations/<int:pk>/pause/", streaming.pause, name="destination-pause"),
-    path("audit/destinations/<int:pk>/resume/", streaming.resume, name="destination-resume"),
-    path("audit/destinations/<int:pk>/replay/", streaming.replay, name="destination-replay"),
-    path("audit/destinations/<int:pk>/test/", streaming.test, name="destination-test"),
-    path("audit/destinations/<int:pk>/again/", streaming.again, name="destination-again"),
-    path("audit/destinations/<int:pk>/dismiss/", streaming.dismiss, name="destination-dismiss"),
-    path("audit/destinations/<int:pk>/remove/", streaming.remove, name="destination-remove"),
-    path("audit/events/<int:pk>/", views.event, name="event"),
-    path("audit/events/<int:pk>/entry/", views.entry, name="entry"),
-    path("audit/events/<int:pk>/proof/", views.proof, name="proof"),
+    path("audit/at/", moment.PointInTimeSelectPage.as_view(), name="moments"),
+    path("delivery/", DoraMetricsPage.as_view(), name="delivery"),
+    path("audit/", views.event_list, name="events"),
+    path("audit/health/", health.log_integrity, name="health"),
+    path("audit/health/verify/", health.start_verification, name="verify"),
+    path("audit/health/verifying/", health.verification_progress, name="verifying"),
+    path("audit/destinations/", streaming.destination_list, name="destinations"),
+    path(
+        "audit/destinations/new/<str:kind>/", streaming.destination_create, name="destination-new"
+    ),
+    path("audit/destinations/<int:pk>/", streaming.destination_detail, name="destination"),
+    path(
+        "audit/destinations/<int:pk>/live/", streaming.destination_status, name="destination-live"
+    ),
+    path(
+        "audit/destinations/<int:pk>/change/", streaming.destination_edit, name="destination-change"
+    ),
+    path(
+        "audit/destinations/<int:pk>/pause/", streaming.destination_pause, name="destination-pause"
+    ),
+    path(
+        "audit/destinations/<int:pk>/resume/",
+        streaming.destination_resume,
+        name="destination-resume",
+    ),
+    path(
+        "audit/destinations/<int:pk>/replay/",
+        streaming.destination_replay,
+        name="destination-replay",
+    ),
+    path("audit/destinations/<int:pk>/test/", streaming.destination_test, name="destination-test"),
+    path(
+        "audit/destinations/<int:pk>/again/", streaming.dead_letters_retry, name="destination-again"
+    ),
+    path(
+        "audit/destinations/<int:pk>/dismiss/",
+        streaming.dead_letters_dismiss,
+        name="destination-dismiss",
+    ),
+    path(
+        "audit/destinations/<int:pk>/remove/",
+        streaming.destination_remove,
+        name="destination-remove",
+    ),
+    path("audit/events/<int:pk>/", views.event_detail, name="event"),
+    path("audit/events/<int:pk>/entry/", views.download_entry, name="entry"),
+    path("audit/events/<int:pk>/proof/", views.download_proof, name="proof"),
     path("audit/export/", export_page.export, name="export"),
     path("audit/views/", saved_pages.saved_views, name="views"),
     path("audit/views/<int:pk>/", saved_pages.saved_view, name="view"),
-    path("audit/compliance/", controls.compliance, name="compliance"),
-    path("audit/compliance/<slug:framework>/<str:name>/", controls.control, name="control"),
-    path("audit/packs/", pages.packs, name="packs"),
-    path("audit/packs/<int:pk>/", pages.pack, name="pack"),
-    path("audit/packs/<int:pk>/live/", pages.live, name="pack-live"),
-    path("audit/packs/<int:pk>/file/", pages.file, name="pack-file"),
-    path("audit/streams/<stream:name>/", views.stream, name="stream"),
+    path("audit/compliance/", controls.compliance_overview, name="compliance"),
+    path("audit/compliance/<slug:framework>/<str:name>/", controls.control_detail, name="control"),
+    path("audit/packs/", pages.pack_list, name="packs"),
+    path("audit/packs/<int:pk>/", pages.pack_detail, name="pack"),
+    path("audit/packs/<int:pk>/live/", pages.pack_status, name="pack-live"),
+    path("audit/packs/<int:pk>/file/", pages.pack_download, name="pack-file"),
+    path("audit/streams/<stream:name>/", views.stream_detail, name="stream"),
 ]

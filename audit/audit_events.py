@@ -1,6 +1,6 @@
 """Event types for the audit log itself, privacy operations and streaming destinations."""
 
-from audit.names import EventName
+from audit.recording.event_types import EventName
 
 
 class AuditEvent(EventName):

@@ -23,7 +23,7 @@ _TWO_DAYS = timedelta(days=2)
 """Larger than any UTC offset, so both ends of an accepted day can be converted to UTC."""
 
 
-def begin_of(day: date) -> datetime:
+def start_of_day(day: date) -> datetime:
     """Return the start of the day in the current time zone, as UTC.
 
     If a clock change skips midnight, returns the time of that change.
@@ -32,6 +32,6 @@ def begin_of(day: date) -> datetime:
     return midnight.astimezone(UTC)
 
 
-def end_of(day: date) -> datetime:
+def end_of_day(day: date) -> datetime:
     """Return the start of the next day in the current time zone, as UTC."""
-    return begin_of(day + timedelta(days=1))
+    return start_of_day(day + timedelta(days=1))

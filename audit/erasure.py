@@ -4,18 +4,18 @@ from typing import Any
 
 from audit.audit_events import StreamEvent
 from audit.models import Event
-from audit.privacy.erasers import Erased
-from audit.sentences import ERASED
+from audit.privacy.erasers import ErasureResult
+from audit.reading.descriptions import ERASED
 from audit.streaming.models import Destination
 
 
-def erase(user: Any) -> Erased:
+def erase(user: Any) -> ErasureResult:
     """Erase the user's pause reasons. The destinations stay paused."""
     paused = Destination.objects.filter(is_paused=True).exclude(paused_because=ERASED)
     destination_ids = [
-        destination.pk for destination in paused if _who_paused(destination) == user.pseudonym
+        destination.pk for destination in paused if _get_paused_by(destination) == user.pseudonym
     ]
-    return Erased(
+    return ErasureResult(
         {
             "reasons": Destination.objects.filter(pk__in=destination_ids).update(
                 paused_because=ERASED
@@ -24,6 +24,6 @@ def erase(user: Any) -> Erased:
     )
 
 
-def _who_paused(destination: Destination) -> str | None:
+def _get_paused_by(destination: Destination) -> str | None:
     pauses = Event.objects.filter(stream=destination.audit_stream, type=str(StreamEvent.PAUSED))
     return pauses.order_by("-stream_seq").values_list("actor", flat=True).first()

@@ -15,4 +15,4 @@ class NotRecordable(ValueError):
 
     def __init__(self, message: str) -> None:
         super().__init__(message)
-        self.sentence = message
+        self.message = message

@@ -28,13 +28,13 @@ class EventQuerySet(models.QuerySet["Event"]):
         """Order by leaf index, oldest first, followed by unsealed events in ID order."""
         return self.order_by(models.F("leaf__idx").asc(nulls_last=True), "pk")
 
-    def of_stream(self, stream: str) -> "EventQuerySet":
+    def for_stream(self, stream: str) -> "EventQuerySet":
         """Return the events of one stream in sequence order."""
         return self.filter(stream=stream).order_by("stream_seq")
 
 
 class Event(models.Model):
-    """An audit event. Only ``audit.record.record`` creates events."""
+    """An audit event. Only ``audit.recording.record.record`` creates events."""
 
     id = models.BigAutoField(primary_key=True)
     uid = models.UUIDField(unique=True, editable=False)
@@ -86,7 +86,7 @@ class Event(models.Model):
         return f"{self.stream}#{self.stream_seq} {self.type}"
 
     def save(self, *args: Any, **kwargs: Any) -> NoReturn:
-        raise TypeError("Audit events are written by audit.record.record().")
+        raise TypeError("Audit events are written by audit.recording.record.record().")
 
     def delete(self, *args: Any, **kwargs: Any) -> NoReturn:
         raise TypeError("Audit events cannot be deleted.")
@@ -231,7 +231,7 @@ class Anchor(models.Model):
 class RefusedEntry(models.Model):
     """An event that the sequencer rejected because its entry is malformed or ambiguous.
 
-    Such an event was written without ``audit.record``. It stays in the table, and its sequence
+    Such an event was written without ``audit.recording.record``. It stays in the table, and its sequence
     number is a gap in the log.
     """
 
@@ -258,7 +258,7 @@ class Halt(models.Model):
 
 
 # Import the subpackages' models so that Django discovers them.
-from audit.completeness.models import Alarm, VerificationRun, WitnessStanding  # noqa: E402, F401 -- model discovery; imported last to avoid a cycle
+from audit.integrity.models import Alarm, VerificationRun, WitnessStanding  # noqa: E402, F401 -- model discovery; imported last to avoid a cycle
 from audit.privacy.models import (  # noqa: E402, F401 -- model discovery; imported last to avoid a cycle
     Erasure,
     LegalHold,

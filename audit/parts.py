@@ -8,13 +8,13 @@ import json
 from collections.abc import Mapping
 from typing import Any, Final
 
-from audit.depth import DEEPEST, is_too_deep
+from audit.entries.depth import MAX_NESTING_DEPTH, is_too_deep
 
-_MOST_DIGITS: Final = 18
+_MAX_DIGITS: Final = 18
 """Any number with this many digits fits in 64 bits."""
 
 
-def part_of(facts: Mapping[str, Any], name: str) -> dict[str, Any]:
+def get_facts_section(facts: Mapping[str, Any], name: str) -> dict[str, Any]:
     """Return a section such as ``data``, or an empty dictionary if it is missing or not an object."""
     section = facts.get(name)
     return section if isinstance(section, dict) else {}
@@ -28,7 +28,7 @@ class FactsDecoder(json.JSONDecoder):
     """
 
     def __init__(self) -> None:
-        super().__init__(parse_int=_number)
+        super().__init__(parse_int=_parse_int)
 
     def decode(self, s: str, *args: Any) -> Any:
         """Return the decoded value, or an empty object if it is nested too deeply."""
@@ -36,9 +36,9 @@ class FactsDecoder(json.JSONDecoder):
             value = super().decode(s, *args)
         except RecursionError:
             return {}
-        may_be_deep = s.count("{") + s.count("[") > DEEPEST
+        may_be_deep = s.count("{") + s.count("[") > MAX_NESTING_DEPTH
         return {} if may_be_deep and is_too_deep(value) else value
 
 
-def _number(digits: str) -> int | str:
-    return int(digits) if len(digits) <= _MOST_DIGITS else digits
+def _parse_int(digits: str) -> int | str:
+    return int(digits) if len(digits) <= _MAX_DIGITS else digits

@@ -17,20 +17,28 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 
 from benchmarks import report
-from benchmarks.data import load
-from benchmarks.machine import SMALL, Machine, machine, start_database
-from benchmarks.setting import Setting
+from benchmarks.context import BenchmarkContext
+from benchmarks.data import load_dataset
+from benchmarks.machine import SMALL_DATABASE, Machine, start_database, temporary_machine
 
-_OF_THE_LOG = ("packs", "events", "log_writes", "peers", "sequencer", "verification", "exports")
+_AUDIT_LOG_BENCHMARKS = (
+    "packs",
+    "events",
+    "log_writes",
+    "peers",
+    "sequencer",
+    "verification",
+    "exports",
+)
 """Audit log benchmarks, which need no web server. ``packs`` must run before the log is filled."""
-QUESTIONS = (
+BENCHMARKS = (
     "verdict", "reads", "writes", "permissions", "pages", "calendar", "carry_out", "worker", "models",
     "server", "watching", "messages", "replay", "gates", "rollouts", "readers",
-    *_OF_THE_LOG,
+    *_AUDIT_LOG_BENCHMARKS,
 )  # fmt: skip
-_QUICKLY = (*QUESTIONS[:5], "events")
+_QUICK_BENCHMARKS = (*BENCHMARKS[:5], "events")
 """The benchmarks that need no worker, which would take longer to start than to measure."""
-_SIZE, _ENTRIES = 100_000, 1_000_000
+_DEFAULT_SIZE, _DEFAULT_ENTRIES = 100_000, 1_000_000
 _BASELINE = {"DJANGO_SETTINGS_MODULE": "benchmarks.baseline.settings"}
 
 
@@ -40,61 +48,67 @@ def main() -> None:
     parser.add_argument(
         "--quick", action="store_true", help="use a tenth of the data and fewer rounds"
     )
-    parser.add_argument("benchmarks", nargs="*", metavar="BENCHMARK", help=", ".join(QUESTIONS))
-    parser.add_argument("--size", type=int, help=f"number of change requests (default: {_SIZE})")
+    parser.add_argument("benchmarks", nargs="*", metavar="BENCHMARK", help=", ".join(BENCHMARKS))
     parser.add_argument(
-        "--entries", type=int, help=f"number of audit log entries (default: {_ENTRIES})"
+        "--size", type=int, help=f"number of change requests (default: {_DEFAULT_SIZE})"
+    )
+    parser.add_argument(
+        "--entries", type=int, help=f"number of audit log entries (default: {_DEFAULT_ENTRIES})"
     )
     options = parser.parse_args()
-    names = options.benchmarks or (_QUICKLY if options.quick else QUESTIONS)
-    if unknown := [name for name in names if name not in QUESTIONS]:
-        parser.error(f"unknown benchmark {', '.join(unknown)}; choose from: {', '.join(QUESTIONS)}")
+    names = options.benchmarks or (_QUICK_BENCHMARKS if options.quick else BENCHMARKS)
+    if unknown := [name for name in names if name not in BENCHMARKS]:
+        parser.error(
+            f"unknown benchmark {', '.join(unknown)}; choose from: {', '.join(BENCHMARKS)}"
+        )
     # On SIGTERM, shut down the services as on Ctrl-C.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     rows: list[report.Row] = []
     failed: list[str] = []
-    with machine() as host:
-        context = _set_up(host, options, serving=not set(names) <= {*_OF_THE_LOG, "readers"})
+    with temporary_machine() as host:
+        context = _set_up(
+            host, options, serving=not set(names) <= {*_AUDIT_LOG_BENCHMARKS, "readers"}
+        )
         for name in names:
             try:
-                rows += _answers(name, context)
+                rows += _run_benchmark(name, context)
             except Exception:  # noqa: BLE001 -- keep running the other benchmarks
                 traceback.print_exc()
                 for server in ("ours", "small") if context.ours else ():
                     print(f"Log of the {server} server:\n{host.log(server)}", file=sys.stderr)
                 failed.append(name)
     print()
-    print(report.table(rows))
-    print(f"\nResults saved to {report.keep(rows, quick=options.quick)}")
+    print(report.format_table(rows))
+    print(f"\nResults saved to {report.save_results(rows, quick=options.quick)}")
     if failed:
         sys.exit(f"Failed benchmarks: {', '.join(failed)}")
 
 
-def _set_up(host: Machine, options: argparse.Namespace, *, serving: bool) -> Setting:
+def _set_up(host: Machine, options: argparse.Namespace, *, serving: bool) -> BenchmarkContext:
     divisor = 10 if options.quick else 1
-    size = options.size or _SIZE // divisor
-    with _said(f"loading {size:,} change requests"):
-        dataset = load(host, size)
+    size = options.size or _DEFAULT_SIZE // divisor
+    with _report_progress(f"loading {size:,} change requests"):
+        dataset = load_dataset(host, size)
         start_database(host)
     ours = small = baseline = 0
     if serving:
-        with _said("starting the servers"):
+        with _report_progress("starting the servers"):
             ours = host.serve("ours")
-            small = host.serve("small", database=SMALL)
+            small = host.serve("small", database=SMALL_DATABASE)
             baseline = host.serve("baseline", application="benchmarks.baseline.wsgi", **_BASELINE)
     os.environ.update(host.environment())
     import django  # noqa: PLC0415 -- the settings need the running services
 
     django.setup()
     rounds, seconds = (2, 0.25) if options.quick else (5, 0.7)
-    entries = options.entries or _ENTRIES // divisor
-    return Setting(host, dataset, ours, baseline, small, rounds, seconds, entries)
+    entries = options.entries or _DEFAULT_ENTRIES // divisor
+    return BenchmarkContext(host, dataset, ours, baseline, small, rounds, seconds, entries)
 
 
-def _answers(name: str, context: Setting) -> list[report.Row]:
+def _run_benchmark(name: str, context: BenchmarkContext) -> list[report.Row]:
     module = importlib.import_module(f"benchmarks.questions.{name}")
     # Stop each benchmark's processes afterwards, so they take no CPU from the next one.
-    with _said(name), ExitStack() as processes:
+    with _report_progress(name), ExitStack() as processes:
         scoped_context = replace(context, machine=replace(context.machine, processes=processes))
         rows: list[report.Row] = list(module.measure(scoped_context))
     for row in rows:
@@ -104,7 +118,7 @@ def _answers(name: str, context: Setting) -> list[report.Row]:
 
 
 @contextmanager
-def _said(label: str) -> Iterator[None]:
+def _report_progress(label: str) -> Iterator[None]:
     print(f"bench: {label} … (load {os.getloadavg()[0]:.1f})", flush=True)
     started_at = time.monotonic()
     yield

@@ -10,8 +10,8 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 
 CLIENTS = 8
-_END = b"\r\n\r\n"
-_LENGTH = b"\r\ncontent-length:"
+_HEADER_END = b"\r\n\r\n"
+_CONTENT_LENGTH = b"\r\ncontent-length:"
 
 
 @dataclass(frozen=True)
@@ -23,17 +23,17 @@ class Request:
     headers: tuple[tuple[str, str], ...] = ()
     body: bytes = b""
 
-    def wire(self) -> bytes:
+    def to_bytes(self) -> bytes:
         """Return the request as bytes."""
         lines = [f"{self.method} {self.path} HTTP/1.1", "Host: localhost"]
         lines += [f"{name}: {value}" for name, value in self.headers]
         if self.body:
             lines += ["Content-Type: application/json", f"Content-Length: {len(self.body)}"]
-        return "\r\n".join(lines).encode() + _END + self.body
+        return "\r\n".join(lines).encode() + _HEADER_END + self.body
 
 
 @dataclass
-class Load:
+class Measurement:
     """The duration and latencies of one burst of requests, in seconds."""
 
     seconds: float = 0.0
@@ -50,7 +50,7 @@ class Load:
         return ordered[min(len(ordered) - 1, len(ordered) * percent // 100)]
 
 
-class WrongAnswer(RuntimeError):
+class UnexpectedResponseError(RuntimeError):
     """The server returned an unexpected response, which invalidates the measurement."""
 
 
@@ -59,50 +59,58 @@ class _Connection:
     socket: socket.socket
     requests: Iterator[bytes]
     expect: int
-    asked_at: float = 0.0
-    seen: bytes = b""
+    sent_at: float = 0.0
+    received: bytes = b""
     missing: int = -1
     """Response bytes still to be read, or -1 until the headers are complete."""
 
-    def ask(self) -> None:
-        self.seen, self.missing = b"", -1
+    def send_next(self) -> None:
+        self.received, self.missing = b"", -1
         request = next(self.requests)
-        self.asked_at = time.perf_counter()
+        self.sent_at = time.perf_counter()
         self.socket.sendall(request)
 
-    def take(self) -> bool:
+    def receive(self) -> bool:
         """Read the available data and return whether the response is complete."""
         block = self.socket.recv(262_144)
         if not block:
-            raise WrongAnswer(f"The server closed the connection after {self.seen[:200]!r}.")
+            raise UnexpectedResponseError(
+                f"The server closed the connection after {self.received[:200]!r}."
+            )
         if self.missing >= 0:
             self.missing -= len(block)
         else:
-            self.seen += block
-            self._read_head()
+            self.received += block
+            self._read_headers()
         return self.missing == 0
 
-    def _read_head(self) -> None:
-        end = self.seen.find(_END)
+    def _read_headers(self) -> None:
+        end = self.received.find(_HEADER_END)
         if end < 0:
             return
-        head = self.seen[:end].lower()
+        head = self.received[:end].lower()
         status = int(head[9:12])
         if status != self.expect:
-            raise WrongAnswer(f"Expected status {self.expect}, got {status}: {self.seen[:1500]!r}")
-        position = head.find(_LENGTH)
-        length = int(head[position + len(_LENGTH) :].split(b"\r\n", 1)[0]) if position >= 0 else 0
-        self.missing = length - (len(self.seen) - end - len(_END))
+            raise UnexpectedResponseError(
+                f"Expected status {self.expect}, got {status}: {self.received[:1500]!r}"
+            )
+        position = head.find(_CONTENT_LENGTH)
+        length = (
+            int(head[position + len(_CONTENT_LENGTH) :].split(b"\r\n", 1)[0])
+            if position >= 0
+            else 0
+        )
+        self.missing = length - (len(self.received) - end - len(_HEADER_END))
 
 
-def drive(
+def generate_load(
     port: int,
     requests: Callable[[int], Iterator[bytes]],
     *,
     seconds: float,
     clients: int = CLIENTS,
     expect: int = 200,
-) -> Load:
+) -> Measurement:
     """Send requests for ``seconds`` and return the measurements.
 
     Args:
@@ -112,16 +120,16 @@ def drive(
     Raises:
         UnexpectedResponseError: a response had another status.
     """
-    measurement = Load()
+    measurement = Measurement()
     with selectors.DefaultSelector() as selector:
         connections = [
-            _Connection(_connected(port), requests(number), expect) for number in range(clients)
+            _Connection(_connect(port), requests(number), expect) for number in range(clients)
         ]
         started_at = time.perf_counter()
         for connection in connections:
             selector.register(connection.socket, selectors.EVENT_READ, connection)
-            connection.ask()
-        _loop(selector, measurement, until=started_at + seconds, open_ones=clients)
+            connection.send_next()
+        _loop(selector, measurement, until=started_at + seconds, active=clients)
         measurement.seconds = time.perf_counter() - started_at
         for connection in connections:
             connection.socket.close()
@@ -129,31 +137,31 @@ def drive(
 
 
 def _loop(
-    selector: selectors.BaseSelector, measurement: Load, *, until: float, open_ones: int
+    selector: selectors.BaseSelector, measurement: Measurement, *, until: float, active: int
 ) -> None:
-    while open_ones:
+    while active:
         for key, _ in selector.select():
             connection: _Connection = key.data
-            if not connection.take():
+            if not connection.receive():
                 continue
             now = time.perf_counter()
-            measurement.latencies.append(now - connection.asked_at)
+            measurement.latencies.append(now - connection.sent_at)
             if now < until:
-                connection.ask()
+                connection.send_next()
             else:
                 selector.unregister(connection.socket)
-                open_ones -= 1
+                active -= 1
 
 
-def _connected(port: int) -> socket.socket:
+def _connect(port: int) -> socket.socket:
     connection = socket.create_connection(("127.0.0.1", port), timeout=30)
     connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     return connection
 
 
-def always(request: Request) -> Callable[[int], Iterator[bytes]]:
+def repeat_request(request: Request) -> Callable[[int], Iterator[bytes]]:
     """Return a request source that repeats one request forever."""
-    payload = request.wire()
+    payload = request.to_bytes()
 
     def requests(_number: int) -> Iterator[bytes]:
         while True:

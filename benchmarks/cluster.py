@@ -9,18 +9,18 @@ from benchmarks.machine import Machine
 from deployments.models import Cluster
 from devkit.launcher.ports import free_port
 from releases.models import Release
-from tests.deployments.ground import Api, Ground
+from tests.deployments.scenario import Api, Ground
 
-_SOON: Final = 600.0
+_TIMEOUT_SECONDS: Final = 600.0
 
 
-def on_a_new_cluster(machine: Machine, policy: str, **rules: Any) -> tuple[Ground, Api]:
+def start_cluster(machine: Machine, policy: str, **rules: Any) -> tuple[Ground, Api]:
     """Return the project and cluster client, under a new policy. An existing project is reused."""
     port = free_port()
     command = [sys.executable, "-m", "devkit.sandbox_cluster", "--port", str(port)]
     machine.spawn("cluster", [*command, "--start-delay", "0.05"])
     api = Api(f"http://127.0.0.1:{port}")
-    until(lambda: _answers(api))
+    wait_until(lambda: _is_responding(api))
     if Cluster.objects.filter(name="sandbox").update(server=api.url):
         ground = Ground.there()
         ground.count = Release.objects.count()  # skip the version numbers already used
@@ -32,7 +32,7 @@ def on_a_new_cluster(machine: Machine, policy: str, **rules: Any) -> tuple[Groun
     return ground, api
 
 
-def _answers(api: Api) -> bool:
+def _is_responding(api: Api) -> bool:
     try:
         api.namespace()
     except Exception:  # noqa: BLE001 -- any error means that it is not ready yet
@@ -40,9 +40,9 @@ def _answers(api: Api) -> bool:
     return True
 
 
-def until(condition: Callable[[], object]) -> None:
+def wait_until(condition: Callable[[], object]) -> None:
     """Poll until ``condition`` is true, or raise TimeoutError."""
-    deadline = time.monotonic() + _SOON
+    deadline = time.monotonic() + _TIMEOUT_SECONDS
     while not condition():
         if time.monotonic() > deadline:
             raise TimeoutError("Timed out waiting for the condition.")

@@ -12,20 +12,20 @@ from typing import Any
 import psycopg
 from psycopg import sql
 
-from benchmarks.machine import DATABASE, SMALL, Machine, loading
+from benchmarks.machine import DATABASE, SMALL_DATABASE, Machine, run_fast_database
 from devkit.launcher.layout import ROOT
 
 _HERE = Path(__file__).resolve().parent
-FIRST = 1001
+FIRST_NUMBER = 1001
 """The number of the first copied change request."""
 PROJECTS = 200
-AWAITING = range(FIRST + 1 * PROJECTS, FIRST + 2 * PROJECTS)
+AWAITING = range(FIRST_NUMBER + 1 * PROJECTS, FIRST_NUMBER + 2 * PROJECTS)
 """The change requests that await approval. They are the same for every dataset size."""
-DEPLOYED = range(FIRST + 3 * PROJECTS, FIRST + 4 * PROJECTS)
+DEPLOYED = range(FIRST_NUMBER + 3 * PROJECTS, FIRST_NUMBER + 4 * PROJECTS)
 
 
 @dataclass(frozen=True)
-class Ground:
+class Dataset:
     """The dataset's size, and the plaintext tokens and session keys of its users."""
 
     size: int
@@ -35,19 +35,19 @@ class Ground:
     baseline_session: str
 
 
-def load(machine: Machine, size: int) -> Ground:
+def load_dataset(machine: Machine, size: int) -> Dataset:
     """Load ``size`` change requests into the main database and a tenth of them into the small one."""
-    with loading(machine):
+    with run_fast_database(machine):
         machine.postgres.prepare(DATABASE)
         machine.manage("migrate", "--verbosity", "0")
         machine.manage(
             "migrate", "--verbosity", "0", "--run-syncdb",
             DJANGO_SETTINGS_MODULE="benchmarks.baseline.settings",
         )  # fmt: skip
-        seeded = _answer_of(machine, "benchmarks.people", "benchmarks.settings")
-        baseline = _answer_of(machine, "benchmarks.baseline.people", "benchmarks.baseline.settings")
+        seeded = _run_seed(machine, "benchmarks.people", "benchmarks.settings")
+        baseline = _run_seed(machine, "benchmarks.baseline.seed", "benchmarks.baseline.settings")
         _multiply(machine, seeded["pattern"], size)
-    return Ground(
+    return Dataset(
         size=size,
         tokens=seeded["tokens"],
         sessions=seeded["sessions"],
@@ -56,7 +56,7 @@ def load(machine: Machine, size: int) -> Ground:
     )
 
 
-def _answer_of(machine: Machine, module: str, settings: str) -> dict[str, Any]:
+def _run_seed(machine: Machine, module: str, settings: str) -> dict[str, Any]:
     """Run a seed module and return the JSON that it prints."""
     environment = os.environ | machine.environment(DJANGO_SETTINGS_MODULE=settings)
     result = subprocess.run(
@@ -68,23 +68,23 @@ def _answer_of(machine: Machine, module: str, settings: str) -> dict[str, Any]:
 
 
 def _multiply(machine: Machine, pattern: int, size: int) -> None:
-    _part(machine, DATABASE, pattern, 1, size // 10)
+    _copy_range(machine, DATABASE, pattern, 1, size // 10)
     with machine.postgres.superuser() as superuser:
         copy = sql.SQL("CREATE DATABASE {} TEMPLATE {} OWNER gatehouse_owner")
-        superuser.execute(copy.format(sql.Identifier(SMALL), sql.Identifier(DATABASE)))
-    _part(machine, DATABASE, pattern, size // 10 + 1, size)
-    for database in (DATABASE, SMALL):
+        superuser.execute(copy.format(sql.Identifier(SMALL_DATABASE), sql.Identifier(DATABASE)))
+    _copy_range(machine, DATABASE, pattern, size // 10 + 1, size)
+    for database in (DATABASE, SMALL_DATABASE):
         with machine.postgres.superuser(database) as superuser:
             superuser.execute("VACUUM ANALYZE")
 
 
-def _part(machine: Machine, database: str, pattern: int, first: int, last: int) -> None:
+def _copy_range(machine: Machine, database: str, pattern: int, first: int, last: int) -> None:
     with psycopg.connect(machine.postgres.url("postgres", database)) as superuser:
         for name, value in (("first", first), ("last", last), ("pattern", pattern)):
             superuser.execute(f"SET bench.{name} = {value:d}")
         superuser.execute((_HERE / "data.sql").read_bytes())
 
 
-def projects() -> bytes:
+def read_projects_sql() -> bytes:
     """Return the SQL that creates the projects."""
     return (_HERE / "projects.sql").read_bytes()

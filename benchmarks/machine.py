@@ -11,17 +11,23 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from benchmarks.client import Load, Request, WrongAnswer, always, drive
+from benchmarks.client import (
+    Measurement,
+    Request,
+    UnexpectedResponseError,
+    generate_load,
+    repeat_request,
+)
 from devkit.launcher.environment import Installation
 from devkit.launcher.layout import ROOT, Layout, socket_directory
 from devkit.launcher.ports import free_port
 from devkit.launcher.postgres import PostgresServer
-from devkit.launcher.programs import portal
+from devkit.launcher.programs import get_application_programs
 from devkit.launcher.unprivileged import postgres_identity
-from devkit.launcher.valkey import BROKER, CACHE, ValkeyServer
+from devkit.launcher.valkey import BROKER_DB, CACHE_DB, ValkeyServer
 
 DATABASE = "bench"
-SMALL = "bench_small"
+SMALL_DATABASE = "bench_small"
 ORIGIN = "localhost/gatehouse"
 """The audit log origin, which is also the name of the launcher's signing key."""
 _SECRET = "only-for-measuring-0123456789-0123456789-0123456789"
@@ -44,8 +50,8 @@ class Machine:
             "PRIVACY_KEY": _SECRET,
             "DATABASE_URL": self.postgres.url("gatehouse_app", database),
             "DATABASE_OWNER_URL": self.postgres.url("gatehouse_owner", database),
-            "REDIS_URL": self.valkey.url(BROKER),
-            "CACHE_URL": self.valkey.url(CACHE),
+            "REDIS_URL": self.valkey.url(BROKER_DB),
+            "CACHE_URL": self.valkey.url(CACHE_DB),
             "EVIDENCE_ROOT": str(self.home / "evidence"),
             "STATIC_ROOT": str(self.home / "static"),
             "PACKS_ROOT": str(self.home / "packs"),
@@ -75,7 +81,7 @@ class Machine:
             process = subprocess.Popen(
                 command, stdout=log, stderr=log, cwd=ROOT, env=os.environ | environment
             )
-        self.processes.callback(end, process)
+        self.processes.callback(stop_process, process)
         return process
 
     def installation(self, port: int) -> Installation:
@@ -85,7 +91,9 @@ class Machine:
 
     def command(self, program: str, port: int) -> list[str]:
         """Return the exact command line that `make run` uses for the program."""
-        programs = {entry.name: entry.command for entry in portal(self.installation(port))}
+        programs = {
+            entry.name: entry.command for entry in get_application_programs(self.installation(port))
+        }
         return list(programs[program])
 
     def serve(
@@ -97,7 +105,7 @@ class Machine:
         if application:
             command[command.index("portal.wsgi")] = application
         self.spawn(name, command, **self.environment(database, **overrides))
-        wait_for(port, self.home / f"{name}.log")
+        wait_for_server(port, self.home / f"{name}.log")
         return port
 
     def log(self, name: str) -> str:
@@ -105,7 +113,7 @@ class Machine:
         return (self.home / f"{name}.log").read_text(errors="replace")[-4000:]
 
 
-def end(process: subprocess.Popen[bytes]) -> None:
+def stop_process(process: subprocess.Popen[bytes]) -> None:
     """Terminate a process and wait for it to exit."""
     process.terminate()
     try:
@@ -115,27 +123,27 @@ def end(process: subprocess.Popen[bytes]) -> None:
         process.wait()
 
 
-def wait_for(port: int, log: Path, seconds: float = 60) -> None:
+def wait_for_server(port: int, log: Path, seconds: float = 60) -> None:
     """Wait until the server on ``port`` responds."""
     deadline = time.monotonic() + seconds
     while time.monotonic() < deadline:
         try:
-            _ask(port)
+            _probe(port)
         except OSError:
             time.sleep(0.1)
-        except WrongAnswer:
+        except UnexpectedResponseError:
             return  # any HTTP response will do
         else:
             return
     raise RuntimeError(f"The server did not start:\n{log.read_text(errors='replace')[-4000:]}")
 
 
-def _ask(port: int) -> Load:
-    return drive(port, always(Request("/livez")), seconds=0, clients=1)
+def _probe(port: int) -> Measurement:
+    return generate_load(port, repeat_request(Request("/livez")), seconds=0, clients=1)
 
 
 @contextmanager
-def machine() -> Iterator[Machine]:
+def temporary_machine() -> Iterator[Machine]:
     """Yield a machine with an empty database, and delete all its files afterwards."""
     home = Path(tempfile.mkdtemp(prefix="gatehouse-bench-"))
     postgres = PostgresServer(
@@ -147,7 +155,7 @@ def machine() -> Iterator[Machine]:
     with ExitStack() as stack:
         for path in (home, postgres.sockets, postgres.data.parent):
             stack.callback(shutil.rmtree, path, ignore_errors=True)
-        postgres.initialise()
+        postgres.initialize()
         valkey.configure()
         processes = stack.enter_context(ExitStack())
         host = Machine(home, postgres, valkey, processes)
@@ -157,7 +165,7 @@ def machine() -> Iterator[Machine]:
 
 
 @contextmanager
-def loading(machine: Machine) -> Iterator[None]:
+def run_fast_database(machine: Machine) -> Iterator[None]:
     """Run PostgreSQL without flushing commits to disk, for loading data only."""
     server = replace(machine.postgres, durable=False)
     with (machine.home / "postgres.log").open("ab") as log:

@@ -6,20 +6,20 @@ import time
 from pathlib import Path
 
 
-def memory_of(pid: int, field: str = "VmRSS") -> float:
+def get_memory_mb(pid: int, field: str = "VmRSS") -> float:
     """Return a memory field from proc_pid_status(5), or 0 if the process has just exited."""
     status = Path(f"/proc/{pid}/status").read_text(encoding="utf-8")
     match = re.search(rf"{field}:\s*(\d+)", status)
     return int(match[1]) / 1024 if match else 0
 
 
-def peak_of(process: subprocess.Popen[bytes]) -> float:
+def wait_for_peak_memory(process: subprocess.Popen[bytes]) -> float:
     """Wait for a process to exit and return its peak memory.
 
     ``ru_maxrss`` is not used, because it starts at the parent's memory use.
     """
     peak = 0.0
     while process.poll() is None:
-        peak = max(peak, memory_of(process.pid, "VmHWM"))
+        peak = max(peak, get_memory_mb(process.pid, "VmHWM"))
         time.sleep(0.01)
     return peak

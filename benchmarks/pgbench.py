@@ -6,7 +6,7 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-from benchmarks.client import CLIENTS, Load
+from benchmarks.client import CLIENTS, Measurement
 from benchmarks.machine import DATABASE, Machine
 from devkit.launcher.binaries import postgres_binary
 
@@ -57,12 +57,12 @@ SELECT id, uid, stream_seq, recorded_at, leaf_hash FROM written;
 _COMMIT = "COMMIT;\n"
 
 
-VERSION = _VERSION + _COMMIT
+VERSION_SCRIPT = _VERSION + _COMMIT
 """The script that each client repeats: the inserts of `register_artifact_version`."""
-VERSION_WITH_EVENT = _VERSION + _EVENT + _COMMIT
+VERSION_WITH_EVENT_SCRIPT = _VERSION + _EVENT + _COMMIT
 
 
-def pgbench(machine: Machine, script: str, seconds: float, clients: int = CLIENTS) -> Load:
+def pgbench(machine: Machine, script: str, seconds: float, clients: int = CLIENTS) -> Measurement:
     """Run a script as the application role, with ``:body`` and ``:sealed`` as prepared parameters."""
     with tempfile.TemporaryDirectory() as home:
         path = Path(home) / "script.sql"
@@ -73,17 +73,17 @@ def pgbench(machine: Machine, script: str, seconds: float, clients: int = CLIENT
         command += ["--time", str(max(1, round(seconds)))]
         command += ["--file", os.fspath(path), machine.postgres.url("gatehouse_app", DATABASE)]
         result = subprocess.run(command, capture_output=True, text=True, check=True)
-    return _load(result.stdout)
+    return _parse_output(result.stdout)
 
 
-def _load(output: str) -> Load:
-    count = int(_found(r"actually processed: (\d+)", output))
-    rate = float(_found(r"tps = ([\d.]+)", output))
-    mean = float(_found(r"latency average = ([\d.]+)", output)) / 1000
-    return Load(seconds=count / rate, latencies=[mean] * count)
+def _parse_output(output: str) -> Measurement:
+    count = int(_extract(r"actually processed: (\d+)", output))
+    rate = float(_extract(r"tps = ([\d.]+)", output))
+    mean = float(_extract(r"latency average = ([\d.]+)", output)) / 1000
+    return Measurement(seconds=count / rate, latencies=[mean] * count)
 
 
-def _found(pattern: str, output: str) -> str:
+def _extract(pattern: str, output: str) -> str:
     match = re.search(pattern, output)
     if match is None:
         raise RuntimeError(f"Unexpected pgbench output:\n{output}")

@@ -8,7 +8,7 @@ from dataclasses import asdict, dataclass
 from datetime import UTC, datetime
 from pathlib import Path
 
-RESULTS = Path(__file__).resolve().parent / "results" / "latest.json"
+RESULTS_PATH = Path(__file__).resolve().parent / "results" / "latest.json"
 
 
 @dataclass(frozen=True)
@@ -37,19 +37,21 @@ class Row:
         return self.ratio <= self.at_most if self.at_most is not None else None
 
 
-_HEADS = ("what", "baseline", "ours", "ratio", "goal", "met")
+_HEADERS = ("what", "baseline", "ours", "ratio", "goal", "met")
 
 
-def table(rows: Sequence[Row]) -> str:
+def format_table(rows: Sequence[Row]) -> str:
     """Return the rows as a Markdown table."""
     met_labels = {True: "yes", False: "no", None: ""}
     cells = [
         (row.what, row.baseline, row.ours, f"{row.ratio:.2f}", row.goal, met_labels[row.met])
         for row in rows
     ]
-    widths = [max(len(line[column]) for line in [_HEADS, *cells]) for column in range(len(_HEADS))]
+    widths = [
+        max(len(line[column]) for line in [_HEADERS, *cells]) for column in range(len(_HEADERS))
+    ]
     rule = tuple("-" * width for width in widths)
-    lines = [_HEADS, rule, *cells]
+    lines = [_HEADERS, rule, *cells]
     return "\n".join(
         "| "
         + " | ".join(cell.ljust(width) for cell, width in zip(line, widths, strict=True))
@@ -58,9 +60,9 @@ def table(rows: Sequence[Row]) -> str:
     )
 
 
-def keep(rows: Sequence[Row], *, quick: bool) -> Path:
+def save_results(rows: Sequence[Row], *, quick: bool) -> Path:
     """Write benchmarks/results/latest.json and return its path."""
-    RESULTS.parent.mkdir(exist_ok=True)
+    RESULTS_PATH.parent.mkdir(exist_ok=True)
     document = {
         "at": datetime.now(UTC).isoformat(timespec="seconds"),
         "quick": quick,
@@ -69,5 +71,5 @@ def keep(rows: Sequence[Row], *, quick: bool) -> Path:
         "load": os.getloadavg()[0],
         "rows": [asdict(row) | {"goal": row.goal, "met": row.met} for row in rows],
     }
-    RESULTS.write_text(json.dumps(document, indent=2, ensure_ascii=False) + "\n")
-    return RESULTS
+    RESULTS_PATH.write_text(json.dumps(document, indent=2, ensure_ascii=False) + "\n")
+    return RESULTS_PATH

@@ -5,17 +5,17 @@ import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
-from benchmarks.client import Load
+from benchmarks.client import Measurement
 
-Measure = Callable[[], Load]
+Measure = Callable[[], Measurement]
 
 
 @dataclass(frozen=True)
-class Pair:
+class Comparison:
     """The measurements of the baseline and of Gatehouse, one per round."""
 
-    baseline: Sequence[Load]
-    ours: Sequence[Load]
+    baseline: Sequence[Measurement]
+    ours: Sequence[Measurement]
 
     @property
     def rate_ratio(self) -> float:
@@ -31,20 +31,20 @@ class Pair:
         )
 
 
-def interleaved(baseline: Measure, ours: Measure, rounds: int) -> Pair:
+def measure_interleaved(baseline: Measure, ours: Measure, rounds: int) -> Comparison:
     """Measure both sides alternately, after one warm-up round."""
     baseline()
     ours()
     measurements = [(baseline(), ours()) for _ in range(rounds)]
-    return Pair([pair[0] for pair in measurements], [pair[1] for pair in measurements])
+    return Comparison([pair[0] for pair in measurements], [pair[1] for pair in measurements])
 
 
-def rate(measurements: Sequence[Load]) -> str:
+def format_rate(measurements: Sequence[Measurement]) -> str:
     """Format the median rate for the table."""
     return f"{statistics.median(measurement.rate for measurement in measurements):,.0f}/s"
 
 
-def latency(measurements: Sequence[Load], percent: int) -> str:
+def format_latency(measurements: Sequence[Measurement], percent: int) -> str:
     """Format the median latency for the table."""
     return (
         f"{statistics.median(measurement.percentile(percent) for measurement in measurements) * 1000:.1f} "
@@ -52,9 +52,9 @@ def latency(measurements: Sequence[Load], percent: int) -> str:
     )
 
 
-def timed(function: Callable[[], object], times: int) -> Load:
+def time_calls(function: Callable[[], object], times: int) -> Measurement:
     """Call a function repeatedly and return its timings."""
-    measurement = Load()
+    measurement = Measurement()
     started_at = time.perf_counter()
     for _ in range(times):
         called_at = time.perf_counter()

@@ -1,6 +1,6 @@
 """Audit event types of the catalog app and their description templates."""
 
-from audit.names import EventName
+from audit.recording.event_types import EventName
 
 
 class CatalogEvent(EventName):
@@ -72,7 +72,7 @@ class CatalogEvent(EventName):
         "catalog.identity_removed",
         "{actor} unlinked the identity {identity} from {person}.",
     )
-    PORTAL_PERMISSIONS_CHANGED = (
+    GLOBAL_PERMISSIONS_CHANGED = (
         "catalog.portal_permissions_changed",
         "{actor} set the global permissions of {person}: {what}.",
     )
@@ -87,7 +87,7 @@ class CatalogEvent(EventName):
     )
     ROLE_CREATED = "catalog.role_created", "{actor} created the role {object}: {what}."
     ROLE_CHANGED = "catalog.role_changed", "{actor} changed the role {object}: {what}."
-    MEMBERSHIP_GIVEN = (
+    MEMBERSHIP_GRANTED = (
         "catalog.membership_given",
         "{actor} assigned {member} the role {role} in {project}{limits}.",
     )
@@ -104,7 +104,7 @@ class CatalogEvent(EventName):
         "{actor} added an absence for {object}: {when}.",
     )
     ABSENCE_ENDED = "catalog.absence_ended", "{actor} ended an absence of {object}."
-    DEPUTY_NAMED = (
+    DELEGATE_ASSIGNED = (
         "catalog.deputy_named",
         "{actor} assigned a delegate for the role {role} in {project}: {member}.",
     )
@@ -121,7 +121,7 @@ class CatalogEvent(EventName):
         "{actor} issued the token {object}… for {account}, valid until {until}.",
     )
     TOKEN_REVOKED = "catalog.token_revoked", "{actor} revoked the token {object}… of {account}."
-    UNDER_WAY_STOPPED = (
+    PENDING_WORK_STOPPED = (
         "catalog.under_way_stopped",
         "{actor} stopped pending work started by {account}: {what}.",
     )

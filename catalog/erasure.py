@@ -7,12 +7,14 @@ from django.db.models import TextField
 from django.db.models.functions import Cast, Lower
 from django.utils import timezone
 
-from audit.privacy.erasers import Erased
-from audit.privacy.taking import take_field
+from audit.privacy.deletion import delete_field_values
+from audit.privacy.erasers import ErasureResult
+from catalog.access.affected_projects import get_user_project_ids
+from catalog.accounts.in_progress import Initiator, stop_pending_work
+from catalog.artifacts.authors import MLFLOW, normalize_author, parse_noreply_login
 from catalog.audit_events import CatalogEvent
-from catalog.authors import MLFLOW, cleaned, login_in
+from catalog.db.locking import lock_projects
 from catalog.grants import sync_grants
-from catalog.locking import locked_projects
 from catalog.models import (
     Absence,
     ApiToken,
@@ -20,26 +22,24 @@ from catalog.models import (
     Identity,
     IdentityKind,
     User,
-    the_portal,
+    get_system_user,
 )
 from catalog.protection.erasure import erase_from_config_changes
-from catalog.reach import projects_of
-from catalog.under_way import Cause, stop_under_way
 
-_PARTS: Final = ("name", "email", "login", MLFLOW)
+_AUTHOR_FIELDS: Final = ("name", "email", "login", MLFLOW)
 
 
-def erase(person: User) -> Erased:
+def erase(person: User) -> ErasureResult:
     """Reduce the account to an unusable pseudonym that past decisions still reference.
 
     The pseudonym replaces the user in author lists, so separation of duties can still be checked.
     """
-    author_names = names_of(person)
+    author_names = get_author_names(person)
     erased = _erase_authorship(person, author_names)
     tokens = ApiToken.objects.filter(user=person)
     tokens.filter(revoked_at=None).update(revoked_at=timezone.now())
     if person.is_active:  # not deactivated earlier, so the user's pending work must be stopped here
-        stop_under_way(Cause(person), subject=person, by=the_portal())
+        stop_pending_work(Initiator(person), subject=person, by=get_system_user())
     Absence.objects.filter(person=person).delete()
     identities, _ = Identity.objects.filter(user=person).delete()
     Identity.objects.create(user=person, kind=IdentityKind.SCM_LOGIN, value=person.pseudonym)
@@ -50,21 +50,21 @@ def erase(person: User) -> Erased:
         "configuration changes": erase_from_config_changes(person),
     }
     _erase_profile(person)
-    sync_grants(*locked_projects(projects_of(person)))
+    sync_grants(*lock_projects(get_user_project_ids(person)))
     return erased
 
 
-def names_of(person: User) -> set[str]:
+def get_author_names(person: User) -> set[str]:
     """Return the user's linked identities and email address in lowercase. The full name is not included."""
     values = Identity.objects.filter(user=person).values_list("value", flat=True)
     return {value.casefold() for value in (*values, person.email) if value}
 
 
-def _erase_authorship(person: User, author_names: set[str]) -> Erased:
-    erased = Erased({"authorships": 0})
-    for version in _perhaps_written_by(author_names):
+def _erase_authorship(person: User, author_names: set[str]) -> ErasureResult:
+    erased = ErasureResult({"authorships": 0})
+    for version in _find_candidate_versions(author_names):
         authors = [
-            {"login": person.pseudonym} if author_names & _names_in(author) else author
+            {"login": person.pseudonym} if author_names & _extract_names(author) else author
             for author in version.authors
         ]
         if authors != version.authors:
@@ -72,19 +72,19 @@ def _erase_authorship(person: User, author_names: set[str]) -> Erased:
             version.save(update_fields=["authors"])
             erased.counts["authorships"] += 1
             for event in (CatalogEvent.ARTIFACT_VERSION_REGISTERED, CatalogEvent.AUTHORS_ADDED):
-                erased.taken += take_field(version.audit_stream, str(event), "authors")
+                erased.taken += delete_field_values(version.audit_stream, str(event), "authors")
     return erased
 
 
-def _names_in(author: Mapping[str, str]) -> set[str]:
-    normalized = cleaned(author)
-    names = {normalized.get(field, "") for field in _PARTS} | {
-        login_in(normalized.get("email", ""))
+def _extract_names(author: Mapping[str, str]) -> set[str]:
+    normalized = normalize_author(author)
+    names = {normalized.get(field, "") for field in _AUTHOR_FIELDS} | {
+        parse_noreply_login(normalized.get("email", ""))
     }
     return {name.casefold() for name in names}
 
 
-def _perhaps_written_by(author_names: set[str]) -> list[ArtifactVersion]:
+def _find_candidate_versions(author_names: set[str]) -> list[ArtifactVersion]:
     as_text = ArtifactVersion.objects.annotate(authors_text=Lower(Cast("authors", TextField())))
     versions: dict[int, ArtifactVersion] = {}
     for name in sorted(author_names):

@@ -1,42 +1,7 @@
 """Domain errors. ``portal/api/errors.py`` maps them to HTTP status codes."""
 
-from typing import ClassVar
-
-
-class DomainError(Exception):
-    """Base class for errors that reject a request from a user or service account.
-
-    Attributes:
-        code: stable, machine-readable error code.
-        message: names the rule, the offending value and the fix.
-        fields: error messages by field name, for invalid input.
-        extra: additional fields of the problem details response.
-    """
-
-    code: ClassVar[str] = "refused"
-
-    def __init__(
-        self,
-        message: str,
-        *,
-        fields: dict[str, list[str]] | None = None,
-        extra: dict[str, object] | None = None,
-    ) -> None:
-        super().__init__(message)
-        self.sentence = message
-        self.fields = fields or {}
-        self.extra = extra or {}
-
-
-class InvalidInput(DomainError):
-    """A field has an invalid value."""
-
-    code = "invalid"
-
-    @classmethod
-    def of(cls, field: str, message: str) -> "InvalidInput":
-        """Build the error for a single field."""
-        return cls(message, fields={field: [message]})
+from common.errors import DomainError as DomainError
+from common.errors import InvalidInput as InvalidInput
 
 
 class NotPermitted(DomainError):
@@ -63,7 +28,7 @@ class Unavailable(DomainError):
     code = "unavailable"
 
 
-class Held(Conflict):
+class UnderLegalHold(Conflict):
     """A legal hold prevents the action."""
 
     code = "held"
@@ -81,7 +46,7 @@ class DigestConflict(Conflict):
     code = "digest_conflict"
 
 
-class WrongMoment(DomainError):
+class InvalidState(DomainError):
     """The action is not allowed in the object's current state."""
 
     code = "wrong_moment"

@@ -18,15 +18,15 @@ from django.utils import timezone
 from django.utils.module_loading import import_string
 
 from catalog.models import Project, UserKind
-from catalog.nudges import REEVALUATE_PROJECT, nudge
 from catalog.permissions import (
+    DISABLED_WHEN_ARCHIVED,
     ENVIRONMENT_PERMISSIONS,
-    NOT_WHILE_ARCHIVED,
     PROJECT_PERMISSIONS,
     Permission,
 )
+from catalog.workers.enqueue import REEVALUATE_PROJECT_TASK, enqueue_task
 
-ONLY_PEOPLE = frozenset(
+HUMAN_ONLY_PERMISSIONS = frozenset(
     {
         Permission.APPROVE_CHANGE,
         Permission.WAIVE_GATE,
@@ -35,7 +35,7 @@ ONLY_PEOPLE = frozenset(
     }
 )
 
-_DERIVED: Final = """
+_EXPECTED_GRANTS_SQL: Final = """
 WITH member_roles AS (
     SELECT m.id AS membership_id, m.project_id, m.expires_at, r.permissions,
            coalesce(m.user_id, tm.user_id) AS user_id
@@ -59,7 +59,7 @@ WITH member_roles AS (
 """
 # One query per table inserts new grants, updates changed expiry times and deletes obsolete grants.
 # Unchanged rows are not written.
-_SYNC: Final = """
+_SYNC_SQL: Final = """
 {derived}, written AS (
     INSERT INTO {table} AS grants (user_id, permission_id, content_object_id, expires_at)
     SELECT user_id, permission_id, content_object_id, expires_at FROM wanted
@@ -77,7 +77,7 @@ WHERE grants.content_object_id IN ({all_places}) AND NOT EXISTS (
 
 
 @dataclass(frozen=True)
-class Grants:
+class GrantTable:
     """A django-guardian permission table and the SQL that fills it.
 
     Attributes:
@@ -88,55 +88,55 @@ class Grants:
     """
 
     table: str
-    places: str
-    all_places: str
+    target_join: str
+    target_ids: str
     parameters: Mapping[str, Any]
 
     @property
-    def derived(self) -> str:
+    def expected_sql(self) -> str:
         """SQL that computes the expected grants of all memberships as the CTE ``wanted``.
 
         Needs ``parameters``.
         """
-        return _DERIVED.format(condition="true", now="now()", places=self.places)
+        return _EXPECTED_GRANTS_SQL.format(condition="true", now="now()", places=self.target_join)
 
     @property
-    def sync(self) -> str:
+    def sync_sql(self) -> str:
         """SQL that updates the table to match the memberships of ``projects`` at the time ``now``."""
-        derived = _DERIVED.format(
-            condition="m.project_id = ANY(%(projects)s)", now="%(now)s", places=self.places
+        derived = _EXPECTED_GRANTS_SQL.format(
+            condition="m.project_id = ANY(%(projects)s)", now="%(now)s", places=self.target_join
         )
-        return _SYNC.format(derived=derived, table=self.table, all_places=self.all_places)
+        return _SYNC_SQL.format(derived=derived, table=self.table, all_places=self.target_ids)
 
 
-def _parameters(model: str, permissions: Iterable[Permission]) -> dict[str, Any]:
+def _build_parameters(model: str, permissions: Iterable[Permission]) -> dict[str, Any]:
     return {
         "model": model,
         "codenames": [permission.codename for permission in permissions],
         "person": UserKind.PERSON.value,
-        "only_people": [permission.codename for permission in ONLY_PEOPLE],
-        "not_while_archived": [permission.codename for permission in NOT_WHILE_ARCHIVED],
+        "only_people": [permission.codename for permission in HUMAN_ONLY_PERMISSIONS],
+        "not_while_archived": [permission.codename for permission in DISABLED_WHEN_ARCHIVED],
     }
 
 
-ON_PROJECTS: Final = Grants(
+PROJECT_GRANTS: Final = GrantTable(
     table="catalog_projectuserobjectpermission",
-    places="""catalog_project target ON target.id = member_roles.project_id
+    target_join="""catalog_project target ON target.id = member_roles.project_id
         AND (target.archived_at IS NULL OR p.codename <> ALL(%(not_while_archived)s))""",
-    all_places="SELECT unnest(%(projects)s::bigint[])",
-    parameters=_parameters("project", PROJECT_PERMISSIONS),
+    target_ids="SELECT unnest(%(projects)s::bigint[])",
+    parameters=_build_parameters("project", PROJECT_PERMISSIONS),
 )
-ON_ENVIRONMENTS: Final = Grants(
+ENVIRONMENT_GRANTS: Final = GrantTable(
     table="catalog_environmentuserobjectpermission",
-    places="""catalog_environment target ON target.project_id = member_roles.project_id
+    target_join="""catalog_environment target ON target.project_id = member_roles.project_id
         AND target.retired_at IS NULL AND (
         EXISTS (SELECT FROM catalog_membership_environments limited_to
                 WHERE limited_to.membership_id = member_roles.membership_id
                   AND limited_to.environment_id = target.id)
         OR NOT EXISTS (SELECT FROM catalog_membership_environments any_limit
                        WHERE any_limit.membership_id = member_roles.membership_id))""",
-    all_places="SELECT id FROM catalog_environment WHERE project_id = ANY(%(projects)s)",
-    parameters=_parameters("environment", ENVIRONMENT_PERMISSIONS),
+    target_ids="SELECT id FROM catalog_environment WHERE project_id = ANY(%(projects)s)",
+    parameters=_build_parameters("environment", ENVIRONMENT_PERMISSIONS),
 )
 
 
@@ -159,11 +159,11 @@ def sync_grants(*projects: Project) -> None:
     }
     removed = 0
     with connection.cursor() as cursor:
-        for grants in (ON_PROJECTS, ON_ENVIRONMENTS):
-            cursor.execute(grants.sync, {**grants.parameters, **params})
+        for grants in (PROJECT_GRANTS, ENVIRONMENT_GRANTS):
+            cursor.execute(grants.sync_sql, {**grants.parameters, **params})
             removed += cursor.rowcount
     if removed:
         handle_access_removed(params["projects"])
     for project in projects:
         # The set of eligible approvers may have changed.
-        nudge(REEVALUATE_PROJECT, project.pk)
+        enqueue_task(REEVALUATE_PROJECT_TASK, project.pk)

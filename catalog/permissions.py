@@ -12,7 +12,7 @@ from django.contrib.auth.models import Permission as PermissionRow
 from django.db.models import QuerySet
 from django.utils import timezone
 
-from catalog.errors import NotPermitted, WrongMoment
+from catalog.errors import InvalidState, NotPermitted
 from catalog.models.project import (
     Environment,
     EnvironmentUserObjectPermission,
@@ -20,7 +20,7 @@ from catalog.models.project import (
     ProjectUserObjectPermission,
 )
 from catalog.models.user import User, UserKind
-from catalog.statement import rows_of
+from common.db.raw_sql import fetch_rows
 
 
 class Permission(StrEnum):
@@ -32,10 +32,10 @@ class Permission(StrEnum):
     MANAGE_SERVICE_ACCOUNTS = "catalog.manage_service_accounts"
     REGISTER_ARTIFACT = "catalog.register_artifact"
     ADD_EVIDENCE = "catalog.add_evidence"
-    EXCUSE_FINDINGS = "catalog.excuse_findings"
+    SUPPRESS_FINDINGS = "catalog.excuse_findings"
     EDIT_MODEL_CARD = "catalog.edit_model_card"
-    SEAL_RELEASE = "catalog.seal_release"
-    BAR_CONTENT = "catalog.bar_content"
+    CREATE_RELEASE = "catalog.seal_release"
+    QUARANTINE_CONTENT = "catalog.bar_content"
     MANAGE_CALENDAR = "catalog.manage_calendar"
     VIEW_AUDIT = "catalog.view_audit"
     SUBMIT_CHANGE = "catalog.submit_change"
@@ -50,16 +50,16 @@ class Permission(StrEnum):
         return self.value.partition(".")[2]
 
 
-class PortalPermission(StrEnum):
+class GlobalPermission(StrEnum):
     """An installation-wide permission, stored as an ordinary Django permission."""
 
     ADD_PROJECT = "catalog.add_project"
-    MANAGE_PEOPLE = "catalog.manage_people"
+    MANAGE_USERS = "catalog.manage_people"
     EDIT_POLICIES = "catalog.edit_policies"
-    VIEW_WHOLE_AUDIT = "catalog.view_whole_audit"
+    VIEW_GLOBAL_AUDIT = "catalog.view_whole_audit"
     MANAGE_PRIVACY = "catalog.manage_privacy"
-    BAR_EVERYWHERE = "catalog.bar_everywhere"
-    MANAGE_WHOLE_CALENDAR = "catalog.manage_whole_calendar"
+    QUARANTINE_GLOBALLY = "catalog.bar_everywhere"
+    MANAGE_GLOBAL_CALENDAR = "catalog.manage_whole_calendar"
 
 
 ENVIRONMENT_PERMISSIONS = frozenset(
@@ -73,13 +73,13 @@ ENVIRONMENT_PERMISSIONS = frozenset(
 )
 PROJECT_PERMISSIONS = frozenset(Permission) - ENVIRONMENT_PERMISSIONS
 
-NOT_WHILE_ARCHIVED = frozenset(
+DISABLED_WHEN_ARCHIVED = frozenset(
     {
         Permission.REGISTER_ARTIFACT,
         Permission.ADD_EVIDENCE,
-        Permission.EXCUSE_FINDINGS,
+        Permission.SUPPRESS_FINDINGS,
         Permission.EDIT_MODEL_CARD,
-        Permission.SEAL_RELEASE,
+        Permission.CREATE_RELEASE,
     }
 )
 """Permissions that are disabled in an archived project.
@@ -89,9 +89,9 @@ other projects.
 """
 
 # Approving is separate from administering: these permissions come only from a role.
-NEVER_BY_SUPERUSER = frozenset({Permission.APPROVE_CHANGE, Permission.WAIVE_GATE})
+ROLE_ONLY_PERMISSIONS = frozenset({Permission.APPROVE_CHANGE, Permission.WAIVE_GATE})
 
-type_of_grant = {
+GRANT_MODELS = {
     Project: ProjectUserObjectPermission,
     Environment: EnvironmentUserObjectPermission,
 }
@@ -99,7 +99,7 @@ type_of_grant = {
 
 # ``objects.held_by(user, codename)`` for one object. Every action runs this check, and building and
 # planning the query would take longer than executing it.
-_HELD = """
+_HAS_GRANT_SQL = """
 SELECT 1 FROM {table} user_grant
 JOIN auth_permission perm ON perm.id = user_grant.permission_id
 JOIN catalog_user account ON account.id = user_grant.user_id AND account.is_active
@@ -107,12 +107,13 @@ WHERE user_grant.content_object_id = %s AND user_grant.user_id = %s AND perm.cod
   AND (user_grant.expires_at IS NULL OR user_grant.expires_at > %s)
 LIMIT 1
 """
-_HELD_ON = {
-    model: _HELD.format(table=grants._meta.db_table) for model, grants in type_of_grant.items()
+_HAS_GRANT_SQL_BY_MODEL = {
+    model: _HAS_GRANT_SQL.format(table=grants._meta.db_table)
+    for model, grants in GRANT_MODELS.items()
 }
 
 
-def administers(user: User) -> bool:
+def is_administrator(user: User) -> bool:
     """Return whether the user is a superuser or the system user, who can do everything except approve.
 
     The system user acts for management commands and periodic tasks. It cannot sign in and has no
@@ -121,30 +122,30 @@ def administers(user: User) -> bool:
     return user.is_active and (user.is_superuser or user.kind == UserKind.SYSTEM)
 
 
-def allowed(user: User, permission: Permission, on: Project | Environment) -> bool:
+def has_permission(user: User, permission: Permission, on: Project | Environment) -> bool:
     """Return whether the user currently has the permission. Inactive users have none."""
     if not user.is_active:
         return False
-    if administers(user) and permission not in NEVER_BY_SUPERUSER:
+    if is_administrator(user) and permission not in ROLE_ONLY_PERMISSIONS:
         return True
     params = [on.pk, user.pk, permission.codename, timezone.now()]
-    return bool(rows_of(_HELD_ON[type(on)], params))
+    return bool(fetch_rows(_HAS_GRANT_SQL_BY_MODEL[type(on)], params))
 
 
-def require(permission: Permission, user: User, on: Project | Environment) -> None:
+def require_permission(permission: Permission, user: User, on: Project | Environment) -> None:
     """Check that the user has the permission on the project or environment.
 
     Raises:
         InvalidState: the environment is retired or the project is archived.
         NotPermitted: the user lacks the permission.
     """
-    is_allowed = allowed(user, permission, on)
+    is_allowed = has_permission(user, permission, on)
     if not is_allowed:
         _require_visible(permission, user, on)
     check_in_use(on, permission)
     if not is_allowed:
         scope_type = "environment" if isinstance(on, Environment) else "project"
-        label = TITLES[permission]
+        label = PERMISSION_LABELS[permission]
         raise NotPermitted(
             f"You do not have permission to {label} in the {scope_type} {on}. Ask a project "
             "administrator for a role that allows it.",
@@ -155,9 +156,9 @@ def require(permission: Permission, user: User, on: Project | Environment) -> No
 def _require_visible(permission: Permission, user: User, on: Project | Environment) -> None:
     """Deny without naming the project: a shared freeze or quarantine can lead to a hidden one."""
     project = on.project if isinstance(on, Environment) else on
-    if not allowed(user, Permission.VIEW_PROJECT, project):
+    if not has_permission(user, Permission.VIEW_PROJECT, project):
         raise NotPermitted(
-            f"You do not have permission to {TITLES[permission]} in a project where you have no "
+            f"You do not have permission to {PERMISSION_LABELS[permission]} in a project where you have no "
             "role. Ask an administrator for access.",
             extra={"permission": permission.codename},
         )
@@ -171,56 +172,58 @@ def check_in_use(on: Project | Environment, permission: Permission | None = None
     """
     if isinstance(on, Environment):
         if on.retired_at is not None:
-            raise WrongMoment(
+            raise InvalidState(
                 f"The environment {on} was retired on {on.retired_at:%Y-%m-%d}. A project "
                 "administrator can restore it in the environment settings."
             )
-    elif on.archived_at is not None and (permission is None or permission in NOT_WHILE_ARCHIVED):
-        raise WrongMoment(
+    elif on.archived_at is not None and (
+        permission is None or permission in DISABLED_WHEN_ARCHIVED
+    ):
+        raise InvalidState(
             f"The project {on} was archived on {on.archived_at:%Y-%m-%d}. A project administrator "
             "can restore it in the project settings."
         )
 
 
-def require_portal(permission: PortalPermission, user: User) -> None:
+def require_global_permission(permission: GlobalPermission, user: User) -> None:
     """Raise ``NotPermitted`` unless the user has the global permission."""
-    if not allowed_portal(user, permission):
+    if not has_global_permission(user, permission):
         raise NotPermitted(
-            f"You do not have permission to {PORTAL_TITLES[permission].lower()}. Ask a Gatehouse "
+            f"You do not have permission to {GLOBAL_PERMISSION_LABELS[permission].lower()}. Ask a Gatehouse "
             "administrator for access.",
             extra={"permission": permission.value.partition(".")[2]},
         )
 
 
-def allowed_portal(user: User, permission: PortalPermission) -> bool:
+def has_global_permission(user: User, permission: GlobalPermission) -> bool:
     """Return whether the user has the global permission."""
-    return administers(user) or (user.is_active and user.has_perm(permission.value))
+    return is_administrator(user) or (user.is_active and user.has_perm(permission.value))
 
 
-def environment_ids_with(user: User, permission: Permission) -> QuerySet[Any, int]:
+def get_permitted_environment_ids(user: User, permission: Permission) -> QuerySet[Any, int]:
     """Return a subquery for the IDs of the environments where the user has the permission."""
     grants = EnvironmentUserObjectPermission.objects.held_by(user, permission.codename)
     return grants.values_list("content_object_id", flat=True)
 
 
-def permission_rows() -> dict[str, PermissionRow]:
+def get_permission_rows() -> dict[str, PermissionRow]:
     """Return Django's permission rows by codename."""
     codenames = [permission.codename for permission in Permission]
     rows = PermissionRow.objects.filter(content_type__app_label="catalog", codename__in=codenames)
     return {row.codename: row for row in rows}
 
 
-TITLES = {
+PERMISSION_LABELS = {
     Permission.VIEW_PROJECT: "view the project",
     Permission.MANAGE_PROJECT: "change settings",
     Permission.MANAGE_MEMBERS: "assign or remove roles",
     Permission.MANAGE_SERVICE_ACCOUNTS: "manage service accounts and tokens",
     Permission.REGISTER_ARTIFACT: "register artifact versions",
     Permission.ADD_EVIDENCE: "add evidence",
-    Permission.EXCUSE_FINDINGS: "suppress vulnerabilities",
+    Permission.SUPPRESS_FINDINGS: "suppress vulnerabilities",
     Permission.EDIT_MODEL_CARD: "edit or review model cards",
-    Permission.SEAL_RELEASE: "create releases",
-    Permission.BAR_CONTENT: "quarantine releases and versions",
+    Permission.CREATE_RELEASE: "create releases",
+    Permission.QUARANTINE_CONTENT: "quarantine releases and versions",
     Permission.MANAGE_CALENDAR: "manage freezes and change windows",
     Permission.VIEW_AUDIT: "view the audit log",
     Permission.SUBMIT_CHANGE: "submit change requests",
@@ -230,12 +233,12 @@ TITLES = {
     Permission.WAIVE_GATE: "waive gates",
 }
 
-PORTAL_TITLES = {
-    PortalPermission.ADD_PROJECT: "Create projects",
-    PortalPermission.MANAGE_PEOPLE: "Manage users, teams and roles",
-    PortalPermission.EDIT_POLICIES: "Edit and publish policies",
-    PortalPermission.VIEW_WHOLE_AUDIT: "View the audit log of all projects",
-    PortalPermission.MANAGE_PRIVACY: "Manage erasures, legal holds and retention",
-    PortalPermission.BAR_EVERYWHERE: "Quarantine releases and versions in all projects",
-    PortalPermission.MANAGE_WHOLE_CALENDAR: "Manage freezes and change windows for all projects",
+GLOBAL_PERMISSION_LABELS = {
+    GlobalPermission.ADD_PROJECT: "Create projects",
+    GlobalPermission.MANAGE_USERS: "Manage users, teams and roles",
+    GlobalPermission.EDIT_POLICIES: "Edit and publish policies",
+    GlobalPermission.VIEW_GLOBAL_AUDIT: "View the audit log of all projects",
+    GlobalPermission.MANAGE_PRIVACY: "Manage erasures, legal holds and retention",
+    GlobalPermission.QUARANTINE_GLOBALLY: "Quarantine releases and versions in all projects",
+    GlobalPermission.MANAGE_GLOBAL_CALENDAR: "Manage freezes and change windows for all projects",
 }

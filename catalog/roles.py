@@ -13,29 +13,29 @@ class BuiltInRole:
     permissions: tuple[str, ...]
 
 
-_SEE = ("view_project",)
+_VIEW = ("view_project",)
 _BUILD = ("register_artifact", "add_evidence", "seal_release", "submit_change")
 
 BUILT_IN_ROLES = (
-    BuiltInRole("viewer", "Viewer", "Views everything in the project.", _SEE),
+    BuiltInRole("viewer", "Viewer", "Views everything in the project.", _VIEW),
     BuiltInRole(
         "developer",
         "Developer",
         "Registers artifacts, creates releases, requests changes and approves for engineering.",
-        (*_SEE, *_BUILD, "approve_change"),
+        (*_VIEW, *_BUILD, "approve_change"),
     ),
     BuiltInRole(
         "data-scientist",
         "Data scientist",
         "Trains and registers models, edits model cards and approves for data science.",
-        (*_SEE, *_BUILD, "edit_model_card", "approve_change"),
+        (*_VIEW, *_BUILD, "edit_model_card", "approve_change"),
     ),
     BuiltInRole(
         "validator",
         "Validator",
         "Validates and approves models independently of their authors.",
         (
-            *_SEE,
+            *_VIEW,
             "add_evidence",
             "bar_content",
             "edit_model_card",
@@ -48,7 +48,7 @@ BUILT_IN_ROLES = (
         "Release manager",
         "Manages releases from creation to production.",
         (
-            *_SEE,
+            *_VIEW,
             *_BUILD,
             "bar_content",
             "approve_change",
@@ -63,7 +63,7 @@ BUILT_IN_ROLES = (
         "Operator",
         "Maintains environments and deployment targets.",
         (
-            *_SEE,
+            *_VIEW,
             "manage_project",
             "bar_content",
             "submit_change",
@@ -76,7 +76,7 @@ BUILT_IN_ROLES = (
         "Security",
         "Approves changes for security.",
         (
-            *_SEE,
+            *_VIEW,
             "add_evidence",
             "excuse_findings",
             "bar_content",
@@ -90,7 +90,7 @@ BUILT_IN_ROLES = (
         "Risk and compliance",
         "Approves changes for risk and activates policies.",
         (
-            *_SEE,
+            *_VIEW,
             "bar_content",
             "edit_model_card",
             "approve_change",
@@ -103,20 +103,20 @@ BUILT_IN_ROLES = (
         "product-owner",
         "Product owner",
         "Approves changes for the product.",
-        (*_SEE, "edit_model_card", "submit_change", "approve_change"),
+        (*_VIEW, "edit_model_card", "submit_change", "approve_change"),
     ),
     BuiltInRole(
         "auditor",
         "Auditor",
         "Has read-only access, including the audit log.",
-        (*_SEE, "view_audit"),
+        (*_VIEW, "view_audit"),
     ),
     BuiltInRole(
         "project-admin",
         "Project administrator",
         "Manages the project. Cannot approve changes.",
         (
-            *_SEE,
+            *_VIEW,
             "manage_project",
             "manage_members",
             "manage_service_accounts",
@@ -130,6 +130,6 @@ BUILT_IN_ROLES = (
         "ci",
         "Continuous integration",
         "Lets pipelines register artifacts, add evidence, create releases and request changes.",
-        (*_SEE, *_BUILD, "edit_model_card"),
+        (*_VIEW, *_BUILD, "edit_model_card"),
     ),
 )

@@ -2,36 +2,36 @@
 
 from celery import shared_task
 
-from audit.origin import Origin, coming_from
 from audit.privacy.models import Erasure
 from audit.privacy.states import ErasureState
-from catalog.actions.erase_person import erase_person, erase_what_came_back
+from audit.recording.origin import Origin, use_origin
+from catalog.actions.erase_user import erase_user, repeat_erasures_after_restore
 from catalog.actions.expire_memberships import expire_memberships
-from catalog.actions.settle_deputies import settle_deputies
-from catalog.actions.stop_latecomers import lately_revoked, stop_latecomers
+from catalog.actions.stop_late_work import find_recently_revoked_tokens, stop_late_work
+from catalog.actions.sync_delegations import sync_all_delegations
 
 
 @shared_task(name="catalog.expire_memberships", soft_time_limit=300, time_limit=330)
-def expire() -> None:
+def sweep_memberships() -> None:
     """End expired memberships, and start or end due delegations."""
-    with coming_from(Origin("worker")):
+    with use_origin(Origin("worker")):
         expire_memberships()
-        settle_deputies()
+        sync_all_delegations()
 
 
 @shared_task(name="catalog.stop_latecomers", soft_time_limit=60)
-def stop_what_came_late() -> None:
+def sweep_revoked_tokens() -> None:
     """Stop work started by requests that were in flight when their token was revoked."""
-    with coming_from(Origin("worker")):
-        for token in lately_revoked():
-            stop_latecomers(token)
+    with use_origin(Origin("worker")):
+        for token in find_recently_revoked_tokens():
+            stop_late_work(token)
 
 
 @shared_task(name="catalog.erase", soft_time_limit=1700)
-def erase(erasure_id: int) -> None:
+def run_erasure(erasure_id: int) -> None:
     """Run a confirmed erasure. Idempotent."""
-    with coming_from(Origin("worker")):
-        erase_person(erasure_id)
+    with use_origin(Origin("worker")):
+        erase_user(erasure_id)
 
 
 @shared_task(name="catalog.sweep_erasures", soft_time_limit=1700)
@@ -40,8 +40,8 @@ def sweep_erasures() -> None:
 
     An erasure stays pending if its task message was lost or a legal hold blocked it.
     """
-    with coming_from(Origin("worker")):
+    with use_origin(Origin("worker")):
         confirmed = Erasure.objects.filter(state=ErasureState.CONFIRMED).order_by("pk")
         for erasure_id in confirmed.values_list("pk", flat=True)[:20]:
-            erase_person(erasure_id)
-        erase_what_came_back()
+            erase_user(erasure_id)
+        repeat_erasures_after_restore()

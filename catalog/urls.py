@@ -6,8 +6,6 @@ from catalog.views import (
     absences,
     config_changes,
     members,
-    people,
-    people_changes,
     privacy,
     projects,
     revocations,
@@ -16,6 +14,8 @@ from catalog.views import (
     teams,
     time_zone,
     timelines,
+    user_actions,
+    users,
 )
 from catalog.views.converters import UsernameConverter
 
@@ -30,13 +30,13 @@ TEAM = f"{TEAMS}<slug:slug>/"
 ROLES = "people/-/roles/"
 ROLE = f"{ROLES}<slug:slug>/"
 PROJECT = "projects/<slug:slug>/"
-MACHINE = "service-accounts/<username:username>/"
+SERVICE_ACCOUNT = "service-accounts/<username:username>/"
 PRIVACY = "people/-/privacy/"
 
-of_privacy: list[URLPattern | URLResolver] = [
+privacy_patterns: list[URLPattern | URLResolver] = [
     path(PRIVACY, privacy.PrivacyPage.as_view(), name="privacy"),
-    path(f"{PRIVACY}holds/", privacy.PlaceHold.as_view(), name="place-hold"),
-    path(f"{PRIVACY}holds/<int:pk>/lift/", privacy.LiftHold.as_view(), name="lift-hold"),
+    path(f"{PRIVACY}holds/", privacy.PlaceLegalHold.as_view(), name="place-hold"),
+    path(f"{PRIVACY}holds/<int:pk>/lift/", privacy.ReleaseHold.as_view(), name="lift-hold"),
     path(
         f"{PRIVACY}retention/<slug:name>/", privacy.SetRetentionPage.as_view(), name="set-retention"
     ),
@@ -51,32 +51,32 @@ of_privacy: list[URLPattern | URLResolver] = [
         privacy.WithdrawErasure.as_view(),
         name="withdraw-erasure",
     ),
-    path(f"{PRIVACY}erasures/<int:pk>/receipt/", privacy.Receipt.as_view(), name="erasure-receipt"),
+    path(
+        f"{PRIVACY}erasures/<int:pk>/receipt/",
+        privacy.DownloadReceipt.as_view(),
+        name="erasure-receipt",
+    ),
     path(f"{PERSON}erase/", privacy.RequestErasurePage.as_view(), name="erase-person"),
 ]
 
-of_people: list[URLPattern | URLResolver] = [
-    path("people/", people.PeoplePage.as_view(), name="people"),
-    path("people/-/new/", people_changes.NewPersonPage.as_view(), name="new-person"),
-    path(
-        "people/-/known-as/<slug:pseudonym>/", people.AccountByPseudonym.as_view(), name="account"
-    ),
-    path(PERSON, people.PersonPage.as_view(), name="person"),
-    path(f"{PERSON}edit/", people_changes.EditPersonPage.as_view(), name="edit-person"),
-    path(f"{PERSON}password/", people_changes.SetPasswordPage.as_view(), name="set-password"),
-    path(f"{PERSON}deactivate/", revocations.DeactivatePerson.as_view(), name="deactivate-person"),
-    path(
-        f"{PERSON}reactivate/", people_changes.ReactivatePerson.as_view(), name="reactivate-person"
-    ),
-    path(f"{PERSON}identities/", people_changes.AddIdentity.as_view(), name="add-identity"),
+user_patterns: list[URLPattern | URLResolver] = [
+    path("people/", users.UserListPage.as_view(), name="people"),
+    path("people/-/new/", user_actions.NewUserPage.as_view(), name="new-person"),
+    path("people/-/known-as/<slug:pseudonym>/", users.AccountByPseudonym.as_view(), name="account"),
+    path(PERSON, users.UserPage.as_view(), name="person"),
+    path(f"{PERSON}edit/", user_actions.EditUserPage.as_view(), name="edit-person"),
+    path(f"{PERSON}password/", user_actions.SetPasswordPage.as_view(), name="set-password"),
+    path(f"{PERSON}deactivate/", revocations.DeactivateUser.as_view(), name="deactivate-person"),
+    path(f"{PERSON}reactivate/", user_actions.ReactivateUser.as_view(), name="reactivate-person"),
+    path(f"{PERSON}identities/", user_actions.AddIdentity.as_view(), name="add-identity"),
     path(
         f"{PERSON}identities/<int:pk>/remove/",
-        people_changes.RemoveIdentity.as_view(),
+        user_actions.RemoveIdentity.as_view(),
         name="remove-identity",
     ),
     path(
         f"{PERSON}portal-permissions/",
-        people_changes.SetPortalPermissions.as_view(),
+        user_actions.SetGlobalPermissions.as_view(),
         name="set-portal-permissions",
     ),
     path(TEAMS, teams.TeamsPage.as_view(), name="teams"),
@@ -94,14 +94,16 @@ of_people: list[URLPattern | URLResolver] = [
     path(f"{ROLE}edit/", roles.EditRolePage.as_view(), name="edit-role"),
 ]
 
-of_members: list[URLPattern | URLResolver] = [
+member_patterns: list[URLPattern | URLResolver] = [
     path(f"{PROJECT}members/", members.MembersPage.as_view(), name="project-members"),
-    path(f"{PROJECT}members/reach/", members.ReachPage.as_view(), name="project-reach"),
-    path(f"{PROJECT}members/give/", members.GiveRole.as_view(), name="give-role"),
-    path(f"{PROJECT}members/<int:pk>/end/", members.EndRole.as_view(), name="end-role"),
+    path(
+        f"{PROJECT}members/reach/", members.EffectivePermissionsPage.as_view(), name="project-reach"
+    ),
+    path(f"{PROJECT}members/give/", members.AssignRole.as_view(), name="give-role"),
+    path(f"{PROJECT}members/<int:pk>/end/", members.RemoveRole.as_view(), name="end-role"),
 ]
 
-of_machines: list[URLPattern | URLResolver] = [
+account_patterns: list[URLPattern | URLResolver] = [
     path(
         f"{PROJECT}service-accounts/",
         service_accounts.ProjectServiceAccountsPage.as_view(),
@@ -117,32 +119,36 @@ of_machines: list[URLPattern | URLResolver] = [
         service_accounts.ServiceAccountsPage.as_view(),
         name="service-accounts",
     ),
-    path(MACHINE, service_accounts.ServiceAccountPage.as_view(), name="service-account"),
+    path(SERVICE_ACCOUNT, service_accounts.ServiceAccountPage.as_view(), name="service-account"),
     path(
-        f"{MACHINE}identities/",
-        service_accounts.AddMachineIdentity.as_view(),
+        f"{SERVICE_ACCOUNT}identities/",
+        service_accounts.AddServiceAccountIdentity.as_view(),
         name="add-machine-identity",
     ),
     path(
-        f"{MACHINE}identities/<int:pk>/remove/",
-        service_accounts.RemoveMachineIdentity.as_view(),
+        f"{SERVICE_ACCOUNT}identities/<int:pk>/remove/",
+        service_accounts.RemoveServiceAccountIdentity.as_view(),
         name="remove-machine-identity",
     ),
     path(
-        f"{MACHINE}deactivate/",
+        f"{SERVICE_ACCOUNT}deactivate/",
         revocations.DeactivateServiceAccount.as_view(),
         name="deactivate-service-account",
     ),
-    path(f"{MACHINE}build/", service_accounts.LetItBuild.as_view(), name="let-it-build"),
-    path(f"{MACHINE}tokens/", service_accounts.IssueToken.as_view(), name="issue-token"),
-    path(f"{MACHINE}tokens/<int:pk>/", revocations.MachineTokenPage.as_view(), name="token"),
+    path(f"{SERVICE_ACCOUNT}build/", service_accounts.AssignCiRole.as_view(), name="let-it-build"),
+    path(f"{SERVICE_ACCOUNT}tokens/", service_accounts.IssueToken.as_view(), name="issue-token"),
     path(
-        f"{MACHINE}tokens/<int:pk>/revoke/",
+        f"{SERVICE_ACCOUNT}tokens/<int:pk>/",
+        revocations.ServiceAccountTokenPage.as_view(),
+        name="token",
+    ),
+    path(
+        f"{SERVICE_ACCOUNT}tokens/<int:pk>/revoke/",
         revocations.RevokeToken.as_view(),
         name="revoke-token",
     ),
     path("account/absences/", absences.MyAbsencesPage.as_view(), name="my-absences"),
-    path("account/absences/announce/", absences.AnnounceAbsence.as_view(), name="announce-absence"),
+    path("account/absences/announce/", absences.CreateAbsence.as_view(), name="announce-absence"),
     path("account/absences/<int:pk>/end/", absences.EndMyAbsence.as_view(), name="end-absence"),
     path("account/time-zone/", time_zone.TimeZonePage.as_view(), name="time-zone"),
     path("account/tokens/", service_accounts.MyTokensPage.as_view(), name="my-tokens"),
@@ -155,7 +161,7 @@ of_machines: list[URLPattern | URLResolver] = [
     ),
 ]
 
-of_projects: list[URLPattern | URLResolver] = [
+project_patterns: list[URLPattern | URLResolver] = [
     path("projects/", projects.ProjectsPage.as_view(), name="projects"),
     path("new-project/", projects.NewProject.as_view(), name="new-project"),
     path(f"{PROJECT}settings/", projects.ProjectSettings.as_view(), name="project-settings"),
@@ -185,7 +191,7 @@ of_projects: list[URLPattern | URLResolver] = [
         name="reject-config-change",
     ),
     path(f"{PROJECT}absences/", absences.ProjectAbsencesPage.as_view(), name="project-absences"),
-    path(f"{PROJECT}absences/deputy/", absences.NameDeputy.as_view(), name="name-deputy"),
+    path(f"{PROJECT}absences/deputy/", absences.AssignDelegate.as_view(), name="name-deputy"),
     path(f"{PROJECT}timeline/", timelines.ProjectTimeline.as_view(), name="project-timeline"),
     path(
         f"{PROJECT}environments/<slug:name>/timeline/",
@@ -195,9 +201,9 @@ of_projects: list[URLPattern | URLResolver] = [
 ]
 
 urlpatterns: list[URLPattern | URLResolver] = [
-    *of_projects,
-    *of_privacy,
-    *of_people,
-    *of_members,
-    *of_machines,
+    *project_patterns,
+    *privacy_patterns,
+    *user_patterns,
+    *member_patterns,
+    *account_patterns,
 ]

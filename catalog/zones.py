@@ -9,51 +9,54 @@ from zoneinfo import ZoneInfo, available_timezones
 from django.core.exceptions import ValidationError
 from django.utils import timezone
 
-COOKIE: Final = "time_zone"
+TIME_ZONE_COOKIE: Final = "time_zone"
 """The cookie in which static/gatehouse/theme.js stores the browser's time zone."""
 
-LONGEST_NAME: Final = 64
+MAX_ZONE_NAME_LENGTH: Final = 64
 _REGIONS: Final = frozenset(
     {
         "Africa", "America", "Antarctica", "Arctic", "Asia", "Atlantic", "Australia", "Europe",
         "Indian", "Pacific",
     }
 )  # fmt: skip
-_IN_A_SENTENCE: Final = re.compile(
+_UTC_TIMESTAMP: Final = re.compile(
     r"\b(\d{4}-\d\d-\d\d[ T]\d\d:\d\d)(?:(:\d\d)? UTC|:\d\d(?:\.\d{1,6})?Z)\b"
 )
 
 
 @cache
-def _names() -> frozenset[str]:
+def _get_zone_names() -> frozenset[str]:
     return frozenset(available_timezones() - {"Factory"})
 
 
 @cache
-def names_to_choose() -> tuple[str, ...]:
+def get_selectable_zones() -> tuple[str, ...]:
     """Return UTC and the geographic time zones. Legacy and technical names are valid but not offered."""
-    return ("UTC", *sorted(name for name in _names() if name.partition("/")[0] in _REGIONS))
+    return (
+        "UTC",
+        *sorted(name for name in _get_zone_names() if name.partition("/")[0] in _REGIONS),
+    )
 
 
-def zone_named(name: str) -> ZoneInfo | None:
+def find_zone(name: str) -> ZoneInfo | None:
     """Return the time zone with this name, or None."""
-    return ZoneInfo(name) if name in _names() else None
+    return ZoneInfo(name) if name in _get_zone_names() else None
 
 
 def check_zone(name: str) -> None:
     """Model field validator: raise ``ValidationError`` for an unknown time zone."""
-    if name not in _names():
+    if name not in _get_zone_names():
         raise ValidationError("Unknown time zone. Use a name such as Europe/Berlin.")
 
 
-def in_words(timestamp: datetime, *, with_seconds: bool = False) -> str:
+def format_local_time(timestamp: datetime, *, with_seconds: bool = False) -> str:
     """Format a timestamp in the user's time zone, such as ``23 Nov 2026, 15:05 CET``."""
     local = timestamp.astimezone(timezone.get_current_timezone())
     seconds = f":{local:%S}" if with_seconds else ""
-    return f"{local.day} {local:%b %Y, %H:%M}{seconds} {short_name(local)}"
+    return f"{local.day} {local:%b %Y, %H:%M}{seconds} {get_zone_abbreviation(local)}"
 
 
-def short_name(timestamp: datetime) -> str:
+def get_zone_abbreviation(timestamp: datetime) -> str:
     """Return the time zone abbreviation at this timestamp, such as ``CEST`` or ``UTC+04``.
 
     Numeric abbreviations get the prefix ``UTC`` so that they do not look like part of the time.
@@ -62,19 +65,19 @@ def short_name(timestamp: datetime) -> str:
     return f"UTC{name}" if name[0] in "+-" else name
 
 
-def with_own_times(message: str) -> str:
+def localize_timestamps(message: str) -> str:
     """Convert the UTC timestamps in a message to the user's time zone.
 
     Messages are shared by the audit log, the API and all users, so they contain timestamps such as
     ``2026-11-23 14:05 UTC`` or ``2026-11-23T14:05:00Z``.
     """
-    return _IN_A_SENTENCE.sub(_there, message)
+    return _UTC_TIMESTAMP.sub(_localize_match, message)
 
 
-def _there(match: re.Match[str]) -> str:
+def _localize_match(match: re.Match[str]) -> str:
     try:
         timestamp = datetime.fromisoformat(f"{match[1]}{match[2] or ''}").replace(tzinfo=UTC)
-        return in_words(timestamp, with_seconds=bool(match[2]))
+        return format_local_time(timestamp, with_seconds=bool(match[2]))
     except (
         ValueError,
         OverflowError,

@@ -14,14 +14,14 @@ import rfc8785
 
 Json: TypeAlias = "bool | int | float | str | Sequence[Json] | Mapping[str, Json] | None"
 
-LARGEST_INTEGER: Final = 2**53 - 1
+MAX_SAFE_INTEGER: Final = 2**53 - 1
 """JSON parsers may disagree about larger integers (RFC 7493, section 2.2)."""
-DEEPEST: Final = 64
+MAX_DEPTH: Final = 64
 """Maximum nesting depth of a document."""
 _MAX_EVENT_DEPTH: Final = 255
 
 
-class NotCanonical(ValueError):
+class CanonicalizationError(ValueError):
     """A value has no canonical form. ``path`` is its JSON path and ``sentence`` is the reason."""
 
     def __init__(self, path: str, sentence: str) -> None:
@@ -30,7 +30,7 @@ class NotCanonical(ValueError):
         self.sentence = sentence
 
 
-class UnsupportedType(NotCanonical, TypeError):
+class UnsupportedType(CanonicalizationError, TypeError):
     """A value is a float or not a JSON type, or a key is not a string."""
 
 
@@ -40,7 +40,7 @@ def canonical_bytes(value: object) -> bytes:
     Raises:
         NotCanonical: the document is outside the subset, nested too deeply or not valid Unicode.
     """
-    return rfc8785.dumps(_validated(value, "$", 0, is_event=False))
+    return rfc8785.dumps(_validate_value(value, "$", 0, is_event=False))
 
 
 def canonical_event_bytes(value: object) -> bytes:
@@ -52,40 +52,40 @@ def canonical_event_bytes(value: object) -> bytes:
     Raises:
         NotCanonical: the event breaks these rules or those of ``canonical_bytes``.
     """
-    return rfc8785.dumps(_validated(value, "$", 0, is_event=True))
+    return rfc8785.dumps(_validate_value(value, "$", 0, is_event=True))
 
 
-def digest_of(value: object) -> str:
+def canonical_digest(value: object) -> str:
     """Return ``sha256:`` followed by the hex digest of a document's canonical bytes."""
     return f"sha256:{hashlib.sha256(canonical_bytes(value)).hexdigest()}"
 
 
-def _validated(value: object, path: str, depth: int, *, is_event: bool) -> Any:
+def _validate_value(value: object, path: str, depth: int, *, is_event: bool) -> Any:
     """Return a copy of the value that consists of JSON types only."""
-    limit = _MAX_EVENT_DEPTH if is_event else DEEPEST
+    limit = _MAX_EVENT_DEPTH if is_event else MAX_DEPTH
     if depth > limit:
-        raise NotCanonical(path, f"is nested more than {limit} levels deep.")
+        raise CanonicalizationError(path, f"is nested more than {limit} levels deep.")
     if is_event:
-        value = _converted(value)
+        value = _convert_value(value)
     if isinstance(value, dict):
         return {
-            _validated_key(key, path): _validated(
+            _validate_key(key, path): _validate_value(
                 child, f"{path}.{key}", depth + 1, is_event=is_event
             )
             for key, child in value.items()
         }
     if isinstance(value, list):
         return [
-            _validated(child, f"{path}[{index}]", depth + 1, is_event=is_event)
+            _validate_value(child, f"{path}[{index}]", depth + 1, is_event=is_event)
             for index, child in enumerate(value)
         ]
     _check_scalar(value, path)
     if is_event and isinstance(value, str) and "\x00" in value:
-        raise NotCanonical(path, "contains a NUL character, which cannot be recorded.")
+        raise CanonicalizationError(path, "contains a NUL character, which cannot be recorded.")
     return value
 
 
-def _converted(value: object) -> object:
+def _convert_value(value: object) -> object:
     if isinstance(value, Enum):
         value = value.value
     if isinstance(value, UUID):
@@ -93,10 +93,10 @@ def _converted(value: object) -> object:
     return list(value) if type(value) is tuple else value
 
 
-def _validated_key(key: object, path: str) -> str:
+def _validate_key(key: object, path: str) -> str:
     if type(key) is str and key.isascii():
         return key
-    error = NotCanonical if type(key) is str else UnsupportedType
+    error = CanonicalizationError if type(key) is str else UnsupportedType
     raise error(path, f"has the name {key!r}; names must be ASCII text.")
 
 
@@ -106,11 +106,13 @@ def _check_scalar(value: object, path: str) -> None:
             try:
                 value.encode()
             except UnicodeEncodeError:
-                raise NotCanonical(
+                raise CanonicalizationError(
                     path, "is not Unicode text: it holds half a character."
                 ) from None
-        case int() if abs(value) > LARGEST_INTEGER:
-            raise NotCanonical(path, f"is {value}, beyond the integers JSON can carry exactly.")
+        case int() if abs(value) > MAX_SAFE_INTEGER:
+            raise CanonicalizationError(
+                path, f"is {value}, beyond the integers JSON can carry exactly."
+            )
         case None | int():
             pass
         case float():

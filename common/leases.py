@@ -19,12 +19,12 @@ class LeaseLost(Exception):
     """The worker no longer holds the lease: another worker took over, or the work has ended."""
 
 
-def unique_holder(worker: str) -> str:
+def generate_holder_name(worker: str) -> str:
     """Return a holder name, ``<worker>#<random>``, that differs even between two runs of one worker."""
     return f"{worker[:100]}#{secrets.token_hex(6)}"
 
 
-def unleased(now: datetime, expiry_field: str = "lease_until") -> Q:
+def build_unleased_filter(now: datetime, expiry_field: str = "lease_until") -> Q:
     """Return a filter for rows whose lease was released or has expired."""
     return Q(**{expiry_field: None}) | Q(**{f"{expiry_field}__lte": now})
 

@@ -14,7 +14,7 @@ DEFAULT_WAIT: Final = 60.0
 """Seconds that GitHub asks clients to wait when the response gives no time."""
 
 
-def rate_limit_wait(
+def get_rate_limit_delay(
     status: int, headers: Mapping[str, str], body: bytes, *, retry_after: float | None
 ) -> float | None:
     """Return the seconds to wait, or None if the response is not a rate limit.

@@ -1,6 +1,6 @@
 """Audit event types for targets, deployments and findings, with their descriptions."""
 
-from audit.names import EventName
+from audit.recording.event_types import EventName
 
 
 class DeploymentEvent(EventName):
@@ -40,38 +40,42 @@ class DeploymentEvent(EventName):
         "{workload} was checked and references the approved version: {images}.",
         "done",
     )
-    NO_ANSWER = (
+    TARGET_UNAVAILABLE = (
         "deployments.no_answer",
         "The target of the {object} did not respond (attempt {tries}): {why}",
         "error",
     )
-    PUTTING_BACK = (
+    ROLLBACK_STARTED = (
         "deployments.putting_back",
         "The {object} is being rolled back: {why}",
         "rollback",
     )
-    PUT_BACK = "deployments.put_back", "{workload} was rolled back to {images}.", "rollback"
+    WORKLOAD_ROLLED_BACK = (
+        "deployments.put_back",
+        "{workload} was rolled back to {images}.",
+        "rollback",
+    )
     POD_DELETED = (
         "deployments.pod_deleted",
         "Pod {pod} of {workload} was deleted because it blocked the rollback.",
         "rollback",
     )
-    CALLED_OUT = "deployments.called_out", "The webhook for the {object} was sent to {host}."
+    WEBHOOK_SENT = "deployments.called_out", "The webhook for the {object} was sent to {host}."
     WAITING = "deployments.waiting", "The {object} is waiting for a result until {until}."
     REPORTED = (
         "deployments.reported",
         "The executor reported that the {object} {result}. {comment}",
     )
     ATTESTED = "deployments.attested", "{actor} reported that the {object} {result}. {comment}"
-    WORD_ASKED = (
+    VERIFICATION_REQUESTED = (
         "deployments.word_asked",
         "{object} was rolled out and requires manual verification by {until}: {check}.",
     )
-    CHECK_ANSWERED = (
+    VERIFICATION_REPORTED = (
         "deployments.check_answered",
         "{actor} reported a verification result for the {object}: {check} {result}. {comment}",
     )
-    CHECK_HELD = (
+    CHECK_PASSED = (
         "deployments.check_held",
         "A post-deploy check passed for the {object}: {check}. {said}",
         "done",
@@ -79,17 +83,17 @@ class DeploymentEvent(EventName):
     SUCCEEDED = "deployments.succeeded", "The {object} succeeded."
     FAILED = "deployments.failed", "The {object} failed: {why}", "failed"
     ERRORED = "deployments.errored", "The {object} errored: {why}", "errored"
-    WHAT_RUNS_CONFIRMED = (
+    LIVE_STATE_CONFIRMED = (
         "deployments.what_runs_confirmed",
         "{actor} confirmed the live state after a restore. {what}",
     )
-    SEEN_RUNNING = "deployments.seen_running", "The live state of {object} changed: {what}."
-    OUT_OF_SIGHT = (
+    LIVE_STATE_CHANGED = "deployments.seen_running", "The live state of {object} changed: {what}."
+    LIVE_STATE_UNKNOWN = (
         "deployments.out_of_sight",
         "The live state of {object} became unknown: {why}",
         "error",
     )
-    FOUND = "deployments.found", "A finding was opened in {object}: {what}", "not_approved"
+    FINDING_OPENED = "deployments.found", "A finding was opened in {object}: {what}", "not_approved"
     FINDING_CLOSED = (
         "deployments.finding_closed",
         "A finding in {object} was resolved. {why} Finding: {what}",
@@ -99,7 +103,7 @@ class DeploymentEvent(EventName):
         "deployments.finding_accepted",
         "{actor} accepted the risk of a finding in {object}: {what} {reason}",
     )
-    NO_LONGER_ACCEPTED = (
+    ACCEPTANCE_EXPIRED = (
         "deployments.no_longer_accepted",
         "The risk acceptance for a finding in {object} expired: {what}",
         "not_approved",

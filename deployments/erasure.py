@@ -1,14 +1,14 @@
 """Erase the comments that a user wrote when reporting deployment results."""
 
 from audit.models import Event
-from audit.privacy.erasers import Erased
-from audit.sentences import ERASED
+from audit.privacy.erasers import ErasureResult
+from audit.reading.descriptions import ERASED
 from catalog.models import User
 from deployments.audit_events import DeploymentEvent
-from deployments.models import Deployment, DeploymentStep, StepVerb
+from deployments.models import Deployment, DeploymentStep, StepType
 
 
-def erase(user: User) -> Erased:
+def erase(user: User) -> ErasureResult:
     """Erase the user's comments and keep the results."""
     events = Event.objects.filter(
         actor=user.pseudonym, type=str(DeploymentEvent.ATTESTED)
@@ -17,7 +17,7 @@ def erase(user: User) -> Erased:
     # erasure.
     attested = [event for event in events if type(event) is int]
     deployments = Deployment.objects.filter(pk__in=attested)
-    steps = DeploymentStep.objects.filter(deployment__in=deployments, verb=StepVerb.ATTEST)
+    steps = DeploymentStep.objects.filter(deployment__in=deployments, verb=StepType.ATTEST)
     erased_count = steps.exclude(sentence=ERASED).update(sentence=ERASED)
     deployments.exclude(reason="").update(reason=ERASED)
-    return Erased({"attestations": erased_count})
+    return ErasureResult({"attestations": erased_count})

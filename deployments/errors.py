@@ -1,27 +1,27 @@
 """Domain errors for targets and deployments."""
 
-from catalog.errors import InvalidInput, NotPermitted, WrongMoment
+from catalog.errors import InvalidInput, InvalidState, NotPermitted
 
 
-class TargetRefused(InvalidInput):
+class InvalidTarget(InvalidInput):
     """The target, binding or cluster is invalid."""
 
     code = "target_refused"
 
 
-class BeingCarriedOut(WrongMoment):
+class DeploymentInProgress(InvalidState):
     """The target cannot change while a deployment is using it."""
 
     code = "being_carried_out"
 
 
-class NotWaiting(WrongMoment):
+class NotAwaitingResult(InvalidState):
     """The deployment is not waiting for a result, or has already received one."""
 
     code = "not_waiting"
 
 
-class CallbackRefused(NotPermitted):
+class InvalidCallbackToken(NotPermitted):
     """The callback token does not belong to this deployment."""
 
     code = "callback_refused"

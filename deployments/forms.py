@@ -7,39 +7,40 @@ from django import forms
 from django.contrib.postgres.forms import SimpleArrayField
 from django.db.models import QuerySet
 
-from catalog.forms.belonging import belongs_to
+from catalog.forms.conditional_fields import show_field_when
 from catalog.forms.moments import MomentField
 from catalog.models import Artifact, Project
 from catalog.templatetags.ui import duration
-from deployments.actions.accept_finding import LONGEST_REASON
+from deployments.actions.accept_finding import MAX_REASON_LENGTH
 from deployments.clients.serving import ServingMode
-from deployments.executors.fields import PLAIN_TEXT
+from deployments.executors.fields import PLAIN_TEXT_ATTRS
 from deployments.executors.kubernetes.workloads import WORKLOADS
-from deployments.executors.registry import known_executors, target_fields
-from deployments.lineage.states import LONGEST
-from deployments.results import LONGEST_COMMENT, Result
+from deployments.executors.registry import get_executors, target_fields
+from deployments.lifecycle.results import MAX_COMMENT_LENGTH
+from deployments.lineage.dataset_versions import MAX_QUERY_LENGTH
+from deployments.states import Result
 from models_registry.models import FindingState
 from models_registry.models.finding import FindingQuerySet
 
-RESTRICTED: Final = (
+RESTRICTED_SECURITY_CONTEXT: Final = (
     '{"runAsNonRoot": true, "allowPrivilegeEscalation": false, "capabilities": {"drop": ["ALL"]}, '
     '"seccompProfile": {"type": "RuntimeDefault"}}'
 )
 """The security context that the "restricted" Pod Security Standard requires."""
 
 
-class DataForm(forms.Form):
+class DatasetSearchForm(forms.Form):
     """Search for a dataset."""
 
     q = forms.CharField(
         required=False,
-        max_length=LONGEST,
+        max_length=MAX_QUERY_LENGTH,
         label="Dataset name or digest",
-        widget=forms.TextInput(attrs=PLAIN_TEXT),
+        widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
     )
 
 
-class FindingsForm(forms.Form):
+class FindingFilterForm(forms.Form):
     """Filter the list of findings."""
 
     project = forms.ModelChoiceField(
@@ -55,7 +56,7 @@ class FindingsForm(forms.Form):
         if isinstance(field, forms.ModelChoiceField):
             field.queryset = visible.order_by("name")
 
-    def among(self, findings: FindingQuerySet) -> FindingQuerySet:
+    def filter_findings(self, findings: FindingQuerySet) -> FindingQuerySet:
         """Return the matching findings, or none if the filter is invalid."""
         if not self.is_valid():
             return findings.none()
@@ -71,11 +72,11 @@ class ReasonForm(forms.Form):
     """The reason for a request."""
 
     reason = forms.CharField(
-        max_length=LONGEST_REASON, label="Reason", widget=forms.Textarea(attrs={"rows": 2})
+        max_length=MAX_REASON_LENGTH, label="Reason", widget=forms.Textarea(attrs={"rows": 2})
     )
 
 
-class AcceptForm(ReasonForm):
+class AcceptRiskForm(ReasonForm):
     """Accept the risk of a finding, optionally until a date."""
 
     until = MomentField(
@@ -90,7 +91,7 @@ class TargetForm(forms.Form):
 
     executor = forms.ChoiceField(
         choices=lambda: [
-            (each.kind, f"{each.title}: {each.help}") for each in known_executors().values()
+            (each.kind, f"{each.title}: {each.help}") for each in get_executors().values()
         ],
         label="Executor",
         help_text="Only the fields of the selected executor are saved.",
@@ -105,31 +106,29 @@ class TargetForm(forms.Form):
         super().__init__(data, **options)
         for name, field in target_fields().items():
             titles = " or ".join(
-                executor.title
-                for executor in known_executors().values()
-                if field in executor.fields
+                executor.title for executor in get_executors().values() if field in executor.fields
             )
             self.fields[name] = field.on_form(f"{titles}: {field.help}" if field.help else titles)
             kinds = [
-                executor.kind for executor in known_executors().values() if field in executor.fields
+                executor.kind for executor in get_executors().values() if field in executor.fields
             ]
-            belongs_to(self.fields[name], "executor", kinds, is_needed=bool(field.missing))
+            show_field_when(self.fields[name], "executor", kinds, is_needed=bool(field.missing))
         defaults = ", ".join(
             f"{executor.title} {duration(executor.usual_seconds)}"
-            for executor in known_executors().values()
+            for executor in get_executors().values()
         )
         self.fields["timeout_seconds"].help_text = f"Leave empty to use the default: {defaults}."
         self.order_fields(["executor", *target_fields()])
 
 
-class _PerhapsJSON(forms.JSONField):
+class _OptionalJSONField(forms.JSONField):
     """A JSON field that displays an empty value as blank instead of ``null``."""
 
     def prepare_value(self, value: Any) -> Any:
         return "" if value is None else super().prepare_value(value)
 
 
-_FIELDS_OF: Final = {
+_FIELDS_BY_KIND: Final = {
     "Deployment": ("container", "security_context"),
     "InferenceService": (
         "model_format", "runtime", "serving_mode", "canary_percents", "canary_hold_seconds",
@@ -151,13 +150,13 @@ class BindingForm(forms.Form):
     workload = forms.CharField(
         max_length=63,
         help_text="The workload's name in the cluster.",
-        widget=forms.TextInput(attrs=PLAIN_TEXT),
+        widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
     )
     container = forms.CharField(
         required=False,
         max_length=63,
         help_text="The container that runs the image.",
-        widget=forms.TextInput(attrs=PLAIN_TEXT),
+        widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
     )
     replicas = forms.IntegerField(
         required=False,
@@ -173,13 +172,13 @@ class BindingForm(forms.Form):
         label="Take ownership from another field manager",
         help_text="Select this if the workload was created with kubectl or Helm.",
     )
-    security_context = _PerhapsJSON(
+    security_context = _OptionalJSONField(
         required=False,
         help_text=(
             "The container's security context, as JSON. The “restricted” Pod Security Standard "
-            f"requires {RESTRICTED}"
+            f"requires {RESTRICTED_SECURITY_CONTEXT}"
         ),
-        widget=forms.Textarea(attrs={**PLAIN_TEXT, "rows": 2}),
+        widget=forms.Textarea(attrs={**PLAIN_TEXT_ATTRS, "rows": 2}),
     )
     model_format = forms.CharField(
         required=False,
@@ -188,14 +187,14 @@ class BindingForm(forms.Form):
             "The KServe model format, such as sklearn. Leave empty to derive it from the model's "
             "flavors."
         ),
-        widget=forms.TextInput(attrs=PLAIN_TEXT),
+        widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
     )
     runtime = forms.CharField(
         required=False,
         max_length=63,
         label="Serving runtime",
         help_text="Leave empty to let KServe select a runtime for the format.",
-        widget=forms.TextInput(attrs=PLAIN_TEXT),
+        widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
     )
     serving_mode = forms.ChoiceField(
         required=False,
@@ -222,9 +221,9 @@ class BindingForm(forms.Form):
         self, data: Any = None, *, artifacts: Iterable[Artifact] = (), **options: Any
     ) -> None:
         super().__init__(data, **options)
-        for kind, names in _FIELDS_OF.items():
+        for kind, names in _FIELDS_BY_KIND.items():
             for name in names:
-                belongs_to(
+                show_field_when(
                     self.fields[name], "workload_kind", [kind], is_needed=name == "container"
                 )
         field = self.fields["artifact"]
@@ -235,14 +234,14 @@ class BindingForm(forms.Form):
             ]
 
 
-class AttestForm(forms.Form):
+class ReportResultForm(forms.Form):
     """Report the result of a manual deployment or manual verification."""
 
     step = forms.IntegerField(required=False, widget=forms.HiddenInput)
     result = forms.ChoiceField(choices=Result, widget=forms.RadioSelect)
     comment = forms.CharField(
         required=False,
-        max_length=LONGEST_COMMENT,
+        max_length=MAX_COMMENT_LENGTH,
         widget=forms.Textarea(attrs={"rows": 2}),
         help_text="Describe what you did. Required for a failure.",
     )

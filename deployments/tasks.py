@@ -6,89 +6,91 @@ from typing import Any
 from celery import shared_task
 from django.db.models import Q
 
-from audit.origin import Origin, coming_from
+from audit.recording.origin import Origin, use_origin
 from catalog.models import Environment
-from catalog.nudges import nudge as enqueue_task
-from catalog.workers.outside_calls import call_outside
-from deployments.actions.give_up_waiting import give_up_waiting
-from deployments.actions.judge_what_runs import judge_what_runs
-from deployments.carry_out import carry_out as carry_out_change_request
-from deployments.dry_run import dry_run as dry_run_of_change_request
-from deployments.executors.work import lease_end
-from deployments.models import Deployment, TargetTest
-from deployments.queue import (
-    TAKE_BACK,
+from catalog.workers.enqueue import enqueue_task
+from catalog.workers.external_calls import run_external_call
+from deployments.actions.recheck_gates import recheck_gates
+from deployments.actions.time_out_deployment import time_out_deployment
+from deployments.executors.work import get_lease_expiry
+from deployments.lifecycle.queue import (
+    AUTO_ROLLBACK_TASK,
     due_dry_runs,
-    ever_put,
-    forgotten,
-    nudge,
-    nudge_to_take_back,
+    enqueue_auto_rollback,
+    enqueue_deployment,
+    find_environments_with_version,
+    find_unclaimed_requests,
 )
+from deployments.models import Deployment, TargetTest
+from deployments.runner.auto_rollback import submit_auto_rollback
+from deployments.runner.deploy import run_deployment as carry_out_change_request
+from deployments.runner.dry_run import dry_run as dry_run_of_change_request
 from deployments.runner.endpoints import deployment_endpoint, target_endpoint
-from deployments.taking_back import take_back_what_failed
-from deployments.testing import TEST, answer_test
-from releases.queue import CARRY_OUT, DRY_RUN, JUDGE_VERSION, nudge_dry_run
+from deployments.targets.connection_test import CONNECTION_TEST_TASK, run_pending_test
+from releases.changes.queue import DEPLOY_TASK, DRY_RUN_TASK, RECHECK_VERSION_TASK, enqueue_dry_run
 
 
-@shared_task(name=CARRY_OUT, bind=True, acks_late=True)
-def carry_out(self: Any, number: int) -> None:
+@shared_task(name=DEPLOY_TASK, bind=True, acks_late=True)
+def deploy(self: Any, number: int) -> None:
     """Start or continue a change request's deployment. Duplicate and late messages are harmless."""
     turn = partial(carry_out_change_request, worker=self.request.hostname or "worker")
-    call_outside(deployment_endpoint(number), turn, number)
+    run_external_call(deployment_endpoint(number), turn, number)
 
 
-@shared_task(name=DRY_RUN, soft_time_limit=90)
+@shared_task(name=DRY_RUN_TASK, soft_time_limit=90)
 def dry_run(number: int) -> None:
     """Run a change request's dry run if it is due."""
     endpoint = target_endpoint(Q(environment__change_requests=number))
-    call_outside(endpoint, dry_run_of_change_request, number)
+    run_external_call(endpoint, dry_run_of_change_request, number)
 
 
-@shared_task(name=TEST, soft_time_limit=90)
-def answer_target_test(target_id: int) -> None:
+@shared_task(name=CONNECTION_TEST_TASK, soft_time_limit=90)
+def run_connection_test_task(target_id: int) -> None:
     """Run a target's pending connection test."""
     # A test also probes the hosts of the target's checks, so it must not count against the target's limit.
-    call_outside(f"test:{target_endpoint(Q(pk=target_id))}", answer_test, target_id)
+    run_external_call(f"test:{target_endpoint(Q(pk=target_id))}", run_pending_test, target_id)
 
 
-@shared_task(name=TAKE_BACK, soft_time_limit=60)
-def take_back(deployment_id: int) -> None:
+@shared_task(name=AUTO_ROLLBACK_TASK, soft_time_limit=60)
+def auto_rollback(deployment_id: int) -> None:
     """Submit the automatic rollback request for a deployment that failed verification."""
-    with coming_from(Origin("worker")):
-        take_back_what_failed(deployment_id)
+    with use_origin(Origin("worker")):
+        submit_auto_rollback(deployment_id)
 
 
-@shared_task(name=JUDGE_VERSION, soft_time_limit=60)
-def judge_version(artifact_version_id: int) -> None:
+@shared_task(name=RECHECK_VERSION_TASK, soft_time_limit=60)
+def recheck_version_gates(artifact_version_id: int) -> None:
     """Re-evaluate the gates in every environment to which the version has been deployed."""
-    with coming_from(Origin("worker")):
-        for environment_id in ever_put(artifact_version_id):
-            judge_what_runs(environment_id)
+    with use_origin(Origin("worker")):
+        for environment_id in find_environments_with_version(artifact_version_id):
+            recheck_gates(environment_id)
 
 
 @shared_task(name="deployments.judge_everything", soft_time_limit=1500)
-def judge_everything() -> None:
+def recheck_all_gates() -> None:
     """Re-evaluate the gates in all environments, to catch expired waivers and lost messages."""
-    with coming_from(Origin("worker")):
+    with use_origin(Origin("worker")):
         for environment_id in Environment.objects.in_use().values_list("pk", flat=True):
-            judge_what_runs(environment_id)
+            recheck_gates(environment_id)
 
 
 @shared_task(name="deployments.sweep", soft_time_limit=60)
 def sweep() -> None:
     """Recover stalled work: lost messages, expired leases, due retries and overdue results."""
-    with coming_from(Origin("worker")):
+    with use_origin(Origin("worker")):
         # A live worker renews its lease within this time.
-        Deployment.objects.from_a_later_clock().update(lease_until=lease_end(), try_again_at=None)
-        for number in forgotten():
-            nudge(number)
+        Deployment.objects.from_a_later_clock().update(
+            lease_until=get_lease_expiry(), try_again_at=None
+        )
+        for number in find_unclaimed_requests():
+            enqueue_deployment(number)
         for number in due_dry_runs():
-            nudge_dry_run(number)
+            enqueue_dry_run(number)
         for deployment_id in Deployment.objects.filter(is_to_take_back=True).values_list(
             "pk", flat=True
         ):
-            nudge_to_take_back(deployment_id)
+            enqueue_auto_rollback(deployment_id)
         for target_id in TargetTest.objects.forgotten().values_list("pk", flat=True):
-            enqueue_task(TEST, target_id)
+            enqueue_task(CONNECTION_TEST_TASK, target_id)
         for deployment_id in Deployment.objects.overdue().values_list("pk", flat=True):
-            give_up_waiting(deployment_id)
+            time_out_deployment(deployment_id)

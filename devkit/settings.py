@@ -4,15 +4,15 @@ import os
 
 from django.core.exceptions import ImproperlyConfigured
 
-from devkit.launcher.environment import current_layout, read
-from devkit.launcher.layout import typed
+from devkit.launcher.environment import current_layout, read_env_file
+from devkit.launcher.layout import format_command
 
 # Management commands read the URLs of the running services from this file.
-for _name, _value in read(current_layout().environment).items():
+for _name, _value in read_env_file(current_layout().environment).items():
     os.environ.setdefault(_name, _value)
 if "SECRET_KEY" not in os.environ and "SECRET_KEY_FILE" not in os.environ:
     raise ImproperlyConfigured(
-        f"The local services have not been set up. Start them with:  {typed('run')}"
+        f"The local services have not been set up. Start them with:  {format_command('run')}"
     )
 
 from portal.settings.base import *  # noqa: E402 -- reads the variables set above

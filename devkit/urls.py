@@ -2,7 +2,7 @@
 
 from django.urls import path
 
-from devkit.mailbox.page import MailboxPage
+from devkit.mailbox.views import MailboxPage
 from portal.urls import handler500 as handler500
 from portal.urls import urlpatterns as gatehouse_urlpatterns
 

@@ -1,6 +1,6 @@
 """Audit events for models, registries and retraining."""
 
-from audit.names import EventName
+from audit.recording.event_types import EventName
 
 
 class ModelEvent(EventName):

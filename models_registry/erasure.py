@@ -5,10 +5,10 @@ from typing import Any
 from django.db.models import Q, TextField
 from django.db.models.functions import Cast, Lower
 
-from audit.privacy.erasers import Erased
-from audit.privacy.taking import take_field
-from audit.sentences import ERASED
-from catalog.erasure import names_of
+from audit.privacy.deletion import delete_field_values
+from audit.privacy.erasers import ErasureResult
+from audit.reading.descriptions import ERASED
+from catalog.erasure import get_author_names
 from catalog.models import User
 from models_registry.audit_events import ModelEvent
 from models_registry.models import Finding, ModelVersion, RetrainingRequest
@@ -16,7 +16,7 @@ from models_registry.models import Finding, ModelVersion, RetrainingRequest
 _ROLES = ("trained_by", "registered_by")
 
 
-def erase(person: User) -> Erased:
+def erase(person: User) -> ErasureResult:
     """Erase the user's comments and reasons, and pseudonymize their name in model versions.
 
     Findings and requests are kept. Later imports contain the name again unless it is also erased in
@@ -24,26 +24,28 @@ def erase(person: User) -> Erased:
     """
     resolved = Finding.objects.filter(settled_by=person).exclude(comment="")
     comments = resolved.update(comment=ERASED)
-    erased = Erased({"comments": comments, "models": 0, "reasons": _reasons_of(person)})
-    names = names_of(person)
-    for version in _perhaps_made_by(names):
-        changed = _renamed(version, names, person.pseudonym)
+    erased = ErasureResult(
+        {"comments": comments, "models": 0, "reasons": _erase_retraining_reasons(person)}
+    )
+    names = get_author_names(person)
+    for version in _find_candidate_versions(names):
+        changed = _pseudonymize(version, names, person.pseudonym)
         if changed:
             version.save(update_fields=changed)
             erased.counts["models"] += 1
         for role in set(changed).intersection(_ROLES):
             event_name = str(ModelEvent.VERSION_TAKEN_IN)
-            erased.taken += take_field(version.audit_stream, event_name, role)
+            erased.taken += delete_field_values(version.audit_stream, event_name, role)
     return erased
 
 
-def _reasons_of(person: User) -> int:
+def _erase_retraining_reasons(person: User) -> int:
     requests = RetrainingRequest.objects.filter(requested_by=person)
     requests.exclude(override="").update(override=ERASED)
     return requests.exclude(reason=ERASED).update(reason=ERASED)
 
 
-def _perhaps_made_by(names: set[str]) -> list[ModelVersion]:
+def _find_candidate_versions(names: set[str]) -> list[ModelVersion]:
     rows = ModelVersion.objects.annotate(
         trainer=Lower("trained_by"),
         registrar=Lower("registered_by"),
@@ -55,7 +57,7 @@ def _perhaps_made_by(names: set[str]) -> list[ModelVersion]:
     return list(rows.filter(condition).order_by("pk")) if names else []
 
 
-def _renamed(version: ModelVersion, names: set[str], pseudonym: str) -> list[str]:
+def _pseudonymize(version: ModelVersion, names: set[str], pseudonym: str) -> list[str]:
     """Replace the user's names with the pseudonym and return the changed fields."""
     changed = [role for role in _ROLES if getattr(version, role).casefold() in names]
     for role in changed:

@@ -1,21 +1,21 @@
 """Exceptions raised by the model registry app."""
 
-from catalog.errors import Conflict, InvalidInput, NotFound, NotPermitted, WrongMoment
+from catalog.errors import Conflict, InvalidInput, InvalidState, NotFound, NotPermitted
 
 
-class RegistryUnfit(InvalidInput):
+class InvalidRegistry(InvalidInput):
     """The registry settings are invalid."""
 
     code = "registry_unfit"
 
 
-class AlreadySettled(WrongMoment):
+class FindingAlreadyResolved(InvalidState):
     """The finding is already resolved."""
 
     code = "already_settled"
 
 
-class RegistryPaused(WrongMoment):
+class RegistryPaused(InvalidState):
     """The registry is disabled and cannot be synced."""
 
     code = "registry_paused"
@@ -27,37 +27,37 @@ class UnknownWebhook(NotFound):
     code = "unknown_webhook"
 
 
-class WebhookRefused(NotPermitted):
+class WebhookRejected(NotPermitted):
     """The delivery is malformed, incorrectly signed or too old."""
 
     code = "webhook_refused"
 
 
-class TriggerUnfit(InvalidInput):
+class InvalidTrigger(InvalidInput):
     """The trigger settings are invalid."""
 
     code = "trigger_unfit"
 
 
-class NoTrigger(WrongMoment):
+class NoTrigger(InvalidState):
     """The model has no enabled retraining trigger."""
 
     code = "no_trigger"
 
 
-class AlreadyAsked(Conflict):
+class RetrainingAlreadyRequested(Conflict):
     """The model has an open retraining request."""
 
     code = "already_asked"
 
 
-class CoolingDown(WrongMoment):
+class CooldownActive(InvalidState):
     """The model's retraining cooldown has not ended."""
 
     code = "cooling_down"
 
 
-class NotNow(WrongMoment):
+class InvalidRetrainingState(InvalidState):
     """The operation is not allowed in the request's current state."""
 
     code = "retraining_not_now"

@@ -4,9 +4,9 @@ from typing import Any, Final
 
 from django import forms
 
-from models_registry.actions.settle_finding import LONGEST_COMMENT
+from models_registry.actions.resolve_finding import MAX_COMMENT_LENGTH
 from models_registry.models import Finding, RetrainingTrigger, TriggerKind
-from models_registry.retraining_rules import LONGEST_TEXT
+from models_registry.retraining.rules import MAX_TEXT_LENGTH
 
 HOUR: Final = 3600
 PLAIN_TEXT: Final = {"autocapitalize": "off", "spellcheck": "false"}
@@ -55,11 +55,11 @@ class NewRegistryForm(RegistryForm):
     field_order = ("name", "tracking_url", "name_pattern", "credentials", "webhook_secret")
 
 
-class SettleForm(forms.Form):
+class ResolveFindingForm(forms.Form):
     """Resolves a finding. Field IDs include the finding ID because a page has several of these forms."""
 
     comment = forms.CharField(
-        max_length=LONGEST_COMMENT,
+        max_length=MAX_COMMENT_LENGTH,
         label="Resolution",
         widget=forms.Textarea(attrs={"rows": 3}),
     )
@@ -72,41 +72,41 @@ class ModelFilter(forms.Form):
     q = forms.CharField(required=False, label="Name starts with", max_length=200)
 
 
-class AskForm(forms.Form):
+class RetrainingRequestForm(forms.Form):
     reason = forms.CharField(
-        max_length=LONGEST_TEXT,
+        max_length=MAX_TEXT_LENGTH,
         label="Reason",
         help_text="For example, data drift in a segment. Recorded in the audit log.",
         widget=forms.Textarea(attrs={"rows": 3}),
     )
     override = forms.CharField(
         required=False,
-        max_length=LONGEST_TEXT,
+        max_length=MAX_TEXT_LENGTH,
         label="Reason for overriding the cooldown",
         help_text="Only project administrators can override the cooldown.",
         widget=forms.Textarea(attrs={"rows": 2}),
     )
 
-    def __init__(self, *args: Any, is_hot: bool = True, **options: Any) -> None:
+    def __init__(self, *args: Any, in_cooldown: bool = True, **options: Any) -> None:
         super().__init__(*args, **options)
-        if not is_hot:
+        if not in_cooldown:
             del self.fields["override"]
 
 
 class WithdrawForm(forms.Form):
     comment = forms.CharField(
-        max_length=LONGEST_TEXT, label="Reason", widget=forms.Textarea(attrs={"rows": 3})
+        max_length=MAX_TEXT_LENGTH, label="Reason", widget=forms.Textarea(attrs={"rows": 3})
     )
 
 
-class ClearForm(forms.Form):
+class VerifyStartForm(forms.Form):
     has_begun = forms.ChoiceField(
         label="Run status",
         choices=[("yes", "The run started"), ("no", "The run did not start (trigger it again)")],
         widget=forms.RadioSelect,
     )
     comment = forms.CharField(
-        max_length=LONGEST_TEXT,
+        max_length=MAX_TEXT_LENGTH,
         label="What you checked",
         widget=forms.Textarea(attrs={"rows": 2}),
     )
@@ -157,7 +157,7 @@ class TriggerForm(forms.Form):
     is_active = forms.BooleanField(required=False, initial=True, label="Enabled")
 
     @staticmethod
-    def initial_of(trigger: RetrainingTrigger | None) -> dict[str, Any]:
+    def get_initial_data(trigger: RetrainingTrigger | None) -> dict[str, Any]:
         """Return the initial form data for a trigger."""
         if trigger is None:
             return {}

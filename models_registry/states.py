@@ -30,7 +30,7 @@ class RetrainingState(TextChoices):
     WITHDRAWN = "withdrawn", "Withdrawn"
 
 
-class RetrainingVerb(TextChoices):
+class RetrainingTransition(TextChoices):
     """The transitions of a retraining request."""
 
     CALL_AGAIN = "call_again", "retry"
@@ -43,12 +43,12 @@ class RetrainingVerb(TextChoices):
     WITHDRAW = "withdraw", "withdraw"
 
 
-_S, _V = RetrainingState, RetrainingVerb
+_S, _V = RetrainingState, RetrainingTransition
 
-OPEN: Final = (_S.REQUESTED, _S.UNCLEAR, _S.TRIGGERED, _S.RUNNING)
+OPEN_STATES: Final = (_S.REQUESTED, _S.UNCLEAR, _S.TRIGGERED, _S.RUNNING)
 """A model has at most one request in these states."""
 
-TRANSITIONS: Final[dict[tuple[RetrainingState, RetrainingVerb], RetrainingState]] = {
+TRANSITIONS: Final[dict[tuple[RetrainingState, RetrainingTransition], RetrainingState]] = {
     (_S.REQUESTED, _V.TRIGGER): _S.TRIGGERED,
     (_S.REQUESTED, _V.DOUBT): _S.UNCLEAR,
     (_S.UNCLEAR, _V.TRIGGER): _S.TRIGGERED,
@@ -57,12 +57,14 @@ TRANSITIONS: Final[dict[tuple[RetrainingState, RetrainingVerb], RetrainingState]
     (_S.REQUESTED, _V.FAIL): _S.FAILED,
     (_S.TRIGGERED, _V.FAIL): _S.FAILED,
     (_S.RUNNING, _V.FAIL): _S.FAILED,
-    **{(state, _V.RETURN): _S.RETURNED for state in (*OPEN, _S.FAILED, _S.EXPIRED)},
-    **{(state, _V.EXPIRE): _S.EXPIRED for state in OPEN},
-    **{(state, _V.WITHDRAW): _S.WITHDRAWN for state in OPEN},
+    **{(state, _V.RETURN): _S.RETURNED for state in (*OPEN_STATES, _S.FAILED, _S.EXPIRED)},
+    **{(state, _V.EXPIRE): _S.EXPIRED for state in OPEN_STATES},
+    **{(state, _V.WITHDRAW): _S.WITHDRAWN for state in OPEN_STATES},
 }
 
 
-def after(state: str, transition: RetrainingVerb) -> RetrainingState | None:
+def get_next_retraining_state(
+    state: str, transition: RetrainingTransition
+) -> RetrainingState | None:
     """Return the next state, or None if the transition is not allowed."""
     return TRANSITIONS.get((RetrainingState(state), transition))

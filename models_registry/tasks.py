@@ -2,27 +2,27 @@
 
 from celery import shared_task
 
-from audit.origin import Origin, coming_from
-from catalog.models import the_portal
-from catalog.workers.outside_calls import call_outside
-from models_registry import last_look, retraining, work
+from audit.recording.origin import Origin, use_origin
+from catalog.models import get_system_user
+from catalog.workers.external_calls import run_external_call
 from models_registry.actions.expire_retraining import expire_retraining
-from models_registry.actions.forget_deliveries import forget_deliveries
+from models_registry.actions.purge_deliveries import purge_deliveries
 from models_registry.models import AliasOrder, Hint, ModelVersion, Registry, RetrainingRequest
-from models_registry.queue import (
+from models_registry.sync.queue import (
     CONFIRM,
-    LOOK_AT_HINTS,
+    PROCESS_RETRAINING,
     READ_FILES,
-    SEE_TO_RETRAINING,
     SET_ALIASES,
     SYNC,
-    nudge_alias_orders,
-    nudge_confirmation,
-    nudge_files,
-    nudge_hints,
-    nudge_retraining,
-    nudge_sync,
+    SYNC_HINTED_MODELS,
+    enqueue_alias_orders,
+    enqueue_file_scan,
+    enqueue_hint_sync,
+    enqueue_registry_sync,
+    enqueue_retraining,
+    enqueue_version_check,
 )
+from models_registry.workers import pre_deployment_check, registry_sync, retraining_runs
 
 REGISTRIES = "registries"
 """All registries share one limit on background jobs, so they leave room for deployments."""
@@ -31,69 +31,71 @@ REGISTRIES = "registries"
 @shared_task(name=SYNC)
 def sync(registry_id: int) -> None:
     """Sync a registry. The lease makes duplicate messages harmless."""
-    call_outside(REGISTRIES, work.sync, registry_id)
+    run_external_call(REGISTRIES, registry_sync.sync, registry_id)
 
 
-@shared_task(name=LOOK_AT_HINTS)
-def look_at_hints(registry_id: int) -> None:
+@shared_task(name=SYNC_HINTED_MODELS)
+def sync_hinted_models(registry_id: int) -> None:
     """Sync the models that webhooks reported."""
-    call_outside(REGISTRIES, work.look_at_hints, registry_id)
+    run_external_call(REGISTRIES, registry_sync.process_hints, registry_id)
 
 
 @shared_task(name=CONFIRM)
 def confirm(version_id: int) -> None:
     """Recheck a version that did not match MLflow."""
-    call_outside(
-        REGISTRIES, lambda pk: last_look.confirm(ModelVersion.objects.filter(pk=pk)), version_id
+    run_external_call(
+        REGISTRIES,
+        lambda pk: pre_deployment_check.verify_model_versions(ModelVersion.objects.filter(pk=pk)),
+        version_id,
     )
 
 
 @shared_task(name=READ_FILES)
 def read_files(registry_id: int) -> None:
     """Read the files of a batch of versions to complete their import."""
-    call_outside(REGISTRIES, work.read_some_files, registry_id)
+    run_external_call(REGISTRIES, registry_sync.read_file_batch, registry_id)
 
 
 @shared_task(name=SET_ALIASES)
 def set_aliases(registry_id: int) -> None:
     """Apply the pending alias updates."""
-    call_outside(REGISTRIES, work.set_waiting_aliases, registry_id)
+    run_external_call(REGISTRIES, registry_sync.set_waiting_aliases, registry_id)
 
 
-@shared_task(name=SEE_TO_RETRAINING)
-def see_to_retraining(request_id: int) -> None:
+@shared_task(name=PROCESS_RETRAINING)
+def process_retraining(request_id: int) -> None:
     """Process a retraining request. The lease makes duplicate messages harmless."""
-    call_outside("retraining", retraining.see_to, request_id)
+    run_external_call("retraining", retraining_runs.process_retraining_request, request_id)
 
 
 @shared_task(name="models_registry.sweep_retraining", soft_time_limit=60)
 def sweep_retraining() -> None:
     """Expire overdue retraining requests and enqueue due ones."""
-    with coming_from(Origin("worker")):
+    with use_origin(Origin("worker")):
         for request_id in RetrainingRequest.objects.overdue().values_list("pk", flat=True):
-            expire_retraining(request_id, by=the_portal())
+            expire_retraining(request_id, by=get_system_user())
         for request_id in RetrainingRequest.objects.waiting().values_list("pk", flat=True):
-            nudge_retraining(request_id)
+            enqueue_retraining(request_id)
 
 
 @shared_task(name="models_registry.sweep", soft_time_limit=60)
 def sweep() -> None:
     """Enqueue due syncs, retries and work whose message was lost."""
     for registry_id in Registry.objects.due().values_list("pk", flat=True):
-        nudge_sync(registry_id)
+        enqueue_registry_sync(registry_id)
     active = Registry.objects.read().values("pk")
     for registry_id in set(
         Hint.objects.filter(registry__in=active).values_list("registry_id", flat=True)
     ):
-        nudge_hints(registry_id)
+        enqueue_hint_sync(registry_id)
     waiting = ModelVersion.objects.waiting_for_files().filter(model__registry__in=active)
     for registry_id in set(waiting.values_list("model__registry_id", flat=True)):
-        nudge_files(registry_id)
+        enqueue_file_scan(registry_id)
     for registry_id in set(
         AliasOrder.objects.waiting().values_list("model__registry_id", flat=True)
     ):
-        nudge_alias_orders(registry_id)
+        enqueue_alias_orders(registry_id)
     mismatched = ModelVersion.objects.in_doubt().filter(model__registry__in=active)
     for version_id in mismatched.order_by("confirmed_at").values_list("pk", flat=True)[:20]:
-        nudge_confirmation(version_id)
-    forget_deliveries()
+        enqueue_version_check(version_id)
+    purge_deliveries()

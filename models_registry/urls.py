@@ -14,15 +14,19 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path(f"{PROJECT}models/", models.ModelsPage.as_view(), name="models"),
     path("models/<int:pk>/", models.ModelPage.as_view(), name="model"),
     path("model-versions/<int:pk>/", models.ModelVersionPage.as_view(), name="version"),
-    path("model-findings/<int:pk>/settle/", models.SettleFinding.as_view(), name="settle-finding"),
+    path(
+        "model-findings/<int:pk>/settle/",
+        models.ResolveFindingPage.as_view(),
+        name="settle-finding",
+    ),
     path(f"{PROJECT}new-model-registry/", registries.NewRegistry.as_view(), name="new-registry"),
     path(REGISTRY, registries.RegistryPage.as_view(), name="registry"),
-    path(f"{REGISTRY}live/", registries.SyncLive.as_view(), name="registry-live"),
+    path(f"{REGISTRY}live/", registries.SyncStatusFragment.as_view(), name="registry-live"),
     path(f"{REGISTRY}sync/", registries.SyncNow.as_view(), name="sync-now"),
     path(f"{REGISTRY}edit/", registries.EditRegistry.as_view(), name="edit-registry"),
     path(
         "models/<int:pk>/ask-for-retraining/",
-        retraining.AskForRetraining.as_view(),
+        retraining.RequestRetrainingPage.as_view(),
         name="ask-for-retraining",
     ),
     path(
@@ -36,11 +40,17 @@ urlpatterns: list[URLPattern | URLResolver] = [
         name="project-trigger",
     ),
     path(RETRAINING, retraining.RetrainingPage.as_view(), name="retraining"),
-    path(f"{RETRAINING}live/", retraining.RetrainingLive.as_view(), name="retraining-live"),
+    path(
+        f"{RETRAINING}live/", retraining.RetrainingStatusFragment.as_view(), name="retraining-live"
+    ),
     path(
         f"{RETRAINING}withdraw/",
         retraining.WithdrawRetraining.as_view(),
         name="withdraw-retraining",
     ),
-    path(f"{RETRAINING}clear/", retraining.ClearRetraining.as_view(), name="clear-retraining"),
+    path(
+        f"{RETRAINING}clear/",
+        retraining.VerifyRetrainingStartPage.as_view(),
+        name="clear-retraining",
+    ),
 ]

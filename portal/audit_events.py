@@ -1,6 +1,6 @@
 """Audit events that concern the whole installation."""
 
-from audit.names import EventName
+from audit.recording.event_types import EventName
 
 
 class PortalEvent(EventName):

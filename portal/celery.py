@@ -42,7 +42,7 @@ app.conf.update(
     task_routes={"deployments.carry_out": {"queue": "carry_out"}},
     task_default_queue="default",
     task_publish_retry_policy={"max_retries": 1, "interval_start": 0.1},
-    beat_scheduler="portal.beat:SteadyScheduler",
+    beat_scheduler="portal.runtime.beat:ClockSafeScheduler",
     beat_schedule={
         "advance stalled, scheduled and expired change requests": {
             "task": "releases.sweep",
@@ -128,6 +128,6 @@ def load_before_forking(**_: Any) -> None:
 
 
 @task_prerun.connect
-def look_after_connections(**_: Any) -> None:
+def refresh_connections(**_: Any) -> None:
     """Replace broken database connections before each task, as Django does before each request."""
     close_old_connections()

@@ -10,11 +10,11 @@ from django.utils.functional import cached_property
 
 from catalog.models import User
 from portal.help.places import help_for
-from portal.inbox.inbox import count_waiting_for
+from portal.inbox.query import count_pending_tasks
 
 
 @dataclass(frozen=True, slots=True)
-class Place:
+class MenuEntry:
     """The definition of a navigation link."""
 
     route: str
@@ -23,7 +23,7 @@ class Place:
 
 
 @dataclass(frozen=True, slots=True)
-class Item:
+class MenuItem:
     """A navigation link as rendered for the current page. The inbox link shows a count."""
 
     url: str
@@ -34,36 +34,36 @@ class Item:
 
 
 @dataclass(frozen=True, slots=True)
-class Account:
+class AccountMenu:
     """The signed-in user's menu."""
 
     name: str
     username: str
-    items: tuple[Item, ...]
+    items: tuple[MenuItem, ...]
     logout_url: str
 
 
-INBOX: Final = Place("portal:inbox", "Inbox", "inbox")
-MAIN: Final = (
+INBOX: Final = MenuEntry("portal:inbox", "Inbox", "inbox")
+MAIN_MENU: Final = (
     INBOX,
-    Place("catalog:projects", "Projects", "stack-2"),
-    Place("releases:calendar", "Calendar", "calendar"),
-    Place("releases:policies", "Policies", "scale"),
-    Place("audit:events", "Audit log", "history"),
-    Place("signals:signals", "Alerts", "eye"),
-    Place("catalog:people", "Users", "users"),
-    Place("catalog:service-accounts", "Service accounts", "robot"),
+    MenuEntry("catalog:projects", "Projects", "stack-2"),
+    MenuEntry("releases:calendar", "Calendar", "calendar"),
+    MenuEntry("releases:policies", "Policies", "scale"),
+    MenuEntry("audit:events", "Audit log", "history"),
+    MenuEntry("signals:signals", "Alerts", "eye"),
+    MenuEntry("catalog:people", "Users", "users"),
+    MenuEntry("catalog:service-accounts", "Service accounts", "robot"),
 )
-SYSTEM: Final = Place("portal:system", "System status", "heart-rate-monitor")
-SECRETS: Final = Place("secrets:bindings", "Secrets", "lock")
+SYSTEM: Final = MenuEntry("portal:system", "System status", "heart-rate-monitor")
+SECRETS: Final = MenuEntry("secrets:bindings", "Secrets", "lock")
 ADMIN_ONLY: Final = (SYSTEM, SECRETS)
-ACCOUNT: Final = (
+ACCOUNT_MENU: Final = (
     *ADMIN_ONLY,
-    Place("notifications:mine", "Notifications", "bell"),
-    Place("catalog:my-absences", "Absences", "calendar-time"),
-    Place("catalog:time-zone", "Time zone", "world"),
-    Place("catalog:my-tokens", "API tokens", "key"),
-    Place("account_change_password", "Change password", "lock"),
+    MenuEntry("notifications:mine", "Notifications", "bell"),
+    MenuEntry("catalog:my-absences", "Absences", "calendar-time"),
+    MenuEntry("catalog:time-zone", "Time zone", "world"),
+    MenuEntry("catalog:my-tokens", "API tokens", "key"),
+    MenuEntry("account_change_password", "Change password", "lock"),
 )
 
 
@@ -75,17 +75,17 @@ class Navigation:
         self._user = user
 
     @cached_property
-    def main(self) -> tuple[Item, ...]:
-        return tuple(self._item(entry) for entry in MAIN)
+    def main(self) -> tuple[MenuItem, ...]:
+        return tuple(self._build_item(entry) for entry in MAIN_MENU)
 
     @cached_property
-    def account(self) -> Account:
-        return Account(
+    def account(self) -> AccountMenu:
+        return AccountMenu(
             name=self._user.display_name or self._user.username,
             username=self._user.username,
             items=tuple(
-                self._item(entry)
-                for entry in ACCOUNT
+                self._build_item(entry)
+                for entry in ACCOUNT_MENU
                 if entry not in ADMIN_ONLY or self._user.is_superuser
             ),
             logout_url=reverse("account_logout"),
@@ -105,20 +105,22 @@ class Navigation:
     def search_term(self) -> str:
         return self._request.GET.get("q", "") if self._request.path == self.search_url else ""
 
-    def _item(self, entry: Place) -> Item:
-        url = _address_of(entry)
+    def _build_item(self, entry: MenuEntry) -> MenuItem:
+        url = _get_url(entry)
         path = self._request.path
         is_current = path == url if url == "/" else path.startswith(url)
-        return Item(url, entry.label, entry.icon, is_current=is_current, is_inbox=entry is INBOX)
+        return MenuItem(
+            url, entry.label, entry.icon, is_current=is_current, is_inbox=entry is INBOX
+        )
 
     @cached_property
-    def waiting(self) -> int:
+    def pending_count(self) -> int:
         """The number of pending tasks in the user's inbox."""
-        return count_waiting_for(self._user)
+        return count_pending_tasks(self._user)
 
 
 @cache
-def _address_of(entry: Place) -> str:
+def _get_url(entry: MenuEntry) -> str:
     return reverse(entry.route)
 
 

@@ -2,12 +2,12 @@
 
 from allauth.account.models import EmailAddress
 
-from audit.privacy.erasers import Erased
+from audit.privacy.erasers import ErasureResult
 from catalog.models import User
 from portal.models import IdempotencyKey
 
 
-def erase(person: User) -> Erased:
+def erase(person: User) -> ErasureResult:
     response_count, _ = IdempotencyKey.objects.filter(account=person).delete()
     address_count, _ = EmailAddress.objects.filter(user=person).delete()
-    return Erased({"kept answers": response_count, "addresses": address_count})
+    return ErasureResult({"kept answers": response_count, "addresses": address_count})

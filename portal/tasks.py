@@ -2,19 +2,19 @@
 
 from celery import shared_task
 
-from catalog.heartbeats import send_heartbeat
-from portal.api import answers
-from portal.system.certificates import note_certificates
+from catalog.workers.heartbeats import send_heartbeat
+from portal.api import stored_responses
+from portal.system.certificates import refresh_certificate_expiry
 
 
 @shared_task(name="portal.forget_idempotency_keys")
 def forget_idempotency_keys() -> None:
     """Delete stored responses older than 24 hours."""
-    answers.forget()
+    stored_responses.delete_expired()
 
 
 @shared_task(name="portal.heartbeat", soft_time_limit=30)
 def heartbeat() -> None:
     """Record the scheduler's heartbeat and refresh the certificate expiry dates."""
     send_heartbeat("beat")
-    note_certificates()
+    refresh_certificate_expiry()

@@ -9,10 +9,10 @@ from django.http import HttpRequest, HttpResponse
 from django.utils import timezone
 
 from catalog.models import User
-from catalog.zones import COOKIE, zone_named
+from catalog.zones import TIME_ZONE_COOKIE, find_zone
 
-UNIVERSAL: Final = ZoneInfo("UTC")
-_NO_PAGES: Final = ("/api/", "/livez", "/readyz", "/metrics")
+UTC_ZONE: Final = ZoneInfo("UTC")
+_EXEMPT_PATHS: Final = ("/api/", "/livez", "/readyz", "/metrics")
 """Paths that are not pages. Health probes must not query the database for the user."""
 
 
@@ -23,14 +23,14 @@ class TimeZoneMiddleware:
         self.get_response = get_response
 
     def __call__(self, request: HttpRequest) -> HttpResponse:
-        if request.path.startswith(_NO_PAGES):
+        if request.path.startswith(_EXEMPT_PATHS):
             return self.get_response(request)
-        with timezone.override(zone_of(request)):
+        with timezone.override(get_request_time_zone(request)):
             return self.get_response(request)
 
 
-def zone_of(request: HttpRequest) -> tzinfo:
+def get_request_time_zone(request: HttpRequest) -> tzinfo:
     """Return the user's chosen time zone, falling back to the browser's and then UTC."""
     user = request.user
     chosen = user.time_zone if isinstance(user, User) else ""
-    return zone_named(chosen) or zone_named(request.COOKIES.get(COOKIE, "")) or UNIVERSAL
+    return find_zone(chosen) or find_zone(request.COOKIES.get(TIME_ZONE_COOKIE, "")) or UTC_ZONE

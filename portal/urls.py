@@ -14,9 +14,9 @@ api_v1 = [
     path("", include("assurance.api.urls")),
     path("", include("integrations.notifications.api.urls")),
     path("", include("integrations.ci_identity.api.urls")),
-    path("", include("integrations.signals.api.urls")),
-    path("", include("integrations.deployment_gates.api.urls")),
-    path("", include("integrations.forges.api.urls")),
+    path("", include("integrations.alerts.api.urls")),
+    path("", include("integrations.ci_gates.api.urls")),
+    path("", include("integrations.git_providers.api.urls")),
 ]
 
 # Expose only these allauth views. The others would let users change their email addresses without
@@ -29,13 +29,13 @@ accounts = [
     path("password/change/", account.password_change, name="account_change_password"),
 ]
 
-handler500 = "portal.views.failure.failed"
+handler500 = "portal.views.server_error.handle_server_error"
 
 urlpatterns = [
     path("api/v1/", include(api_v1)),
     path("accounts/", include(accounts)),
     path("cli/", include("integrations.cli.urls")),
-    path("", include("portal.pages")),
+    path("", include("portal.page_urls")),
     path("", include("catalog.urls")),
     path("", include("catalog.secrets.urls")),
     path("", include("releases.urls")),
@@ -44,7 +44,7 @@ urlpatterns = [
     path("", include("assurance.urls")),
     path("", include("integrations.ci_identity.urls")),
     path("", include("integrations.notifications.urls")),
-    path("", include("integrations.signals.urls")),
-    path("", include("integrations.deployment_gates.urls")),
-    path("", include("integrations.forges.urls")),
+    path("", include("integrations.alerts.urls")),
+    path("", include("integrations.ci_gates.urls")),
+    path("", include("integrations.git_providers.urls")),
 ]

@@ -9,7 +9,7 @@ class ReleasesConfig(AppConfig):
 
     def ready(self) -> None:
         """Register the lookup for custom evidence kinds."""
-        from releases.custom_kinds import remembered  # noqa: PLC0415 -- models are there only now
-        from releases.parsers.known import look_elsewhere  # noqa: PLC0415 -- the same
+        from releases.evidence.custom_kinds import get_cached_custom_kind  # noqa: PLC0415 -- models are there only now
+        from report_formats.discovery import register_kind_finder  # noqa: PLC0415 -- the same
 
-        look_elsewhere(remembered)
+        register_kind_finder(get_cached_custom_kind)

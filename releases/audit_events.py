@@ -1,6 +1,6 @@
 """Audit event types of the releases app, with their description templates."""
 
-from audit.names import EventName
+from audit.recording.event_types import EventName
 
 
 class ReleaseEvent(EventName):

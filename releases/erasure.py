@@ -4,8 +4,8 @@ from typing import Any
 
 from django.db.models import Q
 
-from audit.privacy.erasers import Erased
-from audit.sentences import ERASED
+from audit.privacy.erasers import ErasureResult
+from audit.reading.descriptions import ERASED
 from catalog.models import Bar, User
 from releases.models import (
     Approval,
@@ -22,7 +22,7 @@ from releases.models import (
 )
 
 
-def erase(person: User) -> Erased:
+def erase(person: User) -> ErasureResult:
     """Erase names and free text. Approvals and change requests remain, under the pseudonym."""
     requests = ChangeRequest.objects.filter(requested_by=person).exclude(reason=ERASED)
     approvals = Approval.objects.filter(person=person)
@@ -32,9 +32,9 @@ def erase(person: User) -> Erased:
         "reasons": requests.update(reason=ERASED),
         "comments": comments,
         "names under signatures": approvals.update(person_name=ERASED),
-        "texts about model cards": _erase_about_cards(person),
-        "reasons of bars": _erase_on_bars(person),
-        "texts about waivers": _erase_on_waivers(person),
+        "texts about model cards": _erase_in_model_cards(person),
+        "reasons of bars": _erase_in_quarantines(person),
+        "texts about waivers": _erase_in_waivers(person),
         "comments on requests": Comment.objects.filter(written_by=person)
         .exclude(text=ERASED)
         .update(text=ERASED),
@@ -44,17 +44,17 @@ def erase(person: User) -> Erased:
         "reasons in the calendar": _erase_in_calendar(person),
         "mentions": _erase_in_rules(person) + _erase_in_gates(person),
     }
-    return Erased(counts)
+    return ErasureResult(counts)
 
 
-def _erase_on_bars(person: User) -> int:
+def _erase_in_quarantines(person: User) -> int:
     """Erase the reasons for adding and removing quarantines. The quarantines remain."""
     added = Bar.objects.filter(barred_by=person).exclude(reason=ERASED)
     removed = Bar.objects.filter(lifted_by=person).exclude(why_lifted__in=["", ERASED])
     return added.update(reason=ERASED) + removed.update(why_lifted=ERASED)
 
 
-def _erase_on_waivers(person: User) -> int:
+def _erase_in_waivers(person: User) -> int:
     """Erase the reasons for granting and revoking waivers. Their scope and expiry remain."""
     granted = Waiver.objects.filter(waived_by=person).exclude(reason=ERASED)
     controls = Waiver.objects.filter(waived_by=person).exclude(
@@ -84,7 +84,7 @@ def _erase_in_calendar(person: User) -> int:
     )
 
 
-def _erase_about_cards(person: User) -> int:
+def _erase_in_model_cards(person: User) -> int:
     """Erase revision notes and review comments. Card content describes the model and remains."""
     notes = CardRevision.objects.filter(saved_by=person).exclude(note__in=["", ERASED])
     reviews = CardReview.objects.filter(reviewed_by=person)
@@ -102,19 +102,19 @@ def _erase_in_rules(person: User) -> int:
     for key in ("eligible", "signed_by"):
         condition |= Q(rules__contains=[{key: [{"username": person.username}]}])
     for change_request in ChangeRequest.objects.filter(condition):
-        rules = _renamed(change_request.rules, person)
+        rules = _pseudonymize(change_request.rules, person)
         ChangeRequest.objects.filter(pk=change_request.pk).update(rules=rules)
         mentioned += 1
     return mentioned
 
 
-def _renamed(document: Any, person: User) -> Any:
+def _pseudonymize(document: Any, person: User) -> Any:
     if isinstance(document, dict):
         if document.get("username") == person.username:
             return document | {"username": person.pseudonym, "name": person.pseudonym}
-        return {key: _renamed(value, person) for key, value in document.items()}
+        return {key: _pseudonymize(value, person) for key, value in document.items()}
     if isinstance(document, list):
-        return [_renamed(value, person) for value in document]
+        return [_pseudonymize(value, person) for value in document]
     return document
 
 

@@ -1,16 +1,9 @@
 """Errors raised by the releases app."""
 
-from catalog.errors import (
-    Conflict,
-    DomainError,
-    InvalidInput,
-    NotFound,
-    Unavailable,
-    WrongMoment,
-)
+from catalog.errors import Conflict, DomainError, InvalidInput, InvalidState, NotFound, Unavailable
 
 
-class IllegalTransition(WrongMoment):
+class IllegalTransition(InvalidState):
     """The change request's state does not allow this transition."""
 
     code = "wrong_state"
@@ -40,25 +33,25 @@ class StaleStatement(Conflict):
     code = "stale_statement"
 
 
-class Barred(Conflict):
+class Quarantined(Conflict):
     """The release contains quarantined content."""
 
     code = "barred"
 
 
-class AlreadyBarred(Conflict):
+class AlreadyQuarantined(Conflict):
     """The content is already quarantined in this scope."""
 
     code = "already_barred"
 
 
-class BarLifted(WrongMoment):
+class QuarantineAlreadyRemoved(InvalidState):
     """The quarantine was already removed."""
 
     code = "bar_lifted"
 
 
-class PeriodLifted(WrongMoment):
+class PeriodAlreadyRemoved(InvalidState):
     """The freeze or change window was already removed."""
 
     code = "period_lifted"
@@ -70,13 +63,13 @@ class AlreadyLocked(Conflict):
     code = "already_locked"
 
 
-class NotLocked(WrongMoment):
+class NotLocked(InvalidState):
     """The environment is not locked."""
 
     code = "not_locked"
 
 
-class NothingHolds(WrongMoment):
+class NothingToOverride(InvalidState):
     """No restriction blocks the change request, so there is nothing to override."""
 
     code = "nothing_holds"
@@ -94,19 +87,13 @@ class CardChanged(Conflict):
     code = "card_changed"
 
 
-class OwnCard(SelfApproval):
+class SelfReview(SelfApproval):
     """Users cannot review their own model card."""
 
     code = "own_card"
 
 
-class EvidenceRefused(InvalidInput):
-    """The uploaded report is not valid evidence."""
-
-    code = "evidence_refused"
-
-
-class EvidenceNotKept(Unavailable):
+class EvidenceStorageError(Unavailable):
     """The report could not be written to storage; nothing was recorded."""
 
     code = "evidence_not_kept"
@@ -118,13 +105,13 @@ class EvidenceLost(NotFound):
     code = "evidence_lost"
 
 
-class PolicyRefused(InvalidInput):
+class InvalidPolicy(InvalidInput):
     """The policy document is invalid or can never be satisfied."""
 
     code = "policy_refused"
 
 
-class ReleaseRefused(InvalidInput):
+class InvalidRelease(InvalidInput):
     """The artifact versions do not form a valid release."""
 
     code = "release_refused"

@@ -10,7 +10,7 @@
                 └── content, policy, evidence,                    failed · errored ┤            rolled_back
                     approver eligibility or time changed         aborted_by_freeze ┘
 
-An approved request is ``scheduled`` while something blocks its start (``releases.may_begin``), and ``queued``
+An approved request is ``scheduled`` while something blocks its start (``releases.blockers.start_check``), and ``queued``
 once it may start. ``failed`` is a confirmed failure, while ``errored`` means that the result is unknown.
 Transitions that are not in the table are rejected; a test covers all of them.
 """
@@ -41,7 +41,7 @@ class ChangeRequestState(TextChoices):
     ROLLED_BACK = "rolled_back", "Rolled back"
 
 
-class Verb(TextChoices):
+class Transition(TextChoices):
     """The transitions of a change request. Labels complete the phrase "Cannot … CR-12"."""
 
     CHECK = "check", "check"
@@ -65,43 +65,49 @@ class Verb(TextChoices):
 
 _S = ChangeRequestState
 _WAITING = (_S.CHECKING, _S.BLOCKED, _S.AWAITING_APPROVAL)
-GRANTED = (_S.APPROVED, _S.SCHEDULED, _S.QUEUED)
+APPROVED_STATES = (_S.APPROVED, _S.SCHEDULED, _S.QUEUED)
 """Approved but not started."""
-BEGUN = (_S.DEPLOYING, _S.VERIFYING)
+STARTED_STATES = (_S.DEPLOYING, _S.VERIFYING)
 
-TRANSITIONS: dict[tuple[ChangeRequestState, Verb], ChangeRequestState] = {
-    (_S.SUBMITTED, Verb.CHECK): _S.CHECKING,
-    (_S.CHECKING, Verb.BLOCK): _S.BLOCKED,
-    (_S.CHECKING, Verb.ASK): _S.AWAITING_APPROVAL,
-    (_S.AWAITING_APPROVAL, Verb.APPROVE): _S.APPROVED,
-    (_S.APPROVED, Verb.SCHEDULE): _S.SCHEDULED,
-    (_S.APPROVED, Verb.QUEUE): _S.QUEUED,
-    (_S.SCHEDULED, Verb.QUEUE): _S.QUEUED,
-    (_S.QUEUED, Verb.SCHEDULE): _S.SCHEDULED,
-    (_S.QUEUED, Verb.START): _S.DEPLOYING,
-    (_S.DEPLOYING, Verb.VERIFY): _S.VERIFYING,
-    (_S.VERIFYING, Verb.FINISH): _S.DEPLOYED,
-    (_S.DEPLOYED, Verb.ROLL_BACK): _S.ROLLED_BACK,
-    **{(state, Verb.CHECK): _S.CHECKING for state in (*_WAITING, *GRANTED)},
-    **{(state, Verb.REJECT): _S.REJECTED for state in (*_WAITING, *GRANTED)},
-    **{(state, Verb.WITHDRAW): _S.WITHDRAWN for state in (_S.SUBMITTED, *_WAITING, *GRANTED)},
-    **{(state, Verb.EXPIRE): _S.EXPIRED for state in (_S.SUBMITTED, *_WAITING, *GRANTED)},
-    **{(state, Verb.SUPERSEDE): _S.SUPERSEDED for state in (*_WAITING, *GRANTED)},
-    **{(state, Verb.FAIL): _S.FAILED for state in BEGUN},
-    **{(state, Verb.GIVE_UP): _S.ERRORED for state in BEGUN},
-    **{(state, Verb.ABORT): _S.ABORTED_BY_FREEZE for state in BEGUN},
+TRANSITIONS: dict[tuple[ChangeRequestState, Transition], ChangeRequestState] = {
+    (_S.SUBMITTED, Transition.CHECK): _S.CHECKING,
+    (_S.CHECKING, Transition.BLOCK): _S.BLOCKED,
+    (_S.CHECKING, Transition.ASK): _S.AWAITING_APPROVAL,
+    (_S.AWAITING_APPROVAL, Transition.APPROVE): _S.APPROVED,
+    (_S.APPROVED, Transition.SCHEDULE): _S.SCHEDULED,
+    (_S.APPROVED, Transition.QUEUE): _S.QUEUED,
+    (_S.SCHEDULED, Transition.QUEUE): _S.QUEUED,
+    (_S.QUEUED, Transition.SCHEDULE): _S.SCHEDULED,
+    (_S.QUEUED, Transition.START): _S.DEPLOYING,
+    (_S.DEPLOYING, Transition.VERIFY): _S.VERIFYING,
+    (_S.VERIFYING, Transition.FINISH): _S.DEPLOYED,
+    (_S.DEPLOYED, Transition.ROLL_BACK): _S.ROLLED_BACK,
+    **{(state, Transition.CHECK): _S.CHECKING for state in (*_WAITING, *APPROVED_STATES)},
+    **{(state, Transition.REJECT): _S.REJECTED for state in (*_WAITING, *APPROVED_STATES)},
+    **{
+        (state, Transition.WITHDRAW): _S.WITHDRAWN
+        for state in (_S.SUBMITTED, *_WAITING, *APPROVED_STATES)
+    },
+    **{
+        (state, Transition.EXPIRE): _S.EXPIRED
+        for state in (_S.SUBMITTED, *_WAITING, *APPROVED_STATES)
+    },
+    **{(state, Transition.SUPERSEDE): _S.SUPERSEDED for state in (*_WAITING, *APPROVED_STATES)},
+    **{(state, Transition.FAIL): _S.FAILED for state in STARTED_STATES},
+    **{(state, Transition.GIVE_UP): _S.ERRORED for state in STARTED_STATES},
+    **{(state, Transition.ABORT): _S.ABORTED_BY_FREEZE for state in STARTED_STATES},
 }
 
-OPEN = frozenset({_S.SUBMITTED, *_WAITING, *GRANTED})
+OPEN_STATES = frozenset({_S.SUBMITTED, *_WAITING, *APPROVED_STATES})
 """Not started yet, so changes to content, policy and evidence still apply."""
 
-UNDER_WAY = (*sorted(OPEN), *BEGUN)
+ACTIVE_STATES = (*sorted(OPEN_STATES), *STARTED_STATES)
 """Submitted and not ended, whether started or not."""
 
-CHECKED_AGAIN = frozenset({*_WAITING, *GRANTED})
+REEVALUATED_STATES = frozenset({*_WAITING, *APPROVED_STATES})
 """Re-evaluated when one of their inputs changes."""
 
-FINAL = frozenset(
+FINAL_STATES = frozenset(
     {
         _S.DEPLOYED,
         _S.REJECTED,
@@ -116,5 +122,21 @@ FINAL = frozenset(
 )
 """Terminal states. The only further transition is from ``deployed`` to ``rolled_back``."""
 
-STUCK = (_S.FAILED, _S.ERRORED, _S.REJECTED, _S.EXPIRED, _S.ABORTED_BY_FREEZE)
+UNSUCCESSFUL_STATES = (_S.FAILED, _S.ERRORED, _S.REJECTED, _S.EXPIRED, _S.ABORTED_BY_FREEZE)
 """Ended unsuccessfully; the requester has to submit a new request."""
+
+
+class GateVerdict(TextChoices):
+    """The result of a gate."""
+
+    PASS = "pass", "Passed"
+    WARN = "warn", "Warning"
+    FAIL = "fail", "Failed"
+    ERROR = "error", "Error"
+    INCONCLUSIVE = "inconclusive", "Inconclusive"
+    WAIVED = "waived", "Waived"
+
+    @property
+    def is_passing(self) -> bool:
+        """Only pass, warn and waived do not block; an inconclusive result does."""
+        return self in {GateVerdict.PASS, GateVerdict.WARN, GateVerdict.WAIVED}

@@ -9,33 +9,37 @@ from django.db import InterfaceError, OperationalError
 from django.db.models import Case, Q, When
 from django.utils import timezone
 
-from audit.origin import Origin, coming_from
-from catalog.models import Environment, the_portal
+from audit.recording.origin import Origin, use_origin
+from catalog.models import Environment, get_system_user
 from releases.actions.reevaluate import reevaluate as reevaluate_change_request
-from releases.evaluation import LOOK_AGAIN
+from releases.evaluation.evaluator import MAX_EVALUATION_INTERVAL
 from releases.models import ChangeRequest
 from releases.models.change_request import AWAITS_DEPLOYER, ChangeRequestQuerySet
-from releases.states import GRANTED, OPEN
+from releases.states import APPROVED_STATES, OPEN_STATES
 
 log = structlog.get_logger(__name__)
 
-SWEEP_AT_MOST = 200
+SWEEP_BATCH_SIZE = 200
 """The number of requests per sweep. The next sweep follows within seconds."""
-TAKEN_FOR = timedelta(minutes=1)
+SWEEP_CLAIM_DURATION = timedelta(minutes=1)
 """How long other sweeps skip a claimed request. Its evaluation then sets the next due time."""
 
 
 @shared_task(name="releases.reevaluate", soft_time_limit=60)
 def reevaluate(number: int) -> None:
     """Evaluate one change request again."""
-    with coming_from(Origin("worker")):
-        reevaluate_change_request(number, by=the_portal())
+    with use_origin(Origin("worker")):
+        reevaluate_change_request(number, by=get_system_user())
 
 
 @shared_task(name="releases.reevaluate_environment", soft_time_limit=300)
 def reevaluate_environment(environment_id: int) -> None:
     """Evaluate an environment's open change requests after its policy, target or approvers changed."""
-    numbers = _open().filter(environment_id=environment_id).values_list("number", flat=True)
+    numbers = (
+        _get_tracked_requests()
+        .filter(environment_id=environment_id)
+        .values_list("number", flat=True)
+    )
     for number in numbers:
         reevaluate(number)
 
@@ -59,18 +63,20 @@ def sweep() -> None:
     """
     now = timezone.now()
     # A due time beyond the maximum interval means that the system clock was set back.
-    is_due = Q(check_again_at__lte=now) | Q(check_again_at__gt=now + LOOK_AGAIN)
-    due = _open().filter(is_due)
-    is_approved = Q(state__in=GRANTED)
+    is_due = Q(check_again_at__lte=now) | Q(check_again_at__gt=now + MAX_EVALUATION_INTERVAL)
+    due = _get_tracked_requests().filter(is_due)
+    is_approved = Q(state__in=APPROVED_STATES)
     approved_first = Case(When(is_approved, then=0), default=1)
     in_order = due.order_by(approved_first, "check_again_at", "number")
-    for number in in_order.values_list("number", flat=True)[:SWEEP_AT_MOST]:
-        later = Case(When(is_approved, then="check_again_at"), default=timezone.now() + TAKEN_FOR)
+    for number in in_order.values_list("number", flat=True)[:SWEEP_BATCH_SIZE]:
+        later = Case(
+            When(is_approved, then="check_again_at"), default=timezone.now() + SWEEP_CLAIM_DURATION
+        )
         if due.filter(number=number).update(check_again_at=later):
-            _reevaluate_one_of_many(number)
+            _reevaluate_logging_errors(number)
 
 
-def _reevaluate_one_of_many(number: int) -> None:
+def _reevaluate_logging_errors(number: int) -> None:
     try:
         reevaluate(number)
     except (InterfaceError, OperationalError, SoftTimeLimitExceeded):
@@ -79,5 +85,5 @@ def _reevaluate_one_of_many(number: int) -> None:
         log.exception("not_evaluated", change_request=number)
 
 
-def _open() -> ChangeRequestQuerySet:
-    return ChangeRequest.objects.filter(Q(state__in=OPEN) | AWAITS_DEPLOYER)
+def _get_tracked_requests() -> ChangeRequestQuerySet:
+    return ChangeRequest.objects.filter(Q(state__in=OPEN_STATES) | AWAITS_DEPLOYER)

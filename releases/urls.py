@@ -4,16 +4,16 @@ from django.urls import URLPattern, URLResolver, path, register_converter
 
 from releases.views import (
     artifacts,
-    bars,
     baselines,
     calendar,
+    calendar_feeds,
     cards,
     change_requests,
-    kinds,
-    other_calendars,
+    evidence_kinds,
     periods,
     policies,
     policy_editor,
+    quarantines,
     releases,
     replays,
     signers,
@@ -31,11 +31,11 @@ POLICY_VERSION = f"{POLICY}versions/<int:number>/"
 CARD = "artifact-versions/<int:pk>/card/"
 RELEASE = f"{PROJECT}releases/<release_version:version>/"
 
-of_releases: list[URLPattern | URLResolver] = [
+release_patterns: list[URLPattern | URLResolver] = [
     path(f"{PROJECT}releases/", releases.ReleasesPage.as_view(), name="releases"),
     path(f"{PROJECT}new-release/", releases.NewRelease.as_view(), name="new-release"),
     path(RELEASE, releases.ReleasePage.as_view(), name="release"),
-    path(f"{RELEASE}bar/", bars.BarReleasePage.as_view(), name="bar-release"),
+    path(f"{RELEASE}bar/", quarantines.QuarantineReleasePage.as_view(), name="bar-release"),
     path(
         f"{RELEASE}evidence/",
         artifacts.AddEvidenceToRelease.as_view(),
@@ -43,14 +43,18 @@ of_releases: list[URLPattern | URLResolver] = [
     ),
 ]
 
-of_artifacts: list[URLPattern | URLResolver] = [
+artifact_patterns: list[URLPattern | URLResolver] = [
     path(f"{PROJECT}artifacts/", artifacts.ArtifactsPage.as_view(), name="artifacts"),
     path(
         "artifact-versions/<int:pk>/",
         artifacts.ArtifactVersionPage.as_view(),
         name="artifact-version",
     ),
-    path("artifact-versions/<int:pk>/bar/", bars.BarVersionPage.as_view(), name="bar-version"),
+    path(
+        "artifact-versions/<int:pk>/bar/",
+        quarantines.QuarantineVersionPage.as_view(),
+        name="bar-version",
+    ),
     path(
         "artifact-versions/<int:pk>/authors/",
         artifacts.AddAuthors.as_view(),
@@ -72,16 +76,16 @@ of_artifacts: list[URLPattern | URLResolver] = [
         name="add-reports-to-release",
     ),
     path(f"{PROJECT}trusted-signers/", signers.SignersPage.as_view(), name="signers"),
-    path(f"{PROJECT}trusted-signers/add/", signers.TrustSigner.as_view(), name="trust-signer"),
+    path(f"{PROJECT}trusted-signers/add/", signers.AddTrustedSigner.as_view(), name="trust-signer"),
     path(
         f"{PROJECT}trusted-signers/<int:pk>/remove/",
-        signers.StopTrusting.as_view(),
+        signers.RemoveTrustedSigner.as_view(),
         name="stop-trusting",
     ),
-    path("evidence/<int:pk>/raw/", artifacts.RawEvidence.as_view(), name="evidence-raw"),
+    path("evidence/<int:pk>/raw/", artifacts.DownloadEvidence.as_view(), name="evidence-raw"),
 ]
 
-of_change_requests: list[URLPattern | URLResolver] = [
+change_request_patterns: list[URLPattern | URLResolver] = [
     path(
         f"{PROJECT}change-requests/",
         change_requests.ChangeRequestsPage.as_view(),
@@ -94,16 +98,18 @@ of_change_requests: list[URLPattern | URLResolver] = [
     ),
 ]
 
-of_waivers: list[URLPattern | URLResolver] = [
+waiver_patterns: list[URLPattern | URLResolver] = [
     path("waivers/", waivers.WaiversPage.as_view(), name="waivers"),
     path("waivers/<int:pk>/", waivers.WaiverPage.as_view(), name="waiver"),
-    path("waivers/<int:pk>/end/", waivers.EndWaiver.as_view(), name="end-waiver"),
+    path("waivers/<int:pk>/end/", waivers.RevokeWaiver.as_view(), name="end-waiver"),
 ]
 
-of_policies: list[URLPattern | URLResolver] = [
-    path("evidence-kinds/", kinds.KindsPage.as_view(), name="kinds"),
-    path("evidence-kinds/-/new/", kinds.EditKind.as_view(), name="new-kind"),
-    path("evidence-kinds/<slug:name>/", kinds.EditKind.as_view(), name="edit-kind"),
+policy_patterns: list[URLPattern | URLResolver] = [
+    path("evidence-kinds/", evidence_kinds.EvidenceKindsPage.as_view(), name="kinds"),
+    path("evidence-kinds/-/new/", evidence_kinds.EditEvidenceKind.as_view(), name="new-kind"),
+    path(
+        "evidence-kinds/<slug:name>/", evidence_kinds.EditEvidenceKind.as_view(), name="edit-kind"
+    ),
     path(
         f"{PROJECT}environments/<slug:name>/policy/",
         policies.ChoosePolicy.as_view(),
@@ -127,43 +133,47 @@ of_policies: list[URLPattern | URLResolver] = [
     path(f"{POLICY_VERSION}activate/", policies.ActivatePolicy.as_view(), name="activate-policy"),
 ]
 
-of_cards: list[URLPattern | URLResolver] = [
-    path("model-cards/", cards.CardsPage.as_view(), name="cards"),
-    path(CARD, cards.CardPage.as_view(), name="card"),
-    path(f"{CARD}edit/", cards.EditCard.as_view(), name="edit-card"),
-    path(f"{CARD}import/", cards.ImportCard.as_view(), name="import-card"),
-    path(f"{CARD}review/", cards.ReviewCard.as_view(), name="review-card"),
-    path(f"{CARD}compare/", cards.CompareCard.as_view(), name="compare-card"),
-    path(f"{CARD}export.cdx.json", cards.ExportCard.as_view(), {"form": "cdx"}, name="card-cdx"),
-    path(f"{CARD}export.md", cards.ExportCard.as_view(), {"form": "md"}, name="card-md"),
+card_patterns: list[URLPattern | URLResolver] = [
+    path("model-cards/", cards.ModelCardsPage.as_view(), name="cards"),
+    path(CARD, cards.ModelCardPage.as_view(), name="card"),
+    path(f"{CARD}edit/", cards.EditModelCard.as_view(), name="edit-card"),
+    path(f"{CARD}import/", cards.ImportModelCard.as_view(), name="import-card"),
+    path(f"{CARD}review/", cards.ReviewModelCard.as_view(), name="review-card"),
+    path(f"{CARD}compare/", cards.CompareModelCard.as_view(), name="compare-card"),
+    path(
+        f"{CARD}export.cdx.json", cards.ExportModelCard.as_view(), {"form": "cdx"}, name="card-cdx"
+    ),
+    path(f"{CARD}export.md", cards.ExportModelCard.as_view(), {"form": "md"}, name="card-md"),
 ]
 
-of_calendar: list[URLPattern | URLResolver] = [
+calendar_patterns: list[URLPattern | URLResolver] = [
     path("calendar/", calendar.CalendarPage.as_view(), name="calendar"),
     path("calendar/new-freeze/", periods.NewFreeze.as_view(), name="new-freeze"),
     path("calendar/new-window/", periods.NewWindow.as_view(), name="new-window"),
-    path("calendar/import/", other_calendars.ImportFreezes.as_view(), name="import-freezes"),
-    path("calendar/address/", other_calendars.AddressPage.as_view(), name="calendar-address"),
+    path("calendar/import/", calendar_feeds.ImportFreezes.as_view(), name="import-freezes"),
+    path("calendar/address/", calendar_feeds.CalendarFeedPage.as_view(), name="calendar-address"),
     path(
-        "calendar/address/new/", other_calendars.MakeAddress.as_view(), name="make-calendar-address"
+        "calendar/address/new/",
+        calendar_feeds.CreateCalendarFeed.as_view(),
+        name="make-calendar-address",
     ),
     path(
         "calendar/address/revoke/",
-        other_calendars.RevokeAddress.as_view(),
+        calendar_feeds.RevokeCalendarFeed.as_view(),
         name="revoke-calendar-address",
     ),
     path("calendar/<int:pk>/", periods.PeriodPage.as_view(), name="period"),
-    path("calendar/<int:pk>/edit/", periods.ChangePeriod.as_view(), name="change-period"),
-    path("calendar/<int:pk>/lift/", periods.LiftPeriod.as_view(), name="lift-period"),
-    path("calendar/<str:secret>.ics", other_calendars.calendar_at, name="calendar-file"),
+    path("calendar/<int:pk>/edit/", periods.EditPeriod.as_view(), name="change-period"),
+    path("calendar/<int:pk>/lift/", periods.RemovePeriod.as_view(), name="lift-period"),
+    path("calendar/<str:secret>.ics", calendar_feeds.serve_calendar_feed, name="calendar-file"),
 ]
 
 urlpatterns: list[URLPattern | URLResolver] = [
-    *of_calendar,
-    *of_releases,
-    *of_artifacts,
-    *of_cards,
-    *of_change_requests,
-    *of_waivers,
-    *of_policies,
+    *calendar_patterns,
+    *release_patterns,
+    *artifact_patterns,
+    *card_patterns,
+    *change_request_patterns,
+    *waiver_patterns,
+    *policy_patterns,
 ]

@@ -26,12 +26,12 @@ STAMP = VENV / ".ready"
 LOCK_FILE = CHECKOUT / ".gatehouse" / "install.lock"
 
 
-def say(message: str) -> None:
+def print_status(message: str) -> None:
     """Print a progress message."""
     print(f"gatehouse: {message}", flush=True)
 
 
-def wanted(level: str) -> str:
+def compute_stamp(level: str) -> str:
     """Return the stamp for ``level``: a digest of the lock files, Python version and path."""
     digest = hashlib.sha256()
     for part in (HERE / "bootstrap.lock", HERE / f"{level}.lock"):
@@ -46,16 +46,20 @@ def is_ready(level: str) -> bool:
     if not (STAMP.is_file() and PYTHON.exists()):
         return False
     stamp = STAMP.read_text().strip()
-    return stamp in ({wanted("devkit"), wanted("dev")} if level == "devkit" else {wanted(level)})
+    return stamp in (
+        {compute_stamp("devkit"), compute_stamp("dev")}
+        if level == "devkit"
+        else {compute_stamp(level)}
+    )
 
 
-def installed_level(level: str) -> str:
+def choose_level(level: str) -> str:
     """Return the level to install. An environment that has ``dev`` keeps it when a lock file changes."""
     had_dev = STAMP.is_file() and STAMP.read_text().startswith("dev ")
     return "dev" if had_dev else level
 
 
-def pip(*arguments: str) -> None:
+def install_with_pip(*arguments: str) -> None:
     """Run ``pip install`` in the environment. Its output is shown only if it fails."""
     command = [str(PYTHON), "-m", "pip", "--disable-pip-version-check", "-q", "install"]
     command += ["--require-hashes", "--no-deps", "--only-binary", ":all:", *arguments]
@@ -68,7 +72,7 @@ def pip(*arguments: str) -> None:
         )
 
 
-def uv(lock: Path, *options: str) -> bool:
+def install_with_uv(lock: Path, *options: str) -> bool:
     """Install ``lock`` with uv and return whether it succeeded."""
     executable = VENV / "bin" / "uv"
     command = [str(executable), "pip", "sync", "-q", "--require-hashes", "--compile-bytecode"]
@@ -86,7 +90,7 @@ def create_environment() -> None:
     signature = f"{VENV} {sys.version_info[:2]}"
     if PYTHON.exists() and marker.is_file() and marker.read_text() == signature:
         return
-    say(f"creating {VENV.name} with Python {sys.version.split()[0]} …")
+    print_status(f"creating {VENV.name} with Python {sys.version.split()[0]} …")
     try:
         venv.EnvBuilder(with_pip=True, clear=VENV.exists(), symlinks=True).create(VENV)
     except (subprocess.CalledProcessError, OSError) as error:
@@ -104,14 +108,16 @@ def install(level: str) -> None:
     create_environment()
     STAMP.unlink(missing_ok=True)
     count = lock.read_text().count("==")
-    say(f"installing {count} packages of requirements/{lock.name} …")
-    pip("-r", str(HERE / "bootstrap.lock"))
+    print_status(f"installing {count} packages of requirements/{lock.name} …")
+    install_with_pip("-r", str(HERE / "bootstrap.lock"))
     # Try uv's bundled CA certificates first, then the system's.
-    if not (uv(lock) or uv(lock, "--system-certs")):
-        say("uv could not install the packages; falling back to pip, which takes about a minute …")
-        pip("-r", str(lock))
-    STAMP.write_text(wanted(level) + "\n")
-    say(f"packages installed in {time.monotonic() - started_at:.0f} s.")
+    if not (install_with_uv(lock) or install_with_uv(lock, "--system-certs")):
+        print_status(
+            "uv could not install the packages; falling back to pip, which takes about a minute …"
+        )
+        install_with_pip("-r", str(lock))
+    STAMP.write_text(compute_stamp(level) + "\n")
+    print_status(f"packages installed in {time.monotonic() - started_at:.0f} s.")
 
 
 def main() -> None:
@@ -127,7 +133,7 @@ def run(level: str) -> None:
     with LOCK_FILE.open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not is_ready(level):
-            install(installed_level(level))
+            install(choose_level(level))
 
 
 if __name__ == "__main__":

@@ -65,14 +65,14 @@ def pytest_collection_modifyitems(items):
     suites.mark_slow_tests(items)  # before `-m` selects
     yield
     if os.environ.get("PYTEST_XDIST_WORKER") == "gw0":
-        from tests.support.distribution import write_plan  # noqa: PLC0415 -- only with pytest-xdist
+        from tests.support.xdist_scheduling import write_plan  # noqa: PLC0415 -- only with pytest-xdist
 
         write_plan(items, _plan_path())
 
 
 @pytest.hookimpl(optionalhook=True)
 def pytest_xdist_make_scheduler(config, log):
-    from tests.support.distribution import ByFile  # noqa: PLC0415 -- only with pytest-xdist
+    from tests.support.xdist_scheduling import ByFile  # noqa: PLC0415 -- only with pytest-xdist
 
     return ByFile(config, log, _plan_path())
 
@@ -87,7 +87,7 @@ def pytest_unconfigure(config):
 def django_db_setup(django_test_environment, django_db_blocker):
     """Create this process's database; it goes with the session's server."""
     from tests.support import database, row_order  # noqa: PLC0415 -- needs Django
-    from tests.support.kept import kept  # noqa: PLC0415 -- needs Django
+    from tests.support.cached_fixtures import kept  # noqa: PLC0415 -- needs Django
 
     with django_db_blocker.unblock():
         database.create()
@@ -102,7 +102,7 @@ def django_db_setup(django_test_environment, django_db_blocker):
 def pytest_runtest_setup(item):
     """Let each file begin as it does when it is run alone, and check for required programs."""
     if item.path != item.config.stash.get(_FILE, item.path):
-        from tests.support.kept import kept  # noqa: PLC0415 -- needs Django
+        from tests.support.cached_fixtures import kept  # noqa: PLC0415 -- needs Django
 
         with item.config.stash[blocking_manager_key].unblock():
             kept.count_from_one()
@@ -115,7 +115,7 @@ def pytest_runtest_setup(item):
 def pytest_fixture_setup(fixturedef, request):
     """Before pytest-django begins a test's transaction, begin the one around it."""
     if fixturedef.argname == "_django_db_helper":
-        from tests.support.kept import kept  # noqa: PLC0415 -- needs Django
+        from tests.support.cached_fixtures import kept  # noqa: PLC0415 -- needs Django
 
         with request.config.stash[blocking_manager_key].unblock():
             kept.prepare(request.node)
@@ -125,7 +125,7 @@ def pytest_fixture_setup(fixturedef, request):
 def kept_payments(db):
     """payments with the whole cast, made once for several tests; the test may change it as it likes."""
     from catalog.models import Project  # noqa: PLC0415 -- needs Django
-    from tests.support.kept import kept  # noqa: PLC0415 -- needs Django
+    from tests.support.cached_fixtures import kept  # noqa: PLC0415 -- needs Django
 
     kept.ensure("kept_payments")
     return Project.objects.get(slug="payments")
@@ -134,8 +134,8 @@ def kept_payments(db):
 @pytest.fixture
 def kept_world(db):
     """The project of the pages' tests, made once for several of them."""
-    from tests.pages.world import World  # noqa: PLC0415 -- needs Django
-    from tests.support.kept import kept  # noqa: PLC0415 -- needs Django
+    from tests.portal.pages.sample_project import World  # noqa: PLC0415 -- needs Django
+    from tests.support.cached_fixtures import kept  # noqa: PLC0415 -- needs Django
 
     kept.ensure("kept_world")
     return World.there()
@@ -144,18 +144,18 @@ def kept_world(db):
 @pytest.fixture
 def kept_ground(db):
     """What a carry-out needs, made once for several tests."""
-    from tests.deployments.ground import Ground  # noqa: PLC0415 -- needs Django
-    from tests.support.kept import kept  # noqa: PLC0415 -- needs Django
+    from tests.deployments.scenario import Ground  # noqa: PLC0415 -- needs Django
+    from tests.support.cached_fixtures import kept  # noqa: PLC0415 -- needs Django
 
     kept.ensure("kept_ground")
     return Ground.there()
 
 
 def _kept_fixture(name: str):
-    """Define a fixture for a maker in `tests.support.kept.MAKERS`."""
+    """Define a fixture for a maker in `tests.support.cached_fixtures.MAKERS`."""
 
     def fixture(db):
-        from tests.support.kept import kept  # noqa: PLC0415 -- needs Django
+        from tests.support.cached_fixtures import kept  # noqa: PLC0415 -- needs Django
 
         return kept.ensure(name)
 
@@ -173,16 +173,16 @@ def _empty_cache():
     """Throttles, cached sessions and remembered keys of one test are not the next one's."""
     from django.core.cache import cache  # noqa: PLC0415 -- needs Django
 
-    from assurance import banner  # noqa: PLC0415 -- needs Django
-    from audit import readings  # noqa: PLC0415 -- needs Django
+    from assurance.integrity import banner  # noqa: PLC0415 -- needs Django
     from audit.privacy import subject_keys  # noqa: PLC0415 -- needs Django
-    from audit.restored import refuse_after_a_restore  # noqa: PLC0415 -- needs Django
+    from audit.reading import recent_reads  # noqa: PLC0415 -- needs Django
+    from audit.status.restore_detection import check_not_restored  # noqa: PLC0415 -- needs Django
 
     cache.clear()
-    banner.SECONDS = 3600  # or a slow test counts its query among those of a page
-    refuse_after_a_restore.is_well_until = float("inf")  # as between two looks
-    subject_keys.forget()
-    readings.forget()
+    banner.CACHE_SECONDS = 3600  # or a slow test counts its query among those of a page
+    check_not_restored.cached_until = float("inf")  # as between two looks
+    subject_keys.evict_subject_keys()
+    recent_reads.clear_local_reads()
 
 
 @pytest.fixture(scope="module")

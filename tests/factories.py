@@ -6,13 +6,13 @@ from datetime import timedelta
 from django.utils import timezone
 
 from catalog.actions.create_environment import create_environment
-from catalog.actions.create_person import create_person
 from catalog.actions.create_project import create_project
 from catalog.actions.create_service_account import create_service_account
-from catalog.actions.give_membership import give_membership
+from catalog.actions.create_user import create_user
+from catalog.actions.grant_membership import grant_membership
 from catalog.actions.issue_token import issue_token
 from catalog.actions.register_artifact_version import register_artifact_version
-from catalog.models import Project, Role, ServiceAccount, TokenScope, User, the_portal
+from catalog.models import Project, Role, ServiceAccount, TokenScope, User, get_system_user
 
 PASSWORD = "three-quiet-harbours"
 
@@ -33,13 +33,13 @@ CAST = {
 def admin() -> User:
     """The portal's superuser."""
     found = User.objects.filter(username="admin").first()
-    return found or create_person(
+    return found or create_user(
         username="admin",
         full_name="Admin",
         email="admin@example.com",
         password=PASSWORD,
         is_superuser=True,
-        by=the_portal(),
+        by=get_system_user(),
     )
 
 
@@ -47,7 +47,7 @@ def person(username: str) -> User:
     """One of the cast (or somebody new), without any role of their own doing."""
     found = User.objects.filter(username=username).first()
     full_name = CAST.get(username, (username.title(), ""))[0]
-    return found or create_person(
+    return found or create_user(
         username=username,
         full_name=full_name,
         email=f"{username}@example.com",
@@ -71,7 +71,7 @@ def member(username: str, project: Project, role: str = "", **limits) -> User:
     """Give one of the cast their role (or another one) in the project."""
     somebody = person(username)
     role = Role.objects.get(slug=role or CAST[username][1])
-    give_membership(project, role=role, user=somebody, by=admin(), **limits)
+    grant_membership(project, role=role, user=somebody, by=admin(), **limits)
     return somebody
 
 
@@ -91,7 +91,7 @@ def service_account(
     account = create_service_account(project, username=username, by=admin())
     if role:
         role = Role.objects.get(slug=role)
-        give_membership(project, role=role, user=account.user, by=admin())
+        grant_membership(project, role=role, user=account.user, by=admin())
     return account
 
 
@@ -104,7 +104,7 @@ def token(account: User, scopes=None, days: float = 30) -> str:
         name="tests",
         scopes=everything if scopes is None else scopes,
         expires_at=timezone.now() + timedelta(days=days),
-        by=the_portal(),
+        by=get_system_user(),
     )
     return plain
 

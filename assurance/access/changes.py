@@ -6,12 +6,12 @@ from django.db.models import Q
 
 from assurance.access.models import AccessReview
 from audit.models import Event
-from audit.sentences import with_sentences
+from audit.reading.descriptions import attach_descriptions
 from catalog.models import Membership, Project
 
-SHOWN: Final = 100
+MAX_EVENTS: Final = 100
 
-_IN_PROJECT: Final = (
+_PROJECT_EVENTS: Final = (
     "catalog.membership_given",
     "catalog.membership_ended",
     "catalog.membership_expired",
@@ -24,12 +24,12 @@ _IN_PROJECT: Final = (
     "catalog.service_account_deactivated",
     "releases.policy_activated",
 )
-_OF_TEAMS: Final = ("catalog.team_member_added", "catalog.team_member_removed")
-_OF_ROLES: Final = ("catalog.role_changed",)
-_OF_PORTAL: Final = ("catalog.portal_permissions_changed",)
+_TEAM_EVENTS: Final = ("catalog.team_member_added", "catalog.team_member_removed")
+_ROLE_EVENTS: Final = ("catalog.role_changed",)
+_GLOBAL_EVENTS: Final = ("catalog.portal_permissions_changed",)
 
 
-def changes_since(project: Project, last: AccessReview | None) -> list[Event]:
+def get_access_changes(project: Project, last: AccessReview | None) -> list[Event]:
     """Return the latest access changes since the review ``last``. Runs three queries."""
     memberships = Membership.objects.filter(project=project, ended_at=None)
     teams, roles = set(), set()
@@ -37,12 +37,12 @@ def changes_since(project: Project, last: AccessReview | None) -> list[Event]:
         teams.add(f"team/{team}")
         roles.add(f"role/{role}")
     condition = (
-        Q(project=project.slug, type__in=_IN_PROJECT)
-        | Q(stream__in=teams, type__in=_OF_TEAMS)
-        | Q(stream__in=roles, type__in=_OF_ROLES)
-        | Q(type__in=_OF_PORTAL)
+        Q(project=project.slug, type__in=_PROJECT_EVENTS)
+        | Q(stream__in=teams, type__in=_TEAM_EVENTS)
+        | Q(stream__in=roles, type__in=_ROLE_EVENTS)
+        | Q(type__in=_GLOBAL_EVENTS)
     )
     events = Event.objects.filter(condition).defer("entry", "leaf_hash", "body")
     if last is not None:
         events = events.filter(recorded_at__gt=last.signed_at)
-    return with_sentences(events.order_by("-pk")[:SHOWN])
+    return attach_descriptions(events.order_by("-pk")[:MAX_EVENTS])

@@ -3,10 +3,10 @@
 from collections.abc import Mapping
 from typing import Any, Final
 
-from assurance.access.access import Access, Reviewed
+from assurance.access.grants import AccessGrant
 from assurance.access.models import AccessDecision, AccessReview
-from assurance.access.rights import Right
-from assurance.packs.csv_text import document
+from assurance.access.project_access import ProjectAccess, ReviewProgress
+from assurance.packs.csv_text import build_csv
 
 HEADER: Final = (
     "account", "name", "kind", "right", "how", "team", "environments", "may", "counts_for", "given_at",
@@ -19,17 +19,17 @@ SIGNED_HEADER: Final = (
 )  # fmt: skip
 
 
-def as_csv(access: Access, progress: Reviewed | None = None) -> bytes:
+def build_access_csv(access: ProjectAccess, progress: ReviewProgress | None = None) -> bytes:
     """Return one CSV row per grant, including the review's decisions if a review is given."""
-    conflicts = sentences_by_key(access)
+    conflicts = get_conflicts_by_grant(access)
     rows = [
-        _row(right, conflicts, progress.decision_on(right) if progress else None)
+        _build_row(right, conflicts, progress.get_decision(right) if progress else None)
         for right in access.rights
     ]
-    return document(HEADER, rows)
+    return build_csv(HEADER, rows)
 
 
-def sentences_by_key(access: Access) -> Mapping[str, list[str]]:
+def get_conflicts_by_grant(access: ProjectAccess) -> Mapping[str, list[str]]:
     """Return the conflict descriptions by grant key."""
     conflicts: dict[str, list[str]] = {}
     for combination in access.combinations:
@@ -39,8 +39,8 @@ def sentences_by_key(access: Access) -> Mapping[str, list[str]]:
     return conflicts
 
 
-def _row(
-    right: Right, conflicts: Mapping[str, list[str]], decision: AccessDecision | None
+def _build_row(
+    right: AccessGrant, conflicts: Mapping[str, list[str]], decision: AccessDecision | None
 ) -> tuple[Any, ...]:
     account = right.account
     return (
@@ -51,7 +51,7 @@ def _row(
         str(right.way),
         right.team.slug if right.team else None,
         " ".join(right.environments),
-        ", ".join(right.powers),
+        ", ".join(right.permission_labels),
         "; ".join(right.counts_for),
         right.given_at,
         right.given_by,
@@ -65,7 +65,7 @@ def _row(
     )
 
 
-def signed_csv(review: AccessReview) -> bytes:
+def build_signed_review_csv(review: AccessReview) -> bytes:
     """Return a signed review as CSV. Users appear as pseudonyms, as in the signed document."""
     signed = review.document or {}
     conflicts: dict[str, list[str]] = {}
@@ -92,4 +92,4 @@ def signed_csv(review: AccessReview) -> bytes:
         )
         for item in (*signed.get("rights", ()), *signed.get("revoked", ()))
     ]
-    return document(SIGNED_HEADER, rows)
+    return build_csv(SIGNED_HEADER, rows)

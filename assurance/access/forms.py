@@ -5,14 +5,14 @@ from typing import Any
 
 from django import forms
 
-from audit.days import DayField, end_of
+from audit.days import DayField, end_of_day
 from catalog.models import Project, User
 from catalog.permissions import Permission
-from releases.forms.holders import AccountField, holders_of, offer
+from releases.forms.user_choices import UserChoiceField, get_users_with_permission, set_user_choices
 
 
 class OpenReviewForm(forms.Form):
-    owner = AccountField(
+    owner = UserChoiceField(
         label="Owner",
         help_text="The user who signs the review. They must be able to manage this project's members.",
     )
@@ -25,13 +25,13 @@ class OpenReviewForm(forms.Form):
     def __init__(self, project: Project, data: Any = None) -> None:
         super().__init__(data)
         superusers = User.objects.filter(is_superuser=True, is_active=True)
-        managers = holders_of(Permission.MANAGE_MEMBERS, project) | superusers
-        offer(self.fields["owner"], managers.order_by("username"))
+        managers = get_users_with_permission(Permission.MANAGE_MEMBERS, project) | superusers
+        set_user_choices(self.fields["owner"], managers.order_by("username"))
 
     def clean_due_at(self) -> datetime | None:
         """Return the end of the selected day."""
         day: date | None = self.cleaned_data["due_at"]
-        return end_of(day) if day else None
+        return end_of_day(day) if day else None
 
 
 class SignReviewForm(forms.Form):

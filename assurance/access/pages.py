@@ -14,62 +14,72 @@ from django.shortcuts import redirect
 from django.urls import reverse
 from django.utils.functional import cached_property
 
-from assurance.access.access import Access, Reviewed, access_in, notes_of, reviewed
-from assurance.access.actions.decide import Wish, decide_access
+from assurance.access.actions.decide import DecisionInput, decide_access
 from assurance.access.actions.open_review import open_access_review
 from assurance.access.actions.sign import sign_access_review
-from assurance.access.changes import changes_since
-from assurance.access.combinations import describe_conflict
-from assurance.access.export import as_csv, sentences_by_key, signed_csv
+from assurance.access.changes import get_access_changes
+from assurance.access.conflicts import describe_conflict
+from assurance.access.export import (
+    build_access_csv,
+    build_signed_review_csv,
+    get_conflicts_by_grant,
+)
 from assurance.access.forms import OpenReviewForm, SignReviewForm
-from assurance.access.looking import looked_at_by, may_look
+from assurance.access.grants import EDIT_POLICIES, AccessGrant, EnvironmentRules
 from assurance.access.models import AccessReview, AccessReviewState
-from assurance.access.review_due import ProjectReview, ReviewDue, reviews_of
-from assurance.access.rights import EDIT_POLICIES, Place, Right
-from catalog.log_readers import reach_of
+from assurance.access.permissions import can_view_access, get_reviewable_projects
+from assurance.access.project_access import (
+    ProjectAccess,
+    ReviewProgress,
+    get_project_access,
+    get_review_notes,
+    get_review_progress,
+)
+from assurance.access.review_due import ProjectReviewStatus, ReviewStatus, get_review_statuses
+from catalog.access.audit_log_readers import get_audit_scope
 from catalog.models import Project, User
-from catalog.permissions import Permission, allowed
+from catalog.permissions import Permission, has_permission
 from catalog.views.page import Page, PageAction
-from catalog.views.projects import Crumbs, ProjectPage
+from catalog.views.projects import Breadcrumbs, ProjectPage
 
-LOOKS: Final = {
-    ReviewDue.FIRST: ("Never reviewed", "neutral", "calendar-event"),
-    ReviewDue.CURRENT: ("Reviewed", "good", "circle-check"),
-    ReviewDue.OPEN: ("In review", "active", "list-check"),
-    ReviewDue.DUE: ("Due soon", "warn", "calendar-event"),
-    ReviewDue.OVERDUE: ("Overdue", "bad", "alert-octagon"),
+REVIEW_BADGES: Final = {
+    ReviewStatus.FIRST: ("Never reviewed", "neutral", "calendar-event"),
+    ReviewStatus.CURRENT: ("Reviewed", "good", "circle-check"),
+    ReviewStatus.OPEN: ("In review", "active", "list-check"),
+    ReviewStatus.DUE: ("Due soon", "warn", "calendar-event"),
+    ReviewStatus.OVERDUE: ("Overdue", "bad", "alert-octagon"),
 }
-MOST_REVIEWS: Final = 20
-_ADMINISTERS: Final = (
+MAX_REVIEWS: Final = 20
+_ADMIN_PERMISSIONS: Final = (
     Permission.MANAGE_PROJECT.codename,
     Permission.MANAGE_MEMBERS.codename,
     Permission.MANAGE_SERVICE_ACCOUNTS.codename,
 )
-_POWERS: Final = (
+_PERMISSION_GROUPS: Final = (
     ("Request changes", (Permission.SUBMIT_CHANGE.codename,)),
     ("Retry or stop deployments", (Permission.DEPLOY.codename,)),
     ("Activate policies", (Permission.ACTIVATE_POLICY.codename,)),
     ("Edit policies", (EDIT_POLICIES,)),
-    ("Administer", _ADMINISTERS),
+    ("Administer", _ADMIN_PERMISSIONS),
 )
 
 
-class ReviewsPage(Page):
+class AccessReviewsPage(Page):
     """``/access-reviews/``: the review status of each project."""
 
-    template_name = "releases/access/reviews.html"
+    template_name = "assurance/access/reviews.html"
 
-    def context(self) -> dict[str, Any]:
-        projects = looked_at_by(self.caller)
+    def get_context(self) -> dict[str, Any]:
+        projects = get_reviewable_projects(self.caller)
         if not projects:
             raise Http404
-        return {"rows": [_standing_row(item) for item in reviews_of(projects)]}
+        return {"rows": [_build_status_row(item) for item in get_review_statuses(projects)]}
 
 
 class AccessPage(ProjectPage):
     """``/projects/<slug>/access/``: permissions by environment, conflicts and past reviews."""
 
-    template_name = "releases/access/access.html"
+    template_name = "assurance/access/project.html"
     tab = "catalog:project-members"
 
     @cached_property
@@ -77,54 +87,54 @@ class AccessPage(ProjectPage):
         """The project in the URL. Users who can read the whole audit log need no role in it."""
         slug = self.kwargs["slug"]
         project = Project.objects.visible_to(self.caller).filter(slug=slug).first()
-        if project is None and reach_of(self.caller).whole:
+        if project is None and get_audit_scope(self.caller).is_global:
             project = Project.objects.filter(slug=slug).first()
         if project is None:
             raise Http404
         return project
 
     @property
-    def crumbs(self) -> Crumbs:
+    def crumbs(self) -> Breadcrumbs:
         return [("Access reviews", reverse("audit:access-reviews"))]
 
     @cached_property
-    def access(self) -> Access:
+    def access(self) -> ProjectAccess:
         """The project's current access. Raises PermissionDenied if the user cannot view it."""
-        if not may_look(self.caller, self.project):
+        if not can_view_access(self.caller, self.project):
             raise PermissionDenied(
                 "To view access in this project, you need a role that can read its audit log or "
                 "manage its members."
             )
-        return access_in(self.project)
+        return get_project_access(self.project)
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         access = self.access
-        [review_status] = reviews_of([self.project])
+        [review_status] = get_review_statuses([self.project])
         reviews = self.project.access_reviews.select_related("owner").defer("document")
-        may_manage = self.permissions.may(Permission.MANAGE_MEMBERS)
+        may_manage = self.permissions.has(Permission.MANAGE_MEMBERS)
         return {
-            **super().context(),
-            "is_inside": self.permissions.may(Permission.VIEW_PROJECT),
-            "standing": _standing_row(review_status),
-            "places": [_place(place, access.rights) for place in access.places],
-            "rows": _rows(access),
+            **super().get_context(),
+            "is_inside": self.permissions.has(Permission.VIEW_PROJECT),
+            "standing": _build_status_row(review_status),
+            "places": [_build_environment_row(place, access.rights) for place in access.places],
+            "rows": _build_grant_rows(access),
             "combinations": access.combinations,
-            "changes": changes_since(self.project, review_status.last),
-            "reviews": reviews[:MOST_REVIEWS],
+            "changes": get_access_changes(self.project, review_status.last),
+            "reviews": reviews[:MAX_REVIEWS],
             "form": OpenReviewForm(self.project) if may_manage and not review_status.open else None,
         }
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return reverse("audit:access", args=[self.project.slug])
 
 
 class OpenReview(PageAction, AccessPage):
     """``/projects/<slug>/access/open/``."""
 
-    def form(self, data: Any = None) -> forms.Form:
+    def get_form(self, data: Any = None) -> forms.Form:
         return OpenReviewForm(self.project, data)
 
-    def act(self, fields: dict[str, Any]) -> HttpResponse:
+    def perform_action(self, fields: dict[str, Any]) -> HttpResponse:
         review = open_access_review(self.project, **fields, by=self.caller)
         messages.success(self.request, f"Started {review}.")
         return redirect("audit:access-review", pk=review.pk)
@@ -136,51 +146,51 @@ class AccessExport(AccessPage):
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
         name = f"access-{self.project.slug}"
         if kwargs["kind"] == "csv":
-            return _file(as_csv(self.access), f"{name}.csv")
-        return _file(_json(self.access.document), f"{name}.json")
+            return _build_download(build_access_csv(self.access), f"{name}.csv")
+        return _build_download(_dump_json(self.access.document), f"{name}.json")
 
 
-class ReviewPage(Page):
+class AccessReviewPage(Page):
     """``/access-reviews/<pk>/``: the grants, their decisions and the sign-off form."""
 
-    template_name = "releases/access/review.html"
+    template_name = "assurance/access/review.html"
 
     @cached_property
     def review(self) -> AccessReview:
         """The review in the URL. Raises Http404 if the user cannot view the project's access."""
         rows = AccessReview.objects.select_related("project", "owner", "opened_by")
         review = rows.filter(pk=min(self.kwargs["pk"], 2**63 - 1)).first()
-        if review is None or not may_look(self.caller, review.project):
+        if review is None or not can_view_access(self.caller, review.project):
             raise Http404
         return review
 
     @cached_property
-    def reviewed(self) -> Reviewed:
+    def reviewed(self) -> ReviewProgress:
         """The open review combined with the project's current access."""
-        return reviewed(self.review)
+        return get_review_progress(self.review)
 
     @property
-    def crumbs(self) -> Crumbs:
+    def crumbs(self) -> Breadcrumbs:
         slug = self.review.project.slug
         return [
             ("Access reviews", reverse("audit:access-reviews")),
             (self.review.project.name, reverse("audit:access", args=[slug])),
         ]
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """Return the forms for an open review, or the signed document for a signed one."""
         common = {"review": self.review, "crumbs": self.crumbs}
         if self.review.state == AccessReviewState.SIGNED:
-            return {**common, "signed": _signed(self.review)}
+            return {**common, "signed": _build_signed_context(self.review)}
         progress = self.reviewed
-        may_decide = self.caller.is_person and allowed(
+        may_decide = self.caller.is_person and has_permission(
             self.caller, Permission.MANAGE_MEMBERS, self.review.project
         )
-        [review_status] = reviews_of([self.review.project])
+        [review_status] = get_review_statuses([self.review.project])
         return {
             **common,
-            "standing": _standing_row(review_status),
-            "rows": _rows(progress.access, progress, self.caller),
+            "standing": _build_status_row(review_status),
+            "rows": _build_grant_rows(progress.access, progress, self.caller),
             "combinations": progress.access.combinations,
             "revoked": progress.revoked,
             "undecided": len(progress.undecided),
@@ -189,40 +199,40 @@ class ReviewPage(Page):
             "is_owner": self.review.owner_id == self.caller.pk,
             "digest": progress.digest,
             "form": SignReviewForm(initial={"digest": progress.digest}),
-            "changes": changes_since(self.review.project, review_status.last),
+            "changes": get_access_changes(self.review.project, review_status.last),
         }
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return reverse("audit:access-review", args=[self.review.pk])
 
 
-class DecideAccess(PageAction, ReviewPage):
+class DecideAccess(PageAction, AccessReviewPage):
     """``/access-reviews/<pk>/decide/``."""
 
-    def act(self, fields: dict[str, Any]) -> HttpResponse | str:
+    def perform_action(self, fields: dict[str, Any]) -> HttpResponse | str:
         """Save the decisions and apply the revocations."""
-        errors = decide_access(self.review, _wishes(self.request), by=self.caller)
+        errors = decide_access(self.review, _parse_decisions(self.request), by=self.caller)
         for message in errors:
             messages.error(self.request, message)
-        return redirect(self.back()) if errors else "Decisions saved."
+        return redirect(self.get_success_url()) if errors else "Decisions saved."
 
-    def show(self, status: int = HTTPStatus.OK, **instead: Any) -> HttpResponse:
+    def render_page(self, status: int = HTTPStatus.OK, **instead: Any) -> HttpResponse:
         """Render the page with access reloaded, because a failed action may have changed it."""
         self.__dict__.pop("reviewed", None)
-        return super().show(status, **instead)
+        return super().render_page(status, **instead)
 
 
-class SignReview(PageAction, ReviewPage):
+class SignReview(PageAction, AccessReviewPage):
     """``/access-reviews/<pk>/sign/``."""
 
     form_class = SignReviewForm
 
-    def act(self, fields: dict[str, Any]) -> str:
+    def perform_action(self, fields: dict[str, Any]) -> str:
         review = sign_access_review(self.review, **fields, by=self.caller)
         return f"Signed {review}."
 
 
-class ReviewExport(ReviewPage):
+class ReviewExport(AccessReviewPage):
     """``/access-reviews/<pk>/export.<kind>``: download as CSV or JSON."""
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
@@ -230,71 +240,81 @@ class ReviewExport(ReviewPage):
         is_signed = review.state == AccessReviewState.SIGNED
         if kwargs["kind"] == "csv":
             progress = None if is_signed else self.reviewed
-            data = as_csv(progress.access, progress) if progress else signed_csv(review)
-            return _file(data, f"{name}.csv")
+            data = (
+                build_access_csv(progress.access, progress)
+                if progress
+                else build_signed_review_csv(review)
+            )
+            return _build_download(data, f"{name}.csv")
         document = review.document if is_signed else self.reviewed.document
         digest = review.digest if is_signed else self.reviewed.digest
-        notes = notes_of(review)
-        return _file(
-            _json({"digest": digest, "document": document, "notes": notes}), f"{name}.json"
+        notes = get_review_notes(review)
+        return _build_download(
+            _dump_json({"digest": digest, "document": document, "notes": notes}), f"{name}.json"
         )
 
 
-def _wishes(request: HttpRequest) -> Mapping[str, Wish]:
+def _parse_decisions(request: HttpRequest) -> Mapping[str, DecisionInput]:
     """Return the submitted verdict and note for each grant."""
     decisions = {}
     for name, verdict in request.POST.items():
         prefix, _, key = name.partition(":")
         if prefix == "verdict" and verdict:
             note = request.POST.get(f"note:{key}", "")
-            decisions[key] = Wish(str(verdict), str(note))
+            decisions[key] = DecisionInput(str(verdict), str(note))
     return decisions
 
 
-def _standing_row(review_status: ProjectReview) -> dict[str, Any]:
-    label, tone, icon = LOOKS[review_status.standing]
+def _build_status_row(review_status: ProjectReviewStatus) -> dict[str, Any]:
+    label, tone, icon = REVIEW_BADGES[review_status.standing]
     return {"standing": review_status, "label": label, "tone": tone, "icon": icon}
 
 
-def _rows(
-    access: Access, progress: Reviewed | None = None, caller: User | None = None
+def _build_grant_rows(
+    access: ProjectAccess, progress: ReviewProgress | None = None, caller: User | None = None
 ) -> list[dict[str, Any]]:
-    conflicts = sentences_by_key(access)
+    conflicts = get_conflicts_by_grant(access)
     return [
         {
             "right": right,
             "odd": conflicts.get(right.key, []),
-            "decision": progress.decision_on(right) if progress else None,
+            "decision": progress.get_decision(right) if progress else None,
             "is_own": caller is not None and right.account.pk == caller.pk,
         }
         for right in access.rights
     ]
 
 
-def _place(place: Place, rights: Sequence[Right]) -> dict[str, Any]:
+def _build_environment_row(
+    place: EnvironmentRules, rights: Sequence[AccessGrant]
+) -> dict[str, Any]:
     """Return the users of one environment by approval rule and by permission."""
     grants = [right for right in rights if place.environment.name in right.environments]
     suffix = f" in {place.environment.name}"
     rules = []
     for rule in place.rules:
         title = rule.title or rule.name
-        names = _names(right for right in grants if f"{title}{suffix}" in right.counts_for)
+        names = _get_account_names(
+            right for right in grants if f"{title}{suffix}" in right.counts_for
+        )
         rules.append({"title": f"Approve for {title} ({rule.required} required)", "names": names})
     verbs = [
         {
             "title": title,
-            "names": _names(right for right in grants if right.effective_verbs & set(codenames)),
+            "names": _get_account_names(
+                right for right in grants if right.effective_verbs & set(codenames)
+            ),
         }
-        for title, codenames in _POWERS
+        for title, codenames in _PERMISSION_GROUPS
     ]
     return {"environment": place.environment, "may": [*rules, *verbs]}
 
 
-def _names(rights: Any) -> list[str]:
+def _get_account_names(rights: Any) -> list[str]:
     return sorted({right.account.display_name for right in rights}, key=str.casefold)
 
 
-def _signed(review: AccessReview) -> dict[str, Any]:
+def _build_signed_context(review: AccessReview) -> dict[str, Any]:
     """Return the signed document with the users' current names. Runs one query."""
     document: Mapping[str, Any] = review.document or {}
     grants = [*document["rights"], *document["revoked"]]
@@ -325,11 +345,11 @@ def _signed(review: AccessReview) -> dict[str, Any]:
     }
 
 
-def _json(document: Any) -> bytes:
+def _dump_json(document: Any) -> bytes:
     return orjson.dumps(document, option=orjson.OPT_INDENT_2 | orjson.OPT_SORT_KEYS) + b"\n"
 
 
-def _file(data: bytes, name: str) -> HttpResponse:
+def _build_download(data: bytes, name: str) -> HttpResponse:
     kind = "text/csv; charset=utf-8" if name.endswith(".csv") else "application/json"
     headers = {"Content-Disposition": f'attachment; filename="{name}"'}
     return HttpResponse(data, content_type=kind, headers=headers)

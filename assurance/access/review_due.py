@@ -11,12 +11,12 @@ from django.utils import timezone
 from assurance.access.models import AccessReview, AccessReviewState
 from catalog.models import Project
 
-INTERVAL: Final = timedelta(days=90)
+REVIEW_INTERVAL: Final = timedelta(days=90)
 """The time between reviews. The compliance check allows two more days."""
-SOON: Final = timedelta(days=14)
+DUE_SOON_PERIOD: Final = timedelta(days=14)
 
 
-class ReviewDue(StrEnum):
+class ReviewStatus(StrEnum):
     FIRST = "first"
     """The project has never been reviewed, and its first review is not due soon."""
     CURRENT = "current"
@@ -26,7 +26,7 @@ class ReviewDue(StrEnum):
 
 
 @dataclass(frozen=True, kw_only=True)
-class ProjectReview:
+class ProjectReviewStatus:
     """The access review status of one project.
 
     Attributes:
@@ -37,10 +37,10 @@ class ProjectReview:
     last: AccessReview | None
     open: AccessReview | None
     due_at: datetime
-    standing: ReviewDue
+    standing: ReviewStatus
 
 
-def reviews_of(projects: Iterable[Project]) -> list[ProjectReview]:
+def get_review_statuses(projects: Iterable[Project]) -> list[ProjectReviewStatus]:
     """Return the review status of each project. Runs two queries."""
     project_list = list(projects)
     reviews = AccessReview.objects.filter(project__in=project_list).select_related(
@@ -54,22 +54,24 @@ def reviews_of(projects: Iterable[Project]) -> list[ProjectReview]:
     opened = {review.project_id: review for review in reviews.filter(state=AccessReviewState.OPEN)}
     now = timezone.now()
     return [
-        _standing(project, last.get(project.pk), opened.get(project.pk), now)
+        _build_status(project, last.get(project.pk), opened.get(project.pk), now)
         for project in project_list
     ]
 
 
-def _standing(
+def _build_status(
     project: Project, last: AccessReview | None, opened: AccessReview | None, now: datetime
-) -> ProjectReview:
+) -> ProjectReviewStatus:
     since = (last.signed_at if last else None) or project.created_at
-    due_at = opened.due_at if opened else since + INTERVAL
+    due_at = opened.due_at if opened else since + REVIEW_INTERVAL
     if due_at < now:
-        status = ReviewDue.OVERDUE
+        status = ReviewStatus.OVERDUE
     elif opened:
-        status = ReviewDue.OPEN
-    elif due_at - now < SOON:
-        status = ReviewDue.DUE
+        status = ReviewStatus.OPEN
+    elif due_at - now < DUE_SOON_PERIOD:
+        status = ReviewStatus.DUE
     else:
-        status = ReviewDue.CURRENT if last else ReviewDue.FIRST
-    return ProjectReview(project=project, last=last, open=opened, due_at=due_at, standing=status)
+        status = ReviewStatus.CURRENT if last else ReviewStatus.FIRST
+    return ProjectReviewStatus(
+        project=project, last=last, open=opened, due_at=due_at, standing=status
+    )

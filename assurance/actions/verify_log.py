@@ -6,17 +6,17 @@ from django.db import connection, transaction
 
 from assurance.reconciliation import reconcile
 from audit.audit_events import AuditEvent
-from audit.completeness.alarms import lift_alarm, raise_alarm
-from audit.completeness.models import AlarmKind, VerificationRun
-from audit.completeness.progress import forget
-from audit.completeness.verification import LONGEST, Verification, verify_log
-from audit.record import record
-from audit.the_log import TheLog, the_watcher
+from audit.integrity.alerts import raise_integrity_alert, resolve_integrity_alert
+from audit.integrity.models import IntegrityAlertKind, VerificationRun
+from audit.integrity.progress import clear_progress
+from audit.integrity.verification import STATEMENT_TIMEOUT, LogVerificationResult, verify_log
+from audit.recording.log_subject import AuditLogSubject, get_system_actor
+from audit.recording.record import record
 
-LONGEST_SENTENCE: Final = 2000
+MAX_MESSAGE_LENGTH: Final = 2000
 
 
-def verify_and_tell(*, with_files: bool = True) -> VerificationRun:
+def run_log_verification(*, with_files: bool = True) -> VerificationRun:
     """Verify the whole log and reconcile it with the tables.
 
     Saves a VerificationRun, records an audit event, and raises or resolves the alert.
@@ -26,8 +26,8 @@ def verify_and_tell(*, with_files: bool = True) -> VerificationRun:
         DatabaseError: The database is unavailable.
     """
     result = verify_log(with_files=with_files)
-    result.findings += _differences()
-    forget()
+    result.findings += _find_mismatches()
+    clear_progress()
     with transaction.atomic(durable=True):
         run = VerificationRun.objects.create(
             origin=result.origin,
@@ -38,37 +38,41 @@ def verify_and_tell(*, with_files: bool = True) -> VerificationRun:
             checkpoints=result.checkpoints,
             findings=result.findings,
         )
-        _tell(result)
+        _record_result(result)
     return run
 
 
-def _differences() -> list[str]:
+def _find_mismatches() -> list[str]:
     """Return the mismatches between the tables and the log, using a longer statement timeout."""
     with transaction.atomic(durable=True), connection.cursor() as cursor:
         cursor.execute("SET TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY")
-        cursor.execute(f"SET LOCAL statement_timeout = '{LONGEST}'")
+        cursor.execute(f"SET LOCAL statement_timeout = '{STATEMENT_TIMEOUT}'")
         return [finding.sentence for finding in reconcile() if not finding.ok]
 
 
-def _tell(result: Verification) -> None:
+def _record_result(result: LogVerificationResult) -> None:
     if result.ok:
         record(
             AuditEvent.VERIFIED,
-            subject=TheLog(),
-            by=the_watcher(),
+            subject=AuditLogSubject(),
+            by=get_system_actor(),
             entries=result.size,
             checkpoints=result.checkpoints,
             root=result.root.hex(),
         )
-        lift_alarm(AlarmKind.VERIFICATION, f"All {result.size} entries were verified.")
+        resolve_integrity_alert(
+            IntegrityAlertKind.VERIFICATION, f"All {result.size} entries were verified."
+        )
         return
-    reason = " ".join(result.findings)[:LONGEST_SENTENCE]
+    reason = " ".join(result.findings)[:MAX_MESSAGE_LENGTH]
     record(
         AuditEvent.VERIFICATION_FAILED,
-        subject=TheLog(),
-        by=the_watcher(),
+        subject=AuditLogSubject(),
+        by=get_system_actor(),
         outcome="failure",
         why=reason,
         entries=result.size,
     )
-    raise_alarm(AlarmKind.VERIFICATION, f"Audit log verification failed: {reason}")
+    raise_integrity_alert(
+        IntegrityAlertKind.VERIFICATION, f"Audit log verification failed: {reason}"
+    )

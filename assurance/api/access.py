@@ -9,23 +9,32 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from assurance.access.access import access_in, notes_of, reviewed
-from assurance.access.actions.decide import LONGEST_NOTE, Wish, decide_access
+from assurance.access.actions.decide import MAX_NOTE_LENGTH, DecisionInput, decide_access
 from assurance.access.actions.open_review import open_access_review
 from assurance.access.actions.sign import sign_access_review
-from assurance.access.export import as_csv, signed_csv
-from assurance.access.looking import may_look
+from assurance.access.export import build_access_csv, build_signed_review_csv
 from assurance.access.models import AccessReview, AccessReviewState, AccessVerdict
-from assurance.access.review_due import reviews_of
-from catalog.api.describe import call
+from assurance.access.permissions import can_view_access
+from assurance.access.project_access import (
+    get_project_access,
+    get_review_notes,
+    get_review_progress,
+)
+from assurance.access.review_due import get_review_statuses
+from catalog.access.audit_log_readers import get_audit_scope
 from catalog.api.endpoint import Endpoint
-from catalog.api.strict import Choice, Moment, StrictSerializer, Text
+from catalog.api.openapi import api_operation
+from catalog.api.strict import (
+    StrictCharField,
+    StrictChoiceField,
+    StrictDateTimeField,
+    StrictSerializer,
+)
 from catalog.errors import InvalidInput, NotFound, NotPermitted
-from catalog.log_readers import reach_of
 from catalog.models import Project, User
 from catalog.models import TokenScope as Scope
 
-_MOST_DECISIONS = 10_000
+_MAX_DECISIONS = 10_000
 
 
 class AccessRightSerializer(serializers.Serializer[Any]):
@@ -118,43 +127,43 @@ class ReviewWithDocumentSerializer(AccessReviewSerializer):
 class NewReviewSerializer(StrictSerializer):
     """A new access review."""
 
-    owner = Text(max_length=150, help_text="Username of the user who signs the review.")
-    due_at = Moment(required=False, allow_null=True)
+    owner = StrictCharField(max_length=150, help_text="Username of the user who signs the review.")
+    due_at = StrictDateTimeField(required=False, allow_null=True)
 
 
 class AccessDecisionSerializer(StrictSerializer):
     """The decision for one grant."""
 
-    right = Text(max_length=120, help_text="The grant's key.")
-    verdict = Choice(AccessVerdict.values)
-    note = Text(required=False, allow_blank=True, max_length=LONGEST_NOTE)
+    right = StrictCharField(max_length=120, help_text="The grant's key.")
+    verdict = StrictChoiceField(AccessVerdict.values)
+    note = StrictCharField(required=False, allow_blank=True, max_length=MAX_NOTE_LENGTH)
 
 
 class AccessDecisionsSerializer(StrictSerializer):
     """Decisions for one or more grants."""
 
     decisions = serializers.ListField(
-        child=AccessDecisionSerializer(), allow_empty=False, max_length=_MOST_DECISIONS
+        child=AccessDecisionSerializer(), allow_empty=False, max_length=_MAX_DECISIONS
     )
 
 
 class AccessSignatureSerializer(StrictSerializer):
     """The owner's sign-off of the reviewed document."""
 
-    digest = Text(max_length=71)
-    comment = Text(required=False, allow_blank=True, max_length=4000)
+    digest = StrictCharField(max_length=71)
+    comment = StrictCharField(required=False, allow_blank=True, max_length=4000)
 
 
 class AccessView(Endpoint):
     """``projects/{slug}/access/``."""
 
-    @call("access", "Get project access", name="access_read", answer=AccessSerializer)
+    @api_operation("access", "Get project access", name="access_read", response=AccessSerializer)
     def get(self, request: Request, slug: str) -> Response:
         """Requires ``view_audit`` or ``manage_members`` in the project."""
-        project = _project(slug, self.caller)
-        [review_status] = reviews_of([project])
+        project = _get_project(slug, self.caller)
+        [review_status] = get_review_statuses([project])
         result = {
-            "access": access_in(project),
+            "access": get_project_access(project),
             "standing": str(review_status.standing),
             "due_at": review_status.due_at,
         }
@@ -166,34 +175,34 @@ class ReviewsView(Endpoint):
 
     queryset = AccessReview.objects.none()
 
-    @call(
+    @api_operation(
         "access",
         "List a project's access reviews",
         name="access_reviews_list",
-        answer=AccessReviewSerializer(many=True),
+        response=AccessReviewSerializer(many=True),
     )
     def get(self, request: Request, slug: str) -> Response:
         """Newest first. Requires ``view_audit`` or ``manage_members`` in the project."""
-        project = _project(slug, self.caller)
+        project = _get_project(slug, self.caller)
         rows = AccessReview.objects.filter(project=project).select_related("project", "owner")
-        return self.listed(rows.defer("document"), AccessReviewSerializer)
+        return self.list_response(rows.defer("document"), AccessReviewSerializer)
 
-    @call(
+    @api_operation(
         "access",
         "Start an access review",
         name="access_reviews_open",
         body=NewReviewSerializer,
-        answer=AccessReviewSerializer,
+        response=AccessReviewSerializer,
         status=201,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, slug: str) -> Response:
         """The caller and the owner need ``manage_members``. A project can have one open review."""
-        project = self.project(slug)
-        payload = self.body(NewReviewSerializer)
+        project = self.get_project(slug)
+        payload = self.validate_body(NewReviewSerializer)
         owner = User.objects.filter(username=payload["owner"]).first()
         if owner is None:
-            raise InvalidInput.of("owner", f"User {payload['owner']!r:.80} does not exist.")
+            raise InvalidInput.for_field("owner", f"User {payload['owner']!r:.80} does not exist.")
         review = open_access_review(
             project, owner=owner, due_at=payload.get("due_at"), by=self.caller
         )
@@ -203,49 +212,49 @@ class ReviewsView(Endpoint):
 class ReviewView(Endpoint):
     """``access-reviews/{id}/``."""
 
-    @call(
+    @api_operation(
         "access",
         "Get an access review",
         name="access_reviews_read",
-        answer=ReviewWithDocumentSerializer,
+        response=ReviewWithDocumentSerializer,
     )
     def get(self, request: Request, pk: int) -> Response:
         """Includes the signed document, or the current document if the review is open."""
-        return _written(_review(pk, self.caller))
+        return _build_review_response(_get_review(pk, self.caller))
 
 
-class DecideView(Endpoint):
+class ReviewDecideView(Endpoint):
     """``access-reviews/{id}/decide/``."""
 
-    @call(
+    @api_operation(
         "access",
         "Keep or revoke access grants",
         name="access_reviews_decide",
         body=AccessDecisionsSerializer,
-        answer=ReviewWithDocumentSerializer,
+        response=ReviewWithDocumentSerializer,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, pk: int) -> Response:
         """Requires ``manage_members``. You cannot review your own access. Revocation is immediate."""
-        review = _review(pk, self.caller)
-        payload = self.body(AccessDecisionsSerializer)["decisions"]
+        review = _get_review(pk, self.caller)
+        payload = self.validate_body(AccessDecisionsSerializer)["decisions"]
         decisions = {
-            decision["right"]: Wish(decision["verdict"], decision.get("note", ""))
+            decision["right"]: DecisionInput(decision["verdict"], decision.get("note", ""))
             for decision in payload
         }
         refused = decide_access(review, decisions, by=self.caller)
-        return _written(review, refused)
+        return _build_review_response(review, refused)
 
 
-class SignView(Endpoint):
+class ReviewSignView(Endpoint):
     """``access-reviews/{id}/sign/``."""
 
-    @call(
+    @api_operation(
         "access",
         "Sign an access review",
         name="access_reviews_sign",
         body=AccessSignatureSerializer,
-        answer=ReviewWithDocumentSerializer,
+        response=ReviewWithDocumentSerializer,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, pk: int) -> Response:
@@ -253,12 +262,14 @@ class SignView(Endpoint):
 
         Returns 409 if access has changed in the meantime.
         """
-        review = _review(pk, self.caller)
-        signed = sign_access_review(review, **self.body(AccessSignatureSerializer), by=self.caller)
-        return _written(signed)
+        review = _get_review(pk, self.caller)
+        signed = sign_access_review(
+            review, **self.validate_body(AccessSignatureSerializer), by=self.caller
+        )
+        return _build_review_response(signed)
 
 
-class ReviewTableView(Endpoint):
+class ReviewCsvView(Endpoint):
     """``access-reviews/{id}/csv/``."""
 
     @extend_schema(
@@ -270,31 +281,31 @@ class ReviewTableView(Endpoint):
     )
     def get(self, request: Request, pk: int) -> HttpResponse:
         """One row per grant. A signed review is exported as it was signed."""
-        review = _review(pk, self.caller)
+        review = _get_review(pk, self.caller)
         if review.state == AccessReviewState.SIGNED:
-            data = signed_csv(review)
+            data = build_signed_review_csv(review)
         else:
-            result = reviewed(review)
-            data = as_csv(result.access, result)
+            result = get_review_progress(review)
+            data = build_access_csv(result.access, result)
         headers = {"Content-Disposition": f'attachment; filename="access-review-{pk}.csv"'}
         return HttpResponse(data, content_type="text/csv; charset=utf-8", headers=headers)
 
 
-def _project(slug: str, caller: User) -> Project:
+def _get_project(slug: str, caller: User) -> Project:
     """Return the project. Users who can read the whole audit log need no role in it."""
     project = Project.objects.filter(slug=slug).first()
-    if project is None or not _is_seen(project, caller):
+    if project is None or not _is_visible(project, caller):
         raise NotFound(f"Project {slug} does not exist, or you do not have access to it.")
-    return _looked_at(project, caller)
+    return _require_access_viewer(project, caller)
 
 
-def _is_seen(project: Project, caller: User) -> bool:
+def _is_visible(project: Project, caller: User) -> bool:
     visible = Project.objects.visible_to(caller).filter(pk=project.pk)
-    return reach_of(caller).whole or visible.exists()
+    return get_audit_scope(caller).is_global or visible.exists()
 
 
-def _looked_at(project: Project, caller: User) -> Project:
-    if not may_look(caller, project):
+def _require_access_viewer(project: Project, caller: User) -> Project:
+    if not can_view_access(caller, project):
         raise NotPermitted(
             f"To view access in {project.slug}, you need a role that can read its audit log or "
             "manage its members."
@@ -302,24 +313,24 @@ def _looked_at(project: Project, caller: User) -> Project:
     return project
 
 
-def _review(pk: int, caller: User) -> AccessReview:
+def _get_review(pk: int, caller: User) -> AccessReview:
     rows = AccessReview.objects.select_related("project", "owner", "opened_by")
     review = rows.filter(pk=pk).first() if pk < 2**63 else None
-    if review is None or not _is_seen(review.project, caller):
+    if review is None or not _is_visible(review.project, caller):
         raise NotFound(f"Access review {pk} does not exist, or you do not have access to it.")
-    _looked_at(review.project, caller)
+    _require_access_viewer(review.project, caller)
     return review
 
 
-def _written(review: AccessReview, refused: Any = ()) -> Response:
+def _build_review_response(review: AccessReview, refused: Any = ()) -> Response:
     is_signed = review.state == AccessReviewState.SIGNED
-    progress = None if is_signed else reviewed(review)
+    progress = None if is_signed else get_review_progress(review)
     names = ("id", "project", "owner", "state", "opened_at", "due_at", "signed_at", "comment")
     body = {
         **{name: getattr(review, name) for name in names},
         "shown_digest": progress.digest if progress else review.digest,
         "shown_document": progress.document if progress else review.document,
-        "notes": notes_of(review),
+        "notes": get_review_notes(review),
         "refused": list(refused),
     }
     return Response(ReviewWithDocumentSerializer(body).data)

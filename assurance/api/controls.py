@@ -9,13 +9,18 @@ from rest_framework.generics import GenericAPIView
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from assurance.api.reach import some_reach
-from assurance.controls.answer import MOST_SHOWN, Answer, Standing, answers
-from assurance.controls.catalogue import Framework, control_named, frameworks
-from assurance.controls.errors import QuestionRefused
-from assurance.controls.question import Question, question
+from assurance.api.log_access import require_log_scope
+from assurance.controls.catalog import Framework, find_control, get_frameworks
+from assurance.controls.errors import InvalidControlScope
+from assurance.controls.evaluation import (
+    MAX_EXCEPTIONS_SHOWN,
+    ControlResult,
+    ControlStatus,
+    evaluate_controls,
+)
+from assurance.controls.scope import ControlScope, build_control_scope
 from audit.models import Event
-from catalog.log_readers import Reach
+from catalog.access.audit_log_readers import AuditScope
 
 
 class QuestionSerializer(serializers.Serializer[Any]):
@@ -77,7 +82,7 @@ class ControlSerializer(serializers.Serializer[Any]):
         source="control.left_to",
         help_text="The parts of the control that need evidence from outside Gatehouse.",
     )
-    standing = serializers.ChoiceField([str(status) for status in Standing])
+    standing = serializers.ChoiceField([str(status) for status in ControlStatus])
     cases = serializers.IntegerField()
     exceptions = serializers.IntegerField()
     checks = CheckResultSerializer(many=True, source="results")
@@ -109,12 +114,14 @@ class ControlsView(GenericAPIView[Event]):
     )
     def get(self, request: Request) -> Response:
         """Covers the projects that you can audit. Requires ``view_audit`` or ``view_whole_audit``."""
-        reach = some_reach(request.user)
-        all_frameworks = frameworks()
+        reach = require_log_scope(request.user)
+        all_frameworks = get_frameworks()
         controls = [control for framework in all_frameworks for control in framework.controls]
-        control_results = iter(answers(controls, _question(request, reach), whole=reach.whole))
+        control_results = iter(
+            evaluate_controls(controls, _parse_scope(request, reach), whole=reach.is_global)
+        )
         body = [
-            _framework(framework, [next(control_results) for _ in framework.controls])
+            _serialize_framework(framework, [next(control_results) for _ in framework.controls])
             for framework in all_frameworks
         ]
         return Response(FrameworkSerializer(body, many=True).data)
@@ -135,25 +142,29 @@ class ControlView(GenericAPIView[Event]):
     )
     def get(self, request: Request, framework: str, name: str) -> Response:
         """Includes up to 200 exceptions per check. An evidence pack for the control has all of them."""
-        reach = some_reach(request.user)
-        control = control_named(f"{framework}/{name}")
+        reach = require_log_scope(request.user)
+        control = find_control(f"{framework}/{name}")
         if control is None:
             raise NotFound(f"Control {framework:.40}/{name:.40} does not exist.")
-        params = _question(request, reach)
-        [result] = answers([control], params, whole=reach.whole, shown=MOST_SHOWN)
+        params = _parse_scope(request, reach)
+        [result] = evaluate_controls(
+            [control], params, whole=reach.is_global, shown=MAX_EXCEPTIONS_SHOWN
+        )
         return Response(ControlSerializer(result).data)
 
 
-def _question(request: Request, reach: Reach) -> Question:
+def _parse_scope(request: Request, reach: AuditScope) -> ControlScope:
     params = QuestionSerializer(data=request.query_params)
     params.is_valid(raise_exception=True)
     try:
-        return question(reach, **params.validated_data)
-    except QuestionRefused as error:
+        return build_control_scope(reach, **params.validated_data)
+    except InvalidControlScope as error:
         raise ValidationError({error.field: [error.sentence]}) from error
 
 
-def _framework(framework: Framework, control_results: list[Answer]) -> dict[str, Any]:
+def _serialize_framework(
+    framework: Framework, control_results: list[ControlResult]
+) -> dict[str, Any]:
     return {
         "framework": framework.key,
         "title": framework.title,

@@ -15,14 +15,14 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 from rest_framework.utils.urls import replace_query_param
 
-from assurance.api.reach import readable_by
-from audit.actions.record_reading import Way, record_reading
+from assurance.api.log_access import get_readable_events
+from audit.actions.record_log_access import AccessChannel, record_log_access
 from audit.models import Event, EventQuerySet, Pending
-from audit.parts import part_of
-from audit.sentences import sentence_templates, with_sentences
+from audit.parts import get_facts_section
+from audit.reading.descriptions import attach_descriptions, get_description_templates
 
-PAGE: Final = 50
-LARGEST_PAGE: Final = 500
+DEFAULT_PAGE_SIZE: Final = 50
+MAX_PAGE_SIZE: Final = 500
 _NUMBER: Final = re.compile(r"[0-9]{1,18}")
 _PSEUDONYM: Final = re.compile(r"[a-z]+_[0-9a-f]+")
 
@@ -108,7 +108,7 @@ class EventsView(GenericAPIView[Event]):
             OpenApiParameter(
                 "page_size",
                 int,
-                description=f"Events per page. The default is {PAGE} and the maximum is {LARGEST_PAGE}.",
+                description=f"Events per page. The default is {DEFAULT_PAGE_SIZE} and the maximum is {MAX_PAGE_SIZE}.",
             ),
         ],
         responses={200: EventPageSerializer},
@@ -120,23 +120,34 @@ class EventsView(GenericAPIView[Event]):
         Recent events that are not sequenced yet come last and have a null index.
         """
         params = request.query_params
-        size = min(_number(params.get("page_size"), "page_size", PAGE) or PAGE, LARGEST_PAGE)
-        after = _number(params.get("after"), "after", -1)
-        result = EventFilter(params, queryset=readable_by(request.user, params.get("project")))
+        size = min(
+            _parse_int(params.get("page_size"), "page_size", DEFAULT_PAGE_SIZE)
+            or DEFAULT_PAGE_SIZE,
+            MAX_PAGE_SIZE,
+        )
+        after = _parse_int(params.get("after"), "after", -1)
+        result = EventFilter(
+            params, queryset=get_readable_events(request.user, params.get("project"))
+        )
         if not result.is_valid():
             raise ValidationError(result.errors)
-        events, has_more = _page(result.qs, after, size)
+        events, has_more = _get_page(result.qs, after, size)
         body = {
-            "next": _after(request, events[-1]) if has_more else None,
+            "next": _build_next_url(request, events[-1]) if has_more else None,
             "previous": None,
-            "results": [document(event) for event in with_sentences(events)],
+            "results": [serialize_event(event) for event in attach_descriptions(events)],
         }
         project = params.get("project")
-        record_reading(Way.API, by=request.user, wanted=_wanted(params), project=project)
+        record_log_access(
+            AccessChannel.API,
+            by=request.user,
+            wanted=_get_recorded_filters(params),
+            project=project,
+        )
         return Response(body)
 
 
-def _page(events: EventQuerySet, after: int, size: int) -> tuple[list[Any], bool]:
+def _get_page(events: EventQuerySet, after: int, size: int) -> tuple[list[Any], bool]:
     """Return the next sequenced events followed by pending ones, and whether more exist."""
     events = events.defer("entry").annotate(index=F("leaf__idx"))
     # Query pending events first. An event sequenced between the two queries then appears in both
@@ -163,17 +174,21 @@ class EventView(GenericAPIView[Event]):
     )
     def get(self, request: Request, pk: int) -> Response:
         """``entry`` is the exact text that was hashed, and is authoritative."""
-        result = readable_by(request.user).filter(pk=pk).annotate(index=F("leaf__idx")).first()
+        result = (
+            get_readable_events(request.user).filter(pk=pk).annotate(index=F("leaf__idx")).first()
+        )
         if result is None:
             raise NotFound(f"Event {pk} does not exist, or you do not have access to it.")
-        with_sentences([result])
-        body = document(result) | {"entry": bytes(result.entry).decode()}
+        attach_descriptions([result])
+        body = serialize_event(result) | {"entry": bytes(result.entry).decode()}
         criteria = {"event": result.uid}
-        record_reading(Way.API, by=request.user, wanted=criteria, project=result.project)
+        record_log_access(
+            AccessChannel.API, by=request.user, wanted=criteria, project=result.project
+        )
         return Response(body)
 
 
-def document(event: Any) -> dict[str, Any]:
+def serialize_event(event: Any) -> dict[str, Any]:
     """Serialize an event that is annotated with its description and index."""
     return {
         "id": event.pk,
@@ -185,19 +200,19 @@ def document(event: Any) -> dict[str, Any]:
         "actor": {"id": event.actor, "name": event.actor_name},
         "outcome": event.facts.get("outcome", ""),
         "project": event.project,
-        "token": part_of(event.facts, "source").get("token"),
+        "token": get_facts_section(event.facts, "source").get("token"),
         "stream": event.stream,
         "stream_seq": event.stream_seq,
-        "object": part_of(event.facts, "object"),
-        "data": part_of(event.facts, "data"),
+        "object": get_facts_section(event.facts, "object"),
+        "data": get_facts_section(event.facts, "data"),
         "leaf_hash": bytes(event.leaf_hash).hex(),
     }
 
 
-def _wanted(params: Mapping[str, str]) -> dict[str, str]:
+def _get_recorded_filters(params: Mapping[str, str]) -> dict[str, str]:
     """Convert query parameters to the web filter's fields, dropping unrecognized values."""
     criteria = {name: params[name] for name in ("project", "stream") if params.get(name)}
-    if params.get("type") in sentence_templates():
+    if params.get("type") in get_description_templates():
         criteria["type"] = params["type"]
     if _PSEUDONYM.fullmatch(params.get("actor", "")):
         criteria["person"] = params["actor"]
@@ -206,7 +221,7 @@ def _wanted(params: Mapping[str, str]) -> dict[str, str]:
     return criteria
 
 
-def _number(value: str | None, name: str, default: int) -> int:
+def _parse_int(value: str | None, name: str, default: int) -> int:
     if value is None:
         return default
     if not _NUMBER.fullmatch(value):
@@ -214,5 +229,5 @@ def _number(value: str | None, name: str, default: int) -> int:
     return int(value)
 
 
-def _after(request: Request, event: Any) -> str:
+def _build_next_url(request: Request, event: Any) -> str:
     return str(replace_query_param(request.build_absolute_uri(), "after", event.index))

@@ -12,37 +12,37 @@ from rest_framework.generics import GenericAPIView
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from assurance.api.strict import Strict
-from assurance.packs.download import download
-from assurance.packs.errors import PackNotAllowed, PackNotReady, PackRefused
+from assurance.api.strict import RejectUnknownFieldsSerializer
+from assurance.packs.download import download_pack
+from assurance.packs.errors import PackNotAllowed, PackNotReady, PackRequestError
 from assurance.packs.models import Pack
-from assurance.packs.request import ensure_may_have, request_pack
+from assurance.packs.request import request_pack, require_pack_access
 from assurance.packs.scope import (
-    LONGEST_PURPOSE,
-    MOST_NAMED,
-    MOST_SAMPLES,
-    USUAL_SAMPLES,
-    Mode,
-    Scope,
+    DEFAULT_SAMPLE_SIZE,
+    MAX_CHANGE_REQUESTS,
+    MAX_PURPOSE_LENGTH,
+    MAX_SAMPLES,
+    PackMode,
+    PackScope,
 )
-from catalog.log_readers import reach_of
+from catalog.access.audit_log_readers import get_audit_scope
 
-_LARGEST: Final = 2**63 - 1
+_MAX_BIGINT: Final = 2**63 - 1
 
 
-class NotReady(APIException):
+class PackFileUnavailable(APIException):
     """The pack has no file to download."""
 
     status_code = 409
     default_code = "wrong_moment"
 
 
-class _Number(serializers.IntegerField):
+class _ChangeNumberField(serializers.IntegerField):
     def __init__(self, **options: Any) -> None:
-        super().__init__(min_value=1, max_value=_LARGEST, **options)
+        super().__init__(min_value=1, max_value=_MAX_BIGINT, **options)
 
 
-class NewPackSerializer(Strict):
+class NewPackSerializer(RejectUnknownFieldsSerializer):
     """The scope of a new pack. An empty body selects everything that you can read."""
 
     project = serializers.CharField(
@@ -55,7 +55,11 @@ class NewPackSerializer(Strict):
         help_text="An environment name in the project.",
     )
     change_requests = serializers.ListField(
-        child=_Number(), required=False, allow_null=True, min_length=1, max_length=MOST_NAMED
+        child=_ChangeNumberField(),
+        required=False,
+        allow_null=True,
+        min_length=1,
+        max_length=MAX_CHANGE_REQUESTS,
     )
     since = serializers.DateTimeField(required=False, allow_null=True, help_text="Inclusive.")
     until = serializers.DateTimeField(required=False, allow_null=True, help_text="Exclusive.")
@@ -66,24 +70,24 @@ class NewPackSerializer(Strict):
         help_text="A control whose check results to include, such as `soc2/CC8.1`.",
     )
     mode = serializers.ChoiceField(
-        [str(mode) for mode in Mode],
+        [str(mode) for mode in PackMode],
         required=False,
         help_text="`full` includes every entry of the audit log.",
     )
     samples = serializers.IntegerField(
         required=False,
         min_value=0,
-        max_value=MOST_SAMPLES,
-        help_text=f"Defaults to {USUAL_SAMPLES}.",
+        max_value=MAX_SAMPLES,
+        help_text=f"Defaults to {DEFAULT_SAMPLE_SIZE}.",
     )
     sampled = serializers.ListField(
-        child=_Number(), required=False, allow_null=True, min_length=1, max_length=MOST_SAMPLES,
+        child=_ChangeNumberField(), required=False, allow_null=True, min_length=1, max_length=MAX_SAMPLES,
         help_text="Change requests to use instead of a random sample.",
     )  # fmt: skip
     purpose = serializers.CharField(
         required=False,
         allow_blank=True,
-        max_length=LONGEST_PURPOSE,
+        max_length=MAX_PURPOSE_LENGTH,
         help_text="Included in the pack.",
     )
 
@@ -131,7 +135,7 @@ class PacksView(GenericAPIView[Pack]):
     )
     def get(self, request: Request) -> Response:
         """Newest first. Lists only packs whose entire content you can read."""
-        visible = Pack.objects.within(reach_of(request.user)).select_related("requested_by")
+        visible = Pack.objects.within(get_audit_scope(request.user)).select_related("requested_by")
         rows = self.paginate_queryset(visible) or []
         return self.get_paginated_response(PackSerializer(rows, many=True).data)
 
@@ -148,10 +152,10 @@ class PacksView(GenericAPIView[Pack]):
         payload = NewPackSerializer(data=request.data)
         payload.is_valid(raise_exception=True)
         try:
-            pack = request_pack(_scope(payload.validated_data), by=request.user)
+            pack = request_pack(_build_scope(payload.validated_data), by=request.user)
         except PackNotAllowed as error:
             raise PermissionDenied(error.sentence) from error
-        except PackRefused as error:
+        except PackRequestError as error:
             raise ValidationError({error.field or "body": [error.sentence]}) from error
         return Response(PackSerializer(pack).data, status=201)
 
@@ -170,7 +174,7 @@ class PackView(GenericAPIView[Pack]):
     )
     def get(self, request: Request, pk: int) -> Response:
         """Includes the state, build steps and file hashes."""
-        return Response(PackSerializer(_visible(request, pk)).data)
+        return Response(PackSerializer(_get_visible_pack(request, pk)).data)
 
 
 class PackFileView(GenericAPIView[Pack]):
@@ -190,45 +194,45 @@ class PackFileView(GenericAPIView[Pack]):
     )
     def get(self, request: Request, pk: int) -> FileResponse:
         """Returns a ZIP file. The download is recorded in the audit log."""
-        pack = _visible(request, pk)
+        pack = _get_visible_pack(request, pk)
         try:
-            stream = download(pack, by=request.user)
+            stream = download_pack(pack, by=request.user)
         except PackNotReady as error:
-            raise NotReady(error.sentence) from error
+            raise PackFileUnavailable(error.sentence) from error
         return FileResponse(
             stream, as_attachment=True, filename=pack.file_name, content_type="application/zip"
         )
 
 
-def _visible(request: Request, pk: int) -> Pack:
-    reach = reach_of(request.user)
+def _get_visible_pack(request: Request, pk: int) -> Pack:
+    reach = get_audit_scope(request.user)
     pack = None
-    if pk <= _LARGEST:
+    if pk <= _MAX_BIGINT:
         packs = Pack.objects.within(reach).select_related("requested_by")
         pack = packs.filter(pk=pk).first()
     if pack is None:
         raise NotFound(f"Evidence pack {pk} does not exist, or you do not have access to it.")
     try:
-        ensure_may_have(pack.wanted, reach)
+        require_pack_access(pack.parsed_scope, reach)
     except PackNotAllowed as error:
         raise PermissionDenied(error.sentence) from error
     return pack
 
 
-def _scope(payload: Mapping[str, Any]) -> Scope:
+def _build_scope(payload: Mapping[str, Any]) -> PackScope:
     def numbers(name: str) -> tuple[int, ...] | None:
         values = payload.get(name)
         return None if values is None else tuple(values)
 
-    return Scope(
+    return PackScope(
         project=payload.get("project"),
         environment=payload.get("environment"),
         change_requests=numbers("change_requests"),
         since=payload.get("since"),
         until=payload.get("until"),
         control=payload.get("control"),
-        mode=Mode(payload.get("mode") or Mode.PART),
-        samples=payload.get("samples", USUAL_SAMPLES),
+        mode=PackMode(payload.get("mode") or PackMode.PART),
+        samples=payload.get("samples", DEFAULT_SAMPLE_SIZE),
         sampled=numbers("sampled"),
         purpose=payload.get("purpose", ""),
     )

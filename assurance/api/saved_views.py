@@ -10,27 +10,27 @@ from rest_framework.generics import GenericAPIView
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from assurance.api.reach import some_reach
-from assurance.api.strict import Strict
+from assurance.api.log_access import require_log_scope
+from assurance.api.strict import RejectUnknownFieldsSerializer
 from assurance.log.forms import EventFilter
-from assurance.saved_views.changes import (
-    SHARED_BY_PROJECT,
-    NotYours,
+from assurance.saved_views.actions import (
+    PROJECT_REQUIRED_MESSAGE,
+    NotViewOwner,
+    SavedViewError,
     Sharing,
-    ViewRefused,
     delete_view,
     rename_view,
     replace_view,
     save_view,
 )
-from assurance.saved_views.models import LONGEST_NAME, SavedView
-from assurance.saved_views.queries import filter_of, query_of
-from catalog.log_readers import Reach
+from assurance.saved_views.models import MAX_NAME_LENGTH, SavedView
+from assurance.saved_views.queries import decode_filter, encode_filter
+from catalog.access.audit_log_readers import AuditScope
 
 T = TypeVar("T")
 
-_LARGEST: Final = 2**63 - 1
-_SCOPE: Final = {"x-scope": "admin"}
+_MAX_BIGINT: Final = 2**63 - 1
+_ADMIN_SCOPE: Final = {"x-scope": "admin"}
 _FIELDS: Final = ", ".join(f"`{name}`" for name in EventFilter.base_fields)
 
 
@@ -49,13 +49,13 @@ class SavedViewSerializer(serializers.Serializer[Any]):
     created_at = serializers.DateTimeField()
 
     def get_filter(self, view: SavedView) -> dict[str, str]:
-        return filter_of(view.query)
+        return decode_filter(view.query)
 
 
-class WantedViewSerializer(Strict):
+class WantedViewSerializer(RejectUnknownFieldsSerializer):
     """The name, filter and sharing of a saved view."""
 
-    name = serializers.CharField(max_length=LONGEST_NAME)
+    name = serializers.CharField(max_length=MAX_NAME_LENGTH)
     filter = serializers.DictField(
         child=serializers.CharField(max_length=200, allow_blank=True),
         help_text=f"Any of {_FIELDS}, as on the audit log page.",
@@ -69,10 +69,10 @@ class WantedViewSerializer(Strict):
     )
 
 
-class ViewNameSerializer(Strict):
+class ViewNameSerializer(RejectUnknownFieldsSerializer):
     """The view's new name."""
 
-    name = serializers.CharField(max_length=LONGEST_NAME)
+    name = serializers.CharField(max_length=MAX_NAME_LENGTH)
 
 
 class SavedViewsView(GenericAPIView[SavedView]):
@@ -89,7 +89,7 @@ class SavedViewsView(GenericAPIView[SavedView]):
     )
     def get(self, request: Request) -> Response:
         """Returns your own views and those shared with projects that you can audit."""
-        views = SavedView.objects.for_reader(request.user, some_reach(request.user))
+        views = SavedView.objects.for_reader(request.user, require_log_scope(request.user))
         rows = self.paginate_queryset(views.select_related("owner").order_by("-pk")) or []
         return self.get_paginated_response(SavedViewSerializer(rows, many=True).data)
 
@@ -99,13 +99,13 @@ class SavedViewsView(GenericAPIView[SavedView]):
         operation_id="audit_views_save",
         request=WantedViewSerializer,
         responses={201: SavedViewSerializer},
-        extensions=_SCOPE,
+        extensions=_ADMIN_SCOPE,
     )
     def post(self, request: Request) -> Response:
         """The name must be unique among your views."""
-        fields, sharing = _wanted(request, some_reach(request.user))
+        fields, sharing = _parse_view(request, require_log_scope(request.user))
         share_with = None if isinstance(sharing, Sharing) else sharing
-        view = _done(lambda: save_view(**fields, share_with=share_with, by=request.user))
+        view = _run_action(lambda: save_view(**fields, share_with=share_with, by=request.user))
         return Response(SavedViewSerializer(view).data, status=201)
 
 
@@ -123,7 +123,7 @@ class SavedViewView(GenericAPIView[SavedView]):
     )
     def get(self, request: Request, pk: int) -> Response:
         """Returns one of your own views or a shared view."""
-        return Response(SavedViewSerializer(_visible(request, pk)).data)
+        return Response(SavedViewSerializer(_get_visible_view(request, pk)).data)
 
     @extend_schema(
         tags=["audit"],
@@ -131,13 +131,13 @@ class SavedViewView(GenericAPIView[SavedView]):
         operation_id="audit_views_replace",
         request=WantedViewSerializer,
         responses={200: SavedViewSerializer},
-        extensions=_SCOPE,
+        extensions=_ADMIN_SCOPE,
     )
     def put(self, request: Request, pk: int) -> Response:
         """Only the owner can replace a view. If `share` is omitted, sharing is unchanged."""
-        view = _visible(request, pk)
-        fields, share_with = _wanted(request, some_reach(request.user))
-        replaced = _done(
+        view = _get_visible_view(request, pk)
+        fields, share_with = _parse_view(request, require_log_scope(request.user))
+        replaced = _run_action(
             lambda: replace_view(view, **fields, share_with=share_with, by=request.user)
         )
         return Response(SavedViewSerializer(replaced).data)
@@ -148,15 +148,15 @@ class SavedViewView(GenericAPIView[SavedView]):
         operation_id="audit_views_rename",
         request=ViewNameSerializer,
         responses={200: SavedViewSerializer},
-        extensions=_SCOPE,
+        extensions=_ADMIN_SCOPE,
     )
     def patch(self, request: Request, pk: int) -> Response:
         """Only the owner can rename a view."""
-        view = _visible(request, pk)
+        view = _get_visible_view(request, pk)
         serializer = ViewNameSerializer(data=request.data)
         serializer.is_valid(raise_exception=True)
         name: str = serializer.validated_data["name"]
-        renamed = _done(lambda: rename_view(view, name, by=request.user))
+        renamed = _run_action(lambda: rename_view(view, name, by=request.user))
         return Response(SavedViewSerializer(renamed).data)
 
     @extend_schema(
@@ -165,24 +165,24 @@ class SavedViewView(GenericAPIView[SavedView]):
         operation_id="audit_views_delete",
         request=None,
         responses={204: None},
-        extensions=_SCOPE,
+        extensions=_ADMIN_SCOPE,
     )
     def delete(self, request: Request, pk: int) -> Response:
         """Only the owner can delete a view."""
-        view = _visible(request, pk)
-        _done(lambda: delete_view(view, by=request.user))
+        view = _get_visible_view(request, pk)
+        _run_action(lambda: delete_view(view, by=request.user))
         return Response(status=204)
 
 
-def _visible(request: Request, pk: int) -> SavedView:
-    visible = SavedView.objects.for_reader(request.user, some_reach(request.user))
-    view = visible.select_related("owner").filter(pk=pk).first() if pk <= _LARGEST else None
+def _get_visible_view(request: Request, pk: int) -> SavedView:
+    visible = SavedView.objects.for_reader(request.user, require_log_scope(request.user))
+    view = visible.select_related("owner").filter(pk=pk).first() if pk <= _MAX_BIGINT else None
     if view is None:
         raise NotFound(f"Saved view {pk} does not exist, or you do not have access to it.")
     return view
 
 
-def _wanted(request: Request, reach: Reach) -> tuple[dict[str, Any], str | Sharing | None]:
+def _parse_view(request: Request, reach: AuditScope) -> tuple[dict[str, Any], str | Sharing | None]:
     """Validate the body and return the view's fields and sharing target."""
     serializer = WantedViewSerializer(data=request.data)
     serializer.is_valid(raise_exception=True)
@@ -198,15 +198,15 @@ def _wanted(request: Request, reach: Reach) -> tuple[dict[str, Any], str | Shari
         raise ValidationError({"filter": errors})
     project: str = form.cleaned_data["project"]
     if fields.get("share") and not project:
-        raise ValidationError({"share": [SHARED_BY_PROJECT]})
-    sharing = (project if fields["share"] else None) if "share" in fields else Sharing.AS_IT_IS
-    return {"name": fields["name"], "query": query_of(fields["filter"])}, sharing
+        raise ValidationError({"share": [PROJECT_REQUIRED_MESSAGE]})
+    sharing = (project if fields["share"] else None) if "share" in fields else Sharing.UNCHANGED
+    return {"name": fields["name"], "query": encode_filter(fields["filter"])}, sharing
 
 
-def _done(action: Callable[[], T]) -> T:
+def _run_action(action: Callable[[], T]) -> T:
     try:
         return action()
-    except NotYours as error:
+    except NotViewOwner as error:
         raise PermissionDenied(str(error)) from error
-    except ViewRefused as error:
+    except SavedViewError as error:
         raise ValidationError({error.field: [str(error)]}) from error

@@ -7,7 +7,7 @@ from rest_framework import serializers
 from rest_framework.exceptions import ValidationError
 
 
-class Strict(serializers.Serializer[Any]):
+class RejectUnknownFieldsSerializer(serializers.Serializer[Any]):
     """Rejects unknown fields, so that a typo causes an error instead of being ignored."""
 
     def to_internal_value(self, data: Any) -> Any:

@@ -4,30 +4,34 @@ from django.urls import URLPattern, URLResolver, path
 
 from assurance.api.access import (
     AccessView,
-    DecideView,
+    ReviewCsvView,
+    ReviewDecideView,
+    ReviewSignView,
     ReviewsView,
-    ReviewTableView,
     ReviewView,
-    SignView,
 )
 from assurance.api.controls import ControlsView, ControlView
-from assurance.api.delivery import DeliveryView
 from assurance.api.destinations.actions import (
     DestinationPauseView,
     DestinationReplayView,
     DestinationResumeView,
     DestinationTestView,
 )
-from assurance.api.destinations.dead_letters import DeadLettersView, DismissView, SendAgainView
-from assurance.api.destinations.lists import DestinationsView, DestinationView
+from assurance.api.destinations.crud import DestinationsView, DestinationView
+from assurance.api.destinations.dead_letters import (
+    DeadLettersView,
+    DismissDeadLettersView,
+    RetryDeadLettersView,
+)
+from assurance.api.dora_metrics import DoraMetricsView
 from assurance.api.events import EventsView, EventView
-from assurance.api.moment import MomentView
 from assurance.api.packs import PackFileView, PacksView, PackView
-from assurance.api.published import CheckpointView, ConsistencyView, ProofView, TileView
+from assurance.api.point_in_time import PointInTimeView
 from assurance.api.saved_views import SavedViewsView, SavedViewView
+from assurance.api.transparency_log import CheckpointView, ConsistencyView, ProofView, TileView
 
 urlpatterns: list[URLPattern | URLResolver] = [
-    path("delivery/", DeliveryView.as_view()),
+    path("delivery/", DoraMetricsView.as_view()),
     path("audit/destinations/", DestinationsView.as_view()),
     path("audit/destinations/<int:pk>/", DestinationView.as_view()),
     path("audit/destinations/<int:pk>/pause/", DestinationPauseView.as_view()),
@@ -35,8 +39,8 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path("audit/destinations/<int:pk>/replay/", DestinationReplayView.as_view()),
     path("audit/destinations/<int:pk>/test/", DestinationTestView.as_view()),
     path("audit/destinations/<int:pk>/dead-letters/", DeadLettersView.as_view()),
-    path("audit/destinations/<int:pk>/dead-letters/dismiss/", DismissView.as_view()),
-    path("audit/destinations/<int:pk>/dead-letters/send-again/", SendAgainView.as_view()),
+    path("audit/destinations/<int:pk>/dead-letters/dismiss/", DismissDeadLettersView.as_view()),
+    path("audit/destinations/<int:pk>/dead-letters/send-again/", RetryDeadLettersView.as_view()),
     path("audit/events/", EventsView.as_view()),
     path("audit/events/<int:pk>/", EventView.as_view()),
     # Transparency log specifications use URLs without a trailing slash.
@@ -53,9 +57,9 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path("audit/packs/<int:pk>/file/", PackFileView.as_view()),
     path("projects/<slug:slug>/access/", AccessView.as_view()),
     path("projects/<slug:slug>/access-reviews/", ReviewsView.as_view()),
-    path("projects/<slug:slug>/environments/<slug:name>/at/", MomentView.as_view()),
+    path("projects/<slug:slug>/environments/<slug:name>/at/", PointInTimeView.as_view()),
     path("access-reviews/<int:pk>/", ReviewView.as_view()),
-    path("access-reviews/<int:pk>/decide/", DecideView.as_view()),
-    path("access-reviews/<int:pk>/sign/", SignView.as_view()),
-    path("access-reviews/<int:pk>/csv/", ReviewTableView.as_view()),
+    path("access-reviews/<int:pk>/decide/", ReviewDecideView.as_view()),
+    path("access-reviews/<int:pk>/sign/", ReviewSignView.as_view()),
+    path("access-reviews/<int:pk>/csv/", ReviewCsvView.as_view()),
 ]

@@ -37,7 +37,7 @@ class Check:
     source: Sequence[str]
     sql: str
     needs: Sequence[str] = ()
-    of_portal: bool = False
+    is_global: bool = False
     informational: bool = False
 
 

@@ -1,7 +1,7 @@
 """Errors raised by compliance controls."""
 
 
-class QuestionRefused(Exception):
+class InvalidControlScope(Exception):
     """The requested evaluation scope is invalid.
 
     Attributes:
@@ -15,5 +15,5 @@ class QuestionRefused(Exception):
         self.field = field
 
 
-class BrokenCatalogue(Exception):
+class InvalidControlCatalog(Exception):
     """A catalog file does not match the schema or refers to an unknown check."""

@@ -5,13 +5,13 @@ from typing import Any
 
 from django import forms
 
-from assurance.controls.errors import QuestionRefused
-from assurance.controls.question import Question, question
-from audit.days import DayField, begin_of, end_of
-from catalog.log_readers import Reach
+from assurance.controls.errors import InvalidControlScope
+from assurance.controls.scope import ControlScope, build_control_scope
+from audit.days import DayField, end_of_day, start_of_day
+from catalog.access.audit_log_readers import AuditScope
 
 
-class QuestionForm(forms.Form):
+class ControlScopeForm(forms.Form):
     """Selects the project, environment and period to evaluate."""
 
     project = forms.ChoiceField(label="Project", required=False)
@@ -24,13 +24,13 @@ class QuestionForm(forms.Form):
     since = DayField(label="From", required=False)
     until = DayField(label="To", required=False)
 
-    def __init__(self, reach: Reach, data: Any) -> None:
+    def __init__(self, reach: AuditScope, data: Any) -> None:
         super().__init__(data)
         self._reach = reach
-        self.question: Question | None = None
+        self.question: ControlScope | None = None
         project = self.fields["project"]
         if isinstance(project, forms.ChoiceField):
-            all_label = "All" if reach.whole else "All that you can audit"
+            all_label = "All" if reach.is_global else "All that you can audit"
             project.choices = [("", all_label), *((slug, slug) for slug in reach.projects)]
 
     def clean(self) -> dict[str, Any]:
@@ -39,13 +39,13 @@ class QuestionForm(forms.Form):
         since: date | None = cleaned.get("since")
         until: date | None = cleaned.get("until")
         try:
-            self.question = question(
+            self.question = build_control_scope(
                 self._reach,
                 project=cleaned.get("project") or None,
                 environment=cleaned.get("environment") or None,
-                since=begin_of(since) if since else None,
-                until=end_of(until) if until else None,
+                since=start_of_day(since) if since else None,
+                until=end_of_day(until) if until else None,
             )
-        except QuestionRefused as error:
+        except InvalidControlScope as error:
             self.add_error(error.field, error.sentence)
         return cleaned

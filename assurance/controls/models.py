@@ -7,14 +7,14 @@ from django.db import models
 from django.db.models import Q
 from django.utils import timezone
 
-GIVEN_UP_AFTER: Final = timedelta(minutes=15)
+CLAIM_TIMEOUT: Final = timedelta(minutes=15)
 """After this long, the worker is presumed dead."""
 
 
 class ControlCountQuerySet(models.QuerySet["ControlCount"]):
     def waiting(self) -> "ControlCountQuerySet":
         """Return requested evaluations that no live worker has claimed."""
-        idle = Q(begun_at=None) | Q(begun_at__lt=timezone.now() - GIVEN_UP_AFTER)
+        idle = Q(begun_at=None) | Q(begun_at__lt=timezone.now() - CLAIM_TIMEOUT)
         return self.filter(idle, wanted_at__isnull=False)
 
 

@@ -13,28 +13,34 @@ from django.utils import timezone
 from django.views.decorators.cache import never_cache
 from django.views.decorators.http import require_safe
 
-from assurance.addresses import page_of
-from assurance.controls.answer import MOST_SHOWN, Answer, Departure, Result, Standing
-from assurance.controls.catalogue import control_named, frameworks
-from assurance.controls.counting import counted
-from assurance.controls.forms import QuestionForm
-from assurance.controls.question import usual_since
-from catalog.log_readers import Reach, reach_of
+from assurance.controls.cached_evaluation import get_control_evaluation
+from assurance.controls.catalog import find_control, get_frameworks
+from assurance.controls.evaluation import (
+    MAX_EXCEPTIONS_SHOWN,
+    CheckException,
+    CheckResult,
+    ControlResult,
+    ControlStatus,
+)
+from assurance.controls.forms import ControlScopeForm
+from assurance.controls.scope import get_default_start
+from assurance.log.subject_urls import get_object_url
+from catalog.access.audit_log_readers import AuditScope, get_audit_scope
 
-LOOKS: Final = {
-    Standing.MET: ("Met", "good", "circle-check"),
-    Standing.EXCEPTIONS: ("Exceptions", "bad", "alert-octagon"),
-    Standing.NOTHING: ("No data", "neutral", "circle-dashed"),
-    Standing.NOT_COVERED: ("Not covered", "unknown", "circle-off"),
+CONTROL_BADGES: Final = {
+    ControlStatus.MET: ("Met", "good", "circle-check"),
+    ControlStatus.EXCEPTIONS: ("Exceptions", "bad", "alert-octagon"),
+    ControlStatus.NOTHING: ("No data", "neutral", "circle-dashed"),
+    ControlStatus.NOT_COVERED: ("Not covered", "unknown", "circle-off"),
 }
-FIELDS: Final = ("project", "environment", "since", "until")
+FILTER_FIELDS: Final = ("project", "environment", "since", "until")
 
 
 @dataclass(frozen=True)
-class Shown:
+class ControlRow:
     """A control result with its badge and URL."""
 
-    answer: Answer
+    answer: ControlResult
     url: str
     label: str
     tone: str
@@ -44,11 +50,11 @@ class Shown:
 @never_cache
 @require_safe
 @login_required
-def compliance(request: HttpRequest) -> HttpResponse:
+def compliance_overview(request: HttpRequest) -> HttpResponse:
     """``/audit/compliance/``: one framework's controls, with totals by status."""
-    reach = _reach(request)
-    form = _form(request, reach)
-    all_frameworks = frameworks()
+    reach = _require_log_scope(request)
+    form = _build_form(request, reach)
+    all_frameworks = get_frameworks()
     selected = next(
         (item for item in all_frameworks if item.key == request.GET.get("framework")),
         all_frameworks[0],
@@ -56,34 +62,34 @@ def compliance(request: HttpRequest) -> HttpResponse:
     context: dict[str, Any] = {"form": form, "framework": selected, "reset_url": request.path}
     status = HTTPStatus.OK
     if form.is_valid() and form.question is not None:
-        evaluation = counted(selected.controls, form.question, whole=reach.whole)
+        evaluation = get_control_evaluation(selected.controls, form.question, whole=reach.is_global)
         answers = evaluation.answers or ()
-        rows = [_shown(request, answer) for answer in answers]
-        context |= {"rows": rows, "counts": _counts(answers), "counted": evaluation}
+        rows = [_build_control_row(request, answer) for answer in answers]
+        context |= {"rows": rows, "counts": _count_by_status(answers), "counted": evaluation}
     else:
         status = HTTPStatus.UNPROCESSABLE_ENTITY
     context["tabs"] = [
         {
             "label": item.title,
-            "url": f"{request.path}?{_query(request, framework=item.key)}",
+            "url": f"{request.path}?{_build_query(request, framework=item.key)}",
             "is_current": item is selected,
         }
         for item in all_frameworks
     ]
-    return render(request, "audit/controls/compliance.html", context, status=status)
+    return render(request, "assurance/compliance/overview.html", context, status=status)
 
 
 @never_cache
 @require_safe
 @login_required
-def control(request: HttpRequest, framework: str, name: str) -> HttpResponse:
+def control_detail(request: HttpRequest, framework: str, name: str) -> HttpResponse:
     """``/audit/compliance/<framework>/<control>/``: a control's requirement and check results."""
-    reach = _reach(request)
-    selected = control_named(f"{framework}/{name}")
+    reach = _require_log_scope(request)
+    selected = find_control(f"{framework}/{name}")
     if selected is None:
         raise Http404
-    form = _form(request, reach)
-    parent = next(item for item in frameworks() if item.key == selected.framework)
+    form = _build_form(request, reach)
+    parent = next(item for item in get_frameworks() if item.key == selected.framework)
     context: dict[str, Any] = {
         "control": selected,
         "framework": parent,
@@ -94,57 +100,59 @@ def control(request: HttpRequest, framework: str, name: str) -> HttpResponse:
             ("Compliance", reverse("audit:compliance")),
             (
                 parent.title,
-                f"{reverse('audit:compliance')}?{_query(request, framework=parent.key)}",
+                f"{reverse('audit:compliance')}?{_build_query(request, framework=parent.key)}",
             ),
         ],
     }
     status = HTTPStatus.OK
     if form.is_valid() and form.question is not None:
-        evaluation = counted([selected], form.question, whole=reach.whole, shown=MOST_SHOWN)
+        evaluation = get_control_evaluation(
+            [selected], form.question, whole=reach.is_global, shown=MAX_EXCEPTIONS_SHOWN
+        )
         context |= {
             "counted": evaluation,
-            "pack_url": f"{reverse('audit:packs')}?{_query(request, control=selected.name)}",
+            "pack_url": f"{reverse('audit:packs')}?{_build_query(request, control=selected.name)}",
         }
         for answer in evaluation.answers or ():
-            context["shown"] = _shown(request, answer)
-            context["results"] = [_result(result) for result in answer.results]
+            context["shown"] = _build_control_row(request, answer)
+            context["results"] = [_build_check_row(result) for result in answer.results]
     else:
         status = HTTPStatus.UNPROCESSABLE_ENTITY
-    return render(request, "audit/controls/control.html", context, status=status)
+    return render(request, "assurance/compliance/control.html", context, status=status)
 
 
-def _reach(request: HttpRequest) -> Reach:
-    reach = reach_of(request.user)
-    if not reach.whole and not reach.projects:
+def _require_log_scope(request: HttpRequest) -> AuditScope:
+    reach = get_audit_scope(request.user)
+    if not reach.is_global and not reach.projects:
         raise Http404
     return reach
 
 
-def _form(request: HttpRequest, reach: Reach) -> QuestionForm:
+def _build_form(request: HttpRequest, reach: AuditScope) -> ControlScopeForm:
     """Return the form bound to the query string, or to the default period."""
-    data = {name: request.GET.get(name, "") for name in FIELDS}
-    if not any(name in request.GET for name in FIELDS):
-        data["since"] = timezone.localdate(usual_since(timezone.now())).isoformat()
-    return QuestionForm(reach, data)
+    data = {name: request.GET.get(name, "") for name in FILTER_FIELDS}
+    if not any(name in request.GET for name in FILTER_FIELDS):
+        data["since"] = timezone.localdate(get_default_start(timezone.now())).isoformat()
+    return ControlScopeForm(reach, data)
 
 
-def _counts(results: Sequence[Answer]) -> list[dict[str, Any]]:
+def _count_by_status(results: Sequence[ControlResult]) -> list[dict[str, Any]]:
     statuses = [item.standing for item in results]
     return [
         {"label": label, "tone": tone, "icon": icon, "count": statuses.count(standing)}
-        for standing, (label, tone, icon) in LOOKS.items()
+        for standing, (label, tone, icon) in CONTROL_BADGES.items()
     ]
 
 
-def _shown(request: HttpRequest, answer: Answer) -> Shown:
+def _build_control_row(request: HttpRequest, answer: ControlResult) -> ControlRow:
     control = answer.control
     url = reverse("audit:control", args=[control.framework, control.id])
-    query = _query(request)
-    return Shown(answer, f"{url}?{query}" if query else url, *LOOKS[answer.standing])
+    query = _build_query(request)
+    return ControlRow(answer, f"{url}?{query}" if query else url, *CONTROL_BADGES[answer.standing])
 
 
-def _result(result: Result) -> dict[str, Any]:
-    label, tone, icon = LOOKS[result.standing]
+def _build_check_row(result: CheckResult) -> dict[str, Any]:
+    label, tone, icon = CONTROL_BADGES[result.standing]
     if result.check.informational:
         label, tone, icon = "For review", "warn" if result.listed else "neutral", "info-circle"
     records = [*result.shown, *result.listed]
@@ -153,27 +161,27 @@ def _result(result: Result) -> dict[str, Any]:
         "label": label,
         "tone": tone,
         "icon": icon,
-        "exceptions": [_departure(record) for record in records],
+        "exceptions": [_build_exception_row(record) for record in records],
         "more": result.exceptions + result.listed_count - len(records),
     }
 
 
-def _departure(record: Departure) -> dict[str, str]:
+def _build_exception_row(record: CheckException) -> dict[str, str]:
     if record.about == "log":
         url = reverse("audit:health")
     elif record.about == "event":
         url = reverse("audit:event", args=[record.id])
     else:
-        url = page_of(record.about, record.id, record.id)
+        url = get_object_url(record.about, record.id, record.id)
     return {"url": url, "label": record.label, "at": record.at, "why": record.why}
 
 
-def _query(request: HttpRequest, **extra: str) -> str:
+def _build_query(request: HttpRequest, **extra: str) -> str:
     """Return the current filters as a query string, with extra parameters."""
     query = QueryDict(mutable=True)
     for name, value in extra.items():
         query[name] = value
-    for name in FIELDS:
+    for name in FILTER_FIELDS:
         if name in request.GET:
             query[name] = request.GET[name]
     return query.urlencode()

@@ -8,15 +8,15 @@ from typing import Any, Final
 from django.db import transaction
 
 from assurance.audit_events import ExportEvent
-from audit.names import EventName
-from audit.origin import Origin, coming_from, current_origin
-from audit.record import Actor, record
-from audit.the_log import TheLog
+from audit.recording.event_types import EventName
+from audit.recording.log_subject import AuditLogSubject
+from audit.recording.origin import Origin, current_origin, use_origin
+from audit.recording.record import Actor, record
 
-Lines = Iterator[tuple[int, bytes]]
+ExportChunks = Iterator[tuple[int, bytes]]
 """Chunks of the file, each with the number of events it contains."""
 
-_NOTHING: Final[Mapping[str, str]] = {}
+_NO_PRIVATE_FIELDS: Final[Mapping[str, str]] = {}
 
 
 @dataclass(kw_only=True)
@@ -29,11 +29,11 @@ class Export:
         digest: The running SHA-256 of those bytes.
     """
 
-    lines: Lines
-    of: TheLog
+    lines: ExportChunks
+    of: AuditLogSubject
     kind: str
     by: Actor
-    begun: int
+    start_event_id: int
     origin: Origin
     rows: int = 0
     size: int = 0
@@ -41,7 +41,7 @@ class Export:
 
     @property
     def file_name(self) -> str:
-        return f"audit-log-{self.begun}.{self.kind}"
+        return f"audit-log-{self.start_event_id}.{self.kind}"
 
     def __iter__(self) -> Iterator[bytes]:
         """Yield the chunks, then record the event count and the file's hash."""
@@ -50,7 +50,7 @@ class Export:
             self.size += len(chunk)
             self.digest.update(chunk)
             yield chunk
-        with coming_from(self.origin), transaction.atomic(durable=True):
+        with use_origin(self.origin), transaction.atomic(durable=True):
             record(
                 ExportEvent.FINISHED,
                 subject=self.of,
@@ -58,18 +58,18 @@ class Export:
                 format=self.kind,
                 rows=self.rows,
                 sha256=self.digest.hexdigest(),
-                begun=self.begun,
+                begun=self.start_event_id,
             )
 
 
-def begin(
-    lines: Lines,
+def start_export(
+    lines: ExportChunks,
     event: EventName,
     *,
-    of: TheLog,
+    of: AuditLogSubject,
     kind: str,
     by: Actor,
-    private: Mapping[str, str] = _NOTHING,
+    private: Mapping[str, str] = _NO_PRIVATE_FIELDS,
     **facts: Any,
 ) -> Export:
     """Record the start of an export and return it.
@@ -85,5 +85,10 @@ def begin(
     with transaction.atomic(durable=True):
         receipt = record(event, subject=of, by=by, private=private, format=kind, **facts)
     return Export(
-        lines=lines, of=of, kind=kind, by=by, begun=receipt.event_id, origin=current_origin()
+        lines=lines,
+        of=of,
+        kind=kind,
+        by=by,
+        start_event_id=receipt.event_id,
+        origin=current_origin(),
     )

@@ -7,19 +7,19 @@ from django.http import Http404, HttpRequest, HttpResponse, StreamingHttpRespons
 from django.http.response import HttpResponseBase
 from django.views.decorators.http import require_POST
 
-from assurance.exports.found_entries import export_found
-from assurance.exports.lines import FORMATS
+from assurance.exports.filtered_log import export_filtered_events
+from assurance.exports.formats import FORMATS
 from assurance.log.forms import EventFilter
-from catalog.log_readers import reach_of
+from catalog.access.audit_log_readers import get_audit_scope
 
 
 @require_POST
 @login_required
 def export(request: HttpRequest) -> HttpResponseBase:
     """``/audit/export/?<filter>``: stream the matching events. The export is audited."""
-    reach = reach_of(request.user)
+    reach = get_audit_scope(request.user)
     file_format = FORMATS.get(request.POST.get("format", ""))
-    if not (reach.whole or reach.projects):
+    if not (reach.is_global or reach.projects):
         raise Http404
     form = EventFilter(reach, request.GET)
     if file_format is None or not form.is_valid():
@@ -29,7 +29,7 @@ def export(request: HttpRequest) -> HttpResponseBase:
             content_type="text/plain; charset=utf-8",
             status=HTTPStatus.UNPROCESSABLE_ENTITY,
         )
-    download = export_found(form.cleaned_data, reach, file_format, by=request.user)
+    download = export_filtered_events(form.cleaned_data, reach, file_format, by=request.user)
     return StreamingHttpResponse(
         iter(download),
         content_type=file_format.content_type,

@@ -7,21 +7,27 @@ from enum import StrEnum
 from itertools import cycle
 from typing import Any, Final
 
-from assurance.exports.export import Export, Lines, begin
-from assurance.exports.whole_log_statements import BOUNDS, COLUMNS, JSON_LINES, PREPARE, TABLE
+from assurance.exports.export import Export, ExportChunks, start_export
+from assurance.exports.whole_log_sql import (
+    COLUMNS,
+    COPY_CSV_SQL,
+    COPY_JSON_LINES_SQL,
+    EVENT_BOUNDS_SQL,
+    PLANNER_SETTINGS_SQL,
+)
 from assurance.packs.errors import PackNotAllowed
-from assurance.packs.snapshot import Snapshot, snapshot
+from assurance.packs.snapshot import DatabaseSnapshot, open_snapshot
 from audit.audit_events import AuditEvent
+from audit.entries.timestamps import format_utc
 from audit.models import Tree
-from audit.the_log import TheLog
-from audit.times import in_utc
-from catalog.log_readers import Reach, reach_of
+from audit.recording.log_subject import AuditLogSubject
+from catalog.access.audit_log_readers import AuditScope, get_audit_scope
 
-_LEAVES: Final = 5000
+_BATCH_SIZE: Final = 5000
 """Leaves per query."""
 
 
-class Format(StrEnum):
+class BulkExportFormat(StrEnum):
     JSON_LINES = "jsonl"
     """Each entry's exact bytes, with its index and leaf hash."""
     TABLE = "csv"
@@ -29,7 +35,7 @@ class Format(StrEnum):
 
 
 @dataclass(frozen=True, kw_only=True)
-class Wanted:
+class BulkExportOptions:
     """The format and filters of a bulk export.
 
     Attributes:
@@ -40,7 +46,7 @@ class Wanted:
         after: Export only entries after this leaf index.
     """
 
-    format: Format = Format.JSON_LINES
+    format: BulkExportFormat = BulkExportFormat.JSON_LINES
     project: str | None = None
     type: str | None = None
     since: datetime | None = None
@@ -48,7 +54,7 @@ class Wanted:
     after: int = -1
 
 
-def export(options: Wanted, *, by: Any) -> Export:
+def export_audit_log(options: BulkExportOptions, *, by: Any) -> Export:
     """Start an export of the matching sealed entries, in log order.
 
     Two connections read from one snapshot. Memory use does not grow with the log.
@@ -56,29 +62,29 @@ def export(options: Wanted, *, by: Any) -> Export:
     Raises:
         PackNotAllowed: The user cannot read the entries.
     """
-    projects = _projects(options.project, reach_of(by))
+    projects = _resolve_projects(options.project, get_audit_scope(by))
     size = Tree.objects.values_list("size", flat=True).get()
-    return begin(
-        _pieces(options, projects, size),
+    return start_export(
+        _iter_chunks(options, projects, size),
         AuditEvent.EXPORTED,
-        of=TheLog(options.project),
+        of=AuditLogSubject(options.project),
         kind=str(options.format),
         by=by,
         size=size,
         asked={
             "project": options.project,
             "type": options.type,
-            "since": options.since and in_utc(options.since),
-            "until": options.until and in_utc(options.until),
+            "since": options.since and format_utc(options.since),
+            "until": options.until and format_utc(options.until),
             "after": options.after,
         },
     )
 
 
-def _projects(project: str | None, reach: Reach) -> list[str] | None:
+def _resolve_projects(project: str | None, reach: AuditScope) -> list[str] | None:
     if project is not None and reach.includes(project):
         return [project]
-    if project is None and reach.whole:
+    if project is None and reach.is_global:
         return None
     if project is None and reach.projects:
         return list(reach.projects)
@@ -88,28 +94,34 @@ def _projects(project: str | None, reach: Reach) -> list[str] | None:
     )
 
 
-def _pieces(options: Wanted, projects: list[str] | None, size: int) -> Lines:
-    if options.format == Format.TABLE:
+def _iter_chunks(options: BulkExportOptions, projects: list[str] | None, size: int) -> ExportChunks:
+    if options.format == BulkExportFormat.TABLE:
         yield 0, (",".join(COLUMNS) + "\r\n").encode()
-    for rows in filter(None, _ranges(options, projects, size)):
-        yield len(rows), _piece(options.format, rows)
+    for rows in filter(None, _iter_ranges(options, projects, size)):
+        yield len(rows), _join_rows(options.format, rows)
 
 
-def _ranges(options: Wanted, projects: list[str] | None, size: int) -> Iterator[list[bytes]]:
+def _iter_ranges(
+    options: BulkExportOptions, projects: list[str] | None, size: int
+) -> Iterator[list[bytes]]:
     """Yield the rows of each leaf range while PostgreSQL prepares the next two."""
-    with snapshot() as primary, snapshot(primary) as secondary:
+    with open_snapshot() as primary, open_snapshot(primary) as secondary:
         for reader in (primary, secondary):
-            reader.connection.execute(PREPARE)
+            reader.connection.execute(PLANNER_SETTINGS_SQL)
         readers = cycle((primary, secondary))
-        for first, reader in zip(range(options.after + 1, size, _LEAVES), readers, strict=False):
-            rows = reader.copied()
-            _ask(reader, options, projects, range(first, min(first + _LEAVES, size)))
+        for first, reader in zip(
+            range(options.after + 1, size, _BATCH_SIZE), readers, strict=False
+        ):
+            rows = reader.finish_copy()
+            _start_copy(reader, options, projects, range(first, min(first + _BATCH_SIZE, size)))
             yield rows
-        yield next(readers).copied()
-        yield next(readers).copied()
+        yield next(readers).finish_copy()
+        yield next(readers).finish_copy()
 
 
-def _ask(reader: Snapshot, options: Wanted, projects: list[str] | None, leaves: range) -> None:
+def _start_copy(
+    reader: DatabaseSnapshot, options: BulkExportOptions, projects: list[str] | None, leaves: range
+) -> None:
     parameters = {
         "first": leaves.start,
         "last": leaves.stop,
@@ -118,15 +130,15 @@ def _ask(reader: Snapshot, options: Wanted, projects: list[str] | None, leaves: 
         "since": options.since,
         "until": options.until,
     }
-    [(lowest, highest)] = reader.all(BOUNDS, parameters)
+    [(lowest, highest)] = reader.all(EVENT_BOUNDS_SQL, parameters)
     if lowest is not None:
-        sql = TABLE if options.format == Format.TABLE else JSON_LINES
-        reader.ask_for_copy(sql, {**parameters, "lowest": lowest, "highest": highest})
+        sql = COPY_CSV_SQL if options.format == BulkExportFormat.TABLE else COPY_JSON_LINES_SQL
+        reader.start_copy(sql, {**parameters, "lowest": lowest, "highest": highest})
 
 
-def _piece(file_format: Format, rows: Sequence[bytes]) -> bytes:
+def _join_rows(file_format: BulkExportFormat, rows: Sequence[bytes]) -> bytes:
     chunk = b"".join(rows)
-    if file_format == Format.JSON_LINES:
+    if file_format == BulkExportFormat.JSON_LINES:
         return chunk
     # Use RFC 4180 line endings, but leave line breaks inside cells unchanged.
     if chunk.count(b"\n") == len(rows):

@@ -3,15 +3,15 @@
 from collections.abc import Mapping
 from typing import Any
 
-from assurance.log.found import Found, found_by
-from assurance.log.streams import streams_of_environment
-from assurance.log.words import terms_of, tsquery_of
+from assurance.log.search import EventMatches, search_events
+from assurance.log.search_query import build_tsquery, parse_search_terms
+from assurance.log.streams import select_environment_streams
 from audit.models import Event, EventQuerySet
-from audit.sealing import Seal, with_seal
-from catalog.log_readers import Reach
+from audit.status.event_status import SealStatus, filter_by_seal_status
+from catalog.access.audit_log_readers import AuditScope
 
 
-def events_within(reach: Reach, filters: Mapping[str, Any]) -> EventQuerySet:
+def filter_events(reach: AuditScope, filters: Mapping[str, Any]) -> EventQuerySet:
     """Return the readable events that match the cleaned filters, ignoring the search text."""
     events = Event.objects.defer("entry", "leaf_hash", "body")
     columns = {
@@ -25,19 +25,19 @@ def events_within(reach: Reach, filters: Mapping[str, Any]) -> EventQuerySet:
         "recorded_at__lt": filters.get("until"),
     }
     if filters.get("environment"):
-        streams = streams_of_environment(filters["environment"], filters.get("project") or None)
+        streams = select_environment_streams(filters["environment"], filters.get("project") or None)
         columns["stream__in"] = streams
     events = events.filter(**{column: value for column, value in columns.items() if value})
     if filters.get("seal"):
-        events = with_seal(events, Seal(filters["seal"]))
-    if reach.whole or filters.get("project") in reach.projects:
+        events = filter_by_seal_status(events, SealStatus(filters["seal"]))
+    if reach.is_global or filters.get("project") in reach.projects:
         return events
     return events.filter(project__in=reach.projects)
 
 
-def found_within(reach: Reach, filters: Mapping[str, Any]) -> Found:
+def find_events(reach: AuditScope, filters: Mapping[str, Any]) -> EventMatches:
     """Return the readable events that match the filters, including the search text."""
-    events = events_within(reach, filters)
+    events = filter_events(reach, filters)
     if not filters.get("text"):
-        return Found([events])
-    return found_by(events, tsquery_of(terms_of(filters["text"])))
+        return EventMatches([events])
+    return search_events(events, build_tsquery(parse_search_terms(filters["text"])))

@@ -7,21 +7,21 @@ from typing import Any, Final
 from django import forms
 from django.db.models import Q
 
-from assurance.log.words import terms_of
-from audit.days import DayField, begin_of, end_of
-from audit.sealing import Seal
-from audit.sentences import sentence_templates
-from catalog.called import called
-from catalog.log_readers import Reach
+from assurance.log.search_query import parse_search_terms
+from audit.days import DayField, end_of_day, start_of_day
+from audit.reading.descriptions import get_description_templates
+from audit.status.event_status import SealStatus
+from catalog.access.audit_log_readers import AuditScope
+from catalog.accounts.lookup import find_users_by_name
 from catalog.models import User
 
 OUTCOMES: Final = ("success", "failure", "denied", "error")
 _CHANGE_REQUEST: Final = re.compile(r"cr-(\d{1,18})", re.IGNORECASE)
 
 
-def _types() -> list[tuple[str, Any]]:
+def _get_type_choices() -> list[tuple[str, Any]]:
     groups: dict[str, list[tuple[str, str]]] = {}
-    for name in sorted(sentence_templates()):
+    for name in sorted(get_description_templates()):
         app, _, action = name.partition(".")
         groups.setdefault(app.capitalize(), []).append(
             (name, action.replace("_", " ").capitalize())
@@ -45,7 +45,7 @@ class EventFilter(forms.Form):
         required=False,
         widget=forms.TextInput(attrs={"placeholder": "production", "autocomplete": "off"}),
     )
-    type = forms.ChoiceField(label="Event type", required=False, choices=_types)
+    type = forms.ChoiceField(label="Event type", required=False, choices=_get_type_choices)
     person = forms.CharField(
         label="Actor",
         max_length=150,
@@ -73,7 +73,7 @@ class EventFilter(forms.Form):
     seal = forms.ChoiceField(
         label="Integrity status",
         required=False,
-        choices=[("", "Any"), *((str(one), one.capitalize()) for one in Seal)],
+        choices=[("", "Any"), *((str(one), one.capitalize()) for one in SealStatus)],
     )
     since = DayField(label="From", required=False)
     until = DayField(label="To", required=False)
@@ -83,17 +83,17 @@ class EventFilter(forms.Form):
         choices=[("", "Newest first"), ("log", "Oldest first")],
     )
 
-    def __init__(self, reach: Reach, *args: Any, **options: Any) -> None:
+    def __init__(self, reach: AuditScope, *args: Any, **options: Any) -> None:
         super().__init__(*args, **options)
         project = self.fields["project"]
         if isinstance(project, forms.ChoiceField):
-            all_label = "All" if reach.whole else "All that you can read"
+            all_label = "All" if reach.is_global else "All that you can read"
             project.choices = [("", all_label), *((slug, slug) for slug in reach.projects)]
 
     def clean_text(self) -> str:
         """Require at least one searchable word."""
         value: str = self.cleaned_data["text"]
-        if value and not terms_of(value):
+        if value and not parse_search_terms(value):
             raise forms.ValidationError("Enter a word or number to search for, such as CR-12.")
         return value
 
@@ -103,7 +103,7 @@ class EventFilter(forms.Form):
         if not value:
             return ""
         exact_matches = User.objects.filter(Q(username=value) | Q(pseudonym=value))
-        pseudonyms = [user.pseudonym for user in exact_matches[:1] or called(value)[:2]]
+        pseudonyms = [user.pseudonym for user in exact_matches[:1] or find_users_by_name(value)[:2]]
         if not pseudonyms:
             raise forms.ValidationError("No user has that name or username.")
         if len(pseudonyms) > 1:
@@ -119,9 +119,9 @@ class EventFilter(forms.Form):
     def clean_since(self) -> datetime | None:
         """Return the start of the selected day."""
         day: date | None = self.cleaned_data["since"]
-        return begin_of(day) if day else None
+        return start_of_day(day) if day else None
 
     def clean_until(self) -> datetime | None:
         """Return the end of the selected day."""
         day: date | None = self.cleaned_data["until"]
-        return end_of(day) if day else None
+        return end_of_day(day) if day else None

@@ -8,25 +8,25 @@ from django.db.models import Q
 
 from catalog.models import User
 
-MOST: Final = 500
+MAX_ACCOUNTS: Final = 500
 """The maximum number of accounts that one search can match."""
 
-_SHORTEST: Final = 2
-_FIELDS: Final = ("username", "full_name", "first_name", "last_name")
+_MIN_WORD_LENGTH: Final = 2
+_NAME_FIELDS: Final = ("username", "full_name", "first_name", "last_name")
 
 
-def known_by(words: Sequence[str]) -> dict[str, list[str]]:
+def find_pseudonyms_by_name(words: Sequence[str]) -> dict[str, list[str]]:
     """Return, for each word, the pseudonyms of accounts with a name that starts with it."""
-    prefixes = [word for word in words if len(word) >= _SHORTEST]
+    prefixes = [word for word in words if len(word) >= _MIN_WORD_LENGTH]
     if not prefixes:
         return {}
     condition = Q()
     for word in prefixes:
-        for field in _FIELDS:
+        for field in _NAME_FIELDS:
             condition |= Q(**{f"{field}__icontains": word})
     pseudonyms: dict[str, list[str]] = {word: [] for word in prefixes}
-    rows = User.objects.filter(condition).order_by("pk").values_list("pseudonym", *_FIELDS)
-    for pseudonym, *names in rows[:MOST]:
+    rows = User.objects.filter(condition).order_by("pk").values_list("pseudonym", *_NAME_FIELDS)
+    for pseudonym, *names in rows[:MAX_ACCOUNTS]:
         full_text = " ".join(names).lower()
         for word in prefixes:
             if re.search(rf"(?<!\w){re.escape(word)}", full_text):

@@ -13,59 +13,65 @@ from django.shortcuts import render
 from django.urls import reverse
 from django.views.decorators.http import require_safe
 
-from assurance.addresses import address_of
-from assurance.log.differences import differences_of, other_facts
-from assurance.log.filtering import events_within, found_within
+from assurance.log.differences import get_event_differences, get_other_event_data
+from assurance.log.event_verification import PageVerification, verify_event, verify_events
+from assurance.log.filtering import filter_events, find_events
 from assurance.log.forms import EventFilter
-from assurance.log.found import MOST_WAITING
-from assurance.log.found_page import page_of_found
-from assurance.log.proving import ProvenPage, prove, prove_all
-from assurance.saved_views.pages import views_for
-from assurance.saved_views.queries import query_of
-from audit.actions.record_reading import Way, record_reading
+from assurance.log.search import MAX_UNINDEXED_EVENTS
+from assurance.log.search_pagination import paginate_matches
+from assurance.log.subject_urls import get_event_object_url
+from assurance.saved_views.pages import get_saved_view_rows
+from assurance.saved_views.queries import encode_filter
+from audit.actions.record_log_access import AccessChannel, record_log_access
+from audit.entries.timestamps import format_utc
 from audit.models import Event
-from audit.paging import LARGEST_ID, LogPage, asked_for, neighbours, page_of
-from audit.parts import part_of
-from audit.sealing import NotSealed, proof_of, with_sealing
-from audit.sentences import with_sentences
-from audit.times import in_utc
-from catalog.log_readers import Reach, reach_of
+from audit.parts import get_facts_section
+from audit.reading.descriptions import attach_descriptions
+from audit.reading.pagination import (
+    MAX_EVENT_ID,
+    LogPage,
+    get_event_page,
+    get_page_urls,
+    parse_event_cursor,
+)
+from audit.status.event_status import NotSealed, attach_sealing, build_inclusion_proof
+from catalog.access.audit_log_readers import AuditScope, get_audit_scope
 
-SECOND_ROW: Final = ("type", "outcome", "seal", "stream", "token", "since", "until", "order")
+ADVANCED_FILTERS: Final = ("type", "outcome", "seal", "stream", "token", "since", "until", "order")
 """Filters that stay collapsed unless one of them is in use."""
 
 
 @require_safe
 @login_required
-def events(request: HttpRequest) -> HttpResponse:
+def event_list(request: HttpRequest) -> HttpResponse:
     """``/audit/``: the filtered audit log."""
-    reach = reach_of(request.user)
+    reach = get_audit_scope(request.user)
     form = EventFilter(reach, request.GET)
     context = {
         "filter": form,
         "reach": reach,
         "is_filtered": any(request.GET.get(name) for name in form.fields),
-        "has_more": any(request.GET.get(name) for name in SECOND_ROW),
+        "has_more": any(request.GET.get(name) for name in ADVANCED_FILTERS),
     }
     if form.is_valid():
-        page, overlooked = _page(request, reach, form.cleaned_data)
+        page, overlooked = _get_page(request, reach, form.cleaned_data)
         status = HTTPStatus.OK
     else:
         page, overlooked, status = LogPage([]), False, HTTPStatus.UNPROCESSABLE_ENTITY
-    views = views_for(request, reach)
+    views = get_saved_view_rows(request, reach)
     context |= {
         "log": page,
-        "entries": _with_addresses(page.events),
-        "overlooked": MOST_WAITING if overlooked else 0,
-        "verified": _verified(request, page),
-        "verify_url": _to_verify(request),
-        "query": query_of(request.GET),
+        "entries": _attach_urls(page.events),
+        "overlooked": MAX_UNINDEXED_EVENTS if overlooked else 0,
+        "verified": _verify_page(request, page),
+        "verify_url": _build_verify_url(request),
+        "query": encode_filter(request.GET),
         "views": views,
         "own_views": [row for row in views if row["is_own"]],
-        **neighbours(request, page),
+        **get_page_urls(request, page),
     }
-    response = render(request, "audit/events.html", context, status=status)
-    if form.is_valid() and (reach.whole or reach.projects):
+    response = render(request, "assurance/audit_log/events.html", context, status=status)
+    if form.is_valid() and (reach.is_global or reach.projects):
         filters = form.cleaned_data
         _record_reading(request, filters, filters["project"] or None)
     return response
@@ -73,62 +79,62 @@ def events(request: HttpRequest) -> HttpResponse:
 
 @require_safe
 @login_required
-def stream(request: HttpRequest, name: str) -> HttpResponse:
+def stream_detail(request: HttpRequest, name: str) -> HttpResponse:
     """``/audit/streams/<name>/``: all events of one object, in sequence."""
-    visible = events_within(reach_of(request.user), {"stream": name})
-    page = page_of([visible], oldest_first=True, **asked_for(request))
+    visible = filter_events(get_audit_scope(request.user), {"stream": name})
+    page = get_event_page([visible], oldest_first=True, **parse_event_cursor(request))
     if not page.events:
         raise Http404
     context = {
         "stream": name,
         "log": page,
-        "entries": _with_addresses(page.events),
-        "address": address_of(page.events[0]),
-        "label": part_of(page.events[0].facts, "object").get("label", name),
-        "verified": _verified(request, page),
-        "verify_url": _to_verify(request),
-        **neighbours(request, page),
+        "entries": _attach_urls(page.events),
+        "address": get_event_object_url(page.events[0]),
+        "label": get_facts_section(page.events[0].facts, "object").get("label", name),
+        "verified": _verify_page(request, page),
+        "verify_url": _build_verify_url(request),
+        **get_page_urls(request, page),
     }
-    response = render(request, "audit/stream.html", context)
+    response = render(request, "assurance/audit_log/stream.html", context)
     _record_reading(request, {"stream": name}, page.events[0].project)
     return response
 
 
 @require_safe
 @login_required
-def event(request: HttpRequest, pk: int) -> HttpResponse:
+def event_detail(request: HttpRequest, pk: int) -> HttpResponse:
     """``/audit/events/<pk>/``: one event, including the hashed bytes."""
-    audit_event = _readable(request, pk)
-    [annotated] = with_sentences([audit_event])
-    with_sealing([annotated])
+    audit_event = _get_readable_event(request, pk)
+    [annotated] = attach_descriptions([audit_event])
+    attach_sealing([annotated])
     raw = bytes(annotated.entry)
     context = {
         "event": annotated,
-        "address": address_of(annotated),
-        "entry": _indented(raw),
+        "address": get_event_object_url(annotated),
+        "entry": _pretty_print(raw),
         "size": len(raw),
         "leaf_hash": bytes(annotated.leaf_hash).hex(),
-        "recorded_at": in_utc(annotated.recorded_at),
-        "command": f"(printf '\\000'; cat {_file_name(annotated)}) | sha256sum",
+        "recorded_at": format_utc(annotated.recorded_at),
+        "command": f"(printf '\\000'; cat {_get_file_name(annotated)}) | sha256sum",
         "facts": annotated.facts,
-        "private": _private(annotated),
-        "previous": _neighbour(annotated, -1),
-        "next": _neighbour(annotated, 1),
-        "differences": differences_of(annotated.facts),
-        "others": other_facts(annotated.facts),
-        "proven": prove(annotated) if "verify" in request.GET else None,
+        "private": _get_private_fields(annotated),
+        "previous": _get_adjacent_url(annotated, -1),
+        "next": _get_adjacent_url(annotated, 1),
+        "differences": get_event_differences(annotated.facts),
+        "others": get_other_event_data(annotated.facts),
+        "proven": verify_event(annotated) if "verify" in request.GET else None,
     }
-    response = render(request, "audit/event.html", context)
+    response = render(request, "assurance/audit_log/event.html", context)
     _record_reading(request, {"event": annotated.uid}, annotated.project)
     return response
 
 
 @require_safe
 @login_required
-def entry(request: HttpRequest, pk: int) -> HttpResponse:
+def download_entry(request: HttpRequest, pk: int) -> HttpResponse:
     """``/audit/events/<pk>/entry/``: download the hashed bytes."""
-    audit_event = _readable(request, pk)
-    name = _file_name(audit_event)
+    audit_event = _get_readable_event(request, pk)
+    name = _get_file_name(audit_event)
     _record_reading(request, {"event": audit_event.uid}, audit_event.project)
     return HttpResponse(
         bytes(audit_event.entry),
@@ -139,16 +145,18 @@ def entry(request: HttpRequest, pk: int) -> HttpResponse:
 
 @require_safe
 @login_required
-def proof(request: HttpRequest, pk: int) -> HttpResponse:
+def download_proof(request: HttpRequest, pk: int) -> HttpResponse:
     """``/audit/events/<pk>/proof/``: download a ``.tlog-proof`` for offline verification."""
-    audit_event = _readable(request, pk)
+    audit_event = _get_readable_event(request, pk)
     try:
-        content = proof_of(audit_event)
+        content = build_inclusion_proof(audit_event)
     except NotSealed as error:
-        return _no_proof(request, audit_event, str(error), HTTPStatus.CONFLICT)
+        return _render_proof_unavailable(request, audit_event, str(error), HTTPStatus.CONFLICT)
     except OSError:
         message = "Cannot create a proof because the published log is unavailable."
-        return _no_proof(request, audit_event, message, HTTPStatus.SERVICE_UNAVAILABLE)
+        return _render_proof_unavailable(
+            request, audit_event, message, HTTPStatus.SERVICE_UNAVAILABLE
+        )
     name = f'attachment; filename="{audit_event.uid}.tlog-proof"'
     return HttpResponse(
         content,
@@ -158,50 +166,57 @@ def proof(request: HttpRequest, pk: int) -> HttpResponse:
 
 
 def _record_reading(request: HttpRequest, filters: dict[str, Any], project: str | None) -> None:
-    record_reading(Way.PAGES, by=request.user, wanted=filters, project=project)
+    record_log_access(AccessChannel.PAGES, by=request.user, wanted=filters, project=project)
 
 
-def _no_proof(request: HttpRequest, audit_event: Event, sentence: str, status: int) -> HttpResponse:
+def _render_proof_unavailable(
+    request: HttpRequest, audit_event: Event, sentence: str, status: int
+) -> HttpResponse:
     return render(
-        request, "audit/no_proof.html", {"event": audit_event, "why": sentence}, status=status
+        request,
+        "assurance/audit_log/proof_unavailable.html",
+        {"event": audit_event, "why": sentence},
+        status=status,
     )
 
 
-def _verified(request: HttpRequest, page: LogPage) -> ProvenPage | None:
+def _verify_page(request: HttpRequest, page: LogPage) -> PageVerification | None:
     is_requested = "verify" in request.GET and page.events
-    return ProvenPage(prove_all(page.events)) if is_requested else None
+    return PageVerification(verify_events(page.events)) if is_requested else None
 
 
-def _to_verify(request: HttpRequest) -> str:
+def _build_verify_url(request: HttpRequest) -> str:
     query = request.GET.copy()
     query["verify"] = "1"
     return f"{request.path}?{query.urlencode()}"
 
 
-def _file_name(audit_event: Event) -> str:
+def _get_file_name(audit_event: Event) -> str:
     return f"event-{audit_event.pk}.json"
 
 
-def _page(request: HttpRequest, reach: Reach, filters: dict[str, Any]) -> tuple[LogPage, bool]:
+def _get_page(
+    request: HttpRequest, reach: AuditScope, filters: dict[str, Any]
+) -> tuple[LogPage, bool]:
     """Return the page, and whether the search skipped unindexed events."""
-    matches = found_within(reach, filters)
+    matches = find_events(reach, filters)
     oldest_first = filters["order"] == "log"
-    page = page_of_found(matches, oldest_first=oldest_first, **asked_for(request))
+    page = paginate_matches(matches, oldest_first=oldest_first, **parse_event_cursor(request))
     return page, matches.overlooked
 
 
-def _with_addresses(page_events: list[Event]) -> list[tuple[Event, str]]:
-    return [(item, address_of(item)) for item in page_events]
+def _attach_urls(page_events: list[Event]) -> list[tuple[Event, str]]:
+    return [(item, get_event_object_url(item)) for item in page_events]
 
 
-def _readable(request: HttpRequest, pk: int) -> Event:
-    audit_event = Event.objects.filter(pk=pk).first() if pk <= LARGEST_ID else None
-    if audit_event is None or not reach_of(request.user).includes(audit_event.project):
+def _get_readable_event(request: HttpRequest, pk: int) -> Event:
+    audit_event = Event.objects.filter(pk=pk).first() if pk <= MAX_EVENT_ID else None
+    if audit_event is None or not get_audit_scope(request.user).includes(audit_event.project):
         raise Http404
     return audit_event
 
 
-def _neighbour(audit_event: Event, step: int) -> str:
+def _get_adjacent_url(audit_event: Event, step: int) -> str:
     """Return the URL of the adjacent event in the same stream and project, if there is one."""
     adjacent = Event.objects.filter(
         stream=audit_event.stream,
@@ -212,7 +227,7 @@ def _neighbour(audit_event: Event, step: int) -> str:
     return reverse("audit:event", args=[pk]) if pk else ""
 
 
-def _indented(entry: bytes) -> str:
+def _pretty_print(entry: bytes) -> str:
     try:
         return orjson.dumps(orjson.loads(entry), option=orjson.OPT_INDENT_2).decode()
     except (
@@ -222,10 +237,10 @@ def _indented(entry: bytes) -> str:
         return entry.decode(errors="replace")
 
 
-def _private(audit_event: Event) -> list[tuple[str, str, str]]:
+def _get_private_fields(audit_event: Event) -> list[tuple[str, str, str]]:
     """Return (field, value, commitment) for each private field. Erased values are empty."""
     disclosed: dict[str, str] = audit_event.disclosed  # type: ignore[attr-defined]  # by with_sentences
-    commitments = part_of(audit_event.facts, "private")
+    commitments = get_facts_section(audit_event.facts, "private")
     return [
         (name, disclosed.get(name, ""), commitment)
         for name, commitment in sorted(commitments.items())

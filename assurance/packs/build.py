@@ -15,79 +15,81 @@ from django.db import transaction
 from django.utils import timezone
 
 from assurance.audit_events import PackEvent
-from assurance.packs.contents import Assembly, Built
-from assurance.packs.erasure import remove_file
-from assurance.packs.errors import CannotBuild, NotSealedYet, PackNotAllowed
+from assurance.packs.assembly import BuildResult, PackAssembler
+from assurance.packs.erasure import remove_pack_file
+from assurance.packs.errors import CheckpointPending, PackBuildError, PackNotAllowed
 from assurance.packs.models import Pack, PackState
-from assurance.packs.progress import LEASE, Progress
-from assurance.packs.request import ensure_may_have
-from assurance.packs.signing_key import PackKey, key_in
-from assurance.packs.snapshot import snapshot
+from assurance.packs.progress import BUILD_LEASE_DURATION, BuildProgress
+from assurance.packs.request import require_pack_access
+from assurance.packs.signing_key import PackKey, load_or_create_pack_key
+from assurance.packs.snapshot import open_snapshot
 from audit.models import Event
 from audit.privacy.models import Erasure
-from audit.record import record
-from audit.the_log import TheLog, the_watcher
-from catalog.log_readers import reach_of
-from common.leases import Lease, LeaseLost, unique_holder
+from audit.recording.log_subject import AuditLogSubject, get_system_actor
+from audit.recording.record import record
+from catalog.access.audit_log_readers import get_audit_scope
+from common.leases import Lease, LeaseLost, generate_holder_name
 
-PATIENCE: Final = timedelta(minutes=10)
+CHECKPOINT_TIMEOUT: Final = timedelta(minutes=10)
 """How long a pack waits for a signed checkpoint that covers its request."""
 
-_ERASURES: Final = "SELECT count(*) FROM audit_erasure WHERE erased_at IS NOT NULL"
+_ERASURE_COUNT_SQL: Final = "SELECT count(*) FROM audit_erasure WHERE erased_at IS NOT NULL"
 
 log = structlog.get_logger(__name__)
 
 
-def build(pack_id: int, *, worker: str) -> Pack | None:
+def build_evidence_pack(pack_id: int, *, worker: str) -> Pack | None:
     """Build the pack, unless it is finished or another worker is building it.
 
     Returns:
         The updated pack, or None if there was nothing to do. A pack that needs a newer
         checkpoint stays in the waiting state, and the periodic sweep retries it.
     """
-    pack = claim(pack_id, worker=worker)
+    pack = claim_pack(pack_id, worker=worker)
     if pack is None:
         return None
     try:
         return _build(pack)
-    except NotSealedYet as error:
+    except CheckpointPending as error:
         return _wait_or_fail(pack, error)
-    except (CannotBuild, PackNotAllowed, OSError, DatabaseError) as error:
+    except (PackBuildError, PackNotAllowed, OSError, DatabaseError) as error:
         log.exception("pack_failed", pack=pack.pk)
-        return fail(pack, _sentence_of(error))
+        return fail_pack(pack, _describe_error(error))
     except LeaseLost:
         return None
 
 
 @transaction.atomic(durable=True)
-def claim(pack_id: int, *, worker: str) -> Pack | None:
+def claim_pack(pack_id: int, *, worker: str) -> Pack | None:
     """Acquire the pack's lease. Return None if the pack is finished or already leased."""
     pack = Pack.objects.forgotten().select_for_update(skip_locked=True).filter(pk=pack_id).first()
     if pack is None:
         return None
-    Lease(pack, LEASE).acquire(unique_holder(worker), state=PackState.BUILDING)
+    Lease(pack, BUILD_LEASE_DURATION).acquire(
+        generate_holder_name(worker), state=PackState.BUILDING
+    )
     return pack
 
 
 def _build(pack: Pack) -> Pack:
     # The requester may have lost access since making the request.
-    ensure_may_have(pack.wanted, reach_of(pack.requested_by))
-    key = key_in(Path(settings.PACK_KEY_FILE))
-    announce(key)
+    require_pack_access(pack.parsed_scope, get_audit_scope(pack.requested_by))
+    key = load_or_create_pack_key(Path(settings.PACK_KEY_FILE))
+    announce_signing_key(key)
     Path(settings.PACK_SCRATCH).mkdir(mode=0o750, parents=True, exist_ok=True)
-    with tempfile.TemporaryFile(dir=settings.PACK_SCRATCH) as out, snapshot() as db_snapshot:
-        erasures = db_snapshot.one(_ERASURES, {})
-        built = Assembly(pack, db_snapshot, key, Progress(pack)).write(out)
+    with tempfile.TemporaryFile(dir=settings.PACK_SCRATCH) as out, open_snapshot() as db_snapshot:
+        erasures = db_snapshot.one(_ERASURE_COUNT_SQL, {})
+        built = PackAssembler(pack, db_snapshot, key, BuildProgress(pack)).write(out)
         pack.sha256 = built.sha256
-        _keep(out, pack.stored_name)
+        _store_file(out, pack.stored_name)
     try:
         return _finish(pack, built, erasures)
-    except NotSealedYet:
-        remove_file(pack)
+    except CheckpointPending:
+        remove_pack_file(pack)
         raise
 
 
-def _keep(out: IO[bytes], name: str) -> None:
+def _store_file(out: IO[bytes], name: str) -> None:
     store = storages["packs"]
     if not store.exists(name):
         out.seek(0)
@@ -95,10 +97,10 @@ def _keep(out: IO[bytes], name: str) -> None:
 
 
 @transaction.atomic(durable=True)
-def _finish(pack: Pack, built: Built, erasures: int) -> Pack:
-    pack = Lease(pack, LEASE).lock()
+def _finish(pack: Pack, built: BuildResult, erasures: int) -> Pack:
+    pack = Lease(pack, BUILD_LEASE_DURATION).lock()
     if Erasure.objects.filter(erased_at__isnull=False).count() != erasures:
-        raise NotSealedYet(
+        raise CheckpointPending(
             "Personal data was erased during the build. The pack will be rebuilt without it."
         )
     pack.state = PackState.READY
@@ -111,7 +113,7 @@ def _finish(pack: Pack, built: Built, erasures: int) -> Pack:
     record(
         PackEvent.BUILT,
         subject=pack,
-        by=the_watcher(),
+        by=get_system_actor(),
         sha256=built.sha256,
         manifest_sha256=built.manifest_sha256,
         size=built.size,
@@ -122,27 +124,27 @@ def _finish(pack: Pack, built: Built, erasures: int) -> Pack:
 
 
 @transaction.atomic(durable=True)
-def fail(pack: Pack, why: str) -> Pack:
+def fail_pack(pack: Pack, why: str) -> Pack:
     """Mark the pack as failed and record the reason."""
-    pack = Lease(pack, LEASE).lock()
+    pack = Lease(pack, BUILD_LEASE_DURATION).lock()
     pack.state = PackState.FAILED
     pack.reason = why
     pack.finished_at = timezone.now()
     pack.save()
-    record(PackEvent.FAILED, subject=pack, by=the_watcher(), outcome="failure", why=why[:2000])
+    record(PackEvent.FAILED, subject=pack, by=get_system_actor(), outcome="failure", why=why[:2000])
     return pack
 
 
-def _wait_or_fail(pack: Pack, error: NotSealedYet) -> Pack:
-    if timezone.now() - pack.created_at > PATIENCE:
-        return fail(pack, str(error))
-    Lease(pack, LEASE).release(state=PackState.WAITING, reason=str(error))
+def _wait_or_fail(pack: Pack, error: CheckpointPending) -> Pack:
+    if timezone.now() - pack.created_at > CHECKPOINT_TIMEOUT:
+        return fail_pack(pack, str(error))
+    Lease(pack, BUILD_LEASE_DURATION).release(state=PackState.WAITING, reason=str(error))
     pack.refresh_from_db()
     return pack
 
 
 @transaction.atomic(durable=True)
-def announce(key: PackKey) -> None:
+def announce_signing_key(key: PackKey) -> None:
     """Record the pack signing key in the audit log, unless it is already there."""
     digest = hashlib.sha256(key.blob).hexdigest()
     announcements = Event.objects.filter(
@@ -151,18 +153,18 @@ def announce(key: PackKey) -> None:
     if not announcements.exists():
         record(
             PackEvent.KEY_ANNOUNCED,
-            subject=TheLog(),
-            by=the_watcher(),
+            subject=AuditLogSubject(),
+            by=get_system_actor(),
             fingerprint=key.fingerprint,
             key_sha256=digest,
             public_key=key.public_line,
         )
 
 
-def _sentence_of(error: Exception) -> str:
+def _describe_error(error: Exception) -> str:
     if isinstance(error, PackNotAllowed):
         return error.sentence
-    if isinstance(error, CannotBuild):
+    if isinstance(error, PackBuildError):
         return str(error)
     if isinstance(error, DatabaseError):
         return "The database was unavailable during the build. Create the pack again."

@@ -4,14 +4,14 @@ from typing import Any, Final
 
 import orjson
 
-from assurance.controls.answer import Answer, results_of, statement_for
-from assurance.controls.catalogue import control_named, frameworks
-from assurance.controls.checks import rows_of
-from assurance.packs.errors import CannotBuild
+from assurance.controls.catalog import find_control, get_frameworks
+from assurance.controls.checks import build_check_rows_sql
+from assurance.controls.evaluation import ControlResult, build_checks_sql, parse_check_rows
+from assurance.packs.completeness import CompletenessStatement
+from assurance.packs.errors import PackBuildError
 from assurance.packs.population import Population
-from assurance.packs.scope import Scope
-from assurance.packs.snapshot import Snapshot
-from assurance.packs.statement import Statement
+from assurance.packs.scope import PackScope
+from assurance.packs.snapshot import DatabaseSnapshot
 from assurance.packs.zip_file import Archive
 
 _COLUMNS: Final = {
@@ -33,9 +33,9 @@ _COLUMNS: Final = {
 
 def add_control(
     archive: Archive,
-    snapshot: Snapshot,
-    statement: Statement,
-    scope: Scope,
+    snapshot: DatabaseSnapshot,
+    statement: CompletenessStatement,
+    scope: PackScope,
     parameters: dict[str, Any],
 ) -> None:
     """Add ``control.json`` and one list per check.
@@ -45,32 +45,34 @@ def add_control(
     Raises:
         CannotBuild: The control was removed from the catalog.
     """
-    control = control_named(scope.control or "")
+    control = find_control(scope.control or "")
     if control is None:
-        raise CannotBuild(f"Control {scope.control} no longer exists.")
+        raise PackBuildError(f"Control {scope.control} no longer exists.")
     whole = scope.project is None
-    rows = snapshot.all(statement_for(control.checks), {**parameters, "shown": 0})
-    results = results_of(control.checks, rows, whole=whole)
-    control_result = Answer(
+    rows = snapshot.all(build_checks_sql(control.checks), {**parameters, "shown": 0})
+    results = parse_check_rows(control.checks, rows, whole=whole)
+    control_result = ControlResult(
         control=control, results=[results[check.name] for check in control.checks]
     )
-    statement.control = _document(control_result)
-    archive.add("control.json", _json(statement.control))
+    statement.control = _serialize_control(control_result)
+    archive.add("control.json", _dump_json(statement.control))
     for check in control.checks:
-        if whole or not check.of_portal:
+        if whole or not check.is_global:
             population = Population(
                 name=f"check-{check.name}",
                 title=check.title,
                 source=tuple(check.source),
-                sql=rows_of(check),
+                sql=build_check_rows_sql(check),
                 columns=_COLUMNS,
             )
-            statement.draw(archive, snapshot, population, parameters)
+            statement.add_population(archive, snapshot, population, parameters)
 
 
-def _document(control_result: Answer) -> dict[str, Any]:
+def _serialize_control(control_result: ControlResult) -> dict[str, Any]:
     control = control_result.control
-    framework = next(candidate for candidate in frameworks() if candidate.key == control.framework)
+    framework = next(
+        candidate for candidate in get_frameworks() if candidate.key == control.framework
+    )
     return {
         "control": control.name,
         "framework": framework.title,
@@ -94,5 +96,5 @@ def _document(control_result: Answer) -> dict[str, Any]:
     }
 
 
-def _json(document: Any) -> bytes:
+def _dump_json(document: Any) -> bytes:
     return orjson.dumps(document, option=orjson.OPT_INDENT_2 | orjson.OPT_SORT_KEYS) + b"\n"

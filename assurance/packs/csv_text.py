@@ -11,7 +11,7 @@ from collections.abc import Iterable, Sequence
 from datetime import datetime
 from typing import Any, Final
 
-from audit.times import in_utc
+from audit.entries.timestamps import format_utc
 
 BLANKS: Final = " \u00a0\t\r\n"
 FORMULAS: Final = "=+-@\uff1d\uff0b\uff0d\uff20"
@@ -21,7 +21,7 @@ _SUSPECT: Final = frozenset(f"'{BLANKS}{FORMULAS}")
 """Leading characters that may need escaping. Other cells take the fast path."""
 
 
-def cell(value: Any) -> str:
+def format_csv_cell(value: Any) -> str:
     """Format a value as a cell. None is empty, booleans are Y or N, and times are in UTC."""
     if type(value) is str and value[:1] not in _SUSPECT and _QUOTED.search(value) is None:
         return value
@@ -29,10 +29,10 @@ def cell(value: Any) -> str:
         return ""
     if value is True or value is False:
         return "Y" if value else "N"
-    return _careful(in_utc(value) if isinstance(value, datetime) else str(value))
+    return _escape(format_utc(value) if isinstance(value, datetime) else str(value))
 
 
-def _careful(text: str) -> str:
+def _escape(text: str) -> str:
     if _FORMULA.match(text):
         text = f"'{text}"
     if _QUOTED.search(text):
@@ -40,11 +40,11 @@ def _careful(text: str) -> str:
     return text
 
 
-def line(values: Sequence[Any]) -> str:
+def format_csv_row(values: Sequence[Any]) -> str:
     """Format one row with its line ending. A single empty cell is quoted to keep the row."""
-    return (",".join(map(cell, values)) or '""') + "\r\n"
+    return (",".join(map(format_csv_cell, values)) or '""') + "\r\n"
 
 
-def document(header: Sequence[str], rows: Iterable[Sequence[Any]]) -> bytes:
+def build_csv(header: Sequence[str], rows: Iterable[Sequence[Any]]) -> bytes:
     """Return a complete CSV file, built in memory."""
-    return "".join([line(header), *map(line, rows)]).encode()
+    return "".join([format_csv_row(header), *map(format_csv_row, rows)]).encode()

@@ -7,14 +7,14 @@ from typing import Final
 
 import orjson
 
-from assurance.packs.errors import CannotBuild
-from assurance.packs.lists.log import PERIOD
+from assurance.packs.errors import PackBuildError
+from assurance.packs.lists.log import IN_PERIOD_SQL
 from assurance.packs.population import PopulationSource
-from assurance.packs.scope import Scope
-from assurance.packs.snapshot import Snapshot
-from audit.sealed_entry import Sealed
+from assurance.packs.scope import PackScope
+from assurance.packs.snapshot import DatabaseSnapshot
+from audit.entries.sealed_entry import SealedEntry
 
-_BATCH: Final = 2000
+_BATCH_SIZE: Final = 2000
 
 _BY_INDEX: Final = """
 SELECT l.idx, e.id, e.uid, e.entry, l.leaf_hash FROM audit_leaf l JOIN audit_event e ON e.id = l.event_id
@@ -22,8 +22,8 @@ WHERE l.idx = ANY(%(indexes)s) ORDER BY l.idx
 """
 
 
-def indexes_in_scope(
-    snapshot: Snapshot, scope: Scope, sources: Sequence[PopulationSource], size: int
+def find_indexes_in_scope(
+    snapshot: DatabaseSnapshot, scope: PackScope, sources: Sequence[PopulationSource], size: int
 ) -> "array[int]":
     """Return the ascending leaf indexes of the entries in scope, using eight bytes each.
 
@@ -36,7 +36,7 @@ def indexes_in_scope(
         if source.streams
     )
     other_events = (
-        f"(%(project)s::text IS NULL OR e.project = %(project)s) AND {PERIOD}"
+        f"(%(project)s::text IS NULL OR e.project = %(project)s) AND {IN_PERIOD_SQL}"
         if scope.is_everything
         else "false"
     )
@@ -50,20 +50,22 @@ def indexes_in_scope(
     return array("q", (row[0] for row in snapshot.rows(sql, parameters)))
 
 
-def sealed_entries(snapshot: Snapshot, indexes: Sequence[int]) -> Iterator[Sealed]:
+def iter_sealed_entries(
+    snapshot: DatabaseSnapshot, indexes: Sequence[int]
+) -> Iterator[SealedEntry]:
     """Yield the entries with these indexes.
 
     Raises:
         CannotBuild: An entry does not match its leaf hash.
     """
-    for start in range(0, len(indexes), _BATCH):
-        batch = list(indexes[start : start + _BATCH])
+    for start in range(0, len(indexes), _BATCH_SIZE):
+        batch = list(indexes[start : start + _BATCH_SIZE])
         for index, event_id, uid, raw, leaf in snapshot.all(
             _BY_INDEX, {"indexes": batch}, binary=True
         ):
             if hashlib.sha256(b"\x00" + raw).digest() != leaf:
-                raise CannotBuild(
+                raise PackBuildError(
                     f"Cannot build the pack: entry {index} ({uid}) was modified and no longer "
                     "matches its leaf hash."
                 )
-            yield Sealed(index, event_id, str(uid), raw, leaf.hex(), orjson.loads(raw))
+            yield SealedEntry(index, event_id, str(uid), raw, leaf.hex(), orjson.loads(raw))

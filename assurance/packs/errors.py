@@ -3,7 +3,7 @@
 from typing import ClassVar
 
 
-class PackRefused(Exception):
+class PackRequestError(Exception):
     """The pack request is invalid.
 
     Attributes:
@@ -20,21 +20,21 @@ class PackRefused(Exception):
         self.field = field
 
 
-class PackNotAllowed(PackRefused):
+class PackNotAllowed(PackRequestError):
     """The user cannot read the pack's content."""
 
     code = "not_permitted"
 
 
-class PackNotReady(PackRefused):
+class PackNotReady(PackRequestError):
     """The pack has no file to download."""
 
     code = "wrong_moment"
 
 
-class CannotBuild(Exception):
+class PackBuildError(Exception):
     """The pack cannot be built. The message is shown to the user."""
 
 
-class NotSealedYet(CannotBuild):
+class CheckpointPending(PackBuildError):
     """No signed checkpoint covers the request yet. A retry may succeed."""

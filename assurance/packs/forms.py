@@ -5,19 +5,25 @@ from typing import Any, Final
 
 from django import forms
 
-from assurance.controls.catalogue import frameworks
-from assurance.packs.scope import LONGEST_PURPOSE, MOST_SAMPLES, USUAL_SAMPLES, Mode, Scope
-from audit.days import DayField, begin_of, end_of
-from catalog.log_readers import Reach
+from assurance.controls.catalog import get_frameworks
+from assurance.packs.scope import (
+    DEFAULT_SAMPLE_SIZE,
+    MAX_PURPOSE_LENGTH,
+    MAX_SAMPLES,
+    PackMode,
+    PackScope,
+)
+from audit.days import DayField, end_of_day, start_of_day
+from catalog.access.audit_log_readers import AuditScope
 
 _NUMBERS: Final = re.compile(r"\s*(?:CR-)?([0-9]{1,18})\s*", re.IGNORECASE)
 _MODES: Final = (
-    (Mode.PART, "Entries in scope, with proofs"),
-    (Mode.FULL, "Full audit log, so that the lists can be recomputed"),
+    (PackMode.PART, "Entries in scope, with proofs"),
+    (PackMode.FULL, "Full audit log, so that the lists can be recomputed"),
 )
 
 
-def _controls() -> list[tuple[str, Any]]:
+def _get_control_choices() -> list[tuple[str, Any]]:
     """Return the controls that have checks, grouped by framework."""
     groups = [
         (
@@ -28,12 +34,12 @@ def _controls() -> list[tuple[str, Any]]:
                 if control.checks
             ],
         )
-        for framework in frameworks()
+        for framework in get_frameworks()
     ]
     return [("", "No specific control"), *groups]
 
 
-class _Numbers(forms.CharField):
+class _ChangeNumbersField(forms.CharField):
     """A comma-separated list of change requests, such as ``CR-12, CR-14``."""
 
     def clean(self, value: Any) -> Any:
@@ -64,7 +70,7 @@ class NewPackForm(forms.Form):
         required=False,
         help_text="Includes changes with any activity in the period. Both dates are inclusive.",
     )
-    change_requests = _Numbers(
+    change_requests = _ChangeNumbersField(
         label="Change requests",
         required=False,
         max_length=20_000,
@@ -73,18 +79,18 @@ class NewPackForm(forms.Form):
     control = forms.ChoiceField(
         label="Control",
         required=False,
-        choices=_controls,
+        choices=_get_control_choices,
         help_text="Includes every record that the control's checks evaluate.",
     )
-    mode = forms.ChoiceField(label="Audit log content", choices=_MODES, initial=Mode.PART)
+    mode = forms.ChoiceField(label="Audit log content", choices=_MODES, initial=PackMode.PART)
     samples = forms.IntegerField(
         label="Sample size",
         min_value=0,
-        max_value=MOST_SAMPLES,
-        initial=USUAL_SAMPLES,
+        max_value=MAX_SAMPLES,
+        initial=DEFAULT_SAMPLE_SIZE,
         help_text="The number of changes to include in full, with entries, proofs, names and attachments.",
     )
-    sampled = _Numbers(
+    sampled = _ChangeNumbersField(
         label="Specific samples",
         required=False,
         max_length=5_000,
@@ -93,31 +99,31 @@ class NewPackForm(forms.Form):
     purpose = forms.CharField(
         label="Purpose",
         required=False,
-        max_length=LONGEST_PURPOSE,
+        max_length=MAX_PURPOSE_LENGTH,
         help_text="Included in the pack.",
     )
 
-    def __init__(self, reach: Reach, data: Any = None, **options: Any) -> None:
+    def __init__(self, reach: AuditScope, data: Any = None, **options: Any) -> None:
         super().__init__(data, **options)
-        all_choice = [("", "All projects")] if reach.whole else []
+        all_choice = [("", "All projects")] if reach.is_global else []
         project = self.fields["project"]
         if isinstance(project, forms.ChoiceField):
             project.choices = [*all_choice, *((slug, slug) for slug in reach.projects)]
-        if not reach.whole:
+        if not reach.is_global:
             del self.fields["mode"]
 
     @property
-    def scope(self) -> Scope:
+    def scope(self) -> PackScope:
         cleaned = self.cleaned_data
         until = cleaned["until"]
-        return Scope(
+        return PackScope(
             project=cleaned["project"] or None,
             environment=cleaned["environment"] or None,
             change_requests=cleaned["change_requests"],
             control=cleaned["control"] or None,
-            since=begin_of(cleaned["since"]) if cleaned["since"] else None,
-            until=end_of(until) if until else None,
-            mode=Mode(cleaned.get("mode") or Mode.PART),
+            since=start_of_day(cleaned["since"]) if cleaned["since"] else None,
+            until=end_of_day(until) if until else None,
+            mode=PackMode(cleaned.get("mode") or PackMode.PART),
             samples=cleaned["samples"],
             sampled=cleaned["sampled"],
             purpose=cleaned["purpose"],

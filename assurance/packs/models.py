@@ -7,10 +7,10 @@ from django.db import models
 from django.db.models import Q
 from django.utils import timezone
 
-from assurance.packs.scope import Scope
+from assurance.packs.scope import PackScope
 
 if TYPE_CHECKING:
-    from catalog.log_readers import Reach
+    from catalog.access.audit_log_readers import AuditScope
 
 
 class PackState(models.TextChoices):
@@ -21,11 +21,11 @@ class PackState(models.TextChoices):
 
 
 class PackQuerySet(models.QuerySet["Pack"]):
-    def within(self, reach: "Reach") -> "PackQuerySet":
+    def within(self, reach: "AuditScope") -> "PackQuerySet":
         """Return the packs whose entire content the user can read."""
-        return self if reach.whole else self.filter(project__in=reach.projects)
+        return self if reach.is_global else self.filter(project__in=reach.projects)
 
-    def forgotten(self) -> "PackQuerySet":
+    def claimable(self) -> "PackQuerySet":
         """Return the packs that are waiting or whose build lease has expired."""
         now = timezone.now()
         return self.filter(
@@ -82,8 +82,8 @@ class Pack(models.Model):
         return f"evidence pack {self.pk}"
 
     @property
-    def wanted(self) -> Scope:
-        return Scope.of(self.scope)
+    def parsed_scope(self) -> PackScope:
+        return PackScope.of(self.scope)
 
     @property
     def is_finished(self) -> bool:

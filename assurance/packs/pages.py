@@ -12,21 +12,21 @@ from django.shortcuts import redirect, render
 from django.views.decorators.cache import never_cache
 from django.views.decorators.http import require_http_methods, require_safe
 
-from assurance.packs.download import download
-from assurance.packs.errors import PackNotAllowed, PackNotReady, PackRefused
+from assurance.packs.download import download_pack
+from assurance.packs.errors import PackNotAllowed, PackNotReady, PackRequestError
 from assurance.packs.forms import NewPackForm
 from assurance.packs.models import Pack, PackState
-from assurance.packs.request import ensure_may_have, request_pack
-from catalog.log_readers import Reach, reach_of
+from assurance.packs.request import request_pack, require_pack_access
+from catalog.access.audit_log_readers import AuditScope, get_audit_scope
 
-SHOWN: Final = 50
-NOTHING_MORE: Final = 286
+MAX_PACKS_SHOWN: Final = 50
+HTMX_STOP_POLLING: Final = 286
 """This status code tells htmx to stop polling."""
 
-ASKED_BY_ADDRESS: Final = ("project", "environment", "since", "until", "control")
+PREFILLED_FIELDS: Final = ("project", "environment", "since", "until", "control")
 """The form fields that a link can prefill."""
 
-LOOKS: Final = {
+PACK_BADGES: Final = {
     PackState.WAITING: ("neutral", "clock"),
     PackState.BUILDING: ("active", "loader-2"),
     PackState.READY: ("good", "circle-check"),
@@ -37,27 +37,27 @@ LOOKS: Final = {
 @never_cache
 @require_http_methods(["GET", "HEAD", "POST"])
 @login_required
-def packs(request: HttpRequest) -> HttpResponse:
+def pack_list(request: HttpRequest) -> HttpResponse:
     """``/audit/packs/``: the latest packs and the form for a new one."""
-    reach = reach_of(request.user)
-    if not reach.whole and not reach.projects:
+    reach = get_audit_scope(request.user)
+    if not reach.is_global and not reach.projects:
         raise Http404
     if request.method != "POST":
         form = NewPackForm(
-            reach, initial={name: request.GET.get(name) for name in ASKED_BY_ADDRESS}
+            reach, initial={name: request.GET.get(name) for name in PREFILLED_FIELDS}
         )
-        return _listed(request, reach, form, HTTPStatus.OK)
+        return _render_list(request, reach, form, HTTPStatus.OK)
     form = NewPackForm(reach, request.POST)
     if not form.is_valid():
-        return _listed(request, reach, form, HTTPStatus.UNPROCESSABLE_ENTITY)
+        return _render_list(request, reach, form, HTTPStatus.UNPROCESSABLE_ENTITY)
     try:
         pack = request_pack(form.scope, by=request.user)
     except PackNotAllowed as error:
         messages.error(request, error.sentence)
-        return _listed(request, reach, form, HTTPStatus.FORBIDDEN)
-    except PackRefused as error:
+        return _render_list(request, reach, form, HTTPStatus.FORBIDDEN)
+    except PackRequestError as error:
         form.add_error(error.field if error.field in form.fields else None, error.sentence)
-        return _listed(request, reach, form, HTTPStatus.UNPROCESSABLE_ENTITY)
+        return _render_list(request, reach, form, HTTPStatus.UNPROCESSABLE_ENTITY)
     messages.success(request, f"Requested {pack}. The build progress is shown below.")
     return redirect("audit:pack", pk=pack.pk)
 
@@ -65,29 +65,33 @@ def packs(request: HttpRequest) -> HttpResponse:
 @never_cache
 @require_safe
 @login_required
-def pack(request: HttpRequest, pk: int) -> HttpResponse:
+def pack_detail(request: HttpRequest, pk: int) -> HttpResponse:
     """``/audit/packs/<pk>/``: the build progress and the download link."""
-    return render(request, "audit/packs/pack.html", _shown(_visible(request, pk)))
+    return render(
+        request, "assurance/packs/pack.html", _build_context(_get_visible_pack(request, pk))
+    )
 
 
 @never_cache
 @require_safe
 @login_required
-def live(request: HttpRequest, pk: int) -> HttpResponse:
+def pack_status(request: HttpRequest, pk: int) -> HttpResponse:
     """``/audit/packs/<pk>/live/``: the polled status fragment."""
-    evidence_pack = _visible(request, pk)
-    status = NOTHING_MORE if evidence_pack.is_finished else HTTPStatus.OK
-    return render(request, "audit/packs/live.html", _shown(evidence_pack), status=status)
+    evidence_pack = _get_visible_pack(request, pk)
+    status = HTMX_STOP_POLLING if evidence_pack.is_finished else HTTPStatus.OK
+    return render(
+        request, "assurance/packs/status.html", _build_context(evidence_pack), status=status
+    )
 
 
 @never_cache
 @require_safe
 @login_required
-def file(request: HttpRequest, pk: int) -> HttpResponseBase:
+def pack_download(request: HttpRequest, pk: int) -> HttpResponseBase:
     """``/audit/packs/<pk>/file/``: download the ZIP file. The download is audited."""
-    evidence_pack = _visible(request, pk)
+    evidence_pack = _get_visible_pack(request, pk)
     try:
-        stream = download(evidence_pack, by=request.user)
+        stream = download_pack(evidence_pack, by=request.user)
     except PackNotReady as error:
         messages.error(request, error.sentence)
         return redirect("audit:pack", pk=pk)
@@ -96,42 +100,44 @@ def file(request: HttpRequest, pk: int) -> HttpResponseBase:
     )
 
 
-def _visible(request: HttpRequest, pk: int) -> Pack:
+def _get_visible_pack(request: HttpRequest, pk: int) -> Pack:
     """Return the pack if the user can read all of its content."""
-    reach = reach_of(request.user)
+    reach = get_audit_scope(request.user)
     evidence_pack = Pack.objects.within(reach).select_related("requested_by").filter(pk=pk).first()
     if evidence_pack is None:
         raise Http404
     try:
-        ensure_may_have(evidence_pack.wanted, reach)
+        require_pack_access(evidence_pack.parsed_scope, reach)
     except PackNotAllowed as error:
         raise PermissionDenied(error.sentence) from error
     return evidence_pack
 
 
-def _listed(
-    request: HttpRequest, reach: Reach, form: NewPackForm, status: HTTPStatus
+def _render_list(
+    request: HttpRequest, reach: AuditScope, form: NewPackForm, status: HTTPStatus
 ) -> HttpResponse:
-    visible = Pack.objects.within(reach).select_related("requested_by")[:SHOWN]
+    visible = Pack.objects.within(reach).select_related("requested_by")[:MAX_PACKS_SHOWN]
     rows = [
-        {"pack": evidence_pack, "look": LOOKS[PackState(evidence_pack.state)]}
+        {"pack": evidence_pack, "look": PACK_BADGES[PackState(evidence_pack.state)]}
         for evidence_pack in visible
     ]
-    return render(request, "audit/packs/packs.html", {"rows": rows, "form": form}, status=status)
+    return render(
+        request, "assurance/packs/packs.html", {"rows": rows, "form": form}, status=status
+    )
 
 
-def _shown(evidence_pack: Pack) -> dict[str, Any]:
-    tone, icon = LOOKS[PackState(evidence_pack.state)]
+def _build_context(evidence_pack: Pack) -> dict[str, Any]:
+    tone, icon = PACK_BADGES[PackState(evidence_pack.state)]
     return {
         "pack": evidence_pack,
-        "sentence": evidence_pack.wanted.sentence,
+        "sentence": evidence_pack.parsed_scope.sentence,
         "tone": tone,
         "icon": icon,
-        "steps": _steps(evidence_pack),
+        "steps": _build_steps(evidence_pack),
     }
 
 
-def _steps(evidence_pack: Pack) -> list[dict[str, Any]]:
+def _build_steps(evidence_pack: Pack) -> list[dict[str, Any]]:
     """Return the build steps in the format of the steps component."""
     rows = []
     for number, step in enumerate(evidence_pack.steps):

@@ -7,16 +7,16 @@ from typing import Any, Final
 from assurance.packs.models import Pack
 from common.leases import Lease
 
-LEASE: Final = timedelta(seconds=60)
-_EVERY: Final = 0.5
+BUILD_LEASE_DURATION: Final = timedelta(seconds=60)
+_WRITE_INTERVAL_SECONDS: Final = 0.5
 """The minimum number of seconds between writes. Each write renews the lease."""
 
 
-class Progress:
+class BuildProgress:
     """Tracks the steps of one build. It writes outside the pack's snapshot transaction."""
 
     def __init__(self, pack: Pack) -> None:
-        self._lease = Lease(pack, LEASE)
+        self._lease = Lease(pack, BUILD_LEASE_DURATION)
         self._steps: list[dict[str, Any]] = []
         self._written = 0.0
 
@@ -29,7 +29,7 @@ class Progress:
     def at(self, done: int) -> None:
         """Update the number of completed items in the current step."""
         self._steps[-1]["done"] = done
-        if time.monotonic() - self._written > _EVERY:
+        if time.monotonic() - self._written > _WRITE_INTERVAL_SECONDS:
             self._write()
 
     def end(self) -> None:

@@ -2,11 +2,11 @@
 
 from typing import Final
 
-from catalog import nudges
+from catalog.workers import enqueue
 
-BUILD: Final = "audit.build_pack"
+BUILD_PACK_TASK: Final = "audit.build_pack"
 
 
-def nudge(pack_id: int) -> None:
+def enqueue_pack_build(pack_id: int) -> None:
     """Enqueue the build after the current transaction commits."""
-    nudges.nudge(BUILD, pack_id)
+    enqueue.enqueue_task(BUILD_PACK_TASK, pack_id)

@@ -3,12 +3,16 @@
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from assurance.packs.scope import Mode, Scope
-from assurance.packs.sealed import SealedLog
+from assurance.packs.scope import PackMode, PackScope
+from assurance.packs.sealed_log import SealedLog
 from assurance.packs.signing_key import NAMESPACE, PackKey
-from assurance.packs.stamps import PLACE, ROOTS, sentence_of
+from assurance.packs.timestamps import (
+    PREVIOUS_CHECKPOINTS_DIR,
+    TIMESTAMP_ROOTS_PATH,
+    describe_timestamp,
+)
 
-_TEXT = """\
+_README_TEMPLATE = """\
 EVIDENCE PACK
 =============
 
@@ -75,7 +79,7 @@ LIMITATIONS
   The pack does not cover activity outside Gatehouse. It proves that no entry was changed, removed
   or inserted later, but not that each entry was accurate when it was recorded.{part}{unstamped}
 """
-_STAMP = """
+_TIMESTAMP_STEP = """
 {number}. Verify the trusted timestamp (RFC 3161) with OpenSSL. It states:
    {sentence}
 
@@ -89,23 +93,25 @@ _STAMP = """
    log/consistency/{size}-{now}.txt (RFC 6962, section 2.1.2; hashes in base64) proves that this
    pack's checkpoint extends that one. gatehouse_verify.py checks the proof.
 """
-_PREVIOUS = """\
+_PREVIOUS_CHECKPOINTS_LINE = """\
   log/previous-checkpoints/   timestamped checkpoints; log/consistency/ links them
                         to the pack's checkpoint
 """
-_UNSTAMPED = "\n  The pack has no trusted timestamp, so it does not prove the age of the log."
-_PART = (
+_NO_TIMESTAMP_NOTE = (
+    "\n  The pack has no trusted timestamp, so it does not prove the age of the log."
+)
+_PARTIAL_LOG_NOTE = (
     "\n  Completeness of the lists relies on stream sequence numbers and Gatehouse's own "
     "counts.\n  A pack in full mode lets you recompute the lists."
 )
 
 
-def readme(
-    scope: Scope, log: SealedLog, key: PackKey, stamps: Sequence[Mapping[str, Any]] = ()
+def render_pack_readme(
+    scope: PackScope, log: SealedLog, key: PackKey, stamps: Sequence[Mapping[str, Any]] = ()
 ) -> str:
     """Render the README. ``stamps`` describes the timestamped checkpoints."""
-    full = scope.mode == Mode.FULL
-    return _TEXT.format(
+    full = scope.mode == PackMode.FULL
+    return _README_TEMPLATE.format(
         sentence=f"{scope.sentence[0].upper()}{scope.sentence[1:]}.",
         origin=log.checkpoint.origin,
         size=log.size,
@@ -115,20 +121,23 @@ def readme(
         namespace=NAMESPACE,
         drawn="" if scope.sampled is not None else "; selected by root hash",
         full=" with every entry" if full else "",
-        part="" if full else _PART,
-        stamps="".join(_stamp(number, stamp, log.size) for number, stamp in enumerate(stamps, 6)),
-        previous=_PREVIOUS if stamps else "",
-        unstamped="" if stamps else _UNSTAMPED,
+        part="" if full else _PARTIAL_LOG_NOTE,
+        stamps="".join(
+            _render_timestamp_step(number, stamp, log.size)
+            for number, stamp in enumerate(stamps, 6)
+        ),
+        previous=_PREVIOUS_CHECKPOINTS_LINE if stamps else "",
+        unstamped="" if stamps else _NO_TIMESTAMP_NOTE,
     )
 
 
-def _stamp(number: int, facts: Mapping[str, Any], now: int) -> str:
+def _render_timestamp_step(number: int, facts: Mapping[str, Any], now: int) -> str:
     size = facts["size"]
-    return _STAMP.format(
+    return _TIMESTAMP_STEP.format(
         number=number,
-        sentence=sentence_of(facts),
-        roots=ROOTS,
-        place=f"{PLACE}/{size}",
+        sentence=describe_timestamp(facts),
+        roots=TIMESTAMP_ROOTS_PATH,
+        place=f"{PREVIOUS_CHECKPOINTS_DIR}/{size}",
         size=size,
         now=now,
     )

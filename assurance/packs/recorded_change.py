@@ -4,14 +4,14 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from assurance.rules import approved_first, own_change
-from audit.parts import part_of
-from audit.sealed_entry import Sealed
-from audit.sentences import ERASED
+from assurance.rules import approved_first, no_self_approval
+from audit.entries.sealed_entry import SealedEntry
+from audit.parts import get_facts_section
+from audit.reading.descriptions import ERASED
 
 
 @dataclass(frozen=True)
-class Signature:
+class RecordedApproval:
     """An approval or rejection, with the name, time and meaning that 21 CFR 11.50 requires."""
 
     event: str
@@ -52,48 +52,52 @@ class RecordedChange:
     deployed_at: str = ""
     events: int = 0
     approved_first: bool | None = None
-    nobody_own: bool | None = None
-    signatures: list[Signature] = field(default_factory=list)
+    independently_approved: bool | None = None
+    signatures: list[RecordedApproval] = field(default_factory=list)
     standing: dict[Any, str] = field(default_factory=dict)
     granted: bool = False
 
-    def take(self, sealed: Sealed, disclosed: dict[str, str]) -> None:
+    def apply_entry(self, sealed: SealedEntry, disclosed: dict[str, str]) -> None:
         """Apply the change's next entry. ``disclosed`` contains its private values."""
-        data = part_of(sealed.body, "data")
+        data = get_facts_section(sealed.body, "data")
         self.events += 1
         self.last_at = sealed.entry["at"]
         self.state = str(data.get("after") or self.state)
         match sealed.body["type"]:
             case "releases.submitted":
-                self._submitted(sealed, data, disclosed)
+                self._apply_submission(sealed, data, disclosed)
             case "releases.approved" | "releases.rejected":
-                self._signed(sealed, data, disclosed)
-            case approved_first.BEGAN:
+                self._apply_approval(sealed, data, disclosed)
+            case approved_first.DEPLOYMENT_STARTED_EVENT:
                 self.approved_first = self.granted and self.approved_first is not False
             case "releases.deployed":
                 self.deployed_at = sealed.entry["at"]
             case other:
-                self._rules(other, data)
+                self._apply_rule_event(other, data)
 
-    def _rules(self, event: str, data: dict[str, Any]) -> None:
+    def _apply_rule_event(self, event: str, data: dict[str, Any]) -> None:
         self.granted = approved_first.is_met(event, before=self.granted)
         match event:
             case "releases.approvals_voided":
-                for approval in _numbers(data.get("approvals")):
+                for approval in _as_ints(data.get("approvals")):
                     self.standing.pop(approval, None)
-            case approved_first.MET:
+            case approved_first.RULES_MET_EVENT:
                 counted_entries = [
-                    item for item in _list(data.get("counted")) if isinstance(item, Mapping)
+                    item for item in _as_list(data.get("counted")) if isinstance(item, Mapping)
                 ]
-                approvals = _numbers([item.get("approval") for item in counted_entries])
+                approvals = _as_ints([item.get("approval") for item in counted_entries])
                 counted = {self.standing.get(approval) for approval in approvals}
                 if counted:
-                    is_self_approved = own_change.is_own(
+                    is_self_approved = no_self_approval.is_self_approved(
                         counted, requester=self.requester, sealer=self.sealer
                     )
-                    self.nobody_own = not is_self_approved and self.nobody_own is not False
+                    self.independently_approved = (
+                        not is_self_approved and self.independently_approved is not False
+                    )
 
-    def _submitted(self, sealed: Sealed, data: dict[str, Any], disclosed: dict[str, str]) -> None:
+    def _apply_submission(
+        self, sealed: SealedEntry, data: dict[str, Any], disclosed: dict[str, str]
+    ) -> None:
         if self.at:
             return  # a duplicate submission was written outside Gatehouse, so keep the first
         self.project = str(sealed.body.get("project") or "")
@@ -106,36 +110,38 @@ class RecordedChange:
         self.reason = disclosed.get("reason", "")
         self.at = sealed.entry["at"]
 
-    def _signed(self, sealed: Sealed, data: dict[str, Any], disclosed: dict[str, str]) -> None:
+    def _apply_approval(
+        self, sealed: SealedEntry, data: dict[str, Any], disclosed: dict[str, str]
+    ) -> None:
         actor, decision = sealed.body["actor"]["id"], sealed.body["type"].rpartition(".")[2]
         self.signatures.append(
-            Signature(
+            RecordedApproval(
                 event=sealed.uid,
                 actor=actor,
                 name=disclosed.get("actor", ERASED),
                 decision=decision,
-                roles=", ".join(map(str, _list(data.get("roles")))),
+                roles=", ".join(map(str, _as_list(data.get("roles")))),
                 at=sealed.entry["at"],
                 statement_digest=str(data.get("statement_digest", "")),
                 comment=disclosed.get("comment", ""),
             )
         )
         if decision == "approved":
-            for approval in _numbers([data.get("approval")]):
+            for approval in _as_ints([data.get("approval")]):
                 self.standing[approval] = actor
 
 
-def _list(value: Any) -> list[Any]:
+def _as_list(value: Any) -> list[Any]:
     """Return the value if it is a list. Treat malformed data as an empty list."""
     return value if isinstance(value, list) else []
 
 
-def _numbers(value: Any) -> list[int]:
-    return [item for item in _list(value) if isinstance(item, int)]
+def _as_ints(value: Any) -> list[int]:
+    return [item for item in _as_list(value) if isinstance(item, int)]
 
 
-def change_of(
-    label: str, entries: Iterable[Sealed], names: Mapping[str, dict[str, str]]
+def reconstruct_change(
+    label: str, entries: Iterable[SealedEntry], names: Mapping[str, dict[str, str]]
 ) -> RecordedChange:
     """Reconstruct a change from its log entries.
 
@@ -150,5 +156,5 @@ def change_of(
         if sealed.body["type"] == "releases.sealed":
             change.sealer = sealed.body["actor"]["id"]
         if sealed.entry["s"] == own_stream:
-            change.take(sealed, names.get(sealed.uid, {}))
+            change.apply_entry(sealed, names.get(sealed.uid, {}))
     return change

@@ -10,23 +10,27 @@ from typing import Any, Final
 import orjson
 import typst
 
-from assurance.packs.samples import Sample
-from assurance.packs.scope import Mode, Scope
-from assurance.packs.stamps import PLACE, ROOTS, sentence_of
-from assurance.packs.statement import Statement
+from assurance.packs.completeness import CompletenessStatement
+from assurance.packs.samples import SampledChange
+from assurance.packs.scope import PackMode, PackScope
+from assurance.packs.timestamps import (
+    PREVIOUS_CHECKPOINTS_DIR,
+    TIMESTAMP_ROOTS_PATH,
+    describe_timestamp,
+)
 
 _TEMPLATE: Final = Path(__file__).with_name("report.typ")
-_MOST_SAMPLES: Final = 50
+_MAX_SAMPLES: Final = 50
 """Samples in the report. The others have a summary in their own folder."""
 
-_LONGEST: Final = 600
-_SHOWN: Final = (
+_MAX_TEXT_LENGTH: Final = 600
+_FONT_RANGES: Final = (
     (0x20, 0x7E), (0xA0, 0x24F), (0x370, 0x4FF), (0x1E00, 0x1EFF), (0x2010, 0x203F), (0x20A0, 0x20BF),
     (0x2190, 0x22FF),
 )  # fmt: skip
 """Code points that the font covers. PDF/A rejects missing glyphs, so others are escaped."""
 
-LIMITS: Final = (
+LIMITATIONS: Final = (
     "The pack does not cover activity outside Gatehouse.",
     (
         "The log proves that no entry was changed, removed or inserted later, but not that "
@@ -37,11 +41,13 @@ LIMITS: Final = (
         "personal data and are not in the log."
     ),
 )
-PART_ONLY: Final = (
+PARTIAL_LOG_LIMITATION: Final = (
     "Completeness of the lists relies on stream sequence numbers and the counts above. A pack in "
     "full mode lets anyone recompute the lists."
 )
-UNSTAMPED: Final = "The pack has no trusted timestamp, so it does not prove the age of the log."
+NO_TIMESTAMP_LIMITATION: Final = (
+    "The pack has no trusted timestamp, so it does not prove the age of the log."
+)
 _STEPS: Final = (
     (
         "Verify everything with the verifier script, obtained from a trusted source:",
@@ -60,32 +66,35 @@ _STEPS: Final = (
 _STAMP_STEP: Final = (
     "Verify the timestamp, using the authority's certificates from a trusted source:",
     (
-        f"openssl ts -verify -CAfile {ROOTS} \\\n"
-        f"  -data {PLACE}/%s/checkpoint.body \\\n"
-        f"  -in {PLACE}/%s/checkpoint.tsr"
+        f"openssl ts -verify -CAfile {TIMESTAMP_ROOTS_PATH} \\\n"
+        f"  -data {PREVIOUS_CHECKPOINTS_DIR}/%s/checkpoint.body \\\n"
+        f"  -in {PREVIOUS_CHECKPOINTS_DIR}/%s/checkpoint.tsr"
     ),
 )
 
 
-def displayable(text: str) -> str:
+def escape_missing_glyphs(text: str) -> str:
     """Replace characters that the report's font lacks with their code points."""
-    return "".join(map(_shown, text))
+    return "".join(map(_escape_character, text))
 
 
-def _shown(character: str) -> str:
+def _escape_character(character: str) -> str:
     code = ord(character)
     if unicodedata.category(character) in {"Cc", "Zl", "Zp", "Zs"}:
         return " "
-    has_glyph = any(first <= code <= last for first, last in _SHOWN)
+    has_glyph = any(first <= code <= last for first, last in _FONT_RANGES)
     return (
         character if has_glyph and unicodedata.category(character)[0] != "C" else f"[U+{code:04X}]"
     )
 
 
-def report_of(
-    metadata: dict[str, Any], scope: Scope, statement: Statement, samples: Sequence[Sample]
+def render_pack_report(
+    metadata: dict[str, Any],
+    scope: PackScope,
+    statement: CompletenessStatement,
+    samples: Sequence[SampledChange],
 ) -> bytes:
-    document = _displayable(_document(metadata, scope, statement, samples))
+    document = _escape_recursively(_build_report_data(metadata, scope, statement, samples))
     with tempfile.TemporaryDirectory(prefix="gatehouse-report-") as folder:
         directory = Path(folder)
         (directory / "report.json").write_bytes(orjson.dumps(document))
@@ -100,18 +109,21 @@ def report_of(
     return pdf
 
 
-def _displayable(value: Any) -> Any:
+def _escape_recursively(value: Any) -> Any:
     if isinstance(value, str):
-        return displayable(value)
+        return escape_missing_glyphs(value)
     if isinstance(value, dict):
-        return {key: _displayable(inner) for key, inner in value.items()}
+        return {key: _escape_recursively(inner) for key, inner in value.items()}
     if isinstance(value, list | tuple):
-        return [_displayable(inner) for inner in value]
+        return [_escape_recursively(inner) for inner in value]
     return value
 
 
-def _document(
-    metadata: dict[str, Any], scope: Scope, statement: Statement, samples: Sequence[Sample]
+def _build_report_data(
+    metadata: dict[str, Any],
+    scope: PackScope,
+    statement: CompletenessStatement,
+    samples: Sequence[SampledChange],
 ) -> dict[str, Any]:
     at = datetime.fromisoformat(metadata["requested_at"])
     log, stamps = metadata["log"], metadata["time_stamps"]
@@ -127,32 +139,32 @@ def _document(
             ["Purpose", scope.purpose or "Not specified"],
             ["Log", log["origin"]],
             ["Entries", f"{log['size']}, root hash {log['root']}"],
-            *(["Timestamp", sentence_of(stamp)] for stamp in stamps),
+            *(["Timestamp", describe_timestamp(stamp)] for stamp in stamps),
         ],
         "exceptions": len(statement.exceptions),
         "compared": [
             [item.check, str(item.expected), str(item.actual), item.result]
             for item in statement.compared
         ],
-        "control": _control(statement.control),
+        "control": _format_control(statement.control),
         "files": [[item.path, item.title, str(item.rows)] for item in statement.in_reading_order],
-        "samples_sentence": _how_drawn(scope, len(samples)),
-        "samples": [_sample(sample) for sample in samples[:_MOST_SAMPLES]],
-        "steps": [*_STEPS[:-1], *_stamp_steps(stamps), _STEPS[-1]],
+        "samples_sentence": _describe_sampling(scope, len(samples)),
+        "samples": [_format_sample(sample) for sample in samples[:_MAX_SAMPLES]],
+        "steps": [*_STEPS[:-1], *_build_timestamp_steps(stamps), _STEPS[-1]],
         "limits": [
-            *LIMITS,
-            *(() if scope.mode == Mode.FULL else (PART_ONLY,)),
-            *(() if stamps else (UNSTAMPED,)),
+            *LIMITATIONS,
+            *(() if scope.mode == PackMode.FULL else (PARTIAL_LOG_LIMITATION,)),
+            *(() if stamps else (NO_TIMESTAMP_LIMITATION,)),
         ],
     }
 
 
-def _stamp_steps(stamps: Sequence[Mapping[str, Any]]) -> list[tuple[str, str]]:
+def _build_timestamp_steps(stamps: Sequence[Mapping[str, Any]]) -> list[tuple[str, str]]:
     title, command = _STAMP_STEP
     return [(title, command.replace("%s", str(stamp["size"]))) for stamp in stamps]
 
 
-def _control(control: Mapping[str, Any] | None) -> dict[str, Any] | None:
+def _format_control(control: Mapping[str, Any] | None) -> dict[str, Any] | None:
     if control is None:
         return None
     return {
@@ -168,8 +180,8 @@ def _control(control: Mapping[str, Any] | None) -> dict[str, Any] | None:
     }
 
 
-def _how_drawn(scope: Scope, number: int) -> str:
-    more = f" The first {_MOST_SAMPLES} are shown here." if number > _MOST_SAMPLES else ""
+def _describe_sampling(scope: PackScope, number: int) -> str:
+    more = f" The first {_MAX_SAMPLES} are shown here." if number > _MAX_SAMPLES else ""
     if scope.sampled is not None:
         return f"The requester of the pack selected {number} changes.{more}"
     return (
@@ -178,35 +190,38 @@ def _how_drawn(scope: Scope, number: int) -> str:
     )
 
 
-def _sample(sample: Sample) -> dict[str, Any]:
+def _format_sample(sample: SampledChange) -> dict[str, Any]:
     change = sample.change
     return {
         "title": f"{change.label}: {change.release} to {change.environment} in {change.project}",
         "facts": [
             ["Type and state", f"{change.kind}, {change.state}"],
-            ["Requested by", f"{change.requester_name or '(erased)'}, {_time(change.at)} UTC"],
-            ["Reason", change.reason[:_LONGEST] or "(erased)"],
+            [
+                "Requested by",
+                f"{change.requester_name or '(erased)'}, {_format_time(change.at)} UTC",
+            ],
+            ["Reason", change.reason[:_MAX_TEXT_LENGTH] or "(erased)"],
             ["Content digest", change.content_digest],
-            ["Deployed", f"{_time(change.deployed_at)} UTC" if change.deployed_at else "no"],
-            ["Approved in advance", _said(change.approved_first)],
-            ["Independent approval", _said(change.nobody_own)],
+            ["Deployed", f"{_format_time(change.deployed_at)} UTC" if change.deployed_at else "no"],
+            ["Approved in advance", _format_result(change.approved_first)],
+            ["Independent approval", _format_result(change.independently_approved)],
         ],
         "signatures": [
             [
                 f"{signature.name} ({signature.actor})",
-                _time(signature.at),
+                _format_time(signature.at),
                 "approval" if signature.decision == "approved" else "rejection",
-                f"{signature.roles}. {signature.comment[:_LONGEST]}",
+                f"{signature.roles}. {signature.comment[:_MAX_TEXT_LENGTH]}",
             ]
             for signature in change.signatures
         ],
     }
 
 
-def _time(at: str) -> str:
+def _format_time(at: str) -> str:
     """Shorten ``2026-11-20T12:00:00.123456Z`` to ``2026-11-20 12:00:00``."""
     return at[:19].replace("T", " ")
 
 
-def _said(holds: bool | None) -> str:  # noqa: FBT001 -- a fact, not a switch
+def _format_result(holds: bool | None) -> str:  # noqa: FBT001 -- a fact, not a switch
     return {True: "yes", False: "NO", None: "not applicable"}[holds]

@@ -5,21 +5,21 @@ from typing import Any
 from django.db import transaction
 
 from assurance.audit_events import PackEvent
-from assurance.packs.errors import PackNotAllowed, PackRefused
+from assurance.packs.errors import PackNotAllowed, PackRequestError
 from assurance.packs.models import Pack
-from assurance.packs.queue import nudge
-from assurance.packs.scope import Mode, Scope
-from audit.record import Actor, record
-from catalog.log_readers import Reach, reach_of
+from assurance.packs.queue import enqueue_pack_build
+from assurance.packs.scope import PackMode, PackScope
+from audit.recording.record import Actor, record
+from catalog.access.audit_log_readers import AuditScope, get_audit_scope
 from catalog.models import Environment, Project
 from releases.models import ChangeRequest
 
-MOST_WAITING = 5
+MAX_PENDING_PACKS = 5
 """The maximum number of unfinished packs per user."""
 
 
 @transaction.atomic(durable=True)
-def request_pack(scope: Scope, *, by: Any) -> Pack:
+def request_pack(scope: PackScope, *, by: Any) -> Pack:
     """Create a pack and enqueue its build.
 
     Raises:
@@ -27,38 +27,38 @@ def request_pack(scope: Scope, *, by: Any) -> Pack:
         PackNotAllowed: The user cannot read everything that the pack would contain.
     """
     validated = scope.checked()
-    ensure_may_have(validated, reach_of(by))
-    _refuse_unknown(validated)
-    _refuse_many(by)
+    require_pack_access(validated, get_audit_scope(by))
+    _check_scope_exists(validated)
+    _check_pending_limit(by)
     pack = Pack.objects.create(requested_by=by, project=validated.project, scope=validated.document)
     receipt = record(
         PackEvent.REQUESTED,
         subject=pack,
-        by=_actor(by),
+        by=_as_actor(by),
         private={"purpose": validated.purpose} if validated.purpose else {},
         scope=validated.sentence,
         asked={name: value for name, value in validated.document.items() if name != "purpose"},
     )
     pack.request_event = receipt.event_id
     pack.save(update_fields=["request_event"])
-    nudge(pack.pk)
+    enqueue_pack_build(pack.pk)
     return pack
 
 
-def ensure_may_have(scope: Scope, reach: Reach) -> None:
+def require_pack_access(scope: PackScope, reach: AuditScope) -> None:
     """Check that the user can read everything in the scope.
 
     Raises:
         PackNotAllowed: The scope exceeds the user's access.
     """
-    if reach.whole:
+    if reach.is_global:
         return
     if not reach.projects:
         raise PackNotAllowed(
             "You do not have permission to read the audit log. Ask a project administrator for a "
             "role that includes it."
         )
-    if scope.mode == Mode.FULL:
+    if scope.mode == PackMode.FULL:
         raise PackNotAllowed(
             "A pack in full mode requires permission to read the whole audit log. Ask a "
             "Gatehouse administrator for access."
@@ -75,21 +75,23 @@ def ensure_may_have(scope: Scope, reach: Reach) -> None:
         )
 
 
-def _refuse_unknown(scope: Scope) -> None:
+def _check_scope_exists(scope: PackScope) -> None:
     if scope.project and not Project.objects.filter(slug=scope.project).exists():
-        raise PackRefused("The project does not exist.", field="project")
+        raise PackRequestError("The project does not exist.", field="project")
     environments = Environment.objects.filter(project__slug=scope.project)
-    if scope.environment and not environments.called([scope.environment]).exists():
-        raise PackRefused("The environment does not exist in this project.", field="environment")
-    if missing := sorted(set(scope.change_requests or ()) - _there(scope)):
+    if scope.environment and not environments.with_names([scope.environment]).exists():
+        raise PackRequestError(
+            "The environment does not exist in this project.", field="environment"
+        )
+    if missing := sorted(set(scope.change_requests or ()) - _find_existing_changes(scope)):
         suffix = f" in {scope.environment}" if scope.environment else ""
         owner = f"The project {scope.project}" if scope.project else "Gatehouse"
-        raise PackRefused(
+        raise PackRequestError(
             f"{owner} has no change request CR-{missing[0]}{suffix}.", field="change_requests"
         )
 
 
-def _there(scope: Scope) -> set[int]:
+def _find_existing_changes(scope: PackScope) -> set[int]:
     """Return the requested change numbers that exist in the scope's project and environment."""
     changes = ChangeRequest.objects.filter(number__in=scope.change_requests or ())
     if scope.project:
@@ -99,14 +101,14 @@ def _there(scope: Scope) -> set[int]:
     return set(changes.values_list("number", flat=True))
 
 
-def _refuse_many(by: Any) -> None:
+def _check_pending_limit(by: Any) -> None:
     pending = Pack.objects.filter(requested_by=by, state__in=["waiting", "building"]).count()
-    if pending >= MOST_WAITING:
-        raise PackRefused(
+    if pending >= MAX_PENDING_PACKS:
+        raise PackRequestError(
             f"You already have {pending} packs in progress. Try again when one is ready."
         )
 
 
-def _actor(by: Any) -> Actor:
+def _as_actor(by: Any) -> Actor:
     actor: Actor = by
     return actor

@@ -8,21 +8,21 @@ from typing import Any, Final
 
 import orjson
 
-from assurance.packs.csv_text import document
-from assurance.packs.entries import sealed_entries
-from assurance.packs.errors import CannotBuild
+from assurance.packs.csv_text import build_csv
+from assurance.packs.entries import iter_sealed_entries
+from assurance.packs.errors import PackBuildError
 from assurance.packs.population import PopulationSource
-from assurance.packs.recorded_change import RecordedChange, change_of
-from assurance.packs.scope import Scope
-from assurance.packs.sealed import SealedLog
-from assurance.packs.snapshot import Snapshot
+from assurance.packs.recorded_change import RecordedChange, reconstruct_change
+from assurance.packs.scope import PackScope
+from assurance.packs.sealed_log import SealedLog
+from assurance.packs.snapshot import DatabaseSnapshot
 from assurance.packs.zip_file import Archive
-from audit.parts import part_of
-from audit.privacy.disclosures import DISCLOSED, opened_rows
-from audit.sealed_entry import Sealed
-from audit.sentences import sentence_for
+from audit.entries.sealed_entry import SealedEntry
+from audit.parts import get_facts_section
+from audit.privacy.disclosures import DISCLOSURES_SQL, decrypt_disclosure_rows
+from audit.reading.descriptions import describe_entry_body
 from releases.errors import EvidenceLost
-from releases.storage import open_bytes
+from releases.evidence.storage import open_evidence_file
 
 _WITHHELD: Final = frozenset({"address"})
 """Private fields that packs omit. Auditing a change does not require IP addresses."""
@@ -31,7 +31,7 @@ _OF_STREAMS: Final = """
 SELECT l.idx FROM audit_event e JOIN audit_leaf l ON l.event_id = e.id
 WHERE e.stream = ANY(%(streams)s) AND l.idx < %(size)s ORDER BY l.idx
 """
-TIMELINE: Final = (
+TIMELINE_COLUMNS: Final = (
     "leaf_index", "event", "at", "actor", "actor_name", "type", "outcome", "sentence", "leaf_hash",
 )  # fmt: skip
 """The columns of a sample's timeline."""
@@ -41,17 +41,17 @@ _SHA256: Final = re.compile(r"[0-9a-f]{64}")
 
 
 @dataclass(frozen=True)
-class Sample:
+class SampledChange:
     """A sampled change with its entries and its disclosed private values by event."""
 
     change: RecordedChange
-    entries: Sequence[Sealed]
+    entries: Sequence[SealedEntry]
     disclosed: Mapping[str, Mapping[str, Sequence[str]]]
     missing: Sequence[str]
     """The digests of attachments whose files are missing."""
 
 
-def choose(numbers: Sequence[int], scope: Scope, root: bytes) -> list[int]:
+def select_samples(numbers: Sequence[int], scope: PackScope, root: bytes) -> list[int]:
     """Return the explicitly selected changes, or a sample determined by the root hash.
 
     The sample is the changes with the lowest SHA-256 of the root and label. It cannot be predicted
@@ -63,7 +63,7 @@ def choose(numbers: Sequence[int], scope: Scope, root: bytes) -> list[int]:
     if scope.sampled is not None:
         out_of_scope = sorted(set(scope.sampled) - set(numbers))
         if out_of_scope:
-            raise CannotBuild(
+            raise PackBuildError(
                 f"Cannot sample CR-{out_of_scope[0]} because it is not in the pack's scope."
             )
         return list(scope.sampled)
@@ -71,8 +71,11 @@ def choose(numbers: Sequence[int], scope: Scope, root: bytes) -> list[int]:
     return sorted(ranked[: scope.samples])
 
 
-def streams_of(
-    snapshot: Snapshot, sources: Sequence[PopulationSource], numbers: Sequence[int], scope: Scope
+def get_sample_streams(
+    snapshot: DatabaseSnapshot,
+    sources: Sequence[PopulationSource],
+    numbers: Sequence[int],
+    scope: PackScope,
 ) -> dict[int, list[str]]:
     """Return the streams to include in each change's sample."""
     streams_by_change: dict[int, list[str]] = {number: [] for number in numbers}
@@ -86,39 +89,44 @@ def streams_of(
 
 
 def add_sample(
-    archive: Archive, snapshot: Snapshot, log: SealedLog, number: int, streams: Sequence[str]
-) -> Sample:
+    archive: Archive,
+    snapshot: DatabaseSnapshot,
+    log: SealedLog,
+    number: int,
+    streams: Sequence[str],
+) -> SampledChange:
     """Add all files of one sampled change to the archive."""
     label = f"CR-{number}"
     params = {"streams": list(streams), "size": log.size}
     indexes = [row[0] for row in snapshot.all(_OF_STREAMS, params)]
-    entries = list(sealed_entries(snapshot, indexes))
-    disclosed = _disclosed(snapshot, entries)
+    entries = list(iter_sealed_entries(snapshot, indexes))
+    disclosed = _load_disclosures(snapshot, entries)
     names = {
         uid: {name: pair[1] for name, pair in fields.items()} for uid, fields in disclosed.items()
     }
-    change = change_of(label, entries, names)
+    change = reconstruct_change(label, entries, names)
     base = f"samples/{label}"
     for sealed in entries:
         archive.add(f"{base}/entries/{sealed.uid}.json", sealed.raw)
         archive.add(f"{base}/proofs/{sealed.uid}.tlog-proof", log.proof(sealed.index))
     archive.add(f"{base}/events.jsonl", b"".join(sealed.line for sealed in entries))
     archive.add(
-        f"{base}/timeline.csv", document(TIMELINE, [_row(sealed, names) for sealed in entries])
+        f"{base}/timeline.csv",
+        build_csv(TIMELINE_COLUMNS, [_build_timeline_row(sealed, names) for sealed in entries]),
     )
     archive.add(f"{base}/disclosures.json", orjson.dumps(disclosed, option=orjson.OPT_SORT_KEYS))
-    missing = _attach(archive, base, entries)
-    sample = Sample(change, entries, disclosed, missing)
-    archive.add(f"{base}/summary.txt", summary(sample).encode())
+    missing = _add_attachments(archive, base, entries)
+    sample = SampledChange(change, entries, disclosed, missing)
+    archive.add(f"{base}/summary.txt", render_sample_summary(sample).encode())
     return sample
 
 
-def _disclosed(
-    snapshot: Snapshot, entries: Sequence[Sealed]
+def _load_disclosures(
+    snapshot: DatabaseSnapshot, entries: Sequence[SealedEntry]
 ) -> dict[str, dict[str, Sequence[str]]]:
     """Return the salt and value of each disclosable private field, by event."""
     by_row = {sealed.event_id: sealed.uid for sealed in entries}
-    opened = opened_rows(snapshot.all(DISCLOSED, {"ids": list(by_row)}))
+    opened = decrypt_disclosure_rows(snapshot.all(DISCLOSURES_SQL, {"ids": list(by_row)}))
     return {
         by_row[event_id]: {
             name: pair for name, pair in opened[event_id].items() if name not in _WITHHELD
@@ -127,7 +135,9 @@ def _disclosed(
     }
 
 
-def _row(sealed: Sealed, names: Mapping[str, Mapping[str, str]]) -> Sequence[Any]:
+def _build_timeline_row(
+    sealed: SealedEntry, names: Mapping[str, Mapping[str, str]]
+) -> Sequence[Any]:
     disclosed = names.get(sealed.uid, {})
     body = sealed.body
     return (
@@ -138,29 +148,29 @@ def _row(sealed: Sealed, names: Mapping[str, Mapping[str, str]]) -> Sequence[Any
         disclosed.get("actor", ""),
         body["type"],
         body.get("outcome", ""),
-        sentence_for(body, sealed.entry["s"], disclosed),
+        describe_entry_body(body, sealed.entry["s"], disclosed),
         sealed.leaf_hash,
     )
 
 
-def _attach(archive: Archive, base: str, entries: Sequence[Sealed]) -> list[str]:
+def _add_attachments(archive: Archive, base: str, entries: Sequence[SealedEntry]) -> list[str]:
     """Add the evidence files that the entries refer to, and return the missing digests."""
     digests = {
-        str(part_of(sealed.body, "data").get("sha256"))
+        str(get_facts_section(sealed.body, "data").get("sha256"))
         for sealed in entries
         if sealed.body["type"] == "releases.evidence_added"
     }
     missing = []
     for digest in sorted(filter(_SHA256.fullmatch, digests)):
         try:
-            with open_bytes(digest) as stream:
+            with open_evidence_file(digest) as stream:
                 archive.copy(f"{base}/attachments/{digest}", stream)
         except EvidenceLost:
             missing.append(digest)
     return missing
 
 
-def summary(sample: Sample) -> str:
+def render_sample_summary(sample: SampledChange) -> str:
     """Return a plain-text summary with the name, time and meaning of each approval."""
     change = sample.change
     lines = [
@@ -171,8 +181,8 @@ def summary(sample: Sample) -> str:
         f"Release author {change.sealer or '(not in the pack)'}",
         f"State          {change.state}, {change.last_at}",
         f"Deployed       {change.deployed_at or 'no'}",
-        f"Approved first {_said(change.approved_first)}",
-        f"Independent    {_said(change.nobody_own)}",
+        f"Approved first {_format_result(change.approved_first)}",
+        f"Independent    {_format_result(change.independently_approved)}",
         (
             f"Entries        {change.events} for the change, {len(sample.entries)} including its "
             "release and artifacts"
@@ -191,5 +201,5 @@ def summary(sample: Sample) -> str:
     return "\n".join([*lines, ""])
 
 
-def _said(holds: bool | None) -> str:  # noqa: FBT001 -- a fact, not a switch
+def _format_result(holds: bool | None) -> str:  # noqa: FBT001 -- a fact, not a switch
     return {True: "yes", False: "NO", None: "not applicable"}[holds]

@@ -6,18 +6,18 @@ from datetime import datetime
 from enum import StrEnum
 from typing import Any, Final, Self
 
-from assurance.controls.catalogue import control_named
-from assurance.packs.errors import PackRefused
-from audit.times import in_utc
+from assurance.controls.catalog import find_control
+from assurance.packs.errors import PackRequestError
+from audit.entries.timestamps import format_utc
 
 VERSION: Final = "gatehouse.pack-scope/v1"
-MOST_NAMED: Final = 10_000
-MOST_SAMPLES: Final = 500
-USUAL_SAMPLES: Final = 25
-LONGEST_PURPOSE: Final = 500
+MAX_CHANGE_REQUESTS: Final = 10_000
+MAX_SAMPLES: Final = 500
+DEFAULT_SAMPLE_SIZE: Final = 25
+MAX_PURPOSE_LENGTH: Final = 500
 
 
-class Mode(StrEnum):
+class PackMode(StrEnum):
     """How much of the log goes into the pack."""
 
     PART = "part"
@@ -27,7 +27,7 @@ class Mode(StrEnum):
 
 
 @dataclass(frozen=True, kw_only=True)
-class Scope:
+class PackScope:
     """The requested content of a pack.
 
     Attributes:
@@ -48,8 +48,8 @@ class Scope:
     since: datetime | None = None
     until: datetime | None = None
     control: str | None = None
-    mode: Mode = Mode.PART
-    samples: int = USUAL_SAMPLES
+    mode: PackMode = PackMode.PART
+    samples: int = DEFAULT_SAMPLE_SIZE
     sampled: tuple[int, ...] | None = None
     purpose: str = ""
 
@@ -60,13 +60,13 @@ class Scope:
         return cls(
             project=document["project"],
             environment=document["environment"],
-            change_requests=_numbers(document["change_requests"]),
-            since=_moment(document["since"]),
-            until=_moment(document["until"]),
+            change_requests=_to_tuple(document["change_requests"]),
+            since=_parse_time(document["since"]),
+            until=_parse_time(document["until"]),
             control=document.get("control"),  # absent in older packs
-            mode=Mode(document["mode"]),
+            mode=PackMode(document["mode"]),
             samples=sampling.get("drawn", 0),
-            sampled=_numbers(sampling.get("named")),
+            sampled=_to_tuple(sampling.get("named")),
             purpose=document["purpose"],
         )
 
@@ -79,8 +79,8 @@ class Scope:
             "project": self.project,
             "environment": self.environment,
             "change_requests": None if self.change_requests is None else list(self.change_requests),
-            "since": in_utc(self.since),
-            "until": in_utc(self.until),
+            "since": format_utc(self.since),
+            "until": format_utc(self.until),
             "control": self.control,
             "mode": str(self.mode),
             "samples": {"drawn": self.samples} if selected is None else {"named": selected},
@@ -111,60 +111,68 @@ class Scope:
         if self.environment:
             parts.append(f"environment {self.environment}")
         if self.change_requests is not None:
-            parts.append(_listed(self.change_requests))
+            parts.append(_format_numbers(self.change_requests))
         if self.since:
             parts.append(f"from {self.since:%Y-%m-%d %H:%M} UTC")
         if self.until:
             parts.append(f"to {self.until:%Y-%m-%d %H:%M} UTC")
         if self.control:
             parts.append(f"control {self.control}")
-        parts.append("full audit log" if self.mode == Mode.FULL else "in-scope audit events")
+        parts.append("full audit log" if self.mode == PackMode.FULL else "in-scope audit events")
         return ", ".join(parts)
 
-    def checked(self) -> "Scope":
+    def checked(self) -> "PackScope":
         """Validate the scope and return it in normalized form.
 
         Raises:
             PackRefused: The scope is invalid.
         """
         if self.environment and not self.project:
-            raise PackRefused("Select a project to filter by environment.", field="environment")
+            raise PackRequestError(
+                "Select a project to filter by environment.", field="environment"
+            )
         if self.since and self.until and self.since >= self.until:
-            raise PackRefused("The end of the period must be after its start.", field="until")
-        if self.control is not None and control_named(self.control) is None:
-            raise PackRefused("The control does not exist.", field="control")
-        if not 0 <= self.samples <= MOST_SAMPLES:
-            raise PackRefused(f"The sample size must be from 0 to {MOST_SAMPLES}.", field="samples")
-        if len(self.purpose) > LONGEST_PURPOSE or "\x00" in self.purpose:
-            raise PackRefused(
-                f"The purpose can be at most {LONGEST_PURPOSE} characters long.", field="purpose"
+            raise PackRequestError("The end of the period must be after its start.", field="until")
+        if self.control is not None and find_control(self.control) is None:
+            raise PackRequestError("The control does not exist.", field="control")
+        if not 0 <= self.samples <= MAX_SAMPLES:
+            raise PackRequestError(
+                f"The sample size must be from 0 to {MAX_SAMPLES}.", field="samples"
+            )
+        if len(self.purpose) > MAX_PURPOSE_LENGTH or "\x00" in self.purpose:
+            raise PackRequestError(
+                f"The purpose can be at most {MAX_PURPOSE_LENGTH} characters long.", field="purpose"
             )
         return replace(
             self,
-            change_requests=_checked(self.change_requests, MOST_NAMED, "change_requests"),
-            sampled=_checked(self.sampled, MOST_SAMPLES, "sampled"),
+            change_requests=_normalize_numbers(
+                self.change_requests, MAX_CHANGE_REQUESTS, "change_requests"
+            ),
+            sampled=_normalize_numbers(self.sampled, MAX_SAMPLES, "sampled"),
             purpose=self.purpose.strip(),
         )
 
 
-def _checked(numbers: tuple[int, ...] | None, limit: int, field: str) -> tuple[int, ...] | None:
+def _normalize_numbers(
+    numbers: tuple[int, ...] | None, limit: int, field: str
+) -> tuple[int, ...] | None:
     if numbers is None:
         return None
     if not numbers or len(numbers) > limit:
-        raise PackRefused(f"Specify 1 to {limit} change requests.", field=field)
+        raise PackRequestError(f"Specify 1 to {limit} change requests.", field=field)
     if any(not 0 < number < 2**63 for number in numbers):
-        raise PackRefused("A change request number is out of range.", field=field)
+        raise PackRequestError("A change request number is out of range.", field=field)
     return tuple(sorted(set(numbers)))
 
 
-def _listed(numbers: tuple[int, ...]) -> str:
+def _format_numbers(numbers: tuple[int, ...]) -> str:
     labels = ", ".join(f"CR-{number}" for number in numbers[:5])
     return labels if len(numbers) <= 5 else f"{labels} and {len(numbers) - 5} more"  # noqa: PLR2004 -- as above
 
 
-def _numbers(numbers: list[int] | None) -> tuple[int, ...] | None:
+def _to_tuple(numbers: list[int] | None) -> tuple[int, ...] | None:
     return None if numbers is None else tuple(numbers)
 
 
-def _moment(text: str | None) -> datetime | None:
+def _parse_time(text: str | None) -> datetime | None:
     return None if text is None else datetime.fromisoformat(text)

@@ -21,14 +21,14 @@ from cryptography.hazmat.primitives.serialization import (
     load_ssh_private_key,
 )
 
-from assurance.packs.errors import CannotBuild
+from assurance.packs.errors import PackBuildError
 
 NAMESPACE: Final = "gatehouse-pack"
-_KIND: Final = b"ssh-ed25519"
-_LINE: Final = 70
+_KEY_TYPE: Final = b"ssh-ed25519"
+_ARMOR_LINE_LENGTH: Final = 70
 
 
-def _string(data: bytes) -> bytes:
+def _encode_ssh_string(data: bytes) -> bytes:
     return struct.pack(">I", len(data)) + data
 
 
@@ -46,7 +46,7 @@ class PackKey:
     @property
     def blob(self) -> bytes:
         """The public key as OpenSSH encodes it."""
-        return _string(_KIND) + _string(self.raw_public)
+        return _encode_ssh_string(_KEY_TYPE) + _encode_ssh_string(self.raw_public)
 
     @property
     def fingerprint(self) -> str:
@@ -70,12 +70,23 @@ class PackKey:
     def sign_file(self, data: bytes) -> bytes:
         """Return an armored OpenSSH signature over a file's bytes."""
         parts = (NAMESPACE.encode(), b"", b"sha512")
-        head = b"".join(map(_string, parts))
-        signature = self.private.sign(b"SSHSIG" + head + _string(hashlib.sha512(data).digest()))
-        inner = _string(_KIND) + _string(signature)
-        blob = b"SSHSIG" + struct.pack(">I", 1) + _string(self.blob) + head + _string(inner)
+        head = b"".join(map(_encode_ssh_string, parts))
+        signature = self.private.sign(
+            b"SSHSIG" + head + _encode_ssh_string(hashlib.sha512(data).digest())
+        )
+        inner = _encode_ssh_string(_KEY_TYPE) + _encode_ssh_string(signature)
+        blob = (
+            b"SSHSIG"
+            + struct.pack(">I", 1)
+            + _encode_ssh_string(self.blob)
+            + head
+            + _encode_ssh_string(inner)
+        )
         text = base64.b64encode(blob).decode()
-        lines = [text[offset : offset + _LINE] for offset in range(0, len(text), _LINE)]
+        lines = [
+            text[offset : offset + _ARMOR_LINE_LENGTH]
+            for offset in range(0, len(text), _ARMOR_LINE_LENGTH)
+        ]
         return "\n".join(
             ["-----BEGIN SSH SIGNATURE-----", *lines, "-----END SSH SIGNATURE-----", ""]
         ).encode()
@@ -84,24 +95,24 @@ class PackKey:
         return f"<PackKey {self.fingerprint}>"
 
 
-def key_in(path: Path) -> PackKey:
+def load_or_create_pack_key(path: Path) -> PackKey:
     """Load the key from an unencrypted OpenSSH file, creating it with mode 0600 if needed.
 
     Raises:
         CannotBuild: The file exists but does not contain an Ed25519 key.
     """
     if not path.exists():
-        _make(path)
+        _generate_key_file(path)
     try:
         key = load_ssh_private_key(path.read_bytes(), None)
     except (ValueError, OSError, TypeError) as error:
-        raise CannotBuild(f"Cannot read the pack signing key in {path}: {error}.") from error
+        raise PackBuildError(f"Cannot read the pack signing key in {path}: {error}.") from error
     if not isinstance(key, Ed25519PrivateKey):
-        raise CannotBuild(f"The pack signing key in {path} must be of type ssh-ed25519.")
+        raise PackBuildError(f"The pack signing key in {path} must be of type ssh-ed25519.")
     return PackKey(key)
 
 
-def _make(path: Path) -> None:
+def _generate_key_file(path: Path) -> None:
     path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
     key = Ed25519PrivateKey.generate()
     secret = key.private_bytes(Encoding.PEM, PrivateFormat.OpenSSH, NoEncryption())

@@ -12,14 +12,14 @@ from psycopg.errors import error_from_result
 from psycopg.pq import ExecStatus
 from psycopg.sql import SQL
 
-_BATCH: Final = 2000
+_BATCH_SIZE: Final = 2000
 """Rows per cursor fetch."""
 
 Row = Sequence[Any]
 
 
 @dataclass(frozen=True)
-class Snapshot:
+class DatabaseSnapshot:
     """A read-only snapshot on a dedicated connection.
 
     Attributes:
@@ -47,13 +47,13 @@ class Snapshot:
     ) -> Iterator[tuple[list[str], Iterator[Row]]]:
         """Yield the column names and a row iterator backed by a server-side cursor."""
         with self.connection.cursor(name="gatehouse_pack") as cursor:
-            cursor.itersize = _BATCH
+            cursor.itersize = _BATCH_SIZE
             cursor.execute(sql, parameters)
             yield [column.name for column in cursor.description or ()], iter(cursor)
 
     streaming = contextmanager(stream)
 
-    def ask_for_copy(self, statement: str, parameters: Mapping[str, Any]) -> None:
+    def start_copy(self, statement: str, parameters: Mapping[str, Any]) -> None:
         """Start a ``COPY … TO STDOUT`` without waiting for its result.
 
         Do not use the connection again until ``finish_copy`` returns.
@@ -61,7 +61,7 @@ class Snapshot:
         sql = psycopg.ClientCursor(self.connection).mogrify(statement, parameters)
         self.connection.pgconn.send_query(sql.encode())
 
-    def copied(self) -> list[bytes]:
+    def finish_copy(self) -> list[bytes]:
         """Return all rows of the pending COPY, or an empty list if none was started.
 
         Raises:
@@ -91,7 +91,7 @@ class Snapshot:
 
 
 @contextmanager
-def snapshot(shared: Snapshot | None = None) -> Iterator[Snapshot]:
+def open_snapshot(shared: DatabaseSnapshot | None = None) -> Iterator[DatabaseSnapshot]:
     """Open a snapshot of the committed data, with no time limit.
 
     With ``shared``, the new connection sees the same data as that snapshot.
@@ -110,6 +110,6 @@ def snapshot(shared: Snapshot | None = None) -> Iterator[Snapshot]:
         raw.execute("SET LOCAL statement_timeout = 0")
         raw.execute("SET LOCAL work_mem = '32MB'")
         [(at,)] = raw.execute("SELECT clock_timestamp()").fetchall()
-        yield Snapshot(raw, at)
+        yield DatabaseSnapshot(raw, at)
     finally:
         wrapper.close()

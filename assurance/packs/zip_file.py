@@ -13,14 +13,14 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from typing import IO, BinaryIO, Final
 
-LEVEL: Final = 3
+COMPRESSION_LEVEL: Final = 3
 """Twice as fast as zlib level 6, for about 10% more bytes on this kind of text."""
 
 _CHUNK: Final = 1 << 20
 _DEFLATED: Final = 8
 _ZIP64: Final = 45
-_MOST_32: Final = 0xFFFFFFFF
-_MOST_16: Final = 0xFFFF
+_MAX_UINT32: Final = 0xFFFFFFFF
+_MAX_UINT16: Final = 0xFFFF
 _DOS_TIME: Final = (0, (1 << 5) | 1)
 """Midnight on January 1, 1980, the ZIP epoch."""
 _REGULAR_FILE: Final = 0o100644 << 16
@@ -50,7 +50,7 @@ class MemberWriter:
 
     def __init__(self, spool: BinaryIO) -> None:
         self._aside = spool
-        self._deflate = zlib.compressobj(LEVEL, zlib.DEFLATED, -15)
+        self._deflate = zlib.compressobj(COMPRESSION_LEVEL, zlib.DEFLATED, -15)
         self._sha256 = hashlib.sha256()
         self._crc = self.size = self.packed = 0
 
@@ -86,24 +86,24 @@ class Archive:
         start = self._shared.tell()
         writer = MemberWriter(self._shared)
         writer.write(data)
-        self._keep(writer.finish(name, start), self._shared)
+        self._register(writer.finish(name, start), self._shared)
 
     @contextmanager
-    def adding(self, name: str) -> Iterator[MemberWriter]:
+    def open_member(self, name: str) -> Iterator[MemberWriter]:
         """Yield a writer for a new file. Several writers can be open at once."""
         member_spool: BinaryIO = tempfile.TemporaryFile(dir=self._scratch)  # noqa: SIM115 -- read by ``assemble``
         self._own.append(member_spool)
         writer = MemberWriter(member_spool)
         yield writer
-        self._keep(writer.finish(name, 0), member_spool)
+        self._register(writer.finish(name, 0), member_spool)
 
     def copy(self, name: str, stream: IO[bytes]) -> None:
         """Add a file from a stream."""
-        with self.adding(name) as writer:
+        with self.open_member(name) as writer:
             while chunk := stream.read(_CHUNK):
                 writer.write(chunk)
 
-    def _keep(self, member: Member, spool: BinaryIO) -> None:
+    def _register(self, member: Member, spool: BinaryIO) -> None:
         if member.name in self._members:
             raise ValueError(f"{member.name} was added twice.")
         self._members[member.name] = member, spool
@@ -121,7 +121,7 @@ class Archive:
 
     def assemble(self, out: IO[bytes]) -> tuple[str, int]:
         """Write the ZIP; return its SHA-256 (hexadecimal) and its size in bytes."""
-        writer = _Counting(out)
+        writer = _HashingWriter(out)
         central = []
         for name in sorted(self._members):
             member, spool = self._members[name]
@@ -132,7 +132,7 @@ class Archive:
         directory_offset = writer.size
         for member, offset in central:
             writer.write(_central_header(member, offset))
-        writer.write(_end(len(central), directory_offset, writer.size - directory_offset))
+        writer.write(_end_records(len(central), directory_offset, writer.size - directory_offset))
         return writer.sha256.hexdigest(), writer.size
 
     def close(self) -> None:
@@ -143,7 +143,7 @@ class Archive:
                 spool.close()
 
 
-class _Counting:
+class _HashingWriter:
     def __init__(self, out: IO[bytes]) -> None:
         self._out = out
         self.sha256 = hashlib.sha256()
@@ -155,7 +155,7 @@ class _Counting:
         self.size += len(data)
 
 
-def _copy(source: BinaryIO, out: _Counting, length: int) -> None:
+def _copy(source: BinaryIO, out: _HashingWriter, length: int) -> None:
     while length:
         data = source.read(min(_CHUNK, length))
         if not data:
@@ -166,9 +166,9 @@ def _copy(source: BinaryIO, out: _Counting, length: int) -> None:
 
 def _local_header(member: Member) -> bytes:
     name = member.name.encode("ascii")
-    large = max(member.size, member.packed) >= _MOST_32
+    large = max(member.size, member.packed) >= _MAX_UINT32
     extra = struct.pack("<HHQQ", 1, 16, member.size, member.packed) if large else b""
-    sizes = (_MOST_32, _MOST_32) if large else (member.packed, member.size)
+    sizes = (_MAX_UINT32, _MAX_UINT32) if large else (member.packed, member.size)
     header = _LOCAL.pack(
         0x04034B50, _ZIP64 if large else 20, 0, _DEFLATED, *_DOS_TIME, member.crc, *sizes,
         len(name), len(extra),
@@ -179,10 +179,10 @@ def _local_header(member: Member) -> bytes:
 def _central_header(member: Member, offset: int) -> bytes:
     name = member.name.encode("ascii")
     values = [member.size, member.packed, offset]
-    extra = b"".join(struct.pack("<Q", value) for value in values if value >= _MOST_32)
+    extra = b"".join(struct.pack("<Q", value) for value in values if value >= _MAX_UINT32)
     if extra:
         extra = struct.pack("<HH", 1, len(extra)) + extra
-    size, packed, at = (min(value, _MOST_32) for value in values)
+    size, packed, at = (min(value, _MAX_UINT32) for value in values)
     header = _CENTRAL.pack(
         0x02014B50, _MADE_BY_UNIX, _ZIP64 if extra else 20, 0, _DEFLATED, *_DOS_TIME, member.crc,
         packed, size, len(name), len(extra), 0, 0, 0, _REGULAR_FILE, at,
@@ -190,12 +190,12 @@ def _central_header(member: Member, offset: int) -> bytes:
     return header + name + extra
 
 
-def _end(number: int, directory_offset: int, length: int) -> bytes:
+def _end_records(number: int, directory_offset: int, length: int) -> bytes:
     last = _END.pack(
-        0x06054B50, 0, 0, min(number, _MOST_16), min(number, _MOST_16), min(length, _MOST_32),
-        min(directory_offset, _MOST_32), 0,
+        0x06054B50, 0, 0, min(number, _MAX_UINT16), min(number, _MAX_UINT16), min(length, _MAX_UINT32),
+        min(directory_offset, _MAX_UINT32), 0,
     )  # fmt: skip
-    if number < _MOST_16 and directory_offset < _MOST_32 and length < _MOST_32:
+    if number < _MAX_UINT16 and directory_offset < _MAX_UINT32 and length < _MAX_UINT32:
         return last
     zip64_record = _END_64.pack(
         0x06064B50, 44, _MADE_BY_UNIX, _ZIP64, 0, 0, number, number, length, directory_offset

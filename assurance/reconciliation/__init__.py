@@ -11,9 +11,9 @@ from assurance.reconciliation import (
     personal_data,
     releases,
 )
-from assurance.reconciliation.compare import Reconciled, Reconciliation
+from assurance.reconciliation.compare import ReconciliationCheck, ReconciliationResult
 
-COMPARISONS: Final[Sequence[Reconciliation]] = (
+COMPARISONS: Final[Sequence[ReconciliationCheck]] = (
     *log.POPULATIONS,
     *personal_data.POPULATIONS,
     *catalog.POPULATIONS,
@@ -23,7 +23,7 @@ COMPARISONS: Final[Sequence[Reconciliation]] = (
 )
 
 
-def reconcile() -> list[Reconciled]:
+def reconcile() -> list[ReconciliationResult]:
     """Run all comparisons and return their results.
 
     Raises:

@@ -6,8 +6,13 @@ from typing import Any, Final
 from django.db.models import CharField, QuerySet, Value
 from django.db.models.functions import Cast, Concat
 
-from assurance.reconciliation.compare import LISTED_IN, Agreement, Population, Reconciliation
-from assurance.reconciliation.rights import RIGHTS
+from assurance.reconciliation.compare import (
+    JSON_LIST_ITEMS_SQL,
+    ReconciliationCheck,
+    RowCountCheck,
+    ValueCheck,
+)
+from assurance.reconciliation.permissions import PERMISSION_CHECKS
 from audit.audit_events import PrivacyEvent
 from catalog.audit_events import CatalogEvent
 from catalog.models import (
@@ -23,35 +28,35 @@ from catalog.models import (
     User,
     UserKind,
 )
-from catalog.permissions import PortalPermission
+from catalog.permissions import GlobalPermission
 
 _NOT_ERASED: Final = f"""
 NOT EXISTS (SELECT FROM audit_event x WHERE x.type = '{PrivacyEvent.ERASED}'
     AND x.facts #>> '{{data,subject_id}}' = e.facts #>> '{{object,id}}')
 """
-_OF_THE_PORTAL: Final = ", ".join(
-    "'{}'".format(permission.value.partition(".")[2]) for permission in PortalPermission
+_GLOBAL_CODENAMES: Final = ", ".join(
+    "'{}'".format(permission.value.partition(".")[2]) for permission in GlobalPermission
 )
 
 
-def in_stream(rows: QuerySet[Any, Any], prefix: str, key: str = "pk") -> QuerySet[Any, Any]:
+def select_streams(rows: QuerySet[Any, Any], prefix: str, key: str = "pk") -> QuerySet[Any, Any]:
     """Return each row's audit stream name, built from a prefix and a column."""
     stream = Concat(Value(f"{prefix}/"), Cast(key, CharField()), output_field=CharField())
     return rows.values_list(stream)
 
 
-POPULATIONS: Final[Sequence[Reconciliation]] = [
-    Population(
+POPULATIONS: Final[Sequence[ReconciliationCheck]] = [
+    RowCountCheck(
         "Projects",
-        lambda: in_stream(Project.objects.all(), "project"),
+        lambda: select_streams(Project.objects.all(), "project"),
         [CatalogEvent.PROJECT_CREATED],
     ),
-    Population(
+    RowCountCheck(
         "Environments",
-        lambda: in_stream(Environment.objects.all(), "environment"),
+        lambda: select_streams(Environment.objects.all(), "environment"),
         [CatalogEvent.ENVIRONMENT_CREATED],
     ),
-    Agreement(
+    ValueCheck(
         "Protected environments",
         in_table="SELECT id::text, 'protected' FROM catalog_environment WHERE protected",
         in_log=f"""SELECT id, 'protected' FROM (
@@ -61,28 +66,28 @@ POPULATIONS: Final[Sequence[Reconciliation]] = [
                 ORDER BY 1, e.id DESC
             ) AS newest WHERE type = '{CatalogEvent.ENVIRONMENT_PROTECTED}'""",
     ),
-    Population(
+    RowCountCheck(
         "Configuration changes",
-        lambda: in_stream(ConfigChange.objects.all(), "config-change"),
+        lambda: select_streams(ConfigChange.objects.all(), "config-change"),
         [CatalogEvent.CONFIG_CHANGE_PROPOSED],
     ),
-    Population(
+    RowCountCheck(
         "Applied configuration changes",
-        lambda: in_stream(ConfigChange.objects.filter(state="applied"), "config-change"),
+        lambda: select_streams(ConfigChange.objects.filter(state="applied"), "config-change"),
         [CatalogEvent.CONFIG_CHANGE_APPROVED],
     ),
-    Population(
+    RowCountCheck(
         "User accounts",
-        lambda: in_stream(User.objects.filter(kind=UserKind.PERSON), "account", "pseudonym"),
+        lambda: select_streams(User.objects.filter(kind=UserKind.PERSON), "account", "pseudonym"),
         [CatalogEvent.PERSON_CREATED],
     ),
-    Population(
+    RowCountCheck(
         "Service accounts",
-        lambda: in_stream(ServiceAccount.objects.all(), "project", "project_id"),
+        lambda: select_streams(ServiceAccount.objects.all(), "project", "project_id"),
         [CatalogEvent.SERVICE_ACCOUNT_CREATED],
     ),
     # These privileges are instance-wide, so compare the holders. A count would miss a swap.
-    Agreement(
+    ValueCheck(
         "Superusers",
         # Also catch extra system accounts, which have superuser rights, and service accounts
         # converted to users, which could approve.
@@ -93,7 +98,7 @@ POPULATIONS: Final[Sequence[Reconciliation]] = [
             WHERE e.type = '{CatalogEvent.PERSON_CREATED}' AND e.facts #> '{{data,superuser}}' = 'true'
                 AND {_NOT_ERASED}""",
     ),
-    Agreement(
+    ValueCheck(
         "Global permissions",
         in_table=f"""SELECT u.pseudonym, string_agg(p.codename, ' ' ORDER BY p.codename COLLATE "C")
             FROM catalog_user u JOIN (
@@ -101,50 +106,54 @@ POPULATIONS: Final[Sequence[Reconciliation]] = [
                 UNION SELECT m.user_id, g.permission_id FROM catalog_user_groups m
                     JOIN auth_group_permissions g USING (group_id)
             ) AS g ON g.user_id = u.id JOIN auth_permission p ON p.id = g.permission_id
-            WHERE p.codename IN ({_OF_THE_PORTAL}) GROUP BY 1""",
+            WHERE p.codename IN ({_GLOBAL_CODENAMES}) GROUP BY 1""",
         in_log=f"""SELECT * FROM (
                 SELECT DISTINCT ON (e.facts #>> '{{object,id}}') e.facts #>> '{{object,id}}',
                     (SELECT string_agg(name, ' ' ORDER BY name COLLATE "C")
-                        FROM {LISTED_IN.format("e.facts #> '{data,after}'")} AS name) AS held
+                        FROM {JSON_LIST_ITEMS_SQL.format("e.facts #> '{data,after}'")} AS name) AS held
                 FROM entries e
-                WHERE e.type = '{CatalogEvent.PORTAL_PERMISSIONS_CHANGED}' AND {_NOT_ERASED}
+                WHERE e.type = '{CatalogEvent.GLOBAL_PERMISSIONS_CHANGED}' AND {_NOT_ERASED}
                 ORDER BY 1, e.id DESC
             ) AS newest WHERE held IS NOT NULL""",
     ),
-    *RIGHTS,
-    Population("Teams", lambda: in_stream(Team.objects.all(), "team"), [CatalogEvent.TEAM_CREATED]),
-    Population(
+    *PERMISSION_CHECKS,
+    RowCountCheck(
+        "Teams", lambda: select_streams(Team.objects.all(), "team"), [CatalogEvent.TEAM_CREATED]
+    ),
+    RowCountCheck(
         "Custom roles",
-        lambda: in_stream(Role.objects.filter(built_in=False), "role"),
+        lambda: select_streams(Role.objects.filter(built_in=False), "role"),
         [CatalogEvent.ROLE_CREATED],
     ),
-    Population(
+    RowCountCheck(
         "Memberships",
-        lambda: in_stream(Membership.objects.all(), "project", "project_id"),
+        lambda: select_streams(Membership.objects.all(), "project", "project_id"),
         # A project's creator becomes its first administrator without a separate event.
-        [CatalogEvent.MEMBERSHIP_GIVEN, CatalogEvent.PROJECT_CREATED],
+        [CatalogEvent.MEMBERSHIP_GRANTED, CatalogEvent.PROJECT_CREATED],
         where=(
             f"type <> '{CatalogEvent.PROJECT_CREATED}' OR facts #>> '{{data,first_role}}' IS NOT NULL"
         ),
     ),
-    Population(
+    RowCountCheck(
         "Ended memberships",
-        lambda: in_stream(Membership.objects.exclude(ended_at=None), "project", "project_id"),
+        lambda: select_streams(Membership.objects.exclude(ended_at=None), "project", "project_id"),
         [CatalogEvent.MEMBERSHIP_ENDED, CatalogEvent.MEMBERSHIP_EXPIRED],
     ),
-    Population(
+    RowCountCheck(
         "Tokens",
-        lambda: in_stream(ApiToken.objects.all(), "account", "user__pseudonym"),
+        lambda: select_streams(ApiToken.objects.all(), "account", "user__pseudonym"),
         [CatalogEvent.TOKEN_ISSUED],
     ),
-    Population(
+    RowCountCheck(
         "Revoked tokens",
-        lambda: in_stream(ApiToken.objects.exclude(revoked_at=None), "account", "user__pseudonym"),
+        lambda: select_streams(
+            ApiToken.objects.exclude(revoked_at=None), "account", "user__pseudonym"
+        ),
         [CatalogEvent.TOKEN_REVOKED],
     ),
-    Population(
+    RowCountCheck(
         "Artifact versions",
-        lambda: in_stream(ArtifactVersion.objects.all(), "artifact-version"),
+        lambda: select_streams(ArtifactVersion.objects.all(), "artifact-version"),
         [CatalogEvent.ARTIFACT_VERSION_REGISTERED],
     ),
 ]

@@ -12,13 +12,13 @@ from django.db import connection
 from django.db.models import QuerySet
 
 from audit.audit_events import AuditEvent
-from audit.doctor.finding import Finding, judge
+from audit.doctor.results import DoctorResult, build_result
 
-_SHOWN: Final = 5
+_MAX_MISMATCHES: Final = 5
 
 
 @dataclass(frozen=True)
-class Population:
+class RowCountCheck:
     """Compares row counts with event counts in each stream.
 
     Attributes:
@@ -33,18 +33,20 @@ class Population:
     events: Sequence[str]
     where: str = "true"
 
-    def compare(self) -> "Reconciled":
+    def compare(self) -> "ReconciliationResult":
         """Compare both sides in a single query."""
         rows, parameters = self.rows().order_by().query.sql_with_params()
         with connection.cursor() as cursor:
-            sql = _COMPARE.format(rows=rows, where=self.where, shown=_SHOWN, entries=_ENTRIES)
+            sql = _ROW_COUNT_SQL.format(
+                rows=rows, where=self.where, shown=_MAX_MISMATCHES, entries=_ENTRIES
+            )
             cursor.execute(sql, [*parameters, list(self.events)])
             in_table, in_log, differing = cursor.fetchone()
-        return Reconciled(self.name, in_table, in_log, tuple(differing or ()))
+        return ReconciliationResult(self.name, in_table, in_log, tuple(differing or ()))
 
 
 @dataclass(frozen=True)
-class Reconciled:
+class ReconciliationResult:
     """The result of one comparison."""
 
     name: str
@@ -63,7 +65,7 @@ class Reconciled:
         """A description of the result."""
         return self.as_finding().sentence
 
-    def as_finding(self) -> Finding:
+    def as_finding(self) -> DoctorResult:
         """Return the result in the format of the ``doctor`` command."""
         errors = []
         if not self.ok:
@@ -71,10 +73,10 @@ class Reconciled:
                 f"{self.name}: {self.rows} in the database, but {self.events} in the audit log.",
                 *self.differing,
             ]
-        return judge(
+        return build_result(
             self.name,
             errors,
-            good=f"{self.name}: {self.rows} in both the database and the audit log.",
+            success_message=f"{self.name}: {self.rows} in both the database and the audit log.",
         )
 
 
@@ -92,7 +94,7 @@ recovered AS (
     WHERE NOT EXISTS (SELECT FROM recovered r WHERE r.xid = e.xid AND r.id > e.id)
 )
 """
-_COMPARE: Final = """
+_ROW_COUNT_SQL: Final = """
 WITH held AS (SELECT stream, count(*) AS number FROM ({rows}) AS r(stream) GROUP BY stream),
 {entries},
 told AS (
@@ -111,7 +113,7 @@ FROM both_sides
 
 
 @dataclass(frozen=True)
-class Precedence:
+class PrecedenceCheck:
     """Checks that an event is preceded by another event in the same stream.
 
     Attributes:
@@ -124,16 +126,16 @@ class Precedence:
     event: str
     needs: str
 
-    def compare(self) -> Reconciled:
+    def compare(self) -> ReconciliationResult:
         """Compare the number of later events with the number that have the earlier event."""
         with connection.cursor() as cursor:
-            cursor.execute(_PRECEDED, {"event": self.event, "needs": self.needs})
+            cursor.execute(_PRECEDENCE_SQL, {"event": self.event, "needs": self.needs})
             total, preceded, failing = cursor.fetchone()
         messages = (f"{case} lacks the required earlier event." for case in failing or ())
-        return Reconciled(self.name, total, preceded, tuple(messages))
+        return ReconciliationResult(self.name, total, preceded, tuple(messages))
 
 
-_PRECEDED: Final = """
+_PRECEDENCE_SQL: Final = """
 WITH later AS (
     SELECT e.stream, e.stream_seq, EXISTS (
         SELECT FROM audit_event b
@@ -149,7 +151,7 @@ FROM later
 
 
 @dataclass(frozen=True)
-class Kept:
+class InvariantCheck:
     """Checks a rule from ``assurance.rules``, which only a write outside Gatehouse can break.
 
     Attributes:
@@ -160,17 +162,17 @@ class Kept:
     name: str
     cases: str
 
-    def compare(self) -> Reconciled:
+    def compare(self) -> ReconciliationResult:
         """Compare the number of cases with the number that pass."""
         with connection.cursor() as cursor:
-            cursor.execute(_KEPT.format(cases=self.cases, shown=_SHOWN))
+            cursor.execute(_INVARIANT_SQL.format(cases=self.cases, shown=_MAX_MISMATCHES))
             total, passing, failing = cursor.fetchone()
-        return Reconciled(
+        return ReconciliationResult(
             self.name, total, passing, tuple(f"Violation: {case}." for case in failing or ())
         )
 
 
-_KEPT: Final = """
+_INVARIANT_SQL: Final = """
 SELECT count(*), count(*) FILTER (WHERE holds),
     (array_agg(what ORDER BY what) FILTER (WHERE NOT holds))[1:{shown}]
 FROM ({cases}) AS cases (what, holds)
@@ -178,7 +180,7 @@ FROM ({cases}) AS cases (what, holds)
 
 
 @dataclass(frozen=True)
-class Sequel:
+class FollowUpCheck:
     """Checks that an event is followed by another in the same stream, unless that is pending.
 
     Attributes:
@@ -193,17 +195,17 @@ class Sequel:
     then: Sequence[str]
     unless: str
 
-    def compare(self) -> Reconciled:
+    def compare(self) -> ReconciliationResult:
         """Compare the number of earlier events with the number that have a follow-up."""
-        sql = _FOLLOWED.format(entries=_ENTRIES, unless=self.unless, shown=_SHOWN)
+        sql = _FOLLOW_UP_SQL.format(entries=_ENTRIES, unless=self.unless, shown=_MAX_MISMATCHES)
         with connection.cursor() as cursor:
             cursor.execute(sql, {"event": self.event, "then": [*map(str, self.then)]})
             total, followed, failing = cursor.fetchone()
         messages = (f"{case} has no follow-up event." for case in failing or ())
-        return Reconciled(self.name, total, followed, tuple(messages))
+        return ReconciliationResult(self.name, total, followed, tuple(messages))
 
 
-_FOLLOWED: Final = """
+_FOLLOW_UP_SQL: Final = """
 WITH {entries}, newest AS (
     SELECT stream, max(stream_seq) AS stream_seq FROM entries WHERE type = %(event)s GROUP BY stream
 ), judged AS (
@@ -220,7 +222,7 @@ FROM judged
 
 
 @dataclass(frozen=True)
-class Agreement:
+class ValueCheck:
     """Compares values in a table with values derived from the audit log.
 
     Attributes:
@@ -237,24 +239,28 @@ class Agreement:
     parameters: Mapping[str, Any] = field(default_factory=dict)
     by: str = "in the log"
 
-    def compare(self) -> Reconciled:
+    def compare(self) -> ReconciliationResult:
         """Compare both sides in a single query."""
-        sql = _AGREED.format(
-            entries=_ENTRIES, in_table=self.in_table, in_log=self.in_log, by=self.by, shown=_SHOWN
+        sql = _VALUE_SQL.format(
+            entries=_ENTRIES,
+            in_table=self.in_table,
+            in_log=self.in_log,
+            by=self.by,
+            shown=_MAX_MISMATCHES,
         )
         with connection.cursor() as cursor:
             cursor.execute(sql, self.parameters or None)
             in_table, in_log, differing = cursor.fetchone()
-        return Reconciled(self.name, in_table, in_log, tuple(differing or ()))
+        return ReconciliationResult(self.name, in_table, in_log, tuple(differing or ()))
 
 
-LISTED_IN: Final = "jsonb_array_elements_text(jsonb_path_query_array({}, '$[*]'))"
+JSON_LIST_ITEMS_SQL: Final = "jsonb_array_elements_text(jsonb_path_query_array({}, '$[*]'))"
 """SQL that expands a JSON list in an event.
 
 A malformed value is treated as a one-item list, so that it cannot break the comparison.
 """
 
-_AGREED: Final = """
+_VALUE_SQL: Final = """
 WITH {entries}, held (what, stands) AS ({in_table}), told (what, stands) AS ({in_log})
 SELECT count(h.what), count(t.what), (array_agg(
     coalesce(what, '(unnamed)') || ': ' || coalesce(h.stands, 'nothing') || ' in the tables and '
@@ -263,4 +269,4 @@ SELECT count(h.what), count(t.what), (array_agg(
 FROM held h FULL JOIN told t USING (what)
 """
 
-Reconciliation = Population | Precedence | Kept | Sequel | Agreement
+ReconciliationCheck = RowCountCheck | PrecedenceCheck | InvariantCheck | FollowUpCheck | ValueCheck

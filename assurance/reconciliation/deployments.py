@@ -3,35 +3,41 @@
 from collections.abc import Sequence
 from typing import Final
 
-from assurance.reconciliation.catalog import in_stream
-from assurance.reconciliation.compare import Kept, Population, Precedence, Reconciliation, Sequel
+from assurance.reconciliation.catalog import select_streams
+from assurance.reconciliation.compare import (
+    FollowUpCheck,
+    InvariantCheck,
+    PrecedenceCheck,
+    ReconciliationCheck,
+    RowCountCheck,
+)
 from assurance.rules import approved_first
 from deployments.audit_events import DeploymentEvent
 from deployments.models import Cluster, Deployment, DeploymentState
 from releases.audit_events import ReleaseEvent
-from releases.states import OPEN
+from releases.states import OPEN_STATES
 
 # Expired requests are closed within minutes, so one that is still open a day later is an error.
 _MAY_STILL_BE_DEPLOYED: Final = f"""
 SELECT 'change-request/' || number FROM releases_changerequest
-WHERE state IN ({", ".join(f"'{state}'" for state in sorted(OPEN))})
+WHERE state IN ({", ".join(f"'{state}'" for state in sorted(OPEN_STATES))})
     AND coalesce(expires_at, 'infinity') > clock_timestamp() - interval '1 day'
 """
 
-POPULATIONS: Final[Sequence[Reconciliation]] = [
-    Population(
+POPULATIONS: Final[Sequence[ReconciliationCheck]] = [
+    RowCountCheck(
         "Clusters",
-        lambda: in_stream(Cluster.objects.all(), "cluster"),
+        lambda: select_streams(Cluster.objects.all(), "cluster"),
         [DeploymentEvent.CLUSTER_CREATED],
     ),
-    Population(
+    RowCountCheck(
         "Deployments",
-        lambda: in_stream(Deployment.objects.all(), "change-request", "change_request_id"),
+        lambda: select_streams(Deployment.objects.all(), "change-request", "change_request_id"),
         [DeploymentEvent.STARTED],
     ),
-    Population(
+    RowCountCheck(
         "Finished deployments",
-        lambda: in_stream(
+        lambda: select_streams(
             Deployment.objects.filter(
                 state__in=[
                     DeploymentState.SUCCEEDED,
@@ -44,13 +50,13 @@ POPULATIONS: Final[Sequence[Reconciliation]] = [
         ),
         [DeploymentEvent.SUCCEEDED, DeploymentEvent.FAILED, DeploymentEvent.ERRORED],
     ),
-    Kept("Deployments approved before they started", approved_first.CASES),
-    Precedence(
+    InvariantCheck("Deployments approved before they started", approved_first.CASES_SQL),
+    PrecedenceCheck(
         "Deployed change requests that have a deployment",
         event=ReleaseEvent.DEPLOYED,
         needs=DeploymentEvent.STARTED,
     ),
-    Sequel(
+    FollowUpCheck(
         "Approved change requests that were deployed, were closed or are still open",
         event=ReleaseEvent.ALL_RULES_MET,
         then=[

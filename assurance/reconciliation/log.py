@@ -5,31 +5,31 @@ from typing import Any, Final
 
 from django.db.models import CharField, QuerySet, Value
 
-from assurance.reconciliation.compare import Population, Reconciliation
+from assurance.reconciliation.compare import ReconciliationCheck, RowCountCheck
 from audit.audit_events import AuditEvent
-from audit.completeness.models import Alarm, VerificationRun
-from audit.the_log import TheLog
+from audit.integrity.models import Alarm, VerificationRun
+from audit.recording.log_subject import AuditLogSubject
 
 
-def in_own_stream(rows: QuerySet[Any, Any]) -> QuerySet[Any, Any]:
+def select_log_stream(rows: QuerySet[Any, Any]) -> QuerySet[Any, Any]:
     """Return the audit log's own stream name for each row."""
-    return rows.values_list(Value(TheLog().audit_stream, output_field=CharField()))
+    return rows.values_list(Value(AuditLogSubject().audit_stream, output_field=CharField()))
 
 
-POPULATIONS: Final[Sequence[Reconciliation]] = [
-    Population(
+POPULATIONS: Final[Sequence[ReconciliationCheck]] = [
+    RowCountCheck(
         "Audit log verifications",
-        lambda: in_own_stream(VerificationRun.objects.all()),
+        lambda: select_log_stream(VerificationRun.objects.all()),
         [AuditEvent.VERIFIED, AuditEvent.VERIFICATION_FAILED],
     ),
-    Population(
+    RowCountCheck(
         "Audit log alerts",
-        lambda: in_own_stream(Alarm.objects.all()),
+        lambda: select_log_stream(Alarm.objects.all()),
         [AuditEvent.ALARM_RAISED],
     ),
-    Population(
+    RowCountCheck(
         "Resolved audit log alerts",
-        lambda: in_own_stream(Alarm.objects.exclude(lifted_at=None)),
+        lambda: select_log_stream(Alarm.objects.exclude(lifted_at=None)),
         [AuditEvent.ALARM_LIFTED],
     ),
 ]

@@ -3,8 +3,8 @@
 from collections.abc import Sequence
 from typing import Final
 
-from assurance.reconciliation.catalog import in_stream
-from assurance.reconciliation.compare import Population, Reconciliation
+from assurance.reconciliation.catalog import select_streams
+from assurance.reconciliation.compare import ReconciliationCheck, RowCountCheck
 from models_registry.audit_events import ModelEvent, RetrainingEvent
 from models_registry.models import (
     Finding,
@@ -16,42 +16,42 @@ from models_registry.models import (
     RetrainingTrigger,
 )
 
-POPULATIONS: Final[Sequence[Reconciliation]] = [
-    Population(
+POPULATIONS: Final[Sequence[ReconciliationCheck]] = [
+    RowCountCheck(
         "Model registries",
-        lambda: in_stream(Registry.objects.all(), "model-registry"),
+        lambda: select_streams(Registry.objects.all(), "model-registry"),
         [ModelEvent.REGISTRY_CREATED],
     ),
-    Population(
+    RowCountCheck(
         "Models",
-        lambda: in_stream(RegisteredModel.objects.all(), "model"),
+        lambda: select_streams(RegisteredModel.objects.all(), "model"),
         [ModelEvent.MODEL_TAKEN_IN],
     ),
-    Population(
+    RowCountCheck(
         "Model versions",
-        lambda: in_stream(ModelVersion.objects.all(), "model-version"),
+        lambda: select_streams(ModelVersion.objects.all(), "model-version"),
         [ModelEvent.VERSION_TAKEN_IN],
     ),
-    Population(
+    RowCountCheck(
         "Model findings",
-        lambda: in_stream(Finding.objects.of_models(), "model", "model_id"),
+        lambda: select_streams(Finding.objects.of_models(), "model", "model_id"),
         [ModelEvent.FOUND],
     ),
-    Population(
+    RowCountCheck(
         "Resolved model findings",
-        lambda: in_stream(
+        lambda: select_streams(
             Finding.objects.of_models().filter(state=FindingState.SETTLED), "model", "model_id"
         ),
         [ModelEvent.FINDING_SETTLED],
     ),
-    Population(
+    RowCountCheck(
         "Retraining triggers",
-        lambda: in_stream(RetrainingTrigger.objects.all(), "retraining-trigger"),
+        lambda: select_streams(RetrainingTrigger.objects.all(), "retraining-trigger"),
         [RetrainingEvent.TRIGGER_CREATED],
     ),
-    Population(
+    RowCountCheck(
         "Retraining requests",
-        lambda: in_stream(RetrainingRequest.objects.all(), "retraining-request"),
+        lambda: select_streams(RetrainingRequest.objects.all(), "retraining-request"),
         [RetrainingEvent.REQUESTED, RetrainingEvent.REQUESTED_EARLY],
     ),
 ]

@@ -8,9 +8,15 @@ from django.db.models.functions import Cast, Concat
 
 from assurance.access.models import AccessReview
 from assurance.audit_events import AccessEvent
-from assurance.reconciliation.catalog import in_stream
-from assurance.reconciliation.compare import LISTED_IN, Agreement, Kept, Population, Reconciliation
-from assurance.rules import own_change
+from assurance.reconciliation.catalog import select_streams
+from assurance.reconciliation.compare import (
+    JSON_LIST_ITEMS_SQL,
+    InvariantCheck,
+    ReconciliationCheck,
+    RowCountCheck,
+    ValueCheck,
+)
+from assurance.rules import no_self_approval
 from audit.audit_events import PrivacyEvent
 from catalog.models import Bar
 from releases.audit_events import ReleaseEvent
@@ -37,7 +43,7 @@ from releases.models import (
 )
 
 
-def _evidence() -> QuerySet[Any, Any]:
+def _select_evidence_streams() -> QuerySet[Any, Any]:
     """Return the stream of each evidence row: that of its artifact version or release."""
     artifact = Concat(Value("artifact-version/"), Cast("artifact_version_id", CharField()))
     release = Concat(Value("release/"), Cast("release_id", CharField()))
@@ -49,161 +55,179 @@ def _evidence() -> QuerySet[Any, Any]:
     return Evidence.objects.values_list(stream)
 
 
-def _signed(decision: ApprovalDecision) -> QuerySet[Any, Any]:
+def _select_approval_streams(decision: ApprovalDecision) -> QuerySet[Any, Any]:
     rows = Approval.objects.filter(decision=decision)
-    return in_stream(rows, "change-request", "change_request_id")
+    return select_streams(rows, "change-request", "change_request_id")
 
 
-POPULATIONS: Final[Sequence[Reconciliation]] = [
-    Population("Evidence", _evidence, [ReleaseEvent.EVIDENCE_ADDED]),
+POPULATIONS: Final[Sequence[ReconciliationCheck]] = [
+    RowCountCheck("Evidence", _select_evidence_streams, [ReleaseEvent.EVIDENCE_ADDED]),
     # Only a retention run may delete evidence files.
-    Agreement(
+    ValueCheck(
         "Evidence files deleted by retention",
         in_table="""SELECT sha256, count(*)::text FROM releases_evidence
             WHERE pruned_at IS NOT NULL GROUP BY 1""",
         in_log=f"""SELECT sha256, count(*)::text FROM entries,
-                {LISTED_IN.format("facts #> '{data,sha256}'")} AS sha256
+                {JSON_LIST_ITEMS_SQL.format("facts #> '{data,sha256}'")} AS sha256
             WHERE type = '{PrivacyEvent.PRUNED}' AND facts #>> '{{data,name}}' = 'evidence'
             GROUP BY 1""",
     ),
-    Population("Quarantines", lambda: in_stream(Bar.objects.all(), "bar"), [ReleaseEvent.BARRED]),
-    Population(
+    RowCountCheck(
+        "Quarantines", lambda: select_streams(Bar.objects.all(), "bar"), [ReleaseEvent.BARRED]
+    ),
+    RowCountCheck(
         "Removed quarantines",
-        lambda: in_stream(Bar.objects.exclude(lifted_at=None), "bar"),
+        lambda: select_streams(Bar.objects.exclude(lifted_at=None), "bar"),
         [ReleaseEvent.BAR_LIFTED],
     ),
-    Population(
+    RowCountCheck(
         "Waivers",
-        lambda: in_stream(Waiver.objects.all(), "change-request", "change_request_id"),
+        lambda: select_streams(Waiver.objects.all(), "change-request", "change_request_id"),
         [ReleaseEvent.GATE_WAIVED],
     ),
-    Population(
+    RowCountCheck(
         "Ended waivers",
-        lambda: in_stream(
+        lambda: select_streams(
             Waiver.objects.exclude(ended_at=None), "change-request", "change_request_id"
         ),
         [ReleaseEvent.WAIVER_ENDED],
     ),
-    Population(
+    RowCountCheck(
         "Comments",
-        lambda: in_stream(Comment.objects.all(), "change-request", "change_request_id"),
+        lambda: select_streams(Comment.objects.all(), "change-request", "change_request_id"),
         [ReleaseEvent.COMMENTED, ReleaseEvent.ASKED, ReleaseEvent.CHANGES_ASKED],
     ),
-    Population(
+    RowCountCheck(
         "Emergency change reviews",
-        lambda: in_stream(Review.objects.all(), "change-request", "change_request_id"),
+        lambda: select_streams(Review.objects.all(), "change-request", "change_request_id"),
         [ReleaseEvent.REVIEW_OPENED],
     ),
-    Population(
+    RowCountCheck(
         "Completed emergency change reviews",
-        lambda: in_stream(
+        lambda: select_streams(
             Review.objects.exclude(reviewed_at=None), "change-request", "change_request_id"
         ),
         [ReleaseEvent.REVIEWED],
     ),
-    Population(
+    RowCountCheck(
         "Trusted signers",
-        lambda: in_stream(TrustedSigner.objects.all(), "trusted-signer"),
+        lambda: select_streams(TrustedSigner.objects.all(), "trusted-signer"),
         [ReleaseEvent.SIGNER_TRUSTED],
     ),
-    Population(
+    RowCountCheck(
         "Removed trusted signers",
-        lambda: in_stream(TrustedSigner.objects.exclude(removed_at=None), "trusted-signer"),
+        lambda: select_streams(TrustedSigner.objects.exclude(removed_at=None), "trusted-signer"),
         [ReleaseEvent.SIGNER_NO_LONGER_TRUSTED],
     ),
-    Population(
+    RowCountCheck(
         "Custom evidence kinds",
-        lambda: in_stream(CustomKind.objects.all(), "evidence-kind"),
+        lambda: select_streams(CustomKind.objects.all(), "evidence-kind"),
         [ReleaseEvent.KIND_SAVED],
     ),
-    Population(
+    RowCountCheck(
         "Freezes and change windows",
-        lambda: in_stream(Period.objects.all(), "period"),
+        lambda: select_streams(Period.objects.all(), "period"),
         [ReleaseEvent.PERIOD_SET],
     ),
-    Population(
+    RowCountCheck(
         "Removed freezes and change windows",
-        lambda: in_stream(Period.objects.exclude(lifted_at=None), "period"),
+        lambda: select_streams(Period.objects.exclude(lifted_at=None), "period"),
         [ReleaseEvent.PERIOD_LIFTED],
     ),
-    Population(
+    RowCountCheck(
         "Environment locks",
-        lambda: in_stream(Lock.objects.all(), "environment", "environment_id"),
+        lambda: select_streams(Lock.objects.all(), "environment", "environment_id"),
         [ReleaseEvent.LOCKED],
     ),
-    Population(
+    RowCountCheck(
         "Manually removed locks",
-        lambda: in_stream(Lock.objects.exclude(unlocked_by=None), "environment", "environment_id"),
+        lambda: select_streams(
+            Lock.objects.exclude(unlocked_by=None), "environment", "environment_id"
+        ),
         [ReleaseEvent.UNLOCKED],
     ),
-    Population(
+    RowCountCheck(
         "Freeze overrides",
-        lambda: in_stream(Override.objects.all(), "change-request", "change_request_id"),
+        lambda: select_streams(Override.objects.all(), "change-request", "change_request_id"),
         [ReleaseEvent.OVERRIDDEN],
     ),
-    Population(
+    RowCountCheck(
         "Policies",
-        lambda: in_stream(Policy.objects.all(), "policy"),
+        lambda: select_streams(Policy.objects.all(), "policy"),
         [ReleaseEvent.POLICY_CREATED],
     ),
-    Population(
+    RowCountCheck(
         "Published policy versions",
-        lambda: in_stream(PolicyVersion.objects.exclude(published_at=None), "policy", "policy_id"),
+        lambda: select_streams(
+            PolicyVersion.objects.exclude(published_at=None), "policy", "policy_id"
+        ),
         [ReleaseEvent.POLICY_PUBLISHED],
     ),
-    Population(
+    RowCountCheck(
         "Policy activations",
-        lambda: in_stream(PolicyActivation.objects.all(), "environment", "environment_id"),
+        lambda: select_streams(PolicyActivation.objects.all(), "environment", "environment_id"),
         [ReleaseEvent.POLICY_ACTIVATED],
     ),
-    Population(
+    RowCountCheck(
         "Baseline policies activated",
-        lambda: in_stream(BaselinePolicy.objects.all(), "policy", "policy_id"),
+        lambda: select_streams(BaselinePolicy.objects.all(), "policy", "policy_id"),
         [ReleaseEvent.BASELINE_ACTIVATED],
     ),
-    Population(
+    RowCountCheck(
         "Baseline policies removed",
-        lambda: in_stream(BaselinePolicy.objects.exclude(removed_by=None), "policy", "policy_id"),
+        lambda: select_streams(
+            BaselinePolicy.objects.exclude(removed_by=None), "policy", "policy_id"
+        ),
         [ReleaseEvent.BASELINE_REMOVED],
     ),
-    Population(
+    RowCountCheck(
         "Model card revisions",
-        lambda: in_stream(
+        lambda: select_streams(
             CardRevision.objects.all(), "artifact-version", "card__artifact_version_id"
         ),
         [ReleaseEvent.CARD_SAVED],
     ),
-    Population(
+    RowCountCheck(
         "Model card reviews",
-        lambda: in_stream(
+        lambda: select_streams(
             CardReview.objects.all(), "artifact-version", "revision__card__artifact_version_id"
         ),
         [ReleaseEvent.CARD_REVIEWED, ReleaseEvent.CARD_SENT_BACK],
     ),
-    Population(
+    RowCountCheck(
         "Access reviews",
-        lambda: in_stream(AccessReview.objects.all(), "access-review"),
+        lambda: select_streams(AccessReview.objects.all(), "access-review"),
         [AccessEvent.OPENED],
     ),
-    Population(
+    RowCountCheck(
         "Signed access reviews",
-        lambda: in_stream(AccessReview.objects.exclude(signed_at=None), "access-review"),
+        lambda: select_streams(AccessReview.objects.exclude(signed_at=None), "access-review"),
         [AccessEvent.SIGNED],
     ),
-    Population(
-        "Releases", lambda: in_stream(Release.objects.all(), "release"), [ReleaseEvent.SEALED]
+    RowCountCheck(
+        "Releases", lambda: select_streams(Release.objects.all(), "release"), [ReleaseEvent.SEALED]
     ),
-    Population(
+    RowCountCheck(
         "Change requests",
-        lambda: in_stream(ChangeRequest.objects.all(), "change-request"),
+        lambda: select_streams(ChangeRequest.objects.all(), "change-request"),
         [ReleaseEvent.SUBMITTED],
     ),
-    Population("Approvals", lambda: _signed(ApprovalDecision.APPROVED), [ReleaseEvent.APPROVED]),
-    Kept("Approvals independent of the requester and release creator", own_change.CASES),
-    Population("Rejections", lambda: _signed(ApprovalDecision.REJECTED), [ReleaseEvent.REJECTED]),
-    Population(
+    RowCountCheck(
+        "Approvals",
+        lambda: _select_approval_streams(ApprovalDecision.APPROVED),
+        [ReleaseEvent.APPROVED],
+    ),
+    InvariantCheck(
+        "Approvals independent of the requester and release creator", no_self_approval.CASES_SQL
+    ),
+    RowCountCheck(
+        "Rejections",
+        lambda: _select_approval_streams(ApprovalDecision.REJECTED),
+        [ReleaseEvent.REJECTED],
+    ),
+    RowCountCheck(
         "Deployed change requests",
-        lambda: in_stream(ChangeRequest.objects.exclude(deployed_at=None), "change-request"),
+        lambda: select_streams(ChangeRequest.objects.exclude(deployed_at=None), "change-request"),
         [ReleaseEvent.DEPLOYED],
     ),
 ]

@@ -11,27 +11,27 @@ from deployments.audit_events import DeploymentEvent
 from releases.audit_events import ReleaseEvent
 
 TITLE: Final = "Every deployment carried out a change request whose approval rules were all met"
-MET: Final = ReleaseEvent.ALL_RULES_MET
-NOT_MET: Final = ReleaseEvent.CHECKING
+RULES_MET_EVENT: Final = ReleaseEvent.ALL_RULES_MET
+RULES_UNMET_EVENT: Final = ReleaseEvent.CHECKING
 """Losing a required approval records this event. Losing a surplus approval does not."""
-BEGAN: Final = DeploymentEvent.STARTED
+DEPLOYMENT_STARTED_EVENT: Final = DeploymentEvent.STARTED
 
 
 def is_met(event: str, *, before: bool) -> bool:
     """Return whether the rules are met after ``event``, given whether they were met before."""
-    return event == MET or (before and event != NOT_MET)
+    return event == RULES_MET_EVENT or (before and event != RULES_UNMET_EVENT)
 
 
-HOLDS: Final = f"""coalesce((
-    SELECT last.type = '{MET}' FROM audit_event last
+RULES_MET_SQL: Final = f"""coalesce((
+    SELECT last.type = '{RULES_MET_EVENT}' FROM audit_event last
     WHERE last.stream = {{0}}.stream AND last.stream_seq < {{0}}.stream_seq
-        AND last.type IN ('{MET}', '{NOT_MET}')
+        AND last.type IN ('{RULES_MET_EVENT}', '{RULES_UNMET_EVENT}')
     ORDER BY last.stream_seq DESC LIMIT 1), false)"""
 """The SQL equivalent of ``is_met``, evaluated at the event with alias {0}."""
 
-CASES: Final = f"""
-SELECT began.stream || ' #' || began.stream_seq, {HOLDS.format("began")}
-FROM audit_event began WHERE began.type = '{BEGAN}'
+CASES_SQL: Final = f"""
+SELECT began.stream || ' #' || began.stream_seq, {RULES_MET_SQL.format("began")}
+FROM audit_event began WHERE began.type = '{DEPLOYMENT_STARTED_EVENT}'
 """
 """SQL that lists every deployment in the log and whether it satisfies the rule."""
 
@@ -46,8 +46,8 @@ SELECT 'change-request' AS about, c.number::text AS id, 'CR-' || c.number AS lab
     coalesce(b.holds, false) AS holds,
     'The change was deployed before all approval rules of its policy were met.' AS why, 1::bigint AS cases
 FROM carried c LEFT JOIN LATERAL (
-    SELECT {HOLDS.format("began")} AS holds FROM audit_event began
-    WHERE began.stream = c.stream AND began.type = '{BEGAN}'
+    SELECT {RULES_MET_SQL.format("began")} AS holds FROM audit_event began
+    WHERE began.stream = c.stream AND began.type = '{DEPLOYMENT_STARTED_EVENT}'
         AND began.facts #>> '{{object,id}}' = c.deployment::text
     LIMIT 1
 ) b ON true

@@ -7,9 +7,9 @@ from releases.audit_events import ReleaseEvent
 from releases.models import ChangeKind
 
 TITLE: Final = "Emergency changes were reviewed afterwards"
-OWES: Final = ChangeKind.EMERGENCY
+REVIEWED_KIND: Final = ChangeKind.EMERGENCY
 """The kind of change that requires a review."""
-DONE: Final = ReleaseEvent.REVIEWED
+REVIEWED_EVENT: Final = ReleaseEvent.REVIEWED
 
 CHECK: Final = Check(
     name="emergencies-reviewed",
@@ -24,6 +24,6 @@ SELECT c.about, c.key AS id, c.label, c.at,
         ELSE 'The review of this emergency change is overdue.' END AS why, 1::bigint AS cases
 FROM (SELECT *, state IN ('running', 'waiting') AS deployment_runs FROM changes) c
     LEFT JOIN releases_review r ON r.change_request_id = c.number
-WHERE c.kind = '{OWES}'
+WHERE c.kind = '{REVIEWED_KIND}'
 """,
 )

@@ -7,16 +7,16 @@ from django.db import models
 from django.db.models import Q
 
 if TYPE_CHECKING:
-    from catalog.log_readers import Reach
+    from catalog.access.audit_log_readers import AuditScope
 
-LONGEST_NAME = 60
+MAX_NAME_LENGTH = 60
 
 
 class SavedViewQuerySet(models.QuerySet["SavedView"]):
-    def for_reader(self, owner: Any, reach: "Reach") -> "SavedViewQuerySet":
+    def for_reader(self, owner: Any, reach: "AuditScope") -> "SavedViewQuerySet":
         """Return the user's own views and those shared with projects that the user can audit."""
         shared = Q(project__isnull=False)
-        if not reach.whole:
+        if not reach.is_global:
             shared = Q(project__in=reach.projects)
         return self.filter(Q(owner=owner) | shared)
 
@@ -25,7 +25,7 @@ class SavedView(models.Model):
     """A named audit log filter. It grants no access to events."""
 
     owner = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
-    name = models.CharField(max_length=LONGEST_NAME)
+    name = models.CharField(max_length=MAX_NAME_LENGTH)
     query = models.TextField()
     """The filter as a URL query string."""
     project = models.TextField(null=True)  # noqa: DJ001 -- the project it is shared with; None if private

@@ -8,7 +8,7 @@ from django.http import QueryDict
 from assurance.log.forms import EventFilter
 
 
-def query_of(params: Mapping[str, Any]) -> str:
+def encode_filter(params: Mapping[str, Any]) -> str:
     """Encode the non-empty filter fields in form order, dropping all other parameters."""
     query = QueryDict(mutable=True)
     for name in EventFilter.base_fields:
@@ -17,6 +17,6 @@ def query_of(params: Mapping[str, Any]) -> str:
     return query.urlencode()
 
 
-def filter_of(query: str) -> dict[str, str]:
+def decode_filter(query: str) -> dict[str, str]:
     """Decode a stored query string into filter fields."""
     return {name: str(value) for name, value in QueryDict(query).items()}

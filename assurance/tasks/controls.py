@@ -2,14 +2,14 @@
 
 from celery import shared_task
 
-from assurance.controls.counting import COUNT, count_now
-from assurance.controls.counting import sweep as sweep_counts
+from assurance.controls.cached_evaluation import EVALUATE_TASK, run_queued_evaluation
+from assurance.controls.cached_evaluation import sweep_evaluations as sweep_counts
 
 
-@shared_task(name=COUNT)
-def count(pk: int) -> None:
+@shared_task(name=EVALUATE_TASK)
+def evaluate_controls_task(pk: int) -> None:
     """Run a queued control evaluation. Idempotent."""
-    count_now(pk)
+    run_queued_evaluation(pk)
 
 
 @shared_task(name="audit.sweep_control_counts", soft_time_limit=60)

@@ -4,33 +4,33 @@ from typing import Final
 
 from celery import shared_task
 
-from assurance.erasure_receipts import prove as prove_erasure
-from assurance.erasure_receipts import waiting_for_proof
 from assurance.packs.erasure import remove_files_of_removed_packs
-from assurance.pruning import prune_everything
-from audit.origin import Origin, coming_from
+from assurance.privacy.erasure_receipts import find_erasures_without_receipt
+from assurance.privacy.erasure_receipts import issue_erasure_receipt as prove_erasure
+from assurance.privacy.pruning import prune_expired_data
+from audit.recording.origin import Origin, use_origin
 
-_LONG: Final = 1700
+_PRUNE_TIME_LIMIT: Final = 1700
 
 
 @shared_task(name="audit.prove_erasure", soft_time_limit=600)
-def prove(erasure_id: int) -> None:
+def issue_receipt(erasure_id: int) -> None:
     """Issue an erasure receipt. Idempotent."""
-    with coming_from(Origin("worker")):
+    with use_origin(Origin("worker")):
         prove_erasure(erasure_id)
 
 
 @shared_task(name="audit.sweep_receipts", soft_time_limit=600)
 def sweep() -> None:
     """Issue the receipts that are still missing."""
-    with coming_from(Origin("worker")):
-        for erasure_id in waiting_for_proof():
+    with use_origin(Origin("worker")):
+        for erasure_id in find_erasures_without_receipt():
             prove_erasure(erasure_id)
 
 
-@shared_task(name="audit.prune", soft_time_limit=_LONG)
+@shared_task(name="audit.prune", soft_time_limit=_PRUNE_TIME_LIMIT)
 def prune() -> None:
     """Delete data whose retention period has ended."""
-    with coming_from(Origin("worker")):
-        prune_everything()
+    with use_origin(Origin("worker")):
+        prune_expired_data()
         remove_files_of_removed_packs()

@@ -5,32 +5,40 @@ from typing import Final
 from celery import shared_task
 from django.core.cache import cache
 
-from assurance.actions.ask_verification import is_asked_for
-from assurance.actions.verify_log import verify_and_tell
-from audit.completeness.progress import progress
-from audit.completeness.watch import verification_is_due
-from audit.completeness.watch import watch as watch_over
-from audit.origin import Origin, coming_from
-from audit.streaming.watching import watch_destinations
+from assurance.actions.request_verification import is_verification_requested
+from assurance.actions.verify_log import run_log_verification
+from audit.integrity.monitoring import check_log_health as watch_over
+from audit.integrity.monitoring import is_verification_due
+from audit.integrity.progress import get_verification_progress
+from audit.recording.origin import Origin, use_origin
+from audit.streaming.monitoring import check_destinations
 
-NIGHTLY: Final = 3000
+VERIFICATION_TIME_LIMIT: Final = 3000
 """The time limit in seconds. It must be shorter than the broker's visibility timeout."""
-_ASKED: Final = "audit:verification-asked-for"
+_QUEUED_CACHE_KEY: Final = "audit:verification-asked-for"
 
 
 @shared_task(name="audit.watch", soft_time_limit=60)
 def watch() -> None:
     """Raise and resolve alerts, and start a verification if one is overdue or requested."""
-    with coming_from(Origin("worker")):
+    with use_origin(Origin("worker")):
         watch_over()
-        watch_destinations()
-    is_needed = verification_is_due() or is_asked_for()
-    if is_needed and progress() is None and cache.add(_ASKED, 1, NIGHTLY):
+        check_destinations()
+    is_needed = is_verification_due() or is_verification_requested()
+    if (
+        is_needed
+        and get_verification_progress() is None
+        and cache.add(_QUEUED_CACHE_KEY, 1, VERIFICATION_TIME_LIMIT)
+    ):
         verify.delay()
 
 
-@shared_task(name="audit.verify", soft_time_limit=NIGHTLY, time_limit=NIGHTLY + 60)
+@shared_task(
+    name="audit.verify",
+    soft_time_limit=VERIFICATION_TIME_LIMIT,
+    time_limit=VERIFICATION_TIME_LIMIT + 60,
+)
 def verify(_request: int | None = None) -> None:
     """Verify the whole log and reconcile it with the tables."""
-    with coming_from(Origin("worker")):
-        verify_and_tell()
+    with use_origin(Origin("worker")):
+        run_log_verification()

@@ -4,9 +4,9 @@ from django.db import transaction
 
 from audit.audit_events import AuditEvent
 from audit.errors import NotRecordable
-from audit.record import Actor, Receipt, record
-from audit.the_log import TheLog
-from audit.tlog.errors import Malformed
+from audit.recording.log_subject import AuditLogSubject
+from audit.recording.record import Actor, Receipt, record
+from audit.tlog.errors import MalformedDocument
 from audit.tlog.keys import VerifierKey
 
 
@@ -20,12 +20,12 @@ def announce_key(vkey: str, *, by: Actor) -> Receipt:
         NotRecordable: The verifier key is invalid.
     """
     try:
-        key = VerifierKey.of(vkey)
-    except Malformed as error:
+        key = VerifierKey.parse(vkey)
+    except MalformedDocument as error:
         raise NotRecordable(f"Invalid verifier key: {error}") from error
     return record(
         AuditEvent.KEY_ROTATED,
-        subject=TheLog(),
+        subject=AuditLogSubject(),
         by=by,
         vkey=str(key),
         name=key.name,

@@ -12,38 +12,40 @@ from django.utils import timezone
 from audit.anchors.tokens import (
     QUERY_TYPE,
     RFC_3161,
-    AnchorInvalid,
-    Stamp,
-    StampVerifier,
-    request_for,
+    InvalidTimestamp,
+    TimestampVerifier,
+    TrustedTimestamp,
+    build_timestamp_request,
 )
 from audit.audit_events import AuditEvent
+from audit.entries.timestamps import format_utc
 from audit.models import Anchor, Checkpoint, Tree
-from audit.outgoing import post
-from audit.record import record
-from audit.the_log import TheLog, the_watcher
-from audit.times import in_utc
+from audit.recording.log_subject import AuditLogSubject, get_system_actor
+from audit.recording.record import record
 from audit.tlog.notes import Note
-from audit.witness.cosigning import newest_checkpoint
+from audit.witness.cosigning import get_latest_checkpoint
+from common.http.guard import post
 
-EVERY: Final = timedelta(hours=24)
-_OK: Final = 200
-_ADD: Final = """
+ANCHOR_INTERVAL: Final = timedelta(hours=24)
+_HTTP_OK: Final = 200
+_INSERT_ANCHOR_SQL: Final = """
 INSERT INTO audit_anchor (checkpoint_id, kind, authority, token) VALUES (%s, %s, %s, %s)
 """
 
 
-def checkpoint_to_anchor(tree: Tree) -> Checkpoint | None:
+def get_checkpoint_to_anchor(tree: Tree) -> Checkpoint | None:
     """Return the latest checkpoint, or None if it needs no timestamp yet."""
-    checkpoint = newest_checkpoint(tree)
+    checkpoint = get_latest_checkpoint(tree)
     last = Anchor.objects.filter(checkpoint__origin=tree.origin).order_by("-pk").first()
     if checkpoint is None or last is None:
         return checkpoint
-    is_due = timezone.now() - last.made_at >= EVERY and last.checkpoint_id != checkpoint.pk
+    is_due = (
+        timezone.now() - last.made_at >= ANCHOR_INTERVAL and last.checkpoint_id != checkpoint.pk
+    )
     return checkpoint if is_due else None
 
 
-def anchor(checkpoint: Checkpoint, *, signer_url: str) -> Stamp:
+def anchor_checkpoint(checkpoint: Checkpoint, *, signer_url: str) -> TrustedTimestamp:
     """Request, verify and store a timestamp for a checkpoint.
 
     Args:
@@ -55,23 +57,25 @@ def anchor(checkpoint: Checkpoint, *, signer_url: str) -> Stamp:
         OutgoingError: The authority is unavailable or its URL is not allowed.
         psycopg.Error: The timestamp could not be stored.
     """
-    data = Note.of(checkpoint.note.encode()).text.encode()
-    verifier = StampVerifier.of_file(Path(settings.TIMESTAMP_ROOTS_FILE))
-    request = request_for(data)
+    data = Note.parse(checkpoint.note.encode()).text.encode()
+    verifier = TimestampVerifier.from_file(Path(settings.TIMESTAMP_ROOTS_FILE))
+    request = build_timestamp_request(data)
     headers = {"content-type": QUERY_TYPE, "user-agent": "Gatehouse"}
     response = post(settings.TIMESTAMP_URL, request.as_bytes(), headers)
-    if response.status != _OK:
-        raise AnchorInvalid(f"The timestamp authority returned HTTP {response.status}.")
+    if response.status != _HTTP_OK:
+        raise InvalidTimestamp(f"The timestamp authority returned HTTP {response.status}.")
     stamp = verifier.verify(response.content, data, request=request)
     with psycopg.connect(signer_url, connect_timeout=5) as signer:
-        signer.execute(_ADD, [checkpoint.pk, RFC_3161, stamp.authority, response.content])
+        signer.execute(
+            _INSERT_ANCHOR_SQL, [checkpoint.pk, RFC_3161, stamp.authority, response.content]
+        )
     with transaction.atomic():
         record(
             AuditEvent.ANCHORED,
-            subject=TheLog(),
-            by=the_watcher(),
+            subject=AuditLogSubject(),
+            by=get_system_actor(),
             authority=stamp.authority or settings.TIMESTAMP_URL,
             size=checkpoint.size,
-            time=in_utc(stamp.time),
+            time=format_utc(stamp.time),
         )
     return stamp

@@ -21,24 +21,24 @@ RFC_3161: Final = "rfc3161"
 QUERY_TYPE: Final = "application/timestamp-query"
 
 
-class AnchorInvalid(Exception):
+class InvalidTimestamp(Exception):
     """A timestamp cannot be parsed or verified."""
 
 
 @dataclass(frozen=True)
-class Stamp:
+class TrustedTimestamp:
     """The time (UTC) and issuing authority of a timestamp."""
 
     time: datetime
     authority: str
 
 
-def request_for(data: bytes) -> TimeStampRequest:
+def build_timestamp_request(data: bytes) -> TimeStampRequest:
     """Build a request for the data's SHA-256 hash, with a nonce, that also requests the certificate."""
     return TimestampRequestBuilder().data(data).hash_algorithm(HashAlgorithm.SHA256).build()
 
 
-def stamp_in(response: bytes, data: bytes) -> Stamp:
+def parse_timestamp_response(response: bytes, data: bytes) -> TrustedTimestamp:
     """Parse a timestamp response without verifying its signature.
 
     Args:
@@ -52,13 +52,13 @@ def stamp_in(response: bytes, data: bytes) -> Stamp:
         info = decode_timestamp_response(response).tst_info
         imprint = info.message_imprint.message
     except ValueError as error:
-        raise AnchorInvalid(f"Cannot parse the timestamp: {error}.") from error
+        raise InvalidTimestamp(f"Cannot parse the timestamp: {error}.") from error
     if imprint != hashlib.sha256(data).digest():
-        raise AnchorInvalid("The timestamp covers different data.")
-    return Stamp(info.gen_time.astimezone(UTC), _name_of(info.name))
+        raise InvalidTimestamp("The timestamp covers different data.")
+    return TrustedTimestamp(info.gen_time.astimezone(UTC), _format_authority_name(info.name))
 
 
-class StampVerifier:
+class TimestampVerifier:
     """Verifies timestamps against trusted root certificates."""
 
     def __init__(self, roots: Sequence[Certificate]) -> None:
@@ -68,11 +68,11 @@ class StampVerifier:
             InvalidTimestamp: No certificates were given.
         """
         if not roots:
-            raise AnchorInvalid("No trusted root certificates are configured for timestamps.")
+            raise InvalidTimestamp("No trusted root certificates are configured for timestamps.")
         self._roots = list(roots)
 
     @classmethod
-    def of_file(cls, file: Path) -> "StampVerifier":
+    def from_file(cls, file: Path) -> "TimestampVerifier":
         """Load the root certificates from a PEM file.
 
         Raises:
@@ -81,11 +81,11 @@ class StampVerifier:
         try:
             return cls(load_pem_x509_certificates(file.read_bytes()))
         except (OSError, ValueError) as error:
-            raise AnchorInvalid(f"Cannot load certificates from {file}: {error}") from error
+            raise InvalidTimestamp(f"Cannot load certificates from {file}: {error}") from error
 
     def verify(
         self, response: bytes, data: bytes, *, request: TimeStampRequest | None = None
-    ) -> Stamp:
+    ) -> TrustedTimestamp:
         """Verify a timestamp response and return its time and authority.
 
         Args:
@@ -105,10 +105,12 @@ class StampVerifier:
             builder.build().verify_message(decoded, data)
             info = decoded.tst_info
         except (VerificationError, ValueError) as error:
-            raise AnchorInvalid(f"The timestamp is invalid: {error}.") from error
-        return Stamp(info.gen_time.astimezone(UTC), _name_of(decoded.tst_info.name))
+            raise InvalidTimestamp(f"The timestamp is invalid: {error}.") from error
+        return TrustedTimestamp(
+            info.gen_time.astimezone(UTC), _format_authority_name(decoded.tst_info.name)
+        )
 
 
-def _name_of(name: object) -> str:
+def _format_authority_name(name: object) -> str:
     rfc4514 = getattr(getattr(name, "value", None), "rfc4514_string", None)
     return str(rfc4514()) if callable(rfc4514) else ""

@@ -6,16 +6,16 @@ from typing import Any
 
 import orjson
 
-from audit.doctor.finding import Finding, judge, rows, value
+from audit.doctor.results import DoctorResult, build_result, fetch_rows, fetch_value
+from audit.entries.timestamps import format_utc
 from audit.models import Event
-from audit.times import in_utc
 from common.canonical import canonical_event_bytes
 
-NEWEST = 1000
+RECENT_ENTRY_COUNT = 1000
 """The number of recent entries to check. Full verification checks all of them."""
 
 # A single query sees a consistent snapshot during concurrent writes.
-_GAPS = """
+_STREAM_GAPS_SQL = """
 SELECT coalesce(e.stream, s.stream), coalesce(e.events, 0), coalesce(e.newest, 0), coalesce(s.last_seq, 0)
 FROM (
     SELECT stream, count(*) AS events, max(stream_seq) AS newest, min(stream_seq) AS oldest
@@ -24,7 +24,7 @@ FROM (
 WHERE e.events IS DISTINCT FROM s.last_seq OR e.newest IS DISTINCT FROM s.last_seq OR e.oldest <> 1
 ORDER BY 1 LIMIT 10
 """
-_QUEUE = """
+_QUEUE_COUNTS_SQL = """
 SELECT (SELECT count(*) FROM audit_event), (SELECT count(*) FROM audit_pending),
        (SELECT count(*) FROM audit_leaf),
        (SELECT count(*) FROM audit_refusedentry),
@@ -34,19 +34,21 @@ SELECT (SELECT count(*) FROM audit_event), (SELECT count(*) FROM audit_pending),
 """
 
 
-def check_streams() -> Finding:
+def check_streams() -> DoctorResult:
     """Check that each stream's events are numbered consecutively from 1 to its counter."""
     problems = [
         f"Stream {stream} has {events} events numbered up to {newest}, but its counter is {counter}."
-        for stream, events, newest, counter in rows(_GAPS)
+        for stream, events, newest, counter in fetch_rows(_STREAM_GAPS_SQL)
     ]
-    streams = value("SELECT count(*) FROM audit_stream")
-    return judge("streams", problems, good=f"All {streams} streams are numbered without gaps.")
+    streams = fetch_value("SELECT count(*) FROM audit_stream")
+    return build_result(
+        "streams", problems, success_message=f"All {streams} streams are numbered without gaps."
+    )
 
 
-def check_queue() -> Finding:
+def check_queue() -> DoctorResult:
     """Check that the tree, the queue and the rejected entries account for every event once."""
-    ((events, pending, leaves, rejected, orphaned, duplicates),) = rows(_QUEUE)
+    ((events, pending, leaves, rejected, orphaned, duplicates),) = fetch_rows(_QUEUE_COUNTS_SQL)
     problems = []
     if orphaned:
         problems.append(f"{orphaned} queue items refer to missing events.")
@@ -60,24 +62,24 @@ def check_queue() -> Finding:
             f"and {waiting} queued."
         )
     success_message = f"{events} events: {leaves} in the tree{rejected_text} and {pending} queued."
-    return judge("queue", problems, good=success_message)
+    return build_result("queue", problems, success_message=success_message)
 
 
-def check_entries() -> Finding:
+def check_entries() -> DoctorResult:
     """Check that recent entries match their leaf hashes and columns."""
-    newest = Event.objects.order_by("-pk")[:NEWEST]
+    newest = Event.objects.order_by("-pk")[:RECENT_ENTRY_COUNT]
     problems = [
         f"Event {event.pk} ({event.stream}#{event.stream_seq}): {error}"
         for event in newest
-        for error in _wrong_in(event)
+        for error in _find_entry_errors(event)
     ]
     success_message = (
         f"The latest {len(newest)} entries are canonical and match their leaf hashes and rows."
     )
-    return judge("entries", problems[:10], good=success_message)
+    return build_result("entries", problems[:10], success_message=success_message)
 
 
-def _wrong_in(event: Event) -> Iterator[str]:
+def _find_entry_errors(event: Event) -> Iterator[str]:
     entry = bytes(event.entry)
     if hashlib.sha256(b"\x00" + entry).digest() != bytes(event.leaf_hash):
         yield "the entry does not match its leaf hash."
@@ -89,13 +91,13 @@ def _wrong_in(event: Event) -> Iterator[str]:
         return
     if not is_canonical:
         yield "the entry is not canonical JSON."
-    if parsed != _as_in_the_row(event):
+    if parsed != _build_entry_from_columns(event):
         yield "the columns do not match the entry."
 
 
-def _as_in_the_row(event: Event) -> dict[str, Any]:
+def _build_entry_from_columns(event: Event) -> dict[str, Any]:
     return {
-        "at": in_utc(event.recorded_at),
+        "at": format_utc(event.recorded_at),
         "body": event.facts,
         "db": event.db_user,
         "id": str(event.uid),

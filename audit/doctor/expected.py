@@ -50,7 +50,7 @@ TRIGGERS = {
 
 # Tables whose changes require an event in the same transaction. Listed by name because the audit
 # app cannot import their apps.
-WATCHED = (
+AUDITED_TABLES = (
     "audit_deadletter",
     "audit_destination",
     "audit_erasure",
@@ -124,5 +124,5 @@ PRIVILEGES: dict[str, dict[str, set[str]]] = {
         "audit_halt": {"SELECT", "INSERT"},
     },
 }
-COLUMNS_OF_AN_EVENT = {"stream", "body"}
+WRITABLE_EVENT_COLUMNS = {"stream", "body"}
 """The event columns that the application writes. A trigger fills in the rest."""

@@ -8,7 +8,7 @@ from typing import Final
 
 from audit.fallbacks.port import NotKept
 
-SECONDS: Final = 60
+TIMEOUT_SECONDS: Final = 60
 
 
 def commit_checkpoint(working_copy: Path, origin: str, size: int, note: bytes) -> bool:
@@ -30,16 +30,16 @@ def commit_checkpoint(working_copy: Path, origin: str, size: int, note: bytes) -
         file.write_bytes(note)
     except OSError as error:
         raise NotKept(f"Cannot write {file}: {error.strerror}.") from error
-    _git(working_copy, "add", "--", str(file.relative_to(working_copy)))
-    is_new = bool(_git(working_copy, "diff", "--cached", "--name-only"))
+    _run_git(working_copy, "add", "--", str(file.relative_to(working_copy)))
+    is_new = bool(_run_git(working_copy, "diff", "--cached", "--name-only"))
     if is_new:
-        _git(working_copy, "commit", "--quiet", "--message", f"{origin}: {size} entries")
-    if _git(working_copy, "remote"):
-        _git(working_copy, "push", "--quiet", "origin", "HEAD")
+        _run_git(working_copy, "commit", "--quiet", "--message", f"{origin}: {size} entries")
+    if _run_git(working_copy, "remote"):
+        _run_git(working_copy, "push", "--quiet", "origin", "HEAD")
     return is_new
 
 
-def _git(working_copy: Path, *arguments: str) -> str:
+def _run_git(working_copy: Path, *arguments: str) -> str:
     identity = {
         "GIT_AUTHOR_NAME": "Gatehouse",
         "GIT_AUTHOR_EMAIL": "gatehouse@localhost",
@@ -55,7 +55,7 @@ def _git(working_copy: Path, *arguments: str) -> str:
             env={**os.environ, **identity},
             capture_output=True,
             text=True,
-            timeout=SECONDS,
+            timeout=TIMEOUT_SECONDS,
             check=False,
         )
     except (OSError, subprocess.TimeoutExpired) as error:

@@ -20,15 +20,17 @@ from django.conf import settings
 from django.utils import timezone
 
 from audit.fallbacks.port import NotKept
-from audit.fallbacks.s3 import connect, credentials_from
-from audit.outgoing import OutgoingError
+from audit.fallbacks.s3 import create_s3_client, read_s3_credentials
+from common.http.guard import OutgoingError
 
 COMPLIANCE: Final = "COMPLIANCE"
 GOVERNANCE: Final = "GOVERNANCE"
-_PLACE: Final = re.compile(r"s3://([a-z0-9][a-z0-9.-]{1,61}[a-z0-9])(?:/([A-Za-z0-9._/-]*))?")
-_IMPRECISION: Final = timedelta(seconds=1)
+_S3_URL_PATTERN: Final = re.compile(
+    r"s3://([a-z0-9][a-z0-9.-]{1,61}[a-z0-9])(?:/([A-Za-z0-9._/-]*))?"
+)
+_RETENTION_TOLERANCE: Final = timedelta(seconds=1)
 """S3 returns retention dates in whole seconds."""
-_LONGEST_SAID: Final = 300
+_MAX_ERROR_LENGTH: Final = 300
 
 
 @dataclass(frozen=True)
@@ -47,7 +49,7 @@ class LockedBucket:
         Raises:
             NotKept: The URL or a setting is invalid, or credentials are missing.
         """
-        match = _PLACE.fullmatch(place)
+        match = _S3_URL_PATTERN.fullmatch(place)
         if match is None:
             raise NotKept(
                 f"CHECKPOINT_STORE_PLACE must have the form s3://bucket/prefix, not {place!r}."
@@ -57,10 +59,10 @@ class LockedBucket:
         self._mode = settings.CHECKPOINT_S3_LOCK_MODE
         self._retention = timedelta(days=settings.CHECKPOINT_S3_LOCK_DAYS)
         endpoint = settings.CHECKPOINT_S3_ENDPOINT
-        self._where = f"The bucket {self._bucket} at {urlsplit(endpoint).netloc or 'AWS'}"
-        credentials = credentials_from(settings.CHECKPOINT_S3_CREDENTIALS_FILE)
-        with self._errors_as_sentences():
-            self._client = connect(
+        self._label = f"The bucket {self._bucket} at {urlsplit(endpoint).netloc or 'AWS'}"
+        credentials = read_s3_credentials(settings.CHECKPOINT_S3_CREDENTIALS_FILE)
+        with self._translate_errors():
+            self._client = create_s3_client(
                 endpoint=endpoint,
                 region=settings.CHECKPOINT_S3_REGION,
                 credentials=credentials,
@@ -74,34 +76,37 @@ class LockedBucket:
             NotKept: The request failed, Object Lock is off, or the object differs or is not locked.
         """
         key = f"{self._prefix}{name}"
-        with self._errors_as_sentences():
-            self._ensure_locks()
-            stored = self._stored(key)
+        with self._translate_errors():
+            self._check_object_lock()
+            stored = self._get_object(key)
             until = timezone.now()
             if stored is None:
                 until += self._retention
                 self._create(key, content, until)
-                stored = self._stored(key)
-        self._ensure_kept(key, stored, content, until)
+                stored = self._get_object(key)
+        self._check_stored(key, stored, content, until)
 
-    def _ensure_locks(self) -> None:
+    def _check_object_lock(self) -> None:
         try:
             config = self._client.get_object_lock_configuration(Bucket=self._bucket)
         except ClientError as error:
-            if _code(error) != "ObjectLockConfigurationNotFoundError":
+            if _get_error_code(error) != "ObjectLockConfigurationNotFoundError":
                 raise
             config = {}
         if config.get("ObjectLockConfiguration", {}).get("ObjectLockEnabled") != "Enabled":
             raise NotKept(
-                f"{self._where} does not have Object Lock enabled, so checkpoints could be "
+                f"{self._label} does not have Object Lock enabled, so checkpoints could be "
                 "replaced. Use a bucket created with Object Lock."
             )
 
-    def _stored(self, key: str) -> _StoredObject | None:
+    def _get_object(self, key: str) -> _StoredObject | None:
         try:
             response = self._client.get_object(Bucket=self._bucket, Key=key)
         except ClientError as error:
-            if _status(error) == HTTPStatus.NOT_FOUND and _code(error) != "NoSuchBucket":
+            if (
+                _get_http_status(error) == HTTPStatus.NOT_FOUND
+                and _get_error_code(error) != "NoSuchBucket"
+            ):
                 return None
             raise
         return _StoredObject(
@@ -128,7 +133,7 @@ class LockedBucket:
         try:
             self._client.put_object(**params, IfNoneMatch="*")
         except ClientError as error:
-            status = _status(error)
+            status = _get_http_status(error)
             if status == HTTPStatus.NOT_IMPLEMENTED:
                 # The store has no conditional writes. A locked version survives later writes
                 # anyway.
@@ -136,43 +141,46 @@ class LockedBucket:
             elif status not in {HTTPStatus.PRECONDITION_FAILED, HTTPStatus.CONFLICT}:
                 raise
 
-    def _ensure_kept(
+    def _check_stored(
         self, key: str, stored: _StoredObject | None, content: bytes, until: datetime
     ) -> None:
         if stored is None:
-            raise NotKept(f"{self._where} does not contain {key} although the upload succeeded.")
+            raise NotKept(f"{self._label} does not contain {key} although the upload succeeded.")
         if stored.content != content:
-            raise NotKept(f"{self._where} contains a different checkpoint of the same size: {key}.")
+            raise NotKept(f"{self._label} contains a different checkpoint of the same size: {key}.")
         if (
             stored.mode not in {self._mode, COMPLIANCE}
             or stored.until is None
-            or stored.until < until - _IMPRECISION
+            or stored.until < until - _RETENTION_TOLERANCE
         ):
             raise NotKept(
-                f"{self._where} does not report {key} as locked in {self._mode} mode until "
+                f"{self._label} does not report {key} as locked in {self._mode} mode until "
                 f"{until:%Y-%m-%d}. Check that the account has the s3:GetObjectRetention "
                 "permission."
             )
 
     @contextmanager
-    def _errors_as_sentences(self) -> Iterator[None]:
+    def _translate_errors(self) -> Iterator[None]:
         """Convert S3 and network errors to ``NotKept``."""
         try:
             yield
         except ClientError as error:
-            raise NotKept(self._refusal(error)) from error
+            raise NotKept(self._format_client_error(error)) from error
         except OutgoingError as error:
-            raise NotKept(error.sentence) from error
+            raise NotKept(error.message) from error
         except (BotoCoreError, ValueError) as error:
-            raise NotKept(f"{self._where}: {error}"[:_LONGEST_SAID]) from error
+            raise NotKept(f"{self._label}: {error}"[:_MAX_ERROR_LENGTH]) from error
 
-    def _refusal(self, error: ClientError) -> str:
-        code, message = _code(error), str(error.response.get("Error", {}).get("Message", ""))
-        explanation = _MEANT.get(code, "returned an error")
-        return f"{self._where} {explanation} ({_status(error)} {code}: {message[:_LONGEST_SAID]})."
+    def _format_client_error(self, error: ClientError) -> str:
+        code, message = (
+            _get_error_code(error),
+            str(error.response.get("Error", {}).get("Message", "")),
+        )
+        explanation = _ERROR_EXPLANATIONS.get(code, "returned an error")
+        return f"{self._label} {explanation} ({_get_http_status(error)} {code}: {message[:_MAX_ERROR_LENGTH]})."
 
 
-_MEANT: Final = {
+_ERROR_EXPLANATIONS: Final = {
     "NoSuchBucket": "does not exist",
     "AccessDenied": "denied access to this account",
     "InvalidAccessKeyId": "does not recognize the access key in CHECKPOINT_S3_CREDENTIALS_FILE",
@@ -182,9 +190,9 @@ _MEANT: Final = {
 }
 
 
-def _code(error: ClientError) -> str:
+def _get_error_code(error: ClientError) -> str:
     return str(error.response.get("Error", {}).get("Code", ""))
 
 
-def _status(error: ClientError) -> Any:
+def _get_http_status(error: ClientError) -> Any:
     return error.response.get("ResponseMetadata", {}).get("HTTPStatusCode")

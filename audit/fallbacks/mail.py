@@ -8,7 +8,7 @@ from django.core.mail import EmailMessage
 from audit.fallbacks.port import NotKept
 from audit.tlog.checkpoints import Checkpoint
 
-_ABOUT = """\
+_BODY_TEMPLATE = """\
 This is the newest signed checkpoint of the audit log {origin}: {size} entries.
 
 Keep this message. You can use it to prove that the log was later truncated, restored or
@@ -27,7 +27,7 @@ def mail_checkpoint(to: Sequence[str], checkpoint: Checkpoint, note: bytes) -> N
     """
     message = EmailMessage(
         subject=f"Checkpoint of {checkpoint.origin}: {checkpoint.size} entries",
-        body=_ABOUT.format(origin=checkpoint.origin, size=checkpoint.size) + note.decode(),
+        body=_BODY_TEMPLATE.format(origin=checkpoint.origin, size=checkpoint.size) + note.decode(),
         to=list(to),
     )
     message.attach(f"checkpoint-{checkpoint.size}.txt", note, "application/octet-stream")

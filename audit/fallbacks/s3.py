@@ -1,4 +1,4 @@
-"""S3 client whose requests are signed by botocore and sent through ``audit.outgoing``.
+"""S3 client whose requests are signed by botocore and sent through ``common.http.guard``.
 
 botocore handles signing, error parsing and retries. On its own it would also resolve hosts, use
 proxies from the environment and search for credentials. This client connects only to validated
@@ -17,9 +17,9 @@ from botocore.config import Config
 from botocore.exceptions import HTTPClientError
 
 from audit.fallbacks.port import NotKept
-from audit.outgoing import OutgoingUnavailable, send
+from common.http.guard import OutgoingUnavailable, send
 
-TRIES: Final = 3
+MAX_ATTEMPTS: Final = 3
 """Attempts per request before the store is considered unavailable."""
 _SECTION: Final = "default"
 _KEY_ID: Final = "aws_access_key_id"
@@ -27,7 +27,7 @@ _SECRET: Final = "aws_secret_access_key"  # noqa: S105 -- a configuration key, n
 _SESSION: Final = "aws_session_token"
 
 
-class StoreSilent(HTTPClientError):  # type: ignore[misc]  # botocore has no types
+class StoreUnavailable(HTTPClientError):  # type: ignore[misc]  # botocore has no types
     """The store did not respond. botocore retries any ``HTTPClientError``."""
 
     fmt = "{sentence}"
@@ -41,8 +41,13 @@ class Credentials(NamedTuple):
     session: str | None
 
 
-def connect(
-    *, endpoint: str, region: str, credentials: Credentials, ca_file: str = "", tries: int = TRIES
+def create_s3_client(
+    *,
+    endpoint: str,
+    region: str,
+    credentials: Credentials,
+    ca_file: str = "",
+    max_attempts: int = MAX_ATTEMPTS,
 ) -> Any:
     """Return a botocore client whose requests go through the SSRF guard.
 
@@ -71,7 +76,7 @@ def connect(
             signature_version="s3v4",
             user_agent="Gatehouse",
             ignore_configured_endpoint_urls=True,
-            retries={"mode": "standard", "total_max_attempts": tries},
+            retries={"mode": "standard", "total_max_attempts": max_attempts},
             # Stores other than AWS rarely have a host name per bucket.
             s3={"addressing_style": "path" if endpoint else "auto"},
             # Gatehouse sends and compares its own checksums. Older stores reject the newer
@@ -82,13 +87,13 @@ def connect(
     )
 
     def carry(request: AWSPreparedRequest, **_: Any) -> AWSResponse:
-        return _carry(request, ca_file)
+        return _send_request(request, ca_file)
 
     client.meta.events.register("before-send.s3", carry)
     return client
 
 
-def credentials_from(file: str) -> Credentials:
+def read_s3_credentials(file: str) -> Credentials:
     """Read the ``[default]`` profile of an AWS credentials file.
 
     The file is read for each checkpoint, so rotating credentials needs no restart.
@@ -115,7 +120,7 @@ def credentials_from(file: str) -> Credentials:
         ) from None
 
 
-class _Raw(BytesIO):
+class _RawBody(BytesIO):
     """A response body with the interface that botocore expects."""
 
     def stream(self, **_: Any) -> list[bytes]:
@@ -123,7 +128,7 @@ class _Raw(BytesIO):
         return [self.read()]
 
 
-def _carry(request: AWSPreparedRequest, ca_file: str) -> AWSResponse:
+def _send_request(request: AWSPreparedRequest, ca_file: str) -> AWSResponse:
     headers = {
         name: value.decode("latin-1") if isinstance(value, bytes) else value
         for name, value in request.headers.items()
@@ -133,5 +138,5 @@ def _carry(request: AWSPreparedRequest, ca_file: str) -> AWSResponse:
     try:
         response = send(request.method, request.url, content, headers, ca_file=ca_file)
     except OutgoingUnavailable as error:
-        raise StoreSilent(sentence=error.sentence) from error
-    return AWSResponse(request.url, response.status, response.headers, _Raw(response.content))
+        raise StoreUnavailable(sentence=error.message) from error
+    return AWSResponse(request.url, response.status, response.headers, _RawBody(response.content))

@@ -7,11 +7,11 @@ from typing import Any, Final
 
 import orjson
 
-from audit.prepared import prepared
 from audit.privacy.sealing import unseal
-from audit.privacy.wrapping import Key, unwrap
+from audit.privacy.wrapping import DataKey, unwrap_key
+from common.db.prepared import run_prepared
 
-DISCLOSED: Final = """
+DISCLOSURES_SQL: Final = """
 WITH kept AS (
     SELECT event_id, sealed FROM audit_disclosure WHERE event_id = ANY(%(ids)s::bigint[])
 )
@@ -24,29 +24,29 @@ WHERE k.wrapped IS NOT NULL AND k.subject IN (
 """
 """Selects disclosures and their keys in one snapshot, so that a destroyed key is never used."""
 
-Disclosed = Mapping[str, Mapping[str, str]]
+DisclosedValues = Mapping[str, Mapping[str, str]]
 
 
-def disclosed(event_ids: Collection[int]) -> dict[int, dict[str, str]]:
+def get_disclosed_values(event_ids: Collection[int]) -> dict[int, dict[str, str]]:
     """Return the readable private values by event and field, in one query.
 
     Raises:
         WrongPrivacyKey: PRIVACY_KEY cannot decrypt a subject key.
     """
-    decrypted = opened_rows(prepared(DISCLOSED, {"ids": list(event_ids)}))
+    decrypted = decrypt_disclosure_rows(run_prepared(DISCLOSURES_SQL, {"ids": list(event_ids)}))
     return {
         event: {field: value for field, (_, value) in fields.items()}
         for event, fields in decrypted.items()
     }
 
 
-def opened_rows(rows: Iterable[Any]) -> dict[int, dict[str, tuple[str, str]]]:
+def decrypt_disclosure_rows(rows: Iterable[Any]) -> dict[int, dict[str, tuple[str, str]]]:
     """Decrypt ``DISCLOSURES_SQL`` rows into the Base64 salt and value, by event and field."""
     encrypted: dict[int, dict[str, dict[str, str]]] = {}
-    keys: dict[str, Key | None] = {}
+    keys: dict[str, DataKey | None] = {}
     for event, text, subject, wrapped in rows:
         if event is None:
-            keys[subject] = unwrap(subject, bytes(wrapped))
+            keys[subject] = unwrap_key(subject, bytes(wrapped))
         else:
             encrypted[event] = orjson.loads(text)
     decrypted: dict[int, dict[str, tuple[str, str]]] = defaultdict(dict)

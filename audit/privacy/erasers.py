@@ -4,12 +4,12 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Any, Protocol
 
-from audit.privacy.taking import Taken
+from audit.privacy.deletion import ErasedCommitment
 from common.plugins import load_app_modules
 
 
 @dataclass
-class Erased:
+class ErasureResult:
     """The data that one app erased.
 
     Attributes:
@@ -18,16 +18,16 @@ class Erased:
     """
 
     counts: dict[str, int] = field(default_factory=dict)
-    taken: list[Taken] = field(default_factory=list)
+    taken: list[ErasedCommitment] = field(default_factory=list)
 
 
 class Eraser(Protocol):
     """Runs in the erasure's transaction and sees the changes made by earlier erasers."""
 
-    def __call__(self, person: Any) -> Erased:
+    def __call__(self, person: Any) -> ErasureResult:
         """Erase this app's data about the user."""
 
 
-def erasers() -> Sequence[Eraser]:
+def load_erasers() -> Sequence[Eraser]:
     """Return the erasers in reverse app order, so that higher layers can still read names."""
     return [module.erase for module in reversed(load_app_modules("erasure"))]

@@ -12,8 +12,8 @@ class WrongPrivacyKey(RuntimeError):
     code = "wrong_privacy_key"
 
     def __init__(self) -> None:
-        self.sentence = (
+        self.message = (
             "Personal data was encrypted with a different PRIVACY_KEY. Restart Gatehouse with "
             "the previous key, which you can add after the new one in the same file."
         )
-        super().__init__(self.sentence)
+        super().__init__(self.message)

@@ -7,7 +7,7 @@ from django.db import connection
 
 from audit.privacy.models import HoldKind, LegalHold
 
-_TOUCHED: Final = """
+_SUBJECT_HOLDS_SQL: Final = """
 SELECT h.id FROM audit_legalhold h
 WHERE h.lifted_at IS NULL AND (
     (h.kind = 'subject' AND h.about = %(subject)s)
@@ -24,7 +24,7 @@ WHERE h.lifted_at IS NULL AND (
 ORDER BY h.id
 """
 
-KEPT_EVENTS: Final = """
+UNDER_LEGAL_HOLD_SQL: Final = """
 (
     EXISTS (SELECT FROM audit_legalhold h WHERE h.lifted_at IS NULL AND h.kind = 'project'
         AND h.about = e.project)
@@ -40,26 +40,26 @@ KEPT_EVENTS: Final = """
 """SQL condition that is true if event ``e`` with disclosure ``d`` is under a legal hold."""
 
 
-def keep_holds_as_they_are(*, alone: bool = False) -> None:
+def lock_legal_holds(*, exclusive: bool = False) -> None:
     """Prevent legal holds from being placed or removed until the transaction ends.
 
     Args:
         exclusive: Also exclude other transactions that take this lock.
     """
-    mode = "SHARE ROW EXCLUSIVE" if alone else "SHARE"
+    mode = "SHARE ROW EXCLUSIVE" if exclusive else "SHARE"
     with connection.cursor() as cursor:
         cursor.execute(f"LOCK TABLE audit_legalhold IN {mode} MODE")
 
 
-def holds_on(subject: str) -> list[LegalHold]:
+def get_legal_holds(subject: str) -> list[LegalHold]:
     """Return the legal holds on a user or on any project or change request that involves the user."""
     with connection.cursor() as cursor:
-        cursor.execute(_TOUCHED, {"subject": subject})
+        cursor.execute(_SUBJECT_HOLDS_SQL, {"subject": subject})
         hold_ids = [pk for (pk,) in cursor.fetchall()]
     return list(LegalHold.objects.filter(pk__in=hold_ids).order_by("pk"))
 
 
-def sentence_of(holds: Sequence[LegalHold]) -> str:
+def describe_legal_holds(holds: Sequence[LegalHold]) -> str:
     """Explain which legal holds block an erasure."""
     [first, *others] = holds
     more = f", and {len(others)} more" if others else ""
@@ -69,6 +69,6 @@ def sentence_of(holds: Sequence[LegalHold]) -> str:
     )
 
 
-def under_hold(kind: HoldKind) -> list[str]:
+def get_held_identifiers(kind: HoldKind) -> list[str]:
     """Return the identifiers of all objects of one kind that are under a legal hold."""
     return list(LegalHold.objects.filter(kind=kind, lifted_at=None).values_list("about", flat=True))

@@ -7,12 +7,12 @@ from typing import Any, Final
 
 from django.db import connection
 
-from audit.privacy.holds import KEPT_EVENTS
+from audit.privacy.holds import UNDER_LEGAL_HOLD_SQL
 from audit.privacy.retention import RetentionClass
 
 
 @dataclass(frozen=True)
-class Pruned:
+class PruneResult:
     """The result of one pruning batch.
 
     Attributes:
@@ -24,12 +24,12 @@ class Pruned:
     facts: Mapping[str, Any] = field(default_factory=dict)
 
 
-_FIELDS: Final = f"""
+_PRUNE_FIELDS_SQL: Final = f"""
 WITH found AS MATERIALIZED (
     SELECT d.event_id FROM audit_disclosure d JOIN audit_event e ON e.id = d.event_id
     WHERE e.recorded_at < %(before)s
         AND EXISTS (SELECT FROM jsonb_each(d.sealed) owner WHERE owner.value ?| %(fields)s)
-        AND NOT {KEPT_EVENTS}
+        AND NOT {UNDER_LEGAL_HOLD_SQL}
     ORDER BY d.event_id LIMIT %(most)s
 ), gone AS (
     DELETE FROM audit_disclosure d USING found f WHERE d.event_id = f.event_id
@@ -43,13 +43,14 @@ SELECT count(*), min(event_id), max(event_id) FROM gone
 """  # noqa: S608 -- built from constants only
 
 
-def prune_fields(retention_class: RetentionClass, before: datetime, limit: int) -> Pruned:
+def prune_fields(retention_class: RetentionClass, before: datetime, limit: int) -> PruneResult:
     """Delete the private values of a retention class. Their commitments stay in the entries."""
     with connection.cursor() as cursor:
         cursor.execute("SET LOCAL statement_timeout = '10min'")
         cursor.execute(
-            _FIELDS, {"before": before, "fields": list(retention_class.fields), "most": limit}
+            _PRUNE_FIELDS_SQL,
+            {"before": before, "fields": list(retention_class.fields), "most": limit},
         )
         count, first, last = cursor.fetchone()
     facts = {"fields": list(retention_class.fields), "first_event": first, "last_event": last}
-    return Pruned(count, facts if count else {})
+    return PruneResult(count, facts if count else {})

@@ -12,7 +12,7 @@ from typing import Final
 
 from audit.privacy.models import RetentionPeriod
 
-_FILE: Final = Path(__file__).parent / "retention.json"
+_DEFAULTS_FILE: Final = Path(__file__).parent / "retention.json"
 
 
 @dataclass(frozen=True)
@@ -38,18 +38,18 @@ class RetentionClass:
     @property
     def period(self) -> str:
         """The retention period as text."""
-        return in_words(self.days)
+        return format_retention_period(self.days)
 
 
-def in_words(days: int | None) -> str:
+def format_retention_period(days: int | None) -> str:
     """Format a retention period for display."""
     return "indefinite" if days is None else f"{days} days"
 
 
 @cache
-def preset_classes() -> Sequence[RetentionClass]:
+def get_default_retention_classes() -> Sequence[RetentionClass]:
     """Return the retention classes with their default periods."""
-    definitions = json.loads(_FILE.read_text(encoding="utf-8"))["classes"]
+    definitions = json.loads(_DEFAULTS_FILE.read_text(encoding="utf-8"))["classes"]
     return tuple(
         RetentionClass(
             **definition
@@ -59,10 +59,10 @@ def preset_classes() -> Sequence[RetentionClass]:
     )
 
 
-def retention_classes() -> list[RetentionClass]:
+def get_retention_classes() -> list[RetentionClass]:
     """Return the retention classes with their current periods, in one query."""
     overrides = {period.name: period.days for period in RetentionPeriod.objects.all()}
     return [
         replace(default, days=overrides.get(default.name, default.days))
-        for default in preset_classes()
+        for default in get_default_retention_classes()
     ]

@@ -15,16 +15,16 @@ from typing import Final
 import structlog
 from cryptography.exceptions import InvalidTag
 
-from audit.privacy.wrapping import Key
+from audit.privacy.wrapping import DataKey
 
-SALT: Final = 32
-_NONCE: Final = 12
-_BETWEEN: Final = " "
+SALT_BYTES: Final = 32
+_NONCE_BYTES: Final = 12
+_SUBJECT_SEPARATOR: Final = " "
 
 log = structlog.get_logger(__name__)
 
-Sealed = dict[str, dict[str, str]]
-Keys = Mapping[str, Key | None]
+EncryptedValues = dict[str, dict[str, str]]
+SubjectKeys = Mapping[str, DataKey | None]
 
 
 @dataclass(frozen=True, repr=False, slots=True)
@@ -37,56 +37,65 @@ class Private:
     subjects: tuple[str, ...]
 
 
-def seal(values: Sequence[Private], keys: Keys) -> Sealed:
+def seal(values: Sequence[Private], keys: SubjectKeys) -> EncryptedValues:
     """Encrypt values with their subjects' keys, omitting those of erased subjects."""
-    sealed: Sealed = {}
-    nonces = secrets.token_bytes(_NONCE * len(values))
+    sealed: EncryptedValues = {}
+    nonces = secrets.token_bytes(_NONCE_BYTES * len(values))
     for index, private in enumerate(values):
-        owner = _BETWEEN.join(private.subjects)
-        key = _key_of(owner, keys)
+        owner = _SUBJECT_SEPARATOR.join(private.subjects)
+        key = _get_owner_key(owner, keys)
         if key is None:
             continue
-        nonce = nonces[index * _NONCE : (index + 1) * _NONCE]
+        nonce = nonces[index * _NONCE_BYTES : (index + 1) * _NONCE_BYTES]
         plaintext = private.salt + private.value.encode()
-        ciphertext = key.cipher.encrypt(nonce, plaintext, _context(owner, private.field))
+        ciphertext = key.cipher.encrypt(
+            nonce, plaintext, _build_associated_data(owner, private.field)
+        )
         sealed.setdefault(owner, {})[private.field] = base64.b64encode(nonce + ciphertext).decode()
     return sealed
 
 
-def unseal(sealed: Mapping[str, Mapping[str, str]], keys: Keys) -> Iterator[Private]:
+def unseal(sealed: Mapping[str, Mapping[str, str]], keys: SubjectKeys) -> Iterator[Private]:
     """Yield the values that can still be decrypted."""
     for owner, fields in sealed.items():
-        key = _key_of(owner, keys)
+        key = _get_owner_key(owner, keys)
         if key is None:
             continue
         for field, text in fields.items():
             try:
                 raw = base64.b64decode(text)
-                plaintext = key.cipher.decrypt(raw[:_NONCE], raw[_NONCE:], _context(owner, field))
+                plaintext = key.cipher.decrypt(
+                    raw[:_NONCE_BYTES], raw[_NONCE_BYTES:], _build_associated_data(owner, field)
+                )
             except (InvalidTag, ValueError):
                 # The ciphertext was moved, modified or inserted directly. The value is lost, but
                 # the page must still render.
                 log.exception("disclosure_is_not_what_was_sealed", subjects=owner, field=field)
                 continue
-            yield Private(field, plaintext[:SALT], plaintext[SALT:].decode(), subjects_of(owner))
+            yield Private(
+                field,
+                plaintext[:SALT_BYTES],
+                plaintext[SALT_BYTES:].decode(),
+                split_subjects(owner),
+            )
 
 
-def subjects_of(owner: str) -> tuple[str, ...]:
+def split_subjects(owner: str) -> tuple[str, ...]:
     """Split an owner string into its subjects' pseudonyms."""
-    return tuple(owner.split(_BETWEEN))
+    return tuple(owner.split(_SUBJECT_SEPARATOR))
 
 
-def _key_of(owner: str, keys: Keys) -> Key | None:
-    if _BETWEEN not in owner:
+def _get_owner_key(owner: str, keys: SubjectKeys) -> DataKey | None:
+    if _SUBJECT_SEPARATOR not in owner:
         return keys.get(owner)
     joint = hashlib.sha256(b"gatehouse joint key")
-    for subject in subjects_of(owner):
+    for subject in split_subjects(owner):
         part = keys.get(subject)
         if part is None:
             return None
         joint.update(part.raw)
-    return Key(joint.digest())
+    return DataKey(joint.digest())
 
 
-def _context(owner: str, field: str) -> bytes:
+def _build_associated_data(owner: str, field: str) -> bytes:
     return f"gatehouse disclosure v1\x00{owner}\x00{field}".encode()

@@ -21,7 +21,7 @@ class ErasureState(TextChoices):
     WITHDRAWN = "withdrawn", "Withdrawn"
 
 
-class ErasureVerb(StrEnum):
+class ErasureTransition(StrEnum):
     """The transitions between erasure states."""
 
     CONFIRM = "confirm"
@@ -30,15 +30,15 @@ class ErasureVerb(StrEnum):
     WITHDRAW = "withdraw"
 
 
-TRANSITIONS: dict[tuple[ErasureState, ErasureVerb], ErasureState] = {
-    (ErasureState.REQUESTED, ErasureVerb.CONFIRM): ErasureState.CONFIRMED,
-    (ErasureState.REQUESTED, ErasureVerb.WITHDRAW): ErasureState.WITHDRAWN,
-    (ErasureState.CONFIRMED, ErasureVerb.WITHDRAW): ErasureState.WITHDRAWN,
-    (ErasureState.CONFIRMED, ErasureVerb.ERASE): ErasureState.ERASED,
-    (ErasureState.ERASED, ErasureVerb.PROVE): ErasureState.PROVEN,
+TRANSITIONS: dict[tuple[ErasureState, ErasureTransition], ErasureState] = {
+    (ErasureState.REQUESTED, ErasureTransition.CONFIRM): ErasureState.CONFIRMED,
+    (ErasureState.REQUESTED, ErasureTransition.WITHDRAW): ErasureState.WITHDRAWN,
+    (ErasureState.CONFIRMED, ErasureTransition.WITHDRAW): ErasureState.WITHDRAWN,
+    (ErasureState.CONFIRMED, ErasureTransition.ERASE): ErasureState.ERASED,
+    (ErasureState.ERASED, ErasureTransition.PROVE): ErasureState.PROVEN,
 }
 
 
-def next_state(state: str, transition: ErasureVerb) -> ErasureState | None:
+def next_state(state: str, transition: ErasureTransition) -> ErasureState | None:
     """Return the state after a transition, or None if the transition is not allowed."""
     return TRANSITIONS.get((ErasureState(state), transition))

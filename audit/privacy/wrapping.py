@@ -22,15 +22,15 @@ from django.core.exceptions import ImproperlyConfigured
 
 from audit.privacy.errors import WrongPrivacyKey
 
-KEY: Final = 32
+KEY_BYTES: Final = 32
 
-_ID: Final = 4
-_NONCE: Final = 12
-_SHORTEST: Final = 32
+_ID_BYTES: Final = 4
+_NONCE_BYTES: Final = 12
+_MIN_SECRET_LENGTH: Final = 32
 
 
 @dataclass(frozen=True, repr=False)
-class _Wrapper:
+class _WrappingKey:
     id: bytes
     cipher: AESGCM
 
@@ -38,7 +38,7 @@ class _Wrapper:
         return f"<wrapping key {self.id.hex()}>"
 
 
-class Key:
+class DataKey:
     """A subject's key, hidden from ``repr``.
 
     Attributes:
@@ -56,51 +56,58 @@ class Key:
         return "<subject key>"
 
 
-def new_wrapped_key(subject: str) -> tuple[Key, bytes]:
+def new_wrapped_key(subject: str) -> tuple[DataKey, bytes]:
     """Generate a subject key and return it both plain and wrapped."""
-    key = Key(secrets.token_bytes(KEY))
-    return key, wrap(subject, key)
+    key = DataKey(secrets.token_bytes(KEY_BYTES))
+    return key, wrap_key(subject, key)
 
 
-def wrap(subject: str, key: Key) -> bytes:
+def wrap_key(subject: str, key: DataKey) -> bytes:
     """Encrypt a subject key for storage."""
-    wrapper = _wrappers(settings.PRIVACY_KEY)[0]
-    nonce = secrets.token_bytes(_NONCE)
+    wrapper = _get_wrapping_keys(settings.PRIVACY_KEY)[0]
+    nonce = secrets.token_bytes(_NONCE_BYTES)
     return wrapper.id + nonce + wrapper.cipher.encrypt(nonce, key.raw, subject.encode())
 
 
-def unwrap(subject: str, wrapped: bytes) -> Key:
+def unwrap_key(subject: str, wrapped: bytes) -> DataKey:
     """Decrypt a stored subject key.
 
     Raises:
         WrongPrivacyKey: No configured secret decrypts the key.
     """
-    for wrapper in _wrappers(settings.PRIVACY_KEY):
-        if wrapper.id == wrapped[:_ID]:
-            nonce, ciphertext = wrapped[_ID : _ID + _NONCE], wrapped[_ID + _NONCE :]
+    for wrapper in _get_wrapping_keys(settings.PRIVACY_KEY):
+        if wrapper.id == wrapped[:_ID_BYTES]:
+            nonce, ciphertext = (
+                wrapped[_ID_BYTES : _ID_BYTES + _NONCE_BYTES],
+                wrapped[_ID_BYTES + _NONCE_BYTES :],
+            )
             try:
-                return Key(wrapper.cipher.decrypt(nonce, ciphertext, subject.encode()))
+                return DataKey(wrapper.cipher.decrypt(nonce, ciphertext, subject.encode()))
             except InvalidTag:
                 continue
     raise WrongPrivacyKey
 
 
-def is_current(wrapped: bytes) -> bool:
+def uses_current_secret(wrapped: bytes) -> bool:
     """Return whether the key was wrapped with the first secret."""
-    return wrapped[:_ID] == _wrappers(settings.PRIVACY_KEY)[0].id
+    return wrapped[:_ID_BYTES] == _get_wrapping_keys(settings.PRIVACY_KEY)[0].id
 
 
 @cache
-def _wrappers(secret: str) -> tuple[_Wrapper, ...]:
+def _get_wrapping_keys(secret: str) -> tuple[_WrappingKey, ...]:
     values = secret.split()
-    if not values or any(len(value) < _SHORTEST for value in values):
+    if not values or any(len(value) < _MIN_SECRET_LENGTH for value in values):
         raise ImproperlyConfigured(
-            f"Each secret in PRIVACY_KEY must have at least {_SHORTEST} random characters."
+            f"Each secret in PRIVACY_KEY must have at least {_MIN_SECRET_LENGTH} random characters."
         )
-    return tuple(_wrapper(value) for value in values)
+    return tuple(_derive_wrapping_key(value) for value in values)
 
 
-def _wrapper(secret: str) -> _Wrapper:
-    derive = HKDF(algorithm=SHA256(), length=KEY, salt=None, info=b"gatehouse subject keys v1")
+def _derive_wrapping_key(secret: str) -> _WrappingKey:
+    derive = HKDF(
+        algorithm=SHA256(), length=KEY_BYTES, salt=None, info=b"gatehouse subject keys v1"
+    )
     key = derive.derive(secret.encode())
-    return _Wrapper(hashlib.sha256(b"gatehouse wrapping key" + key).digest()[:_ID], AESGCM(key))
+    return _WrappingKey(
+        hashlib.sha256(b"gatehouse wrapping key" + key).digest()[:_ID_BYTES], AESGCM(key)
+    )

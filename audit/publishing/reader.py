@@ -3,9 +3,9 @@
 from dataclasses import dataclass
 from pathlib import Path
 
-from audit.publishing.places import CHECKPOINT
+from audit.publishing.paths import CHECKPOINT_FILE
 from audit.tlog.merkle import consistency_path, inclusion_path
-from audit.tlog.tiles import WIDTH, Tile, TileNodes
+from audit.tlog.tiles import TILE_WIDTH, Tile, TileNodes
 
 
 @dataclass(frozen=True)
@@ -20,9 +20,9 @@ class LogFiles:
         Raises:
             FileNotFoundError: Nothing is published.
         """
-        return (self.directory / CHECKPOINT).read_bytes()
+        return (self.directory / CHECKPOINT_FILE).read_bytes()
 
-    def exact(self, tile: Tile) -> bytes:
+    def read_exact(self, tile: Tile) -> bytes:
         """Return the contents of exactly this tile.
 
         Raises:
@@ -43,7 +43,7 @@ class LogFiles:
                 continue
         partials = self.directory / f"{Tile(tile.level, tile.index).path}.p"
         widths = (int(file.name) for file in partials.glob("[0-9]*"))
-        wider = min((width for width in widths if tile.width <= width < WIDTH), default=None)
+        wider = min((width for width in widths if tile.width <= width < TILE_WIDTH), default=None)
         if wider is None:
             raise FileNotFoundError(f"{tile.path} is not published.")
         return (partials / str(wider)).read_bytes()

@@ -9,10 +9,10 @@ from typing import Final
 
 from audit.tlog.tiles import Tile
 
-_STAGED: Final = ".staged"
+_STAGING_DIR: Final = ".staged"
 
 
-def write_whole(path: Path, data: bytes, *, mode: int = 0o644) -> None:
+def write_atomically(path: Path, data: bytes, *, mode: int = 0o644) -> None:
     """Replace a file atomically and durably.
 
     Raises:
@@ -47,16 +47,16 @@ def _sync_directory(path: Path) -> None:
         os.close(handle)
 
 
-class Staging:
+class TileStaging:
     """A staging area for tiles that are not yet ready to be published."""
 
     def __init__(self, directory: Path) -> None:
         """Create the staging directory, removing any leftovers from an interrupted run."""
         self._directory = directory
-        self._aside = directory / _STAGED
+        self._staging_dir = directory / _STAGING_DIR
         self._tiles: list[Tile] = []
-        shutil.rmtree(self._aside, ignore_errors=True)
-        self._aside.mkdir(parents=True)
+        shutil.rmtree(self._staging_dir, ignore_errors=True)
+        self._staging_dir.mkdir(parents=True)
 
     def add(self, tile: Tile, data: bytes) -> None:
         """Stage a tile.
@@ -64,7 +64,7 @@ class Staging:
         Raises:
             OSError: The tile cannot be written.
         """
-        _write(self._aside / str(len(self._tiles)), data, 0o644)
+        _write(self._staging_dir / str(len(self._tiles)), data, 0o644)
         self._tiles.append(tile)
 
     def publish(self) -> None:
@@ -77,14 +77,14 @@ class Staging:
         for number, tile in enumerate(self._tiles):
             target = self._directory / tile.path
             touched |= _make_directories(target.parent)
-            (self._aside / str(number)).replace(target)
+            (self._staging_dir / str(number)).replace(target)
         for path in sorted(touched, reverse=True):
             _sync_directory(path)
         self.discard()
 
     def discard(self) -> None:
         """Delete the unpublished tiles."""
-        shutil.rmtree(self._aside, ignore_errors=True)
+        shutil.rmtree(self._staging_dir, ignore_errors=True)
         self._tiles = []
 
 
@@ -99,7 +99,7 @@ def _make_directories(path: Path) -> set[Path]:
     return touched
 
 
-def remove_outgrown(directory: Path, full: Iterable[Tile]) -> None:
+def remove_partial_tiles(directory: Path, full: Iterable[Tile]) -> None:
     """Delete the partial versions of full tiles. Readers fall back to the full tile."""
     for tile in full:
         shutil.rmtree(directory / f"{tile.path}.p", ignore_errors=True)

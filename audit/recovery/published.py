@@ -4,20 +4,20 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
-from audit.publishing.places import CHECKPOINT, directory_of
+from audit.publishing.paths import CHECKPOINT_FILE, get_log_path
 from audit.publishing.reader import LogFiles
 from audit.recovery.errors import CannotRecover
 from audit.signer.signing import Signer
-from audit.signer.state import State
+from audit.signer.state import SignerState
 from audit.tlog.checkpoints import Checkpoint
 from audit.tlog.errors import TlogError
 from audit.tlog.merkle import Frontier, leaf_hash
 from audit.tlog.notes import Note, open_checkpoint
-from audit.tlog.tiles import WIDTH, Tile, decode_bundle, decode_hashes
+from audit.tlog.tiles import TILE_WIDTH, Tile, decode_bundle, decode_hashes
 
 
 @dataclass(frozen=True)
-class Published:
+class PublishedLog:
     """The log as last signed.
 
     Attributes:
@@ -26,7 +26,7 @@ class Published:
         files: The published tiles.
     """
 
-    state: State
+    state: SignerState
     incarnation: int
     files: LogFiles
 
@@ -38,7 +38,7 @@ class Published:
     def note(self) -> Note | None:
         """Return the published checkpoint if it matches the signer's state and keys."""
         try:
-            raw = (self.files.directory / CHECKPOINT).read_bytes()
+            raw = (self.files.directory / CHECKPOINT_FILE).read_bytes()
             checkpoint, _, note = open_checkpoint(raw, [use.key for use in self.state.keys])
         except (OSError, TlogError):
             return None
@@ -61,7 +61,7 @@ class Published:
                 raise CannotRecover(f"The published tile {tile.path} is truncated.")
             yield hashes
 
-    def require_tiles(self) -> None:
+    def verify_tiles(self) -> None:
         """Check that the tiles match the root hash in the signer's state.
 
         Raises:
@@ -81,7 +81,7 @@ class Published:
         Raises:
             CannotRecover: An entry is missing or was modified.
         """
-        for tile in self._tiles(None, first // WIDTH):
+        for tile in self._tiles(None, first // TILE_WIDTH):
             try:
                 bundle = decode_bundle(self.files.read(tile))
                 hashes = decode_hashes(self.files.read(Tile(0, tile.index, tile.width)))
@@ -89,7 +89,7 @@ class Published:
                 raise CannotRecover(
                     f"Cannot read the published file {tile.path}: {error}"
                 ) from error
-            start = tile.index * WIDTH
+            start = tile.index * TILE_WIDTH
             for offset in range(max(0, first - start), tile.width):
                 if offset >= len(bundle) or leaf_hash(bundle[offset]) != hashes[offset]:
                     raise CannotRecover(
@@ -98,28 +98,30 @@ class Published:
                 yield start + offset, bundle[offset]
 
     def _tiles(self, level: int | None, first: int = 0) -> Iterator[Tile]:
-        for index in range(first, -(-self.size // WIDTH)):
-            yield Tile(level, index, min(WIDTH, self.size - index * WIDTH))
+        for index in range(first, -(-self.size // TILE_WIDTH)):
+            yield Tile(level, index, min(TILE_WIDTH, self.size - index * TILE_WIDTH))
 
 
-def published_by(signer: Signer) -> Published:
+def load_published_log(signer: Signer) -> PublishedLog:
     """Load the published log from a signer's state.
 
     Raises:
         CannotRecover: The state is missing or belongs to another log.
         CannotSign: The state or key file is unusable.
     """
-    state = State.load(signer.state_file)
+    state = SignerState.load(signer.state_file)
     if state is None:
         raise CannotRecover(
             f"The signer's state file {signer.state_file} does not exist, so there is no signed "
             "log to recover."
         )
-    incarnation = incarnation_of(state.origin, signer.key_file.name)
-    return Published(state, incarnation, LogFiles(directory_of(Path(signer.log_root), incarnation)))
+    incarnation = parse_incarnation(state.origin, signer.key_file.name)
+    return PublishedLog(
+        state, incarnation, LogFiles(get_log_path(Path(signer.log_root), incarnation))
+    )
 
 
-def incarnation_of(origin: str, name: str) -> int:
+def parse_incarnation(origin: str, name: str) -> int:
     """Return the number of the log ``origin``, given the first log's name.
 
     Raises:

@@ -8,27 +8,27 @@ import orjson
 from django.db import IntegrityError, transaction
 
 from audit.audit_events import AuditEvent
-from audit.completeness.alarms import raise_alarm
-from audit.completeness.models import AlarmKind
-from audit.record import Actor, record
+from audit.integrity.alerts import raise_integrity_alert
+from audit.integrity.models import IntegrityAlertKind
+from audit.recording.log_subject import AuditLogSubject
+from audit.recording.record import Actor, record
 from audit.recovery.errors import CannotRecover
-from audit.recovery.numbers import move_numbers_past
-from audit.recovery.published import Published
+from audit.recovery.published import PublishedLog
+from audit.recovery.sequences import advance_sequences
 from audit.recovery.tables import (
-    NOTHING_BEGINS,
+    RESTORE_ALERT_MESSAGE,
     execute,
-    hold_tree,
-    leaf_hashes,
-    settle_tree,
-    streams,
-    unguarded,
+    get_stream_names,
+    iter_leaf_hashes,
+    lock_tree,
+    rebuild_tree,
+    triggers_disabled,
 )
-from audit.the_log import TheLog
 from audit.tlog.merkle import leaf_hash
 
 
 @dataclass(frozen=True)
-class Reimported:
+class ReimportResult:
     """The result of an import.
 
     Attributes:
@@ -45,38 +45,38 @@ class Reimported:
 
 
 @transaction.atomic(durable=True)
-def reimport(published: Published, *, by: Actor) -> Reimported:
+def reimport_entries(published: PublishedLog, *, by: Actor) -> ReimportResult:
     """Restore the signed log in the database. Private values of lost entries cannot be recovered.
 
     Raises:
         CannotRecover: Files are incomplete, or newer events reuse the lost entries' sequence
             numbers.
     """
-    locked_tree = hold_tree()
+    locked_tree = lock_tree()
     if locked_tree.origin not in {"", published.state.origin}:
         raise CannotRecover(
             f"The database contains the log {locked_tree.origin}, but the signed log is "
             f"{published.state.origin}."
         )
-    published.require_tiles()
-    kept = _common_prefix(published)
-    with unguarded():
+    published.verify_tiles()
+    kept = _count_matching_leaves(published)
+    with triggers_disabled():
         requeued = _requeue(kept)
-        imported = _import(published, kept)
-        frontier = settle_tree(published.state.origin, published.incarnation)
+        imported = _import_entries(published, kept)
+        frontier = rebuild_tree(published.state.origin, published.incarnation)
         if (frontier.size, frontier.root()) != (published.size, published.state.checkpoint.root):
             raise CannotRecover("The recovered leaves do not match the signed root hash.")
-        _keep_checkpoint(published)
-    move_numbers_past(streams(), lost=imported)
-    result = Reimported(kept, imported, requeued, published.size)
-    record(AuditEvent.LOG_RECOVERED, subject=TheLog(), by=by, **vars(result))
-    raise_alarm(AlarmKind.RESTORED, NOTHING_BEGINS)
+        _store_checkpoint(published)
+    advance_sequences(get_stream_names(), lost=imported)
+    result = ReimportResult(kept, imported, requeued, published.size)
+    record(AuditEvent.LOG_RECOVERED, subject=AuditLogSubject(), by=by, **vars(result))
+    raise_integrity_alert(IntegrityAlertKind.RESTORED, RESTORE_ALERT_MESSAGE)
     return result
 
 
-def _common_prefix(published: Published) -> int:
+def _count_matching_leaves(published: PublishedLog) -> int:
     """Return the number of leading leaves that match the signed log."""
-    stored = chain.from_iterable(leaf_hashes())
+    stored = chain.from_iterable(iter_leaf_hashes())
     signed = chain.from_iterable(published.leaf_hashes())
     for number, (stored_hash, signed_hash) in enumerate(zip_longest(stored, signed)):
         if stored_hash != signed_hash or stored_hash is None:
@@ -89,11 +89,11 @@ def _requeue(kept: int) -> int:
     return len(execute("DELETE FROM audit_leaf WHERE idx >= %s RETURNING idx", [kept]))
 
 
-def _import(published: Published, kept: int) -> int:
+def _import_entries(published: PublishedLog, kept: int) -> int:
     imported = 0
     for index, entry in published.entries(kept):
         envelope: dict[str, Any] = orjson.loads(entry)
-        event_id = _present(envelope, entry)
+        event_id = _find_existing_event(envelope, entry)
         if event_id is None:
             event_id = _insert(envelope, entry)
             imported += 1
@@ -105,7 +105,7 @@ def _import(published: Published, kept: int) -> int:
     return imported
 
 
-def _present(envelope: dict[str, Any], entry: bytes) -> int | None:
+def _find_existing_event(envelope: dict[str, Any], entry: bytes) -> int | None:
     rows = execute("SELECT id, entry FROM audit_event WHERE uid = %s", [envelope["id"]])
     if not rows:
         return None
@@ -148,7 +148,7 @@ def _insert(envelope: dict[str, Any], entry: bytes) -> int:
     return int(rows[0][0])
 
 
-def _keep_checkpoint(published: Published) -> None:
+def _store_checkpoint(published: PublishedLog) -> None:
     note = published.note()
     if note is not None:
         checkpoint = published.state.checkpoint

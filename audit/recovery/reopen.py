@@ -11,23 +11,23 @@ import orjson
 from django.db import transaction
 
 from audit.audit_events import AuditEvent
-from audit.completeness.alarms import raise_alarm
-from audit.completeness.models import AlarmKind
-from audit.publishing.places import origin_of
-from audit.record import Actor, Receipt, record
+from audit.integrity.alerts import raise_integrity_alert
+from audit.integrity.models import IntegrityAlertKind
+from audit.publishing.paths import build_log_origin
+from audit.recording.record import Actor, Receipt, record
 from audit.recovery.errors import CannotRecover
-from audit.recovery.numbers import move_numbers_past
-from audit.recovery.published import Published
+from audit.recovery.published import PublishedLog
+from audit.recovery.sequences import advance_sequences
 from audit.recovery.tables import (
-    NOTHING_BEGINS,
+    RESTORE_ALERT_MESSAGE,
     execute,
-    hold_tree,
-    settle_tree,
-    streams,
-    unguarded,
+    get_stream_names,
+    lock_tree,
+    rebuild_tree,
+    triggers_disabled,
 )
-from audit.signer.state import State
-from audit.tlog.tiles import Edge
+from audit.signer.state import SignerState
+from audit.tlog.tiles import TreeEdge
 
 
 @dataclass(frozen=True)
@@ -47,7 +47,7 @@ class _Incarnation:
         return {"type": "audit-log", "id": self.number, "label": f"audit log {self.number}"}
 
 
-def reopen(published: Published, name: str, state_file: Path, *, by: Actor) -> str:
+def open_new_log(published: PublishedLog, name: str, state_file: Path, *, by: Actor) -> str:
     """Move all events in the database into a new tree and return the new log's name.
 
     The old log's published files are retained, so its proofs stay valid.
@@ -62,9 +62,9 @@ def reopen(published: Published, name: str, state_file: Path, *, by: Actor) -> s
         CannotRecover: The database contains a different log.
     """
     number = published.incarnation + 1
-    origin = origin_of(name, number)
+    origin = build_log_origin(name, number)
     with transaction.atomic(durable=True):
-        locked_tree = hold_tree()
+        locked_tree = lock_tree()
         if locked_tree.origin not in {published.state.origin, origin, ""}:
             raise CannotRecover(
                 f"The database contains the log {locked_tree.origin}, but the signed log is "
@@ -72,18 +72,18 @@ def reopen(published: Published, name: str, state_file: Path, *, by: Actor) -> s
             )
         if locked_tree.origin != origin:  # otherwise an earlier attempt completed this step
             _reopen_tables(published, number, origin, by=by)
-            lost = list(_lost_streams(published, locked_tree.size))
-            move_numbers_past([*streams(), *lost], lost=len(lost))
-            raise_alarm(AlarmKind.RESTORED, NOTHING_BEGINS)
+            lost = list(_iter_lost_streams(published, locked_tree.size))
+            advance_sequences([*get_stream_names(), *lost], lost=len(lost))
+            raise_integrity_alert(IntegrityAlertKind.RESTORED, RESTORE_ALERT_MESSAGE)
     shutil.copyfile(state_file, f"{state_file}.{published.incarnation}")
-    State(origin, Edge()).save(state_file)
+    SignerState(origin, TreeEdge()).save(state_file)
     return origin
 
 
-def _reopen_tables(published: Published, number: int, origin: str, *, by: Actor) -> None:
+def _reopen_tables(published: PublishedLog, number: int, origin: str, *, by: Actor) -> None:
     note = published.note()
     checkpoint = published.state.checkpoint
-    with unguarded():
+    with triggers_disabled():
         execute("UPDATE audit_tree SET origin = %s, incarnation = %s", [origin, number])
     receipt = record(
         AuditEvent.LOG_REOPENED,
@@ -95,19 +95,19 @@ def _reopen_tables(published: Published, number: int, origin: str, *, by: Actor)
         root=checkpoint.root.hex(),
         checkpoint=bytes(note).decode() if note else checkpoint.text,
     )
-    with unguarded():
-        _put_first(receipt)
-        settle_tree(origin, number)
+    with triggers_disabled():
+        _insert_first_leaf(receipt)
+        rebuild_tree(origin, number)
 
 
-def _lost_streams(published: Published, tree_size: int) -> Iterator[str]:
+def _iter_lost_streams(published: PublishedLog, tree_size: int) -> Iterator[str]:
     """Yield the stream of each lost entry, stopping at the first unreadable file."""
     with suppress(CannotRecover):
         for _, entry in published.entries(tree_size):
             yield orjson.loads(entry)["s"]
 
 
-def _put_first(receipt: Receipt) -> None:
+def _insert_first_leaf(receipt: Receipt) -> None:
     execute("CREATE TEMPORARY TABLE former ON COMMIT DROP AS TABLE audit_leaf")
     execute("DELETE FROM audit_leaf")
     execute(

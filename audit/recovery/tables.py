@@ -9,14 +9,14 @@ from django.db import connection
 from audit.recovery.errors import CannotRecover
 from audit.tlog.merkle import Frontier
 
-_ASLEEP: Final = (
+_PROTECTIVE_TRIGGERS: Final = (
     ("audit_event", "audit_event_is_composed_here"),
     ("audit_leaf", "audit_leaf_refuses_change"),
     ("audit_tree", "audit_tree_only_grows"),
 )
-_CHUNK: Final = 20_000
+_CHUNK_SIZE: Final = 20_000
 
-NOTHING_BEGINS: Final = (
+RESTORE_ALERT_MESSAGE: Final = (
     "The database was restored from a backup, so Gatehouse may not know the live state. "
     "Deployments are blocked until an administrator confirms it."
 )
@@ -39,7 +39,7 @@ def execute(query: str, parameters: list[Any] | None = None) -> list[tuple[Any, 
     return rows
 
 
-def hold_tree() -> LockedTree:
+def lock_tree() -> LockedTree:
     """Lock the tree against sequencers until the transaction ends, and return it.
 
     Raises:
@@ -61,31 +61,31 @@ def hold_tree() -> LockedTree:
 
 
 @contextmanager
-def unguarded() -> Iterator[None]:
+def triggers_disabled() -> Iterator[None]:
     """Disable the protective triggers for the duration of the block.
 
     If the block fails, rolling back the transaction enables them again.
     """
-    for table, trigger in _ASLEEP:
+    for table, trigger in _PROTECTIVE_TRIGGERS:
         execute(f"ALTER TABLE {table} DISABLE TRIGGER {trigger}")
     yield
     execute("SET CONSTRAINTS ALL IMMEDIATE")
-    for table, trigger in _ASLEEP:
+    for table, trigger in _PROTECTIVE_TRIGGERS:
         execute(f"ALTER TABLE {table} ENABLE ALWAYS TRIGGER {trigger}")
 
 
-def leaf_hashes() -> Iterator[list[bytes]]:
+def iter_leaf_hashes() -> Iterator[list[bytes]]:
     """Yield the leaf hashes in order, in chunks."""
     with connection.chunked_cursor() as cursor:
         cursor.execute("SELECT leaf_hash FROM audit_leaf ORDER BY idx")
-        while chunk := cursor.fetchmany(_CHUNK):
+        while chunk := cursor.fetchmany(_CHUNK_SIZE):
             yield [bytes(leaf) for (leaf,) in chunk]
 
 
-def settle_tree(origin: str, incarnation: int) -> Frontier:
+def rebuild_tree(origin: str, incarnation: int) -> Frontier:
     """Recompute and store the tree from its leaves, and clear any halt."""
     frontier = Frontier()
-    for hashes in leaf_hashes():
+    for hashes in iter_leaf_hashes():
         frontier.extend(hashes)
     execute(
         """
@@ -98,6 +98,6 @@ def settle_tree(origin: str, incarnation: int) -> Frontier:
     return frontier
 
 
-def streams() -> list[str]:
+def get_stream_names() -> list[str]:
     """Return the names of all streams."""
     return [stream for (stream,) in execute("SELECT stream FROM audit_stream")]

@@ -6,13 +6,13 @@ from typing import Any, Final
 
 import psycopg
 
-from audit.sequencer.form import flaw_of
+from audit.sequencer.validation import find_entry_error
 from audit.tlog.merkle import Frontier
 
-LARGEST_BATCH: Final = 5000
+MAX_BATCH_SIZE: Final = 5000
 """Limits the transaction's WAL size and how long other sequencers wait."""
 
-AT_ONCE: Final = 500
+CHUNK_SIZE: Final = 500
 """Entries held in memory at once, each up to 64 KiB."""
 
 Connection = psycopg.Connection[tuple[Any, ...]]
@@ -21,15 +21,15 @@ Cursor = psycopg.Cursor[tuple[Any, ...]]
 log = logging.getLogger("gatehouse.sequencer")
 
 
-class Halted(Exception):
+class SequencerHalted(Exception):
     """Sequencing is halted. The message gives the reason."""
 
 
-class AnotherLeads(Exception):
+class NotLeader(Exception):
     """Another sequencer has locked the tree."""
 
 
-class _Flawed(Exception):
+class _MalformedEntries(Exception):
     """The batch contains malformed entries.
 
     Attributes:
@@ -40,11 +40,11 @@ class _Flawed(Exception):
     def __init__(self, flaws: Mapping[int, str], valid_ids: list[int]) -> None:
         super().__init__()
         self.flaws = flaws
-        self.whole = valid_ids
+        self.valid_ids = valid_ids
 
 
 # The row lock elects the leader. An advisory lock could be taken by any role that can connect.
-_LEAD: Final = """
+_LOCK_TREE_SQL: Final = """
 SELECT size, frontier, (SELECT reason FROM audit_halt ORDER BY id LIMIT 1)
 FROM audit_tree WHERE id = 1 FOR UPDATE OF audit_tree NOWAIT
 """
@@ -58,7 +58,7 @@ FROM audit_tree WHERE id = 1 FOR UPDATE OF audit_tree NOWAIT
 # ID, so the event with the lower ID may come second. That event committed later, so anything that
 # follows it has a higher ID than both, and it can be placed directly after the first. If the limit
 # separates the two, it waits for the next batch.
-_TAKE: Final = """
+_SEQUENCE_SQL: Final = """
 WITH oldest AS MATERIALIZED (
     SELECT p.event_id, e.stream, e.stream_seq, e.leaf_hash
     FROM audit_pending p JOIN audit_event e ON e.id = p.event_id
@@ -85,13 +85,13 @@ WITH oldest AS MATERIALIZED (
 )
 SELECT event_id, leaf_hash FROM numbered ORDER BY idx
 """
-_OLDEST: Final = _TAKE.format(which="")
-_THESE: Final = _TAKE.format(which="WHERE p.event_id = ANY(%(events)s)")
-_ENTRIES: Final = "SELECT id, entry FROM audit_event WHERE id = ANY(%s) ORDER BY id"
-_GROW: Final = """
+_SEQUENCE_OLDEST_SQL: Final = _SEQUENCE_SQL.format(which="")
+_SEQUENCE_SELECTED_SQL: Final = _SEQUENCE_SQL.format(which="WHERE p.event_id = ANY(%(events)s)")
+_ENTRIES_SQL: Final = "SELECT id, entry FROM audit_event WHERE id = ANY(%s) ORDER BY id"
+_UPDATE_TREE_SQL: Final = """
 UPDATE audit_tree SET size = %s, frontier = %s, root = %s, sequenced_at = clock_timestamp() WHERE id = 1
 """
-_SET_ASIDE: Final = """
+_REJECT_SQL: Final = """
 WITH refused AS (
     INSERT INTO audit_refusedentry (event_id, reason)
     SELECT r.event_id, r.reason FROM unnest(%s::bigint[], %s::text[]) AS r (event_id, reason)
@@ -101,7 +101,7 @@ DELETE FROM audit_pending WHERE event_id = ANY(%s)
 """
 
 
-def take_batch(connection: Connection, limit: int = LARGEST_BATCH) -> int:
+def sequence_batch(connection: Connection, limit: int = MAX_BATCH_SIZE) -> int:
     """Append queued events to the tree, oldest first, and return the number dequeued.
 
     Runs in one durable transaction. Malformed entries are rejected (docs/adr/0027).
@@ -118,66 +118,70 @@ def take_batch(connection: Connection, limit: int = LARGEST_BATCH) -> int:
     params = {"limit": limit}
     try:
         with connection.transaction(), connection.cursor(binary=True) as cursor:
-            sequenced = _grow(cursor, _OLDEST, params)
-            _require_their_form(cursor, sequenced)
+            sequenced = _append_events(cursor, _SEQUENCE_OLDEST_SQL, params)
+            _validate_entries(cursor, sequenced)
             return len(sequenced)
-    except _Flawed as malformed:
+    except _MalformedEntries as malformed:
         # Use one transaction, so that a constant flow of malformed entries cannot starve valid
         # ones.
         with connection.transaction(), connection.cursor(binary=True) as cursor:
-            _set_aside(cursor, malformed.flaws)
-            _grow(cursor, _THESE, {"limit": limit, "events": malformed.whole})
-            return len(malformed.flaws) + len(malformed.whole)
+            _reject_entries(cursor, malformed.flaws)
+            _append_events(
+                cursor, _SEQUENCE_SELECTED_SQL, {"limit": limit, "events": malformed.valid_ids}
+            )
+            return len(malformed.flaws) + len(malformed.valid_ids)
 
 
-def _lead(cursor: Cursor) -> Frontier:
+def _lock_tree(cursor: Cursor) -> Frontier:
     try:
-        row = cursor.execute(_LEAD).fetchone()
+        row = cursor.execute(_LOCK_TREE_SQL).fetchone()
     except psycopg.errors.LockNotAvailable as error:
-        raise AnotherLeads from error
+        raise NotLeader from error
     if row is None:
-        raise Halted("The tree's row, which the migrations create, is missing from the database.")
+        raise SequencerHalted(
+            "The tree's row, which the migrations create, is missing from the database."
+        )
     size, hashes, reason = row
     if reason is not None:
-        raise Halted(reason)
+        raise SequencerHalted(reason)
     try:
         return Frontier(size, hashes)
     except ValueError as error:
-        raise Halted(f"The tree's row in the database is corrupt: {error}") from error
+        raise SequencerHalted(f"The tree's row in the database is corrupt: {error}") from error
 
 
-def _grow(cursor: Cursor, query: str, params: Mapping[str, Any]) -> list[int]:
+def _append_events(cursor: Cursor, query: str, params: Mapping[str, Any]) -> list[int]:
     """Append the selected events to the tree and return their IDs."""
-    frontier = _lead(cursor)
+    frontier = _lock_tree(cursor)
     sequenced = cursor.execute(query, {"size": frontier.size, **params}).fetchall()
     if sequenced:
         frontier.extend(leaf for _, leaf in sequenced)
-        cursor.execute(_GROW, [frontier.size, frontier.hashes, frontier.root()])
+        cursor.execute(_UPDATE_TREE_SQL, [frontier.size, frontier.hashes, frontier.root()])
         # Wake the signer so that it does not have to poll.
         cursor.execute("NOTIFY audit_tree")
     return [event_id for event_id, _ in sequenced]
 
 
-def _require_their_form(cursor: Cursor, events: list[int]) -> None:
+def _validate_entries(cursor: Cursor, events: list[int]) -> None:
     flaws: dict[int, str] = {}
-    for start in range(0, len(events), AT_ONCE):
-        cursor.execute(_ENTRIES, [events[start : start + AT_ONCE]])
+    for start in range(0, len(events), CHUNK_SIZE):
+        cursor.execute(_ENTRIES_SQL, [events[start : start + CHUNK_SIZE]])
         for event_id, entry in cursor:
-            if error := flaw_of(entry):
+            if error := find_entry_error(entry):
                 flaws[event_id] = error
     if flaws:
-        raise _Flawed(flaws, [event_id for event_id in events if event_id not in flaws])
+        raise _MalformedEntries(flaws, [event_id for event_id in events if event_id not in flaws])
 
 
-def _set_aside(cursor: Cursor, flaws: Mapping[int, str]) -> None:
+def _reject_entries(cursor: Cursor, flaws: Mapping[int, str]) -> None:
     """Move entries from the queue to the permanent list of rejected entries."""
-    _lead(cursor)
-    cursor.execute(_SET_ASIDE, [list(flaws), list(flaws.values()), list(flaws)])
+    _lock_tree(cursor)
+    cursor.execute(_REJECT_SQL, [list(flaws), list(flaws.values()), list(flaws)])
     for event_id, error in flaws.items():
         log.error("Event %s was rejected. %s", event_id, error)
 
 
-def something_waits(connection: Connection) -> bool:
+def has_pending_events(connection: Connection) -> bool:
     """Return whether any events are queued. Takes no lock."""
     row = connection.execute("SELECT EXISTS (SELECT FROM audit_pending)").fetchone()
     return bool(row and row[0])

@@ -9,17 +9,17 @@ from typing import Final
 import psycopg
 
 from audit.sequencer.batch import (
-    LARGEST_BATCH,
-    AnotherLeads,
+    MAX_BATCH_SIZE,
     Connection,
-    Halted,
-    something_waits,
-    take_batch,
+    NotLeader,
+    SequencerHalted,
+    has_pending_events,
+    sequence_batch,
 )
-from audit.sequencer.start_checks import refuse_if_behind, settle_origin
+from audit.sequencer.start_checks import ensure_origin, halt_if_behind
 
 IDLE_SECONDS: Final = 0.1
-TROUBLED_SECONDS: Final = 3.0
+RETRY_SECONDS: Final = 3.0
 """The delay after a database error or while sequencing is halted."""
 
 _OPTIONS: Final = "-c synchronous_commit=on -c statement_timeout=60000 -c lock_timeout=10000"
@@ -41,9 +41,9 @@ class Sequencer:
     url: str
     origin: str
     log_root: Path | None = None
-    batch: int = LARGEST_BATCH
+    batch: int = MAX_BATCH_SIZE
     stopping: threading.Event = field(default_factory=threading.Event)
-    _said: str = ""
+    _last_error: str = ""
 
     def run(self) -> None:
         """Sequence events until ``stopping`` is set, reconnecting after database errors."""
@@ -51,11 +51,11 @@ class Sequencer:
             try:
                 with self.connect() as connection:
                     self._serve(connection)
-            except Halted as halt:
-                self._say(str(halt))
+            except SequencerHalted as halt:
+                self._log_status(str(halt))
             except psycopg.Error as error:
-                self._say(f"Database error: {str(error).strip()}")
-            self.stopping.wait(TROUBLED_SECONDS)
+                self._log_status(f"Database error: {str(error).strip()}")
+            self.stopping.wait(RETRY_SECONDS)
 
     def connect(self) -> Connection:
         """Connect and run the startup checks.
@@ -72,8 +72,8 @@ class Sequencer:
             autocommit=True,
         )
         try:
-            settle_origin(connection, self.origin)
-            refuse_if_behind(connection, self.log_root)
+            ensure_origin(connection, self.origin)
+            halt_if_behind(connection, self.log_root)
         except BaseException:  # close the connection on shutdown too
             connection.close()
             raise
@@ -82,7 +82,7 @@ class Sequencer:
     def _serve(self, connection: Connection) -> None:
         while not self.stopping.is_set():
             has_more = self.step(connection)
-            self._say("")
+            self._log_status("")
             if not has_more:
                 self.stopping.wait(IDLE_SECONDS)
 
@@ -94,14 +94,17 @@ class Sequencer:
             psycopg.Error: The transaction failed.
         """
         try:
-            return something_waits(connection) and take_batch(connection, self.batch) == self.batch
-        except AnotherLeads:
+            return (
+                has_pending_events(connection)
+                and sequence_batch(connection, self.batch) == self.batch
+            )
+        except NotLeader:
             return False
 
-    def _say(self, message: str) -> None:
+    def _log_status(self, message: str) -> None:
         """Log each error once, and log the recovery when the message is empty."""
-        if message and message != self._said:
+        if message and message != self._last_error:
             log.error(message)
-        elif self._said and not message:
+        elif self._last_error and not message:
             log.warning("Sequencing has resumed.")
-        self._said = message
+        self._last_error = message

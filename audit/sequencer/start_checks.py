@@ -2,14 +2,14 @@
 
 from pathlib import Path
 
-from audit.publishing.places import CHECKPOINT, directory_of
-from audit.sequencer.batch import Connection, Halted
+from audit.publishing.paths import CHECKPOINT_FILE, get_log_path
+from audit.sequencer.batch import Connection, SequencerHalted
 from audit.tlog.checkpoints import Checkpoint
-from audit.tlog.errors import Malformed
+from audit.tlog.errors import MalformedDocument
 from audit.tlog.notes import Note
 
 
-def settle_origin(connection: Connection, origin: str) -> str:
+def ensure_origin(connection: Connection, origin: str) -> str:
     """Set the tree's origin if it is empty and return the stored origin.
 
     Afterward only a recovery changes the origin, regardless of the settings.
@@ -22,7 +22,7 @@ def settle_origin(connection: Connection, origin: str) -> str:
     return str(row[0]) if row else ""
 
 
-def refuse_if_behind(connection: Connection, log_root: Path | None) -> None:
+def halt_if_behind(connection: Connection, log_root: Path | None) -> None:
     """Prevent a restored database from forking the published tree.
 
     The signer would reject the fork, but this check avoids building it at all.
@@ -34,18 +34,18 @@ def refuse_if_behind(connection: Connection, log_root: Path | None) -> None:
     if log_root is None or row is None:
         return
     origin, incarnation, size = row
-    published = published_checkpoint(directory_of(log_root, incarnation))
+    published = read_published_checkpoint(get_log_path(log_root, incarnation))
     if published and published.origin == origin and published.size > size:
-        raise Halted(
+        raise SequencerHalted(
             f"{published.size} entries of {origin} are published, but the database has only "
             f"{size}. It was restored from an older backup. Recover the log first: manage.py "
             "recover_log"
         )
 
 
-def published_checkpoint(directory: Path) -> Checkpoint | None:
+def read_published_checkpoint(directory: Path) -> Checkpoint | None:
     """Return the published checkpoint without verifying it, or None if it is unreadable."""
     try:
-        return Checkpoint.of_text(Note.of((directory / CHECKPOINT).read_bytes()).text)
-    except (OSError, Malformed):
+        return Checkpoint.from_text(Note.parse((directory / CHECKPOINT_FILE).read_bytes()).text)
+    except (OSError, MalformedDocument):
         return None

@@ -7,9 +7,9 @@ import sys
 from collections.abc import Sequence
 from pathlib import Path
 
-from audit.environment import NotSet, variable
+from audit.config.environment import MissingVariable, read_variable
 from audit.signer.keys import KeyFile
-from audit.signer.run import Service
+from audit.signer.run import SignerService
 from audit.signer.signing import Signer
 
 
@@ -23,12 +23,14 @@ def main(arguments: Sequence[str] | None = None) -> int:
     )
     options = parser.parse_args(arguments)
     logging.basicConfig(
-        level=variable("LOG_LEVEL", "INFO"), stream=sys.stdout, format="%(levelname)s %(message)s"
+        level=read_variable("LOG_LEVEL", "INFO"),
+        stream=sys.stdout,
+        format="%(levelname)s %(message)s",
     )
     try:
-        signer = configured(adopting=options.adopt)
-        service = Service(variable("DATABASE_SIGNER_URL"), signer)
-    except NotSet as error:
+        signer = load_signer(adopting=options.adopt)
+        service = SignerService(read_variable("DATABASE_SIGNER_URL"), signer)
+    except MissingVariable as error:
         sys.stderr.write(f"gatehouse: {error}\n")
         return 1
     for signum in (signal.SIGTERM, signal.SIGINT):
@@ -37,16 +39,16 @@ def main(arguments: Sequence[str] | None = None) -> int:
     return 0
 
 
-def configured(*, adopting: bool = False) -> Signer:
+def load_signer(*, adopting: bool = False) -> Signer:
     """Build a signer from environment variables.
 
     Raises:
         MissingVariable: A required variable is not set.
     """
     return Signer(
-        log_root=Path(variable("LOG_ROOT")),
-        state_file=Path(variable("SIGNER_STATE_FILE")),
-        key_file=KeyFile(Path(variable("SIGNER_KEY_FILE"))),
+        log_root=Path(read_variable("LOG_ROOT")),
+        state_file=Path(read_variable("SIGNER_STATE_FILE")),
+        key_file=KeyFile(Path(read_variable("SIGNER_KEY_FILE"))),
         adopting=adopting,
     )
 

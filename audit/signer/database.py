@@ -8,14 +8,14 @@ import psycopg
 from audit.tlog.checkpoints import Checkpoint
 from audit.tlog.notes import Note
 
-CHUNK: Final = 500
+CHUNK_SIZE: Final = 500
 """Entries held in memory at once, each up to 64 KiB."""
 
 Connection = psycopg.Connection[tuple[Any, ...]]
 _OPTIONS: Final = "-c synchronous_commit=on -c statement_timeout=600000 -c lock_timeout=10000"
 
 
-class Head(NamedTuple):
+class TreeHead(NamedTuple):
     """The tree head stored in the database."""
 
     origin: str
@@ -37,10 +37,10 @@ def connect(url: str) -> Connection:
     return connection
 
 
-def tree_head(connection: Connection) -> Head | None:
+def get_tree_head(connection: Connection) -> TreeHead | None:
     """Return the committed tree head, or None if the tree has no origin yet."""
     row = connection.execute("SELECT origin, incarnation, size, root FROM audit_tree").fetchone()
-    return Head(row[0], row[1], row[2], bytes(row[3])) if row and row[0] else None
+    return TreeHead(row[0], row[1], row[2], bytes(row[3])) if row and row[0] else None
 
 
 def wait_until_durable(connection: Connection) -> None:
@@ -52,7 +52,9 @@ def wait_until_durable(connection: Connection) -> None:
     connection.execute("SELECT pg_logical_emit_message(true, 'gatehouse', '')")
 
 
-def entries(connection: Connection, first: int, end: int) -> Iterator[list[tuple[int, bytes]]]:
+def iter_entry_chunks(
+    connection: Connection, first: int, end: int
+) -> Iterator[list[tuple[int, bytes]]]:
     """Yield the indexes and entries of the leaves ``[first, end)`` in chunks."""
     query = """
         SELECT l.idx, e.entry FROM audit_leaf l JOIN audit_event e ON e.id = l.event_id
@@ -60,11 +62,11 @@ def entries(connection: Connection, first: int, end: int) -> Iterator[list[tuple
     """
     with connection.transaction(), connection.cursor("entries", binary=True) as cursor:
         cursor.execute(query, [first, end])
-        while rows := cursor.fetchmany(CHUNK):
+        while rows := cursor.fetchmany(CHUNK_SIZE):
             yield [(idx, bytes(entry)) for idx, entry in rows]
 
 
-def keep_checkpoint(connection: Connection, checkpoint: Checkpoint, note: Note) -> None:
+def store_checkpoint(connection: Connection, checkpoint: Checkpoint, note: Note) -> None:
     """Store a published checkpoint unless one of that size exists."""
     connection.execute(
         """
@@ -75,7 +77,7 @@ def keep_checkpoint(connection: Connection, checkpoint: Checkpoint, note: Note) 
     )
 
 
-def halt(connection: Connection, reason: str) -> None:
+def halt_sequencing(connection: Connection, reason: str) -> None:
     """Halt all sequencers, storing each distinct reason once."""
     connection.execute(
         """

@@ -1,13 +1,13 @@
 """Signer errors."""
 
 
-class NotSigned(Exception):
+class SignerError(Exception):
     """Base class for errors that prevent signing."""
 
 
-class Refused(NotSigned):
+class LogMismatch(SignerError):
     """The database does not match the signed log. Sequencing must halt until it is recovered."""
 
 
-class CannotSign(NotSigned):
+class CannotSign(SignerError):
     """The signer's keys, state or files are unusable. The database may be intact."""

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from audit.signer.errors import CannotSign
-from audit.tlog.errors import Malformed
+from audit.tlog.errors import MalformedDocument
 from audit.tlog.keys import SignatureType, SigningKey
 
 
@@ -16,7 +16,7 @@ class KeyFile:
     """A key file that is reloaded when it changes, so that rotation needs no restart."""
 
     path: Path
-    _seen: tuple[int, int, int] | None = None
+    _file_version: tuple[int, int, int] | None = None
     _keys: list[SigningKey] = field(default_factory=list, repr=False)
 
     def read(self) -> list[SigningKey]:
@@ -28,10 +28,10 @@ class KeyFile:
         try:
             stat = self.path.stat()
             version = (stat.st_mtime_ns, stat.st_size, stat.st_ino)
-            if version != self._seen:
-                self._keys = _parsed(self.path.read_text(encoding="utf-8"))
-                self._seen = version
-        except (OSError, UnicodeDecodeError, Malformed) as error:
+            if version != self._file_version:
+                self._keys = _parse_keys(self.path.read_text(encoding="utf-8"))
+                self._file_version = version
+        except (OSError, UnicodeDecodeError, MalformedDocument) as error:
             raise CannotSign(f"Cannot use the key file {self.path}: {error}") from error
         return self._keys
 
@@ -45,11 +45,11 @@ class KeyFile:
         return next(key.name for key in self.read() if key.type is SignatureType.ED25519)
 
 
-def _parsed(text: str) -> list[SigningKey]:
-    keys = [SigningKey.of(line) for line in text.split()]
+def _parse_keys(text: str) -> list[SigningKey]:
+    keys = [SigningKey.parse(line) for line in text.split()]
     logs = {key.name for key in keys if key.type is SignatureType.ED25519}
     if len(logs) != 1:
-        raise Malformed(
+        raise MalformedDocument(
             f"The file must contain Ed25519 keys for exactly one log name, but has {len(logs)} names."
         )
     return keys

@@ -9,21 +9,21 @@ from typing import IO, Final
 
 import psycopg
 
-from audit.signer.database import Connection, connect, halt
-from audit.signer.errors import NotSigned, Refused
+from audit.signer.database import Connection, connect, halt_sequencing
+from audit.signer.errors import LogMismatch, SignerError
 from audit.signer.signing import Signer
 
 IDLE_SECONDS: Final = 1.0
 """The time to wait for a notification before polling."""
-REST_SECONDS: Final = 0.25
+MIN_CHECKPOINT_INTERVAL_SECONDS: Final = 0.25
 """The minimum time between checkpoints, so that one covers many entries under load."""
-TROUBLED_SECONDS: Final = 3.0
+RETRY_SECONDS: Final = 3.0
 
 log = logging.getLogger("gatehouse.signer")
 
 
 @dataclass
-class Service:
+class SignerService:
     """Runs a signer until ``stopping`` is set.
 
     Attributes:
@@ -34,26 +34,26 @@ class Service:
     url: str
     signer: Signer
     stopping: threading.Event = field(default_factory=threading.Event)
-    _said: str = ""
+    _last_error: str = ""
 
     def run(self) -> None:
         """Sign until stopped, retrying after database and disk errors."""
-        lock = self._only_one()
+        lock = self._acquire_lock()
         while lock is not None and not self.stopping.is_set():
             try:
                 with connect(self.url) as connection:
                     self._serve(connection)
-            except NotSigned as reason:
-                self._say(str(reason))
+            except SignerError as reason:
+                self._log_status(str(reason))
             except psycopg.Error as error:
-                self._say(f"Database error: {str(error).strip()}")
+                self._log_status(f"Database error: {str(error).strip()}")
             except OSError as error:
-                self._say(f"Cannot write a file: {error}")
-            self.stopping.wait(TROUBLED_SECONDS)
+                self._log_status(f"Cannot write a file: {error}")
+            self.stopping.wait(RETRY_SECONDS)
         if lock is not None:
             lock.close()
 
-    def _only_one(self) -> IO[str] | None:
+    def _acquire_lock(self) -> IO[str] | None:
         """Acquire the lock that keeps two signers from sharing a state file."""
         path = Path(f"{self.signer.state_file}.lock")
         path.parent.mkdir(parents=True, exist_ok=True)
@@ -62,8 +62,8 @@ class Service:
             try:
                 fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
             except BlockingIOError:
-                self._say(f"Another signer holds the lock {path}.")
-                self.stopping.wait(TROUBLED_SECONDS)
+                self._log_status(f"Another signer holds the lock {path}.")
+                self.stopping.wait(RETRY_SECONDS)
             else:
                 return lock
         lock.close()
@@ -73,20 +73,20 @@ class Service:
         while not self.stopping.is_set():
             try:
                 has_signed = self.signer.step(connection)
-            except Refused as reason:
-                halt(connection, str(reason))
+            except LogMismatch as reason:
+                halt_sequencing(connection, str(reason))
                 raise
-            self._say("")
+            self._log_status("")
             if has_signed:
-                self.stopping.wait(REST_SECONDS)
+                self.stopping.wait(MIN_CHECKPOINT_INTERVAL_SECONDS)
             else:
                 for _ in connection.notifies(timeout=IDLE_SECONDS, stop_after=1):
                     pass
 
-    def _say(self, message: str) -> None:
+    def _log_status(self, message: str) -> None:
         """Log each error once, and log the recovery when the message is empty."""
-        if message and message != self._said:
+        if message and message != self._last_error:
             log.error(message)
-        elif self._said and not message:
+        elif self._last_error and not message:
             log.warning("Signing has resumed.")
-        self._said = message
+        self._last_error = message

@@ -8,14 +8,14 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any, Final
 
-from audit.publishing.store import write_whole
+from audit.publishing.store import write_atomically
 from audit.signer.errors import CannotSign
-from audit.tlog.checkpoints import Checkpoint, of_base64, to_base64
-from audit.tlog.errors import Malformed
+from audit.tlog.checkpoints import Checkpoint, from_base64, to_base64
+from audit.tlog.errors import MalformedDocument
 from audit.tlog.keys import VerifierKey
-from audit.tlog.tiles import Edge
+from audit.tlog.tiles import TreeEdge
 
-_FORMAT: Final = 1
+_FORMAT_VERSION: Final = 1
 
 
 @dataclass(frozen=True)
@@ -29,11 +29,11 @@ class KeyUse:
     @property
     def key(self) -> VerifierKey:
         """The public key."""
-        return VerifierKey.of(self.vkey)
+        return VerifierKey.parse(self.vkey)
 
 
 @dataclass(frozen=True)
-class State:
+class SignerState:
     """The signer's state, which is saved to disk before any signature is published.
 
     Attributes:
@@ -44,7 +44,7 @@ class State:
     """
 
     origin: str
-    edge: Edge
+    edge: TreeEdge
     keys: tuple[KeyUse, ...] = ()
     announced: tuple[str, ...] = ()
 
@@ -58,11 +58,11 @@ class State:
         """The signed checkpoint."""
         return Checkpoint(self.origin, self.edge.size, self.edge.root())
 
-    def may_sign(self, vkey: str) -> bool:
+    def is_key_authorized(self, vkey: str) -> bool:
         """Return whether a key is an initial key or was announced in the log."""
         return not self.keys or vkey in self.announced or vkey in {use.vkey for use in self.keys}
 
-    def signed_by(self, vkeys: list[str]) -> "State":
+    def signed_by(self, vkeys: list[str]) -> "SignerState":
         """Return a state in which exactly these keys are current."""
         uses = [
             replace(
@@ -81,7 +81,7 @@ class State:
             OSError: The write failed. The old file is unchanged.
         """
         document = {
-            "format": _FORMAT,
+            "format": _FORMAT_VERSION,
             "origin": self.origin,
             "size": self.size,
             "root": to_base64(self.edge.root()),
@@ -89,10 +89,10 @@ class State:
             "announced": list(self.announced),
             "edge": [[to_base64(node) for node in level] for level in self.edge.levels],
         }
-        write_whole(path, json.dumps(document, indent=1).encode() + b"\n", mode=0o600)
+        write_atomically(path, json.dumps(document, indent=1).encode() + b"\n", mode=0o600)
 
     @classmethod
-    def load(cls, path: Path) -> "State | None":
+    def load(cls, path: Path) -> "SignerState | None":
         """Return the saved state, or None if there is no state file.
 
         Raises:
@@ -100,8 +100,8 @@ class State:
         """
         try:
             document: dict[str, Any] = json.loads(path.read_bytes())
-            edge = Edge(document["size"], map(_hashes, document["edge"]))
-            if document["format"] != _FORMAT or to_base64(edge.root()) != document["root"]:
+            edge = TreeEdge(document["size"], map(_decode_hashes, document["edge"]))
+            if document["format"] != _FORMAT_VERSION or to_base64(edge.root()) != document["root"]:
                 raise ValueError("its root hash does not match its tree")  # noqa: TRY301 -- shares the handler below
             return cls(
                 document["origin"],
@@ -118,10 +118,10 @@ class State:
             ) from error
 
 
-def _hashes(level: list[str]) -> list[bytes]:
+def _decode_hashes(level: list[str]) -> list[bytes]:
     try:
-        return [of_base64(node) for node in level]
-    except Malformed as error:
+        return [from_base64(node) for node in level]
+    except MalformedDocument as error:
         raise ValueError(str(error)) from error
 
 
@@ -134,7 +134,7 @@ def locked_state(path: Path) -> Iterator[None]:
         yield
 
 
-def identity(path: Path) -> tuple[int, int] | None:
+def get_file_version(path: Path) -> tuple[int, int] | None:
     """Return a value that changes when the file is replaced, or None if it does not exist."""
     try:
         stat = path.stat()

@@ -11,41 +11,41 @@ from typing import Any, Final
 import orjson
 from django.db import connection
 
-from audit.completeness.watch import signed_size
+from audit.entries.sealed_entry import SealedEntry
+from audit.integrity.monitoring import get_signed_size
 from audit.models import Checkpoint, Tree
-from audit.sealed_entry import Sealed
-from audit.sealing import note_of
-from audit.streaming.errors import NotDelivered
+from audit.status.event_status import build_cosigned_note
+from audit.streaming.errors import TransientDeliveryError
 from audit.streaming.records import (
     Batch,
     Record,
-    checkpoint_record,
-    log_id,
-    missing_record,
-    record_of,
+    build_checkpoint_record,
+    build_entry_record,
+    build_missing_record,
+    get_log_id,
 )
 
-_END: Final = """
+_BATCH_END_SQL: Final = """
 SELECT max(idx) + 1 FROM (
     SELECT l.idx, sum(coalesce(octet_length(e.entry), 0)) OVER (ORDER BY l.idx) AS bytes
     FROM audit_leaf l LEFT JOIN audit_event e ON e.id = l.event_id
     WHERE l.idx >= %(first)s AND l.idx < %(last)s
 ) AS each WHERE bytes <= %(most)s OR idx = %(first)s
 """
-_ENTRIES: Final = """
+_ENTRIES_SQL: Final = """
 SELECT l.idx, e.id, e.uid, e.entry, l.leaf_hash
 FROM audit_leaf l LEFT JOIN audit_event e ON e.id = l.event_id
 WHERE l.idx >= %(first)s AND l.idx < %(end)s ORDER BY l.idx
 """
 
 
-def present_log() -> tuple[str, int]:
+def get_signed_log() -> tuple[str, int]:
     """Return the current log's name and its number of signed entries."""
     origin = Tree.objects.values_list("origin", flat=True).get()
-    return origin, signed_size(origin)
+    return origin, get_signed_size(origin)
 
 
-def end_of_batch(first: int, signed: int, *, records: int, size: int) -> int | None:
+def find_batch_end(first: int, signed: int, *, records: int, size: int) -> int | None:
     """Return the exclusive end index of the next batch, or None if no entries are pending.
 
     Args:
@@ -57,59 +57,59 @@ def end_of_batch(first: int, signed: int, *, records: int, size: int) -> int | N
     last = min(first + records, signed)
     if first >= last:
         return None
-    return int(_rows(_END, first=first, last=last, most=size)[0][0])
+    return int(_fetch_rows(_BATCH_END_SQL, first=first, last=last, most=size)[0][0])
 
 
-def batch_of(origin: str, first: int, end: int, record_format: str) -> Batch:
+def build_batch(origin: str, first: int, end: int, record_format: str) -> Batch:
     """Return a batch of the entries ``[first, end)``.
 
     Raises:
         TransientDeliveryError: An entry does not match its leaf hash.
     """
     return Batch(
-        f"{log_id(origin)}-{first}-{end - 1}",
+        f"{get_log_id(origin)}-{first}-{end - 1}",
         origin,
-        list(_records(origin, first, end, record_format)),
-        enclosed(origin),
+        list(_iter_records(origin, first, end, record_format)),
+        get_checkpoint_note(origin),
     )
 
 
-def enclosed(origin: str) -> str | None:
+def get_checkpoint_note(origin: str) -> str | None:
     """Return the latest signed checkpoint with its cosignatures."""
-    newest = _newest(origin)
-    return bytes(note_of(newest)).decode() if newest else None
+    newest = _get_latest_checkpoint(origin)
+    return bytes(build_cosigned_note(newest)).decode() if newest else None
 
 
-def enclosed_record(batch: Batch, record_format: str) -> list[Record]:
+def get_checkpoint_records(batch: Batch, record_format: str) -> list[Record]:
     """Return the batch's checkpoint as a record, for transports that send only records."""
     if batch.checkpoint is None:
         return []
     size = int(batch.checkpoint.split("\n", 2)[1])
-    return [checkpoint_record(batch.origin, size, batch.checkpoint, record_format)]
+    return [build_checkpoint_record(batch.origin, size, batch.checkpoint, record_format)]
 
 
-def _newest(origin: str) -> Checkpoint | None:
+def _get_latest_checkpoint(origin: str) -> Checkpoint | None:
     return Checkpoint.objects.filter(origin=origin, size__gt=0).order_by("-size").first()
 
 
-def _records(origin: str, first: int, end: int, record_format: str) -> Iterator[Record]:
-    sizes = _covering(origin, first, end)
-    for index, event_id, uid, raw, leaf in _rows(_ENTRIES, first=first, end=end):
+def _iter_records(origin: str, first: int, end: int, record_format: str) -> Iterator[Record]:
+    sizes = _get_covering_sizes(origin, first, end)
+    for index, event_id, uid, raw, leaf in _fetch_rows(_ENTRIES_SQL, first=first, end=end):
         size, leaf_hash = sizes[bisect_right(sizes, index)], bytes(leaf).hex()
         if raw is None:
-            yield missing_record(index, leaf_hash, origin, size, record_format)
+            yield build_missing_record(index, leaf_hash, origin, size, record_format)
             continue
         entry = bytes(raw)
         if hashlib.sha256(b"\x00" + entry).digest() != bytes(leaf):
-            raise NotDelivered(
+            raise TransientDeliveryError(
                 f"Entry {index} was modified after it was added to the log. Streaming is blocked "
                 "at this entry."
             )
-        sealed = Sealed(index, event_id, str(uid), entry, leaf_hash, orjson.loads(entry))
-        yield record_of(sealed, origin, size, record_format)
+        sealed = SealedEntry(index, event_id, str(uid), entry, leaf_hash, orjson.loads(entry))
+        yield build_entry_record(sealed, origin, size, record_format)
 
 
-def _covering(origin: str, first: int, end: int) -> Sequence[int]:
+def _get_covering_sizes(origin: str, first: int, end: int) -> Sequence[int]:
     """Return ascending checkpoint sizes that include the first checkpoint covering each entry.
 
     ``end - first`` sizes are enough because there is at most one checkpoint per entry.
@@ -118,7 +118,7 @@ def _covering(origin: str, first: int, end: int) -> Sequence[int]:
     return list(checkpoints.values_list("size", flat=True)[: end - first])
 
 
-def _rows(query: str, **parameters: Any) -> list[Any]:
+def _fetch_rows(query: str, **parameters: Any) -> list[Any]:
     with connection.cursor() as cursor:
         cursor.execute(query, parameters)
         rows: list[Any] = cursor.fetchall()

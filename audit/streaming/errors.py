@@ -3,7 +3,7 @@
 from typing import ClassVar
 
 
-class StreamingRefused(Exception):
+class StreamingError(Exception):
     """A streaming operation is invalid.
 
     Has the same attributes as the domain errors, which this app cannot import.
@@ -18,17 +18,17 @@ class StreamingRefused(Exception):
 
     def __init__(self, message: str, *, field: str = "") -> None:
         super().__init__(message)
-        self.sentence = message
+        self.message = message
         self.field = field
 
 
-class StreamingNotAllowed(StreamingRefused):
+class StreamingPermissionDenied(StreamingError):
     """The account lacks permission to manage streaming destinations."""
 
     code = "not_permitted"
 
 
-class StreamingWrongMoment(StreamingRefused):
+class StreamingInvalidState(StreamingError):
     """The operation is not allowed in the destination's current state."""
 
     code = "wrong_moment"
@@ -39,10 +39,10 @@ class DeliveryError(Exception):
 
     def __init__(self, message: str) -> None:
         super().__init__(message)
-        self.sentence = message
+        self.message = message
 
 
-class NotDelivered(DeliveryError):
+class TransientDeliveryError(DeliveryError):
     """The destination is unavailable or throttling. The same records are retried later.
 
     Attributes:
@@ -54,5 +54,5 @@ class NotDelivered(DeliveryError):
         self.wait = wait
 
 
-class RecordsRefused(DeliveryError):
+class RecordsRejected(DeliveryError):
     """The destination rejected these specific records."""

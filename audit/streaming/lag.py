@@ -7,12 +7,12 @@ from django.db.models import Count
 from django.utils import timezone
 
 from audit.models import Leaf
-from audit.streaming.batches import present_log
+from audit.streaming.batches import get_signed_log
 from audit.streaming.models import DeadLetter, Destination
 
 
 @dataclass(frozen=True)
-class Lag:
+class StreamingLag:
     """A destination's backlog.
 
     Attributes:
@@ -26,12 +26,12 @@ class Lag:
     dead_letters: int = 0
 
 
-def lags(destinations: Collection[Destination]) -> dict[int, Lag]:
+def get_streaming_lags(destinations: Collection[Destination]) -> dict[int, StreamingLag]:
     """Return each destination's lag by primary key, in a constant number of queries."""
     if not destinations:
         return {}
-    origin, signed = present_log()
-    cursors = {destination.pk: _cursor(destination, origin) for destination in destinations}
+    origin, signed = get_signed_log()
+    cursors = {destination.pk: _get_next_index(destination, origin) for destination in destinations}
     waiting = {index for index in cursors.values() if index < signed}
     recorded_at_by_index = dict(
         Leaf.objects.filter(idx__in=waiting).values_list("idx", "event__recorded_at")
@@ -48,10 +48,10 @@ def lags(destinations: Collection[Destination]) -> dict[int, Lag]:
     for pk, index in cursors.items():
         at = recorded_at_by_index.get(index)
         seconds = max((now - at).total_seconds(), 0.0) if at else 0.0
-        lag_by_id[pk] = Lag(max(signed - index, 0), seconds, undelivered.get(pk, 0))
+        lag_by_id[pk] = StreamingLag(max(signed - index, 0), seconds, undelivered.get(pk, 0))
     return lag_by_id
 
 
-def _cursor(destination: Destination, origin: str) -> int:
+def _get_next_index(destination: Destination, origin: str) -> int:
     is_other_log = destination.origin not in {"", origin}
     return 0 if is_other_log else destination.next_index

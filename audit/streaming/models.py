@@ -8,12 +8,12 @@ from django.db import models
 from django.db.models import F, Q
 from django.utils import timezone
 
-from common.leases import unleased
+from common.leases import build_unleased_filter
 
 if TYPE_CHECKING:
     from datetime import datetime
 
-CONFIGURED: Final = (
+CONFIGURABLE_FIELDS: Final = (
     "name",
     "kind",
     "format",
@@ -57,7 +57,7 @@ class DestinationQuerySet(models.QuerySet["Destination"]):
     def due(self, now: "datetime") -> "DestinationQuerySet":
         """Return the unleased destinations that are due for delivery."""
         return self.filter(
-            unleased(now),
+            build_unleased_filter(now),
             Q(not_before=None) | Q(not_before__lte=now) | Q(test_asked_at__isnull=False),
         ).order_by("pk")
 

@@ -7,7 +7,7 @@ API Activity (6003), and all other events to Entity Management (3004).
 from datetime import datetime
 from typing import Any, Final
 
-from audit.sealed_entry import Sealed
+from audit.entries.sealed_entry import SealedEntry
 
 VERSION: Final = "1.8.0"
 _PRODUCT: Final = {"name": "Gatehouse", "vendor_name": "Gatehouse"}
@@ -16,14 +16,14 @@ AUTHENTICATION: Final = 3002
 ENTITY_MANAGEMENT: Final = 3004
 USER_ACCESS: Final = 3005
 API_ACTIVITY: Final = 6003
-_NAMES: Final = {
+_CLASS_DETAILS: Final = {
     AUTHENTICATION: ("Authentication", 3, "Identity & Access Management"),
     ENTITY_MANAGEMENT: ("Entity Management", 3, "Identity & Access Management"),
     USER_ACCESS: ("User Access Management", 3, "Identity & Access Management"),
     API_ACTIVITY: ("API Activity", 6, "Application Activity"),
 }
 _OTHER: Final = 99
-_CLASS: Final = {
+_CLASS_BY_EVENT_TYPE: Final = {
     # Event type: (class ID, activity ID, activity name)
     "catalog.signed_in": (AUTHENTICATION, 1, "Logon"),
     "catalog.sign_in_failed": (AUTHENTICATION, 1, "Logon"),
@@ -35,7 +35,7 @@ _CLASS: Final = {
     "audit.pack_downloaded": (API_ACTIVITY, 2, "Read"),
     "audit.log_read": (API_ACTIVITY, 2, "Read"),
 }
-_VERBS: Final = (
+_ACTIVITY_BY_SUFFIX: Final = (
     ("created", 1, "Create"),
     ("submitted", 1, "Create"),
     ("registered", 1, "Create"),
@@ -47,12 +47,12 @@ _SEVERITY: Final = {"success": (1, "Informational"), "denied": (3, "Medium")}
 _USER_TYPE: Final = {"person": 1, "service": 99, "system": 3}
 
 
-def ocsf(sealed: Sealed) -> dict[str, Any]:
+def build_ocsf_event(sealed: SealedEntry) -> dict[str, Any]:
     """Return the entry as an OCSF event."""
     body = sealed.body
     event_type = str(body["type"])
-    class_uid, activity, activity_name = _class_of(event_type)
-    name, category, category_name = _NAMES[class_uid]
+    class_uid, activity, activity_name = _classify(event_type)
+    name, category, category_name = _CLASS_DETAILS[class_uid]
     outcome = body.get("outcome", "success")
     status, status_name = _STATUS.get(outcome, (_OTHER, "Other"))
     severity, severity_name = _SEVERITY.get(outcome, (2, "Low"))
@@ -82,7 +82,7 @@ def ocsf(sealed: Sealed) -> dict[str, Any]:
         "severity_id": severity,
         "status": status_name,
         "status_id": status,
-        "time": _milliseconds(sealed.entry["at"]),
+        "time": _to_epoch_milliseconds(sealed.entry["at"]),
         "type_name": f"{name}: {activity_name}",
         "type_uid": class_uid * 100 + activity,
         "unmapped": {
@@ -92,19 +92,19 @@ def ocsf(sealed: Sealed) -> dict[str, Any]:
             "project": body.get("project"),
         },
     }
-    return event | _about(class_uid, body, actor)
+    return event | _build_class_fields(class_uid, body, actor)
 
 
-def _class_of(event_type: str) -> tuple[int, int, str]:
-    if event_type in _CLASS:
-        return _CLASS[event_type]
-    for suffix, activity, activity_name in _VERBS:
+def _classify(event_type: str) -> tuple[int, int, str]:
+    if event_type in _CLASS_BY_EVENT_TYPE:
+        return _CLASS_BY_EVENT_TYPE[event_type]
+    for suffix, activity, activity_name in _ACTIVITY_BY_SUFFIX:
         if event_type.endswith(suffix):
             return ENTITY_MANAGEMENT, activity, activity_name
     return ENTITY_MANAGEMENT, 3, "Update"
 
 
-def _about(class_uid: int, body: Any, actor: dict[str, Any]) -> dict[str, Any]:
+def _build_class_fields(class_uid: int, body: Any, actor: dict[str, Any]) -> dict[str, Any]:
     target = body.get("object") or {}
     entity = {
         "name": str(target.get("label", "")),
@@ -127,7 +127,7 @@ def _about(class_uid: int, body: Any, actor: dict[str, Any]) -> dict[str, Any]:
     return {"entity": entity}
 
 
-def _milliseconds(at: str) -> int:
+def _to_epoch_milliseconds(at: str) -> int:
     """Return the POSIX milliseconds of ``2026-11-20T12:00:00.123456Z``."""
     timestamp = datetime.fromisoformat(at[:26] + "+00:00")
     return round(timestamp.timestamp() * 1000)

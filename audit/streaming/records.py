@@ -11,10 +11,10 @@ from typing import Any, Final
 
 import orjson
 
-from audit.sealed_entry import Sealed
+from audit.entries.sealed_entry import SealedEntry
 from audit.streaming.models import RecordFormat
 from audit.streaming.ocsf import VERSION as OCSF_VERSION
-from audit.streaming.ocsf import ocsf
+from audit.streaming.ocsf import build_ocsf_event
 
 _MISSING: Final = "audit.missing_entry"
 _CHECKPOINT: Final = "audit.checkpoint"
@@ -59,12 +59,14 @@ class Batch:
     checkpoint: str | None = None
 
 
-def log_id(origin: str) -> str:
+def get_log_id(origin: str) -> str:
     """Return the log's ID prefix: the first 16 hexadecimal digits of its name's SHA-256 hash."""
     return hashlib.sha256(origin.encode()).hexdigest()[:16]
 
 
-def record_of(sealed: Sealed, origin: str, checkpoint_size: int, record_format: str) -> Record:
+def build_entry_record(
+    sealed: SealedEntry, origin: str, checkpoint_size: int, record_format: str
+) -> Record:
     """Build the record for an entry.
 
     Args:
@@ -73,7 +75,7 @@ def record_of(sealed: Sealed, origin: str, checkpoint_size: int, record_format: 
         checkpoint_size: The size of the first signed checkpoint that covers the entry.
         record_format: A ``RecordFormat`` value.
     """
-    record_id = f"{log_id(origin)}-{sealed.index}"
+    record_id = f"{get_log_id(origin)}-{sealed.index}"
     position = {
         "id": record_id,
         "origin": origin,
@@ -82,7 +84,7 @@ def record_of(sealed: Sealed, origin: str, checkpoint_size: int, record_format: 
         "checkpoint_size": checkpoint_size,
     }
     if record_format == RecordFormat.OCSF:
-        event = ocsf(sealed)
+        event = build_ocsf_event(sealed)
         event["unmapped"] |= position
         line = orjson.dumps(event)
     else:
@@ -95,7 +97,7 @@ def record_of(sealed: Sealed, origin: str, checkpoint_size: int, record_format: 
     )
 
 
-def missing_record(
+def build_missing_record(
     index: int, leaf_hash: str, origin: str, checkpoint_size: int, record_format: str
 ) -> Record:
     """Build a placeholder record for a missing entry, so that the indexes have no gaps."""
@@ -106,19 +108,21 @@ def missing_record(
         "checkpoint_size": checkpoint_size,
         "entry": None,
     }
-    return _other(f"{log_id(origin)}-{index}", _MISSING, facts, record_format, index=index)
-
-
-def checkpoint_record(origin: str, size: int, note: str, record_format: str) -> Record:
-    """Build a record for a signed checkpoint. Its ID changes when cosignatures are added."""
-    facts = {"origin": origin, "checkpoint_size": size, "checkpoint": note}
-    fingerprint = hashlib.sha256(note.encode()).hexdigest()[:16]
-    return _other(
-        f"{log_id(origin)}-checkpoint-{size}-{fingerprint}", _CHECKPOINT, facts, record_format
+    return _build_special_record(
+        f"{get_log_id(origin)}-{index}", _MISSING, facts, record_format, index=index
     )
 
 
-def test_record(record_id: str, origin: str, record_format: str) -> Record:
+def build_checkpoint_record(origin: str, size: int, note: str, record_format: str) -> Record:
+    """Build a record for a signed checkpoint. Its ID changes when cosignatures are added."""
+    facts = {"origin": origin, "checkpoint_size": size, "checkpoint": note}
+    fingerprint = hashlib.sha256(note.encode()).hexdigest()[:16]
+    return _build_special_record(
+        f"{get_log_id(origin)}-checkpoint-{size}-{fingerprint}", _CHECKPOINT, facts, record_format
+    )
+
+
+def build_test_record(record_id: str, origin: str, record_format: str) -> Record:
     """Build a record that is marked as a test."""
     facts = {
         "test": True,
@@ -128,10 +132,10 @@ def test_record(record_id: str, origin: str, record_format: str) -> Record:
         "checkpoint_size": None,
         "message": "This is a test record from Gatehouse. It is not part of the audit log.",
     }
-    return _other(record_id, _TEST, facts, record_format)
+    return _build_special_record(record_id, _TEST, facts, record_format)
 
 
-def _other(
+def _build_special_record(
     record_id: str,
     kind: str,
     facts: dict[str, Any],

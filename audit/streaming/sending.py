@@ -13,44 +13,44 @@ from django.utils import timezone
 
 from audit.audit_events import StreamEvent
 from audit.models import Event
-from audit.record import record
-from audit.streaming.batches import batch_of, enclosed, end_of_batch, present_log
-from audit.streaming.errors import NotDelivered, RecordsRefused
+from audit.recording.log_subject import get_system_actor
+from audit.recording.record import record
+from audit.streaming.batches import build_batch, find_batch_end, get_checkpoint_note, get_signed_log
+from audit.streaming.errors import RecordsRejected, TransientDeliveryError
 from audit.streaming.models import DeadLetter, Destination, DestinationKind
-from audit.streaming.records import Batch, test_record
-from audit.streaming.transports.file import JsonLines
-from audit.streaming.transports.port import Transport
-from audit.streaming.transports.syslog import SyslogOverTls
-from audit.streaming.transports.webhook import Webhook
-from audit.the_log import the_watcher
-from common.leases import Lease, LeaseLost, unique_holder
+from audit.streaming.records import Batch, build_test_record
+from audit.streaming.transports.base import Transport
+from audit.streaming.transports.file import JsonLinesTransport
+from audit.streaming.transports.syslog import SyslogTransport
+from audit.streaming.transports.webhook import WebhookTransport
+from common.leases import Lease, LeaseLost, generate_holder_name
 from common.retries import backoff, jitter
 
-LEASE: Final = timedelta(seconds=90)
+LEASE_DURATION: Final = timedelta(seconds=90)
 """Longer than the connect, write and read timeouts of one batch."""
-ROUNDS: Final = 50
+MAX_BATCHES_PER_LEASE: Final = 50
 """Limited so that other destinations get a turn."""
-FIRST_PAUSE: Final = 2.0
-LONGEST_PAUSE: Final = 300.0
+INITIAL_BACKOFF_SECONDS: Final = 2.0
+MAX_BACKOFF_SECONDS: Final = 300.0
 """The backoff doubles up to this limit. Jitter reduces it by up to half."""
-TRIES: Final = 3
+MAX_ATTEMPTS: Final = 3
 """Attempts before a rejected record is stored as undelivered."""
-MOST_REFUSED_IN_ROW: Final = 20
+MAX_CONSECUTIVE_REJECTIONS: Final = 20
 """This many consecutive rejections indicate a configuration problem."""
-STANDS_STILL: Final = (
+AUTO_PAUSE_REASON: Final = (
     "the destination rejected {count} entries in a row, which indicates a configuration problem"
 )
 
 TRANSPORTS: Final[dict[str, Transport]] = {
-    DestinationKind.WEBHOOK: Webhook(),
-    DestinationKind.SYSLOG: SyslogOverTls(),
-    DestinationKind.FILE: JsonLines(),
+    DestinationKind.WEBHOOK: WebhookTransport(),
+    DestinationKind.SYSLOG: SyslogTransport(),
+    DestinationKind.FILE: JsonLinesTransport(),
 }
 
 log = structlog.get_logger(__name__)
 
 
-def serve(destination_id: int, *, worker: str) -> bool:
+def deliver_pending(destination_id: int, *, worker: str) -> bool:
     """Send pending entries to a destination and return whether anything was attempted.
 
     Args:
@@ -60,13 +60,13 @@ def serve(destination_id: int, *, worker: str) -> bool:
     Raises:
         DatabaseError: The database is unavailable. The lease expires automatically.
     """
-    claimed = claim(destination_id, worker=worker)
+    claimed = claim_destination(destination_id, worker=worker)
     if claimed is None:
         return False
-    session = Turn(claimed)
+    session = DeliverySession(claimed)
     attempted = False
     try:
-        for _ in range(ROUNDS):
+        for _ in range(MAX_BATCHES_PER_LEASE):
             if not session.step():
                 break
             attempted = True
@@ -77,22 +77,22 @@ def serve(destination_id: int, *, worker: str) -> bool:
 
 
 @transaction.atomic(durable=True)
-def claim(destination_id: int, *, worker: str) -> Destination | None:
+def claim_destination(destination_id: int, *, worker: str) -> Destination | None:
     """Lease and return a destination, or return None if it is already leased or not due."""
     due = Destination.objects.due(timezone.now()).select_for_update(skip_locked=True)
     claimed = due.filter(pk=destination_id).first()
     if claimed is None:
         return None
-    Lease(claimed, LEASE).acquire(unique_holder(worker))
+    Lease(claimed, LEASE_DURATION).acquire(generate_holder_name(worker))
     return claimed
 
 
-class Turn:
+class DeliverySession:
     """Delivers to one destination under a lease. No transaction is open while sending."""
 
     def __init__(self, destination: Destination) -> None:
-        self._lease = Lease(destination, LEASE)
-        self._at = destination
+        self._lease = Lease(destination, LEASE_DURATION)
+        self._destination = destination
 
     def step(self) -> bool:
         """Send one batch, resent record or test record. Return False if there is nothing to send now.
@@ -101,9 +101,9 @@ class Turn:
             LeaseLost: Another streamer took over, or the destination was deleted.
         """
         self._renew()
-        destination = self._at
+        destination = self._destination
         if destination.test_asked_at:
-            self._test()
+            self._send_test()
             return True
         if destination.is_paused or (
             destination.not_before and destination.not_before > timezone.now()
@@ -113,8 +113,8 @@ class Turn:
             destination.dead_letters.open().exclude(again_at=None).order_by("again_at").first()
         )
         if to_resend:
-            return self._again(to_resend)
-        return self._batch()
+            return self._resend(to_resend)
+        return self._send_batch()
 
     def release(self) -> None:
         """Release the lease."""
@@ -122,62 +122,62 @@ class Turn:
 
     # Batches
 
-    def _batch(self) -> bool:
-        destination, transport = self._at, TRANSPORTS[self._at.kind]
-        origin, signed = present_log()
+    def _send_batch(self) -> bool:
+        destination, transport = self._destination, TRANSPORTS[self._destination.kind]
+        origin, signed = get_signed_log()
         if destination.origin != origin:
-            self._begin_log(origin)
+            self._switch_log(origin)
         first, until = destination.next_index, destination.sending_until
         if until is None or until > signed:
-            until = end_of_batch(
-                first, signed, records=transport.most_records, size=transport.most_bytes
+            until = find_batch_end(
+                first, signed, records=transport.max_records, size=transport.max_bytes
             )
             if until is None:
                 return False
             self._write(sending_until=until)
         try:
-            transport.send(destination, batch_of(origin, first, until, destination.format))
-        except NotDelivered as error:
-            return self._wait(error)
-        except RecordsRefused as rejection:
-            return self._narrow(first, until, rejection)
-        return self._acknowledged(first, until)
+            transport.send(destination, build_batch(origin, first, until, destination.format))
+        except TransientDeliveryError as error:
+            return self._schedule_retry(error)
+        except RecordsRejected as rejection:
+            return self._bisect_batch(first, until, rejection)
+        return self._advance_cursor(first, until)
 
-    def _begin_log(self, origin: str) -> None:
+    def _switch_log(self, origin: str) -> None:
         """Switch to a log, restarting at its first entry if it replaces another log."""
-        previous_origin = self._at.origin
+        previous_origin = self._destination.origin
         changes: dict[str, Any] = {"origin": origin, "sending_until": None, "tries": 0}
         if previous_origin:
             changes["next_index"] = 0
         self._write(**changes)
 
-    def _acknowledged(self, first: int, until: int) -> bool:
+    def _advance_cursor(self, first: int, until: int) -> bool:
         self._write(
             next_index=until,
             sending_until=None,
-            delivered=self._at.delivered + until - first,
+            delivered=self._destination.delivered + until - first,
             refused_in_row=0,
-            **self._healthy(),
+            **self._get_success_fields(),
         )
         # A replay may deliver entries that were rejected earlier.
-        self._at.dead_letters.filter(
-            delivered_at=None, origin=self._at.origin, index__gte=first, index__lt=until
+        self._destination.dead_letters.filter(
+            delivered_at=None, origin=self._destination.origin, index__gte=first, index__lt=until
         ).update(delivered_at=timezone.now(), again_at=None)
         return True
 
-    def _narrow(self, first: int, until: int, rejection: RecordsRefused) -> bool:
+    def _bisect_batch(self, first: int, until: int, rejection: RecordsRejected) -> bool:
         """Halve a rejected batch until one record remains, then retry that record."""
         if until - first > 1:
             self._write(sending_until=first + (until - first) // 2)
             return True
-        if self._at.tries + 1 < TRIES:
-            self._write(tries=self._at.tries + 1)
-            return self._wait(NotDelivered(rejection.sentence))
-        self._give_up(first, rejection.sentence)
-        return not self._at.is_paused
+        if self._destination.tries + 1 < MAX_ATTEMPTS:
+            self._write(tries=self._destination.tries + 1)
+            return self._schedule_retry(TransientDeliveryError(rejection.message))
+        self._mark_undelivered(first, rejection.message)
+        return not self._destination.is_paused
 
     @transaction.atomic(durable=True)
-    def _give_up(self, index: int, reason: str) -> None:
+    def _mark_undelivered(self, index: int, reason: str) -> None:
         """Store the record as undelivered and skip it. Pause after too many consecutive rejections."""
         destination = self._lease.lock()
         event = Event.objects.filter(leaf__idx=index).first()
@@ -199,7 +199,7 @@ class Turn:
             record(
                 StreamEvent.RECORD_REFUSED,
                 subject=destination,
-                by=the_watcher(),
+                by=get_system_actor(),
                 outcome="failure",
                 index=index,
                 why=reason,
@@ -209,22 +209,26 @@ class Turn:
             next_index=index + 1,
             sending_until=None,
             refused_in_row=rejections,
-            **self._healthy(),
+            **self._get_success_fields(),
         )
-        if rejections >= MOST_REFUSED_IN_ROW:
-            self._stand_still(destination, STANDS_STILL.format(count=rejections))
+        if rejections >= MAX_CONSECUTIVE_REJECTIONS:
+            self._pause(destination, AUTO_PAUSE_REASON.format(count=rejections))
 
-    def _stand_still(self, destination: Destination, reason: str) -> None:
+    def _pause(self, destination: Destination, reason: str) -> None:
         self._write(is_paused=True, paused_because=reason, refused_in_row=0)
         record(
-            StreamEvent.PAUSED, subject=destination, by=the_watcher(), outcome="error", why=reason
+            StreamEvent.PAUSED,
+            subject=destination,
+            by=get_system_actor(),
+            outcome="error",
+            why=reason,
         )
 
     # Single records
 
-    def _again(self, undelivered: DeadLetter) -> bool:
-        destination = self._at
-        origin, _ = present_log()
+    def _resend(self, undelivered: DeadLetter) -> bool:
+        destination = self._destination
+        origin, _ = get_signed_log()
         if undelivered.origin != origin:
             undelivered.again_at = None
             undelivered.reason = (
@@ -234,37 +238,39 @@ class Turn:
             undelivered.save(update_fields=["again_at", "reason"])
             return True
         try:
-            batch = batch_of(origin, undelivered.index, undelivered.index + 1, destination.format)
+            batch = build_batch(
+                origin, undelivered.index, undelivered.index + 1, destination.format
+            )
             TRANSPORTS[destination.kind].send(destination, batch)
-        except NotDelivered as error:
-            return self._wait(error)
-        except RecordsRefused as rejection:
-            undelivered.again_at, undelivered.reason = None, rejection.sentence
+        except TransientDeliveryError as error:
+            return self._schedule_retry(error)
+        except RecordsRejected as rejection:
+            undelivered.again_at, undelivered.reason = None, rejection.message
             undelivered.tries += 1
             undelivered.save(update_fields=["again_at", "reason", "tries"])
             return True
         undelivered.again_at, undelivered.delivered_at = None, timezone.now()
         undelivered.save(update_fields=["again_at", "delivered_at"])
-        self._write(delivered=destination.delivered + 1, **self._healthy())
+        self._write(delivered=destination.delivered + 1, **self._get_success_fields())
         return True
 
-    def _test(self) -> None:
-        destination = self._at
+    def _send_test(self) -> None:
+        destination = self._destination
         requested_at = destination.test_asked_at
-        origin, _ = present_log()
+        origin, _ = get_signed_log()
         record_id = f"test-{destination.pk}-{requested_at:%Y%m%d%H%M%S%f}"
         batch = Batch(
             record_id,
             origin,
-            [test_record(record_id, origin, destination.format)],
-            enclosed(origin),
+            [build_test_record(record_id, origin, destination.format)],
+            get_checkpoint_note(origin),
         )
         succeeded, result = True, "The destination accepted the test record."
         try:
             TRANSPORTS[destination.kind].send(destination, batch)
-        except (NotDelivered, RecordsRefused) as error:
-            succeeded, result = False, error.sentence
-        changes: dict[str, Any] = self._healthy() if succeeded else {}
+        except (TransientDeliveryError, RecordsRejected) as error:
+            succeeded, result = False, error.message
+        changes: dict[str, Any] = self._get_success_fields() if succeeded else {}
         changes.pop("delivered_at", None)
         self._write(
             test_asked_at=None,
@@ -276,19 +282,21 @@ class Turn:
 
     # Destination state
 
-    def _wait(self, error: NotDelivered) -> bool:
+    def _schedule_retry(self, error: TransientDeliveryError) -> bool:
         """Schedule a retry after the requested delay, or with exponential backoff."""
-        failures = self._at.failures + 1
-        seconds = pause_after(failures) if error.wait is None else error.wait
+        failures = self._destination.failures + 1
+        seconds = get_backoff_seconds(failures) if error.wait is None else error.wait
         self._write(
             failures=failures,
-            trouble=error.sentence,
+            trouble=error.message,
             not_before=timezone.now() + timedelta(seconds=seconds),
         )
-        log.warning("stream_waits", destination=self._at.pk, failures=failures, seconds=seconds)
+        log.warning(
+            "stream_waits", destination=self._destination.pk, failures=failures, seconds=seconds
+        )
         return False
 
-    def _healthy(self) -> dict[str, Any]:
+    def _get_success_fields(self) -> dict[str, Any]:
         return {
             "tries": 0,
             "failures": 0,
@@ -300,14 +308,14 @@ class Turn:
     def _renew(self) -> None:
         """Renew the lease and reload the destination's configuration."""
         self._lease.renew()
-        self._at = Destination.objects.get(pk=self._at.pk)
+        self._destination = Destination.objects.get(pk=self._destination.pk)
 
     def _write(self, **changes: Any) -> None:
         self._lease.update(**changes)
         for name, value in changes.items():
-            setattr(self._at, name, value)
+            setattr(self._destination, name, value)
 
 
-def pause_after(failures: int) -> float:
+def get_backoff_seconds(failures: int) -> float:
     """Return the backoff in seconds after this many consecutive failures."""
-    return jitter(backoff(failures, initial=FIRST_PAUSE, maximum=LONGEST_PAUSE))
+    return jitter(backoff(failures, initial=INITIAL_BACKOFF_SECONDS, maximum=MAX_BACKOFF_SECONDS))

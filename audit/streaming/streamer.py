@@ -15,12 +15,12 @@ from typing import Final
 from django.db import DatabaseError, close_old_connections, connection
 from django.utils import timezone
 
-from audit.origin import Origin, coming_from
+from audit.recording.origin import Origin, use_origin
 from audit.streaming.models import Destination
-from audit.streaming.sending import serve
+from audit.streaming.sending import deliver_pending
 
-INTERVAL: Final = 1.0
-MOST_DESTINATIONS: Final = 16
+POLL_INTERVAL_SECONDS: Final = 1.0
+MAX_DESTINATIONS: Final = 16
 """Also the number of threads, so that no destination waits for another."""
 
 log = logging.getLogger("gatehouse.streamer")
@@ -40,32 +40,32 @@ class Streamer:
 
     def run(self) -> None:
         """Poll for due destinations every second."""
-        with ThreadPoolExecutor(MOST_DESTINATIONS, thread_name_prefix="stream") as threads:
+        with ThreadPoolExecutor(MAX_DESTINATIONS, thread_name_prefix="stream") as threads:
             while not self.stopping.is_set():
                 try:
-                    self._round(threads)
+                    self._dispatch(threads)
                 except DatabaseError as error:
                     log.warning("Database error: %s", str(error).strip())
-                self.stopping.wait(INTERVAL)
+                self.stopping.wait(POLL_INTERVAL_SECONDS)
 
     def once(self) -> None:
         """Deliver all pending entries, one destination at a time."""
-        for pk in self._due():
-            self._serve(pk)
+        for pk in self._get_due_ids():
+            self._deliver(pk)
 
-    def _round(self, threads: ThreadPoolExecutor) -> None:
+    def _dispatch(self, threads: ThreadPoolExecutor) -> None:
         close_old_connections()
         self._busy = {pk: future for pk, future in self._busy.items() if not future.done()}
-        for pk in self._due():
+        for pk in self._get_due_ids():
             if pk not in self._busy:
-                self._busy[pk] = threads.submit(self._in_thread, pk)
+                self._busy[pk] = threads.submit(self._deliver_in_thread, pk)
 
-    def _due(self) -> list[int]:
+    def _get_due_ids(self) -> list[int]:
         return list(Destination.objects.due(timezone.now()).values_list("pk", flat=True))
 
-    def _in_thread(self, pk: int) -> bool:
+    def _deliver_in_thread(self, pk: int) -> bool:
         try:
-            return self._serve(pk)
+            return self._deliver(pk)
         except DatabaseError as error:
             log.warning("Destination %s: database error: %s", pk, str(error).strip())
             return False
@@ -75,9 +75,9 @@ class Streamer:
         finally:
             connection.close()
 
-    def _serve(self, pk: int) -> bool:
-        with coming_from(Origin("worker")):
-            attempted = serve(pk, worker=self._name)
+    def _deliver(self, pk: int) -> bool:
+        with use_origin(Origin("worker")):
+            attempted = deliver_pending(pk, worker=self._name)
             while attempted and not self.stopping.is_set():
-                attempted = serve(pk, worker=self._name)
+                attempted = deliver_pending(pk, worker=self._name)
             return attempted

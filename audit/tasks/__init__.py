@@ -1,4 +1,4 @@
 """Celery tasks for the audit log."""
 
-from audit.tasks import looking_after as looking_after
-from audit.tasks import searching as searching
+from audit.tasks import maintenance as maintenance
+from audit.tasks import search_index as search_index

@@ -6,12 +6,12 @@ import re
 from dataclasses import dataclass
 from typing import Final
 
-from audit.tlog.errors import Malformed
+from audit.tlog.errors import MalformedDocument
 from audit.tlog.merkle import EMPTY_ROOT, HASH_SIZE
 
-LARGEST_SIZE: Final = 2**63 - 1
-_NUMBER: Final = re.compile(r"0|[1-9][0-9]{0,18}")
-_ORIGIN: Final = re.compile(r"[^\s+\x00-\x1f\x7f]+")
+MAX_TREE_SIZE: Final = 2**63 - 1
+_NUMBER_PATTERN: Final = re.compile(r"0|[1-9][0-9]{0,18}")
+_ORIGIN_PATTERN: Final = re.compile(r"[^\s+\x00-\x1f\x7f]+")
 
 
 @dataclass(frozen=True)
@@ -34,7 +34,7 @@ class Checkpoint:
         return f"{self.origin}\n{self.size}\n{to_base64(self.root)}\n"
 
     @classmethod
-    def of_text(cls, text: str) -> "Checkpoint":
+    def from_text(cls, text: str) -> "Checkpoint":
         """Parse a checkpoint, ignoring extension lines.
 
         Raises:
@@ -42,41 +42,43 @@ class Checkpoint:
         """
         lines = text.split("\n")
         if len(lines) < 4 or lines[-1]:  # noqa: PLR2004 -- three lines and the end of the last
-            raise Malformed(
+            raise MalformedDocument(
                 "A checkpoint must have at least three lines, each ending with a newline."
             )
         origin, size, root = lines[:3]
-        require_name(origin)
-        checkpoint = cls(origin, number_of(size), of_base64(root))
+        validate_key_name(origin)
+        checkpoint = cls(origin, parse_decimal(size), from_base64(root))
         if len(checkpoint.root) != HASH_SIZE:
-            raise Malformed(
+            raise MalformedDocument(
                 f"The root hash must have {HASH_SIZE} bytes, not {len(checkpoint.root)}."
             )
         if checkpoint.size == 0 and checkpoint.root != EMPTY_ROOT:
-            raise Malformed("The root of an empty tree must be the hash of the empty string.")
+            raise MalformedDocument(
+                "The root of an empty tree must be the hash of the empty string."
+            )
         return checkpoint
 
 
-def require_name(name: str) -> None:
+def validate_key_name(name: str) -> None:
     """Check that a log or key name is not empty and contains no spaces or ``+``.
 
     Raises:
         MalformedDocument: The name is invalid.
     """
-    if not _ORIGIN.fullmatch(name):
-        raise Malformed(
+    if not _ORIGIN_PATTERN.fullmatch(name):
+        raise MalformedDocument(
             f"Invalid log or key name {name!r:.80}. It must not be empty or contain spaces or plus signs."
         )
 
 
-def number_of(text: str) -> int:
+def parse_decimal(text: str) -> int:
     """Parse an ASCII decimal number without leading zeros.
 
     Raises:
         MalformedDocument: The text is invalid or exceeds 63 bits.
     """
-    if not _NUMBER.fullmatch(text) or int(text) > LARGEST_SIZE:
-        raise Malformed(f"{text!r:.40} is not a decimal number without leading zeros.")
+    if not _NUMBER_PATTERN.fullmatch(text) or int(text) > MAX_TREE_SIZE:
+        raise MalformedDocument(f"{text!r:.40} is not a decimal number without leading zeros.")
     return int(text)
 
 
@@ -85,7 +87,7 @@ def to_base64(data: bytes) -> str:
     return base64.b64encode(data).decode()
 
 
-def of_base64(text: str) -> bytes:
+def from_base64(text: str) -> bytes:
     """Decode canonical Base64.
 
     Raises:
@@ -94,7 +96,7 @@ def of_base64(text: str) -> bytes:
     try:
         data = base64.b64decode(text.encode("ascii"), validate=True)
     except (binascii.Error, UnicodeEncodeError) as error:
-        raise Malformed(f"{text!r:.80} is not valid Base64.") from error
+        raise MalformedDocument(f"{text!r:.80} is not valid Base64.") from error
     if to_base64(data) != text:
-        raise Malformed(f"{text!r:.80} is not canonical Base64.")
+        raise MalformedDocument(f"{text!r:.80} is not canonical Base64.")
     return data

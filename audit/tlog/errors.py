@@ -5,7 +5,7 @@ class TlogError(ValueError):
     """Base class for transparency log errors."""
 
 
-class Malformed(TlogError):
+class MalformedDocument(TlogError):
     """A document does not follow its format."""
 
 

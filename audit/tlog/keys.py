@@ -15,11 +15,11 @@ from cryptography.exceptions import InvalidSignature as CryptographyInvalidSigna
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey, Ed25519PublicKey
 from cryptography.hazmat.primitives.asymmetric.mldsa import MLDSA44PrivateKey, MLDSA44PublicKey
 
-from audit.tlog.checkpoints import Checkpoint, of_base64, require_name, to_base64
-from audit.tlog.errors import InvalidSignature, Malformed
+from audit.tlog.checkpoints import Checkpoint, from_base64, to_base64, validate_key_name
+from audit.tlog.errors import InvalidSignature, MalformedDocument
 
 SEED_SIZE: Final = 32
-_PRIVATE: Final = "PRIVATE+KEY+"
+_PRIVATE_KEY_PREFIX: Final = "PRIVATE+KEY+"
 _TIME: Final = struct.Struct(">Q")
 _SUBTREE: Final = b"subtree/v1\n\x00"
 
@@ -58,21 +58,21 @@ class VerifierKey:
         return _key_id(self.name, self.type, self.public)
 
     @classmethod
-    def of(cls, vkey: str) -> "VerifierKey":
+    def parse(cls, vkey: str) -> "VerifierKey":
         """Parse a verifier key.
 
         Raises:
             MalformedDocument: The key is invalid or has an unsupported type.
         """
-        name, key_id, encoded = _three_parts(vkey)
-        kind, public = _typed(encoded)
+        name, key_id, encoded = _split_key(vkey)
+        kind, public = _decode_typed_key(encoded)
         if len(public) != _PUBLIC_SIZE[kind]:
-            raise Malformed(
+            raise MalformedDocument(
                 f"The key {name} must have {_PUBLIC_SIZE[kind]} bytes, not {len(public)}."
             )
         key = cls(name, kind, public)
         if key.key_id.hex() != key_id:
-            raise Malformed(f"The hash in the key {name} does not match the key.")
+            raise MalformedDocument(f"The hash in the key {name} does not match the key.")
         return key
 
     def __str__(self) -> str:
@@ -94,9 +94,9 @@ class VerifierKey:
             (time,) = _TIME.unpack_from(signature)
             signature = signature[_TIME.size :]
         try:
-            message = _message(self.type, self.name, text, time or 0)
+            message = _build_signed_message(self.type, self.name, text, time or 0)
             self._public_key().verify(signature, message)
-        except (CryptographyInvalidSignature, Malformed) as error:
+        except (CryptographyInvalidSignature, MalformedDocument) as error:
             raise InvalidSignature(
                 f"The signature of {self.name} does not match this text and the key {self.key_id.hex()}."
             ) from error
@@ -123,42 +123,44 @@ class SigningKey:
         Raises:
             MalformedDocument: The name is invalid.
         """
-        require_name(name)
+        validate_key_name(name)
         return cls(name, kind, os.urandom(SEED_SIZE))
 
     @classmethod
-    def of(cls, text: str) -> "SigningKey":
+    def parse(cls, text: str) -> "SigningKey":
         """Parse an encoded signer key.
 
         Raises:
             MalformedDocument: The key is invalid. The message never includes the secret.
         """
-        if not text.startswith(_PRIVATE):
-            raise Malformed("A signer key must start with PRIVATE+KEY+.")
+        if not text.startswith(_PRIVATE_KEY_PREFIX):
+            raise MalformedDocument("A signer key must start with PRIVATE+KEY+.")
         try:
-            name, key_id, encoded = _three_parts(text.removeprefix(_PRIVATE))
-            kind, seed = _typed(encoded)
-        except Malformed:
-            raise Malformed(
+            name, key_id, encoded = _split_key(text.removeprefix(_PRIVATE_KEY_PREFIX))
+            kind, seed = _decode_typed_key(encoded)
+        except MalformedDocument:
+            raise MalformedDocument(
                 "The signer key is not in the form PRIVATE+KEY+name+hash+key."
             ) from None
         if len(seed) != SEED_SIZE:
-            raise Malformed(f"The seed of the signer key {name} must have {SEED_SIZE} bytes.")
+            raise MalformedDocument(
+                f"The seed of the signer key {name} must have {SEED_SIZE} bytes."
+            )
         key = cls(name, kind, seed)
         if key.verifier.key_id.hex() != key_id:
-            raise Malformed(f"The hash in the signer key {name} does not match the key.")
+            raise MalformedDocument(f"The hash in the signer key {name} does not match the key.")
         return key
 
-    def named(self, name: str) -> "SigningKey":
+    def with_name(self, name: str) -> "SigningKey":
         """Return the same secret under a new name, which verifiers treat as a different key."""
-        require_name(name)
+        validate_key_name(name)
         return SigningKey(name, self.type, self.seed)
 
     @property
-    def written(self) -> str:
+    def encoded(self) -> str:
         """The private key in its file format."""
         encoded = to_base64(bytes([self.type]) + self.seed)
-        return f"{_PRIVATE}{self.name}+{self.verifier.key_id.hex()}+{encoded}"
+        return f"{_PRIVATE_KEY_PREFIX}{self.name}+{self.verifier.key_id.hex()}+{encoded}"
 
     @property
     def verifier(self) -> VerifierKey:
@@ -175,7 +177,7 @@ class SigningKey:
         Raises:
             MalformedDocument: A cosignature was requested for text that is not a checkpoint.
         """
-        signature = self._key().sign(_message(self.type, self.name, text, at))
+        signature = self._key().sign(_build_signed_message(self.type, self.name, text, at))
         return _TIME.pack(at) + signature if self.type.is_cosignature else signature
 
     def _key(self) -> Ed25519PrivateKey | MLDSA44PrivateKey:
@@ -187,28 +189,34 @@ class SigningKey:
         return f"<SigningKey {self.verifier.name}+{self.verifier.key_id.hex()}>"
 
 
-def _message(kind: SignatureType, name: str, text: str, time: int) -> bytes:
+def _build_signed_message(kind: SignatureType, name: str, text: str, time: int) -> bytes:
     """Return the bytes that a key of this type signs."""
     match kind:
         case SignatureType.ED25519:
             return text.encode()
         case SignatureType.ED25519_COSIGNATURE:
-            Checkpoint.of_text(text)
+            Checkpoint.from_text(text)
             return f"cosignature/v1\ntime {time}\n{text}".encode()
         case SignatureType.ML_DSA_44_COSIGNATURE:
-            checkpoint = Checkpoint.of_text(text)
+            checkpoint = Checkpoint.from_text(text)
             start, end = _TIME.pack(0), _TIME.pack(checkpoint.size)
-            origin = _short(checkpoint.origin)
+            origin = _prefix_length(checkpoint.origin)
             return (
-                _SUBTREE + _short(name) + _TIME.pack(time) + origin + start + end + checkpoint.root
+                _SUBTREE
+                + _prefix_length(name)
+                + _TIME.pack(time)
+                + origin
+                + start
+                + end
+                + checkpoint.root
             )
 
 
-def _short(text: str) -> bytes:
+def _prefix_length(text: str) -> bytes:
     """Return the text prefixed with its length in one byte."""
     data = text.encode()
     if len(data) > 255:  # noqa: PLR2004 -- the largest one-byte length
-        raise Malformed(f"The name {text[:40]}… is longer than 255 bytes.")
+        raise MalformedDocument(f"The name {text[:40]}… is longer than 255 bytes.")
     return bytes([len(data)]) + data
 
 
@@ -216,18 +224,18 @@ def _key_id(name: str, kind: SignatureType, public: bytes) -> bytes:
     return hashlib.sha256(name.encode() + b"\n" + bytes([kind]) + public).digest()[:4]
 
 
-def _three_parts(text: str) -> tuple[str, str, str]:
+def _split_key(text: str) -> tuple[str, str, str]:
     # Only the Base64 part can contain a plus sign.
     parts = text.split("+", 2)
     if len(parts) != 3:  # noqa: PLR2004 -- name, hash, key
-        raise Malformed(f"{text!r:.80} is not in the form name+hash+key.")
-    require_name(parts[0])
+        raise MalformedDocument(f"{text!r:.80} is not in the form name+hash+key.")
+    validate_key_name(parts[0])
     return parts[0], parts[1], parts[2]
 
 
-def _typed(encoded: str) -> tuple[SignatureType, bytes]:
-    data = of_base64(encoded)
+def _decode_typed_key(encoded: str) -> tuple[SignatureType, bytes]:
+    data = from_base64(encoded)
     try:
         return SignatureType(data[0]), data[1:]
     except (ValueError, IndexError) as error:
-        raise Malformed("The key type is not supported.") from error
+        raise MalformedDocument("The key type is not supported.") from error

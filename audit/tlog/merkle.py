@@ -13,7 +13,7 @@ from audit.tlog.errors import InvalidProof
 HASH_SIZE: Final = 32
 EMPTY_ROOT: Final = hashlib.sha256(b"").digest()
 
-NodeAt = Callable[[int, int], bytes]
+NodeLookup = Callable[[int, int], bytes]
 """Returns the hash of the perfect subtree at a height and index."""
 
 
@@ -27,7 +27,7 @@ def node_hash(left: bytes, right: bytes) -> bytes:
     return hashlib.sha256(b"\x01" + left + right).digest()
 
 
-def fold(perfect: Sequence[bytes]) -> bytes:
+def fold_subtrees(perfect: Sequence[bytes]) -> bytes:
     """Combine adjacent perfect subtrees of decreasing size into their root hash."""
     if not perfect:
         return EMPTY_ROOT
@@ -70,17 +70,17 @@ class Frontier:
 
     def root(self) -> bytes:
         """Return the current root hash."""
-        return fold(self.hashes)
+        return fold_subtrees(self.hashes)
 
 
-def root_of(leaves: Iterable[bytes]) -> bytes:
+def compute_root(leaves: Iterable[bytes]) -> bytes:
     """Compute the root hash of a sequence of leaf hashes."""
     frontier = Frontier()
     frontier.extend(leaves)
     return frontier.root()
 
 
-def perfect_parts(start: int, end: int) -> list[tuple[int, int]]:
+def split_into_perfect_subtrees(start: int, end: int) -> list[tuple[int, int]]:
     """Return the perfect subtrees ``(height, index)`` that make up ``[start, end)``, left to right.
 
     ``start`` must be a multiple of the smallest power of two that is not smaller than the length, as it is
@@ -94,9 +94,11 @@ def perfect_parts(start: int, end: int) -> list[tuple[int, int]]:
     return parts
 
 
-def subtree_root(start: int, end: int, node: NodeAt) -> bytes:
+def subtree_root(start: int, end: int, node: NodeLookup) -> bytes:
     """Return the hash over the leaves ``[start, end)`` of a subtree of RFC 6962."""
-    return fold([node(height, index) for height, index in perfect_parts(start, end)])
+    return fold_subtrees(
+        [node(height, index) for height, index in split_into_perfect_subtrees(start, end)]
+    )
 
 
 def _split(length: int) -> int:
@@ -104,7 +106,7 @@ def _split(length: int) -> int:
     return 1 << ((length - 1).bit_length() - 1)
 
 
-def inclusion_path(index: int, size: int, node: NodeAt) -> list[bytes]:
+def inclusion_path(index: int, size: int, node: NodeLookup) -> list[bytes]:
     """Return the audit path of a leaf (RFC 6962, section 2.1.1), from the leaf's sibling upwards.
 
     Raises:
@@ -125,7 +127,7 @@ def inclusion_path(index: int, size: int, node: NodeAt) -> list[bytes]:
     return path
 
 
-def consistency_path(old: int, new: int, node: NodeAt) -> list[bytes]:
+def consistency_path(old: int, new: int, node: NodeLookup) -> list[bytes]:
     """Return the consistency proof between two sizes (RFC 6962, section 2.1.2); empty for equal sizes.
 
     Raises:
@@ -158,7 +160,7 @@ def check_inclusion(index: int, size: int, leaf: bytes, path: Sequence[bytes], r
     if not 0 <= index < size:
         raise InvalidProof(f"A tree of size {size} has no leaf {index}.")
     node = leaf
-    for sibling, is_left in _upwards("inclusion", index, size - 1, path):
+    for sibling, is_left in _walk_path("inclusion", index, size - 1, path):
         node = node_hash(sibling, node) if is_left else node_hash(node, sibling)
     if node != root:
         raise InvalidProof("The inclusion proof does not match the root hash.")
@@ -188,7 +190,7 @@ def check_consistency(
     height = (old & -old).bit_length() - 1  # of the old tree's last perfect subtree
     position, last = (old - 1) >> height, (new - 1) >> height
     from_old = from_new = first
-    for sibling, is_left in _upwards("consistency", position, last, rest):
+    for sibling, is_left in _walk_path("consistency", position, last, rest):
         if is_left:
             from_old, from_new = node_hash(sibling, from_old), node_hash(sibling, from_new)
         else:
@@ -197,7 +199,7 @@ def check_consistency(
         raise InvalidProof("The consistency proof does not match the root hashes.")
 
 
-def _upwards(
+def _walk_path(
     kind: str, position: int, last: int, path: Sequence[bytes]
 ) -> Iterator[tuple[bytes, bool]]:
     """Yield each hash in a path and whether it is a left sibling. The path must end at the root."""

@@ -5,11 +5,11 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from typing import Final
 
-from audit.tlog.checkpoints import Checkpoint, of_base64, require_name, to_base64
-from audit.tlog.errors import InvalidSignature, Malformed
+from audit.tlog.checkpoints import Checkpoint, from_base64, to_base64, validate_key_name
+from audit.tlog.errors import InvalidSignature, MalformedDocument
 from audit.tlog.keys import SigningKey, VerifierKey
 
-MOST_SIGNATURES: Final = 100
+MAX_SIGNATURES: Final = 100
 """A verifier must accept 16; Go's reader stops at 100."""
 
 _CONTROL: Final = re.compile(r"[\x00-\x09\x0b-\x1f]")
@@ -29,7 +29,7 @@ class Signature:
         return f"\u2014 {self.name} {to_base64(self.key_id + self.payload)}\n"
 
     @classmethod
-    def of_line(cls, line: str) -> "Signature":
+    def from_line(cls, line: str) -> "Signature":
         """Parse a signature line without its newline.
 
         Raises:
@@ -37,11 +37,11 @@ class Signature:
         """
         match = _LINE.fullmatch(line)
         if match is None:
-            raise Malformed(f"{line!r:.80} is not a valid signature line.")
-        require_name(match[1])
-        data = of_base64(match[2])
+            raise MalformedDocument(f"{line!r:.80} is not a valid signature line.")
+        validate_key_name(match[1])
+        data = from_base64(match[2])
         if len(data) <= _ID_SIZE:
-            raise Malformed(f"The signature of {match[1]} is empty.")
+            raise MalformedDocument(f"The signature of {match[1]} is empty.")
         return cls(match[1], data[:_ID_SIZE], data[_ID_SIZE:])
 
     def is_by(self, key: VerifierKey) -> bool:
@@ -50,7 +50,7 @@ class Signature:
 
 
 @dataclass(frozen=True)
-class Verified:
+class VerifiedSignature:
     """A verified signature.
 
     Attributes:
@@ -73,7 +73,7 @@ class Note:
         return (self.text + "\n" + "".join(map(str, self.signatures))).encode()
 
     @classmethod
-    def of(cls, raw: bytes) -> "Note":
+    def parse(cls, raw: bytes) -> "Note":
         """Parse a signed note without verifying it.
 
         Raises:
@@ -82,22 +82,22 @@ class Note:
         try:
             decoded = raw.decode()
         except UnicodeDecodeError as error:
-            raise Malformed("A signed note must be UTF-8 text.") from error
+            raise MalformedDocument("A signed note must be UTF-8 text.") from error
         if _CONTROL.search(decoded):
-            raise Malformed(
+            raise MalformedDocument(
                 "A signed note must not contain control characters other than newlines."
             )
         text, separator, signature_block = decoded.rpartition("\n\n")
         if not separator or not signature_block.endswith("\n"):
-            raise Malformed(
+            raise MalformedDocument(
                 "A signed note must consist of text, an empty line and signature lines."
             )
         lines = signature_block[:-1].split("\n")
-        if len(lines) > MOST_SIGNATURES:
-            raise Malformed(f"A note must not have more than {MOST_SIGNATURES} signatures.")
-        return cls(text + "\n", tuple(Signature.of_line(line) for line in lines))
+        if len(lines) > MAX_SIGNATURES:
+            raise MalformedDocument(f"A note must not have more than {MAX_SIGNATURES} signatures.")
+        return cls(text + "\n", tuple(Signature.from_line(line) for line in lines))
 
-    def verified_by(self, keys: Iterable[VerifierKey]) -> list[Verified]:
+    def verify(self, keys: Iterable[VerifierKey]) -> list[VerifiedSignature]:
         """Verify and return the signatures by known keys, ignoring all others.
 
         Raises:
@@ -105,7 +105,7 @@ class Note:
         """
         known_keys = list(keys)
         verified = [
-            Verified(key, key.verify(self.text, signature.payload))
+            VerifiedSignature(key, key.verify(self.text, signature.payload))
             for signature in self.signatures
             for key in known_keys
             if signature.is_by(key)
@@ -115,7 +115,7 @@ class Note:
             raise InvalidSignature(f"The note is not signed by a trusted key ({names}).")
         return verified
 
-    def and_signatures(self, signatures: Iterable[Signature]) -> "Note":
+    def with_signatures(self, signatures: Iterable[Signature]) -> "Note":
         """Return the note with added signatures, which replace earlier ones by the same keys."""
         new = list(signatures)
         replaced = {(signature.name, signature.key_id) for signature in new}
@@ -137,13 +137,13 @@ def sign_checkpoint(checkpoint: Checkpoint, keys: Sequence[SigningKey], *, at: i
 
 def open_checkpoint(
     raw: bytes, keys: Iterable[VerifierKey]
-) -> tuple[Checkpoint, list[Verified], Note]:
+) -> tuple[Checkpoint, list[VerifiedSignature], Note]:
     """Parse a signed checkpoint and verify its signatures by known keys.
 
     Raises:
         MalformedDocument: The checkpoint is invalid.
         InvalidSignature: A known key's signature is invalid, or no known key signed.
     """
-    note = Note.of(raw)
-    verified = note.verified_by(keys)
-    return Checkpoint.of_text(note.text), verified, note
+    note = Note.parse(raw)
+    verified = note.verify(keys)
+    return Checkpoint.from_text(note.text), verified, note

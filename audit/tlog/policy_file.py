@@ -8,10 +8,10 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final
 
-from audit.tlog.errors import Malformed
+from audit.tlog.errors import MalformedDocument
 from audit.tlog.keys import SignatureType, VerifierKey
 
-NOBODY: Final = "none"
+NO_QUORUM: Final = "none"
 _FORBIDDEN: Final = re.compile(rb"[\x00-\x08\x0b-\x1f\x7f]")
 _SPACE: Final = re.compile(r"[ \t]+")
 
@@ -53,7 +53,7 @@ class Policy:
 
     def is_satisfied_by(self, cosigners: Collection[VerifierKey]) -> bool:
         """Return whether cosignatures by these keys meet the quorum."""
-        return self.quorum == NOBODY or self._has_witnessed(self.quorum, cosigners)
+        return self.quorum == NO_QUORUM or self._has_witnessed(self.quorum, cosigners)
 
     def _has_witnessed(self, name: str, cosigners: Collection[VerifierKey]) -> bool:
         if name in self.witnesses:
@@ -72,7 +72,7 @@ class Policy:
 
 
 @dataclass
-class _Reading:
+class _PolicyParser:
     """The state of a policy while it is being parsed."""
 
     logs: list[Party] = field(default_factory=list)
@@ -82,18 +82,18 @@ class _Reading:
     quorum: str | None = None
 
     def log(self, vkey: str, url: str = "") -> None:
-        key = VerifierKey.of(vkey)
+        key = VerifierKey.parse(vkey)
         if key.type is not SignatureType.ED25519:
-            raise Malformed(f"The key of the log {key.name} must not be a cosignature key.")
-        self._refuse_twice(key, self.logs)
+            raise MalformedDocument(f"The key of the log {key.name} must not be a cosignature key.")
+        self._reject_duplicate(key, self.logs)
         self.logs.append(Party(key, url))
 
     def witness(self, name: str, vkey: str, url: str = "") -> None:
         self._define(name)
-        key = VerifierKey.of(vkey)
+        key = VerifierKey.parse(vkey)
         if not key.type.is_cosignature:
-            raise Malformed(f"The key of the witness {name} must be a cosignature key.")
-        self._refuse_twice(key, self.witnesses.values())
+            raise MalformedDocument(f"The key of the witness {name} must be a cosignature key.")
+        self._reject_duplicate(key, self.witnesses.values())
         self.witnesses[name] = Party(key, url)
 
     def group(self, name: str, needed: str, *members: str) -> None:
@@ -101,37 +101,37 @@ class _Reading:
         for member in members:
             self._require_defined(member)
             if member in self.grouped:
-                raise Malformed(f"{member} is listed as a group member more than once.")
+                raise MalformedDocument(f"{member} is listed as a group member more than once.")
             self.grouped.add(member)
         keywords = {"any": 1, "all": len(members)}
         threshold = keywords.get(needed) or (
             int(needed) if re.fullmatch("[0-9]{1,4}", needed) else 0
         )
         if not 1 <= threshold <= len(members):
-            raise Malformed(
+            raise MalformedDocument(
                 f"The threshold {needed} is invalid for the group {name}, which has {len(members)} members."
             )
         self.groups[name] = Group(threshold, members)
 
     def set_quorum(self, name: str) -> None:
         if self.quorum is not None:
-            raise Malformed("A policy must have only one quorum line.")
-        if name != NOBODY:
+            raise MalformedDocument("A policy must have only one quorum line.")
+        if name != NO_QUORUM:
             self._require_defined(name)
         self.quorum = name
 
     def _define(self, name: str) -> None:
-        if name == NOBODY or name in self.witnesses or name in self.groups:
-            raise Malformed(f"The name {name} is already in use.")
+        if name == NO_QUORUM or name in self.witnesses or name in self.groups:
+            raise MalformedDocument(f"The name {name} is already in use.")
 
     def _require_defined(self, name: str) -> None:
         if name not in self.witnesses and name not in self.groups:
-            raise Malformed(f"{name} must be defined before it is used.")
+            raise MalformedDocument(f"{name} must be defined before it is used.")
 
     @staticmethod
-    def _refuse_twice(key: VerifierKey, parties: Collection[Party]) -> None:
+    def _reject_duplicate(key: VerifierKey, parties: Collection[Party]) -> None:
         if any(party.key.public == key.public for party in parties):
-            raise Malformed(f"The key of {key.name} is listed twice.")
+            raise MalformedDocument(f"The key of {key.name} is listed twice.")
 
 
 def parse_policy(raw: bytes) -> Policy:
@@ -140,7 +140,7 @@ def parse_policy(raw: bytes) -> Policy:
     Raises:
         MalformedDocument: The policy is invalid. The message names the line.
     """
-    parser = _Reading()
+    parser = _PolicyParser()
     directives: dict[str, Callable[..., None]] = {
         "log": parser.log,
         "witness": parser.witness,
@@ -149,18 +149,18 @@ def parse_policy(raw: bytes) -> Policy:
     }
     for number, line in enumerate(raw.split(b"\n"), start=1):
         if _FORBIDDEN.search(line):
-            raise Malformed(f"Line {number} of the policy contains a control character.")
+            raise MalformedDocument(f"Line {number} of the policy contains a control character.")
         tokens = _SPACE.split(line.decode("utf-8", "surrogateescape").strip(" \t"))
         if not tokens[0] or tokens[0].startswith("#"):
             continue
         try:
             directives[tokens[0]](*tokens[1:])
         except (KeyError, TypeError) as error:
-            raise Malformed(
+            raise MalformedDocument(
                 f"Line {number} of the policy is invalid: {tokens[0]!r:.40}."
             ) from error
-        except Malformed as error:
-            raise Malformed(f"Line {number} of the policy: {error}") from error
+        except MalformedDocument as error:
+            raise MalformedDocument(f"Line {number} of the policy: {error}") from error
     if parser.quorum is None:
-        raise Malformed("A policy must have a quorum line.")
+        raise MalformedDocument("A policy must have a quorum line.")
     return Policy(parser.logs, parser.witnesses, parser.groups, parser.quorum)

@@ -4,14 +4,14 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Final
 
-from audit.tlog.checkpoints import Checkpoint, number_of, of_base64, to_base64
-from audit.tlog.errors import Malformed
+from audit.tlog.checkpoints import Checkpoint, from_base64, parse_decimal, to_base64
+from audit.tlog.errors import MalformedDocument
 from audit.tlog.keys import VerifierKey
 from audit.tlog.merkle import check_inclusion, leaf_hash
-from audit.tlog.notes import Verified, open_checkpoint
+from audit.tlog.notes import VerifiedSignature, open_checkpoint
 
 HEADER: Final = "c2sp.org/tlog-proof@v1"
-LONGEST_PATH: Final = 63
+MAX_PATH_LENGTH: Final = 63
 
 
 @dataclass(frozen=True)
@@ -38,7 +38,7 @@ class InclusionProof:
         return "\n".join(lines).encode() + self.checkpoint
 
     @classmethod
-    def of(cls, raw: bytes) -> "InclusionProof":
+    def parse(cls, raw: bytes) -> "InclusionProof":
         """Parse a proof without verifying it.
 
         Raises:
@@ -46,26 +46,28 @@ class InclusionProof:
         """
         head, separator, checkpoint = raw.partition(b"\n\n")
         if not separator:
-            raise Malformed("A proof must have an empty line before its checkpoint.")
+            raise MalformedDocument("A proof must have an empty line before its checkpoint.")
         try:
             lines = head.decode("ascii").split("\n")
         except UnicodeDecodeError as error:
-            raise Malformed("The lines before a proof's checkpoint must be ASCII.") from error
+            raise MalformedDocument(
+                "The lines before a proof's checkpoint must be ASCII."
+            ) from error
         if lines.pop(0) != HEADER:
-            raise Malformed(f"A proof must start with the line {HEADER}.")
+            raise MalformedDocument(f"A proof must start with the line {HEADER}.")
         extra = None
         if lines and lines[0].startswith("extra "):
-            extra = of_base64(lines.pop(0).removeprefix("extra "))
+            extra = from_base64(lines.pop(0).removeprefix("extra "))
         if not lines or not lines[0].startswith("index "):
-            raise Malformed("A proof must have an index line.")
-        index = number_of(lines.pop(0).removeprefix("index "))
-        if len(lines) > LONGEST_PATH:
-            raise Malformed(f"A proof must not have more than {LONGEST_PATH} hashes.")
-        return cls(index, tuple(map(of_base64, lines)), checkpoint, extra)
+            raise MalformedDocument("A proof must have an index line.")
+        index = parse_decimal(lines.pop(0).removeprefix("index "))
+        if len(lines) > MAX_PATH_LENGTH:
+            raise MalformedDocument(f"A proof must not have more than {MAX_PATH_LENGTH} hashes.")
+        return cls(index, tuple(map(from_base64, lines)), checkpoint, extra)
 
     def verify(
         self, entry: bytes, keys: Iterable[VerifierKey]
-    ) -> tuple[Checkpoint, list[Verified]]:
+    ) -> tuple[Checkpoint, list[VerifiedSignature]]:
         """Verify that the entry is in a tree signed by a known key.
 
         Returns:

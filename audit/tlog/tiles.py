@@ -10,12 +10,12 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from audit.tlog.errors import Malformed
-from audit.tlog.merkle import HASH_SIZE, Frontier, fold, root_of
+from audit.tlog.errors import MalformedDocument
+from audit.tlog.merkle import HASH_SIZE, Frontier, compute_root, fold_subtrees
 
-WIDTH: Final = 256
-HEIGHT: Final = 8
-LARGEST_ENTRY: Final = 0xFFFF
+TILE_WIDTH: Final = 256
+TILE_HEIGHT: Final = 8
+MAX_ENTRY_BYTES: Final = 0xFFFF
 ENTRIES: Final = "entries"
 _LENGTH: Final = struct.Struct(">H")
 _PATH: Final = re.compile(
@@ -30,12 +30,12 @@ class Tile:
 
     level: int | None
     index: int
-    width: int = WIDTH
+    width: int = TILE_WIDTH
 
     @property
     def is_full(self) -> bool:
         """Whether the tile has reached its full width."""
-        return self.width == WIDTH
+        return self.width == TILE_WIDTH
 
     @property
     def path(self) -> str:
@@ -50,7 +50,7 @@ class Tile:
         return f"tile/{level}/{'/'.join(groups)}{partial}"
 
     @classmethod
-    def of_path(cls, path: str) -> "Tile":
+    def from_path(cls, path: str) -> "Tile":
         """Parse a tile path.
 
         Raises:
@@ -58,29 +58,29 @@ class Tile:
         """
         match = _PATH.fullmatch(path)
         if match is None:
-            raise Malformed(f"{path!r:.80} is not a valid tile path.")
+            raise MalformedDocument(f"{path!r:.80} is not a valid tile path.")
         level = None if match["level"] == ENTRIES else int(match["level"])
         index = int(match["index"].replace("x", "").replace("/", ""))
-        tile = cls(level, index, int(match["width"] or WIDTH))
+        tile = cls(level, index, int(match["width"] or TILE_WIDTH))
         if tile.path != path:
-            raise Malformed(f"{path!r:.80} is not a canonical tile path.")
+            raise MalformedDocument(f"{path!r:.80} is not a canonical tile path.")
         return tile
 
 
-def tiles_of(size: int, *, start: int = 0) -> Iterator[Tile]:
+def iter_tiles(size: int, *, start: int = 0) -> Iterator[Tile]:
     """Yield a tree's hash tiles and bundles, skipping those that were full at size ``start``."""
-    yield from _of_level(None, start, size)
+    yield from _iter_level_tiles(None, start, size)
     level = 0
     while size:
-        yield from _of_level(level, start, size)
-        start, size, level = start // WIDTH, size // WIDTH, level + 1
+        yield from _iter_level_tiles(level, start, size)
+        start, size, level = start // TILE_WIDTH, size // TILE_WIDTH, level + 1
 
 
-def _of_level(level: int | None, start: int, size: int) -> Iterator[Tile]:
-    for index in range(start // WIDTH, size // WIDTH):
+def _iter_level_tiles(level: int | None, start: int, size: int) -> Iterator[Tile]:
+    for index in range(start // TILE_WIDTH, size // TILE_WIDTH):
         yield Tile(level, index)
-    if size % WIDTH:
-        yield Tile(level, size // WIDTH, size % WIDTH)
+    if size % TILE_WIDTH:
+        yield Tile(level, size // TILE_WIDTH, size % TILE_WIDTH)
 
 
 def encode_bundle(entries: Iterable[bytes]) -> bytes:
@@ -91,7 +91,7 @@ def encode_bundle(entries: Iterable[bytes]) -> bytes:
     """
     parts: list[bytes] = []
     for entry in entries:
-        if len(entry) > LARGEST_ENTRY:
+        if len(entry) > MAX_ENTRY_BYTES:
             raise ValueError(f"An entry of {len(entry)} bytes does not fit into a bundle.")
         parts += (_LENGTH.pack(len(entry)), entry)
     return b"".join(parts)
@@ -106,15 +106,17 @@ def decode_bundle(data: bytes) -> list[bytes]:
     entries, offset = [], 0
     while offset < len(data):
         if offset + _LENGTH.size > len(data):
-            raise Malformed("The entry bundle is truncated.")
+            raise MalformedDocument("The entry bundle is truncated.")
         (length,) = _LENGTH.unpack_from(data, offset)
         offset += _LENGTH.size
         if offset + length > len(data):
-            raise Malformed("The entry bundle is truncated.")
+            raise MalformedDocument("The entry bundle is truncated.")
         entries.append(data[offset : offset + length])
         offset += length
-    if len(entries) > WIDTH:
-        raise Malformed(f"A bundle can have at most {WIDTH} entries, not {len(entries)}.")
+    if len(entries) > TILE_WIDTH:
+        raise MalformedDocument(
+            f"A bundle can have at most {TILE_WIDTH} entries, not {len(entries)}."
+        )
     return entries
 
 
@@ -124,12 +126,14 @@ def decode_hashes(data: bytes) -> list[bytes]:
     Raises:
         MalformedDocument: The tile does not consist of 1 to 256 hashes.
     """
-    if not data or len(data) % HASH_SIZE or len(data) > WIDTH * HASH_SIZE:
-        raise Malformed(f"A tile of {len(data)} bytes does not consist of 1 to {WIDTH} hashes.")
+    if not data or len(data) % HASH_SIZE or len(data) > TILE_WIDTH * HASH_SIZE:
+        raise MalformedDocument(
+            f"A tile of {len(data)} bytes does not consist of 1 to {TILE_WIDTH} hashes."
+        )
     return [data[offset : offset + HASH_SIZE] for offset in range(0, len(data), HASH_SIZE)]
 
 
-class Edge:
+class TreeEdge:
     """The partial tiles of a growing tree, which suffice to write further tiles without reading any.
 
     ``levels[L]`` contains the hashes of the partial tile at level L, at most 255. They determine
@@ -147,9 +151,9 @@ class Edge:
         if [len(level) for level in self.levels] != _widths(size):
             raise ValueError(f"The partial tiles do not match a tree of size {size}.")
 
-    def copy(self) -> "Edge":
+    def copy(self) -> "TreeEdge":
         """Return an independent copy."""
-        return Edge(self.size, self.levels)
+        return TreeEdge(self.size, self.levels)
 
     def extend(self, leaves: Iterable[bytes]) -> Iterator[tuple[Tile, bytes]]:
         """Append leaf hashes and yield each tile that fills up. The caller must exhaust the iterator."""
@@ -160,29 +164,29 @@ class Edge:
                 if level == len(self.levels):
                     self.levels.append([])
                 self.levels[level].append(node)
-                if len(self.levels[level]) < WIDTH:
+                if len(self.levels[level]) < TILE_WIDTH:
                     break
                 full, self.levels[level] = self.levels[level], []
-                yield Tile(level, (self.size >> HEIGHT * (level + 1)) - 1), b"".join(full)
-                node, level = root_of(full), level + 1
+                yield Tile(level, (self.size >> TILE_HEIGHT * (level + 1)) - 1), b"".join(full)
+                node, level = compute_root(full), level + 1
 
     def partial_tiles(self) -> Iterator[tuple[Tile, bytes]]:
         """Yield the partial tile of each level that has one."""
         for level, hashes in enumerate(self.levels):
             if hashes:
-                index = self.size >> HEIGHT * (level + 1)
+                index = self.size >> TILE_HEIGHT * (level + 1)
                 yield Tile(level, index, len(hashes)), b"".join(hashes)
 
     def root(self) -> bytes:
         """Return the current root hash."""
-        return fold([node for level in reversed(self.levels) for node in _frontier(level)])
+        return fold_subtrees([node for level in reversed(self.levels) for node in _frontier(level)])
 
 
 def _widths(size: int) -> list[int]:
     widths = []
     while size:
-        widths.append(size % WIDTH)
-        size //= WIDTH
+        widths.append(size % TILE_WIDTH)
+        size //= TILE_WIDTH
     return widths
 
 
@@ -204,7 +208,7 @@ class TileNodes:
         """
         self._size = size
         self._read = read
-        self._seen: dict[Tile, list[bytes]] = {}
+        self._cache: dict[Tile, list[bytes]] = {}
 
     def __call__(self, height: int, index: int) -> bytes:
         """Return the hash of a perfect subtree.
@@ -212,18 +216,18 @@ class TileNodes:
         Raises:
             MalformedDocument: A tile has fewer hashes than its path indicates.
         """
-        level, height_in_tile = divmod(height, HEIGHT)
+        level, height_in_tile = divmod(height, TILE_HEIGHT)
         first = index << height_in_tile
-        hashes = self._tile(level, first // WIDTH)
-        offset = first % WIDTH
-        return root_of(hashes[offset : offset + (1 << height_in_tile)])
+        hashes = self._tile(level, first // TILE_WIDTH)
+        offset = first % TILE_WIDTH
+        return compute_root(hashes[offset : offset + (1 << height_in_tile)])
 
     def _tile(self, level: int, index: int) -> list[bytes]:
-        node_count = self._size >> HEIGHT * level
-        tile = Tile(level, index, min(WIDTH, node_count - index * WIDTH))
-        if tile not in self._seen:
+        node_count = self._size >> TILE_HEIGHT * level
+        tile = Tile(level, index, min(TILE_WIDTH, node_count - index * TILE_WIDTH))
+        if tile not in self._cache:
             hashes = decode_hashes(self._read(tile))
             if len(hashes) < tile.width:
-                raise Malformed(f"The tile {tile.path} has only {len(hashes)} hashes.")
-            self._seen[tile] = hashes
-        return self._seen[tile]
+                raise MalformedDocument(f"The tile {tile.path} has only {len(hashes)} hashes.")
+            self._cache[tile] = hashes
+        return self._cache[tile]

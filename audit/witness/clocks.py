@@ -3,13 +3,13 @@
 from datetime import datetime, timedelta
 from typing import Final
 
-from audit.completeness.alarms import lift_alarm, raise_alarm
-from audit.completeness.models import AlarmKind
+from audit.integrity.alerts import raise_integrity_alert, resolve_integrity_alert
+from audit.integrity.models import IntegrityAlertKind
 
-LARGEST_DIFFERENCE: Final = timedelta(minutes=2)
+MAX_CLOCK_SKEW: Final = timedelta(minutes=2)
 
 
-def compare_clocks(local_time: datetime, remote_time: datetime, *, whose: str) -> None:
+def compare_clocks(local_time: datetime, remote_time: datetime, *, source: str) -> None:
     """Raise an alert if two clocks differ too much, and resolve it otherwise.
 
     Args:
@@ -17,15 +17,17 @@ def compare_clocks(local_time: datetime, remote_time: datetime, *, whose: str) -
         remote_time: The time that the service reported, in UTC.
         source: The service's display name, which also identifies the alert.
     """
-    if abs(remote_time - local_time) > LARGEST_DIFFERENCE:
-        raise_alarm(
-            AlarmKind.CLOCK,
-            f"This server's clock shows {local_time:%Y-%m-%d %H:%M:%S} UTC, but {whose} reports "
+    if abs(remote_time - local_time) > MAX_CLOCK_SKEW:
+        raise_integrity_alert(
+            IntegrityAlertKind.CLOCK,
+            f"This server's clock shows {local_time:%Y-%m-%d %H:%M:%S} UTC, but {source} reports "
             f"{remote_time:%Y-%m-%d %H:%M:%S} UTC. Times in the audit log may be off by the same "
             "amount.",
-            about=whose,
+            about=source,
         )
     else:
-        lift_alarm(
-            AlarmKind.CLOCK, f"This server's clock is in sync with {whose} again.", about=whose
+        resolve_integrity_alert(
+            IntegrityAlertKind.CLOCK,
+            f"This server's clock is in sync with {source} again.",
+            about=source,
         )

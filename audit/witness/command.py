@@ -9,24 +9,24 @@ from pathlib import Path
 from types import FrameType
 from typing import Final
 
-from audit.tlog.errors import Malformed
+from audit.tlog.errors import MalformedDocument
 from audit.tlog.keys import SignatureType, SigningKey, VerifierKey
 from audit.tlog.policy_file import parse_policy
-from audit.witness.judge import Witness
 from audit.witness.server import WitnessServer
+from audit.witness.service import Witness
 from audit.witness.state import StateInUse, WitnessState, write_durably
 
-COSIGNATURES: Final = (SignatureType.ED25519_COSIGNATURE, SignatureType.ML_DSA_44_COSIGNATURE)
+COSIGNATURE_TYPES: Final = (SignatureType.ED25519_COSIGNATURE, SignatureType.ML_DSA_44_COSIGNATURE)
 
 
-def parser(program: str) -> ArgumentParser:
+def build_parser(program: str) -> ArgumentParser:
     argument_parser = ArgumentParser(
         program,
         description="Run a witness that cosigns checkpoints consistent with those it cosigned before.",
     )
     argument_parser.add_argument(
         "--listen",
-        type=_address,
+        type=_parse_address,
         default=("127.0.0.1", 8124),
         metavar="HOST:PORT",
         help="127.0.0.1:8124",
@@ -56,20 +56,20 @@ def parser(program: str) -> ArgumentParser:
 
 def run(arguments: Sequence[str], program: str = "witness") -> int:
     """Serve until SIGTERM or SIGINT; return the exit status."""
-    options = parser(program).parse_args(arguments)
+    options = build_parser(program).parse_args(arguments)
     try:
-        witness = _witness(options)
+        witness = _build_witness(options)
         server = WitnessServer(options.listen, witness, quiet=options.quiet)
-    except (Malformed, StateInUse, OSError) as error:
+    except (MalformedDocument, StateInUse, OSError) as error:
         sys.stderr.write(f"witness: {error}\n")
         return 1
     if not options.quiet:
-        _introduce(server)
+        _print_startup_info(server)
     _serve(server)
     return 0
 
 
-def _introduce(server: WitnessServer) -> None:
+def _print_startup_info(server: WitnessServer) -> None:
     host, port = server.server_address[:2]
     for key in server.witness.keys:
         sys.stdout.write(f"{key}\n")
@@ -90,36 +90,36 @@ def _serve(server: WitnessServer) -> None:
         server.server_close()
 
 
-def _witness(options: Namespace) -> Witness:
+def _build_witness(options: Namespace) -> Witness:
     if options.new_key and not options.key.exists():
-        make_keys(options.key, options.new_key)
-    logs = [VerifierKey.of(vkey) for vkey in options.log]
+        generate_key_file(options.key, options.new_key)
+    logs = [VerifierKey.parse(vkey) for vkey in options.log]
     if options.policy:
         logs += parse_policy(options.policy.read_bytes()).log_keys
     if not logs:
-        raise Malformed("No logs are configured. Pass --log VKEY or --policy FILE.")
-    keys = keys_in(options.key)
+        raise MalformedDocument("No logs are configured. Pass --log VKEY or --policy FILE.")
+    keys = read_key_file(options.key)
     state = WitnessState(options.state)
     try:
         return Witness(keys, logs, state)
-    except Malformed:
+    except MalformedDocument:
         state.close()
         raise
 
 
-def make_keys(file: Path, name: str) -> list[SigningKey]:
+def generate_key_file(file: Path, name: str) -> list[SigningKey]:
     """Generate one key per cosignature type, write them to a file and return them.
 
     Raises:
         MalformedDocument: The name is invalid.
     """
-    keys = [SigningKey.generate(name, kind) for kind in COSIGNATURES]
+    keys = [SigningKey.generate(name, kind) for kind in COSIGNATURE_TYPES]
     file.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-    write_durably(file, "".join(f"{key.written}\n" for key in keys).encode())
+    write_durably(file, "".join(f"{key.encoded}\n" for key in keys).encode())
     return keys
 
 
-def keys_in(file: Path) -> list[SigningKey]:
+def read_key_file(file: Path) -> list[SigningKey]:
     """Read the keys from a file.
 
     Raises:
@@ -127,14 +127,14 @@ def keys_in(file: Path) -> list[SigningKey]:
         OSError: The file is unreadable.
     """
     if file.stat().st_mode & (stat.S_IRWXG | stat.S_IRWXO):
-        raise Malformed(
+        raise MalformedDocument(
             f"The private key file {file} is accessible to other users. Run: chmod 600 {file}"
         )
     lines = file.read_text(encoding="utf-8").split()
-    return [SigningKey.of(line) for line in lines]
+    return [SigningKey.parse(line) for line in lines]
 
 
-def _address(text: str) -> tuple[str, int]:
+def _parse_address(text: str) -> tuple[str, int]:
     host, _, port = text.rpartition(":")
     if not host or not port.isdigit():
         raise ArgumentTypeError(f"{text!r} is not in the form HOST:PORT.")

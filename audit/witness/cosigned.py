@@ -3,14 +3,14 @@
 from audit.models import Checkpoint, Quorum
 
 
-def witnessed_checkpoint(origin: str) -> Checkpoint | None:
+def get_witnessed_checkpoint(origin: str) -> Checkpoint | None:
     """Return the largest checkpoint that has met the witness quorum."""
     quorums = Quorum.objects.filter(checkpoint__origin=origin).select_related("checkpoint")
     newest = quorums.order_by("-checkpoint__size").first()
     return newest.checkpoint if newest else None
 
 
-def witnessed_size(origin: str) -> int:
+def get_witnessed_size(origin: str) -> int:
     """Return the number of witnessed entries."""
-    checkpoint = witnessed_checkpoint(origin)
+    checkpoint = get_witnessed_checkpoint(origin)
     return checkpoint.size if checkpoint else 0

@@ -15,26 +15,26 @@ from django.conf import settings
 from django.db import DatabaseError, close_old_connections
 from django.utils import timezone
 
-from audit.anchors.anchoring import anchor, checkpoint_to_anchor
-from audit.anchors.tokens import AnchorInvalid
-from audit.completeness.alarms import lift_alarm, raise_alarm
-from audit.completeness.models import AlarmKind
+from audit.anchors.anchoring import anchor_checkpoint, get_checkpoint_to_anchor
+from audit.anchors.tokens import InvalidTimestamp
+from audit.integrity.alerts import raise_integrity_alert, resolve_integrity_alert
+from audit.integrity.models import IntegrityAlertKind
 from audit.models import Tree
-from audit.origin import Origin, coming_from
-from audit.outgoing import OutgoingError
+from audit.recording.origin import Origin, use_origin
 from audit.tlog.errors import TlogError
 from audit.witness.clocks import compare_clocks
-from audit.witness.cosigning import Cosigning
+from audit.witness.cosigning import CosignatureCollector
+from common.http.guard import OutgoingError
 
-INTERVAL: Final = 1.0
-ANCHOR_AGAIN_AFTER: Final = 600.0
+POLL_INTERVAL_SECONDS: Final = 1.0
+ANCHOR_RETRY_SECONDS: Final = 600.0
 """The delay before retrying a failed timestamp request."""
 
-STAMPS: Final = "time stamps"
-NO_STAMP: Final = (
+TIMESTAMP_ALERT_SUBJECT: Final = "time stamps"
+TIMESTAMP_FAILED_MESSAGE: Final = (
     "The timestamp authority is not returning valid timestamps. See the courier log for details."
 )
-NO_AUTHORITY: Final = "A timestamp authority is no longer configured."
+TIMESTAMP_DISABLED_MESSAGE: Final = "A timestamp authority is no longer configured."
 
 log = logging.getLogger("gatehouse.courier")
 
@@ -48,25 +48,25 @@ class Courier:
         stopping: Set to stop.
     """
 
-    cosigning: Cosigning | None
+    cosigning: CosignatureCollector | None
     stopping: threading.Event = field(default_factory=threading.Event)
     _anchor_not_before: float = 0.0
-    _asks_no_authority: bool = False
+    _timestamp_alert_resolved: bool = False
 
     def run(self) -> None:
         """Poll for new checkpoints every second."""
-        with coming_from(Origin("worker")):
+        with use_origin(Origin("worker")):
             while not self.stopping.is_set():
                 try:
-                    self.round()
+                    self.run_once()
                 except (DatabaseError, psycopg.Error) as error:
                     log.warning("Database error: %s", str(error).strip())
                 except TlogError as error:
                     # A stored row was modified. Log verification identifies which one.
                     log.warning("Stored log data is invalid: %s", error)
-                self.stopping.wait(INTERVAL)
+                self.stopping.wait(POLL_INTERVAL_SECONDS)
 
-    def round(self) -> None:
+    def run_once(self) -> None:
         """Submit the latest checkpoint where it is due.
 
         Raises:
@@ -75,32 +75,36 @@ class Courier:
         """
         close_old_connections()
         if self.cosigning:
-            self.cosigning.round()
+            self.cosigning.run_once()
         if not settings.TIMESTAMP_URL:
-            self._ask_no_authority()
+            self._resolve_timestamp_alert()
         elif time.monotonic() >= self._anchor_not_before:
             self._anchor()
 
-    def _ask_no_authority(self) -> None:
-        if not self._asks_no_authority:
-            lift_alarm(AlarmKind.UNKEPT, NO_AUTHORITY, about=STAMPS)
-            self._asks_no_authority = True
+    def _resolve_timestamp_alert(self) -> None:
+        if not self._timestamp_alert_resolved:
+            resolve_integrity_alert(
+                IntegrityAlertKind.UNKEPT, TIMESTAMP_DISABLED_MESSAGE, about=TIMESTAMP_ALERT_SUBJECT
+            )
+            self._timestamp_alert_resolved = True
 
     def _anchor(self) -> None:
-        checkpoint = checkpoint_to_anchor(Tree.objects.get())
+        checkpoint = get_checkpoint_to_anchor(Tree.objects.get())
         if checkpoint is None:
             return
         requested_at = timezone.now()
         try:
-            stamp = anchor(checkpoint, signer_url=settings.DATABASE_SIGNER_URL)
-        except (AnchorInvalid, OutgoingError) as error:
-            self._anchor_not_before = time.monotonic() + ANCHOR_AGAIN_AFTER
+            stamp = anchor_checkpoint(checkpoint, signer_url=settings.DATABASE_SIGNER_URL)
+        except (InvalidTimestamp, OutgoingError) as error:
+            self._anchor_not_before = time.monotonic() + ANCHOR_RETRY_SECONDS
             log.warning("Timestamp request failed: %s", error)
-            raise_alarm(AlarmKind.UNKEPT, NO_STAMP, about=STAMPS)
+            raise_integrity_alert(
+                IntegrityAlertKind.UNKEPT, TIMESTAMP_FAILED_MESSAGE, about=TIMESTAMP_ALERT_SUBJECT
+            )
             return
-        lift_alarm(
-            AlarmKind.UNKEPT,
+        resolve_integrity_alert(
+            IntegrityAlertKind.UNKEPT,
             "The timestamp authority is returning valid timestamps again.",
-            about=STAMPS,
+            about=TIMESTAMP_ALERT_SUBJECT,
         )
-        compare_clocks(requested_at, stamp.time, whose="the time-stamp authority")
+        compare_clocks(requested_at, stamp.time, source="the time-stamp authority")

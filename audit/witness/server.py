@@ -4,10 +4,10 @@ from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Final
 
-from audit.witness.judge import Reply, Witness
-from audit.witness.submission import PATH
+from audit.witness.service import Reply, Witness
+from audit.witness.submission import ADD_CHECKPOINT_PATH
 
-LARGEST_REQUEST: Final = 512 * 1024
+MAX_REQUEST_BYTES: Final = 512 * 1024
 """Enough for 63 hashes and 100 signatures of 2,420 bytes, in Base64."""
 IDLE_SECONDS: Final = 30
 
@@ -35,10 +35,10 @@ class _Handler(BaseHTTPRequestHandler):
     timeout = IDLE_SECONDS
 
     def do_POST(self) -> None:
-        if self.path != PATH:
+        if self.path != ADD_CHECKPOINT_PATH:
             self._not_found()
             return
-        body = self._body()
+        body = self._read_body()
         if body is None:
             return
         try:
@@ -55,7 +55,7 @@ class _Handler(BaseHTTPRequestHandler):
         if self.path == "/livez":
             self._send(Reply(HTTPStatus.OK, "ok\n"))
         elif self.path == "/":
-            self._send(Reply(HTTPStatus.OK, self._about()))
+            self._send(Reply(HTTPStatus.OK, self._render_status()))
         else:
             self._not_found()
 
@@ -63,32 +63,30 @@ class _Handler(BaseHTTPRequestHandler):
         if code != HTTPStatus.OK or not self.server.quiet:
             super().log_request(code, size)
 
-    def _body(self) -> bytes | None:
+    def _read_body(self) -> bytes | None:
         length = self.headers.get("Content-Length", "")
         if not length.isascii() or not length.isdigit():
             self.close_connection = True
             self._send(Reply(HTTPStatus.LENGTH_REQUIRED, "A Content-Length header is required.\n"))
             return None
-        if int(length) > LARGEST_REQUEST:
+        if int(length) > MAX_REQUEST_BYTES:
             self.close_connection = True  # the body is left unread
-            text = f"The request body must not exceed {LARGEST_REQUEST} bytes.\n"
+            text = f"The request body must not exceed {MAX_REQUEST_BYTES} bytes.\n"
             self._send(Reply(HTTPStatus.REQUEST_ENTITY_TOO_LARGE, text))
             return None
         return self.rfile.read(int(length))
 
-    def _about(self) -> str:
+    def _render_status(self) -> str:
         """Return the witness's keys and latest checkpoints, for comparison with a log."""
         witness = self.server.witness
         parts = ["Transparency log witness (c2sp.org/tlog-witness). Keys:\n"]
         parts += [f"{key}\n" for key in witness.keys]
-        parts += [f"\n{checkpoint.decode()}" for checkpoint in witness.held_checkpoints()]
+        parts += [f"\n{checkpoint.decode()}" for checkpoint in witness.get_checkpoints()]
         return "".join(parts)
 
     def _not_found(self) -> None:
         self.close_connection = True
-        text = (
-            f"Use POST {PATH} to request a cosignature or GET / to list the latest checkpoints.\n"
-        )
+        text = f"Use POST {ADD_CHECKPOINT_PATH} to request a cosignature or GET / to list the latest checkpoints.\n"
         self._send(Reply(HTTPStatus.NOT_FOUND, text))
 
     def _send(self, reply: Reply) -> None:

@@ -10,7 +10,7 @@ import os
 from pathlib import Path
 from typing import Final
 
-MOST_REFUSED: Final = 1000
+MAX_STORED_CONFLICTS: Final = 1000
 """Rejected requests are stored as proof of misbehavior, up to this limit to protect the disk."""
 
 
@@ -44,19 +44,19 @@ class WitnessState:
     def checkpoint(self, origin: str) -> bytes | None:
         """Return a log's last cosigned checkpoint, or None."""
         try:
-            return self._file_of(origin).read_bytes()
+            return self._get_path(origin).read_bytes()
         except FileNotFoundError:
             return None
 
-    def keep(self, origin: str, checkpoint: bytes) -> None:
+    def save_checkpoint(self, origin: str, checkpoint: bytes) -> None:
         """Durably replace a log's stored checkpoint.
 
         Raises:
             OSError: The write failed. The previous checkpoint is unchanged.
         """
-        write_durably(self._file_of(origin), checkpoint)
+        write_durably(self._get_path(origin), checkpoint)
 
-    def keep_refused(self, checkpoint: str, request: bytes) -> None:
+    def save_conflict(self, checkpoint: str, request: bytes) -> None:
         """Store a conflicting request, whose log signature proves the fork.
 
         Only one request is stored per checkpoint, so replaying a checkpoint with different proofs
@@ -65,10 +65,10 @@ class WitnessState:
         directory = self._directory / "refused"
         directory.mkdir(mode=0o700, exist_ok=True)
         file = directory / hashlib.sha256(checkpoint.encode()).hexdigest()
-        if not file.exists() and sum(1 for _ in directory.iterdir()) < MOST_REFUSED:
+        if not file.exists() and sum(1 for _ in directory.iterdir()) < MAX_STORED_CONFLICTS:
             write_durably(file, request)
 
-    def _file_of(self, origin: str) -> Path:
+    def _get_path(self, origin: str) -> Path:
         # A log's name is a URL and cannot be used as a file name.
         return self._directory / f"{hashlib.sha256(origin.encode()).hexdigest()}.checkpoint"
 

@@ -3,13 +3,13 @@
 from dataclasses import dataclass
 from typing import Final
 
-from audit.tlog.checkpoints import number_of, of_base64, to_base64
-from audit.tlog.errors import Malformed
+from audit.tlog.checkpoints import from_base64, parse_decimal, to_base64
+from audit.tlog.errors import MalformedDocument
 
-LONGEST_PATH: Final = 63
-PATH: Final = "/add-checkpoint"
-SIZE_TYPE: Final = "text/x.tlog.size"
-_OLD: Final = "old "
+MAX_PATH_LENGTH: Final = 63
+ADD_CHECKPOINT_PATH: Final = "/add-checkpoint"
+SIZE_CONTENT_TYPE: Final = "text/x.tlog.size"
+_OLD_SIZE_PREFIX: Final = "old "
 
 
 @dataclass(frozen=True)
@@ -27,11 +27,11 @@ class Submission:
     checkpoint: bytes
 
     def __bytes__(self) -> bytes:
-        lines = [f"{_OLD}{self.old}", *map(to_base64, self.path), "", ""]
+        lines = [f"{_OLD_SIZE_PREFIX}{self.old}", *map(to_base64, self.path), "", ""]
         return "\n".join(lines).encode() + self.checkpoint
 
     @classmethod
-    def of(cls, raw: bytes) -> "Submission":
+    def parse(cls, raw: bytes) -> "Submission":
         """Parse a request body without verifying it.
 
         Raises:
@@ -39,13 +39,19 @@ class Submission:
         """
         head, separator, checkpoint = raw.partition(b"\n\n")
         if not separator:
-            raise Malformed("An empty line must precede the checkpoint.")
+            raise MalformedDocument("An empty line must precede the checkpoint.")
         try:
             first, *hashes = head.decode("ascii").split("\n")
         except UnicodeDecodeError as error:
-            raise Malformed("The lines before the checkpoint must be ASCII.") from error
-        if not first.startswith(_OLD):
-            raise Malformed("The first line must be `old` followed by a size.")
-        if len(hashes) > LONGEST_PATH:
-            raise Malformed(f"A consistency proof must not have more than {LONGEST_PATH} hashes.")
-        return cls(number_of(first.removeprefix(_OLD)), tuple(map(of_base64, hashes)), checkpoint)
+            raise MalformedDocument("The lines before the checkpoint must be ASCII.") from error
+        if not first.startswith(_OLD_SIZE_PREFIX):
+            raise MalformedDocument("The first line must be `old` followed by a size.")
+        if len(hashes) > MAX_PATH_LENGTH:
+            raise MalformedDocument(
+                f"A consistency proof must not have more than {MAX_PATH_LENGTH} hashes."
+            )
+        return cls(
+            parse_decimal(first.removeprefix(_OLD_SIZE_PREFIX)),
+            tuple(map(from_base64, hashes)),
+            checkpoint,
+        )

@@ -5,17 +5,17 @@ from pathlib import Path
 from django.conf import settings
 
 from audit.models import Tree
-from audit.publishing.places import KEYS, directory_of
-from audit.tlog.errors import Malformed
+from audit.publishing.paths import VERIFIER_KEYS_FILE, get_log_path
+from audit.tlog.errors import MalformedDocument
 from audit.tlog.keys import VerifierKey
 from audit.tlog.policy_file import Policy, parse_policy
 
 
-class NoPolicy(Exception):
+class InvalidWitnessPolicy(Exception):
     """The witness policy file is unreadable or invalid."""
 
 
-def witness_policy() -> Policy | None:
+def load_witness_policy() -> Policy | None:
     """Load the policy from WITNESS_POLICY_FILE, or return None if the setting is empty.
 
     Raises:
@@ -25,18 +25,18 @@ def witness_policy() -> Policy | None:
         return None
     try:
         return parse_policy(Path(settings.WITNESS_POLICY_FILE).read_bytes())
-    except (OSError, Malformed) as error:
-        raise NoPolicy(
+    except (OSError, MalformedDocument) as error:
+        raise InvalidWitnessPolicy(
             f"Cannot load the witness policy {settings.WITNESS_POLICY_FILE}: {error}"
         ) from error
 
 
-def log_directory(tree: Tree) -> Path:
+def get_log_directory(tree: Tree) -> Path:
     """Return the directory where this tree's log is published."""
-    return directory_of(Path(settings.LOG_ROOT), tree.incarnation)
+    return get_log_path(Path(settings.LOG_ROOT), tree.incarnation)
 
 
-def log_keys(tree: Tree) -> list[VerifierKey]:
+def load_log_keys(tree: Tree) -> list[VerifierKey]:
     """Return the log's verifier keys from its published key file and the policy.
 
     Raises:
@@ -44,9 +44,9 @@ def log_keys(tree: Tree) -> list[VerifierKey]:
         InvalidWitnessPolicy: The policy file is unreadable or invalid.
     """
     keys = []
-    file = log_directory(tree) / KEYS
+    file = get_log_directory(tree) / VERIFIER_KEYS_FILE
     if file.is_file():
-        keys = [VerifierKey.of(line) for line in file.read_text(encoding="utf-8").split()]
-    policy = witness_policy()
+        keys = [VerifierKey.parse(line) for line in file.read_text(encoding="utf-8").split()]
+    policy = load_witness_policy()
     policy_keys = policy.log_keys if policy else []
     return keys + [key for key in policy_keys if key not in keys]

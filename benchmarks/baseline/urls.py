@@ -13,6 +13,6 @@ urlpatterns = [
     path("livez", views.bare),
     path("bare/", views.bare),
     path("api/v1/", include(router.urls)),
-    path("change-requests/", views.page_of_list, name="change-requests"),
-    path("change-requests/<int:number>/", views.page_of_one, name="change-request"),
+    path("change-requests/", views.change_request_list, name="change-requests"),
+    path("change-requests/<int:number>/", views.change_request_detail, name="change-request"),
 ]

@@ -76,7 +76,7 @@ _WITH_RELATIONS = ChangeRequest._default_manager.select_related(
 
 
 @login_required
-def page_of_list(request: HttpRequest) -> HttpResponse:
+def change_request_list(request: HttpRequest) -> HttpResponse:
     """List change requests with one query and one template."""
     rows = _WITH_RELATIONS.all()
     if "project" in request.GET:
@@ -88,7 +88,7 @@ def page_of_list(request: HttpRequest) -> HttpResponse:
 
 
 @login_required
-def page_of_one(request: HttpRequest, number: int) -> HttpResponse:
+def change_request_detail(request: HttpRequest, number: int) -> HttpResponse:
     """Show one change request with its gates, approvals and events."""
     context = {
         "row": get_object_or_404(_WITH_RELATIONS, pk=number),

@@ -15,18 +15,18 @@ from django.db import models, transaction  # noqa: E402 -- Django has to be set 
 
 from benchmarks.peers.flat.models import Fields, Plain  # noqa: E402 -- Django has to be set up first
 
-_WHERE = {"logged": "Logged", "kept": "Kept", "followed": "Followed"}
-_MANY = 100
+_TRACKED_MODELS = {"logged": "Logged", "kept": "Kept", "followed": "Followed"}
+_ROW_COUNT = 100
 
 
-def changing(variant: str) -> Callable[[int], None]:
+def build_updater(variant: str) -> Callable[[int], None]:
     """Return a function that updates one row and audits it with the given variant."""
     rows = _rows(_model(variant))
-    record_change = _recording() if variant == "recorded" else _nothing
+    record_change = _load_recorder() if variant == "recorded" else _record_nothing
     context = _context if variant == "followed" else nullcontext
 
     def change(number: int) -> None:
-        row = rows[number % _MANY]
+        row = rows[number % _ROW_COUNT]
         with context(), transaction.atomic():
             before, row.state = row.state, f"state {number}"
             row.save()
@@ -36,9 +36,9 @@ def changing(variant: str) -> Callable[[int], None]:
 
 
 def _model(variant: str) -> type[Fields]:
-    if variant in _WHERE:
+    if variant in _TRACKED_MODELS:
         tracked = importlib.import_module("benchmarks.peers.tracked.models")
-        model: type[Fields] = getattr(tracked, _WHERE[variant])
+        model: type[Fields] = getattr(tracked, _TRACKED_MODELS[variant])
         return model
     return Plain
 
@@ -53,13 +53,13 @@ def _rows(model: type[Fields]) -> list[Any]:
                 repository="https://git.example.com/service-1/part",
                 build_url="https://ci.example.com/builds/1",
             )
-            for number in range(_MANY)
+            for number in range(_ROW_COUNT)
         ]  # fmt: skip
         manager.bulk_create(rows)
-    return list(manager.order_by("pk")[:_MANY])
+    return list(manager.order_by("pk")[:_ROW_COUNT])
 
 
-def _nothing(_row: Fields, _before: str) -> None:
+def _record_nothing(_row: Fields, _before: str) -> None:
     """Record nothing."""
 
 
@@ -67,7 +67,7 @@ def _context() -> Any:
     return importlib.import_module("pghistory").context(user="usr_0123456789abcdef0123")
 
 
-def _recording() -> Callable[[Fields, str], None]:
+def _load_recorder() -> Callable[[Fields, str], None]:
     """Return a function that records an audit event, as an action does."""
     recorder = importlib.import_module("benchmarks.peers.recorded")
     record_change: Callable[[Fields, str], None] = recorder.keeping()
@@ -81,7 +81,7 @@ def main() -> None:
     for line in sys.stdin:
         variant, times = line.split()
         change = (
-            updaters.setdefault(variant, changing(variant))
+            updaters.setdefault(variant, build_updater(variant))
             if variant not in updaters
             else updaters[variant]
         )

@@ -3,13 +3,13 @@
 from collections.abc import Callable
 from typing import Any
 
-from audit.names import EventName
-from audit.record import record
+from audit.recording.event_types import EventName
+from audit.recording.record import record
 from benchmarks.peers.flat.models import Fields
-from catalog.models import the_portal
+from catalog.models import get_system_user
 
 
-class Benched(EventName):
+class BenchmarkEvent(EventName):
     """Audit event types for this benchmark."""
 
     CHANGED = "bench.changed", "{actor} changed {object} of {project} from {before} to {after}."
@@ -22,11 +22,11 @@ class _Subject:
         self.audit_project: str | None = "service-1"
 
 
-def keeping() -> Callable[[Fields, str], None]:
+def build_recorder() -> Callable[[Fields, str], None]:
     """Return a function that records a change to a row."""
-    by = the_portal()
+    by = get_system_user()
 
     def keep(row: Fields, before: str) -> None:
-        record(Benched.CHANGED, subject=_Subject(row), by=by, before=before, after=row.state)
+        record(BenchmarkEvent.CHANGED, subject=_Subject(row), by=by, before=before, after=row.state)
 
     return keep

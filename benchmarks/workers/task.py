@@ -4,21 +4,21 @@ from celery import shared_task
 from django.db import transaction
 from django.utils import timezone
 
-from audit.record import record
+from audit.recording.record import record
 from catalog.audit_events import CatalogEvent
-from catalog.models import Project, the_portal
+from catalog.models import Project, get_system_user
 
 NAME = "benchmarks.audited"
 
 
 @shared_task(name=NAME)
-def audited(number: int) -> None:
+def make_audited_change(number: int) -> None:
     """Update one row and record an audit event in the same transaction."""
     with transaction.atomic(durable=True):
         project = Project.objects.select_for_update(no_key=True).get(pk=1001 + number % 200)
         project.description = f"Updated at {timezone.now():%H:%M:%S.%f}."
         project.save(update_fields=["description"])
         record(
-            CatalogEvent.PROJECT_CHANGED, subject=project, by=the_portal(),
+            CatalogEvent.PROJECT_CHANGED, subject=project, by=get_system_user(),
             what="the description",
         )  # fmt: skip

@@ -4,15 +4,15 @@ from collections.abc import Mapping, Sequence
 
 from django.db import transaction
 
-from audit.record import record
+from audit.recording.record import record
+from catalog.artifacts.authors import MAX_AUTHORS, format_authors, validate_authors
 from catalog.audit_events import CatalogEvent
-from catalog.authors import MOST_AUTHORS, check_authors, in_words
+from catalog.db.locking import lock_row
+from catalog.db.validation import collect_field_errors, raise_if_errors
 from catalog.errors import InvalidInput
-from catalog.locking import locked
 from catalog.models import ArtifactVersion, User
-from catalog.nudges import REEVALUATE_PROJECT, nudge
-from catalog.permissions import Permission, require
-from catalog.validation import complaints_of, refuse
+from catalog.permissions import Permission, require_permission
+from catalog.workers.enqueue import REEVALUATE_PROJECT_TASK, enqueue_task
 
 
 @transaction.atomic(durable=True)
@@ -32,14 +32,14 @@ def add_authors(
         NotPermitted: without ``register_artifact`` in the project.
         InvalidInput: no author is new, or a field is invalid.
     """
-    version = locked(version)
+    version = lock_row(version)
     project = version.artifact.project
-    require(Permission.REGISTER_ARTIFACT, by, project)
+    require_permission(Permission.REGISTER_ARTIFACT, by, project)
     version.authors_since = authors_since or version.authors_since
-    submitted, errors = check_authors(authors)
-    refuse(errors | complaints_of(version, "authors_since"))
+    submitted, errors = validate_authors(authors)
+    raise_if_errors(errors | collect_field_errors(version, "authors_since"))
     new_authors = [author for author in submitted if author not in version.authors]
-    _refuse_what_says_nothing(version, new_authors, authors_since)
+    _validate_new_authors(version, new_authors, authors_since)
     version.authors = [*version.authors, *new_authors]
     version.authors_named_by = sorted({*version.authors_named_by, by.pk})
     version.save(update_fields=["authors", "authors_since", "authors_named_by"])
@@ -47,20 +47,22 @@ def add_authors(
         CatalogEvent.AUTHORS_ADDED,
         subject=version,
         by=by,
-        private={"authors": in_words(new_authors) or "nobody else"},
+        private={"authors": format_authors(new_authors) or "nobody else"},
         number_of_authors=len(version.authors),
         authors_since=version.authors_since,
     )
-    nudge(REEVALUATE_PROJECT, project.pk)
+    enqueue_task(REEVALUATE_PROJECT_TASK, project.pk)
     return version
 
 
-def _refuse_what_says_nothing(
+def _validate_new_authors(
     version: ArtifactVersion, new_authors: Sequence[Mapping[str, str]], authors_since: str
 ) -> None:
     if not new_authors and not authors_since:
-        raise InvalidInput.of("authors", f"{version} already lists all of these authors.")
-    if len(version.authors) + len(new_authors) > MOST_AUTHORS:
-        raise InvalidInput.of("authors", f"A version can have at most {MOST_AUTHORS} authors.")
+        raise InvalidInput.for_field("authors", f"{version} already lists all of these authors.")
+    if len(version.authors) + len(new_authors) > MAX_AUTHORS:
+        raise InvalidInput.for_field(
+            "authors", f"A version can have at most {MAX_AUTHORS} authors."
+        )
     if not version.authors and not new_authors:
-        raise InvalidInput.of("authors", f"{version} has no authors yet. Add at least one.")
+        raise InvalidInput.for_field("authors", f"{version} has no authors yet. Add at least one.")

@@ -3,18 +3,18 @@
 from django.db import transaction
 from django.db.models import Max
 
-from audit.record import record
+from audit.recording.record import record
 from catalog.audit_events import CatalogEvent
-from catalog.environment_names import check_name_is_free
+from catalog.db.locking import lock_row
+from catalog.db.validation import check_fields
+from catalog.environments.names import check_name_available
+from catalog.environments.promotion_order import check_position
 from catalog.errors import AlreadyExists
 from catalog.grants import sync_grants
-from catalog.locking import locked
 from catalog.models import Environment, Project, User
-from catalog.path import check_position
-from catalog.permissions import Permission, check_in_use, require
-from catalog.protection.rules import rule_source
+from catalog.permissions import Permission, check_in_use, require_permission
+from catalog.protection.rules import load_rule_source
 from catalog.protection.switch import apply_required_protection
-from catalog.validation import check_fields
 
 
 @transaction.atomic(durable=True)
@@ -36,8 +36,8 @@ def create_environment(
         AlreadyExists: the name or the position is taken.
         InvalidState: the project is archived.
     """
-    project = locked(project)
-    require(Permission.MANAGE_PROJECT, by, project)
+    project = lock_row(project)
+    require_permission(Permission.MANAGE_PROJECT, by, project)
     check_in_use(project)
     last = project.environments.aggregate(last=Max("position"))["last"] or 0
     environment = Environment(
@@ -52,7 +52,7 @@ def create_environment(
             f"Position {position} is already used by {taken_by.name}. Choose another position."
         )
         raise AlreadyExists(message, fields={"position": [message]})
-    check_name_is_free(environment)
+    check_name_available(environment)
     environment.save(force_insert=True)
     sync_grants(project)
     record(
@@ -62,6 +62,8 @@ def create_environment(
         tier=environment.tier,
         position=environment.position,
     )
-    if protected or any(rule.requires_protection for rule in rule_source().find_rules(environment)):
+    if protected or any(
+        rule.requires_protection for rule in load_rule_source().find_rules(environment)
+    ):
         apply_required_protection([environment], by=by)
     return environment

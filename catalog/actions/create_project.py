@@ -2,14 +2,14 @@
 
 from django.db import transaction
 
-from audit.record import record
+from audit.recording.record import record
 from catalog.audit_events import CatalogEvent
+from catalog.db.validation import check_fields, reject_duplicates
 from catalog.grants import sync_grants
 from catalog.models import Membership, Project, Role, User
-from catalog.permissions import PortalPermission, require_portal
-from catalog.validation import check_fields, refusing_duplicates
+from catalog.permissions import GlobalPermission, require_global_permission
 
-FIRST_ROLE = "project-admin"
+CREATOR_ROLE = "project-admin"
 
 
 @transaction.atomic(durable=True)
@@ -23,17 +23,17 @@ def create_project(
         InvalidInput: a field is invalid.
         AlreadyExists: the slug is taken.
     """
-    require_portal(PortalPermission.ADD_PROJECT, by)
+    require_global_permission(GlobalPermission.ADD_PROJECT, by)
     project = Project(
         slug=slug, name=name, risk_tier=risk_tier, description=description, created_by=by
     )
     check_fields(project, "slug", "name", "risk_tier", "description")
-    with refusing_duplicates(
+    with reject_duplicates(
         "slug", f"A project with the slug {slug!r} already exists. Choose another slug."
     ):
         project.save(force_insert=True)
     if by.is_person:
-        creator_role = Role.objects.get(slug=FIRST_ROLE)
+        creator_role = Role.objects.get(slug=CREATOR_ROLE)
         Membership.objects.create(project=project, user=by, role=creator_role, created_by=by)
     sync_grants(project)
     record(
@@ -42,6 +42,6 @@ def create_project(
         by=by,
         risk_tier=project.risk_tier,
         name=project.name,
-        first_role=FIRST_ROLE if by.is_person else None,
+        first_role=CREATOR_ROLE if by.is_person else None,
     )
     return project

@@ -4,12 +4,12 @@ from collections.abc import Iterable
 
 from django.db import transaction
 
-from audit.record import record
+from audit.recording.record import record
+from catalog.access.role_permissions import clean_role_permissions
 from catalog.audit_events import CatalogEvent
+from catalog.db.validation import check_fields, reject_duplicates
 from catalog.models import Role, User
-from catalog.permissions import PortalPermission, require_portal
-from catalog.validation import check_fields, refusing_duplicates
-from catalog.verbs import check_verbs
+from catalog.permissions import GlobalPermission, require_global_permission
 
 
 @transaction.atomic(durable=True)
@@ -23,11 +23,11 @@ def create_role(
         InvalidInput: a field is invalid or a permission is unknown.
         AlreadyExists: the slug is taken.
     """
-    require_portal(PortalPermission.MANAGE_PEOPLE, by)
+    require_global_permission(GlobalPermission.MANAGE_USERS, by)
     role = Role(slug=slug, title=title, description=description)
     check_fields(role, "slug", "title", "description")
-    role.permissions = check_verbs(permissions)
-    with refusing_duplicates(
+    role.permissions = clean_role_permissions(permissions)
+    with reject_duplicates(
         "slug", f"A role with the slug {slug!r} already exists. Choose another slug."
     ):
         role.save(force_insert=True)

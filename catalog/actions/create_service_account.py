@@ -2,13 +2,13 @@
 
 from django.db import transaction
 
-from audit.record import record
+from audit.recording.record import record
 from catalog.audit_events import CatalogEvent
-from catalog.locking import locked
+from catalog.db.locking import lock_row
+from catalog.db.validation import check_fields, check_text, reject_duplicates, run_validator
 from catalog.models import Project, ServiceAccount, User, UserKind
-from catalog.models.project import SLUG
-from catalog.permissions import Permission, require
-from catalog.validation import check_fields, check_text, check_with, refusing_duplicates
+from catalog.models.project import SLUG_VALIDATOR
+from catalog.permissions import Permission, require_permission
 
 
 @transaction.atomic(durable=True)
@@ -22,14 +22,14 @@ def create_service_account(
         InvalidInput: a field is invalid. The username must be a slug.
         AlreadyExists: the username is taken.
     """
-    project = locked(project)
-    require(Permission.MANAGE_SERVICE_ACCOUNTS, by, project)
-    check_with(SLUG, "username", check_text("username", username, longest=63))
+    project = lock_row(project)
+    require_permission(Permission.MANAGE_SERVICE_ACCOUNTS, by, project)
+    run_validator(SLUG_VALIDATOR, "username", check_text("username", username, max_length=63))
     user = User(username=username, kind=UserKind.SERVICE)
     user.set_unusable_password()
     account = ServiceAccount(user=user, project=project, description=description, created_by=by)
     check_fields(account, "description")
-    with refusing_duplicates("username", f"An account named {username!r} already exists."):
+    with reject_duplicates("username", f"An account named {username!r} already exists."):
         user.save(force_insert=True)
     account.save(force_insert=True)
     record(

@@ -2,11 +2,11 @@
 
 from django.db import transaction
 
-from audit.record import record
+from audit.recording.record import record
 from catalog.audit_events import CatalogEvent
+from catalog.db.validation import check_fields, reject_duplicates
 from catalog.models import Team, User
-from catalog.permissions import PortalPermission, require_portal
-from catalog.validation import check_fields, refusing_duplicates
+from catalog.permissions import GlobalPermission, require_global_permission
 
 
 @transaction.atomic(durable=True)
@@ -18,10 +18,10 @@ def create_team(*, slug: str, name: str, by: User) -> Team:
         InvalidInput: a field is invalid.
         AlreadyExists: the slug is taken.
     """
-    require_portal(PortalPermission.MANAGE_PEOPLE, by)
+    require_global_permission(GlobalPermission.MANAGE_USERS, by)
     team = Team(slug=slug, name=name)
     check_fields(team, "slug", "name")
-    with refusing_duplicates(
+    with reject_duplicates(
         "slug", f"A team with the slug {slug!r} already exists. Choose another slug."
     ):
         team.save(force_insert=True)

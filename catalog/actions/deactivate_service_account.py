@@ -3,13 +3,13 @@
 from django.db import transaction
 from django.utils import timezone
 
-from audit.record import record
+from audit.recording.record import record
+from catalog.accounts.in_progress import Initiator, format_work_decision, stop_pending_work
 from catalog.audit_events import CatalogEvent
+from catalog.db.locking import lock_row
 from catalog.grants import sync_grants
-from catalog.locking import locked
 from catalog.models import ServiceAccount, User
-from catalog.permissions import Permission, require
-from catalog.under_way import Cause, decided, stop_under_way
+from catalog.permissions import Permission, require_permission
 
 
 @transaction.atomic(durable=True)
@@ -23,9 +23,9 @@ def deactivate_service_account(
     Raises:
         NotPermitted: without ``manage_service_accounts`` in its project.
     """
-    user = locked(account.user)
-    project = locked(account.project)
-    require(Permission.MANAGE_SERVICE_ACCOUNTS, by, project)
+    user = lock_row(account.user)
+    project = lock_row(account.project)
+    require_permission(Permission.MANAGE_SERVICE_ACCOUNTS, by, project)
     if user.is_active:
         user.is_active = False
         user.save(update_fields=["is_active"])
@@ -40,8 +40,8 @@ def deactivate_service_account(
             account=user.username,
             account_id=user.pseudonym,
             tokens_revoked=revoked,
-            under_way=decided(may_go_on=keep_pending_work),
+            under_way=format_work_decision(keep_pending_work=keep_pending_work),
         )
     if not keep_pending_work:
-        stop_under_way(Cause(user), subject=project, by=by)
+        stop_pending_work(Initiator(user), subject=project, by=by)
     return ServiceAccount.objects.select_related("user", "project").get(pk=account.pk)

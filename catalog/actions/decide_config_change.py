@@ -3,15 +3,15 @@
 from django.db import transaction
 from django.utils import timezone
 
-from audit.record import record
+from audit.recording.record import record
 from catalog.audit_events import CatalogEvent
-from catalog.errors import Conflict, InvalidInput, NotFound, NotPermitted, WrongMoment
-from catalog.locking import locked
-from catalog.models import ConfigChange, ConfigChangeState, User, the_portal
+from catalog.db.locking import lock_row
+from catalog.db.validation import check_text
+from catalog.errors import Conflict, InvalidInput, InvalidState, NotFound, NotPermitted
+from catalog.models import ConfigChange, ConfigChangeState, User, get_system_user
 from catalog.protection.errors import ConfigChangeOutdated
 from catalog.protection.review import replay_action
-from catalog.protection.reviewers import approval_denial, can_reject
-from catalog.validation import check_text
+from catalog.protection.reviewers import can_reject, get_approval_denial
 
 MAX_COMMENT_LENGTH = 2000
 
@@ -41,8 +41,8 @@ def approve_config_change(change: ConfigChange, *, comment: str = "", by: User) 
 
 @transaction.atomic(durable=True)
 def _approve(change: ConfigChange, comment: str, by: User) -> ConfigChange:
-    change = locked(change)
-    if denial := approval_denial(change, by):
+    change = lock_row(change)
+    if denial := get_approval_denial(change, by):
         raise NotPermitted(denial)
     _validate(change, comment)
     try:
@@ -53,7 +53,7 @@ def _approve(change: ConfigChange, comment: str, by: User) -> ConfigChange:
         reason = "The configuration has changed since this change was proposed."
     else:
         return _close(change, ConfigChangeState.APPLIED, comment, by)
-    return _close(change, ConfigChangeState.OUTDATED, reason, the_portal())
+    return _close(change, ConfigChangeState.OUTDATED, reason, get_system_user())
 
 
 @transaction.atomic(durable=True)
@@ -64,7 +64,7 @@ def reject_config_change(change: ConfigChange, *, comment: str = "", by: User) -
         NotPermitted: ``by`` is neither the proposer nor qualified to review it.
         WrongMoment: the change is closed.
     """
-    change = locked(change)
+    change = lock_row(change)
     if not can_reject(change, by):
         raise NotPermitted(f"Only the proposer or a reviewer can reject {change}.")
     _validate(change, comment)
@@ -72,9 +72,9 @@ def reject_config_change(change: ConfigChange, *, comment: str = "", by: User) -
 
 
 def _validate(change: ConfigChange, comment: str) -> None:
-    check_text("comment", comment, longest=MAX_COMMENT_LENGTH)
+    check_text("comment", comment, max_length=MAX_COMMENT_LENGTH)
     if change.state != ConfigChangeState.PENDING:
-        raise WrongMoment(f"Cannot decide on {change} because it is already {change.state}.")
+        raise InvalidState(f"Cannot decide on {change} because it is already {change.state}.")
 
 
 def _close(change: ConfigChange, state: ConfigChangeState, comment: str, by: User) -> ConfigChange:

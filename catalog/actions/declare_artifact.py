@@ -2,12 +2,12 @@
 
 from django.db import transaction
 
-from audit.record import record
+from audit.recording.record import record
 from catalog.audit_events import CatalogEvent
-from catalog.locking import locked
+from catalog.db.locking import lock_row
+from catalog.db.validation import check_fields
 from catalog.models import Artifact, Project, User
-from catalog.permissions import Permission, check_in_use, require
-from catalog.validation import check_fields
+from catalog.permissions import Permission, check_in_use, require_permission
 
 
 @transaction.atomic(durable=True)
@@ -19,8 +19,8 @@ def declare_artifact(project: Project, *, name: str, kind: str, by: User) -> Art
         InvalidInput: the name or the kind is invalid.
         WrongMoment: the project is archived.
     """
-    project = locked(project)
-    require(Permission.MANAGE_PROJECT, by, project)
+    project = lock_row(project)
+    require_permission(Permission.MANAGE_PROJECT, by, project)
     check_in_use(project)
     check_fields(Artifact(project=project, name=name, kind=kind), "name", "kind")
     artifact, is_new = project.artifacts.get_or_create(name=name, defaults={"kind": kind})

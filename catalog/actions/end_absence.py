@@ -3,14 +3,14 @@
 from django.db import transaction
 from django.utils import timezone
 
-from audit.record import record
+from audit.recording.record import record
+from catalog.access.affected_projects import reevaluate_user_projects
+from catalog.access.delegates import sync_delegations
 from catalog.audit_events import CatalogEvent
-from catalog.deputies import settle
-from catalog.errors import WrongMoment
-from catalog.locking import locked, locked_projects
+from catalog.db.locking import lock_projects, lock_row
+from catalog.errors import InvalidState
 from catalog.models import Absence, User
-from catalog.permissions import PortalPermission, require_portal
-from catalog.reach import reevaluate_projects_of
+from catalog.permissions import GlobalPermission, require_global_permission
 
 
 @transaction.atomic(durable=True)
@@ -21,16 +21,16 @@ def end_absence(absence: Absence, *, by: User) -> Absence:
         NotPermitted: for another user, without the global permission ``manage_people``.
         InvalidState: the absence has already ended.
     """
-    projects = locked_projects(absence.deputies.values_list("stands_for__project", flat=True))
-    absence = locked(absence)
+    projects = lock_projects(absence.deputies.values_list("stands_for__project", flat=True))
+    absence = lock_row(absence)
     if absence.person_id != by.pk:
-        require_portal(PortalPermission.MANAGE_PEOPLE, by)
+        require_global_permission(GlobalPermission.MANAGE_USERS, by)
     if absence.ended_at is not None or absence.ends_at <= timezone.now():
-        raise WrongMoment("This absence has already ended.")
+        raise InvalidState("This absence has already ended.")
     absence.ended_at = timezone.now()
     absence.save(update_fields=["ended_at"])
     record(CatalogEvent.ABSENCE_ENDED, subject=absence.person, by=by, absence=absence.pk)
     for project in projects:
-        settle(project)
-    reevaluate_projects_of(absence.person)
+        sync_delegations(project)
+    reevaluate_user_projects(absence.person)
     return absence

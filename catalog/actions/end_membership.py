@@ -3,14 +3,14 @@
 from django.db import transaction
 from django.utils import timezone
 
-from audit.record import record
+from audit.recording.record import record
+from catalog.access.membership_events import build_membership_facts, build_private_member_fields
 from catalog.audit_events import CatalogEvent
-from catalog.errors import WrongMoment
+from catalog.db.locking import lock_row
+from catalog.errors import InvalidState
 from catalog.grants import sync_grants
-from catalog.locking import locked
-from catalog.members import describe, private_name
 from catalog.models import Membership, User
-from catalog.permissions import Permission, require
+from catalog.permissions import Permission, require_permission
 
 
 @transaction.atomic(durable=True)
@@ -21,11 +21,11 @@ def end_membership(membership: Membership, *, by: User) -> Membership:
         NotPermitted: without ``manage_members`` in the project.
         InvalidState: the membership has already ended.
     """
-    project = locked(membership.project)
-    membership = locked(membership)
-    require(Permission.MANAGE_MEMBERS, by, project)
+    project = lock_row(membership.project)
+    membership = lock_row(membership)
+    require_permission(Permission.MANAGE_MEMBERS, by, project)
     if membership.ended_at is not None:
-        raise WrongMoment("This membership has already ended.")
+        raise InvalidState("This membership has already ended.")
     membership.ended_at = timezone.now()
     membership.save(update_fields=["ended_at"])
     sync_grants(project)
@@ -33,7 +33,7 @@ def end_membership(membership: Membership, *, by: User) -> Membership:
         CatalogEvent.MEMBERSHIP_ENDED,
         subject=project,
         by=by,
-        private=private_name(membership),
-        **describe(membership),
+        private=build_private_member_fields(membership),
+        **build_membership_facts(membership),
     )
     return membership

@@ -3,12 +3,12 @@
 from django.db import transaction
 from django.utils import timezone
 
-from audit.record import record
+from audit.recording.record import record
+from catalog.access.membership_events import build_membership_facts, build_private_member_fields
 from catalog.audit_events import CatalogEvent
+from catalog.db.locking import lock_row
 from catalog.grants import sync_grants
-from catalog.locking import locked
-from catalog.members import describe, private_name
-from catalog.models import Membership, Project, the_portal
+from catalog.models import Membership, Project, get_system_user
 
 
 def expire_memberships() -> int:
@@ -16,19 +16,21 @@ def expire_memberships() -> int:
     expired = Project.objects.filter(
         memberships__ended_at=None, memberships__expires_at__lte=timezone.now()
     )
-    return sum(_expire_in(project) for project in expired.distinct().order_by("pk"))
+    return sum(
+        _expire_project_memberships(project) for project in expired.distinct().order_by("pk")
+    )
 
 
 @transaction.atomic(durable=True)
-def _expire_in(project: Project) -> int:
-    project = locked(project)
-    ended = end_expired(project)
+def _expire_project_memberships(project: Project) -> int:
+    project = lock_row(project)
+    ended = end_expired_memberships(project)
     if ended:
         sync_grants(project)
     return ended
 
 
-def end_expired(project: Project) -> int:
+def end_expired_memberships(project: Project) -> int:
     """End a locked project's expired memberships inside an action, and return their number."""
     expired = Membership.objects.filter(
         project=project, ended_at=None, expires_at__lte=timezone.now()
@@ -40,8 +42,8 @@ def end_expired(project: Project) -> int:
         record(
             CatalogEvent.MEMBERSHIP_EXPIRED,
             subject=project,
-            by=the_portal(),
-            private=private_name(membership),
-            **describe(membership),
+            by=get_system_user(),
+            private=build_private_member_fields(membership),
+            **build_membership_facts(membership),
         )
     return len(memberships)

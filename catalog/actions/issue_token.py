@@ -6,20 +6,20 @@ from datetime import datetime, timedelta
 from django.db import transaction
 from django.utils import timezone
 
-from audit.personal import name_of
-from audit.record import record
-from audit.times import in_utc
+from audit.entries.timestamps import format_utc
+from audit.recording.data_subjects import personal_name
+from audit.recording.record import record
+from catalog.access.account_authority import require_superuser
+from catalog.accounts.passwords import TEMPORARY_PASSWORD_MESSAGE
+from catalog.accounts.tokens import generate_token
 from catalog.audit_events import CatalogEvent
-from catalog.authority import require_superuser
+from catalog.db.locking import lock_row
+from catalog.db.validation import check_fields
 from catalog.errors import InvalidInput, NotPermitted
-from catalog.locking import locked
 from catalog.models import ApiToken, TokenScope, User, UserKind
-from catalog.passwords import TEMPORARY_PASSWORD
-from catalog.permissions import Permission, require
-from catalog.tokens import new_token
-from catalog.validation import check_fields
+from catalog.permissions import Permission, require_permission
 
-LONGEST = timedelta(days=366)
+MAX_TOKEN_LIFETIME = timedelta(days=366)
 
 
 @transaction.atomic(durable=True)
@@ -47,14 +47,14 @@ def issue_token(
         NotPermitted: ``by`` cannot issue tokens for this account or with these scopes.
         InvalidInput: a field is invalid, or the account is deactivated.
     """
-    account = locked(account)
+    account = lock_row(account)
     if by.password_is_given and within is None:
-        raise NotPermitted(TEMPORARY_PASSWORD)
-    _permit(account, by)
-    requested = check_scopes(scopes)
-    _permit_scopes(account, requested, within, by)
-    _check_account_and_end(account, expires_at)
-    plaintext, prefix, digest = new_token()
+        raise NotPermitted(TEMPORARY_PASSWORD_MESSAGE)
+    _authorize(account, by)
+    requested = clean_scopes(scopes)
+    _authorize_scopes(account, requested, within, by)
+    _check_account_and_expiry(account, expires_at)
+    plaintext, prefix, digest = generate_token()
     token = ApiToken(
         user=account,
         name=name,
@@ -70,26 +70,26 @@ def issue_token(
         CatalogEvent.TOKEN_ISSUED,
         subject=token,
         by=by,
-        private={"account": name_of(account)},
+        private={"account": personal_name(account)},
         account_id=account.pseudonym,
         scopes=requested,
-        expires_at=in_utc(expires_at),
+        expires_at=format_utc(expires_at),
         until=f"{expires_at:%Y-%m-%d}",
     )
     return token, plaintext
 
 
-def _permit(account: User, by: User) -> None:
+def _authorize(account: User, by: User) -> None:
     if account.kind == UserKind.SYSTEM:
         raise NotPermitted("The Gatehouse system account cannot have tokens.")
     if account.kind == UserKind.SERVICE:
         project = account.service_account.project
-        require(Permission.MANAGE_SERVICE_ACCOUNTS, by, project)
+        require_permission(Permission.MANAGE_SERVICE_ACCOUNTS, by, project)
     elif account.pk != by.pk:
         require_superuser(by, "issue a token for another user")
 
 
-def check_scopes(scopes: Iterable[str]) -> list[str]:
+def clean_scopes(scopes: Iterable[str]) -> list[str]:
     """Return the scopes in canonical order.
 
     Raises:
@@ -98,7 +98,7 @@ def check_scopes(scopes: Iterable[str]) -> list[str]:
     values = [scopes] if isinstance(scopes, str) else list(scopes)
     unknown = [str(scope) for scope in values if scope not in TokenScope.values]
     if unknown or not values:
-        raise InvalidInput.of(
+        raise InvalidInput.for_field(
             "scopes",
             f"Invalid scopes: {', '.join(unknown) or 'none given'}. Choose from "
             f"{', '.join(TokenScope.values)}.",
@@ -106,11 +106,11 @@ def check_scopes(scopes: Iterable[str]) -> list[str]:
     return [scope for scope in TokenScope.values if scope in values]
 
 
-def _permit_scopes(
+def _authorize_scopes(
     account: User, requested: list[str], caller_scopes: Collection[str] | None, by: User
 ) -> None:
     if TokenScope.APPROVE in requested:
-        _permit_signing(account, by)
+        _authorize_approve_scope(account, by)
     if caller_scopes is not None and (
         excess := [scope for scope in requested if scope not in caller_scopes]
     ):
@@ -119,9 +119,9 @@ def _permit_scopes(
         )
 
 
-def _permit_signing(account: User, by: User) -> None:
+def _authorize_approve_scope(account: User, by: User) -> None:
     if account.kind == UserKind.SERVICE:
-        raise InvalidInput.of("scopes", "Service accounts cannot have the 'approve' scope.")
+        raise InvalidInput.for_field("scopes", "Service accounts cannot have the 'approve' scope.")
     if account.pk != by.pk and by.kind != UserKind.SYSTEM:
         raise NotPermitted(
             "A token with the 'approve' scope can be issued only by its owner or with the "
@@ -129,12 +129,12 @@ def _permit_signing(account: User, by: User) -> None:
         )
 
 
-def _check_account_and_end(account: User, expires_at: datetime) -> None:
+def _check_account_and_expiry(account: User, expires_at: datetime) -> None:
     if not account.is_active:
-        raise InvalidInput.of("account", f"The account {account.username} is deactivated.")
+        raise InvalidInput.for_field("account", f"The account {account.username} is deactivated.")
     now = timezone.now()
-    if not now < expires_at <= now + LONGEST:
-        raise InvalidInput.of(
+    if not now < expires_at <= now + MAX_TOKEN_LIFETIME:
+        raise InvalidInput.for_field(
             "expires_at",
-            f"The expiry must be in the future and at most {LONGEST.days} days from now.",
+            f"The expiry must be in the future and at most {MAX_TOKEN_LIFETIME.days} days from now.",
         )

@@ -2,9 +2,9 @@
 
 from django.db import transaction
 
-from catalog.locking import locked
+from catalog.db.locking import lock_row
 from catalog.models import Environment, Project, User
-from catalog.permissions import Permission, require
+from catalog.permissions import Permission, require_permission
 from catalog.protection.switch import apply_required_protection
 
 
@@ -15,6 +15,6 @@ def protect_production(project: Project, *, by: User) -> list[Environment]:
     Raises:
         NotPermitted: without ``manage_project``.
     """
-    project = locked(project)
-    require(Permission.MANAGE_PROJECT, by, project)
+    project = lock_row(project)
+    require_permission(Permission.MANAGE_PROJECT, by, project)
     return apply_required_protection(project.environments.unprotected_production(), by=by)

@@ -2,13 +2,13 @@
 
 from django.db import transaction
 
-from audit.personal import about
-from audit.record import record
+from audit.recording.data_subjects import personal_text
+from audit.recording.record import record
 from catalog.audit_events import CatalogEvent
-from catalog.models import User, the_portal
-from catalog.zones import zone_named
+from catalog.models import User, get_system_user
+from catalog.zones import find_zone
 
-_LONGEST_NAME = 254
+_MAX_LOGIN_LENGTH = 254
 
 
 @transaction.atomic(durable=True)
@@ -19,7 +19,7 @@ def record_sign_in(person: User, *, time_zone: str = "") -> None:
         time_zone: the browser's time zone. Saved to the profile if the user has none.
     """
     record(CatalogEvent.SIGNED_IN, subject=person, by=person)
-    if not person.time_zone and zone_named(time_zone):
+    if not person.time_zone and find_zone(time_zone):
         person.time_zone = time_zone
         person.save(update_fields=["time_zone"])
 
@@ -36,7 +36,7 @@ def record_failed_sign_in(login: str) -> None:
 
     The event goes to the matching account's stream, or to the system user's if there is none.
     """
-    system_user = the_portal()
+    system_user = get_system_user()
     account = User.objects.filter(username__iexact=login).first()
     account = account or User.objects.filter(email__iexact=login).exclude(email="").first()
     record(
@@ -44,6 +44,6 @@ def record_failed_sign_in(login: str) -> None:
         subject=account or system_user,
         by=system_user,
         outcome="failure",
-        private={"tried": about(account or system_user, login[:_LONGEST_NAME])},
+        private={"tried": personal_text(account or system_user, login[:_MAX_LOGIN_LENGTH])},
         known=account is not None,
     )

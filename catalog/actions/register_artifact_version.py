@@ -5,21 +5,21 @@ from typing import Any, Final
 
 from django.db import transaction
 
-from audit.prepared import prepared
-from audit.record import record
+from audit.recording.record import record
+from catalog.artifacts.authors import format_authors, normalize_author, validate_authors
+from catalog.artifacts.commits import validate_commits
+from catalog.artifacts.starting_commit import add_earlier_authors, require_recorded_starting_commit
 from catalog.audit_events import CatalogEvent
-from catalog.authors import check_authors, cleaned, in_words
-from catalog.commits import check_commits
+from catalog.db.locking import lock_row
+from catalog.db.validation import collect_field_errors, raise_if_errors
 from catalog.errors import Conflict, DigestConflict
-from catalog.locking import locked
 from catalog.models import Artifact, ArtifactVersion, CommitList, Project, User
-from catalog.permissions import Permission, require
-from catalog.starting_commit import add_earlier_authors, require_recorded_start
-from catalog.validation import complaints_of, refuse
+from catalog.permissions import Permission, require_permission
+from common.db.prepared import run_prepared
 
 Author = Mapping[str, str]
 
-_HIDDEN: Final = (
+_TRUNCATED_HISTORY_MESSAGE: Final = (
     "The Git history does not reach the last release, so authors may be missing. This happens "
     "with shallow clones. Fetch the full history (GitHub Actions: fetch-depth: 0, GitLab: "
     "GIT_DEPTH: 0) and check the commit given for the last release."
@@ -55,7 +55,7 @@ def register_artifact_version(  # noqa: PLR0913 -- one argument per API field
         authors: the authors of all commits since the last release.
         authors_since: the last release's commit.
         starting_commit: for the first version from an old repository; see
-            ``catalog.starting_commit``.
+            ``catalog.artifacts.starting_commit``.
         earlier_authors: the authors up to and including the starting commit.
         commits: the ID and title of each commit since the last release, newest first.
         truncated: whether the available history does not reach ``authors_since``.
@@ -67,7 +67,7 @@ def register_artifact_version(  # noqa: PLR0913 -- one argument per API field
         Conflict: the artifact kind, the version's source or the starting commit differs from the
             stored one.
     """
-    require(Permission.REGISTER_ARTIFACT, by, project)
+    require_permission(Permission.REGISTER_ARTIFACT, by, project)
     new_artifact = Artifact(project=project, name=artifact, kind=kind)
     new_version = ArtifactVersion(
         artifact=new_artifact,
@@ -81,20 +81,20 @@ def register_artifact_version(  # noqa: PLR0913 -- one argument per API field
         build_url=build_url,
         registered_by=by,
     )
-    commit_list = _check(new_artifact, new_version, authors, commits, truncated=truncated)
+    commit_list = _validate(new_artifact, new_version, authors, commits, truncated=truncated)
     add_earlier_authors(new_version, earlier_authors)
     if new_version.starting_commit:
-        locked(project)
-        require_recorded_start(new_version)
-    new_version.artifact = stored_artifact = _locked_artifact(new_artifact)
+        lock_row(project)
+        require_recorded_starting_commit(new_version)
+    new_version.artifact = stored_artifact = _lock_artifact(new_artifact)
     if stored_artifact.kind != new_artifact.kind:
         raise Conflict(
             f"{new_artifact.name} is already registered with the kind {stored_artifact.kind} and "
             f"cannot change to {new_artifact.kind}."
         )
-    existing = _found(new_version)
+    existing = _find_existing_version(new_version)
     if existing:
-        _refuse_difference(existing, new_version)
+        _check_matches_existing(existing, new_version)
         return existing, False
     new_version.save(force_insert=True)
     if commit_list:
@@ -110,7 +110,7 @@ def register_artifact_version(  # noqa: PLR0913 -- one argument per API field
         CatalogEvent.ARTIFACT_VERSION_REGISTERED,
         subject=new_version,
         by=by,
-        private={"authors": in_words(new_version.authors)} if new_version.authors else {},
+        private={"authors": format_authors(new_version.authors)} if new_version.authors else {},
         kind=stored_artifact.kind,
         digest=new_version.digest,
         uri=new_version.uri,
@@ -125,36 +125,38 @@ def register_artifact_version(  # noqa: PLR0913 -- one argument per API field
 
 # Raw SQL: registration is frequent, and building and planning these queries costs more than running
 # them.
-_LOCK = (
+_LOCK_ARTIFACT_SQL = (
     "SELECT id, kind FROM catalog_artifact WHERE project_id = %s AND name = %s FOR NO KEY UPDATE"
 )
-_IS_THERE = "SELECT 1 FROM catalog_artifactversion WHERE artifact_id = %s AND version = %s"
+_VERSION_EXISTS_SQL = (
+    "SELECT 1 FROM catalog_artifactversion WHERE artifact_id = %s AND version = %s"
+)
 
 
-def _locked_artifact(new_artifact: Artifact) -> Artifact:
+def _lock_artifact(new_artifact: Artifact) -> Artifact:
     """Get or create the artifact and lock it, which serializes concurrent registrations."""
-    rows = prepared(_LOCK, [new_artifact.project_id, new_artifact.name])
+    rows = run_prepared(_LOCK_ARTIFACT_SQL, [new_artifact.project_id, new_artifact.name])
     if rows:
         [(pk, kind)] = rows
         return Artifact(pk=pk, project=new_artifact.project, name=new_artifact.name, kind=kind)
     artifact_row, _ = Artifact.objects.get_or_create(
         project=new_artifact.project, name=new_artifact.name, defaults={"kind": new_artifact.kind}
     )
-    stored_artifact = locked(artifact_row)
+    stored_artifact = lock_row(artifact_row)
     stored_artifact.project = new_artifact.project
     return stored_artifact
 
 
-def _found(new_version: ArtifactVersion) -> ArtifactVersion | None:
+def _find_existing_version(new_version: ArtifactVersion) -> ArtifactVersion | None:
     """Return the version with the same label, if any. The artifact must be locked."""
-    if not prepared(_IS_THERE, [new_version.artifact_id, new_version.version]):
+    if not run_prepared(_VERSION_EXISTS_SQL, [new_version.artifact_id, new_version.version]):
         return None
     return ArtifactVersion.objects.select_related("artifact").get(
         artifact=new_version.artifact, version=new_version.version
     )
 
 
-def _check(
+def _validate(
     new_artifact: Artifact,
     new_version: ArtifactVersion,
     authors: Sequence[Author],
@@ -163,22 +165,22 @@ def _check(
     truncated: bool,
 ) -> list[dict[str, str]]:
     """Validate the input and return the cleaned commits."""
-    errors = complaints_of(new_artifact, "name", "kind")
+    errors = collect_field_errors(new_artifact, "name", "kind")
     if "name" in errors:
         errors["artifact"] = errors.pop("name")  # the field's name in the API
-    errors |= complaints_of(
+    errors |= collect_field_errors(
         new_version, "version", "digest", "uri", "repository", "commit", "build_url"
     )
-    errors |= complaints_of(new_version, "authors_since", "starting_commit")
-    new_version.authors, author_errors = check_authors(authors)
+    errors |= collect_field_errors(new_version, "authors_since", "starting_commit")
+    new_version.authors, author_errors = validate_authors(authors)
     if truncated:
-        author_errors["truncated"] = [_HIDDEN]
-    commit_list, commit_errors = check_commits(commits)
-    refuse(errors | author_errors | commit_errors)
+        author_errors["truncated"] = [_TRUNCATED_HISTORY_MESSAGE]
+    commit_list, commit_errors = validate_commits(commits)
+    raise_if_errors(errors | author_errors | commit_errors)
     return commit_list
 
 
-def _refuse_difference(existing: ArtifactVersion, new_version: ArtifactVersion) -> None:
+def _check_matches_existing(existing: ArtifactVersion, new_version: ArtifactVersion) -> None:
     if existing.digest != new_version.digest:
         message = (
             f"{existing.artifact.name} {existing.version} is already registered with the digest "
@@ -198,7 +200,7 @@ def _refuse_difference(existing: ArtifactVersion, new_version: ArtifactVersion) 
                 "immutable. Use another version."
             )
             raise Conflict(message, fields={name: [message]})
-    existing_authors = [cleaned(author) for author in existing.authors]
+    existing_authors = [normalize_author(author) for author in existing.authors]
     if any(author not in existing_authors for author in new_version.authors):
         message = (
             f"{existing} is already registered without some of these authors. Add them on the "

@@ -1,16 +1,16 @@
 """Unlink an author identity from an account."""
 
-from audit.personal import about, name_of
-from audit.record import record
+from audit.recording.data_subjects import personal_name, personal_text
+from audit.recording.record import record
+from catalog.access.account_authority import forbid_self_change, require_can_manage_user
+from catalog.access.affected_projects import reevaluate_authorship
 from catalog.audit_events import CatalogEvent
-from catalog.authority import refuse_oneself, require_authority_over
+from catalog.db.locking import lock_row
 from catalog.errors import Conflict
-from catalog.locking import locked
 from catalog.models import Identity, IdentityKind, User, UserKind
-from catalog.permissions import PortalPermission, require_portal
+from catalog.permissions import GlobalPermission, require_global_permission
 from catalog.protection.access import review_identity_removal
 from catalog.protection.review import reviewed_action
-from catalog.reach import reevaluate_authorship
 
 
 @reviewed_action("remove_identity")
@@ -23,12 +23,12 @@ def remove_identity(identity: Identity, *, by: User) -> None:
         Conflict: the identity is the account's current email address.
         ApprovalRequired: the change needs a second person and was saved as a proposal.
     """
-    person = locked(identity.user)
-    identity = locked(identity)
-    require_portal(PortalPermission.MANAGE_PEOPLE, by)
+    person = lock_row(identity.user)
+    identity = lock_row(identity)
+    require_global_permission(GlobalPermission.MANAGE_USERS, by)
     if person.kind != UserKind.SERVICE:  # service accounts can author commits too
-        require_authority_over(person, by)
-    refuse_oneself(person, by, "change your own linked identities")
+        require_can_manage_user(person, by)
+    forbid_self_change(person, by, "change your own linked identities")
     is_email = identity.kind == IdentityKind.EMAIL
     if is_email and identity.value.casefold() == person.email.casefold():
         raise Conflict(
@@ -41,7 +41,7 @@ def remove_identity(identity: Identity, *, by: User) -> None:
         CatalogEvent.IDENTITY_REMOVED,
         subject=person,
         by=by,
-        private={"person": name_of(person), "identity": about(person, value)},
+        private={"person": personal_name(person), "identity": personal_text(person, value)},
         kind=kind,
     )
     reevaluate_authorship(person)

@@ -2,15 +2,15 @@
 
 from django.db import transaction
 
-from audit.personal import name_of
-from audit.record import record
+from audit.recording.data_subjects import personal_name
+from audit.recording.record import record
+from catalog.access.affected_projects import get_team_project_ids
 from catalog.audit_events import CatalogEvent
+from catalog.db.locking import lock_projects, lock_row
 from catalog.errors import NotFound
 from catalog.grants import sync_grants
-from catalog.locking import locked, locked_projects
 from catalog.models import Team, User
-from catalog.permissions import PortalPermission, require_portal
-from catalog.reach import projects_of_team
+from catalog.permissions import GlobalPermission, require_global_permission
 
 
 @transaction.atomic(durable=True)
@@ -21,18 +21,18 @@ def remove_team_member(team: Team, person: User, *, by: User) -> Team:
         NotPermitted: without the global permission ``manage_people``.
         NotFound: the user is not a member.
     """
-    person = locked(person)
-    team = locked(team)
-    require_portal(PortalPermission.MANAGE_PEOPLE, by)
+    person = lock_row(person)
+    team = lock_row(team)
+    require_global_permission(GlobalPermission.MANAGE_USERS, by)
     if not team.members.filter(pk=person.pk).exists():
         raise NotFound(f"{person.display_name} is not a member of the team {team.slug}.")
     team.members.remove(person)
-    sync_grants(*locked_projects(projects_of_team(team)))
+    sync_grants(*lock_projects(get_team_project_ids(team)))
     record(
         CatalogEvent.TEAM_MEMBER_REMOVED,
         subject=team,
         by=by,
-        private={"person": name_of(person)},
+        private={"person": personal_name(person)},
         account=person.pseudonym,
     )
     return team

@@ -3,16 +3,16 @@
 from django.db import transaction
 
 from audit.audit_events import PrivacyEvent
-from audit.personal import name_of
-from audit.privacy.holds import holds_on, keep_holds_as_they_are, sentence_of
+from audit.privacy.holds import describe_legal_holds, get_legal_holds, lock_legal_holds
 from audit.privacy.models import Erasure, ErasureBasis
 from audit.privacy.states import ErasureState
-from audit.record import record
-from catalog.authority import require_authority_over
-from catalog.errors import AlreadyExists, Held, InvalidInput
-from catalog.locking import locked
+from audit.recording.data_subjects import personal_name
+from audit.recording.record import record
+from catalog.access.account_authority import require_can_manage_user
+from catalog.db.locking import lock_row
+from catalog.errors import AlreadyExists, InvalidInput, UnderLegalHold
 from catalog.models import User
-from catalog.permissions import PortalPermission, require_portal
+from catalog.permissions import GlobalPermission, require_global_permission
 
 
 @transaction.atomic(durable=True)
@@ -28,17 +28,17 @@ def request_erasure(person: User, *, basis: str, by: User) -> Erasure:
         AlreadyExists: an erasure is already requested.
         UnderLegalHold: the data is under a legal hold.
     """
-    person = locked(person)
-    require_portal(PortalPermission.MANAGE_PRIVACY, by)
-    require_authority_over(person, by)
+    person = lock_row(person)
+    require_global_permission(GlobalPermission.MANAGE_PRIVACY, by)
+    require_can_manage_user(person, by)
     if person.pk == by.pk:
-        raise InvalidInput.of(
+        raise InvalidInput.for_field(
             "person",
             "You cannot request the erasure of your own account. Ask another administrator.",
         )
     if basis not in ErasureBasis.values:
-        raise InvalidInput.of("basis", f"Choose one of {', '.join(ErasureBasis.values)}.")
-    refuse_under_legal_hold(person)
+        raise InvalidInput.for_field("basis", f"Choose one of {', '.join(ErasureBasis.values)}.")
+    check_no_legal_hold(person)
     open_states = [ErasureState.REQUESTED, ErasureState.CONFIRMED]
     if Erasure.objects.filter(subject=person.pseudonym, state__in=open_states).exists():
         raise AlreadyExists("An erasure has already been requested for this user.")
@@ -49,7 +49,7 @@ def request_erasure(person: User, *, basis: str, by: User) -> Erasure:
         PrivacyEvent.ERASURE_REQUESTED,
         subject=erasure,
         by=by,
-        private={"person": name_of(person)},
+        private={"person": personal_name(person)},
         subject_id=person.pseudonym,
         basis=basis,
         why=ErasureBasis(basis).label.lower(),
@@ -57,8 +57,8 @@ def request_erasure(person: User, *, basis: str, by: User) -> Erasure:
     return erasure
 
 
-def refuse_under_legal_hold(person: User) -> None:
+def check_no_legal_hold(person: User) -> None:
     """Raise ``UnderLegalHold`` if a hold covers the user's data. Blocks new holds until the commit."""
-    keep_holds_as_they_are()
-    if holds := holds_on(person.pseudonym):
-        raise Held(sentence_of(holds))
+    lock_legal_holds()
+    if holds := get_legal_holds(person.pseudonym):
+        raise UnderLegalHold(describe_legal_holds(holds))

@@ -2,11 +2,11 @@
 
 from django.db import transaction
 
-from catalog.authority import require_superuser
-from catalog.locking import locked
+from catalog.access.account_authority import require_superuser
+from catalog.accounts.token_revocation import apply_token_revocation
+from catalog.db.locking import lock_row
 from catalog.models import ApiToken, User, UserKind
-from catalog.permissions import Permission, require
-from catalog.revoking import end_token
+from catalog.permissions import Permission, require_permission
 
 
 @transaction.atomic(durable=True)
@@ -19,12 +19,12 @@ def revoke_token(token: ApiToken, *, keep_pending_work: bool = False, by: User) 
     Raises:
         NotPermitted: ``by`` is not the owner, a manager of the service account, or a superuser.
     """
-    token = locked(token)
+    token = lock_row(token)
     if token.user.kind == UserKind.SERVICE:
         if token.user_id != by.pk:  # a leaked token can revoke itself
             project = token.user.service_account.project
-            require(Permission.MANAGE_SERVICE_ACCOUNTS, by, project)
+            require_permission(Permission.MANAGE_SERVICE_ACCOUNTS, by, project)
     elif token.user_id != by.pk:
         require_superuser(by, "revoke another user's token")
-    end_token(token, may_go_on=keep_pending_work, by=by)
+    apply_token_revocation(token, keep_pending_work=keep_pending_work, by=by)
     return token

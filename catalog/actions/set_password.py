@@ -2,13 +2,13 @@
 
 from django.db import transaction
 
-from audit.personal import name_of
-from audit.record import record
+from audit.recording.data_subjects import personal_name
+from audit.recording.record import record
+from catalog.access.account_authority import require_can_manage_user, require_superuser
+from catalog.accounts.passwords import check_password_strength
 from catalog.audit_events import CatalogEvent
-from catalog.authority import require_authority_over, require_superuser
-from catalog.locking import locked
+from catalog.db.locking import lock_row
 from catalog.models import User
-from catalog.passwords import check_password
 
 
 @transaction.atomic(durable=True)
@@ -21,11 +21,11 @@ def set_password(person: User, *, password: str, by: User) -> User:
         NotPermitted: the account is another user's and ``by`` is not a superuser.
         InvalidInput: the password is too weak.
     """
-    row = locked(person)
+    row = lock_row(person)
     if row.pk != by.pk:
         require_superuser(by, "set another user's password")
-    require_authority_over(row, by)
-    check_password(password, row)
+    require_can_manage_user(row, by)
+    check_password_strength(password, row)
     # Also update the passed instance: allauth uses it to keep the session valid.
     person.set_password(password)
     row.password = person.password
@@ -35,7 +35,7 @@ def set_password(person: User, *, password: str, by: User) -> User:
         CatalogEvent.PERSON_CHANGED,
         subject=row,
         by=by,
-        private={"person": name_of(row)},
+        private={"person": personal_name(row)},
         what="password",
     )
     return row

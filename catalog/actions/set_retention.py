@@ -4,15 +4,15 @@ from django.db import transaction
 
 from audit.audit_events import PrivacyEvent
 from audit.privacy.models import RetentionPeriod
-from audit.privacy.retention import RetentionClass, in_words, retention_classes
-from audit.record import record
-from audit.the_log import TheLog
+from audit.privacy.retention import RetentionClass, format_retention_period, get_retention_classes
+from audit.recording.log_subject import AuditLogSubject
+from audit.recording.record import record
 from catalog.errors import InvalidInput, NotFound
 from catalog.models import User
-from catalog.permissions import PortalPermission, require_portal
+from catalog.permissions import GlobalPermission, require_global_permission
 
-SHORTEST = 30
-LONGEST = 36_500
+MIN_RETENTION_DAYS = 30
+MAX_RETENTION_DAYS = 36_500
 
 
 @transaction.atomic(durable=True)
@@ -26,16 +26,16 @@ def set_retention(name: str, *, days: int | None, by: User) -> RetentionClass:
         NotFound: the data class does not exist.
         InvalidInput: the period is out of range.
     """
-    require_portal(PortalPermission.MANAGE_PRIVACY, by)
+    require_global_permission(GlobalPermission.MANAGE_PRIVACY, by)
     current = next(
-        (data_class for data_class in retention_classes() if data_class.name == name), None
+        (data_class for data_class in get_retention_classes() if data_class.name == name), None
     )
     if current is None:
         raise NotFound(f"Data class {name!r:.60} does not exist.")
-    if days is not None and not SHORTEST <= days <= LONGEST:
-        raise InvalidInput.of(
+    if days is not None and not MIN_RETENTION_DAYS <= days <= MAX_RETENTION_DAYS:
+        raise InvalidInput.for_field(
             "days",
-            f"Enter {SHORTEST} to {LONGEST} days, or leave it empty to retain the data indefinitely.",
+            f"Enter {MIN_RETENTION_DAYS} to {MAX_RETENTION_DAYS} days, or leave it empty to retain the data indefinitely.",
         )
     if days != current.days:
         RetentionPeriod.objects.update_or_create(
@@ -43,12 +43,12 @@ def set_retention(name: str, *, days: int | None, by: User) -> RetentionClass:
         )
         record(
             PrivacyEvent.RETENTION_CHANGED,
-            subject=TheLog(),
+            subject=AuditLogSubject(),
             by=by,
             name=name,
             title=current.title.lower(),
-            before=in_words(current.days),
-            after=in_words(days),
+            before=format_retention_period(current.days),
+            after=format_retention_period(days),
             days=days,
         )
-    return next(data_class for data_class in retention_classes() if data_class.name == name)
+    return next(data_class for data_class in get_retention_classes() if data_class.name == name)

@@ -8,12 +8,12 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.actions.announce_absence import announce_absence
+from catalog.actions.assign_delegate import assign_delegate
+from catalog.actions.create_absence import create_absence
 from catalog.actions.end_absence import end_absence
-from catalog.actions.name_deputy import name_deputy
-from catalog.api.describe import call
-from catalog.api.endpoint import Endpoint, one
-from catalog.api.strict import LARGEST_ID, Moment, StrictSerializer, Text
+from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.openapi import api_operation
+from catalog.api.strict import MAX_ID, StrictCharField, StrictDateTimeField, StrictSerializer
 from catalog.errors import InvalidInput
 from catalog.models import Absence, Deputy, Membership, Project, User
 from catalog.models import TokenScope as Scope
@@ -47,17 +47,17 @@ class AbsenceSerializer(serializers.Serializer[Any]):
 class NewAbsenceSerializer(StrictSerializer):
     """A new absence. `person` defaults to the authenticated user."""
 
-    starts_at = Moment()
-    ends_at = Moment()
-    person = Text(max_length=150, required=False)
+    starts_at = StrictDateTimeField()
+    ends_at = StrictDateTimeField()
+    person = StrictCharField(max_length=150, required=False)
 
 
 @extend_schema_serializer(component_name="NewDeputy")
 class NewDelegateSerializer(StrictSerializer):
     """The delegate and the absent user's membership to delegate."""
 
-    membership = serializers.IntegerField(min_value=1, max_value=LARGEST_ID)
-    person = Text(max_length=150)
+    membership = serializers.IntegerField(min_value=1, max_value=MAX_ID)
+    person = StrictCharField(max_length=150)
 
 
 class AbsencesView(Endpoint):
@@ -65,56 +65,58 @@ class AbsencesView(Endpoint):
 
     queryset = Absence.objects.none()
 
-    @call("absences", "List absences", name="absences_list", answer=AbsenceSerializer(many=True))
+    @api_operation(
+        "absences", "List absences", name="absences_list", response=AbsenceSerializer(many=True)
+    )
     def get(self, request: Request) -> Response:
         """Returns current and upcoming absences of the users in your projects."""
-        return self.listed(_visible(self).ahead(), AbsenceSerializer)
+        return self.list_response(_get_visible_absences(self).ahead(), AbsenceSerializer)
 
-    @call(
+    @api_operation(
         "absences",
         "Create an absence",
         name="absences_announce",
         body=NewAbsenceSerializer,
-        answer=AbsenceSerializer,
+        response=AbsenceSerializer,
         status=201,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request) -> Response:
         """Creating an absence for another user requires the global permission ``manage_people``."""
-        fields = self.body(NewAbsenceSerializer)
+        fields = self.validate_body(NewAbsenceSerializer)
         name = fields.pop("person", None)
-        person = _person(name) if name else self.caller
-        absence = announce_absence(person, **fields, by=self.caller)
+        person = _get_active_user(name) if name else self.caller
+        absence = create_absence(person, **fields, by=self.caller)
         return Response(AbsenceSerializer(absence).data, status=201)
 
 
 class EndAbsenceView(Endpoint):
     """``absences/{id}/end/``."""
 
-    @call(
+    @api_operation(
         "absences",
         "End an absence early",
         name="absences_end",
-        answer=AbsenceSerializer,
+        response=AbsenceSerializer,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, pk: int) -> Response:
         """Delegates lose their delegated roles immediately."""
-        absence = one(_visible(self).filter(pk=pk), f"no absence {pk}")
+        absence = get_or_not_found(_get_visible_absences(self).filter(pk=pk), f"no absence {pk}")
         # The action needs every delegate, including those in projects that the caller cannot see.
         absence.ended_at = end_absence(Absence.objects.get(pk=pk), by=self.caller).ended_at
         return Response(AbsenceSerializer(absence).data)
 
 
-class DeputiesView(Endpoint):
+class DelegatesView(Endpoint):
     """``absences/{id}/deputies/``."""
 
-    @call(
+    @api_operation(
         "absences",
         "Assign a delegate",
         name="absences_name_deputy",
         body=NewDelegateSerializer,
-        answer=AbsenceSerializer,
+        response=AbsenceSerializer,
         status=201,
         scope=Scope.ADMIN,
     )
@@ -123,21 +125,23 @@ class DeputiesView(Endpoint):
 
         The delegation starts and ends with the absence.
         """
-        absence = one(_visible(self).filter(pk=pk), f"no absence {pk}")
-        fields = self.body(NewDelegateSerializer)
+        absence = get_or_not_found(_get_visible_absences(self).filter(pk=pk), f"no absence {pk}")
+        fields = self.validate_body(NewDelegateSerializer)
         memberships = Membership.objects.filter(
             project__in=Project.objects.visible_to(self.caller), pk=fields["membership"]
         )
         membership = memberships.select_related("project", "role").first()
         if membership is None:
-            raise InvalidInput.of(
+            raise InvalidInput.for_field(
                 "membership", "There is no such membership that you have access to."
             )
-        name_deputy(absence, membership, person=_person(fields["person"]), by=self.caller)
-        return Response(AbsenceSerializer(_visible(self).get(pk=pk)).data, status=201)
+        assign_delegate(
+            absence, membership, person=_get_active_user(fields["person"]), by=self.caller
+        )
+        return Response(AbsenceSerializer(_get_visible_absences(self).get(pk=pk)).data, status=201)
 
 
-def _visible(view: Endpoint) -> Any:
+def _get_visible_absences(view: Endpoint) -> Any:
     absences = Absence.objects.visible_to(view.caller).select_related("person")
     delegates = Deputy.objects.filter(
         stands_for__project__in=Project.objects.visible_to(view.caller)
@@ -145,8 +149,8 @@ def _visible(view: Endpoint) -> Any:
     return absences.prefetch_related(Prefetch("deputies", delegates))
 
 
-def _person(name: str) -> User:
+def _get_active_user(name: str) -> User:
     user = User.objects.filter(username=name, is_active=True).first()
     if user is None:
-        raise InvalidInput.of("person", f"No active account is named {name!r:.80}.")
+        raise InvalidInput.for_field("person", f"No active account is named {name!r:.80}.")
     return user

@@ -12,17 +12,17 @@ from rest_framework.request import Request
 
 from catalog.actions.add_authors import add_authors
 from catalog.actions.register_artifact_version import register_artifact_version
-from catalog.api.describe import call
 from catalog.api.endpoint import Endpoint
-from catalog.api.listing import UTC, Listing, checked
-from catalog.api.strict import Choice, StrictSerializer, Text
-from catalog.authors import MOST_AUTHORS
-from catalog.commits import MOST_COMMITS
+from catalog.api.json_list import UTC_TIMESTAMP_SQL, JsonListQuery, clean_filters
+from catalog.api.openapi import api_operation
+from catalog.api.strict import StrictCharField, StrictChoiceField, StrictSerializer
+from catalog.artifacts.authors import MAX_AUTHORS
+from catalog.artifacts.commits import MAX_COMMITS
 from catalog.errors import DomainError, NotFound
 from catalog.models import ArtifactKind, ArtifactVersion, User
 from catalog.models import TokenScope as Scope
 
-_IN_SOURCE = (
+_SOURCE_FIELDS = (
     "repository", "commit", "authors", "authors_since", "commits", "truncated", "build_url",
     "starting_commit", "earlier_authors",
 )  # fmt: skip
@@ -31,16 +31,16 @@ _IN_SOURCE = (
 class AuthorSerializer(StrictSerializer):
     """A commit author. At least one field is required."""
 
-    name = Text(max_length=254, required=False, allow_blank=True, allow_null=True)
-    email = Text(max_length=254, required=False, allow_blank=True, allow_null=True)
-    login = Text(max_length=254, required=False, allow_blank=True, allow_null=True)
+    name = StrictCharField(max_length=254, required=False, allow_blank=True, allow_null=True)
+    email = StrictCharField(max_length=254, required=False, allow_blank=True, allow_null=True)
+    login = StrictCharField(max_length=254, required=False, allow_blank=True, allow_null=True)
 
 
 class CommitSerializer(StrictSerializer):
     """A commit."""
 
-    id = Text(max_length=64)
-    title = Text(
+    id = StrictCharField(max_length=64)
+    title = StrictCharField(
         max_length=300, allow_blank=True, help_text="The first line of the commit message."
     )
 
@@ -48,18 +48,18 @@ class CommitSerializer(StrictSerializer):
 class SourceSerializer(StrictSerializer):
     """The version's source. Without authors, they count as unknown, which blocks production by default."""
 
-    repository = Text(max_length=500, required=False, allow_blank=True)
-    commit = Text(max_length=64, required=False, allow_blank=True)
+    repository = StrictCharField(max_length=500, required=False, allow_blank=True)
+    commit = StrictCharField(max_length=64, required=False, allow_blank=True)
     authors = serializers.ListField(
-        child=AuthorSerializer(), required=False, max_length=MOST_AUTHORS
+        child=AuthorSerializer(), required=False, max_length=MAX_AUTHORS
     )
-    authors_since = Text(
+    authors_since = StrictCharField(
         max_length=64,
         required=False,
         allow_blank=True,
         help_text="The authors cover all commits after this one. Use 40 zeros for the whole history.",
     )
-    starting_commit = Text(
+    starting_commit = StrictCharField(
         max_length=64,
         required=False,
         allow_blank=True,
@@ -70,30 +70,30 @@ class SourceSerializer(StrictSerializer):
     earlier_authors = serializers.ListField(
         child=AuthorSerializer(),
         required=False,
-        max_length=MOST_AUTHORS,
+        max_length=MAX_AUTHORS,
         help_text="Authors up to the starting commit. They need no account, but cannot approve either.",
     )
     commits = serializers.ListField(
         child=CommitSerializer(),
         required=False,
-        max_length=MOST_COMMITS,
+        max_length=MAX_COMMITS,
         help_text="The commits after `authors_since`, newest first. Shown to approvers.",
     )
     truncated = serializers.BooleanField(
         required=False,
         help_text="Whether the available history does not reach `authors_since`. True is rejected.",
     )
-    build_url = Text(max_length=500, required=False, allow_blank=True)
+    build_url = StrictCharField(max_length=500, required=False, allow_blank=True)
 
 
 class NewArtifactVersionSerializer(StrictSerializer):
     """A version to register. The digest identifies it, and the version label cannot be reassigned."""
 
-    artifact = Text(max_length=200)
-    kind = Choice(ArtifactKind.choices)
-    version = Text(max_length=128)
-    digest = Text(max_length=71)
-    uri = Text(max_length=500, required=False, allow_blank=True)
+    artifact = StrictCharField(max_length=200)
+    kind = StrictChoiceField(ArtifactKind.choices)
+    version = StrictCharField(max_length=128)
+    digest = StrictCharField(max_length=71)
+    uri = StrictCharField(max_length=500, required=False, allow_blank=True)
     source = SourceSerializer(required=False)  # type: ignore[assignment]  # shadows Field.source
 
 
@@ -131,9 +131,9 @@ class MissingAuthorsSerializer(StrictSerializer):
     """Authors who were missing when the version was registered."""
 
     authors = serializers.ListField(
-        child=AuthorSerializer(), required=False, max_length=MOST_AUTHORS
+        child=AuthorSerializer(), required=False, max_length=MAX_AUTHORS
     )
-    authors_since = Text(
+    authors_since = StrictCharField(
         max_length=64,
         required=False,
         allow_blank=True,
@@ -157,52 +157,56 @@ class ArtifactVersionsView(Endpoint):
     filterset_class = ArtifactVersionFilter
     required_scope = Scope.ARTIFACTS
 
-    @call(
+    @api_operation(
         "artifact versions",
         "List the artifact versions of a project",
         name="artifact_versions_list",
-        answer=ArtifactVersionSerializer(many=True),
+        response=ArtifactVersionSerializer(many=True),
     )
     def get(self, request: Request, slug: str) -> HttpResponse:
         """Newest first."""
-        filter_values = checked(_form()(request.query_params))
-        return self.fetched(LISTING.fetch([], {**filter_values, "of": self.project(slug).pk}))
+        filter_values = clean_filters(_get_filter_form_class()(request.query_params))
+        return self.raw_list_response(
+            VERSION_LIST_QUERY.build_fetcher([], {**filter_values, "of": self.get_project(slug).pk})
+        )
 
-    @call(
+    @api_operation(
         "artifact versions",
         "Register an artifact version",
         name="artifact_versions_register",
         body=NewArtifactVersionSerializer,
-        answer=ArtifactVersionSerializer,
+        response=ArtifactVersionSerializer,
         status=201,
-        also={200: "This version was already registered. Nothing changed."},
+        other_statuses={200: "This version was already registered. Nothing changed."},
         scope=Scope.ARTIFACTS,
     )
     def post(self, request: Request, slug: str) -> HttpResponse:
         """Requires ``register_artifact``. Returns 409 if the label is registered with another digest."""
-        project = self.project(slug)
-        fields = self.body(NewArtifactVersionSerializer)
+        project = self.get_project(slug)
+        fields = self.validate_body(NewArtifactVersionSerializer)
         source = fields.pop("source", {})
         try:
             version, is_new = register_artifact_version(project, **fields, **source, by=self.caller)
         except DomainError as error:
-            error.fields = {_as_sent(name): errors for name, errors in error.fields.items()}
+            error.fields = {
+                _to_request_field(name): errors for name, errors in error.fields.items()
+            }
             raise
-        return self.written(document_of(version.pk), status=201 if is_new else 200)
+        return self.raw_json_response(get_version_json(version.pk), status=201 if is_new else 200)
 
 
 class ArtifactVersionView(Endpoint):
     """``artifact-versions/{id}/``."""
 
-    @call(
+    @api_operation(
         "artifact versions",
         "Get an artifact version",
         name="artifact_versions_read",
-        answer=ArtifactVersionSerializer,
+        response=ArtifactVersionSerializer,
     )
     def get(self, request: Request, pk: int) -> HttpResponse:
         """Looks up the version by ID."""
-        return self.written(document_of(visible_version(pk, self.caller).pk))
+        return self.raw_json_response(get_version_json(get_visible_version(pk, self.caller).pk))
 
 
 class AuthorsView(Endpoint):
@@ -210,12 +214,12 @@ class AuthorsView(Endpoint):
 
     required_scope = Scope.ARTIFACTS
 
-    @call(
+    @api_operation(
         "artifact versions",
         "Add authors to an artifact version",
         name="artifact_versions_add_authors",
         body=MissingAuthorsSerializer,
-        answer=ArtifactVersionSerializer,
+        response=ArtifactVersionSerializer,
         scope=Scope.ARTIFACTS,
     )
     def post(self, request: Request, pk: int) -> HttpResponse:
@@ -223,13 +227,13 @@ class AuthorsView(Endpoint):
 
         Authors cannot be removed, and you can no longer approve the version.
         """
-        version = visible_version(pk, self.caller)
-        fields = {"authors": [], **self.body(MissingAuthorsSerializer)}
+        version = get_visible_version(pk, self.caller)
+        fields = {"authors": [], **self.validate_body(MissingAuthorsSerializer)}
         add_authors(version, **fields, by=self.caller)
-        return self.written(document_of(pk))
+        return self.raw_json_response(get_version_json(pk))
 
 
-def visible_version(pk: int, caller: User) -> ArtifactVersion:
+def get_visible_version(pk: int, caller: User) -> ArtifactVersion:
     """Return the version, or raise ``NotFound`` if it does not exist or is not visible."""
     version = ArtifactVersion.objects.visible_to(caller).filter(pk=pk).first()
     if version is None:
@@ -237,7 +241,7 @@ def visible_version(pk: int, caller: User) -> ArtifactVersion:
     return version
 
 
-LISTING: Final = Listing(
+VERSION_LIST_QUERY: Final = JsonListQuery(
     key="v.id",
     source="catalog_artifactversion v",
     document=f"""json_build_object(
@@ -254,7 +258,7 @@ LISTING: Final = Listing(
             'build_url', v.build_url
         ),
         'registered_by', u.username,
-        'registered_at', {UTC.format("v.registered_at")},
+        'registered_at', {UTC_TIMESTAMP_SQL.format("v.registered_at")},
         'barred', EXISTS (
             SELECT FROM catalog_bar b WHERE b.digest = v.digest AND b.lifted_at IS NULL
                 AND (b.everywhere OR b.project_id = a.project_id)
@@ -276,13 +280,13 @@ LISTING: Final = Listing(
 )
 
 
-def document_of(pk: int) -> str:
+def get_version_json(pk: int) -> str:
     """Return the version as JSON."""
-    return LISTING.fetch([], {"one": pk})("b", None, 1)[0][1]
+    return VERSION_LIST_QUERY.build_fetcher([], {"one": pk})("b", None, 1)[0][1]
 
 
 @cache
-def _form() -> type[forms.Form]:
+def _get_filter_form_class() -> type[forms.Form]:
     """Return the filter form class. Cached, because building it takes longer than the query."""
     form: type[forms.Form] = ArtifactVersionFilter(
         queryset=ArtifactVersion.objects.none()
@@ -290,5 +294,5 @@ def _form() -> type[forms.Form]:
     return form
 
 
-def _as_sent(name: str) -> str:
-    return f"source.{name}" if name.partition("[")[0] in _IN_SOURCE else name
+def _to_request_field(name: str) -> str:
+    return f"source.{name}" if name.partition("[")[0] in _SOURCE_FIELDS else name

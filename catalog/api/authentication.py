@@ -13,27 +13,27 @@ from rest_framework.exceptions import AuthenticationFailed
 from rest_framework.permissions import SAFE_METHODS, BasePermission
 from rest_framework.request import Request
 
-from audit.origin import note_token
+from audit.recording.origin import set_origin_token
+from catalog.accounts.tokens import TOKEN_PATTERN, hash_token
 from catalog.errors import NotPermitted
 from catalog.models import ApiToken, User
 from catalog.models import TokenScope as Scope
-from catalog.statement import rows_of
-from catalog.tokens import TOKEN, digest_of
+from common.db.raw_sql import fetch_rows
 
 if TYPE_CHECKING:
     from rest_framework.views import (
         APIView,
     )  # avoids a cycle: DRF imports this module from its settings
 
-REFUSED: Final = (
+INVALID_TOKEN_MESSAGE: Final = (
     "The bearer token is invalid. It is unknown, expired or revoked, or its account is deactivated."
 )
-_KEPT: Final = "token_account"
+_CACHE_ATTRIBUTE: Final = "token_account"
 """Caches the result on the request, because the idempotency middleware authenticates first."""
-USE_NOTED_EVERY: Final = timedelta(minutes=1)
+LAST_USED_UPDATE_INTERVAL: Final = timedelta(minutes=1)
 
 # Skips the row if a concurrent request is already updating it.
-_NOTE_USE = """
+_UPDATE_LAST_USED_SQL = """
 UPDATE catalog_apitoken SET last_used_at = %s WHERE id IN (
     SELECT id FROM catalog_apitoken WHERE id = %s FOR UPDATE SKIP LOCKED
 )
@@ -50,12 +50,12 @@ class TokenAuthentication(BaseAuthentication):
             AuthenticationFailed: the token is invalid.
         """
         django_request = request._request if isinstance(request, Request) else request  # noqa: SLF001 -- DRF has no public accessor
-        credentials = getattr(django_request, _KEPT, None)
+        credentials = getattr(django_request, _CACHE_ATTRIBUTE, None)
         if credentials is None:
-            credentials = account_of(django_request.headers.get("Authorization", ""))
-            setattr(django_request, _KEPT, credentials)
+            credentials = authenticate_bearer_token(django_request.headers.get("Authorization", ""))
+            setattr(django_request, _CACHE_ATTRIBUTE, credentials)
         if credentials is not None and isinstance(request, Request):  # the view is about to run
-            note_token(credentials[1].pk)
+            set_origin_token(credentials[1].pk)
         return credentials
 
     def authenticate_header(self, request: Request) -> str:
@@ -65,37 +65,37 @@ class TokenAuthentication(BaseAuthentication):
         return 'Bearer realm="Gatehouse"'
 
 
-def account_of(authorization: str) -> tuple[User, ApiToken] | None:
+def authenticate_bearer_token(authorization: str) -> tuple[User, ApiToken] | None:
     """Return the user and token for an ``Authorization`` header, or None if it is not a bearer token."""
     scheme, _, plaintext = authorization.partition(" ")
     if scheme.lower() != "bearer":
         return None
-    if not TOKEN.fullmatch(plaintext.strip()):
-        raise AuthenticationFailed(REFUSED)
+    if not TOKEN_PATTERN.fullmatch(plaintext.strip()):
+        raise AuthenticationFailed(INVALID_TOKEN_MESSAGE)
     now = timezone.now()
-    token = _usable(digest_of(plaintext.strip()), now)
+    token = _find_usable_token(hash_token(plaintext.strip()), now)
     if token is None:
-        raise AuthenticationFailed(REFUSED)
-    _note_use(token, now)
+        raise AuthenticationFailed(INVALID_TOKEN_MESSAGE)
+    _update_last_used(token, now)
     return token.user, token
 
 
-def _usable(digest: str, now: datetime) -> ApiToken | None:
+def _find_usable_token(digest: str, now: datetime) -> ApiToken | None:
     """Return the token with its user. A prepared equivalent of ``ApiToken.objects.usable()``."""
-    rows = rows_of(_statement(), {"digest": digest, "now": now}, binary=True)
+    rows = fetch_rows(_build_token_sql(), {"digest": digest, "now": now}, binary=True)
     if not rows:
         return None
     row = rows[0]
-    token_columns, user_columns = _columns(ApiToken), _columns(User)
+    token_columns, user_columns = _get_column_names(ApiToken), _get_column_names(User)
     token: ApiToken = ApiToken.from_db(DEFAULT_DB_ALIAS, token_columns, row[: len(token_columns)])
     token.user = User.from_db(DEFAULT_DB_ALIAS, user_columns, row[len(token_columns) :])
     return token
 
 
 @cache
-def _statement() -> str:
-    columns = [f'token."{name}"' for name in _columns(ApiToken)]
-    columns += [f'account."{name}"' for name in _columns(User)]
+def _build_token_sql() -> str:
+    columns = [f'token."{name}"' for name in _get_column_names(ApiToken)]
+    columns += [f'account."{name}"' for name in _get_column_names(User)]
     return f"""
         SELECT {", ".join(columns)}
         FROM catalog_apitoken token JOIN catalog_user account ON account.id = token.user_id
@@ -105,24 +105,24 @@ def _statement() -> str:
 
 
 @cache
-def _columns(model: type[Model]) -> list[str]:
+def _get_column_names(model: type[Model]) -> list[str]:
     return [field.attname for field in model._meta.concrete_fields]
 
 
-def ensure_still_good(request: Request) -> None:
+def recheck_token(request: Request) -> None:
     """Raise ``AuthenticationFailed`` if the token expired or was revoked during a long-polling request."""
     token = request.auth
     if isinstance(token, ApiToken) and not ApiToken.objects.usable().filter(pk=token.pk).exists():
-        raise AuthenticationFailed(REFUSED)
+        raise AuthenticationFailed(INVALID_TOKEN_MESSAGE)
 
 
-def _note_use(token: ApiToken, now: datetime) -> None:
-    if token.last_used_at is None or now - token.last_used_at >= USE_NOTED_EVERY:
+def _update_last_used(token: ApiToken, now: datetime) -> None:
+    if token.last_used_at is None or now - token.last_used_at >= LAST_USED_UPDATE_INTERVAL:
         with connection.cursor() as cursor:
-            cursor.execute(_NOTE_USE, [now, token.pk])
+            cursor.execute(_UPDATE_LAST_USED_SQL, [now, token.pk])
 
 
-class TokenScope(BasePermission):
+class HasTokenScope(BasePermission):
     """Requires the ``read`` scope for safe methods and the view's ``required_scope`` for all others.
 
     Scopes only restrict. Actions check the account's permissions.
@@ -133,7 +133,7 @@ class TokenScope(BasePermission):
         token = request.auth
         if not isinstance(token, ApiToken):
             return True
-        required = Scope.READ if request.method in SAFE_METHODS else scope_of(view)
+        required = Scope.READ if request.method in SAFE_METHODS else get_required_scope(view)
         if required not in token.scopes:
             scopes = ", ".join(sorted(token.scopes)) or "none"
             raise NotPermitted(
@@ -144,6 +144,6 @@ class TokenScope(BasePermission):
         return True
 
 
-def scope_of(view: "APIView") -> Scope:
+def get_required_scope(view: "APIView") -> Scope:
     """Return the scope that the view requires for writes (default: ``admin``)."""
     return getattr(view, "required_scope", Scope.ADMIN)

@@ -12,9 +12,9 @@ from catalog.actions.decide_config_change import (
     approve_config_change,
     reject_config_change,
 )
-from catalog.api.describe import call
-from catalog.api.endpoint import Endpoint, one
-from catalog.api.strict import StrictSerializer, Text
+from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.openapi import api_operation
+from catalog.api.strict import StrictCharField, StrictSerializer
 from catalog.models import ConfigChange, ConfigChangeState, TokenScope
 
 
@@ -52,7 +52,7 @@ class ConfigChangeSerializer(serializers.Serializer[Any]):
 class ConfigDecisionSerializer(StrictSerializer):
     """An optional comment on the decision."""
 
-    comment = Text(max_length=MAX_COMMENT_LENGTH, required=False, allow_blank=True)
+    comment = StrictCharField(max_length=MAX_COMMENT_LENGTH, required=False, allow_blank=True)
 
 
 class ConfigChangeFilter(filters.FilterSet):
@@ -68,15 +68,17 @@ class ConfigChangesView(Endpoint):
     queryset = ConfigChange.objects.none()
     filterset_class = ConfigChangeFilter
 
-    @call(
+    @api_operation(
         "config-changes",
         "List configuration changes",
         name="config_changes_list",
-        answer=ConfigChangeSerializer(many=True),
+        response=ConfigChangeSerializer(many=True),
     )
     def get(self, request: Request) -> Response:
         """Newest first."""
-        return self.listed(ConfigChange.objects.for_display(self.caller), ConfigChangeSerializer)
+        return self.list_response(
+            ConfigChange.objects.for_display(self.caller), ConfigChangeSerializer
+        )
 
 
 class ConfigChangeEndpoint(Endpoint):
@@ -85,17 +87,17 @@ class ConfigChangeEndpoint(Endpoint):
     def get_change(self, pk: int) -> ConfigChange:
         """Return the change, or raise ``NotFound`` if the caller cannot see it."""
         visible = ConfigChange.objects.for_display(self.caller)
-        return one(visible.filter(pk=pk), f"no configuration change {pk}")
+        return get_or_not_found(visible.filter(pk=pk), f"no configuration change {pk}")
 
 
 class ConfigChangeView(ConfigChangeEndpoint):
     """``config-changes/{id}/``."""
 
-    @call(
+    @api_operation(
         "config-changes",
         "Get a configuration change",
         name="config_changes_read",
-        answer=ConfigChangeSerializer,
+        response=ConfigChangeSerializer,
     )
     def get(self, request: Request, pk: int) -> Response:
         """Includes the diff."""
@@ -105,34 +107,36 @@ class ConfigChangeView(ConfigChangeEndpoint):
 class ApproveConfigChangeView(ConfigChangeEndpoint):
     """``config-changes/{id}/approve/``."""
 
-    @call(
+    @api_operation(
         "config-changes",
         "Approve and apply a configuration change",
         name="config_changes_approve",
         body=ConfigDecisionSerializer,
-        answer=ConfigChangeSerializer,
+        response=ConfigChangeSerializer,
         scope=TokenScope.ADMIN,
     )
     def post(self, request: Request, pk: int) -> Response:
         """Returns 403 to the proposer, and 409 if the configuration has changed since the proposal."""
         change = self.get_change(pk)
-        approve_config_change(change, **self.body(ConfigDecisionSerializer), by=self.caller)
+        approve_config_change(
+            change, **self.validate_body(ConfigDecisionSerializer), by=self.caller
+        )
         return Response(ConfigChangeSerializer(self.get_change(pk)).data)
 
 
 class RejectConfigChangeView(ConfigChangeEndpoint):
     """``config-changes/{id}/reject/``."""
 
-    @call(
+    @api_operation(
         "config-changes",
         "Reject a configuration change",
         name="config_changes_reject",
         body=ConfigDecisionSerializer,
-        answer=ConfigChangeSerializer,
+        response=ConfigChangeSerializer,
         scope=TokenScope.ADMIN,
     )
     def post(self, request: Request, pk: int) -> Response:
         """The proposer can use this to withdraw the change."""
         change = self.get_change(pk)
-        reject_config_change(change, **self.body(ConfigDecisionSerializer), by=self.caller)
+        reject_config_change(change, **self.validate_body(ConfigDecisionSerializer), by=self.caller)
         return Response(ConfigChangeSerializer(self.get_change(pk)).data)

@@ -13,14 +13,14 @@ from rest_framework.generics import GenericAPIView
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.listing import Fetch
-from catalog.api.understood import say, times_without_zone
+from catalog.access.visible_project import find_visible_project
+from catalog.api.json_list import PageFetcher
+from catalog.api.naive_timestamps import add_interpreted_timestamps, find_naive_timestamps
 from catalog.errors import NotFound
 from catalog.models import Environment, Project, User
 from catalog.models import TokenScope as Scope
-from catalog.seen import visible_project
 
-Found = TypeVar("Found", bound=Model)
+ModelT = TypeVar("ModelT", bound=Model)
 
 
 class Endpoint(GenericAPIView[Any]):
@@ -32,7 +32,7 @@ class Endpoint(GenericAPIView[Any]):
 
     required_scope: Scope = Scope.ADMIN
     request: Request
-    _understood: Mapping[str, datetime] = {}
+    _assumed_utc: Mapping[str, datetime] = {}
 
     @property
     def caller(self) -> User:
@@ -42,15 +42,15 @@ class Endpoint(GenericAPIView[Any]):
             raise TypeError("This view requires an authenticated user.")
         return user
 
-    def environment(self, slug: str, name: str) -> Environment:
+    def get_environment(self, slug: str, name: str) -> Environment:
         """Return the environment, or raise ``NotFound`` if it does not exist or is not visible."""
         visible = Environment.objects.visible_to(self.caller).select_related("project")
-        return one(
+        return get_or_not_found(
             visible.filter(project__slug=slug, name__now_or_formerly=name),
             f"no environment {slug}/{name}",
         )
 
-    def body(
+    def validate_body(
         self, serializer: type[serializers.Serializer[Any]], *, partial: bool = False
     ) -> dict[str, Any]:
         """Return the validated request body.
@@ -61,39 +61,39 @@ class Endpoint(GenericAPIView[Any]):
         data = self.request.data
         if not partial:
             with suppress(serializers.ValidationError):
-                fields = dict(_shared(serializer).run_validation(data))
-                self._understood = times_without_zone(_shared(serializer), data)
+                fields = dict(_get_shared_serializer(serializer).run_validation(data))
+                self._assumed_utc = find_naive_timestamps(_get_shared_serializer(serializer), data)
                 return fields
         # Validate again with a new instance to get DRF's standard error response.
         instance = serializer(data=data, partial=partial)
         instance.is_valid(raise_exception=True)
-        self._understood = times_without_zone(instance, data)
+        self._assumed_utc = find_naive_timestamps(instance, data)
         return dict(instance.validated_data)
 
     def finalize_response(self, request: Request, response: Any, *args: Any, **kwargs: Any) -> Any:
         """Report in the response how timestamps without a time zone were interpreted."""
-        say(response, self._understood)
+        add_interpreted_timestamps(response, self._assumed_utc)
         return super().finalize_response(request, response, *args, **kwargs)
 
-    def project(self, slug: str) -> Project:
+    def get_project(self, slug: str) -> Project:
         """Return the project, or raise ``NotFound`` if it does not exist or is not visible."""
-        project = visible_project(slug, caller=self.caller)
+        project = find_visible_project(slug, caller=self.caller)
         if project is None:
             raise NotFound(f"There is no project {slug} that you have access to.")
         return project
 
-    def listed(
+    def list_response(
         self, queryset: QuerySet[Any, Any], serializer_class: type[serializers.Serializer[Any]]
     ) -> Response:
         """Filter, paginate and serialize the queryset."""
         rows: Sequence[Any] = self.paginate_queryset(self.filter_queryset(queryset)) or []
         return self.get_paginated_response(serializer_class(rows, many=True).data)
 
-    def written(self, document: str, status: int = 200) -> HttpResponse:
+    def raw_json_response(self, document: str, status: int = 200) -> HttpResponse:
         """Return a response for JSON that the database has already serialized."""
         return HttpResponse(document, status=status, content_type="application/json")
 
-    def fetched(self, fetch: Fetch) -> HttpResponse:
+    def raw_list_response(self, fetch: PageFetcher) -> HttpResponse:
         """Return a paginated response for rows that the database serializes as JSON."""
         paginator: Any = self.paginator
         rows = paginator.paginate_fetched(fetch, self.request)
@@ -106,14 +106,16 @@ class Endpoint(GenericAPIView[Any]):
 
 
 @cache
-def _shared(serializer: type[serializers.Serializer[Any]]) -> serializers.Serializer[Any]:
+def _get_shared_serializer(
+    serializer: type[serializers.Serializer[Any]],
+) -> serializers.Serializer[Any]:
     """Return a shared instance for validation only, because creating a serializer copies all its fields."""
     return serializer()
 
 
-def one(queryset: QuerySet[Found, Any], label: str) -> Found:
+def get_or_not_found(queryset: QuerySet[ModelT, Any], label: str) -> ModelT:
     """Return the first row, or raise ``NotFound``. ``label`` completes the message: "no team web"."""
-    row: Found | None = queryset.first()
+    row: ModelT | None = queryset.first()
     if row is None:
         raise NotFound(f"There is {label} that you have access to.")
     return row

@@ -8,13 +8,18 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from catalog.actions.create_environment import create_environment
-from catalog.api.describe import call
 from catalog.api.endpoint import Endpoint
-from catalog.api.strict import Choice, StrictSerializer, Text, Whole
+from catalog.api.openapi import api_operation
+from catalog.api.strict import (
+    StrictCharField,
+    StrictChoiceField,
+    StrictIntegerField,
+    StrictSerializer,
+)
 from catalog.models import Environment, Tier
 from catalog.models import TokenScope as Scope
 
-LAST_POSITION = 32767
+MAX_POSITION_VALUE = 32767
 
 
 class EnvironmentSerializer(serializers.Serializer[Any]):
@@ -42,9 +47,9 @@ class EnvironmentSerializer(serializers.Serializer[Any]):
 class NewEnvironmentSerializer(StrictSerializer):
     """A new environment. Without a position, it is last in the promotion order."""
 
-    name = Text(max_length=63)
-    tier = Choice(Tier.choices)
-    position = Whole(min_value=0, max_value=LAST_POSITION, required=False)
+    name = StrictCharField(max_length=63)
+    tier = StrictChoiceField(Tier.choices)
+    position = StrictIntegerField(min_value=0, max_value=MAX_POSITION_VALUE, required=False)
     protected = serializers.BooleanField(required=False)
 
 
@@ -63,30 +68,30 @@ class EnvironmentsView(Endpoint):
     filterset_class = EnvironmentFilter
     required_scope = Scope.ADMIN
 
-    @call(
+    @api_operation(
         "environments",
         "List the environments of a project",
         name="environments_list",
-        answer=EnvironmentSerializer(many=True),
+        response=EnvironmentSerializer(many=True),
     )
     def get(self, request: Request, slug: str) -> Response:
         """Newest first. ``position`` gives the promotion order."""
-        rows = Environment.objects.filter(project=self.project(slug)).select_related("project")
-        return self.listed(rows, EnvironmentSerializer)
+        rows = Environment.objects.filter(project=self.get_project(slug)).select_related("project")
+        return self.list_response(rows, EnvironmentSerializer)
 
-    @call(
+    @api_operation(
         "environments",
         "Create an environment",
         name="environments_create",
         body=NewEnvironmentSerializer,
-        answer=EnvironmentSerializer,
+        response=EnvironmentSerializer,
         status=201,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, slug: str) -> Response:
         """Requires ``manage_project``."""
-        project = self.project(slug)
+        project = self.get_project(slug)
         environment = create_environment(
-            project, **self.body(NewEnvironmentSerializer), by=self.caller
+            project, **self.validate_body(NewEnvironmentSerializer), by=self.caller
         )
         return Response(EnvironmentSerializer(environment).data, status=201)

@@ -5,11 +5,11 @@ from rest_framework.response import Response
 
 from catalog.actions.add_identity import add_identity
 from catalog.actions.remove_identity import remove_identity
-from catalog.api.describe import call
-from catalog.api.endpoint import Endpoint, one
-from catalog.api.people import IdentitySerializer, person_named
-from catalog.api.service_accounts import visible_account
-from catalog.api.strict import Choice, StrictSerializer, Text
+from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.openapi import api_operation
+from catalog.api.service_accounts import get_visible_service_account
+from catalog.api.strict import StrictCharField, StrictChoiceField, StrictSerializer
+from catalog.api.users import IdentitySerializer, get_user_by_username
 from catalog.models import Identity, IdentityKind
 from catalog.models import TokenScope as Scope
 
@@ -17,8 +17,8 @@ from catalog.models import TokenScope as Scope
 class NewIdentitySerializer(StrictSerializer):
     """An identity to link."""
 
-    kind = Choice(IdentityKind.choices)
-    value = Text(max_length=254)
+    kind = StrictChoiceField(IdentityKind.choices)
+    value = StrictCharField(max_length=254)
 
 
 class IdentitiesView(Endpoint):
@@ -26,12 +26,12 @@ class IdentitiesView(Endpoint):
 
     required_scope = Scope.ADMIN
 
-    @call(
+    @api_operation(
         "people",
         "Link an identity to a user",
         name="people_add_identity",
         body=NewIdentitySerializer,
-        answer=IdentitySerializer,
+        response=IdentitySerializer,
         status=201,
         scope=Scope.ADMIN,
     )
@@ -40,8 +40,8 @@ class IdentitiesView(Endpoint):
 
         You cannot link your own, because identities determine who can approve.
         """
-        person = person_named(username)
-        identity = add_identity(person, **self.body(NewIdentitySerializer), by=self.caller)
+        person = get_user_by_username(username)
+        identity = add_identity(person, **self.validate_body(NewIdentitySerializer), by=self.caller)
         return Response(IdentitySerializer(identity).data, status=201)
 
 
@@ -50,7 +50,7 @@ class IdentityView(Endpoint):
 
     required_scope = Scope.ADMIN
 
-    @call(
+    @api_operation(
         "people",
         "Unlink an identity from a user",
         name="people_remove_identity",
@@ -59,38 +59,38 @@ class IdentityView(Endpoint):
     )
     def delete(self, request: Request, username: str, pk: int) -> Response:
         """Requires ``manage_people``. You cannot unlink your own identities."""
-        rows = Identity.objects.filter(user=person_named(username), pk=pk)
-        remove_identity(one(rows, f"no identity {pk} of {username}"), by=self.caller)
+        rows = Identity.objects.filter(user=get_user_by_username(username), pk=pk)
+        remove_identity(get_or_not_found(rows, f"no identity {pk} of {username}"), by=self.caller)
         return Response(status=204)
 
 
-class MachineIdentitiesView(Endpoint):
+class ServiceAccountIdentitiesView(Endpoint):
     """``service-accounts/{username}/identities/``."""
 
     required_scope = Scope.ADMIN
 
-    @call(
+    @api_operation(
         "service accounts",
         "Link an identity to a service account",
         name="service_accounts_add_identity",
         body=NewIdentitySerializer,
-        answer=IdentitySerializer,
+        response=IdentitySerializer,
         status=201,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, username: str) -> Response:
         """Requires ``manage_people``. The bot's commits then no longer count as having an unknown author."""
-        user = visible_account(username, self.caller).user
-        identity = add_identity(user, **self.body(NewIdentitySerializer), by=self.caller)
+        user = get_visible_service_account(username, self.caller).user
+        identity = add_identity(user, **self.validate_body(NewIdentitySerializer), by=self.caller)
         return Response(IdentitySerializer(identity).data, status=201)
 
 
-class MachineIdentityView(Endpoint):
+class ServiceAccountIdentityView(Endpoint):
     """``service-accounts/{username}/identities/{id}/``."""
 
     required_scope = Scope.ADMIN
 
-    @call(
+    @api_operation(
         "service accounts",
         "Unlink an identity from a service account",
         name="service_accounts_remove_identity",
@@ -99,6 +99,8 @@ class MachineIdentityView(Endpoint):
     )
     def delete(self, request: Request, username: str, pk: int) -> Response:
         """Requires ``manage_people``."""
-        rows = Identity.objects.filter(user=visible_account(username, self.caller).user, pk=pk)
-        remove_identity(one(rows, f"no identity {pk} of {username}"), by=self.caller)
+        rows = Identity.objects.filter(
+            user=get_visible_service_account(username, self.caller).user, pk=pk
+        )
+        remove_identity(get_or_not_found(rows, f"no identity {pk} of {username}"), by=self.caller)
         return Response(status=204)

@@ -9,10 +9,15 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from catalog.actions.end_membership import end_membership
-from catalog.actions.give_membership import give_membership
-from catalog.api.describe import call
-from catalog.api.endpoint import Endpoint, one
-from catalog.api.strict import Moment, Names, StrictSerializer, Text
+from catalog.actions.grant_membership import grant_membership
+from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.openapi import api_operation
+from catalog.api.strict import (
+    RelatedNamesField,
+    StrictCharField,
+    StrictDateTimeField,
+    StrictSerializer,
+)
 from catalog.errors import InvalidInput
 from catalog.models import Environment, Membership, Project, Role, Team, User
 from catalog.models import TokenScope as Scope
@@ -26,7 +31,7 @@ class MembershipSerializer(serializers.Serializer[Any]):
     user = serializers.CharField(source="user.username", default=None, allow_null=True)
     team = serializers.CharField(source="team.slug", default=None, allow_null=True)
     role = serializers.CharField(source="role.slug")
-    environments = Names(of="name")
+    environments = RelatedNamesField(attribute="name")
     expires_at = serializers.DateTimeField(allow_null=True)
     created_at = serializers.DateTimeField()
     ended_at = serializers.DateTimeField(allow_null=True)
@@ -35,11 +40,13 @@ class MembershipSerializer(serializers.Serializer[Any]):
 class NewMembershipSerializer(StrictSerializer):
     """A role to assign to a user (by username) or team (by slug), optionally limited or expiring."""
 
-    user = Text(max_length=150, required=False)
-    team = Text(max_length=63, required=False)
-    role = Text(max_length=63)
-    environments = serializers.ListField(child=Text(max_length=63), required=False, max_length=200)
-    expires_at = Moment(required=False, allow_null=True)
+    user = StrictCharField(max_length=150, required=False)
+    team = StrictCharField(max_length=63, required=False)
+    role = StrictCharField(max_length=63)
+    environments = serializers.ListField(
+        child=StrictCharField(max_length=63), required=False, max_length=200
+    )
+    expires_at = StrictDateTimeField(required=False, allow_null=True)
 
 
 class MembershipFilter(filters.FilterSet):
@@ -57,36 +64,38 @@ class MembersView(Endpoint):
     filterset_class = MembershipFilter
     required_scope = Scope.ADMIN
 
-    @call(
+    @api_operation(
         "members",
         "List a project's members",
         name="members_list",
-        answer=MembershipSerializer(many=True),
+        response=MembershipSerializer(many=True),
     )
     def get(self, request: Request, slug: str) -> Response:
         """Returns only active memberships."""
         rows = (
-            Membership.objects.filter(project=self.project(slug))
-            .live()
+            Membership.objects.filter(project=self.get_project(slug))
+            .active()
             .select_related("project", "user", "team", "role")
             .prefetch_related("environments")
         )
-        return self.listed(rows, MembershipSerializer)
+        return self.list_response(rows, MembershipSerializer)
 
-    @call(
+    @api_operation(
         "members",
         "Assign a role",
         name="members_create",
         body=NewMembershipSerializer,
-        answer=MembershipSerializer,
+        response=MembershipSerializer,
         status=201,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, slug: str) -> Response:
         """Requires ``manage_members``. Specify either ``user`` or ``team``."""
-        project = self.project(slug)
-        membership = give_membership(
-            project, **_named(project, self.body(NewMembershipSerializer)), by=self.caller
+        project = self.get_project(slug)
+        membership = grant_membership(
+            project,
+            **_resolve_names(project, self.validate_body(NewMembershipSerializer)),
+            by=self.caller,
         )
         return Response(MembershipSerializer(membership).data, status=201)
 
@@ -96,21 +105,23 @@ class MemberView(Endpoint):
 
     required_scope = Scope.ADMIN
 
-    @call("members", "End a membership", name="members_end", status=204, scope=Scope.ADMIN)
+    @api_operation("members", "End a membership", name="members_end", status=204, scope=Scope.ADMIN)
     def delete(self, request: Request, pk: int) -> Response:
         """Requires ``manage_members``. The permissions end immediately, and the record is kept as history."""
         visible = Membership.objects.filter(project__in=Project.objects.visible_to(self.caller))
-        end_membership(one(visible.filter(pk=pk), f"no membership {pk}"), by=self.caller)
+        end_membership(
+            get_or_not_found(visible.filter(pk=pk), f"no membership {pk}"), by=self.caller
+        )
         return Response(status=204)
 
 
-def _named(project: Project, fields: dict[str, Any]) -> dict[str, Any]:
+def _resolve_names(project: Project, fields: dict[str, Any]) -> dict[str, Any]:
     """Replace the names in the request with model instances."""
     names = fields.pop("environments", [])
     resolved: dict[str, Any] = {
-        "role": _known("role", fields["role"], Role.objects.filter(slug=fields["role"])),
+        "role": _get_or_invalid("role", fields["role"], Role.objects.filter(slug=fields["role"])),
         "environments": [
-            _known(
+            _get_or_invalid(
                 "environments",
                 name,
                 Environment.objects.filter(project=project, name__now_or_formerly=name),
@@ -120,16 +131,18 @@ def _named(project: Project, fields: dict[str, Any]) -> dict[str, Any]:
         "expires_at": fields.get("expires_at"),
     }
     if "user" in fields:
-        resolved["user"] = _known(
+        resolved["user"] = _get_or_invalid(
             "user", fields["user"], User.objects.filter(username=fields["user"])
         )
     if "team" in fields:
-        resolved["team"] = _known("team", fields["team"], Team.objects.filter(slug=fields["team"]))
+        resolved["team"] = _get_or_invalid(
+            "team", fields["team"], Team.objects.filter(slug=fields["team"])
+        )
     return resolved
 
 
-def _known(field: str, name: str, queryset: QuerySet[Any]) -> Model:
+def _get_or_invalid(field: str, name: str, queryset: QuerySet[Any]) -> Model:
     instance: Model | None = queryset.first()
     if instance is None:
-        raise InvalidInput.of(field, f"No {field.removesuffix('s')} is named {name!r:.80}.")
+        raise InvalidInput.for_field(field, f"No {field.removesuffix('s')} is named {name!r:.80}.")
     return instance

@@ -10,20 +10,25 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from audit.privacy.models import Erasure, ErasureBasis, HoldKind, LegalHold
-from audit.privacy.retention import retention_classes
+from audit.privacy.retention import get_retention_classes
 from catalog.actions.confirm_erasure import confirm_erasure
-from catalog.actions.lift_hold import lift_hold
-from catalog.actions.place_hold import LONGEST_REASON, place_hold
+from catalog.actions.download_erasure_receipt import download_erasure_receipt
+from catalog.actions.place_legal_hold import MAX_HOLD_REASON_LENGTH, place_legal_hold
+from catalog.actions.release_legal_hold import release_legal_hold
 from catalog.actions.request_erasure import request_erasure
-from catalog.actions.set_retention import LONGEST, set_retention
-from catalog.actions.take_receipt import take_receipt
+from catalog.actions.set_retention import MAX_RETENTION_DAYS, set_retention
 from catalog.actions.withdraw_erasure import withdraw_erasure
-from catalog.api.describe import call
-from catalog.api.endpoint import Endpoint, one
-from catalog.api.people import person_named
-from catalog.api.strict import Choice, StrictSerializer, Text, Whole
-from catalog.erasures import require_sight
+from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.openapi import api_operation
+from catalog.api.strict import (
+    StrictCharField,
+    StrictChoiceField,
+    StrictIntegerField,
+    StrictSerializer,
+)
+from catalog.api.users import get_user_by_username
 from catalog.models import TokenScope as Scope
+from catalog.privacy.erasure_requests import require_privacy_access
 
 
 class ErasureSerializer(serializers.Serializer[Any]):
@@ -50,7 +55,7 @@ class ErasureSerializer(serializers.Serializer[Any]):
 class NewErasureSerializer(StrictSerializer):
     """The legal basis for the erasure."""
 
-    basis = Choice(ErasureBasis.choices)
+    basis = StrictChoiceField(ErasureBasis.choices)
 
 
 @extend_schema_serializer(component_name="Hold")
@@ -71,9 +76,9 @@ class LegalHoldSerializer(serializers.Serializer[Any]):
 class NewLegalHoldSerializer(StrictSerializer):
     """A new legal hold. `about` is a username or pseudonym, a project slug, or a change request number."""
 
-    kind = Choice(HoldKind.choices)
-    about = Text(max_length=200)
-    reason = Text(max_length=LONGEST_REASON)
+    kind = StrictChoiceField(HoldKind.choices)
+    about = StrictCharField(max_length=200)
+    reason = StrictCharField(max_length=MAX_HOLD_REASON_LENGTH)
 
 
 class RetentionSerializer(serializers.Serializer[Any]):
@@ -94,7 +99,7 @@ class RetentionListSerializer(serializers.Serializer[Any]):
 class NewRetentionSerializer(StrictSerializer):
     """The new retention period. Null means indefinitely."""
 
-    days = Whole(max_value=LONGEST, allow_null=True)
+    days = StrictIntegerField(max_value=MAX_RETENTION_DAYS, allow_null=True)
 
 
 class RequestErasureView(Endpoint):
@@ -102,19 +107,19 @@ class RequestErasureView(Endpoint):
 
     required_scope = Scope.ADMIN
 
-    @call(
+    @api_operation(
         "privacy",
         "Request the erasure of a user's data",
         name="erasures_request",
         body=NewErasureSerializer,
-        answer=ErasureSerializer,
+        response=ErasureSerializer,
         status=201,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, username: str) -> Response:
         """Requires ``manage_privacy``. A second user must confirm it. Fails if a legal hold applies."""
-        basis = self.body(NewErasureSerializer)["basis"]
-        erasure = request_erasure(person_named(username), basis=basis, by=self.caller)
+        basis = self.validate_body(NewErasureSerializer)["basis"]
+        erasure = request_erasure(get_user_by_username(username), basis=basis, by=self.caller)
         return Response(ErasureSerializer(erasure).data, status=201)
 
 
@@ -123,21 +128,27 @@ class ErasuresView(Endpoint):
 
     queryset = Erasure.objects.none()
 
-    @call("privacy", "List erasures", name="erasures_list", answer=ErasureSerializer(many=True))
+    @api_operation(
+        "privacy", "List erasures", name="erasures_list", response=ErasureSerializer(many=True)
+    )
     def get(self, request: Request) -> Response:
         """Newest first. Requires ``manage_privacy`` or ``view_whole_audit``."""
-        require_sight(self.caller)
-        return self.listed(_erasures(), ErasureSerializer)
+        require_privacy_access(self.caller)
+        return self.list_response(_get_erasures(), ErasureSerializer)
 
 
 class ErasureView(Endpoint):
     """``privacy/erasures/{id}/``."""
 
-    @call("privacy", "Get an erasure", name="erasures_read", answer=ErasureSerializer)
+    @api_operation("privacy", "Get an erasure", name="erasures_read", response=ErasureSerializer)
     def get(self, request: Request, pk: int) -> Response:
         """Returns the status, the counts of erased data and the receipt's hash."""
-        require_sight(self.caller)
-        return Response(ErasureSerializer(one(_erasures().filter(pk=pk), f"no erasure {pk}")).data)
+        require_privacy_access(self.caller)
+        return Response(
+            ErasureSerializer(
+                get_or_not_found(_get_erasures().filter(pk=pk), f"no erasure {pk}")
+            ).data
+        )
 
 
 class ConfirmErasureView(Endpoint):
@@ -145,11 +156,11 @@ class ConfirmErasureView(Endpoint):
 
     required_scope = Scope.ADMIN
 
-    @call(
+    @api_operation(
         "privacy",
         "Confirm an erasure",
         name="erasures_confirm",
-        answer=ErasureSerializer,
+        response=ErasureSerializer,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, pk: int) -> Response:
@@ -162,11 +173,11 @@ class WithdrawErasureView(Endpoint):
 
     required_scope = Scope.ADMIN
 
-    @call(
+    @api_operation(
         "privacy",
         "Withdraw an erasure",
         name="erasures_withdraw",
-        answer=ErasureSerializer,
+        response=ErasureSerializer,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, pk: int) -> Response:
@@ -174,7 +185,7 @@ class WithdrawErasureView(Endpoint):
         return Response(ErasureSerializer(withdraw_erasure(pk, by=self.caller)).data)
 
 
-class ReceiptView(Endpoint):
+class ErasureReceiptView(Endpoint):
     """``privacy/erasures/{id}/receipt/``."""
 
     @extend_schema(
@@ -186,7 +197,7 @@ class ReceiptView(Endpoint):
     )
     def get(self, request: Request, pk: int) -> HttpResponse:
         """Returns a ZIP file that ``gatehouse_verify.py`` can verify. The download is audited."""
-        erasure = take_receipt(pk, by=self.caller)
+        erasure = download_erasure_receipt(pk, by=self.caller)
         name = f'attachment; filename="{erasure.file_name}"'
         return HttpResponse(
             bytes(erasure.receipt),
@@ -195,65 +206,67 @@ class ReceiptView(Endpoint):
         )
 
 
-class HoldsView(Endpoint):
+class LegalHoldsView(Endpoint):
     """``privacy/holds/``."""
 
     queryset = LegalHold.objects.none()
     required_scope = Scope.ADMIN
 
-    @call("privacy", "List legal holds", name="holds_list", answer=LegalHoldSerializer(many=True))
+    @api_operation(
+        "privacy", "List legal holds", name="holds_list", response=LegalHoldSerializer(many=True)
+    )
     def get(self, request: Request) -> Response:
         """Newest first, including released holds. Requires ``manage_privacy`` or ``view_whole_audit``."""
-        require_sight(self.caller)
-        return self.listed(
+        require_privacy_access(self.caller)
+        return self.list_response(
             LegalHold.objects.select_related("placed_by", "lifted_by"), LegalHoldSerializer
         )
 
-    @call(
+    @api_operation(
         "privacy",
         "Place a legal hold",
         name="holds_place",
         body=NewLegalHoldSerializer,
-        answer=LegalHoldSerializer,
+        response=LegalHoldSerializer,
         status=201,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request) -> Response:
         """Requires ``manage_privacy``. The data cannot be erased or pruned until the hold is released."""
-        hold = place_hold(**self.body(NewLegalHoldSerializer), by=self.caller)
+        hold = place_legal_hold(**self.validate_body(NewLegalHoldSerializer), by=self.caller)
         return Response(LegalHoldSerializer(hold).data, status=201)
 
 
-class LiftHoldView(Endpoint):
+class ReleaseHoldView(Endpoint):
     """``privacy/holds/{id}/lift/``."""
 
     required_scope = Scope.ADMIN
 
-    @call(
+    @api_operation(
         "privacy",
         "Release a legal hold",
         name="holds_lift",
-        answer=LegalHoldSerializer,
+        response=LegalHoldSerializer,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, pk: int) -> Response:
         """Requires ``manage_privacy``. Idempotent."""
-        return Response(LegalHoldSerializer(lift_hold(pk, by=self.caller)).data)
+        return Response(LegalHoldSerializer(release_legal_hold(pk, by=self.caller)).data)
 
 
 class RetentionView(Endpoint):
     """``privacy/retention/``."""
 
-    @call(
+    @api_operation(
         "privacy",
         "List retention periods",
         name="retention_read",
-        answer=RetentionListSerializer,
+        response=RetentionListSerializer,
     )
     def get(self, request: Request) -> Response:
         """Requires ``manage_privacy`` or ``view_whole_audit``."""
-        require_sight(self.caller)
-        rows = RetentionSerializer(retention_classes(), many=True).data
+        require_privacy_access(self.caller)
+        rows = RetentionSerializer(get_retention_classes(), many=True).data
         return Response({"results": rows})
 
 
@@ -262,12 +275,12 @@ class RetentionClassView(Endpoint):
 
     required_scope = Scope.ADMIN
 
-    @call(
+    @api_operation(
         "privacy",
         "Set a retention period",
         name="retention_set",
         body=NewRetentionSerializer,
-        answer=RetentionSerializer,
+        response=RetentionSerializer,
         scope=Scope.ADMIN,
     )
     def put(self, request: Request, name: str) -> Response:
@@ -275,10 +288,10 @@ class RetentionClassView(Endpoint):
 
         Older data is deleted the next night, unless it is under a legal hold.
         """
-        days = self.body(NewRetentionSerializer)["days"]
+        days = self.validate_body(NewRetentionSerializer)["days"]
         return Response(RetentionSerializer(set_retention(name, days=days, by=self.caller)).data)
 
 
-def _erasures() -> Any:
+def _get_erasures() -> Any:
     user_fields = ("requested_by", "confirmed_by")
     return Erasure.objects.select_related(*user_fields).defer("listing", "receipt")

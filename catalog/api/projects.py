@@ -7,11 +7,11 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.actions.change_project import change_project
 from catalog.actions.create_project import create_project
-from catalog.api.describe import call
+from catalog.actions.update_project import update_project
 from catalog.api.endpoint import Endpoint
-from catalog.api.strict import Choice, StrictSerializer, Text
+from catalog.api.openapi import api_operation
+from catalog.api.strict import StrictCharField, StrictChoiceField, StrictSerializer
 from catalog.models import Project, RiskTier
 from catalog.models import TokenScope as Scope
 
@@ -33,18 +33,18 @@ class ProjectSerializer(serializers.Serializer[Any]):
 class NewProjectSerializer(StrictSerializer):
     """A new project. The creator becomes its administrator."""
 
-    slug = Text(max_length=63)
-    name = Text(max_length=100)
-    risk_tier = Choice(RiskTier.choices)
-    description = Text(max_length=2000, required=False, allow_blank=True)
+    slug = StrictCharField(max_length=63)
+    name = StrictCharField(max_length=100)
+    risk_tier = StrictChoiceField(RiskTier.choices)
+    description = StrictCharField(max_length=2000, required=False, allow_blank=True)
 
 
 class ProjectChangesSerializer(StrictSerializer):
     """The fields to update. Omitted fields are unchanged."""
 
-    name = Text(max_length=100, required=False)
-    risk_tier = Choice(RiskTier.choices, required=False)
-    description = Text(max_length=2000, required=False, allow_blank=True)
+    name = StrictCharField(max_length=100, required=False)
+    risk_tier = StrictChoiceField(RiskTier.choices, required=False)
+    description = StrictCharField(max_length=2000, required=False, allow_blank=True)
 
 
 class ProjectFilter(filters.FilterSet):
@@ -62,28 +62,28 @@ class ProjectsView(Endpoint):
     filterset_class = ProjectFilter
     required_scope = Scope.ADMIN
 
-    @call(
+    @api_operation(
         "projects",
         "List projects",
         name="projects_list",
-        answer=ProjectSerializer(many=True),
+        response=ProjectSerializer(many=True),
     )
     def get(self, request: Request) -> Response:
         """Newest first."""
-        return self.listed(Project.objects.visible_to(self.caller), ProjectSerializer)
+        return self.list_response(Project.objects.visible_to(self.caller), ProjectSerializer)
 
-    @call(
+    @api_operation(
         "projects",
         "Create a project",
         name="projects_create",
         body=NewProjectSerializer,
-        answer=ProjectSerializer,
+        response=ProjectSerializer,
         status=201,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request) -> Response:
         """Requires the global permission ``add_project``."""
-        project = create_project(**self.body(NewProjectSerializer), by=self.caller)
+        project = create_project(**self.validate_body(NewProjectSerializer), by=self.caller)
         return Response(ProjectSerializer(project).data, status=201)
 
 
@@ -92,21 +92,23 @@ class ProjectView(Endpoint):
 
     required_scope = Scope.ADMIN
 
-    @call("projects", "Get a project", name="projects_read", answer=ProjectSerializer)
+    @api_operation("projects", "Get a project", name="projects_read", response=ProjectSerializer)
     def get(self, request: Request, slug: str) -> Response:
         """Returns 404 if you do not have access to the project."""
-        return Response(ProjectSerializer(self.project(slug)).data)
+        return Response(ProjectSerializer(self.get_project(slug)).data)
 
-    @call(
+    @api_operation(
         "projects",
         "Update a project",
         name="projects_change",
         body=ProjectChangesSerializer,
-        answer=ProjectSerializer,
+        response=ProjectSerializer,
         scope=Scope.ADMIN,
     )
     def patch(self, request: Request, slug: str) -> Response:
         """Requires ``manage_project``."""
-        project = self.project(slug)
-        changed = change_project(project, **self.body(ProjectChangesSerializer), by=self.caller)
+        project = self.get_project(slug)
+        changed = update_project(
+            project, **self.validate_body(ProjectChangesSerializer), by=self.caller
+        )
         return Response(ProjectSerializer(changed).data)

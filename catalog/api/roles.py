@@ -7,11 +7,11 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.actions.change_role import change_role
 from catalog.actions.create_role import create_role
-from catalog.api.describe import call
-from catalog.api.endpoint import Endpoint, one
-from catalog.api.strict import StrictSerializer, Text
+from catalog.actions.update_role import update_role
+from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.openapi import api_operation
+from catalog.api.strict import StrictCharField, StrictSerializer
 from catalog.models import Role
 from catalog.models import TokenScope as Scope
 
@@ -30,18 +30,20 @@ class RoleSerializer(serializers.Serializer[Any]):
 class NewRoleSerializer(StrictSerializer):
     """A new role, with permissions such as ``view_project`` and ``approve_change``."""
 
-    slug = Text(max_length=63)
-    title = Text(max_length=100)
-    permissions = serializers.ListField(child=Text(max_length=60), max_length=50)
-    description = Text(max_length=300, required=False, allow_blank=True)
+    slug = StrictCharField(max_length=63)
+    title = StrictCharField(max_length=100)
+    permissions = serializers.ListField(child=StrictCharField(max_length=60), max_length=50)
+    description = StrictCharField(max_length=300, required=False, allow_blank=True)
 
 
 class RoleChangesSerializer(StrictSerializer):
     """The fields to update. Omitted fields are unchanged."""
 
-    title = Text(max_length=100, required=False)
-    permissions = serializers.ListField(child=Text(max_length=60), max_length=50, required=False)
-    description = Text(max_length=300, required=False, allow_blank=True)
+    title = StrictCharField(max_length=100, required=False)
+    permissions = serializers.ListField(
+        child=StrictCharField(max_length=60), max_length=50, required=False
+    )
+    description = StrictCharField(max_length=300, required=False, allow_blank=True)
 
 
 class RoleFilter(filters.FilterSet):
@@ -59,23 +61,23 @@ class RolesView(Endpoint):
     filterset_class = RoleFilter
     required_scope = Scope.ADMIN
 
-    @call("roles", "List roles", name="roles_list", answer=RoleSerializer(many=True))
+    @api_operation("roles", "List roles", name="roles_list", response=RoleSerializer(many=True))
     def get(self, request: Request) -> Response:
         """Roles are shared by all projects."""
-        return self.listed(Role.objects.all(), RoleSerializer)
+        return self.list_response(Role.objects.all(), RoleSerializer)
 
-    @call(
+    @api_operation(
         "roles",
         "Create a role",
         name="roles_create",
         body=NewRoleSerializer,
-        answer=RoleSerializer,
+        response=RoleSerializer,
         status=201,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request) -> Response:
         """Requires the global permission ``manage_people``."""
-        role = create_role(**self.body(NewRoleSerializer), by=self.caller)
+        role = create_role(**self.validate_body(NewRoleSerializer), by=self.caller)
         return Response(RoleSerializer(role).data, status=201)
 
 
@@ -84,17 +86,17 @@ class RoleView(Endpoint):
 
     required_scope = Scope.ADMIN
 
-    @call("roles", "Get a role", name="roles_read", answer=RoleSerializer)
+    @api_operation("roles", "Get a role", name="roles_read", response=RoleSerializer)
     def get(self, request: Request, slug: str) -> Response:
         """Includes the role's permissions."""
-        return Response(RoleSerializer(_role(slug)).data)
+        return Response(RoleSerializer(_get_role(slug)).data)
 
-    @call(
+    @api_operation(
         "roles",
         "Update a role",
         name="roles_change",
         body=RoleChangesSerializer,
-        answer=RoleSerializer,
+        response=RoleSerializer,
         scope=Scope.ADMIN,
     )
     def patch(self, request: Request, slug: str) -> Response:
@@ -102,10 +104,10 @@ class RoleView(Endpoint):
 
         Applies immediately to all users with the role.
         """
-        role = _role(slug)
-        changed = change_role(role, **self.body(RoleChangesSerializer), by=self.caller)
+        role = _get_role(slug)
+        changed = update_role(role, **self.validate_body(RoleChangesSerializer), by=self.caller)
         return Response(RoleSerializer(changed).data)
 
 
-def _role(slug: str) -> Role:
-    return one(Role.objects.filter(slug=slug), f"no role {slug}")
+def _get_role(slug: str) -> Role:
+    return get_or_not_found(Role.objects.filter(slug=slug), f"no role {slug}")

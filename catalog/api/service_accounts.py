@@ -9,10 +9,10 @@ from rest_framework.response import Response
 
 from catalog.actions.create_service_account import create_service_account
 from catalog.actions.deactivate_service_account import deactivate_service_account
-from catalog.api.describe import call
-from catalog.api.endpoint import Endpoint, one
-from catalog.api.strict import StrictSerializer, Text
-from catalog.api.under_way import PendingWorkChoiceSerializer, may_go_on
+from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.openapi import api_operation
+from catalog.api.pending_work import PendingWorkChoiceSerializer, should_keep_pending_work
+from catalog.api.strict import StrictCharField, StrictSerializer
 from catalog.models import ServiceAccount, User
 from catalog.models import TokenScope as Scope
 
@@ -30,8 +30,8 @@ class ServiceAccountSerializer(serializers.Serializer[Any]):
 class NewServiceAccountSerializer(StrictSerializer):
     """A new service account. The username must be a slug."""
 
-    username = Text(max_length=63)
-    description = Text(max_length=300, required=False, allow_blank=True)
+    username = StrictCharField(max_length=63)
+    description = StrictCharField(max_length=300, required=False, allow_blank=True)
 
 
 class ServiceAccountFilter(filters.FilterSet):
@@ -48,23 +48,23 @@ class ServiceAccountsView(Endpoint):
     filterset_class = ServiceAccountFilter
     required_scope = Scope.ADMIN
 
-    @call(
+    @api_operation(
         "service accounts",
         "List the service accounts of a project",
         name="service_accounts_list",
-        answer=ServiceAccountSerializer(many=True),
+        response=ServiceAccountSerializer(many=True),
     )
     def get(self, request: Request, slug: str) -> Response:
         """Newest first."""
-        rows = ServiceAccount.objects.filter(project=self.project(slug))
-        return self.listed(rows.select_related("user", "project"), ServiceAccountSerializer)
+        rows = ServiceAccount.objects.filter(project=self.get_project(slug))
+        return self.list_response(rows.select_related("user", "project"), ServiceAccountSerializer)
 
-    @call(
+    @api_operation(
         "service accounts",
         "Create a service account",
         name="service_accounts_create",
         body=NewServiceAccountSerializer,
-        answer=ServiceAccountSerializer,
+        response=ServiceAccountSerializer,
         status=201,
         scope=Scope.ADMIN,
     )
@@ -73,8 +73,8 @@ class ServiceAccountsView(Endpoint):
 
         The account has no permissions until it is assigned a role.
         """
-        project = self.project(slug)
-        fields = self.body(NewServiceAccountSerializer)
+        project = self.get_project(slug)
+        fields = self.validate_body(NewServiceAccountSerializer)
         account = create_service_account(project, **fields, by=self.caller)
         return Response(ServiceAccountSerializer(account).data, status=201)
 
@@ -82,15 +82,17 @@ class ServiceAccountsView(Endpoint):
 class ServiceAccountView(Endpoint):
     """``service-accounts/{username}/``."""
 
-    @call(
+    @api_operation(
         "service accounts",
         "Get a service account",
         name="service_accounts_read",
-        answer=ServiceAccountSerializer,
+        response=ServiceAccountSerializer,
     )
     def get(self, request: Request, username: str) -> Response:
         """Returns 404 if you do not have access to the account's project."""
-        return Response(ServiceAccountSerializer(visible_account(username, self.caller)).data)
+        return Response(
+            ServiceAccountSerializer(get_visible_service_account(username, self.caller)).data
+        )
 
 
 class DeactivateServiceAccountView(Endpoint):
@@ -98,12 +100,12 @@ class DeactivateServiceAccountView(Endpoint):
 
     required_scope = Scope.ADMIN
 
-    @call(
+    @api_operation(
         "service accounts",
         "Deactivate a service account",
         name="service_accounts_deactivate",
         body=PendingWorkChoiceSerializer,
-        answer=ServiceAccountSerializer,
+        response=ServiceAccountSerializer,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, username: str) -> Response:
@@ -113,15 +115,19 @@ class DeactivateServiceAccountView(Endpoint):
 
         Pending work that the account started is stopped, unless ``under_way`` is ``go_on``.
         """
-        account = visible_account(username, self.caller)
-        keep_pending_work = may_go_on(self.body(PendingWorkChoiceSerializer))
+        account = get_visible_service_account(username, self.caller)
+        keep_pending_work = should_keep_pending_work(
+            self.validate_body(PendingWorkChoiceSerializer)
+        )
         account = deactivate_service_account(
             account, keep_pending_work=keep_pending_work, by=self.caller
         )
         return Response(ServiceAccountSerializer(account).data)
 
 
-def visible_account(username: str, caller: User) -> ServiceAccount:
+def get_visible_service_account(username: str, caller: User) -> ServiceAccount:
     """Return the service account, or raise ``NotFound`` if it does not exist or is not visible."""
     visible = ServiceAccount.objects.visible_to(caller).select_related("user", "project")
-    return one(visible.filter(user__username=username), f"no service account {username!r:.80}")
+    return get_or_not_found(
+        visible.filter(user__username=username), f"no service account {username!r:.80}"
+    )

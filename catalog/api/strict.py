@@ -6,7 +6,7 @@ from typing import Any, Final
 from django.utils.datastructures import MultiValueDict
 from rest_framework import serializers
 
-LARGEST_ID: Final = 2**63 - 1
+MAX_ID: Final = 2**63 - 1
 
 
 class StrictSerializer(serializers.Serializer[Any]):
@@ -14,7 +14,7 @@ class StrictSerializer(serializers.Serializer[Any]):
 
     def to_internal_value(self, data: Any) -> Any:
         """Return the validated values, or raise ``ValidationError`` for invalid and unknown fields."""
-        extra_errors = {**self._unknown(data), **self._several(data)}
+        extra_errors = {**self._find_unknown_fields(data), **self._find_repeated_files(data)}
         try:
             values = super().to_internal_value(data)
         except serializers.ValidationError as error:
@@ -26,7 +26,7 @@ class StrictSerializer(serializers.Serializer[Any]):
             raise serializers.ValidationError(extra_errors)
         return values
 
-    def _several(self, data: Any) -> dict[str, list[str]]:
+    def _find_repeated_files(self, data: Any) -> dict[str, list[str]]:
         """Return errors for file fields that were sent more than once. DRF would keep only the last file."""
         if not isinstance(data, MultiValueDict):
             return {}
@@ -36,7 +36,7 @@ class StrictSerializer(serializers.Serializer[Any]):
             if isinstance(field, serializers.FileField) and len(data.getlist(name)) > 1
         }
 
-    def _unknown(self, data: Any) -> dict[str, list[str]]:
+    def _find_unknown_fields(self, data: Any) -> dict[str, list[str]]:
         if not isinstance(data, Mapping):
             return {}
         writable = [name for name, field in self.fields.items() if not field.read_only]
@@ -48,7 +48,7 @@ class StrictSerializer(serializers.Serializer[Any]):
         }
 
 
-class Text(serializers.CharField):
+class StrictCharField(serializers.CharField):
     """A string field that rejects numbers and booleans."""
 
     def to_internal_value(self, data: Any) -> str:
@@ -58,10 +58,10 @@ class Text(serializers.CharField):
         return super().to_internal_value(data)
 
 
-class Whole(serializers.IntegerField):
+class StrictIntegerField(serializers.IntegerField):
     """An integer field that rejects "12", 12.0 and true. The default range is that of an ID."""
 
-    def __init__(self, *, min_value: int = 1, max_value: int = LARGEST_ID, **options: Any) -> None:
+    def __init__(self, *, min_value: int = 1, max_value: int = MAX_ID, **options: Any) -> None:
         super().__init__(min_value=min_value, max_value=max_value, **options)
 
     def to_internal_value(self, data: Any) -> int:
@@ -71,7 +71,7 @@ class Whole(serializers.IntegerField):
         return int(super().to_internal_value(data))
 
 
-class Choice(serializers.ChoiceField):
+class StrictChoiceField(serializers.ChoiceField):
     """A choice field whose error message lists the valid choices."""
 
     def __init__(self, choices: Any, **options: Any) -> None:
@@ -88,21 +88,21 @@ class Choice(serializers.ChoiceField):
         return super().to_internal_value(data)
 
 
-class Names(serializers.ListField):
+class RelatedNamesField(serializers.ListField):
     """A read-only list of one attribute of related objects. Prefetch the relation."""
 
     child = serializers.CharField()
 
-    def __init__(self, *, of: str, **options: Any) -> None:
+    def __init__(self, *, attribute: str, **options: Any) -> None:
         super().__init__(read_only=True, **options)
-        self.attribute = of
+        self.attribute = attribute
 
     def to_representation(self, data: Any) -> list[str]:
         """Return the attribute of each related object."""
         return [str(getattr(instance, self.attribute)) for instance in data.all()]
 
 
-class Moment(serializers.DateTimeField):
+class StrictDateTimeField(serializers.DateTimeField):
     """An ISO 8601 timestamp. Without a time zone, it is interpreted as UTC."""
 
     def to_internal_value(self, value: Any) -> Any:

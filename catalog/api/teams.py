@@ -10,9 +10,9 @@ from rest_framework.response import Response
 from catalog.actions.add_team_member import add_team_member
 from catalog.actions.create_team import create_team
 from catalog.actions.remove_team_member import remove_team_member
-from catalog.api.describe import call
-from catalog.api.endpoint import Endpoint, one
-from catalog.api.strict import Names, StrictSerializer, Text
+from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.openapi import api_operation
+from catalog.api.strict import RelatedNamesField, StrictCharField, StrictSerializer
 from catalog.errors import InvalidInput
 from catalog.models import Team, User
 from catalog.models import TokenScope as Scope
@@ -24,20 +24,20 @@ class TeamSerializer(serializers.Serializer[Any]):
     id = serializers.IntegerField()
     slug = serializers.CharField()
     name = serializers.CharField()
-    members = Names(of="username")
+    members = RelatedNamesField(attribute="username")
 
 
 class NewTeamSerializer(StrictSerializer):
     """A new, empty team."""
 
-    slug = Text(max_length=63)
-    name = Text(max_length=100)
+    slug = StrictCharField(max_length=63)
+    name = StrictCharField(max_length=100)
 
 
 class NewTeamMemberSerializer(StrictSerializer):
     """The username of the user to add."""
 
-    user = Text(max_length=150)
+    user = StrictCharField(max_length=150)
 
 
 class TeamFilter(filters.FilterSet):
@@ -55,33 +55,33 @@ class TeamsView(Endpoint):
     filterset_class = TeamFilter
     required_scope = Scope.ADMIN
 
-    @call("teams", "List teams", name="teams_list", answer=TeamSerializer(many=True))
+    @api_operation("teams", "List teams", name="teams_list", response=TeamSerializer(many=True))
     def get(self, request: Request) -> Response:
         """Teams are shared by all projects and visible to all users."""
-        return self.listed(Team.objects.prefetch_related("members"), TeamSerializer)
+        return self.list_response(Team.objects.prefetch_related("members"), TeamSerializer)
 
-    @call(
+    @api_operation(
         "teams",
         "Create a team",
         name="teams_create",
         body=NewTeamSerializer,
-        answer=TeamSerializer,
+        response=TeamSerializer,
         status=201,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request) -> Response:
         """Requires the global permission ``manage_people``."""
-        team = create_team(**self.body(NewTeamSerializer), by=self.caller)
+        team = create_team(**self.validate_body(NewTeamSerializer), by=self.caller)
         return Response(TeamSerializer(team).data, status=201)
 
 
 class TeamView(Endpoint):
     """``teams/{slug}/``."""
 
-    @call("teams", "Get a team", name="teams_read", answer=TeamSerializer)
+    @api_operation("teams", "Get a team", name="teams_read", response=TeamSerializer)
     def get(self, request: Request, slug: str) -> Response:
         """Includes the team's members."""
-        return Response(TeamSerializer(_team(slug)).data)
+        return Response(TeamSerializer(_get_team(slug)).data)
 
 
 class TeamMembersView(Endpoint):
@@ -89,21 +89,21 @@ class TeamMembersView(Endpoint):
 
     required_scope = Scope.ADMIN
 
-    @call(
+    @api_operation(
         "teams",
         "Add a user to a team",
         name="teams_add_member",
         body=NewTeamMemberSerializer,
-        answer=TeamSerializer,
+        response=TeamSerializer,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, slug: str) -> Response:
         """Requires the global permission ``manage_people``. The user gets the team's roles immediately."""
-        team = _team(slug)
-        username = self.body(NewTeamMemberSerializer)["user"]
+        team = _get_team(slug)
+        username = self.validate_body(NewTeamMemberSerializer)["user"]
         person = User.objects.filter(username=username).first()
         if person is None:
-            raise InvalidInput.of("user", f"No user is named {username!r:.80}.")
+            raise InvalidInput.for_field("user", f"No user is named {username!r:.80}.")
         return Response(TeamSerializer(add_team_member(team, person, by=self.caller)).data)
 
 
@@ -112,7 +112,7 @@ class TeamMemberView(Endpoint):
 
     required_scope = Scope.ADMIN
 
-    @call(
+    @api_operation(
         "teams",
         "Remove a user from a team",
         name="teams_remove_member",
@@ -121,10 +121,12 @@ class TeamMemberView(Endpoint):
     )
     def delete(self, request: Request, slug: str, username: str) -> Response:
         """Requires the global permission ``manage_people``. The user loses the team's roles immediately."""
-        person = one(User.objects.filter(username=username), f"no user {username!r:.80}")
-        remove_team_member(_team(slug), person, by=self.caller)
+        person = get_or_not_found(
+            User.objects.filter(username=username), f"no user {username!r:.80}"
+        )
+        remove_team_member(_get_team(slug), person, by=self.caller)
         return Response(status=204)
 
 
-def _team(slug: str) -> Team:
-    return one(Team.objects.filter(slug=slug), f"no team {slug}")
+def _get_team(slug: str) -> Team:
+    return get_or_not_found(Team.objects.filter(slug=slug), f"no team {slug}")

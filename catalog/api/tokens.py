@@ -9,22 +9,27 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
+from catalog.accounts.in_progress import Initiator
 from catalog.actions.issue_token import issue_token
 from catalog.actions.revoke_token import revoke_token
-from catalog.api.describe import call
-from catalog.api.endpoint import Endpoint, one
-from catalog.api.service_accounts import visible_account
-from catalog.api.strict import Choice, Moment, StrictSerializer, Text
-from catalog.api.under_way import (
+from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.openapi import api_operation
+from catalog.api.pending_work import (
     PendingWorkChoiceSerializer,
     UnfinishedWorkSerializer,
-    may_go_on,
-    shown_under_way,
+    serialize_unfinished_work,
+    should_keep_pending_work,
+)
+from catalog.api.service_accounts import get_visible_service_account
+from catalog.api.strict import (
+    StrictCharField,
+    StrictChoiceField,
+    StrictDateTimeField,
+    StrictSerializer,
 )
 from catalog.models import ApiToken, ServiceAccount, User
 from catalog.models import TokenScope as Scope
-from catalog.permissions import administers
-from catalog.under_way import Cause
+from catalog.permissions import is_administrator
 
 
 class TokenSerializer(serializers.Serializer[Any]):
@@ -61,9 +66,11 @@ class TokenDetailSerializer(TokenSerializer):
 class NewTokenSerializer(StrictSerializer):
     """A token to issue. Scopes only restrict what the account's roles allow."""
 
-    name = Text(max_length=100)
-    scopes = serializers.ListField(child=Choice(Scope.choices), max_length=len(Scope.choices))
-    expires_at = Moment()
+    name = StrictCharField(max_length=100)
+    scopes = serializers.ListField(
+        child=StrictChoiceField(Scope.choices), max_length=len(Scope.choices)
+    )
+    expires_at = StrictDateTimeField()
 
 
 class TokenFilter(filters.FilterSet):
@@ -82,22 +89,22 @@ class TokenFilter(filters.FilterSet):
         return queryset.filter(pk__in=usable) if value else queryset.exclude(pk__in=usable)
 
 
-class Tokens(Endpoint):
+class BaseTokensView(Endpoint):
     """Base view for listing and issuing one account's tokens."""
 
     queryset = ApiToken.objects.none()
     filterset_class = TokenFilter
     required_scope = Scope.ADMIN
 
-    def page(self, account: User) -> Response:
+    def list_tokens(self, account: User) -> Response:
         """Return a page of the account's tokens."""
-        return self.listed(
+        return self.list_response(
             ApiToken.objects.filter(user=account).select_related("user"), TokenSerializer
         )
 
-    def issue(self, account: User) -> Response:
+    def create_token(self, account: User) -> Response:
         """Issue a token. The response stored for idempotent replays omits its value."""
-        fields = self.body(NewTokenSerializer)
+        fields = self.validate_body(NewTokenSerializer)
         current_token = self.request.auth
         caller_scopes = current_token.scopes if isinstance(current_token, ApiToken) else None
         token, plaintext = issue_token(account, **fields, within=caller_scopes, by=self.caller)
@@ -108,66 +115,68 @@ class Tokens(Endpoint):
         return response
 
 
-class AccountTokensView(Tokens):
+class ServiceAccountTokensView(BaseTokensView):
     """``service-accounts/{username}/tokens/``."""
 
-    @call(
+    @api_operation(
         "tokens",
         "List the tokens of a service account",
         name="service_account_tokens_list",
-        answer=TokenSerializer(many=True),
+        response=TokenSerializer(many=True),
     )
     def get(self, request: Request, username: str) -> Response:
         """Includes revoked and expired tokens."""
-        return self.page(visible_account(username, self.caller).user)
+        return self.list_tokens(get_visible_service_account(username, self.caller).user)
 
-    @call(
+    @api_operation(
         "tokens",
         "Issue a token for a service account",
         name="service_account_tokens_issue",
         body=NewTokenSerializer,
-        answer=IssuedTokenSerializer,
+        response=IssuedTokenSerializer,
         status=201,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, username: str) -> Response:
         """Requires ``manage_service_accounts``. The token's value is returned only in this response."""
-        return self.issue(visible_account(username, self.caller).user)
+        return self.create_token(get_visible_service_account(username, self.caller).user)
 
 
-class MyTokensView(Tokens):
+class MyTokensView(BaseTokensView):
     """``me/tokens/``."""
 
-    @call("tokens", "List your tokens", name="my_tokens_list", answer=TokenSerializer(many=True))
+    @api_operation(
+        "tokens", "List your tokens", name="my_tokens_list", response=TokenSerializer(many=True)
+    )
     def get(self, request: Request) -> Response:
         """Includes revoked and expired tokens."""
-        return self.page(self.caller)
+        return self.list_tokens(self.caller)
 
-    @call(
+    @api_operation(
         "tokens",
         "Issue a personal token",
         name="my_tokens_issue",
         body=NewTokenSerializer,
-        answer=IssuedTokenSerializer,
+        response=IssuedTokenSerializer,
         status=201,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request) -> Response:
         """The new token cannot have more scopes than the current one. Its value is returned only once."""
-        return self.issue(self.caller)
+        return self.create_token(self.caller)
 
 
 class TokenView(Endpoint):
     """``tokens/{id}/``."""
 
-    @call("tokens", "Get a token", name="tokens_read", answer=TokenDetailSerializer)
+    @api_operation("tokens", "Get a token", name="tokens_read", response=TokenDetailSerializer)
     def get(self, request: Request, pk: int) -> Response:
         """Includes the unfinished work that the token started.
 
         ``audit/events/?token=`` lists its activity.
         """
-        token = one(_visible(self.caller).filter(pk=pk), f"no token {pk}")
-        work = shown_under_way(Cause(token.user, token), self.caller)
+        token = get_or_not_found(_get_visible_tokens(self.caller).filter(pk=pk), f"no token {pk}")
+        work = serialize_unfinished_work(Initiator(token.user, token), self.caller)
         return Response(TokenSerializer(token).data | {"under_way": work})
 
 
@@ -176,12 +185,12 @@ class RevokeTokenView(Endpoint):
 
     required_scope = Scope.ADMIN
 
-    @call(
+    @api_operation(
         "tokens",
         "Revoke a token",
         name="tokens_revoke",
         body=PendingWorkChoiceSerializer,
-        answer=TokenSerializer,
+        response=TokenSerializer,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, pk: int) -> Response:
@@ -190,8 +199,10 @@ class RevokeTokenView(Endpoint):
         Pending work that the token started is stopped. To keep it, for example when rotating a
         pipeline's token, send ``under_way: "go_on"``.
         """
-        token = one(_visible(self.caller).filter(pk=pk), f"no token {pk}")
-        keep_pending_work = may_go_on(self.body(PendingWorkChoiceSerializer))
+        token = get_or_not_found(_get_visible_tokens(self.caller).filter(pk=pk), f"no token {pk}")
+        keep_pending_work = should_keep_pending_work(
+            self.validate_body(PendingWorkChoiceSerializer)
+        )
         return Response(
             TokenSerializer(
                 revoke_token(token, keep_pending_work=keep_pending_work, by=self.caller)
@@ -199,9 +210,9 @@ class RevokeTokenView(Endpoint):
         )
 
 
-def _visible(caller: User) -> QuerySet[ApiToken]:
+def _get_visible_tokens(caller: User) -> QuerySet[ApiToken]:
     tokens = ApiToken.objects.select_related("user")
-    if administers(caller):
+    if is_administrator(caller):
         return tokens
     service_accounts = ServiceAccount.objects.visible_to(caller).values("user_id")
     return tokens.filter(Q(user=caller) | Q(user__in=service_accounts))

@@ -3,7 +3,7 @@
 from django.urls import URLPattern, URLResolver, path, register_converter
 
 from catalog.api import config_changes
-from catalog.api.absences import AbsencesView, DeputiesView, EndAbsenceView
+from catalog.api.absences import AbsencesView, DelegatesView, EndAbsenceView
 from catalog.api.artifact_versions import (
     ArtifactVersionsView,
     ArtifactVersionView,
@@ -14,24 +14,17 @@ from catalog.api.environments import EnvironmentsView
 from catalog.api.identities import (
     IdentitiesView,
     IdentityView,
-    MachineIdentitiesView,
-    MachineIdentityView,
+    ServiceAccountIdentitiesView,
+    ServiceAccountIdentityView,
 )
 from catalog.api.members import MembersView, MemberView
-from catalog.api.people import (
-    DeactivatePersonView,
-    PeopleView,
-    PersonView,
-    PortalPermissionsView,
-    ReactivatePersonView,
-)
 from catalog.api.privacy import (
     ConfirmErasureView,
+    ErasureReceiptView,
     ErasuresView,
     ErasureView,
-    HoldsView,
-    LiftHoldView,
-    ReceiptView,
+    LegalHoldsView,
+    ReleaseHoldView,
     RequestErasureView,
     RetentionClassView,
     RetentionView,
@@ -45,13 +38,20 @@ from catalog.api.service_accounts import (
     ServiceAccountView,
 )
 from catalog.api.teams import TeamMembersView, TeamMemberView, TeamsView, TeamView
-from catalog.api.tokens import AccountTokensView, MyTokensView, RevokeTokenView, TokenView
+from catalog.api.tokens import MyTokensView, RevokeTokenView, ServiceAccountTokensView, TokenView
+from catalog.api.users import (
+    DeactivateUserView,
+    GlobalPermissionsView,
+    ReactivateUserView,
+    UsersView,
+    UserView,
+)
 
 register_converter(NameConverter, "api_name")
 
 PROJECT = "projects/<slug:slug>/"
 PERSON = "people/<api_name:username>/"
-MACHINE = "service-accounts/<api_name:username>/"
+SERVICE_ACCOUNT = "service-accounts/<api_name:username>/"
 
 urlpatterns: list[URLPattern | URLResolver] = [
     path("projects/", ProjectsView.as_view()),
@@ -71,31 +71,31 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path("teams/<slug:slug>/members/<api_name:username>/", TeamMemberView.as_view()),
     path("roles/", RolesView.as_view()),
     path("roles/<slug:slug>/", RoleView.as_view()),
-    path("people/", PeopleView.as_view()),
-    path(PERSON, PersonView.as_view()),
-    path(f"{PERSON}deactivate/", DeactivatePersonView.as_view()),
-    path(f"{PERSON}reactivate/", ReactivatePersonView.as_view()),
-    path(f"{PERSON}portal-permissions/", PortalPermissionsView.as_view()),
+    path("people/", UsersView.as_view()),
+    path(PERSON, UserView.as_view()),
+    path(f"{PERSON}deactivate/", DeactivateUserView.as_view()),
+    path(f"{PERSON}reactivate/", ReactivateUserView.as_view()),
+    path(f"{PERSON}portal-permissions/", GlobalPermissionsView.as_view()),
     path(f"{PERSON}erasure/", RequestErasureView.as_view()),
     path("privacy/erasures/", ErasuresView.as_view()),
     path("privacy/erasures/<int:pk>/", ErasureView.as_view()),
     path("privacy/erasures/<int:pk>/confirm/", ConfirmErasureView.as_view()),
     path("privacy/erasures/<int:pk>/withdraw/", WithdrawErasureView.as_view()),
-    path("privacy/erasures/<int:pk>/receipt/", ReceiptView.as_view()),
-    path("privacy/holds/", HoldsView.as_view()),
-    path("privacy/holds/<int:pk>/lift/", LiftHoldView.as_view()),
+    path("privacy/erasures/<int:pk>/receipt/", ErasureReceiptView.as_view()),
+    path("privacy/holds/", LegalHoldsView.as_view()),
+    path("privacy/holds/<int:pk>/lift/", ReleaseHoldView.as_view()),
     path("privacy/retention/", RetentionView.as_view()),
     path("privacy/retention/<slug:name>/", RetentionClassView.as_view()),
     path(f"{PERSON}identities/", IdentitiesView.as_view()),
     path(f"{PERSON}identities/<int:pk>/", IdentityView.as_view()),
-    path(MACHINE, ServiceAccountView.as_view()),
-    path(f"{MACHINE}identities/", MachineIdentitiesView.as_view()),
-    path(f"{MACHINE}identities/<int:pk>/", MachineIdentityView.as_view()),
-    path(f"{MACHINE}deactivate/", DeactivateServiceAccountView.as_view()),
-    path(f"{MACHINE}tokens/", AccountTokensView.as_view()),
+    path(SERVICE_ACCOUNT, ServiceAccountView.as_view()),
+    path(f"{SERVICE_ACCOUNT}identities/", ServiceAccountIdentitiesView.as_view()),
+    path(f"{SERVICE_ACCOUNT}identities/<int:pk>/", ServiceAccountIdentityView.as_view()),
+    path(f"{SERVICE_ACCOUNT}deactivate/", DeactivateServiceAccountView.as_view()),
+    path(f"{SERVICE_ACCOUNT}tokens/", ServiceAccountTokensView.as_view()),
     path("absences/", AbsencesView.as_view()),
     path("absences/<int:pk>/end/", EndAbsenceView.as_view()),
-    path("absences/<int:pk>/deputies/", DeputiesView.as_view()),
+    path("absences/<int:pk>/deputies/", DelegatesView.as_view()),
     path("me/tokens/", MyTokensView.as_view()),
     path("tokens/<int:pk>/", TokenView.as_view()),
     path("tokens/<int:pk>/revoke/", RevokeTokenView.as_view()),

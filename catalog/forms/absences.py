@@ -6,7 +6,7 @@ from typing import Any
 from django import forms
 
 from catalog.forms.moments import MomentField
-from catalog.forms.people import PersonChoice
+from catalog.forms.users import UsernameField
 from catalog.models import User, UserKind
 
 
@@ -17,11 +17,11 @@ class AbsenceForm(forms.Form):
     ends_at = MomentField(label="End", help_text="No reason is required.")
 
 
-class DeputyForm(forms.Form):
+class DelegateForm(forms.Form):
     """Assigns a delegate for an absent user's role."""
 
     role = forms.ChoiceField(label="Role to delegate")
-    person = PersonChoice(label="Delegate")
+    person = UsernameField(label="Delegate")
 
     def __init__(self, data: Any = None, *, roles: Iterable[tuple[str, str]]) -> None:
         super().__init__(data, auto_id="id_deputy_%s")
@@ -29,5 +29,5 @@ class DeputyForm(forms.Form):
         if isinstance(field, forms.ChoiceField):
             field.choices = list(roles)
         delegate_field = self.fields["person"]
-        if isinstance(delegate_field, PersonChoice):
+        if isinstance(delegate_field, UsernameField):
             delegate_field.suggest(User.objects.filter(kind=UserKind.PERSON))

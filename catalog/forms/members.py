@@ -7,8 +7,8 @@ from django import forms
 from django.db.models import Q
 from django.utils import timezone
 
-from audit.days import DayField, end_of
-from catalog.forms.people import PersonChoice
+from audit.days import DayField, end_of_day
+from catalog.forms.users import UsernameField
 from catalog.models import (
     Environment,
     Project,
@@ -19,13 +19,19 @@ from catalog.models import (
     UserKind,
 )
 
-VALID_FOR = [(7, "7 days"), (30, "30 days"), (90, "90 days"), (180, "180 days"), (365, "365 days")]
+TOKEN_LIFETIME_CHOICES = [
+    (7, "7 days"),
+    (30, "30 days"),
+    (90, "90 days"),
+    (180, "180 days"),
+    (365, "365 days"),
+]
 
 
-class GiveRoleForm(forms.Form):
+class AssignRoleForm(forms.Form):
     """Assigns a role to a user or team, optionally limited to environments or until a date."""
 
-    user = PersonChoice(label="User or service account", required=False)
+    user = UsernameField(label="User or service account", required=False)
     team = forms.ModelChoiceField(
         Team.objects.all(), label="Team", required=False, empty_label="No team"
     )
@@ -52,7 +58,7 @@ class GiveRoleForm(forms.Form):
             Q(kind=UserKind.PERSON) | Q(service_account__project=project)
         )
         user = self.fields["user"]
-        if isinstance(user, PersonChoice):
+        if isinstance(user, UsernameField):
             user.suggest(self.accounts)
         for name in ("user", "team"):  # one of the two is required, so neither is labeled optional
             self.fields[name].is_needed = True  # type: ignore[attr-defined]  # for components/field.html
@@ -72,7 +78,7 @@ class GiveRoleForm(forms.Form):
     def clean_expires_at(self) -> datetime | None:
         """Return the end of the selected day."""
         day: date | None = self.cleaned_data["expires_at"]
-        return end_of(day) if day else None
+        return end_of_day(day) if day else None
 
 
 class NewServiceAccountForm(forms.Form):
@@ -101,7 +107,9 @@ class NewTokenForm(forms.Form):
         widget=forms.CheckboxSelectMultiple,
         help_text="Scopes only restrict what the account's roles allow.",
     )
-    days = forms.TypedChoiceField(label="Expires in", choices=VALID_FOR, coerce=int, initial=90)
+    days = forms.TypedChoiceField(
+        label="Expires in", choices=TOKEN_LIFETIME_CHOICES, coerce=int, initial=90
+    )
 
     def __init__(self, account: User, *args: Any, **options: Any) -> None:
         super().__init__(*args, **options)

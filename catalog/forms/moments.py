@@ -10,27 +10,27 @@ from django.utils.dateparse import parse_datetime
 from django.utils.html import format_html
 from django.utils.safestring import SafeString
 
-from catalog.zones import short_name, zone_named
+from catalog.zones import find_zone, get_zone_abbreviation
 
-ZONE: Final = "{}_zone"
+ZONE_FIELD_NAME: Final = "{}_zone"
 """Name pattern of the hidden field with the time zone in which the input was rendered."""
 
-WHICH: Final = "{}_which"
+FOLD_FIELD_NAME: Final = "{}_which"
 """Name pattern of the field that disambiguates a repeated local time. Rendered only when needed."""
 
-_UNREADABLE: Final = "Enter a valid date/time."
+_INVALID_MESSAGE: Final = "Enter a valid date/time."
 
 FIRST, SECOND = "0", "1"
 """The values of ``datetime.fold``."""
 
 
-class Typed(NamedTuple):
+class LocalTimeValue(NamedTuple):
     """The submitted values of one date and time input."""
 
     text: str
     zone: str = ""
     """Empty if the value came from a URL or a script, in which case it is UTC."""
-    which: str = ""
+    fold: str = ""
 
     @property
     def at(self) -> datetime | None:
@@ -41,41 +41,45 @@ class Typed(NamedTuple):
             return None
 
     @property
-    def both(self) -> tuple[datetime, datetime] | None:
+    def ambiguous_times(self) -> tuple[datetime, datetime] | None:
         """Both instants of an ambiguous local time, or None if the time is not ambiguous."""
-        at, zone = self.at, zone_named(self.zone)
+        at, zone = self.at, find_zone(self.zone)
         if at is None or zone is None or at.tzinfo is not None:
             return None
         first, second = (at.replace(tzinfo=zone, fold=fold) for fold in (0, 1))
-        return (first, second) if first.utcoffset() != second.utcoffset() and _is(first) else None
+        return (
+            (first, second)
+            if first.utcoffset() != second.utcoffset() and _exists_locally(first)
+            else None
+        )
 
 
-class MomentInput(forms.DateTimeInput):
+class LocalDateTimeInput(forms.DateTimeInput):
     """A ``datetime-local`` input, labeled with its time zone."""
 
     input_type = "datetime-local"
 
-    def value_from_datadict(self, data: Any, files: Any, name: str) -> Typed:
+    def value_from_datadict(self, data: Any, files: Any, name: str) -> LocalTimeValue:
         """Return the entered text, its time zone and the selected occurrence."""
-        keys = (name, ZONE.format(name), WHICH.format(name))
-        return Typed(*(str(data.get(key) or "") for key in keys))
+        keys = (name, ZONE_FIELD_NAME.format(name), FOLD_FIELD_NAME.format(name))
+        return LocalTimeValue(*(str(data.get(key) or "") for key in keys))
 
     def render(self, name: str, value: Any, attrs: Any = None, renderer: Any = None) -> SafeString:
         """Render the input and, for an ambiguous time, a select for the occurrence."""
-        display = _shown(value)
+        display = _to_display_value(value)
         return format_html(
             '<span class="gh-moment">{}<span class="gh-quiet">{}</span></span>{}{}',
             super().render(name, display.text, attrs, renderer),
-            _place(display.zone),
-            forms.HiddenInput().render(ZONE.format(name), display.zone),
-            _choice(name, display),
+            _format_zone_name(display.zone),
+            forms.HiddenInput().render(ZONE_FIELD_NAME.format(name), display.zone),
+            _render_fold_select(name, display),
         )
 
 
 class MomentField(forms.Field):
     """A date and time field that returns UTC."""
 
-    widget = MomentInput
+    widget = LocalDateTimeInput
 
     def clean(self, value: Any) -> datetime | None:
         """Return the entered time in UTC, or None if the field is empty.
@@ -83,38 +87,38 @@ class MomentField(forms.Field):
         Raises:
             ValidationError: the time is invalid, is skipped by daylight saving, or is ambiguous.
         """
-        submitted: Typed = value
+        submitted: LocalTimeValue = value
         if not submitted.text.strip():
             super().clean("")
             return None
         at = submitted.at
         if at is None:
-            raise forms.ValidationError(_UNREADABLE)
+            raise forms.ValidationError(_INVALID_MESSAGE)
         try:
-            return (at if at.tzinfo else _placed(at, submitted)).astimezone(UTC)
+            return (at if at.tzinfo else _localize(at, submitted)).astimezone(UTC)
         except OverflowError:
-            raise forms.ValidationError(_UNREADABLE) from None
+            raise forms.ValidationError(_INVALID_MESSAGE) from None
 
 
-def _placed(at: datetime, submitted: Typed) -> datetime:
+def _localize(at: datetime, submitted: LocalTimeValue) -> datetime:
     """Attach the submitted time zone to a naive datetime."""
-    zone = zone_named(submitted.zone) if submitted.zone else ZoneInfo("UTC")
+    zone = find_zone(submitted.zone) if submitted.zone else ZoneInfo("UTC")
     if zone is None:
         raise forms.ValidationError("Unknown time zone. Reload the page.")
-    local = at.replace(tzinfo=zone, fold=submitted.which == SECOND)
-    description = f"{at:%H:%M} on {at.day} {at:%b %Y} in {_place(submitted.zone)}"
-    if not _is(local):
+    local = at.replace(tzinfo=zone, fold=submitted.fold == SECOND)
+    description = f"{at:%H:%M} on {at.day} {at:%b %Y} in {_format_zone_name(submitted.zone)}"
+    if not _exists_locally(local):
         raise forms.ValidationError(
             f"{description} does not exist because the clocks go forward. Choose another time."
         )
-    if submitted.both and submitted.which not in {FIRST, SECOND}:
+    if submitted.ambiguous_times and submitted.fold not in {FIRST, SECOND}:
         raise forms.ValidationError(
             f"{description} occurs twice because the clocks go back. Select the one you mean."
         )
     return local
 
 
-def _is(local: datetime) -> bool:
+def _exists_locally(local: datetime) -> bool:
     """Return whether the local time exists. Clocks skip an hour when daylight saving starts.
 
     Raises:
@@ -124,36 +128,36 @@ def _is(local: datetime) -> bool:
     return round_trip.replace(tzinfo=None) == local.replace(tzinfo=None)
 
 
-def _shown(value: Any) -> Typed:
+def _to_display_value(value: Any) -> LocalTimeValue:
     """Return the value to display: submitted text unchanged, or a datetime in the user's time zone."""
     zone = timezone.get_current_timezone()
-    if isinstance(value, Typed):
+    if isinstance(value, LocalTimeValue):
         at = value.at
         if value.zone or at is None:
             return value._replace(zone=value.zone or str(zone))
         value = at if at.tzinfo else at.replace(tzinfo=UTC)
     if not isinstance(value, datetime):
-        return Typed("", str(zone))
+        return LocalTimeValue("", str(zone))
     try:
         local = value.astimezone(zone)
     except OverflowError:
-        return Typed(value.isoformat(), str(zone))
-    return Typed(f"{local:%Y-%m-%dT%H:%M}", str(zone), str(local.fold))
+        return LocalTimeValue(value.isoformat(), str(zone))
+    return LocalTimeValue(f"{local:%Y-%m-%dT%H:%M}", str(zone), str(local.fold))
 
 
-def _choice(name: str, display: Typed) -> SafeString | str:
-    if display.both is None:
+def _render_fold_select(name: str, display: LocalTimeValue) -> SafeString | str:
+    if display.ambiguous_times is None:
         return ""
-    first, second = display.both
+    first, second = display.ambiguous_times
     label = f"Which {first:%H:%M}?"
     choices = [
         ("", label),
-        (FIRST, f"First: {first:%H:%M} {short_name(first)}"),
-        (SECOND, f"Second: {second:%H:%M} {short_name(second)}"),
+        (FIRST, f"First: {first:%H:%M} {get_zone_abbreviation(first)}"),
+        (SECOND, f"Second: {second:%H:%M} {get_zone_abbreviation(second)}"),
     ]
     select = forms.Select({"class": "form-select", "aria-label": label}, choices)
-    return select.render(WHICH.format(name), display.which)
+    return select.render(FOLD_FIELD_NAME.format(name), display.fold)
 
 
-def _place(zone: str) -> str:
+def _format_zone_name(zone: str) -> str:
     return zone.replace("_", " ")

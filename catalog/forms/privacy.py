@@ -3,7 +3,7 @@
 from django import forms
 
 from audit.privacy.models import ErasureBasis, HoldKind
-from catalog.actions.place_hold import LONGEST_REASON
+from catalog.actions.place_legal_hold import MAX_HOLD_REASON_LENGTH
 
 
 class ErasureForm(forms.Form):
@@ -16,7 +16,7 @@ class ErasureForm(forms.Form):
     )
 
 
-class HoldForm(forms.Form):
+class LegalHoldForm(forms.Form):
     """The target and reason of a legal hold."""
 
     kind = forms.ChoiceField(label="Applies to", choices=HoldKind.choices)
@@ -27,7 +27,7 @@ class HoldForm(forms.Form):
     )
     reason = forms.CharField(
         label="Reason",
-        max_length=LONGEST_REASON,
+        max_length=MAX_HOLD_REASON_LENGTH,
         help_text="For example a case number. Stored separately from the audit log entries.",
     )
 

@@ -7,8 +7,8 @@ from django.utils.text import slugify
 
 from catalog.models import RiskTier, Tier
 
-LONGEST_DESCRIPTION: Final = 2000
-LONGEST_SLUG: Final = 63
+MAX_DESCRIPTION_LENGTH: Final = 2000
+MAX_SLUG_LENGTH: Final = 63
 
 
 class ProjectForm(forms.Form):
@@ -22,7 +22,7 @@ class ProjectForm(forms.Form):
         help_text="The potential impact of a bad release. The inbox lists higher-risk changes first.",
     )
     description = forms.CharField(
-        required=False, max_length=LONGEST_DESCRIPTION, widget=forms.Textarea(attrs={"rows": 3})
+        required=False, max_length=MAX_DESCRIPTION_LENGTH, widget=forms.Textarea(attrs={"rows": 3})
     )
 
 
@@ -30,7 +30,7 @@ class NewProjectForm(ProjectForm):
     """A new project."""
 
     slug = forms.CharField(
-        max_length=LONGEST_SLUG,
+        max_length=MAX_SLUG_LENGTH,
         required=False,
         label="Slug",
         help_text=(
@@ -50,7 +50,7 @@ class NewProjectForm(ProjectForm):
             raise forms.ValidationError(
                 "Enter a slug. The name contains characters that cannot be used in a URL."
             )
-        return slug or slugify(name).replace("_", "-")[:LONGEST_SLUG].strip("-")
+        return slug or slugify(name).replace("_", "-")[:MAX_SLUG_LENGTH].strip("-")
 
 
 class NewEnvironmentForm(forms.Form):
@@ -103,11 +103,11 @@ class EnvironmentForm(forms.Form):
     )
 
 
-class ClosingForm(forms.Form):
+class ArchiveReasonForm(forms.Form):
     """The reason for retiring an environment or archiving a project."""
 
     reason = forms.CharField(
-        max_length=LONGEST_DESCRIPTION,
+        max_length=MAX_DESCRIPTION_LENGTH,
         label="Reason",
         help_text="Recorded in the audit log.",
         widget=forms.Textarea(attrs={"rows": 2}),

@@ -12,7 +12,7 @@ from django.http import HttpRequest
 from django.utils.html import conditional_escape
 from django.utils.safestring import SafeString, mark_safe
 
-Widget = Mapping[str, Any]
+WidgetContext = Mapping[str, Any]
 
 
 class Renderer(DjangoTemplates):
@@ -22,36 +22,36 @@ class Renderer(DjangoTemplates):
         self, template_name: str, context: dict[str, Any], request: HttpRequest | None = None
     ) -> SafeString:
         """Return the HTML of a widget or an error list."""
-        if template_name == _ERRORS and not context["errors"]:
+        if template_name == _ERROR_LIST_TEMPLATE and not context["errors"]:
             return mark_safe("")
-        render_widget = _DRAWN.get(template_name)
+        render_widget = _WIDGET_RENDERERS.get(template_name)
         if render_widget:
             return render_widget(context["widget"])
         return mark_safe(super().render(template_name, context, request))  # noqa: S308 -- template output
 
 
-def _input(widget: Widget) -> SafeString:
+def _render_input(widget: WidgetContext) -> SafeString:
     value = "" if widget["value"] is None else f' value="{conditional_escape(widget["value"])}"'
     return mark_safe(  # noqa: S308 -- every value is escaped
         f'<input type="{conditional_escape(widget["type"])}" name="{conditional_escape(widget["name"])}"'
-        f"{value}{_attributes(widget)}>"
+        f"{value}{_render_attributes(widget)}>"
     )
 
 
-def _textarea(widget: Widget) -> SafeString:
+def _render_textarea(widget: WidgetContext) -> SafeString:
     return mark_safe(  # noqa: S308 -- as above
-        f'<textarea name="{conditional_escape(widget["name"])}"{_attributes(widget)}>\n'
+        f'<textarea name="{conditional_escape(widget["name"])}"{_render_attributes(widget)}>\n'
         f"{conditional_escape(widget['value'] or '')}</textarea>"
     )
 
 
-def _select(widget: Widget) -> SafeString:
-    parts = [f'<select name="{conditional_escape(widget["name"])}"{_attributes(widget)}>']
+def _render_select(widget: WidgetContext) -> SafeString:
+    parts = [f'<select name="{conditional_escape(widget["name"])}"{_render_attributes(widget)}>']
     for group, options, _ in widget["optgroups"]:
         if group:
             parts.append(f'\n  <optgroup label="{conditional_escape(group)}">')
         parts += [
-            f'\n  <option value="{conditional_escape(option["value"])}"{_attributes(option)}>'
+            f'\n  <option value="{conditional_escape(option["value"])}"{_render_attributes(option)}>'
             f"{conditional_escape(option['label'])}</option>\n"
             for option in options
         ]
@@ -60,7 +60,7 @@ def _select(widget: Widget) -> SafeString:
     return mark_safe("".join((*parts, "\n</select>")))  # noqa: S308 -- as above
 
 
-def _attributes(widget: Widget) -> str:
+def _render_attributes(widget: WidgetContext) -> str:
     return "".join(
         f" {conditional_escape(name)}"
         if value is True
@@ -70,12 +70,12 @@ def _attributes(widget: Widget) -> str:
     )
 
 
-_ERRORS: Final = "django/forms/errors/list/default.html"
-_INPUTS: Final = (
+_ERROR_LIST_TEMPLATE: Final = "django/forms/errors/list/default.html"
+_INPUT_TYPES: Final = (
     "checkbox", "date", "datetime", "email", "hidden", "input", "number", "password", "text", "time", "url",
 )  # fmt: skip
-_DRAWN: Final[Mapping[str, Callable[[Widget], SafeString]]] = {
-    **{f"django/forms/widgets/{name}.html": _input for name in _INPUTS},
-    "django/forms/widgets/select.html": _select,
-    "django/forms/widgets/textarea.html": _textarea,
+_WIDGET_RENDERERS: Final[Mapping[str, Callable[[WidgetContext], SafeString]]] = {
+    **{f"django/forms/widgets/{name}.html": _render_input for name in _INPUT_TYPES},
+    "django/forms/widgets/select.html": _render_select,
+    "django/forms/widgets/textarea.html": _render_textarea,
 }

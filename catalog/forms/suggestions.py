@@ -7,11 +7,11 @@ from django.forms import TextInput
 from django.utils.html import format_html, format_html_join
 from django.utils.safestring import SafeString
 
-MOST = 200
+MAX_SUGGESTIONS = 200
 """Maximum suggestions per input. Other values can still be typed."""
 
 
-class SuggestingInput(TextInput):
+class DatalistInput(TextInput):
     """A text input with a ``<datalist>`` of (value, label) pairs. Works without JavaScript."""
 
     suggestions: Iterable[tuple[str, str]] = ()

@@ -2,9 +2,8 @@
 
 from catalog.models.absence import Absence, Deputy
 from catalog.models.artifact import DIGEST, Artifact, ArtifactKind, ArtifactVersion
-from catalog.models.bar import Bar, BarredKind
+from catalog.models.commit_list import CommitList
 from catalog.models.config_change import ConfigChange, ConfigChangeState
-from catalog.models.history import CommitList
 from catalog.models.membership import Membership, Role, Team
 from catalog.models.project import (
     Environment,
@@ -14,14 +13,9 @@ from catalog.models.project import (
     RiskTier,
     Tier,
 )
+from catalog.models.quarantine import Bar, QuarantineKind
 from catalog.models.service_account import ApiToken, ServiceAccount, TokenScope
-from catalog.models.user import (
-    Identity,
-    IdentityKind,
-    User,
-    UserKind,
-    the_portal,
-)
+from catalog.models.user import Identity, IdentityKind, User, UserKind, get_system_user
 
 __all__ = [
     "DIGEST",
@@ -31,7 +25,6 @@ __all__ = [
     "ArtifactKind",
     "ArtifactVersion",
     "Bar",
-    "BarredKind",
     "CommitList",
     "ConfigChange",
     "ConfigChangeState",
@@ -43,6 +36,7 @@ __all__ = [
     "Membership",
     "Project",
     "ProjectUserObjectPermission",
+    "QuarantineKind",
     "RiskTier",
     "Role",
     "ServiceAccount",
@@ -51,5 +45,5 @@ __all__ = [
     "TokenScope",
     "User",
     "UserKind",
-    "the_portal",
+    "get_system_user",
 ]

@@ -29,7 +29,7 @@ class AbsenceQuerySet(models.QuerySet["Absence"]):
             | models.Q(person__teams__in=memberships.values("team"))
         ).distinct()
 
-    def ahead(self, at: "datetime | None" = None) -> "AbsenceQuerySet":
+    def current_or_upcoming(self, at: "datetime | None" = None) -> "AbsenceQuerySet":
         """Return the absences that are current or upcoming at ``at`` (default: now)."""
         return self.filter(ended_at=None, ends_at__gt=at or timezone.now())
 

@@ -16,10 +16,10 @@ if TYPE_CHECKING:
 DIGEST = RegexValidator(
     r"^sha256:[0-9a-f]{64}\Z", "Enter 'sha256:' followed by 64 lowercase hexadecimal digits."
 )
-FROM_THE_BEGINNING = "0" * 40
+NULL_COMMIT = "0" * 40
 """Git's null commit ID, which stands for the start of the history."""
 
-ARTIFACT_NAME = RegexValidator(
+ARTIFACT_NAME_VALIDATOR = RegexValidator(
     r"^[A-Za-z0-9]([A-Za-z0-9._/-]{0,198}[A-Za-z0-9])?\Z",
     "Use letters, digits, dots, hyphens, underscores and slashes. Start and end with a letter or digit.",
 )
@@ -40,7 +40,7 @@ class Artifact(models.Model):
     """A named build output of a project, such as an image or a model."""
 
     project = models.ForeignKey(Project, models.PROTECT, related_name="artifacts")
-    name = models.CharField(max_length=200, validators=[ARTIFACT_NAME])
+    name = models.CharField(max_length=200, validators=[ARTIFACT_NAME_VALIDATOR])
     kind = models.CharField(max_length=10, choices=ArtifactKind)
 
     class Meta:
@@ -87,7 +87,7 @@ class ArtifactVersion(models.Model):
     ``NULL_COMMIT`` means the whole history; empty means unknown.
     """
     starting_commit = models.CharField(max_length=64, blank=True, default="", db_default="")
-    """The last commit before the repository was governed here; see ``catalog.starting_commit``."""
+    """The last commit before the repository was governed here; see ``catalog.artifacts.starting_commit``."""
     authors_named_by = ArrayField(
         models.BigIntegerField(),
         default=list,

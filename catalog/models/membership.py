@@ -7,7 +7,7 @@ from django.contrib.postgres.fields import ArrayField
 from django.db import models
 from django.utils import timezone
 
-from catalog.models.project import SLUG, Environment, Project
+from catalog.models.project import SLUG_VALIDATOR, Environment, Project
 
 if TYPE_CHECKING:
     from datetime import datetime
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 class Team(models.Model):
     """A group of users who are assigned roles together."""
 
-    slug = models.CharField(max_length=63, unique=True, validators=[SLUG])
+    slug = models.CharField(max_length=63, unique=True, validators=[SLUG_VALIDATOR])
     name = models.CharField(max_length=100)
     members = models.ManyToManyField(settings.AUTH_USER_MODEL, related_name="teams", blank=True)
 
@@ -45,7 +45,7 @@ class Team(models.Model):
 class Role(models.Model):
     """A named set of permissions."""
 
-    slug = models.CharField(max_length=63, unique=True, validators=[SLUG])
+    slug = models.CharField(max_length=63, unique=True, validators=[SLUG_VALIDATOR])
     title = models.CharField(max_length=100)
     description = models.CharField(max_length=300, blank=True)
     permissions = ArrayField(models.CharField(max_length=60), default=list)
@@ -76,7 +76,7 @@ class Role(models.Model):
 class MembershipQuerySet(models.QuerySet["Membership"]):
     """Queries for memberships."""
 
-    def live(self, at: "datetime | None" = None) -> "MembershipQuerySet":
+    def active(self, at: "datetime | None" = None) -> "MembershipQuerySet":
         """Return the memberships that are active at ``at`` (default: now)."""
         timestamp = at or timezone.now()
         return self.filter(ended_at=None).filter(
@@ -125,6 +125,6 @@ class Membership(models.Model):
         return f"{self.user or self.team} as {self.role} in {self.project}"
 
     @property
-    def holder_name(self) -> str:
+    def member_name(self) -> str:
         """The name of the user or team, for use in a message."""
         return self.user.display_name if self.user else f"the team {self.team}"

@@ -12,12 +12,12 @@ from django.utils import timezone
 from guardian.managers import UserObjectPermissionManager
 from guardian.models import UserObjectPermissionBase
 
-from catalog.visibility import sees_all_projects, visible_project_ids_sql
+from catalog.models.visibility import sees_all_projects, visible_project_ids_sql
 
 if TYPE_CHECKING:
     from catalog.models.user import User
 
-SLUG = RegexValidator(
+SLUG_VALIDATOR = RegexValidator(
     r"^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\Z",
     "Use 1 to 63 lowercase letters, digits and hyphens. Start and end with a letter or digit.",
 )
@@ -35,7 +35,7 @@ class RiskTier(models.TextChoices):
 class ProjectQuerySet(models.QuerySet["Project"]):
     """Queries for projects."""
 
-    def of_team(self, team_id: int) -> "ProjectQuerySet":
+    def for_team(self, team_id: int) -> "ProjectQuerySet":
         """Return the projects in which the team has a role."""
         return self.filter(memberships__team=team_id, memberships__ended_at=None).distinct()
 
@@ -43,10 +43,10 @@ class ProjectQuerySet(models.QuerySet["Project"]):
         """Return the projects that the user can see. Start every lookup with this method."""
         if sees_all_projects(user):
             return self
-        return self.filter(pk__in=visible_project_ids(user))
+        return self.filter(pk__in=get_visible_project_ids(user))
 
 
-def visible_project_ids(user: "User") -> RawSQL:
+def get_visible_project_ids(user: "User") -> RawSQL:
     """Return a subquery for the IDs of the projects in which the user has a role.
 
     Ignores superuser status.
@@ -63,7 +63,7 @@ def in_visible_project(user: "User", column: str = "project_id") -> models.Func:
     """
     return models.Func(
         models.F(column),
-        visible_project_ids(user),
+        get_visible_project_ids(user),
         template="%(expressions)s)",
         arg_joiner=" = ANY (ARRAY",
         output_field=models.BooleanField(),
@@ -73,7 +73,7 @@ def in_visible_project(user: "User", column: str = "project_id") -> models.Func:
 class Project(models.Model):
     """A product that a team ships: software, models or both."""
 
-    slug = models.CharField(max_length=63, unique=True, validators=[SLUG])
+    slug = models.CharField(max_length=63, unique=True, validators=[SLUG_VALIDATOR])
     name = models.CharField(max_length=100)
     description = models.TextField(blank=True, max_length=2000)
     risk_tier = models.CharField(max_length=10, choices=RiskTier)
@@ -136,7 +136,7 @@ class Tier(models.TextChoices):
     PRODUCTION = "production", "Production"
 
 
-class NowOrFormerly(models.Lookup):
+class CurrentOrFormerNameLookup(models.Lookup):
     """Lookup that matches an environment's current or former name: ``name__now_or_formerly="staging"``."""
 
     lookup_name = "now_or_formerly"
@@ -144,10 +144,12 @@ class NowOrFormerly(models.Lookup):
     def as_sql(self, compiler: Any, connection: Any) -> tuple[str, Any]:
         """Compare the value with ``name`` and ``former_names``."""
         name, parameters = self.process_rhs(compiler, connection)
-        return is_called(compiler.quote_name_unless_alias(self.lhs.alias), name), parameters
+        return environment_name_matches_sql(
+            compiler.quote_name_unless_alias(self.lhs.alias), name
+        ), parameters
 
 
-def is_called(table: str, name: str) -> str:
+def environment_name_matches_sql(table: str, name: str) -> str:
     """Return the SQL condition that an environment has or had this name."""
     return f"{name} = ANY({table}.former_names || {table}.name)"
 
@@ -159,7 +161,7 @@ class EnvironmentQuerySet(models.QuerySet["Environment"]):
         """Return the environments of the projects that the user can see."""
         return self.filter(project__in=Project.objects.visible_to(user))
 
-    def called(self, names: Sequence[str]) -> "EnvironmentQuerySet":
+    def with_names(self, names: Sequence[str]) -> "EnvironmentQuerySet":
         """Return the environments that have or had one of these names."""
         return self.filter(models.Q(name__in=names) | models.Q(former_names__overlap=list(names)))
 
@@ -180,8 +182,8 @@ class Environment(models.Model):
     """A deployment environment of a project, such as staging or production."""
 
     project = models.ForeignKey(Project, models.PROTECT, related_name="environments")
-    name = models.CharField(max_length=63, validators=[SLUG])
-    name.register_lookup(NowOrFormerly)
+    name = models.CharField(max_length=63, validators=[SLUG_VALIDATOR])
+    name.register_lookup(CurrentOrFormerNameLookup)
     former_names = ArrayField(
         models.CharField(max_length=63), default=list, db_default=[], editable=False
     )
@@ -265,7 +267,7 @@ class GrantQuerySet(models.QuerySet[Any]):
             permission__codename=codename,
         )
 
-    def held_by(self, user: "User", codename: str) -> "GrantQuerySet":
+    def granted_to(self, user: "User", codename: str) -> "GrantQuerySet":
         """Return the user's unexpired grants of one permission."""
         return self.with_permission(codename).filter(user=user)
 

@@ -7,8 +7,8 @@ from django.contrib.auth.models import AbstractUser
 from django.db import models
 from django.db.models.functions import Lower
 
-from audit.the_log import PORTAL_USERNAME
-from catalog.zones import LONGEST_NAME, check_zone
+from audit.recording.log_subject import SYSTEM_USERNAME
+from catalog.zones import MAX_ZONE_NAME_LENGTH, check_zone
 
 
 def new_pseudonym() -> str:
@@ -32,7 +32,11 @@ class User(AbstractUser):
     full_name = models.CharField(max_length=150, blank=True)
     job_title = models.CharField(max_length=100, blank=True)
     time_zone = models.CharField(
-        max_length=LONGEST_NAME, blank=True, db_default="", default="", validators=[check_zone]
+        max_length=MAX_ZONE_NAME_LENGTH,
+        blank=True,
+        db_default="",
+        default="",
+        validators=[check_zone],
     )
     """The time zone for displaying and entering times, such as ``Europe/Berlin``.
 
@@ -90,9 +94,9 @@ class User(AbstractUser):
         return
 
 
-def the_portal() -> User:
+def get_system_user() -> User:
     """Return the account that Gatehouse itself acts as in periodic tasks, deployments and commands."""
-    return User.objects.get(username=PORTAL_USERNAME)
+    return User.objects.get(username=SYSTEM_USERNAME)
 
 
 class IdentityKind(models.TextChoices):

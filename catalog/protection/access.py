@@ -5,31 +5,35 @@ from typing import Any, Final
 
 from django.db.models import Q
 
-from audit.times import in_utc
-from catalog.locking import locked_projects
+from audit.entries.timestamps import format_utc
+from catalog.db.locking import lock_projects
 from catalog.models import Deputy, Environment, Membership, Project, Role, Team, User
 from catalog.permissions import (
     ENVIRONMENT_PERMISSIONS,
     PROJECT_PERMISSIONS,
+    GlobalPermission,
     Permission,
-    PortalPermission,
-    environment_ids_with,
+    get_permitted_environment_ids,
 )
-from catalog.protection.review import require_second_person
-from catalog.protection.rules import rule_source
+from catalog.protection.review import require_second_approver
+from catalog.protection.rules import load_rule_source
 
 # A new permission is sensitive until it is listed here.
-_ROUTINE: Final = {
+_ROUTINE_PERMISSIONS: Final = {
     Permission.VIEW_PROJECT,
     Permission.VIEW_AUDIT,
     Permission.REGISTER_ARTIFACT,
     Permission.ADD_EVIDENCE,
     Permission.EDIT_MODEL_CARD,
-    Permission.SEAL_RELEASE,
+    Permission.CREATE_RELEASE,
     Permission.SUBMIT_CHANGE,
 }
-_PROJECT_WIDE: Final = {permission.codename for permission in PROJECT_PERMISSIONS - _ROUTINE}
-_PER_ENVIRONMENT: Final = {permission.codename for permission in ENVIRONMENT_PERMISSIONS - _ROUTINE}
+_SENSITIVE_PROJECT_PERMISSIONS: Final = {
+    permission.codename for permission in PROJECT_PERMISSIONS - _ROUTINE_PERMISSIONS
+}
+_SENSITIVE_ENVIRONMENT_PERMISSIONS: Final = {
+    permission.codename for permission in ENVIRONMENT_PERMISSIONS - _ROUTINE_PERMISSIONS
+}
 
 
 def _affected_by_role(
@@ -37,20 +41,20 @@ def _affected_by_role(
 ) -> list[Environment]:
     """Return the protected environments over which the role gives control."""
     protected = list(project.environments.protected())
-    if _PROJECT_WIDE.intersection(role.permissions):
+    if _SENSITIVE_PROJECT_PERMISSIONS.intersection(role.permissions):
         return protected
     in_scope = [
         environment for environment in protected if not limited_to or environment in limited_to
     ]
-    if not in_scope or _PER_ENVIRONMENT.intersection(role.permissions):
+    if not in_scope or _SENSITIVE_ENVIRONMENT_PERMISSIONS.intersection(role.permissions):
         return in_scope
-    return rule_source().filter_by_approver_group(in_scope, role=role.slug)
+    return load_rule_source().filter_by_approver_group(in_scope, role=role.slug)
 
 
-def _live_memberships(condition: Q) -> list[Membership]:
+def _lock_active_memberships(condition: Q) -> list[Membership]:
     """Return the memberships, with their projects locked so that protection cannot start meanwhile."""
     memberships = Membership.objects.live().filter(condition)
-    locked_projects(memberships.values_list("project_id", flat=True))
+    lock_projects(memberships.values_list("project_id", flat=True))
     relevant = memberships.filter(project__environments__protected=True).distinct()
     return list(relevant.select_related("project", "role").prefetch_related("environments"))
 
@@ -81,7 +85,7 @@ def review_role_grant(
     """Require a second person if the saved membership gives control over a protected environment."""
     role, limited_to = membership.role, list(membership.environments.all())
     if affected := [*_affected_by_role(membership.project, role, limited_to), *also_affects]:
-        require_second_person(
+        require_second_approver(
             summary=summary,
             before={},
             after={
@@ -103,15 +107,15 @@ def review_delegate(delegation: Deputy) -> None:
     Whichever role is delegated, a delegate can act for an approver whom a rule names in person or by team.
     """
     absence, membership = delegation.absence, delegation.stands_for
-    approves_in = environment_ids_with(absence.person, Permission.APPROVE_CHANGE)
+    approves_in = get_permitted_environment_ids(absence.person, Permission.APPROVE_CHANGE)
     review_role_grant(
         membership,
         summary=f"Name a delegate for the role {membership.role.slug} in {membership.project.slug}",
         details={
             "delegate": delegation.person.username,
             "acts for": absence.person.username,
-            "from": in_utc(absence.starts_at),
-            "until": in_utc(absence.ends_at),
+            "from": format_utc(absence.starts_at),
+            "until": format_utc(absence.ends_at),
         },
         grantees=[delegation.person, absence.person],
         also_affects=membership.project.environments.protected().filter(pk__in=approves_in),
@@ -120,11 +124,11 @@ def review_delegate(delegation: Deputy) -> None:
 
 def review_team_member(team: Team, person: User) -> None:
     """Require a second person if the team has a sensitive role, or an approval rule names it."""
-    memberships = _live_memberships(Q(team=team))
+    memberships = _lock_active_memberships(Q(team=team))
     protected = list(Environment.objects.protected().select_related("project"))
-    naming_team = rule_source().filter_by_approver_group(protected, team=team.slug)
+    naming_team = load_rule_source().filter_by_approver_group(protected, team=team.slug)
     if affected := [*_affected_by_memberships(memberships), *naming_team]:
-        require_second_person(
+        require_second_approver(
             summary=f"Add a member to the team {team.slug}",
             before={},
             after={
@@ -132,7 +136,7 @@ def review_team_member(team: Team, person: User) -> None:
                 "user": person.username,
                 "roles": _describe_roles(memberships),
             },
-            permission=PortalPermission.MANAGE_PEOPLE,
+            permission=GlobalPermission.MANAGE_USERS,
             environments=affected,
             subjects=[person],
         )
@@ -140,18 +144,20 @@ def review_team_member(team: Team, person: User) -> None:
 
 def review_role_permissions(role: Role, before: list[str], holders: Iterable[User]) -> None:
     """Require a second person if the role gains a sensitive permission in a protected environment."""
-    added = set(role.permissions).difference(before) & (_PROJECT_WIDE | _PER_ENVIRONMENT)
+    added = set(role.permissions).difference(before) & (
+        _SENSITIVE_PROJECT_PERMISSIONS | _SENSITIVE_ENVIRONMENT_PERMISSIONS
+    )
     if not added:
         return
-    memberships = _live_memberships(Q(role=role))
+    memberships = _lock_active_memberships(Q(role=role))
     for membership in memberships:
         membership.role = role
     if affected := _affected_by_memberships(memberships):
-        require_second_person(
+        require_second_approver(
             summary=f"Add permissions to the role {role.slug}",
             before={"permissions": dict.fromkeys(before, "granted")},
             after={"permissions": dict.fromkeys(role.permissions, "granted")},
-            permission=PortalPermission.MANAGE_PEOPLE,
+            permission=GlobalPermission.MANAGE_USERS,
             environments=affected,
             subjects=holders,
         )
@@ -159,13 +165,13 @@ def review_role_permissions(role: Role, before: list[str], holders: Iterable[Use
 
 def review_reactivation(person: User) -> None:
     """Require a second person if the account would regain control over a protected environment."""
-    memberships = _live_memberships(Q(user=person) | Q(team__members=person))
+    memberships = _lock_active_memberships(Q(user=person) | Q(team__members=person))
     if affected := _affected_by_memberships(memberships):
-        require_second_person(
+        require_second_approver(
             summary="Reactivate an account",
             before={},
             after={"user": person.username, "roles": _describe_roles(memberships)},
-            permission=PortalPermission.MANAGE_PEOPLE,
+            permission=GlobalPermission.MANAGE_USERS,
             environments=affected,
             subjects=[person],
         )
@@ -192,13 +198,13 @@ def review_identity_removal(person: User, value: str) -> None:
 def _review_identity(
     approver: User, person: User, summary: str, *, before: dict[str, str], after: dict[str, str]
 ) -> None:
-    approves_in = environment_ids_with(approver, Permission.APPROVE_CHANGE)
+    approves_in = get_permitted_environment_ids(approver, Permission.APPROVE_CHANGE)
     if affected := list(Environment.objects.protected().filter(pk__in=approves_in)):
-        require_second_person(
+        require_second_approver(
             summary=summary,
             before={person.username: before} if before else {},
             after={person.username: after} if after else {},
-            permission=PortalPermission.MANAGE_PEOPLE,
+            permission=GlobalPermission.MANAGE_USERS,
             environments=affected,
             subjects=[person],
         )

@@ -3,10 +3,10 @@
 from django.db.models import Q
 from django.utils import timezone
 
-from audit.record import record
-from audit.sentences import ERASED
+from audit.reading.descriptions import ERASED
+from audit.recording.record import record
 from catalog.audit_events import CatalogEvent
-from catalog.models import ConfigChange, ConfigChangeState, User, the_portal
+from catalog.models import ConfigChange, ConfigChangeState, User, get_system_user
 
 
 def erase_from_config_changes(person: User) -> int:
@@ -14,7 +14,7 @@ def erase_from_config_changes(person: User) -> int:
     changes = ConfigChange.objects.filter(
         Q(proposed_by=person) | Q(subject_ids__contains=[person.pk])
     )
-    portal = the_portal()
+    portal = get_system_user()
     for change in changes.pending().select_for_update(no_key=True):
         change.state = ConfigChangeState.OUTDATED
         change.decided_by, change.decided_at = portal, timezone.now()

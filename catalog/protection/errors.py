@@ -1,6 +1,6 @@
 """Errors raised by actions that need a second person."""
 
-from catalog.errors import DomainError, WrongMoment
+from catalog.errors import DomainError, InvalidState
 from catalog.models import ConfigChange
 
 
@@ -18,7 +18,7 @@ class ApprovalRequired(DomainError):
         self.config_change = config_change
 
 
-class ConfigChangeOutdated(WrongMoment):
+class ConfigChangeOutdated(InvalidState):
     """The proposal no longer describes what applying it would do."""
 
     code = "config_change_outdated"

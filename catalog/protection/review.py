@@ -1,7 +1,7 @@
 """Turn a call to an action into a proposal, and replay it once it is approved (docs/adr/0037).
 
 An action is decorated with ``reviewed_action``. After it has authorized and validated its input, it calls
-``require_second_person`` if the change could weaken a control.
+``require_second_approver`` if the change could weaken a control.
 """
 
 import hashlib
@@ -15,11 +15,11 @@ from typing import Any, ParamSpec, TypeVar, cast
 from django.core.exceptions import ImproperlyConfigured, ObjectDoesNotExist
 from django.db import transaction
 
-from audit.origin import Origin, coming_from, current_origin
-from audit.record import record
+from audit.recording.origin import Origin, current_origin, use_origin
+from audit.recording.record import record
 from catalog.audit_events import CatalogEvent
 from catalog.models import ConfigChange, Environment, Project, User
-from catalog.permissions import Permission, PortalPermission
+from catalog.permissions import GlobalPermission, Permission
 from catalog.protection.arguments import decode, encode
 from catalog.protection.diff import build_diff
 from catalog.protection.errors import ApprovalRequired, ConfigChangeOutdated
@@ -87,12 +87,12 @@ def reviewed_actions() -> Mapping[str, Callable[..., Any]]:
     return _actions
 
 
-def require_second_person(
+def require_second_approver(
     *,
     summary: str,
     before: Mapping[str, Any],
     after: Mapping[str, Any],
-    permission: Permission | PortalPermission,
+    permission: Permission | GlobalPermission,
     project: Project | None = None,
     environments: Iterable[Environment] = (),
     subjects: Iterable[User] = (),
@@ -174,7 +174,7 @@ def replay_action(change: ConfigChange) -> None:
     origin = current_origin()
     try:
         # The reviewer's IP address and token must not be attributed to the proposer.
-        with coming_from(Origin(origin.channel, origin.request_id)):
+        with use_origin(Origin(origin.channel, origin.request_id)):
             action(*args, **kwargs, by=change.proposed_by)
     finally:
         _replay.reset(token)

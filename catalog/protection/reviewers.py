@@ -3,7 +3,7 @@
 from django.contrib.auth.backends import ModelBackend
 from django.db.models import Count, Q, QuerySet
 
-from audit.origin import current_origin
+from audit.recording.origin import current_origin
 from catalog.models import (
     Absence,
     ApiToken,
@@ -16,7 +16,7 @@ from catalog.models import (
     User,
     UserKind,
 )
-from catalog.permissions import PROJECT_PERMISSIONS, Permission, PortalPermission
+from catalog.permissions import PROJECT_PERMISSIONS, GlobalPermission, Permission
 
 
 def find_authors(proposer: User) -> set[int]:
@@ -43,7 +43,7 @@ def _current_authors(change: ConfigChange) -> set[int]:
     return {*change.author_ids, *_with_delegations({change.proposed_by_id})}
 
 
-def qualified_users(change: ConfigChange) -> QuerySet[User]:
+def find_qualified_users(change: ConfigChange) -> QuerySet[User]:
     """Return the people who have the permission to review the change, including its proposer.
 
     Besides holders of the change's own permission, anyone who can choose the policy of every affected
@@ -55,13 +55,13 @@ def qualified_users(change: ConfigChange) -> QuerySet[User]:
     qualified = Q(is_superuser=True)
     if change.permission in PROJECT_PERMISSIONS:
         qualified |= Q(pk__in=project_grants.with_permission(codename).values("user"))
-    elif change.permission in set(PortalPermission):
+    elif change.permission in set(GlobalPermission):
         holders = Q(pk__in=ModelBackend().with_perm(change.permission).values("pk"))
         if change.project_id:
             holders &= Q(pk__in=project_grants.with_permission("view_project").values("user"))
         qualified |= holders
     environment_ids = list(change.environments.values_list("pk", flat=True))
-    if environment_ids and change.permission != PortalPermission.EDIT_POLICIES:
+    if environment_ids and change.permission != GlobalPermission.EDIT_POLICIES:
         governors = (
             EnvironmentUserObjectPermission.objects.with_permission(
                 Permission.ACTIVATE_POLICY.codename
@@ -78,10 +78,10 @@ def qualified_users(change: ConfigChange) -> QuerySet[User]:
 def find_reviewers(change: ConfigChange) -> QuerySet[User]:
     """Return the people who can approve the change now."""
     excluded = [*_current_authors(change), *change.subject_ids]
-    return qualified_users(change).exclude(pk__in=excluded).order_by("username")
+    return find_qualified_users(change).exclude(pk__in=excluded).order_by("username")
 
 
-def approval_denial(change: ConfigChange, user: User) -> str:
+def get_approval_denial(change: ConfigChange, user: User) -> str:
     """Return why the user cannot approve the change, or an empty string if they can."""
     if user.pk == change.proposed_by_id:
         return "You proposed this change, so a second person must approve it."
@@ -97,7 +97,7 @@ def approval_denial(change: ConfigChange, user: User) -> str:
             "The proposer has issued an API token for your account. Approve this change in the "
             "browser, or with a token that has the approve scope."
         )
-    if not qualified_users(change).filter(pk=user.pk).exists():
+    if not find_qualified_users(change).filter(pk=user.pk).exists():
         return (
             f"Approving this change requires a person with the "
             f"{change.permission.partition('.')[2]} permission."
@@ -107,7 +107,9 @@ def approval_denial(change: ConfigChange, user: User) -> str:
 
 def can_reject(change: ConfigChange, user: User) -> bool:
     """Return whether the user can reject the change. Proposers withdraw a change by rejecting it."""
-    return user.pk == change.proposed_by_id or qualified_users(change).filter(pk=user.pk).exists()
+    return (
+        user.pk == change.proposed_by_id or find_qualified_users(change).filter(pk=user.pk).exists()
+    )
 
 
 def _may_be_impersonated(change: ConfigChange, user: User) -> bool:

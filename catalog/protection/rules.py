@@ -13,11 +13,11 @@ from django.conf import settings
 
 from catalog.errors import NotPermitted
 from catalog.models import Environment, Project, User
-from catalog.permissions import Permission, PortalPermission, allowed, allowed_portal
+from catalog.permissions import GlobalPermission, Permission, has_global_permission, has_permission
 
 
 @dataclass(frozen=True, kw_only=True)
-class Rule:
+class ScopedRule:
     """A freeze, change window, baseline or policy condition, as it applies to one environment.
 
     Attributes:
@@ -28,22 +28,22 @@ class Rule:
 
     key: Hashable
     title: str = field(compare=False)
-    permission: Permission | PortalPermission = field(compare=False)
+    permission: Permission | GlobalPermission = field(compare=False)
     held_on: Sequence[Project | Environment] = field(default=(), compare=False)
     is_baseline: bool = field(default=False, compare=False)
     requires_protection: bool = field(default=False, compare=False)
 
     def can_be_changed_by(self, user: User) -> bool:
         """Return whether the user has permission over this rule."""
-        if isinstance(self.permission, PortalPermission):
-            return allowed_portal(user, self.permission)
-        return all(allowed(user, self.permission, target) for target in self.held_on)
+        if isinstance(self.permission, GlobalPermission):
+            return has_global_permission(user, self.permission)
+        return all(has_permission(user, self.permission, target) for target in self.held_on)
 
 
 class RuleSource(Protocol):
     """The module that knows the calendar and the policies."""
 
-    def find_rules(self, environment: Environment) -> list[Rule]:
+    def find_rules(self, environment: Environment) -> list[ScopedRule]:
         """Return the rules that apply to the saved environment."""
 
     def filter_by_approver_group(
@@ -52,12 +52,14 @@ class RuleSource(Protocol):
         """Return the environments with an approval rule that names the role or the team."""
 
 
-def rule_source() -> RuleSource:
+def load_rule_source() -> RuleSource:
     """Load the module."""
     return cast("RuleSource", import_module(settings.ENVIRONMENT_RULES))
 
 
-def authorize_escape(before: Iterable[Rule], after: Iterable[Rule], *, by: User) -> list[Rule]:
+def authorize_leaving_rule_scope(
+    before: Iterable[ScopedRule], after: Iterable[ScopedRule], *, by: User
+) -> list[ScopedRule]:
     """Return the rules that an edit escapes.
 
     Raises:
@@ -76,14 +78,14 @@ def authorize_escape(before: Iterable[Rule], after: Iterable[Rule], *, by: User)
     return escaped
 
 
-def describe_escape(escaped: Iterable[Rule]) -> dict[str, list[str]]:
+def describe_rules_no_longer_applied(escaped: Iterable[ScopedRule]) -> dict[str, list[str]]:
     """Return the diff field that warns the reviewer about escaped rules."""
     titles = sorted({rule.title for rule in escaped})
     return {"bypasses": titles} if titles else {}
 
 
-def review_permission(escaped: Iterable[Rule]) -> Permission | PortalPermission:
+def get_review_permission(escaped: Iterable[ScopedRule]) -> Permission | GlobalPermission:
     """Return what qualifies a reviewer: leaving the scope of a baseline needs a second policy author."""
     if any(rule.is_baseline for rule in escaped):
-        return PortalPermission.EDIT_POLICIES
+        return GlobalPermission.EDIT_POLICIES
     return Permission.MANAGE_PROJECT

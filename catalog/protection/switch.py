@@ -2,9 +2,9 @@
 
 from collections.abc import Iterable
 
-from audit.record import record
+from audit.recording.record import record
 from catalog.audit_events import CatalogEvent
-from catalog.locking import locked
+from catalog.db.locking import lock_row
 from catalog.models import Environment, User
 
 
@@ -14,7 +14,7 @@ def apply_required_protection(
     """Protect the environments inside the caller's transaction; return those that were unprotected."""
     changed = []
     for environment in sorted(environments, key=lambda environment: environment.pk):
-        current = locked(environment)
+        current = lock_row(environment)
         if not current.protected:
             current.protected = True
             current.save(update_fields=["protected"])

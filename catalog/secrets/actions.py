@@ -6,17 +6,17 @@ from typing import Final
 from django.db import transaction
 from django.utils import timezone
 
-from audit.record import record
-from audit.webhooks import SECRET_NAME
-from catalog.authority import require_superuser
-from catalog.errors import AlreadyExists, InvalidInput, NotFound, WrongMoment
+from audit.recording.record import record
+from catalog.access.account_authority import require_superuser
+from catalog.errors import AlreadyExists, InvalidInput, InvalidState, NotFound
 from catalog.models import Project, User
 from catalog.secrets.audit_events import SecretEvent
 from catalog.secrets.binding import check_owner, lock_secret, save_binding
 from catalog.secrets.models import SecretBinding, SecretSource
+from common.http.webhook_signing import SECRET_NAME_PATTERN
 
-MANAGE: Final = "manage secret bindings"
-_HOST: Final = re.compile(r"[\w.-]{1,253}|[0-9a-f]*:[0-9a-f]*:[0-9a-f:.]{0,40}")
+MANAGE_BINDINGS_ACTION: Final = "manage secret bindings"
+_HOST_PATTERN: Final = re.compile(r"[\w.-]{1,253}|[0-9a-f]*:[0-9a-f]*:[0-9a-f:.]{0,40}")
 
 
 @transaction.atomic(durable=True)
@@ -36,7 +36,7 @@ def create_binding(
         InvalidInput: a field is invalid, or the file is named after another project.
         AlreadyExists: the same binding is active.
     """
-    require_superuser(by, MANAGE)
+    require_superuser(by, MANAGE_BINDINGS_ACTION)
     binding = SecretBinding(
         name=name,
         source=source,
@@ -64,12 +64,12 @@ def revoke_binding(pk: int, *, by: User) -> SecretBinding:
         NotFound: there is no such binding.
         WrongMoment: it is already revoked.
     """
-    require_superuser(by, MANAGE)
+    require_superuser(by, MANAGE_BINDINGS_ACTION)
     binding = SecretBinding.objects.select_for_update().filter(pk=pk).first()
     if binding is None:
         raise NotFound(f"There is no secret binding {pk}.")
     if binding.revoked_at:
-        raise WrongMoment(f"The binding of {binding} is already revoked.")
+        raise InvalidState(f"The binding of {binding} is already revoked.")
     binding.revoked_at = timezone.now()
     binding.save(update_fields=["revoked_at"])
     record(
@@ -84,13 +84,13 @@ def revoke_binding(pk: int, *, by: User) -> SecretBinding:
 
 
 def _validate(binding: SecretBinding) -> None:
-    if not SECRET_NAME.fullmatch(binding.name):
-        raise InvalidInput.of("name", "Enter the secret's file name, not its value or path.")
+    if not SECRET_NAME_PATTERN.fullmatch(binding.name):
+        raise InvalidInput.for_field("name", "Enter the secret's file name, not its value or path.")
     if binding.source not in SecretSource.values:
-        raise InvalidInput.of("source", f"Use one of {', '.join(SecretSource.values)}.")
+        raise InvalidInput.for_field("source", f"Use one of {', '.join(SecretSource.values)}.")
     if binding.project and binding.all_projects:
-        raise InvalidInput.of("project", "Choose either one project or all projects.")
-    if binding.host and not _HOST.fullmatch(binding.host):
-        raise InvalidInput.of(
+        raise InvalidInput.for_field("project", "Choose either one project or all projects.")
+    if binding.host and not _HOST_PATTERN.fullmatch(binding.host):
+        raise InvalidInput.for_field(
             "host", "Enter a host name without scheme, port or path, such as api.github.com."
         )

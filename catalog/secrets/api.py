@@ -8,12 +8,12 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.describe import call
+from catalog.access.account_authority import require_superuser
 from catalog.api.endpoint import Endpoint
-from catalog.api.strict import Choice, StrictSerializer, Text
-from catalog.authority import require_superuser
+from catalog.api.openapi import api_operation
+from catalog.api.strict import StrictCharField, StrictChoiceField, StrictSerializer
 from catalog.models import TokenScope as Scope
-from catalog.secrets.actions import MANAGE, create_binding, revoke_binding
+from catalog.secrets.actions import MANAGE_BINDINGS_ACTION, create_binding, revoke_binding
 from catalog.secrets.models import SecretBinding, SecretSource
 
 
@@ -39,11 +39,11 @@ class SecretBindingSerializer(serializers.Serializer[Any]):
 class NewSecretBindingSerializer(StrictSerializer):
     """Without ``project`` and ``all_projects``, the binding is for organization-wide subscriptions."""
 
-    name = Text(max_length=100, help_text="The secret's file name.")
-    directory = Choice(SecretSource.choices)
-    project = Text(max_length=63, required=False)
+    name = StrictCharField(max_length=100, help_text="The secret's file name.")
+    directory = StrictChoiceField(SecretSource.choices)
+    project = StrictCharField(max_length=63, required=False)
     all_projects = serializers.BooleanField(required=False)
-    host = Text(
+    host = StrictCharField(
         max_length=253,
         required=False,
         allow_blank=True,
@@ -65,32 +65,32 @@ class SecretBindingsView(Endpoint):
     queryset = SecretBinding.objects.none()
     filterset_class = SecretBindingFilter
 
-    @call(
+    @api_operation(
         "secrets",
         "List secret bindings",
         name="secret_bindings_list",
-        answer=SecretBindingSerializer(many=True),
+        response=SecretBindingSerializer(many=True),
     )
     def get(self, request: Request) -> Response:
         """Administrators only. Includes revoked bindings unless ``active=true``."""
-        require_superuser(self.caller, MANAGE)
+        require_superuser(self.caller, MANAGE_BINDINGS_ACTION)
         bindings = SecretBinding.objects.select_related("project", "created_by")
-        return self.listed(bindings, SecretBindingSerializer)
+        return self.list_response(bindings, SecretBindingSerializer)
 
-    @call(
+    @api_operation(
         "secrets",
         "Bind a secret",
         name="secret_bindings_create",
         body=NewSecretBindingSerializer,
-        answer=SecretBindingSerializer,
+        response=SecretBindingSerializer,
         status=201,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request) -> Response:
         """Administrators only."""
-        fields = self.body(NewSecretBindingSerializer)
+        fields = self.validate_body(NewSecretBindingSerializer)
         slug, source = fields.pop("project", None), fields.pop("directory")
-        project = self.project(slug) if slug else None
+        project = self.get_project(slug) if slug else None
         binding = create_binding(**fields, source=source, project=project, by=self.caller)
         return Response(SecretBindingSerializer(binding).data, status=201)
 
@@ -98,11 +98,11 @@ class SecretBindingsView(Endpoint):
 class RevokeSecretBindingView(Endpoint):
     """``secret-bindings/{id}/revoke/``."""
 
-    @call(
+    @api_operation(
         "secrets",
         "Revoke a secret binding",
         name="secret_bindings_revoke",
-        answer=SecretBindingSerializer,
+        response=SecretBindingSerializer,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, pk: int) -> Response:

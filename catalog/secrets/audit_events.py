@@ -1,6 +1,6 @@
 """Audit events of the secret store. They name a secret and never contain its value."""
 
-from audit.names import EventName
+from audit.recording.event_types import EventName
 
 
 class SecretEvent(EventName):

@@ -7,11 +7,11 @@ from django.conf import settings
 from django.db import connection
 from django.db.models import Q
 
-from audit.record import record
+from audit.recording.record import record
 from audit.streaming.models import Destination
 from catalog.errors import InvalidInput
-from catalog.models import Project, User, the_portal
-from catalog.permissions import administers
+from catalog.models import Project, User, get_system_user
+from catalog.permissions import is_administrator
 from catalog.secrets.audit_events import SecretEvent
 from catalog.secrets.models import SecretBinding, SecretSource
 from catalog.secrets.reference import SecretRef, find_owner
@@ -57,11 +57,11 @@ def bind_secret(ref: SecretRef, *, field: str, by: User | None) -> None:
         return
     history = list(SecretBinding.objects.filter(name=ref.name))
     owner = check_owner(ref.name, ref.project_id, history, field=field)
-    is_admin = by is not None and administers(by)
+    is_admin = by is not None and is_administrator(by)
     # Clusters are shared, so an administrator has to narrow their credentials explicitly.
     is_shared_cluster = ref.source == SecretSource.KUBERNETES and not history and owner is None
     if not is_admin and (problem := _find_problem(ref, history, owner)):
-        raise InvalidInput.of(field, f"{problem} {_HOW_TO_BIND}")
+        raise InvalidInput.for_field(field, f"{problem} {_HOW_TO_BIND}")
     binding = SecretBinding(
         name=ref.name,
         source=ref.source,
@@ -69,7 +69,7 @@ def bind_secret(ref: SecretRef, *, field: str, by: User | None) -> None:
         project_id=None if is_shared_cluster else ref.project_id,
         all_projects=is_shared_cluster,
     )
-    save_binding(binding, first_use=not history, by=by or the_portal())
+    save_binding(binding, first_use=not history, by=by or get_system_user())
 
 
 def lock_secret(name: str) -> None:
@@ -90,7 +90,7 @@ def check_owner(
     if owner is None or owner.pk == project_id:
         return owner
     if not any(row.all_projects or row.project_id == project_id for row in history):
-        raise InvalidInput.of(
+        raise InvalidInput.for_field(
             field,
             f"The secret {name} is reserved for the project it is named after. Use a secret of your "
             "own project, or ask the operator to mount it under a different name.",

@@ -3,11 +3,11 @@
 from django.conf import settings
 from django.db import transaction
 
-from audit import webhooks
-from audit.webhooks import SecretUnreadable
 from catalog.errors import InvalidInput
 from catalog.secrets.binding import bind_secret, is_bound
 from catalog.secrets.reference import SecretRef
+from common.http import webhook_signing
+from common.http.webhook_signing import SecretUnreadable
 
 
 def authorize_secret(ref: SecretRef) -> None:
@@ -25,7 +25,7 @@ def authorize_secret(ref: SecretRef) -> None:
         with transaction.atomic():
             bind_secret(ref, field="secret", by=None)
     except InvalidInput as error:
-        raise SecretUnreadable(error.sentence) from error
+        raise SecretUnreadable(error.message) from error
 
 
 def read_secret(ref: SecretRef) -> str:
@@ -37,6 +37,6 @@ def read_secret(ref: SecretRef) -> str:
     authorize_secret(ref)
     setting = ref.source.label
     try:
-        return webhooks.read_secret(getattr(settings, setting), ref.name)
+        return webhook_signing.read_secret(getattr(settings, setting), ref.name)
     except SecretUnreadable as error:
         raise SecretUnreadable(f"{error} The operator mounts it as a file in {setting}.") from error

@@ -5,12 +5,12 @@ from typing import Any
 from django import forms
 from django.urls import reverse
 
-from catalog.authority import require_superuser
+from catalog.access.account_authority import require_superuser
 from catalog.models import Project
-from catalog.secrets.actions import MANAGE, create_binding, revoke_binding
+from catalog.secrets.actions import MANAGE_BINDINGS_ACTION, create_binding, revoke_binding
 from catalog.secrets.models import SecretBinding, SecretSource
 from catalog.views.page import Page, PageAction
-from catalog.views.paging import slice_of
+from catalog.views.pagination import paginate
 
 
 class BindingForm(forms.Form):
@@ -36,21 +36,21 @@ class BindingForm(forms.Form):
 class BindingsPage(Page):
     """``/secrets/``."""
 
-    template_name = "secrets/bindings.html"
+    template_name = "catalog/secrets/bindings.html"
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """List the active bindings, newest first."""
-        require_superuser(self.caller, MANAGE)
+        require_superuser(self.caller, MANAGE_BINDINGS_ACTION)
         bindings = SecretBinding.objects.active().select_related("project", "created_by")
         if name := self.request.GET.get("name", "").replace("\0", ""):
             bindings = bindings.filter(name=name)
         return {
-            "bindings": slice_of(bindings, self.request, descending=True),
+            "bindings": paginate(bindings, self.request, descending=True),
             "name": name,
             "form": BindingForm(initial={"name": name}),
         }
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         """Return this page's URL."""
         return reverse("secrets:bindings")
 
@@ -60,7 +60,7 @@ class CreateBinding(PageAction, BindingsPage):
 
     form_class = BindingForm
 
-    def act(self, fields: dict[str, Any]) -> str:
+    def perform_action(self, fields: dict[str, Any]) -> str:
         """Create the binding."""
         return f"Bound {create_binding(**fields, by=self.caller)}."
 
@@ -68,6 +68,6 @@ class CreateBinding(PageAction, BindingsPage):
 class RevokeBinding(PageAction, BindingsPage):
     """``/secrets/<pk>/revoke/``."""
 
-    def act(self, fields: dict[str, Any]) -> str:
+    def perform_action(self, fields: dict[str, Any]) -> str:
         """Revoke the binding."""
         return f"Revoked {revoke_binding(self.kwargs['pk'], by=self.caller)}."

@@ -14,14 +14,14 @@ from django.utils.html import conditional_escape, format_html
 from django.utils.safestring import SafeString, mark_safe
 
 from catalog import zones
-from catalog.templatetags.looks import Look, look_of
+from catalog.templatetags.status_styles import StatusStyle, get_status_style
 
 register = template.Library()
 
 SPRITE: Final = "vendor/tabler-icons/sprite.svg"
-SHORT_DIGEST: Final = 12
+SHORT_DIGEST_LENGTH: Final = 12
 AVATAR_HUES: Final = 6
-_REQUEST: Final = re.compile(r"\bCR-([0-9]{1,9})\b")
+_CHANGE_REQUEST_NUMBER: Final = re.compile(r"\bCR-([0-9]{1,9})\b")
 CHOICE_GROUPS: Final = (forms.RadioSelect, forms.CheckboxSelectMultiple)
 
 
@@ -41,15 +41,15 @@ def icon(name: str, css_class: str = "") -> SafeString:
 
 
 @register.filter
-def look(state: object) -> Look:
+def look(state: object) -> StatusStyle:
     """Return the tone, icon and label of a status."""
-    return look_of(str(state or ""))
+    return get_status_style(str(state or ""))
 
 
 @register.filter
 def short_digest(digest: object) -> str:
     """Return the first twelve hexadecimal digits: `sha256:9f86d0…` becomes `9f86d081884c`."""
-    return str(digest or "").rpartition(":")[2][:SHORT_DIGEST]
+    return str(digest or "").rpartition(":")[2][:SHORT_DIGEST_LENGTH]
 
 
 @register.filter
@@ -61,7 +61,7 @@ def digest_algorithm(digest: object) -> str:
 @register.filter
 def initials(name: object) -> str:
     """Return the initials of the first and last word, for an avatar."""
-    words = _called(name).replace("-", " ").replace("_", " ").split()
+    words = _strip_suffix(name).replace("-", " ").replace("_", " ").split()
     letters = [word[0] for word in (words[:1] + words[1:][-1:])]
     return "".join(letters).upper()
 
@@ -69,10 +69,10 @@ def initials(name: object) -> str:
 @register.filter
 def hue(name: object) -> int:
     """Return a stable avatar color index from 0 to 5 for a name."""
-    return hashlib.sha256(_called(name).encode()).digest()[0] % AVATAR_HUES
+    return hashlib.sha256(_strip_suffix(name).encode()).digest()[0] % AVATAR_HUES
 
 
-def _called(name: object) -> str:
+def _strip_suffix(name: object) -> str:
     """Remove a parenthesized suffix such as ``(away until Monday)``."""
     return str(name or "").partition(" (")[0]
 
@@ -81,7 +81,7 @@ def _called(name: object) -> str:
 def utc_iso(moment: object) -> str:
     """Format a timestamp in UTC for a `datetime` attribute. Naive values are treated as UTC."""
     if isinstance(moment, datetime):
-        return _in_utc(moment).strftime("%Y-%m-%dT%H:%M:%SZ")
+        return _to_utc(moment).strftime("%Y-%m-%dT%H:%M:%SZ")
     return moment.isoformat() if isinstance(moment, date) else ""
 
 
@@ -89,7 +89,7 @@ def utc_iso(moment: object) -> str:
 def moment(value: object) -> str:
     """Format a timestamp in the user's time zone, such as `23 Nov 2026, 15:05 CET`, or a plain date."""
     if isinstance(value, datetime):
-        return zones.in_words(_in_utc(value))
+        return zones.format_local_time(_to_utc(value))
     return f"{value.day} {value:%b %Y}" if isinstance(value, date) else ""
 
 
@@ -111,16 +111,18 @@ def moment_in_full(value: object) -> str:
 @register.filter(is_safe=True)
 def own_times(message: object) -> str:
     """Convert the UTC timestamps in a message to the user's time zone."""
-    return zones.with_own_times(str(message or ""))
+    return zones.localize_timestamps(str(message or ""))
 
 
 @register.filter
 def linked(message: object) -> SafeString:
     """Escape a message and link every change request number in it."""
-    return mark_safe(_REQUEST.sub(_link, conditional_escape(str(message))))  # noqa: S308 -- escaped first
+    return mark_safe(
+        _CHANGE_REQUEST_NUMBER.sub(_render_request_link, conditional_escape(str(message)))
+    )  # noqa: S308 -- escaped first
 
 
-def _link(match: re.Match[str]) -> str:
+def _render_request_link(match: re.Match[str]) -> str:
     url = reverse("portal:change-request", args=[int(match[1])])
     return format_html('<a href="{}">{}</a>', url, match[0])
 
@@ -130,7 +132,7 @@ def since(moment: object) -> str:
     """Format the approximate time since a timestamp, such as `3 days`."""
     if not isinstance(moment, datetime):
         return ""
-    return duration(timezone.now() - _in_utc(moment))
+    return duration(timezone.now() - _to_utc(moment))
 
 
 @register.filter
@@ -154,7 +156,7 @@ def duration(length: object) -> str:
 @register.filter
 def pips(given: object, required: object) -> list[bool]:
     """Return one boolean per required approval, true if given. Rendered as filled and empty circles."""
-    have, need = _count(given), _count(required)
+    have, need = _to_count(given), _to_count(required)
     return [position < have for position in range(need)]
 
 
@@ -164,7 +166,7 @@ def widget(field: forms.BoundField) -> SafeString:
 
     Django links the help text and errors to the widget with aria-describedby.
     """
-    return field.as_widget(attrs={"class": _control_class(field)})
+    return field.as_widget(attrs={"class": _get_widget_classes(field)})
 
 
 @register.simple_tag
@@ -185,7 +187,7 @@ def is_choice_group(field: forms.BoundField) -> bool:
     return isinstance(field.field.widget, CHOICE_GROUPS)
 
 
-def _control_class(field: forms.BoundField) -> str:
+def _get_widget_classes(field: forms.BoundField) -> str:
     control = field.field.widget
     own_classes = str(control.attrs.get("class", ""))
     if isinstance(control, CHOICE_GROUPS):
@@ -201,11 +203,11 @@ def _control_class(field: forms.BoundField) -> str:
     return " ".join(filter(None, [base_class, "is-invalid" if field.errors else "", own_classes]))
 
 
-def _in_utc(value: datetime) -> datetime:
+def _to_utc(value: datetime) -> datetime:
     return value.replace(tzinfo=UTC) if timezone.is_naive(value) else value.astimezone(UTC)
 
 
-def _count(amount: object) -> int:
+def _to_count(amount: object) -> int:
     if isinstance(amount, int):
         return amount
     return len(amount) if isinstance(amount, (list, tuple, set)) else 0

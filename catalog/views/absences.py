@@ -10,11 +10,11 @@ from django.db.models import Q
 from django.shortcuts import get_object_or_404
 from django.urls import reverse
 
-from catalog.actions.announce_absence import announce_absence
+from catalog.actions.assign_delegate import assign_delegate
+from catalog.actions.create_absence import create_absence
 from catalog.actions.end_absence import end_absence
-from catalog.actions.name_deputy import name_deputy
 from catalog.errors import InvalidInput
-from catalog.forms.absences import AbsenceForm, DeputyForm
+from catalog.forms.absences import AbsenceForm, DelegateForm
 from catalog.models import Absence, Deputy, Membership, Project, User
 from catalog.permissions import Permission
 from catalog.views.page import Page, PageAction
@@ -22,7 +22,7 @@ from catalog.views.projects import ProjectPage
 
 
 @dataclass(frozen=True)
-class Role:
+class RoleCover:
     """One role of an absent user, the other users who have it, and its delegate."""
 
     membership: Membership
@@ -31,14 +31,16 @@ class Role:
 
 
 @dataclass(frozen=True)
-class Away:
+class AbsenceCover:
     """An absence and the roles that it affects."""
 
     absence: Absence
-    roles: list[Role]
+    roles: list[RoleCover]
 
 
-def away_in(absences: Iterable[Absence], memberships: Iterable[Membership]) -> list[Away]:
+def build_absence_cover(
+    absences: Iterable[Absence], memberships: Iterable[Membership]
+) -> list[AbsenceCover]:
     """Return each absence with the cover for its roles. ``memberships`` are all those of the projects."""
     by_person: Mapping[int, list[Membership]] = defaultdict(list)
     names_by_role: Mapping[tuple[int, int], dict[str, None]] = defaultdict(dict)
@@ -52,10 +54,10 @@ def away_in(absences: Iterable[Absence], memberships: Iterable[Membership]) -> l
             if person and person.pk not in absent_ids:
                 names_by_role[membership.project_id, membership.role_id][person.display_name] = None
     return [
-        Away(
+        AbsenceCover(
             absence,
             [
-                Role(
+                RoleCover(
                     own_membership,
                     list(names_by_role[own_membership.project_id, own_membership.role_id]),
                     next(
@@ -74,7 +76,7 @@ def away_in(absences: Iterable[Absence], memberships: Iterable[Membership]) -> l
     ]
 
 
-def roles_in(projects: Any) -> Any:
+def get_active_memberships(projects: Any) -> Any:
     """Return the active memberships of the projects, with their users and teams."""
     memberships = Membership.objects.live().filter(project__in=projects)
     return memberships.select_related("user", "team", "role", "project").prefetch_related(
@@ -87,35 +89,35 @@ class MyAbsencesPage(Page):
 
     template_name = "catalog/absences.html"
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """List the user's current and upcoming absences, and who can approve instead."""
         own_absences = Absence.objects.ahead().filter(person=self.caller)
         is_member = Q(memberships__user=self.caller, memberships__ended_at=None)
         projects = Project.objects.filter(is_member)
-        covers = away_in(
+        covers = build_absence_cover(
             own_absences.prefetch_related("deputies__person"),
-            roles_in(projects) if own_absences else (),
+            get_active_memberships(projects) if own_absences else (),
         )
         return {"away": covers, "form": AbsenceForm()}
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return reverse("catalog:my-absences")
 
 
-class AnnounceAbsence(PageAction, MyAbsencesPage):
+class CreateAbsence(PageAction, MyAbsencesPage):
     """``/account/absences/announce/``."""
 
     form_class: ClassVar[type[forms.Form] | None] = AbsenceForm
 
-    def act(self, fields: dict[str, Any]) -> str:
-        announce_absence(self.caller, **fields, by=self.caller)
+    def perform_action(self, fields: dict[str, Any]) -> str:
+        create_absence(self.caller, **fields, by=self.caller)
         return "Absence saved. It is shown on requests that need your approval."
 
 
 class EndMyAbsence(PageAction, MyAbsencesPage):
     """``/account/absences/<pk>/end/``."""
 
-    def act(self, fields: dict[str, Any]) -> str:
+    def perform_action(self, fields: dict[str, Any]) -> str:
         own_absences = Absence.objects.filter(person=self.caller)
         end_absence(get_object_or_404(own_absences, pk=self.kwargs["pk"]), by=self.caller)
         return "Absence ended."
@@ -127,30 +129,30 @@ class ProjectAbsencesPage(ProjectPage):
     template_name = "catalog/project_absences.html"
     tab = "catalog:project-members"
 
-    def away(self) -> list[Away]:
+    def get_absences(self) -> list[AbsenceCover]:
         """Return the absences of the project's members."""
-        roles = list(roles_in([self.project]))
+        roles = list(get_active_memberships([self.project]))
         member_ids = {role.user_id for role in roles if role.user_id}
         member_ids |= {
             member.pk for role in roles if role.team for member in role.team.members.all()
         }
         absences = Absence.objects.ahead().filter(person__in=member_ids).select_related("person")
-        return away_in(absences.prefetch_related("deputies__person"), roles)
+        return build_absence_cover(absences.prefetch_related("deputies__person"), roles)
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """List the absences, with the delegate form for users who manage members."""
-        covers = self.away()
+        covers = self.get_absences()
         return {
-            **super().context(),
+            **super().get_context(),
             "away": covers,
-            "form": self.deputy_form(covers)
-            if self.permissions.may(Permission.MANAGE_MEMBERS)
+            "form": self.build_delegate_form(covers)
+            if self.permissions.has(Permission.MANAGE_MEMBERS)
             else None,
         }
 
-    def deputy_form(self, covers: Iterable[Away], data: Any = None) -> DeputyForm:
+    def build_delegate_form(self, covers: Iterable[AbsenceCover], data: Any = None) -> DelegateForm:
         """Return the form for the roles that have no delegate yet."""
-        return DeputyForm(
+        return DelegateForm(
             data,
             roles=[
                 (
@@ -163,22 +165,22 @@ class ProjectAbsencesPage(ProjectPage):
             ],
         )
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return reverse("catalog:project-absences", args=[self.project.slug])
 
 
-class NameDeputy(PageAction, ProjectAbsencesPage):
+class AssignDelegate(PageAction, ProjectAbsencesPage):
     """``/projects/<slug>/absences/deputy/``."""
 
-    def form(self, data: Any = None) -> forms.Form:
-        return self.deputy_form(self.away(), data)
+    def get_form(self, data: Any = None) -> forms.Form:
+        return self.build_delegate_form(self.get_absences(), data)
 
-    def act(self, fields: dict[str, Any]) -> str:
+    def perform_action(self, fields: dict[str, Any]) -> str:
         absence, _, membership = fields["role"].partition("-")
         person = User.objects.filter(username=fields["person"]).first()
         if person is None:
-            raise InvalidInput.of("person", "No account has this username.")
-        delegation = name_deputy(
+            raise InvalidInput.for_field("person", "No account has this username.")
+        delegation = assign_delegate(
             Absence.objects.get(pk=absence),
             Membership.objects.select_related("project", "role").get(pk=membership),
             person=person,

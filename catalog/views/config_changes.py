@@ -16,9 +16,9 @@ from catalog.actions.decide_config_change import (
 )
 from catalog.models import ConfigChange, ConfigChangeState
 from catalog.protection.errors import ConfigChangeOutdated
-from catalog.protection.reviewers import approval_denial, can_reject, find_reviewers
+from catalog.protection.reviewers import can_reject, find_reviewers, get_approval_denial
 from catalog.views.page import Page, PageAction
-from catalog.views.paging import slice_of
+from catalog.views.pagination import paginate
 
 
 class DecisionForm(forms.Form):
@@ -34,12 +34,12 @@ class ConfigChangesPage(Page):
 
     template_name = "catalog/config_changes/list.html"
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """List the pending changes, or the closed ones."""
         changes = ConfigChange.objects.for_display(self.caller)
         closed = bool(self.request.GET.get("closed"))
         changes = changes.exclude(state=ConfigChangeState.PENDING) if closed else changes.pending()
-        return {"page": slice_of(changes, self.request, descending=True), "closed": closed}
+        return {"page": paginate(changes, self.request, descending=True), "closed": closed}
 
 
 class ConfigChangePage(Page):
@@ -53,10 +53,10 @@ class ConfigChangePage(Page):
         visible = ConfigChange.objects.for_display(self.caller)
         return get_object_or_404(visible, pk=self.kwargs["pk"])
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """Show the diff and, while the change is pending, who can decide."""
         change = self.change
-        rows = [_table_row(row) for row in change.diff]
+        rows = [_build_table_row(row) for row in change.diff]
         context: dict[str, Any] = {
             "change": change,
             "changed": [row for row in rows if row["change"] != "unchanged"],
@@ -65,14 +65,14 @@ class ConfigChangePage(Page):
         }
         if change.state == ConfigChangeState.PENDING:
             context |= {
-                "denial": approval_denial(change, self.caller),
+                "denial": get_approval_denial(change, self.caller),
                 "can_reject": can_reject(change, self.caller),
                 "reviewers": find_reviewers(change),
                 "form": DecisionForm(),
             }
         return context
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         """Return the URL of the diff."""
         return self.change.get_absolute_url()
 
@@ -82,12 +82,12 @@ class ApproveConfigChange(PageAction, ConfigChangePage):
 
     form_class = DecisionForm
 
-    def act(self, fields: dict[str, Any]) -> str | HttpResponse:
+    def perform_action(self, fields: dict[str, Any]) -> str | HttpResponse:
         """Approve the change. If it turns out to be outdated, reload the page to show its new state."""
         try:
             approve_config_change(self.change, **fields, by=self.caller)
         except ConfigChangeOutdated as error:
-            messages.error(self.request, error.sentence)
+            messages.error(self.request, error.message)
             return redirect(self.change)
         return "The change was approved and applied."
 
@@ -97,13 +97,13 @@ class RejectConfigChange(PageAction, ConfigChangePage):
 
     form_class = DecisionForm
 
-    def act(self, fields: dict[str, Any]) -> str:
+    def perform_action(self, fields: dict[str, Any]) -> str:
         """Reject the change."""
         reject_config_change(self.change, **fields, by=self.caller)
         return "The change was closed without being applied."
 
 
-def _table_row(row: dict[str, str | None]) -> dict[str, str | None]:
+def _build_table_row(row: dict[str, str | None]) -> dict[str, str | None]:
     before, after = row["before"], row["after"]
     if before == after:
         change = "unchanged"

@@ -12,8 +12,8 @@ from django.urls import reverse
 from django.utils import timezone
 
 from catalog.actions.end_membership import end_membership
-from catalog.actions.give_membership import give_membership
-from catalog.forms.members import GiveRoleForm
+from catalog.actions.grant_membership import grant_membership
+from catalog.forms.members import AssignRoleForm
 from catalog.models import (
     Environment,
     EnvironmentUserObjectPermission,
@@ -22,10 +22,10 @@ from catalog.models import (
 )
 from catalog.permissions import Permission
 from catalog.views.page import PageAction
-from catalog.views.paging import slice_of
+from catalog.views.pagination import paginate
 from catalog.views.projects import ProjectPage
 
-VERBS: Final = {
+SHORT_PERMISSION_LABELS: Final = {
     Permission.SUBMIT_CHANGE.codename: "Request",
     Permission.APPROVE_CHANGE.codename: "Approve",
     Permission.DEPLOY.codename: "Deploy",
@@ -40,35 +40,35 @@ class MembersPage(ProjectPage):
     template_name = "catalog/members.html"
     tab = "catalog:project-members"
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """List the active memberships."""
         memberships = (
             Membership.objects.filter(project=self.project)
-            .live()
+            .active()
             .select_related("user", "team", "role", "created_by")
             .prefetch_related("environments")
         )
-        can_manage = self.permissions.may(Permission.MANAGE_MEMBERS)
+        can_manage = self.permissions.has(Permission.MANAGE_MEMBERS)
         return {
-            **super().context(),
-            "members": slice_of(memberships, self.request, descending=True),
+            **super().get_context(),
+            "members": paginate(memberships, self.request, descending=True),
             "may_manage": can_manage,
-            "may_review": can_manage or self.permissions.may(Permission.VIEW_AUDIT),
-            "form": GiveRoleForm(self.project) if can_manage else None,
+            "may_review": can_manage or self.permissions.has(Permission.VIEW_AUDIT),
+            "form": AssignRoleForm(self.project) if can_manage else None,
         }
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return reverse("catalog:project-members", args=[self.project.slug])
 
 
-class GiveRole(PageAction, MembersPage):
+class AssignRole(PageAction, MembersPage):
     """``/projects/<slug>/members/give/``."""
 
-    def form(self, data: Any = None) -> forms.Form:
-        return GiveRoleForm(self.project, data)
+    def get_form(self, data: Any = None) -> forms.Form:
+        return AssignRoleForm(self.project, data)
 
-    def act(self, fields: dict[str, Any]) -> str:
-        membership = give_membership(
+    def perform_action(self, fields: dict[str, Any]) -> str:
+        membership = grant_membership(
             self.project,
             role=fields["role"],
             user=fields["user"],
@@ -77,59 +77,59 @@ class GiveRole(PageAction, MembersPage):
             expires_at=fields["expires_at"],
             by=self.caller,
         )
-        return f"Assigned the role {membership.role} in {self.project} to {membership.holder_name}."
+        return f"Assigned the role {membership.role} in {self.project} to {membership.member_name}."
 
 
-class EndRole(PageAction, MembersPage):
+class RemoveRole(PageAction, MembersPage):
     """``/projects/<slug>/members/<pk>/end/``."""
 
-    def act(self, fields: dict[str, Any]) -> str:
+    def perform_action(self, fields: dict[str, Any]) -> str:
         memberships = Membership.objects.filter(project=self.project).select_related(
             "user", "team", "role"
         )
         membership = get_object_or_404(memberships, pk=self.kwargs["pk"])
         end_membership(membership, by=self.caller)
         return (
-            f"Removed the role {membership.role} in {self.project} from {membership.holder_name}."
+            f"Removed the role {membership.role} in {self.project} from {membership.member_name}."
         )
 
 
 @dataclass(frozen=True)
-class Reach:
+class EffectivePermissions:
     """One account's permission labels for each environment."""
 
     account: User
-    verbs: Sequence[Sequence[str]]
+    permission_labels: Sequence[Sequence[str]]
 
 
-class ReachPage(ProjectPage):
+class EffectivePermissionsPage(ProjectPage):
     """``/projects/<slug>/members/reach/``: effective permissions per environment, read from the grants."""
 
-    template_name = "catalog/members_reach.html"
+    template_name = "catalog/members/permissions.html"
     tab = "catalog:project-members"
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """List all accounts with a permission on one of the project's environments."""
         environments = list(self.project.environments.in_use().order_by("position"))
         grants = EnvironmentUserObjectPermission.objects.filter(
             Q(expires_at=None) | Q(expires_at__gt=timezone.now()),
             content_object__in=environments,
-            permission__codename__in=list(VERBS),
+            permission__codename__in=list(SHORT_PERMISSION_LABELS),
             user__is_active=True,
         )
         users = User.objects.filter(Exists(grants.filter(user=OuterRef("pk"))))
-        accounts = slice_of(users, self.request, key="username")
+        accounts = paginate(users, self.request, key="username")
         return {
-            **super().context(),
+            **super().get_context(),
             "environments": environments,
             "people": accounts,
-            "rows": _reach_of(accounts.rows, environments, grants),
+            "rows": _build_permission_rows(accounts.rows, environments, grants),
         }
 
 
-def _reach_of(
+def _build_permission_rows(
     accounts: Sequence[User], environments: Sequence[Environment], grants: Any
-) -> list[Reach]:
+) -> list[EffectivePermissions]:
     granted: dict[tuple[int, int], set[str]] = defaultdict(set)
     user_grants = grants.filter(user__in=accounts)
     for user, environment_id, codename in user_grants.values_list(
@@ -137,12 +137,12 @@ def _reach_of(
     ):
         granted[user, environment_id].add(codename)
     return [
-        Reach(
+        EffectivePermissions(
             account,
             [
                 [
-                    VERBS[codename]
-                    for codename in VERBS
+                    SHORT_PERMISSION_LABELS[codename]
+                    for codename in SHORT_PERMISSION_LABELS
                     if codename in granted[account.pk, environment.pk]
                 ]
                 for environment in environments

@@ -14,10 +14,10 @@ from django.views import View
 from django.views.defaults import permission_denied
 
 from audit.errors import NotRecordable
-from catalog.errors import DomainError, NotFound, NotPermitted, WrongMoment
+from catalog.errors import DomainError, InvalidState, NotFound, NotPermitted
 from catalog.models import User
 from catalog.protection.errors import ApprovalRequired
-from catalog.views.refusals import REFUSALS, status_of, write_into
+from catalog.views.action_errors import ACTION_ERRORS, add_errors_to_form, get_error_status
 
 
 class Page(LoginRequiredMixin, View):
@@ -38,26 +38,26 @@ class Page(LoginRequiredMixin, View):
         try:
             return super().dispatch(request, *args, **kwargs)
         except NotFound as error:
-            raise Http404(error.sentence) from error
-        except (NotPermitted, WrongMoment) as error:
+            raise Http404(error.message) from error
+        except (NotPermitted, InvalidState) as error:
             # Django would log a traceback for a raised PermissionDenied.
-            return permission_denied(request, PermissionDenied(error.sentence))
+            return permission_denied(request, PermissionDenied(error.message))
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """Return the template context."""
         return {}
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         """Return the URL to redirect to after a successful action."""
         raise NotImplementedError
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
         """Render the page."""
-        return self.show()
+        return self.render_page()
 
-    def show(self, status: int = HTTPStatus.OK, **overrides: Any) -> HttpResponse:
+    def render_page(self, status: int = HTTPStatus.OK, **overrides: Any) -> HttpResponse:
         """Render the page. ``overrides`` replace context entries, such as a form with errors."""
-        context = {**self.context(), **overrides}
+        context = {**self.get_context(), **overrides}
         return render(self.request, self.template_name, context, status=status)
 
 
@@ -73,10 +73,12 @@ class PageAction(Page):
 
     form_class: ClassVar[type[forms.Form] | None] = None
     form_name: ClassVar[str] = "form"
-    above: ClassVar[frozenset[HTTPStatus]] = frozenset({HTTPStatus.FORBIDDEN, HTTPStatus.CONFLICT})
+    banner_statuses: ClassVar[frozenset[HTTPStatus]] = frozenset(
+        {HTTPStatus.FORBIDDEN, HTTPStatus.CONFLICT}
+    )
     """Errors with these statuses appear as a banner, because the page may no longer show the form."""
 
-    def act(self, fields: dict[str, Any]) -> str | HttpResponse:
+    def perform_action(self, fields: dict[str, Any]) -> str | HttpResponse:
         """Call the action and return a success message or a response.
 
         Raises:
@@ -84,48 +86,50 @@ class PageAction(Page):
         """
         raise NotImplementedError
 
-    def form(self, data: Any = None) -> forms.Form | None:
+    def get_form(self, data: Any = None) -> forms.Form | None:
         """Return the form, bound to ``data`` if given."""
         return self.form_class(data) if self.form_class else None
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
         """Redirect to the page. A GET arrives here when the user had to sign in again."""
-        return redirect(self.back())
+        return redirect(self.get_success_url())
 
     def post(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
         """Run the action and redirect, or render the page with the errors."""
-        form = self.form(request.POST)
+        form = self.get_form(request.POST)
         if form is not None and not form.is_valid():
-            return self.show(HTTPStatus.UNPROCESSABLE_ENTITY, **{self.form_name: form})
+            return self.render_page(HTTPStatus.UNPROCESSABLE_ENTITY, **{self.form_name: form})
         try:
-            result = self.act(form.cleaned_data if form is not None else {})
+            result = self.perform_action(form.cleaned_data if form is not None else {})
         except ApprovalRequired as proposal:
-            messages.info(request, proposal.sentence)
+            messages.info(request, proposal.message)
             return redirect(proposal.config_change)
-        except REFUSALS as error:
-            return self.refused(error, form)
+        except ACTION_ERRORS as error:
+            return self.render_error(error, form)
         if isinstance(result, HttpResponse):
             return result
         messages.success(request, result)
-        return redirect(self.back())
+        return redirect(self.get_success_url())
 
-    def refused(self, error: DomainError | NotRecordable, form: forms.Form | None) -> HttpResponse:
+    def render_error(
+        self, error: DomainError | NotRecordable, form: forms.Form | None
+    ) -> HttpResponse:
         """Render the page with the error on the form's fields or in a banner."""
         if form is None:
-            messages.error(self.request, error.sentence)
-            return self.show(status_of(error))
+            messages.error(self.request, error.message)
+            return self.render_page(get_error_status(error))
         has_field_errors = isinstance(error, DomainError) and error.fields
-        if status_of(error) in self.above and not has_field_errors:
-            messages.error(self.request, error.sentence)
-            return self.show(status_of(error), **{self.form_name: form})
-        return self.show(write_into(form, error), **{self.form_name: form})
+        if get_error_status(error) in self.banner_statuses and not has_field_errors:
+            messages.error(self.request, error.message)
+            return self.render_page(get_error_status(error), **{self.form_name: form})
+        return self.render_page(add_errors_to_form(form, error), **{self.form_name: form})
 
 
 class FormPage(PageAction):
     """A page with a single form: GET renders it and POST submits it."""
 
-    above: ClassVar[frozenset[HTTPStatus]] = frozenset({HTTPStatus.FORBIDDEN})
+    banner_statuses: ClassVar[frozenset[HTTPStatus]] = frozenset({HTTPStatus.FORBIDDEN})
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
         """Render the unbound form."""
-        return self.show(HTTPStatus.OK, **{self.form_name: self.form()})
+        return self.render_page(HTTPStatus.OK, **{self.form_name: self.get_form()})

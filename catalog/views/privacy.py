@@ -11,30 +11,30 @@ from django.utils.functional import cached_property
 
 from audit.models import Event
 from audit.privacy.models import Erasure, LegalHold, Pruning
-from audit.privacy.retention import retention_classes
-from audit.privacy.states import ErasureVerb, next_state
+from audit.privacy.retention import get_retention_classes
+from audit.privacy.states import ErasureTransition, next_state
 from catalog.actions.confirm_erasure import confirm_erasure
-from catalog.actions.lift_hold import lift_hold
-from catalog.actions.place_hold import place_hold
+from catalog.actions.download_erasure_receipt import download_erasure_receipt
+from catalog.actions.place_legal_hold import place_legal_hold
+from catalog.actions.release_legal_hold import release_legal_hold
 from catalog.actions.request_erasure import request_erasure
 from catalog.actions.set_retention import set_retention
-from catalog.actions.take_receipt import take_receipt
 from catalog.actions.withdraw_erasure import withdraw_erasure
-from catalog.erasures import require_sight
 from catalog.errors import NotFound
-from catalog.forms.privacy import ErasureForm, HoldForm, RetentionForm
-from catalog.permissions import PortalPermission, allowed_portal, require_portal
+from catalog.forms.privacy import ErasureForm, LegalHoldForm, RetentionForm
+from catalog.permissions import GlobalPermission, has_global_permission, require_global_permission
+from catalog.privacy.erasure_requests import require_privacy_access
 from catalog.views.page import FormPage, Page, PageAction
-from catalog.views.paging import slice_of
-from catalog.views.people import PersonPage, people_crumbs, people_tabs
+from catalog.views.pagination import paginate
+from catalog.views.users import UserPage, build_user_breadcrumbs, build_user_tabs
 
-MOST_HOLDS = 100
-MOST_PRUNINGS = 10
+MAX_LISTED_HOLDS = 100
+MAX_LISTED_PRUNINGS = 10
 
 
-def privacy_crumbs() -> list[tuple[str, str]]:
+def build_privacy_breadcrumbs() -> list[tuple[str, str]]:
     """Return the breadcrumbs for pages below Privacy."""
-    return [*people_crumbs(), ("Privacy", reverse("catalog:privacy"))]
+    return [*build_user_breadcrumbs(), ("Privacy", reverse("catalog:privacy"))]
 
 
 class PrivacyPage(Page):
@@ -42,43 +42,43 @@ class PrivacyPage(Page):
 
     template_name = "catalog/privacy.html"
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return reverse("catalog:privacy")
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """List erasures, legal holds and retention periods. Auditors have read-only access."""
-        require_sight(self.caller)
+        require_privacy_access(self.caller)
         holds = LegalHold.objects.select_related("placed_by", "lifted_by")
         return {
-            "tabs": people_tabs("privacy", self.caller),
-            "erasures": slice_of(_erasures(), self.request, descending=True),
-            "holds": holds.order_by("lifted_at", "-pk")[:MOST_HOLDS],
-            "classes": retention_classes(),
-            "prunings": Pruning.objects.all()[:MOST_PRUNINGS],
-            "hold_form": HoldForm(),
-            "may_manage": allowed_portal(self.caller, PortalPermission.MANAGE_PRIVACY),
+            "tabs": build_user_tabs("privacy", self.caller),
+            "erasures": paginate(_get_erasures(), self.request, descending=True),
+            "holds": holds.order_by("lifted_at", "-pk")[:MAX_LISTED_HOLDS],
+            "classes": get_retention_classes(),
+            "prunings": Pruning.objects.all()[:MAX_LISTED_PRUNINGS],
+            "hold_form": LegalHoldForm(),
+            "may_manage": has_global_permission(self.caller, GlobalPermission.MANAGE_PRIVACY),
         }
 
 
-class PlaceHold(PageAction, PrivacyPage):
+class PlaceLegalHold(PageAction, PrivacyPage):
     """``/people/-/privacy/holds/``."""
 
-    form_class = HoldForm
+    form_class = LegalHoldForm
     form_name = "hold_form"
 
-    def act(self, fields: dict[str, Any]) -> str:
-        hold = place_hold(**fields, by=self.caller)
+    def perform_action(self, fields: dict[str, Any]) -> str:
+        hold = place_legal_hold(**fields, by=self.caller)
         return (
             f"Placed a legal hold on {hold.what}. Its data cannot be erased or pruned until the "
             "hold is released."
         )
 
 
-class LiftHold(PageAction, PrivacyPage):
+class ReleaseHold(PageAction, PrivacyPage):
     """``/people/-/privacy/holds/<pk>/lift/``."""
 
-    def act(self, fields: dict[str, Any]) -> str:
-        hold = lift_hold(self.kwargs["pk"], by=self.caller)
+    def perform_action(self, fields: dict[str, Any]) -> str:
+        hold = release_legal_hold(self.kwargs["pk"], by=self.caller)
         return f"Released the legal hold on {hold.what}."
 
 
@@ -88,11 +88,11 @@ class SetRetentionPage(FormPage):
     template_name = "catalog/privacy_retention.html"
     form_class = RetentionForm
 
-    def form(self, data: Any = None) -> forms.Form:
+    def get_form(self, data: Any = None) -> forms.Form:
         """Return the form with the current retention period."""
         matches = (
             data_class
-            for data_class in retention_classes()
+            for data_class in get_retention_classes()
             if data_class.name == self.kwargs["name"]
         )
         self.retention_class = next(matches, None)
@@ -100,41 +100,41 @@ class SetRetentionPage(FormPage):
             raise NotFound("This data class does not exist.")
         return RetentionForm(data, initial={"days": self.retention_class.days})
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """Check the permission before showing the form."""
-        require_portal(PortalPermission.MANAGE_PRIVACY, self.caller)
-        return {"crumbs": privacy_crumbs(), "kept": self.retention_class}
+        require_global_permission(GlobalPermission.MANAGE_PRIVACY, self.caller)
+        return {"crumbs": build_privacy_breadcrumbs(), "kept": self.retention_class}
 
-    def act(self, fields: dict[str, Any]) -> str:
+    def perform_action(self, fields: dict[str, Any]) -> str:
         retention = set_retention(self.kwargs["name"], days=fields["days"], by=self.caller)
         return f"Saved the retention period for {retention.title.lower()}: {retention.period}."
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return reverse("catalog:privacy")
 
 
-class RequestErasurePage(FormPage, PersonPage):
+class RequestErasurePage(FormPage, UserPage):
     """``/people/<username>/erase/``."""
 
-    template_name = "catalog/person_erase.html"
+    template_name = "catalog/users/erase.html"
     form_class = ErasureForm
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """Check the permission before showing the form."""
-        require_portal(PortalPermission.MANAGE_PRIVACY, self.caller)
+        require_global_permission(GlobalPermission.MANAGE_PRIVACY, self.caller)
         user_url = reverse("catalog:person", args=[self.person.username])
-        crumbs = [*people_crumbs(), (self.person.display_name, user_url)]
+        crumbs = [*build_user_breadcrumbs(), (self.person.display_name, user_url)]
         return {"crumbs": crumbs, "person": self.person, "cancel_url": user_url}
 
-    def act(self, fields: dict[str, Any]) -> str:
+    def perform_action(self, fields: dict[str, Any]) -> str:
         self.erasure = request_erasure(self.person, basis=fields["basis"], by=self.caller)
         return "Erasure requested. A second user with the same permission must confirm it."
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         """Return the URL of the new erasure, or of the user's page if there is none."""
         if erasure := getattr(self, "erasure", None):
             return reverse("catalog:erasure", args=[erasure.pk])
-        return super().back()
+        return super().get_success_url()
 
 
 class ErasurePage(Page):
@@ -145,24 +145,24 @@ class ErasurePage(Page):
     @cached_property
     def erasure(self) -> Erasure:
         """The erasure in the URL."""
-        require_sight(self.caller)
-        return get_object_or_404(_erasures(), pk=self.kwargs["pk"])
+        require_privacy_access(self.caller)
+        return get_object_or_404(_get_erasures(), pk=self.kwargs["pk"])
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return reverse("catalog:erasure", args=[self.kwargs["pk"]])
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """Show the erasure's status and what it erased."""
         _ = self.erasure  # checks the permission
-        erasure = get_object_or_404(_erasures(), pk=self.kwargs["pk"])
-        can_manage = allowed_portal(self.caller, PortalPermission.MANAGE_PRIVACY)
+        erasure = get_object_or_404(_get_erasures(), pk=self.kwargs["pk"])
+        can_manage = has_global_permission(self.caller, GlobalPermission.MANAGE_PRIVACY)
         involved_ids = {erasure.requested_by_id, erasure.account_id}
-        confirmable = next_state(erasure.state, ErasureVerb.CONFIRM) is not None
+        confirmable = next_state(erasure.state, ErasureTransition.CONFIRM) is not None
         return {
-            "crumbs": privacy_crumbs(),
+            "crumbs": build_privacy_breadcrumbs(),
             "erasure": erasure,
             "event": Event.objects.filter(pk=erasure.event or 0).only("pk", "facts").first(),
-            "may_withdraw": can_manage and next_state(erasure.state, ErasureVerb.WITHDRAW),
+            "may_withdraw": can_manage and next_state(erasure.state, ErasureTransition.WITHDRAW),
             "may_confirm": can_manage and confirmable and self.caller.pk not in involved_ids,
             "waits_for_another": can_manage and confirmable and self.caller.pk in involved_ids,
         }
@@ -171,7 +171,7 @@ class ErasurePage(Page):
 class ConfirmErasure(PageAction, ErasurePage):
     """``/people/-/privacy/erasures/<pk>/confirm/``."""
 
-    def act(self, fields: dict[str, Any]) -> str:
+    def perform_action(self, fields: dict[str, Any]) -> str:
         confirm_erasure(self.kwargs["pk"], by=self.caller)
         return "Erasure confirmed. It runs in the background, and the receipt is issued afterwards."
 
@@ -179,16 +179,16 @@ class ConfirmErasure(PageAction, ErasurePage):
 class WithdrawErasure(PageAction, ErasurePage):
     """``/people/-/privacy/erasures/<pk>/withdraw/``."""
 
-    def act(self, fields: dict[str, Any]) -> str:
+    def perform_action(self, fields: dict[str, Any]) -> str:
         withdraw_erasure(self.kwargs["pk"], by=self.caller)
         return "Erasure withdrawn. No data was erased."
 
 
-class Receipt(PageAction, ErasurePage):
+class DownloadReceipt(PageAction, ErasurePage):
     """``/people/-/privacy/erasures/<pk>/receipt/``: a POST, because the download is audited."""
 
-    def act(self, fields: dict[str, Any]) -> HttpResponse:
-        erasure = take_receipt(self.kwargs["pk"], by=self.caller)
+    def perform_action(self, fields: dict[str, Any]) -> HttpResponse:
+        erasure = download_erasure_receipt(self.kwargs["pk"], by=self.caller)
         return HttpResponse(
             bytes(erasure.receipt),
             content_type="application/zip",
@@ -196,6 +196,6 @@ class Receipt(PageAction, ErasurePage):
         )
 
 
-def _erasures() -> QuerySet[Erasure]:
+def _get_erasures() -> QuerySet[Erasure]:
     user_fields = ("account", "requested_by", "confirmed_by")
     return Erasure.objects.select_related(*user_fields).defer("listing", "receipt")

@@ -10,12 +10,19 @@ from django.shortcuts import get_object_or_404, redirect
 from django.urls import reverse
 from django.utils.functional import cached_property
 
-from catalog.actions.change_environment import change_environment
-from catalog.actions.change_project import change_project
+from catalog.access.project_permissions import (
+    ProjectPermissions,
+    build_permissions_annotation,
+    get_project_permissions,
+    parse_permissions,
+)
+from catalog.access.visible_project import find_project_with_permissions
 from catalog.actions.create_environment import create_environment
 from catalog.actions.create_project import create_project
+from catalog.actions.update_environment import update_environment
+from catalog.actions.update_project import update_project
 from catalog.forms.projects import (
-    ClosingForm,
+    ArchiveReasonForm,
     EnvironmentForm,
     NewEnvironmentForm,
     NewProjectForm,
@@ -25,23 +32,16 @@ from catalog.forms.projects import (
 )
 from catalog.models import Environment, Project
 from catalog.permissions import (
+    GlobalPermission,
     Permission,
-    PortalPermission,
-    allowed_portal,
-    require,
-    require_portal,
+    has_global_permission,
+    require_global_permission,
+    require_permission,
 )
-from catalog.project_permissions import (
-    ProjectPermissions,
-    permissions_column,
-    permissions_in,
-    permissions_of,
-)
-from catalog.seen import project_with_permissions
 from catalog.views.page import FormPage, Page, PageAction
-from catalog.views.paging import slice_of
+from catalog.views.pagination import paginate
 
-Crumbs = list[tuple[str, str]]
+Breadcrumbs = list[tuple[str, str]]
 
 _TABS = (
     ("Overview", "portal:project"),
@@ -59,15 +59,17 @@ class ProjectsPage(Page):
 
     template_name = "catalog/projects.html"
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """List the projects that the user can see."""
         archived = bool(self.request.GET.get("archived"))
         projects = Project.objects.visible_to(self.caller).filter(archived_at__isnull=not archived)
-        page = slice_of(projects.prefetch_related(_path()), self.request, key="slug")
+        page = paginate(
+            projects.prefetch_related(_prefetch_environments()), self.request, key="slug"
+        )
         return {
             "shown": page,
             "archived": archived,
-            "may_create": allowed_portal(self.caller, PortalPermission.ADD_PROJECT),
+            "may_create": has_global_permission(self.caller, GlobalPermission.ADD_PROJECT),
         }
 
 
@@ -77,9 +79,9 @@ class NewProject(FormPage):
     template_name = "catalog/project_form.html"
     form_class = NewProjectForm
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """Check the permission before showing the form."""
-        require_portal(PortalPermission.ADD_PROJECT, self.caller)
+        require_global_permission(GlobalPermission.ADD_PROJECT, self.caller)
         return {
             "crumbs": [("Projects", reverse("catalog:projects"))],
             "title": "New project",
@@ -91,7 +93,7 @@ class NewProject(FormPage):
             "cancel_url": reverse("catalog:projects"),
         }
 
-    def act(self, fields: dict[str, Any]) -> HttpResponse:
+    def perform_action(self, fields: dict[str, Any]) -> HttpResponse:
         """Create the project and open its setup page."""
         project = create_project(**fields, by=self.caller)
         return redirect("portal:set-up", project.slug)
@@ -102,25 +104,25 @@ class ProjectPage(Page):
 
     tab = ""
 
-    _held_along: ProjectPermissions | None = None
+    _loaded_permissions: ProjectPermissions | None = None
 
     @cached_property
     def project(self) -> Project:
         """The project in the URL; 404 if the user cannot see it."""
-        result = project_with_permissions(self.kwargs["slug"], caller=self.caller)
+        result = find_project_with_permissions(self.kwargs["slug"], caller=self.caller)
         if result is None:
             raise Http404("This project does not exist.")
-        project, self._held_along = result
+        project, self._loaded_permissions = result
         return project
 
     @cached_property
     def permissions(self) -> ProjectPermissions:
         """The current user's permissions in the project."""
         project = self.project
-        return self._held_along or permissions_in(project, self.caller)
+        return self._loaded_permissions or get_project_permissions(project, self.caller)
 
     @property
-    def crumbs(self) -> Crumbs:
+    def crumbs(self) -> Breadcrumbs:
         """The breadcrumbs, excluding the current page."""
         return [("Projects", reverse("catalog:projects")), self.project_crumb]
 
@@ -129,23 +131,23 @@ class ProjectPage(Page):
         """The breadcrumb for the project's overview."""
         return self.project.name, reverse("portal:project", args=[self.project.slug])
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """Return the context shared by all project pages."""
         return {
             "project": self.project,
             "permissions": self.permissions,
             "crumbs": self.crumbs,
-            "tabs": [self._tab(*tab) for tab in _TABS],
+            "tabs": [self._build_tab(*tab) for tab in _TABS],
         }
 
-    def _tab(self, label: str, route: str) -> dict[str, Any]:
+    def _build_tab(self, label: str, route: str) -> dict[str, Any]:
         url = reverse(route, args=[self.project.slug])
         return {"label": label, "url": url, "is_current": route == self.tab}
 
-    def require(self, permission: Permission) -> None:
+    def require_permission(self, permission: Permission) -> None:
         """Raise ``NotPermitted`` unless the user has the permission on the project."""
-        if not self.permissions.may(permission):
-            require(permission, self.caller, self.project)
+        if not self.permissions.has(permission):
+            require_permission(permission, self.caller, self.project)
 
 
 class ProjectSettings(FormPage, ProjectPage):
@@ -154,26 +156,26 @@ class ProjectSettings(FormPage, ProjectPage):
     template_name = "catalog/project_settings.html"
     form_class = ProjectForm
 
-    def form(self, data: Any = None) -> ProjectForm:
+    def get_form(self, data: Any = None) -> ProjectForm:
         names = ProjectForm.base_fields
         return ProjectForm(data, initial={name: getattr(self.project, name) for name in names})
 
-    def context(self) -> dict[str, Any]:
-        self.require(Permission.MANAGE_PROJECT)
+    def get_context(self) -> dict[str, Any]:
+        self.require_permission(Permission.MANAGE_PROJECT)
         return {
-            **super().context(),
+            **super().get_context(),
             "title": "Settings",
             "lead": "Changes are recorded in the audit log.",
             "submit_label": "Save changes",
             "cancel_url": reverse("portal:project", args=[self.project.slug]),
-            "closing_form": ClosingForm(),
+            "closing_form": ArchiveReasonForm(),
         }
 
-    def act(self, fields: dict[str, Any]) -> str:
-        change_project(self.project, **fields, by=self.caller)
+    def perform_action(self, fields: dict[str, Any]) -> str:
+        update_project(self.project, **fields, by=self.caller)
         return "Project settings saved."
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return reverse("portal:project", args=[self.project.slug])
 
 
@@ -183,40 +185,40 @@ class NewEnvironment(FormPage, ProjectPage):
     template_name = "catalog/project_form.html"
     form_class = NewEnvironmentForm
 
-    def context(self) -> dict[str, Any]:
-        self.require(Permission.MANAGE_PROJECT)
+    def get_context(self) -> dict[str, Any]:
+        self.require_permission(Permission.MANAGE_PROJECT)
         return {
-            **super().context(),
+            **super().get_context(),
             "title": "New environment",
             "lead": "After creating the environment, configure its deployment target and activate a policy.",
             "submit_label": "Create environment",
             "cancel_url": reverse("portal:project", args=[self.project.slug]),
         }
 
-    def act(self, fields: dict[str, Any]) -> HttpResponse:
+    def perform_action(self, fields: dict[str, Any]) -> HttpResponse:
         environment = create_environment(self.project, **fields, by=self.caller)
         return redirect("deployments:environment", self.project.slug, environment.name)
 
 
-class EnvironmentPart(ProjectPage):
+class BaseEnvironmentPage(ProjectPage):
     """Base class for pages about one environment."""
 
     @cached_property
     def environment(self) -> Environment:
         """The environment in the URL; 404 if the user cannot see it."""
         visible = (
-            self.environments()
+            self.get_environment_queryset()
             .select_related("project")
-            .annotate(permissions=permissions_column(self.caller))
+            .annotate(permissions=build_permissions_annotation(self.caller))
         )
         environment = get_object_or_404(
             visible, project__slug=self.kwargs["slug"], name__now_or_formerly=self.kwargs["name"]
         )
         granted = environment.permissions  # type: ignore[attr-defined]  # annotated
-        self._held_along = permissions_of(orjson.loads(granted), self.caller)
+        self._loaded_permissions = parse_permissions(orjson.loads(granted), self.caller)
         return environment
 
-    def environments(self) -> "QuerySet[Environment]":
+    def get_environment_queryset(self) -> "QuerySet[Environment]":
         """Return the visible environments. Subclasses add the related objects they need."""
         return Environment.objects.visible_to(self.caller)
 
@@ -226,7 +228,7 @@ class EnvironmentPart(ProjectPage):
         return self.environment.project
 
     @property
-    def crumbs(self) -> Crumbs:
+    def crumbs(self) -> Breadcrumbs:
         return [*super().crumbs, (self.environment.name, self.environment_url)]
 
     @property
@@ -234,62 +236,62 @@ class EnvironmentPart(ProjectPage):
         """The URL of the environment's page."""
         return reverse("deployments:environment", args=[self.project.slug, self.environment.name])
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """Return the context shared by all environment pages."""
-        return {**super().context(), "environment": self.environment}
+        return {**super().get_context(), "environment": self.environment}
 
 
-class EnvironmentSettings(FormPage, EnvironmentPart):
+class EnvironmentSettings(FormPage, BaseEnvironmentPage):
     """``/projects/<slug>/environments/<name>/settings/``."""
 
     template_name = "catalog/environment_settings.html"
     form_class = EnvironmentForm
 
-    def form(self, data: Any = None) -> EnvironmentForm:
+    def get_form(self, data: Any = None) -> EnvironmentForm:
         names = EnvironmentForm.base_fields
         initial = {name: getattr(self.environment, name) for name in names}
         return EnvironmentForm(data, initial=initial)
 
-    def context(self) -> dict[str, Any]:
-        self.require(Permission.MANAGE_PROJECT)
+    def get_context(self) -> dict[str, Any]:
+        self.require_permission(Permission.MANAGE_PROJECT)
         return {
-            **super().context(),
+            **super().get_context(),
             "title": f"Settings for {self.environment.name}",
             "lead": "If the position is already taken, the other environments shift to make room.",
             "submit_label": "Save changes",
             "cancel_url": self.environment_url,
-            "closing_form": ClosingForm(),
+            "closing_form": ArchiveReasonForm(),
             "rename_form": RenameForm(auto_id="id_rename_%s"),
         }
 
-    def act(self, fields: dict[str, Any]) -> str:
-        change_environment(self.environment, **fields, by=self.caller)
+    def perform_action(self, fields: dict[str, Any]) -> str:
+        update_environment(self.environment, **fields, by=self.caller)
         return "Environment settings saved."
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return self.environment_url
 
 
-class SetProtection(PageAction, EnvironmentPart):
+class SetProtection(PageAction, BaseEnvironmentPage):
     """``/projects/<slug>/environments/<name>/protection/``."""
 
     form_class = ProtectionForm
 
-    def act(self, fields: dict[str, Any]) -> str:
+    def perform_action(self, fields: dict[str, Any]) -> str:
         """Turn protection on, or propose to turn it off."""
-        environment = change_environment(self.environment, **fields, by=self.caller)
+        environment = update_environment(self.environment, **fields, by=self.caller)
         return f"{environment} is {'protected' if environment.protected else 'not protected'}."
 
-    def show(self, status: int = HTTPStatus.OK, **overrides: Any) -> HttpResponse:
+    def render_page(self, status: int = HTTPStatus.OK, **overrides: Any) -> HttpResponse:
         """Show an error on the settings page."""
         settings_page = EnvironmentSettings()
         settings_page.setup(self.request, **self.kwargs)
-        return settings_page.show(status, form=settings_page.form())
+        return settings_page.render_page(status, form=settings_page.get_form())
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         """Return the environment's page."""
         return self.environment_url
 
 
-def _path() -> "Prefetch[str, QuerySet[Environment]]":
+def _prefetch_environments() -> "Prefetch[str, QuerySet[Environment]]":
     return Prefetch("environments", Environment.objects.in_use().order_by("position"))

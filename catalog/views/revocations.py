@@ -11,49 +11,54 @@ from django.urls import reverse
 from django.utils import timezone
 from django.utils.functional import cached_property
 
-from audit.actions.record_reading import Way, record_reading
+from audit.actions.record_log_access import AccessChannel, record_log_access
 from audit.models import Event
-from audit.paging import LogPage, asked_for, neighbours, page_of
-from catalog.actions.deactivate_person import deactivate_person
+from audit.reading.pagination import LogPage, get_event_page, get_page_urls, parse_event_cursor
+from catalog.access.audit_log_readers import get_audit_scope
+from catalog.accounts.in_progress import (
+    Initiator,
+    WorkItem,
+    filter_visible_work,
+    find_unfinished_work,
+)
 from catalog.actions.deactivate_service_account import deactivate_service_account
+from catalog.actions.deactivate_user import deactivate_user
 from catalog.actions.revoke_token import revoke_token
-from catalog.forms.under_way import EndForm
-from catalog.log_readers import reach_of
+from catalog.display.timeline import TimelineEntry, build_timeline_entry
+from catalog.forms.pending_work import PendingWorkForm
 from catalog.models import ApiToken, User
 from catalog.permissions import (
+    GlobalPermission,
     Permission,
-    PortalPermission,
-    allowed,
-    require,
-    require_portal,
+    has_permission,
+    require_global_permission,
+    require_permission,
 )
-from catalog.timeline import Entry, entry_of
-from catalog.under_way import Cause, UnderWay, under_way, visible_to
 from catalog.views.page import FormPage, Page, PageAction
-from catalog.views.people import PersonPage, people_crumbs
 from catalog.views.service_accounts import ServiceAccountPage
+from catalog.views.users import UserPage, build_user_breadcrumbs
 
 
 @dataclass(frozen=True)
-class Going:
+class WorkSummary:
     """Unfinished work, grouped for display."""
 
-    waiting: Sequence[UnderWay]
-    begun: Sequence[UnderWay]
+    waiting: Sequence[WorkItem]
+    begun: Sequence[WorkItem]
     hidden: int
     """The number of items in projects that the user cannot see."""
 
     @property
     def form(self) -> forms.Form:
         """The form that decides about pending work, or an empty form if there is none."""
-        return EndForm() if self.waiting or self.hidden else forms.Form()
+        return PendingWorkForm() if self.waiting or self.hidden else forms.Form()
 
 
-def going_of(initiator: Cause, viewer: User) -> Going:
+def summarize_work(initiator: Initiator, viewer: User) -> WorkSummary:
     """Return the initiator's unfinished work as the viewer can see it."""
-    items = under_way(initiator)
-    visible = visible_to(viewer, items)
-    return Going(
+    items = find_unfinished_work(initiator)
+    visible = filter_visible_work(viewer, items)
+    return WorkSummary(
         waiting=[item for item in visible if not item.has_begun],
         begun=[item for item in visible if item.has_begun],
         hidden=len(items) - len(visible),
@@ -64,7 +69,7 @@ class TokenPage(Page):
     """Base page for a token's details, unfinished work and activity."""
 
     template_name = "catalog/token.html"
-    form_class = EndForm
+    form_class = PendingWorkForm
 
     @property
     def tokens(self) -> "QuerySet[ApiToken]":
@@ -72,7 +77,7 @@ class TokenPage(Page):
         raise NotImplementedError
 
     @property
-    def may_revoke(self) -> bool:
+    def can_revoke(self) -> bool:
         """Whether the user can revoke the token."""
         return True
 
@@ -82,50 +87,50 @@ class TokenPage(Page):
         rows = self.tokens.select_related("user", "created_by")
         return get_object_or_404(rows, pk=self.kwargs["pk"])
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """Show the token, reloaded in case a failed action modified the instance."""
         token = self.token
         token.refresh_from_db()
-        initiator, now = Cause(token.user, token), timezone.now()
-        work, log = going_of(initiator, self.caller), self._did()
+        initiator, now = Initiator(token.user, token), timezone.now()
+        work, log = summarize_work(initiator, self.caller), self._get_activity()
         is_unrevoked = token.revoked_at is None
         return {
             "token_row": token,
             "is_usable": is_unrevoked and token.expires_at > now and token.user.is_active,
             "going": work,
             "log": log,
-            "entries": self._entries(log),
-            "may_read_log": self._may_read_log,
-            "may_revoke": self.may_revoke and (is_unrevoked or bool(work.waiting)),
+            "entries": self._build_entries(log),
+            "may_read_log": self._can_read_log,
+            "may_revoke": self.can_revoke and (is_unrevoked or bool(work.waiting)),
             "form": work.form,
-            **neighbours(self.request, log),
+            **get_page_urls(self.request, log),
         }
 
     @cached_property
-    def _may_read_log(self) -> bool:
-        return reach_of(self.caller).includes(self.token.audit_project)
+    def _can_read_log(self) -> bool:
+        return get_audit_scope(self.caller).includes(self.token.audit_project)
 
-    def _did(self) -> LogPage:
+    def _get_activity(self) -> LogPage:
         """Return the token's audit events. For another account's token, only readable ones."""
         filters = {"token": self.token.pk}
         is_own = self.token.user_id == self.caller.pk
-        events = Event.objects.all() if is_own else reach_of(self.caller).events
+        events = Event.objects.all() if is_own else get_audit_scope(self.caller).events
         events = events.filter(facts__source__token=self.token.pk)
         events = events.defer("entry", "leaf_hash", "body")
-        page = page_of([events], **asked_for(self.request))
+        page = get_event_page([events], **parse_event_cursor(self.request))
         if page.events:
             project = self.token.audit_project
-            record_reading(Way.PAGES, by=self.caller, wanted=filters, project=project)
+            record_log_access(AccessChannel.PAGES, by=self.caller, wanted=filters, project=project)
         return page
 
-    def _entries(self, log: LogPage) -> list[Entry]:
+    def _build_entries(self, log: LogPage) -> list[TimelineEntry]:
         return [
-            entry_of(event, number=event.pk, may_read_log=self._may_read_log)
+            build_timeline_entry(event, number=event.pk, can_read_log=self._can_read_log)
             for event in log.events
         ]
 
 
-class MachineTokenPage(TokenPage, ServiceAccountPage):
+class ServiceAccountTokenPage(TokenPage, ServiceAccountPage):
     """``/service-accounts/<username>/tokens/<pk>/``."""
 
     template_name = TokenPage.template_name
@@ -135,25 +140,25 @@ class MachineTokenPage(TokenPage, ServiceAccountPage):
         return ApiToken.objects.filter(user=self.account.user_id)
 
     @property
-    def may_revoke(self) -> bool:
+    def can_revoke(self) -> bool:
         """Whether the user manages the service account."""
-        return allowed(self.caller, Permission.MANAGE_SERVICE_ACCOUNTS, self.account.project)
+        return has_permission(self.caller, Permission.MANAGE_SERVICE_ACCOUNTS, self.account.project)
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return reverse("catalog:token", args=[self.kwargs["username"], self.kwargs["pk"]])
 
-    def context(self) -> dict[str, Any]:
-        account_url = ServiceAccountPage.back(self)
+    def get_context(self) -> dict[str, Any]:
+        account_url = ServiceAccountPage.get_success_url(self)
         crumbs = [
             ("Service accounts", reverse("catalog:service-accounts")),
             (self.kwargs["username"], account_url),
         ]
-        return TokenPage.context(self) | {
+        return TokenPage.get_context(self) | {
             "crumbs": crumbs,
-            "revoke_url": reverse("catalog:revoke-token", args=self._names()),
+            "revoke_url": reverse("catalog:revoke-token", args=self._get_url_args()),
         }
 
-    def _names(self) -> list[Any]:
+    def _get_url_args(self) -> list[Any]:
         return [self.kwargs["username"], self.kwargs["pk"]]
 
 
@@ -164,69 +169,69 @@ class MyTokenPage(TokenPage):
     def tokens(self) -> "QuerySet[ApiToken]":
         return ApiToken.objects.filter(user=self.caller)
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return reverse("catalog:my-token", args=[self.kwargs["pk"]])
 
-    def context(self) -> dict[str, Any]:
-        return super().context() | {
+    def get_context(self) -> dict[str, Any]:
+        return super().get_context() | {
             "crumbs": [("API tokens", reverse("catalog:my-tokens"))],
             "revoke_url": reverse("catalog:revoke-my-token", args=[self.kwargs["pk"]]),
         }
 
 
-class Revoke(PageAction):
+class BaseRevokeToken(PageAction):
     """Revokes the token shown on a token page."""
 
-    form_class = EndForm
+    form_class = PendingWorkForm
     token: ApiToken
 
-    def act(self, fields: dict[str, Any]) -> str:
+    def perform_action(self, fields: dict[str, Any]) -> str:
         revoke_token(self.token, **fields, by=self.caller)
         return f"Revoked the token {self.token.prefix}…."
 
 
-class RevokeToken(Revoke, MachineTokenPage):
+class RevokeToken(BaseRevokeToken, ServiceAccountTokenPage):
     """``/service-accounts/<username>/tokens/<pk>/revoke/``."""
 
 
-class RevokeMyToken(Revoke, MyTokenPage):
+class RevokeMyToken(BaseRevokeToken, MyTokenPage):
     """``/account/tokens/<pk>/revoke/``."""
 
 
-class CloseAccount(FormPage):
+class BaseDeactivatePage(FormPage):
     """Base page for deactivating an account and deciding about its pending work."""
 
-    template_name = "catalog/close_account.html"
-    form_class = EndForm
+    template_name = "catalog/deactivate_account.html"
+    form_class = PendingWorkForm
 
     @property
-    def closing(self) -> User:
+    def target_account(self) -> User:
         """The account to deactivate."""
         raise NotImplementedError
 
     @cached_property
-    def going(self) -> Going:
+    def unfinished_work(self) -> WorkSummary:
         """The account's unfinished work."""
-        return going_of(Cause(self.closing), self.caller)
+        return summarize_work(Initiator(self.target_account), self.caller)
 
-    def form(self, data: Any = None) -> forms.Form:
+    def get_form(self, data: Any = None) -> forms.Form:
         """Return the pending work form."""
-        return self.going.form if data is None else EndForm(data)
+        return self.unfinished_work.form if data is None else PendingWorkForm(data)
 
 
-class DeactivateServiceAccount(CloseAccount, ServiceAccountPage):
+class DeactivateServiceAccount(BaseDeactivatePage, ServiceAccountPage):
     """``/service-accounts/<username>/deactivate/``."""
 
-    template_name = CloseAccount.template_name
+    template_name = BaseDeactivatePage.template_name
 
     @property
-    def closing(self) -> User:
+    def target_account(self) -> User:
         return self.account.user
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """Check the permission and show the account's unfinished work."""
-        require(Permission.MANAGE_SERVICE_ACCOUNTS, self.caller, self.account.project)
-        name, url = self.account.user.username, self.back()
+        require_permission(Permission.MANAGE_SERVICE_ACCOUNTS, self.caller, self.account.project)
+        name, url = self.account.user.username, self.get_success_url()
         return {
             "crumbs": [("Service accounts", reverse("catalog:service-accounts")), (name, url)],
             "title": f"Deactivate {name}",
@@ -234,39 +239,39 @@ class DeactivateServiceAccount(CloseAccount, ServiceAccountPage):
                 "This permanently revokes the account's tokens and disables its roles. The "
                 "username cannot be reused."
             ),
-            "going": self.going,
+            "going": self.unfinished_work,
             "cancel_url": url,
         }
 
-    def act(self, fields: dict[str, Any]) -> str:
+    def perform_action(self, fields: dict[str, Any]) -> str:
         deactivate_service_account(self.account, **fields, by=self.caller)
         return f"Deactivated {self.account.user.username} and revoked its tokens."
 
 
-class DeactivatePerson(CloseAccount, PersonPage):
+class DeactivateUser(BaseDeactivatePage, UserPage):
     """``/people/<username>/deactivate/``."""
 
-    template_name = CloseAccount.template_name
+    template_name = BaseDeactivatePage.template_name
 
     @property
-    def closing(self) -> User:
+    def target_account(self) -> User:
         return self.person
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """Check the permission and show the account's unfinished work."""
-        require_portal(PortalPermission.MANAGE_PEOPLE, self.caller)
-        name, url = self.person.display_name, self.back()
+        require_global_permission(GlobalPermission.MANAGE_USERS, self.caller)
+        name, url = self.person.display_name, self.get_success_url()
         return {
-            "crumbs": [*people_crumbs(), (name, url)],
+            "crumbs": [*build_user_breadcrumbs(), (name, url)],
             "title": f"Deactivate {name}",
             "lead": (
                 "This permanently revokes the user's tokens, disables their roles and "
                 "invalidates their unused approvals. Past decisions stay on record."
             ),
-            "going": self.going,
+            "going": self.unfinished_work,
             "cancel_url": url,
         }
 
-    def act(self, fields: dict[str, Any]) -> str:
-        deactivate_person(self.person, **fields, by=self.caller)
+    def perform_action(self, fields: dict[str, Any]) -> str:
+        deactivate_user(self.person, **fields, by=self.caller)
         return f"Deactivated {self.person.display_name} and revoked their tokens."

@@ -8,27 +8,29 @@ from django.shortcuts import get_object_or_404
 from django.urls import reverse
 from django.utils.functional import cached_property
 
-from catalog.actions.change_role import change_role
 from catalog.actions.create_role import create_role
-from catalog.forms.people import NewRoleForm, RoleForm
+from catalog.actions.update_role import update_role
+from catalog.forms.users import NewRoleForm, RoleForm
 from catalog.models import Membership, Project, Role
 from catalog.permissions import (
     ENVIRONMENT_PERMISSIONS,
-    TITLES,
+    PERMISSION_LABELS,
+    GlobalPermission,
     Permission,
-    PortalPermission,
-    allowed_portal,
-    require_portal,
+    has_global_permission,
+    require_global_permission,
 )
 from catalog.views.page import FormPage, Page
-from catalog.views.paging import slice_of
-from catalog.views.people import people_crumbs, people_tabs
+from catalog.views.pagination import paginate
+from catalog.views.users import build_user_breadcrumbs, build_user_tabs
 
 
-def in_words(role: Role) -> list[str]:
+def get_permission_labels(role: Role) -> list[str]:
     """Return the labels of the role's permissions, in canonical order."""
     return [
-        TITLES[permission] for permission in Permission if permission.codename in role.permissions
+        PERMISSION_LABELS[permission]
+        for permission in Permission
+        if permission.codename in role.permissions
     ]
 
 
@@ -37,14 +39,14 @@ class RolesPage(Page):
 
     template_name = "catalog/roles.html"
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """List roles by slug."""
-        roles = slice_of(Role.objects.all(), self.request, key="slug")
+        roles = paginate(Role.objects.all(), self.request, key="slug")
         return {
             "roles": roles,
-            "rows": [(role, in_words(role)) for role in roles.rows],
-            "tabs": people_tabs("roles", self.caller),
-            "may_manage": allowed_portal(self.caller, PortalPermission.MANAGE_PEOPLE),
+            "rows": [(role, get_permission_labels(role)) for role in roles.rows],
+            "tabs": build_user_tabs("roles", self.caller),
+            "may_manage": has_global_permission(self.caller, GlobalPermission.MANAGE_USERS),
         }
 
 
@@ -58,15 +60,15 @@ class RolePage(Page):
         """The role in the URL."""
         return get_object_or_404(Role, slug=self.kwargs["slug"])
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return reverse("catalog:role", args=[self.role.slug])
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """Show the permissions, and the assignments in the projects that the user can see."""
         memberships = (
             Membership.objects.filter(role=self.role)
             .filter(project__in=Project.objects.visible_to(self.caller))
-            .live()
+            .active()
             .select_related("project", "user", "team")
             .prefetch_related("environments")
         )
@@ -74,20 +76,20 @@ class RolePage(Page):
             permission for permission in Permission if permission.codename in self.role.permissions
         ]
         return {
-            "crumbs": people_crumbs("roles"),
+            "crumbs": build_user_breadcrumbs("roles"),
             "role": self.role,
             "on_project": [
-                TITLES[permission]
+                PERMISSION_LABELS[permission]
                 for permission in permissions
                 if permission not in ENVIRONMENT_PERMISSIONS
             ],
             "on_environments": [
-                TITLES[permission]
+                PERMISSION_LABELS[permission]
                 for permission in permissions
                 if permission in ENVIRONMENT_PERMISSIONS
             ],
-            "holders": slice_of(memberships, self.request, descending=True),
-            "may_manage": allowed_portal(self.caller, PortalPermission.MANAGE_PEOPLE),
+            "holders": paginate(memberships, self.request, descending=True),
+            "may_manage": has_global_permission(self.caller, GlobalPermission.MANAGE_USERS),
         }
 
 
@@ -97,20 +99,20 @@ class NewRolePage(FormPage):
     template_name = "catalog/role_new.html"
     form_class = NewRoleForm
 
-    def form(self, data: Any = None) -> forms.Form:
+    def get_form(self, data: Any = None) -> forms.Form:
         """Preselect the permission that every role needs."""
         return NewRoleForm(data, initial={"permissions": [Permission.VIEW_PROJECT.codename]})
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """Check the permission before showing the form."""
-        require_portal(PortalPermission.MANAGE_PEOPLE, self.caller)
-        return {"crumbs": people_crumbs("roles")}
+        require_global_permission(GlobalPermission.MANAGE_USERS, self.caller)
+        return {"crumbs": build_user_breadcrumbs("roles")}
 
-    def act(self, fields: dict[str, Any]) -> str | HttpResponse:
+    def perform_action(self, fields: dict[str, Any]) -> str | HttpResponse:
         self.created = create_role(**fields, by=self.caller)
         return f"Created the role {self.created.title}. You can now assign it in any project."
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return reverse("catalog:role", args=[self.created.slug])
 
 
@@ -120,18 +122,18 @@ class EditRolePage(FormPage, RolePage):
     template_name = "catalog/role_edit.html"
     form_class = RoleForm
 
-    def form(self, data: Any = None) -> forms.Form:
+    def get_form(self, data: Any = None) -> forms.Form:
         initial = {name: getattr(self.role, name) for name in RoleForm.base_fields}
         return RoleForm(data, initial=initial)
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """Check the permission before showing the form."""
-        require_portal(PortalPermission.MANAGE_PEOPLE, self.caller)
+        require_global_permission(GlobalPermission.MANAGE_USERS, self.caller)
         return {
-            "crumbs": [*people_crumbs("roles"), (self.role.title, self.back())],
+            "crumbs": [*build_user_breadcrumbs("roles"), (self.role.title, self.get_success_url())],
             "role": self.role,
         }
 
-    def act(self, fields: dict[str, Any]) -> str:
-        role = change_role(self.role, **fields, by=self.caller)
+    def perform_action(self, fields: dict[str, Any]) -> str:
+        role = update_role(self.role, **fields, by=self.caller)
         return f"Saved the role {role.title}. The change applies to all users who have it."

@@ -6,9 +6,9 @@ from django import forms
 from django.urls import reverse
 from django.utils import timezone
 
-from catalog.actions.change_person import change_person
+from catalog.actions.update_user import update_user
 from catalog.views.page import FormPage
-from catalog.zones import COOKIE, names_to_choose, zone_named
+from catalog.zones import TIME_ZONE_COOKIE, find_zone, get_selectable_zones
 
 
 class TimeZoneForm(forms.Form):
@@ -16,42 +16,49 @@ class TimeZoneForm(forms.Form):
 
     time_zone = forms.ChoiceField(label="Time zone")
 
-    def __init__(self, data: Any, *, chosen: str, here: str) -> None:
-        super().__init__(data, initial={"time_zone": here or chosen})
+    def __init__(self, data: Any, *, current_zone: str, browser_zone: str) -> None:
+        super().__init__(data, initial={"time_zone": browser_zone or current_zone})
         field = self.fields["time_zone"]
         if isinstance(field, forms.ChoiceField):
             # Keep a legacy zone name selectable if it is in use.
-            names = dict.fromkeys([*names_to_choose(), chosen, *filter(None, [here])])
+            names = dict.fromkeys(
+                [*get_selectable_zones(), current_zone, *filter(None, [browser_zone])]
+            )
             field.choices = [(name, name.replace("_", " ")) for name in names]
 
 
 class TimeZonePage(FormPage):
     """``/account/time-zone/``."""
 
-    template_name = "account/time_zone.html"
+    template_name = "catalog/time_zone.html"
 
     @property
-    def here(self) -> str:
+    def browser_zone(self) -> str:
         """The browser's time zone if it differs from the current one, otherwise empty."""
-        cookie_value = self.request.COOKIES.get(COOKIE, "")
+        cookie_value = self.request.COOKIES.get(TIME_ZONE_COOKIE, "")
         return (
             cookie_value
-            if zone_named(cookie_value) and cookie_value != timezone.get_current_timezone_name()
+            if find_zone(cookie_value) and cookie_value != timezone.get_current_timezone_name()
             else ""
         )
 
-    def form(self, data: Any = None) -> TimeZoneForm:
+    def get_form(self, data: Any = None) -> TimeZoneForm:
         """Preselect the browser's time zone, because users usually come here after traveling."""
-        return TimeZoneForm(data, chosen=timezone.get_current_timezone_name(), here=self.here)
+        return TimeZoneForm(
+            data, current_zone=timezone.get_current_timezone_name(), browser_zone=self.browser_zone
+        )
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """Show the current and the browser's time zone."""
         current_zone = timezone.get_current_timezone_name()
-        return {"here": self.here.replace("_", " "), "shown": current_zone.replace("_", " ")}
+        return {
+            "here": self.browser_zone.replace("_", " "),
+            "shown": current_zone.replace("_", " "),
+        }
 
-    def act(self, fields: dict[str, Any]) -> str:
-        change_person(self.caller, time_zone=fields["time_zone"], by=self.caller)
+    def perform_action(self, fields: dict[str, Any]) -> str:
+        update_user(self.caller, time_zone=fields["time_zone"], by=self.caller)
         return f"Time zone changed to {fields['time_zone'].replace('_', ' ')}."
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return reverse("catalog:time-zone")

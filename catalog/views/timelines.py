@@ -4,11 +4,11 @@ from typing import Any
 
 from django.urls import reverse
 
-from audit.actions.record_reading import Way, record_reading
+from audit.actions.record_log_access import AccessChannel, record_log_access
+from catalog.display.timeline import build_timeline
 from catalog.models import Environment, Project
 from catalog.permissions import Permission
-from catalog.timeline import timeline_of
-from catalog.views.projects import EnvironmentPart, ProjectPage
+from catalog.views.projects import BaseEnvironmentPage, ProjectPage
 
 
 class ProjectTimeline(ProjectPage):
@@ -21,22 +21,24 @@ class ProjectTimeline(ProjectPage):
         """The object whose events are shown."""
         return self.project
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """Show the timeline and record the access, as for every read of the audit log."""
-        self.require(Permission.VIEW_AUDIT)
+        self.require_permission(Permission.VIEW_AUDIT)
         stream = self.subject.audit_stream
         project = self.project.slug
-        entries = timeline_of(stream, may_read_log=True)
-        record_reading(Way.PAGES, by=self.caller, wanted={"stream": stream}, project=project)
+        entries = build_timeline(stream, can_read_log=True)
+        record_log_access(
+            AccessChannel.PAGES, by=self.caller, wanted={"stream": stream}, project=project
+        )
         return {
-            **super().context(),
+            **super().get_context(),
             "subject": self.subject,
             "entries": entries,
             "log_url": reverse("audit:stream", args=[stream]),
         }
 
 
-class EnvironmentTimeline(ProjectTimeline, EnvironmentPart):
+class EnvironmentTimeline(ProjectTimeline, BaseEnvironmentPage):
     """``/projects/<slug>/environments/<name>/timeline/``."""
 
     @property

@@ -5,18 +5,18 @@ from datetime import datetime, timedelta
 from django.db import transaction
 from django.utils import timezone
 
-from audit.record import record
-from catalog.errors import InvalidInput, WrongMoment
-from catalog.locking import locked
+from audit.recording.record import record
+from catalog.db.locking import lock_row
+from catalog.db.validation import check_text
+from catalog.errors import InvalidInput, InvalidState
 from catalog.models import User
 from catalog.permissions import Permission
-from catalog.validation import check_text
 from deployments.audit_events import DeploymentEvent
-from deployments.findings.permit import require_on
+from deployments.findings.permissions import require_finding_permission
 from models_registry.models import Finding, FindingState
 
-LONGEST_REASON = 2000
-LONGEST = timedelta(days=365)
+MAX_REASON_LENGTH = 2000
+MAX_ACCEPTANCE_PERIOD = timedelta(days=365)
 
 
 @transaction.atomic(durable=True)
@@ -30,22 +30,24 @@ def accept_finding(
         InvalidState: the finding is resolved, or is a model registry finding.
         InvalidInput: the reason is empty, or ``until`` is in the past or too far ahead.
     """
-    environment = locked(finding.environment) if finding.environment else None
-    require_on(finding, Permission.DEPLOY, by)
+    environment = lock_row(finding.environment) if finding.environment else None
+    require_finding_permission(finding, Permission.DEPLOY, by)
     if finding.model_id is not None or environment is None:
-        raise WrongMoment(
+        raise InvalidState(
             "Model registry findings cannot be accepted. Resolve the finding with a comment instead."
         )
     row = Finding.objects.select_related("project").get(pk=finding.pk)
     row.environment = environment
     if row.state == FindingState.SETTLED:
-        raise WrongMoment("Cannot accept the finding because it is already resolved.")
-    reason = check_text("reason", reason, longest=LONGEST_REASON).strip()
+        raise InvalidState("Cannot accept the finding because it is already resolved.")
+    reason = check_text("reason", reason, max_length=MAX_REASON_LENGTH).strip()
     if not reason:
-        raise InvalidInput.of("reason", "Enter a reason for accepting the risk.")
+        raise InvalidInput.for_field("reason", "Enter a reason for accepting the risk.")
     now = timezone.now()
-    if until is not None and not now < until <= now + LONGEST:
-        raise InvalidInput.of("until", f"Enter a time within the next {LONGEST.days} days.")
+    if until is not None and not now < until <= now + MAX_ACCEPTANCE_PERIOD:
+        raise InvalidInput.for_field(
+            "until", f"Enter a time within the next {MAX_ACCEPTANCE_PERIOD.days} days."
+        )
     row.state, row.settled_at, row.settled_by = FindingState.ACCEPTED, now, by
     row.comment, row.accepted_until, row.owner = reason, until, by
     row.save()

@@ -4,21 +4,21 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from audit.record import record
+from audit.recording.record import record
+from catalog.db.validation import check_fields, reject_duplicates
 from catalog.models import Artifact, Environment, User
-from catalog.permissions import Permission, require
+from catalog.permissions import Permission, require_permission
 from catalog.protection.arguments import storable
 from catalog.protection.review import reviewed_action
-from catalog.validation import check_fields, refusing_duplicates
 from deployments.audit_events import DeploymentEvent
 from deployments.clients.cluster import WorkloadKind
 from deployments.clients.serving import ServingMode
-from deployments.errors import TargetRefused
+from deployments.errors import InvalidTarget
 from deployments.executors.kubernetes.workloads import WORKLOADS, BoundWorkload
+from deployments.lifecycle.queue import enqueue_environment_reevaluation
 from deployments.models import Target, WorkloadBinding
 from deployments.protection.targets import describe_binding, describe_target, review_target_change
-from deployments.queue import nudge_reevaluation_of
-from deployments.target_lock import lock_target, refuse_while_carried_out
+from deployments.targets.change_lock import lock_target, require_no_deployment_in_progress
 
 
 @storable("BindingSpec")
@@ -53,18 +53,18 @@ def add_binding(
         ApprovalRequired: the change needs a second user's approval and was saved as a proposal.
     """
     target = lock_target(environment)
-    require(Permission.MANAGE_PROJECT, by, target.environment.project)
-    refuse_while_carried_out(target.environment)
+    require_permission(Permission.MANAGE_PROJECT, by, target.environment.project)
+    require_no_deployment_in_progress(target.environment)
     kind = WORKLOADS.get(str(spec.workload_kind))
     if kind is None:
-        raise TargetRefused.of("workload_kind", f"Use one of {', '.join(WORKLOADS)}.")
+        raise InvalidTarget.for_field("workload_kind", f"Use one of {', '.join(WORKLOADS)}.")
     _check_artifact(artifact, target.environment, kind)
-    binding = _bound(target, artifact, kind, spec)
-    _check(binding, kind, target)
+    binding = _build_binding(target, artifact, kind, spec)
+    _validate_binding(binding, kind, target)
     duplicate_message = (
         f"{binding.place} is already bound to an artifact. Remove that binding first."
     )
-    with refusing_duplicates("container" if binding.container else "workload", duplicate_message):
+    with reject_duplicates("container" if binding.container else "workload", duplicate_message):
         binding.save(force_insert=True)
     review_target_change(
         target,
@@ -83,11 +83,11 @@ def add_binding(
         workload=binding.place,
         revision=target.revision,
     )
-    nudge_reevaluation_of(environment.pk)
+    enqueue_environment_reevaluation(environment.pk)
     return binding
 
 
-def _bound(
+def _build_binding(
     target: Target, artifact: Artifact, kind: BoundWorkload, spec: BindingSpec
 ) -> WorkloadBinding:
     """Build an unsaved binding from the fields that apply to its workload kind."""
@@ -107,25 +107,25 @@ def _bound(
 
 def _check_artifact(artifact: Artifact, environment: Environment, kind: BoundWorkload) -> None:
     if artifact.project_id != environment.project_id:
-        raise TargetRefused.of("artifact", "The artifact does not belong to this project.")
+        raise InvalidTarget.for_field("artifact", "The artifact does not belong to this project.")
     if artifact.kind != kind.artifact_kind:
         kind_label = artifact.get_kind_display().lower()
-        raise TargetRefused.of(
+        raise InvalidTarget.for_field(
             "artifact", f"Cannot bind {artifact.name} ({kind_label}) because {kind.rule}."
         )
 
 
-def _check(binding: WorkloadBinding, kind: BoundWorkload, target: Target) -> None:
+def _validate_binding(binding: WorkloadBinding, kind: BoundWorkload, target: Target) -> None:
     kind.check(binding, target)
     check_fields(binding, "workload", *(["replicas"] if binding.replicas is not None else []))
-    _refuse_namesake(binding, target)
+    _check_unique_name(binding, target)
 
 
-def _refuse_namesake(binding: WorkloadBinding, target: Target) -> None:
+def _check_unique_name(binding: WorkloadBinding, target: Target) -> None:
     """Require unique workload names, because steps and pages identify workloads by name."""
     others = target.bindings.filter(workload=binding.workload)
     if others.exclude(workload_kind=binding.workload_kind).exists():
-        raise TargetRefused.of(
+        raise InvalidTarget.for_field(
             "workload",
             f"This target already has a workload of another kind named {binding.workload}. Rename "
             "one of them.",

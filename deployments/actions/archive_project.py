@@ -2,16 +2,16 @@
 
 from django.utils import timezone
 
-from audit.record import record
+from audit.recording.record import record
 from catalog.audit_events import CatalogEvent
-from catalog.errors import WrongMoment
+from catalog.db.locking import lock_row
+from catalog.db.validation import check_reason
+from catalog.errors import InvalidState
 from catalog.grants import sync_grants
-from catalog.locking import locked
 from catalog.models import Project, User
-from catalog.permissions import Permission, require
-from catalog.protection.review import require_second_person, reviewed_action
-from catalog.validation import check_reason
-from deployments.closing import forget_findings, refuse_under_way
+from catalog.permissions import Permission, require_permission
+from catalog.protection.review import require_second_approver, reviewed_action
+from deployments.targets.retirement import require_nothing_in_progress, stop_monitoring
 
 
 @reviewed_action("archive_project")
@@ -24,15 +24,17 @@ def archive_project(project: Project, *, reason: str, by: User) -> Project:
         InvalidState: the project is already archived, or has changes in progress.
         ApprovalRequired: the change needs a second user's approval and was saved as a proposal.
     """
-    project = locked(project)
+    project = lock_row(project)
     environments = list(project.environments.in_use().select_for_update(no_key=True).order_by("pk"))
-    require(Permission.MANAGE_PROJECT, by, project)
-    cleaned_reason = check_reason(reason, ask="Enter a reason for archiving the project.")
+    require_permission(Permission.MANAGE_PROJECT, by, project)
+    cleaned_reason = check_reason(
+        reason, required_message="Enter a reason for archiving the project."
+    )
     if project.archived_at is not None:
-        raise WrongMoment(f"{project} is already archived.")
-    refuse_under_way(environments, project)
+        raise InvalidState(f"{project} is already archived.")
+    require_nothing_in_progress(environments, project)
     if affected := [environment for environment in environments if environment.protected]:
-        require_second_person(
+        require_second_approver(
             summary=f"Archive {project.slug} and stop monitoring its environments",
             before={"state": "in use"},
             after={"state": "archived", "reason": cleaned_reason},
@@ -48,5 +50,5 @@ def archive_project(project: Project, *, reason: str, by: User) -> Project:
     record(
         CatalogEvent.PROJECT_ARCHIVED, subject=project, by=by, private={"reason": cleaned_reason}
     )
-    forget_findings(environments, "The project was archived.")
+    stop_monitoring(environments, "The project was archived.")
     return project

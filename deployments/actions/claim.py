@@ -5,31 +5,31 @@ from datetime import timedelta
 from django.db import transaction
 from django.utils import timezone
 
-from audit.completeness.restores import why_nothing_begins
-from audit.record import record
-from catalog.models import Environment, the_portal
-from common.leases import unique_holder
+from audit.integrity.restores import get_restore_blocker
+from audit.recording.record import record
+from catalog.models import Environment, get_system_user
+from common.leases import generate_holder_name
 from deployments.audit_events import DeploymentEvent
-from deployments.executors.registry import executor_of
-from deployments.executors.work import Work, deployment_lease, lease_end
+from deployments.executors.registry import get_executor
+from deployments.executors.work import Work, deployment_lease, get_lease_expiry
+from deployments.lifecycle.pipeline_runs import end_unreported_run, is_deployed_manually
+from deployments.lifecycle.queue import enqueue_deployment, enqueue_next_deployment
 from deployments.models import Deployment, DeploymentState, DeploymentStep, Target
-from deployments.pipeline_runs import end_unreported_run, is_deployed_manually
-from deployments.queue import nudge, nudge_next
-from releases import progress
-from releases.actions.reevaluate import still_stands
-from releases.calendar.turns import read_calendar_to_begin
+from releases.actions.reevaluate import recheck_before_start
+from releases.calendar.advisory_lock import lock_calendar_shared
+from releases.changes.locking import lock_change_request
+from releases.changes.queue import enqueue_reevaluation
 from releases.clearance import Clearance, check_clearance
 from releases.clearance.tracking import store_clearance
-from releases.locking import lock_change_request
 from releases.models import ChangeRequest
-from releases.queue import nudge_reevaluation
 from releases.states import ChangeRequestState
+from releases.workflow import transitions
 
-WITHOUT_TARGET = timedelta(minutes=10)
+TIMEOUT_WITHOUT_TARGET = timedelta(minutes=10)
 
 
 @transaction.atomic(durable=True)
-def claim(number: int, *, worker: str) -> Work | None:
+def claim_deployment(number: int, *, worker: str) -> Work | None:
     """Acquire the lease for this worker. Return None if there is no work to do now.
 
     A request without clearance stays queued. When a deployment ends, it enqueues the next request.
@@ -37,13 +37,13 @@ def claim(number: int, *, worker: str) -> Work | None:
     change_request = lock_for_start(number)
     if change_request is None:
         return None
-    holder = unique_holder(worker)
+    holder = generate_holder_name(worker)
     unfinished = (
         Deployment.objects.unfinished().filter(environment=change_request.environment).first()
     )
     if unfinished is not None:
         # After a restore, a deployment that looks unfinished may have been superseded long ago.
-        return None if why_nothing_begins() else _take_over(unfinished, change_request, holder)
+        return None if get_restore_blocker() else _take_over(unfinished, change_request, holder)
     if change_request.state != ChangeRequestState.QUEUED:
         return None
     return start_if_cleared(change_request, check_clearance(change_request), holder=holder)
@@ -51,7 +51,7 @@ def claim(number: int, *, worker: str) -> Work | None:
 
 def lock_for_start(number: int) -> ChangeRequest | None:
     """Lock the calendar, the environment and the request, so that a clearance holds until the commit."""
-    read_calendar_to_begin()
+    lock_calendar_shared()
     environment = (
         Environment.objects.select_for_update(of=("self",), no_key=True)
         .filter(change_requests__number=number)
@@ -74,41 +74,41 @@ def start_if_cleared(
         holder: the worker that takes the lease. Without one, any worker continues the deployment.
     """
     if clearance.blocked_by is not None:
-        _wake(clearance.blocked_by)
+        _enqueue_blocking_request(clearance.blocked_by)
         return None
-    if still_stands(change_request, clearance.evaluation, by=the_portal()) is not None:
-        nudge_next(change_request.environment_id)
+    if recheck_before_start(change_request, clearance.evaluation, by=get_system_user()) is not None:
+        enqueue_next_deployment(change_request.environment_id)
         return None
     if not clearance.granted:
-        nudge_reevaluation(change_request.number)  # the re-evaluation expires the request
+        enqueue_reevaluation(change_request.number)  # the re-evaluation expires the request
         return None
-    work = _begin(change_request, holder)
+    work = _start_deployment(change_request, holder)
     if is_deployed_manually(change_request):
         store_clearance(change_request, clearance)
     if not holder:
-        nudge(change_request.number)
+        enqueue_deployment(change_request.number)
     return work
 
 
-def _wake(number: int) -> None:
+def _enqueue_blocking_request(number: int) -> None:
     state = ChangeRequest.objects.values_list("state", flat=True).get(pk=number)
     if state == ChangeRequestState.QUEUED:
-        nudge(number)
+        enqueue_deployment(number)
     elif state == ChangeRequestState.SCHEDULED:
-        nudge_reevaluation(number)
+        enqueue_reevaluation(number)
 
 
-def _begin(change_request: ChangeRequest, holder: str) -> Work:
+def _start_deployment(change_request: ChangeRequest, holder: str) -> Work:
     target = Target.objects.filter(environment_id=change_request.environment_id).first()
-    timeout = executor_of(target).allowed(target) if target else WITHOUT_TARGET
+    timeout = get_executor(target).allowed(target) if target else TIMEOUT_WITHOUT_TARGET
     deployment = Deployment.objects.create(
         change_request=change_request,
         environment=change_request.environment,
         give_up_at=timezone.now() + timeout,
         lease_holder=holder,
-        lease_until=lease_end() if holder else timezone.now(),
+        lease_until=get_lease_expiry() if holder else timezone.now(),
     )
-    steps = executor_of(target).steps(change_request, target) if target else []
+    steps = get_executor(target).steps(change_request, target) if target else []
     DeploymentStep.objects.bulk_create(
         DeploymentStep(
             deployment=deployment,
@@ -120,9 +120,9 @@ def _begin(change_request: ChangeRequest, holder: str) -> Work:
         )
         for position, step in enumerate(steps, start=1)
     )
-    progress.begin(change_request, by=the_portal())
+    transitions.mark_deploying(change_request, by=get_system_user())
     worker = deployment.worker or "A CI gate"
-    record(DeploymentEvent.STARTED, subject=deployment, by=the_portal(), worker=worker)
+    record(DeploymentEvent.STARTED, subject=deployment, by=get_system_user(), worker=worker)
     return Work(deployment)
 
 
@@ -149,7 +149,7 @@ def _take_over(deployment: Deployment, change_request: ChangeRequest, holder: st
         record(
             DeploymentEvent.TAKEN_OVER,
             subject=deployment,
-            by=the_portal(),
+            by=get_system_user(),
             worker=deployment.worker,
             from_worker=previous_worker,
         )

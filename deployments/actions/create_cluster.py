@@ -2,16 +2,16 @@
 
 from django.db import transaction
 
-from audit.record import record
+from audit.recording.record import record
+from catalog.db.validation import check_fields, reject_duplicates
 from catalog.errors import NotPermitted
 from catalog.models import User
 from catalog.models.user import UserKind
 from catalog.secrets.binding import bind_secret
 from catalog.secrets.reference import find_owner
-from catalog.validation import check_fields, refusing_duplicates
 from deployments.audit_events import DeploymentEvent
+from deployments.executors.secrets import credentials_ref
 from deployments.models import Cluster
-from deployments.secrets import credentials_ref
 
 
 @transaction.atomic(durable=True)
@@ -33,7 +33,7 @@ def create_cluster(name: str, *, server: str = "", credentials: str = "", by: Us
         )
     cluster = Cluster(name=name, server=server, credentials=credentials)
     check_fields(cluster, "name", "server", "credentials")
-    with refusing_duplicates("name", f"A cluster named {name!r} already exists."):
+    with reject_duplicates("name", f"A cluster named {name!r} already exists."):
         cluster.save(force_insert=True)
     if credentials:
         owner = find_owner(credentials)

@@ -2,13 +2,13 @@
 
 from django.db import transaction
 
-from deployments import endings
 from deployments.executors.work import Work
-from deployments.models import Deployment, StepState, StepVerb
+from deployments.lifecycle import transitions
+from deployments.models import Deployment, StepState, StepType
 
 
 @transaction.atomic(durable=True)
-def fail(work: Work, *, refusals: list[str]) -> None:
+def end_as_failed(work: Work, *, refusals: list[str]) -> None:
     """End the deployment as failed, with the reason stored when the rollback started.
 
     Args:
@@ -18,8 +18,10 @@ def fail(work: Work, *, refusals: list[str]) -> None:
         LeaseLost: another worker holds the lease.
     """
     deployment = Deployment.objects.lock_with_request(work.deployment.pk)
-    work.still_leased(deployment)
-    endings.fail(deployment, why=" ".join([deployment.reason, *(refusals or _outlook(deployment))]))
+    work.check_lease(deployment)
+    transitions.mark_failed(
+        deployment, why=" ".join([deployment.reason, *(refusals or _describe_rollback(deployment))])
+    )
 
 
 @transaction.atomic(durable=True)
@@ -30,14 +32,14 @@ def end_as_errored(work: Work, *, why: str) -> None:
         LeaseLost: another worker holds the lease.
     """
     deployment = Deployment.objects.lock_with_request(work.deployment.pk)
-    work.still_leased(deployment)
-    endings.give_up(deployment, why=why)
+    work.check_lease(deployment)
+    transitions.mark_errored(deployment, why=why)
 
 
-def _outlook(deployment: Deployment) -> list[str]:
-    rollback_steps = deployment.steps.filter(verb=StepVerb.PUT_BACK, state=StepState.DONE)
+def _describe_rollback(deployment: Deployment) -> list[str]:
+    rollback_steps = deployment.steps.filter(verb=StepType.ROLL_BACK, state=StepState.DONE)
     if rollback_steps.exists():
         return ["The previous version was restored."]
-    if deployment.steps.filter(verb=StepVerb.APPLY).exists():
+    if deployment.steps.filter(verb=StepType.APPLY).exists():
         return ["Nothing was changed."]
     return []

@@ -2,18 +2,18 @@
 
 from django.db import transaction
 
-from deployments import endings
 from deployments.executors.work import Work
+from deployments.lifecycle import transitions
 from deployments.models import Deployment
 
 
 @transaction.atomic(durable=True)
-def finish(work: Work, *, what: str) -> None:
+def end_as_succeeded(work: Work, *, what: str) -> None:
     """End the deployment as succeeded.
 
     Raises:
         LeaseLost: another worker holds the lease.
     """
     deployment = Deployment.objects.lock_with_request(work.deployment.pk)
-    work.still_leased(deployment)
-    endings.succeed(deployment, what=what)
+    work.check_lease(deployment)
+    transitions.mark_succeeded(deployment, summary=what)

@@ -2,13 +2,13 @@
 
 from django.db import transaction
 
-from audit.record import record
+from audit.recording.record import record
 from catalog.audit_events import CatalogEvent
-from catalog.errors import WrongMoment
+from catalog.db.locking import lock_row
+from catalog.errors import InvalidState
 from catalog.grants import sync_grants
-from catalog.locking import locked
 from catalog.models import Environment, User
-from catalog.permissions import Permission, check_in_use, require
+from catalog.permissions import Permission, check_in_use, require_permission
 
 
 @transaction.atomic(durable=True)
@@ -19,12 +19,12 @@ def reinstate_environment(environment: Environment, *, by: User) -> Environment:
         NotPermitted: without ``manage_project``.
         InvalidState: the environment is not retired, or its project is archived.
     """
-    project = locked(environment.project)
-    environment = locked(environment)
-    require(Permission.MANAGE_PROJECT, by, project)
+    project = lock_row(environment.project)
+    environment = lock_row(environment)
+    require_permission(Permission.MANAGE_PROJECT, by, project)
     check_in_use(project)
     if environment.retired_at is None:
-        raise WrongMoment(f"{environment} is not retired.")
+        raise InvalidState(f"{environment} is not retired.")
     environment.retired_at = None
     environment.save(update_fields=["retired_at"])
     sync_grants(project)

@@ -1,15 +1,15 @@
 """Remove a binding from a deployment target."""
 
-from audit.record import record
+from audit.recording.record import record
 from catalog.errors import NotFound
 from catalog.models import Environment, User
-from catalog.permissions import Permission, require
+from catalog.permissions import Permission, require_permission
 from catalog.protection.review import reviewed_action
 from deployments.audit_events import DeploymentEvent
+from deployments.lifecycle.queue import enqueue_environment_reevaluation
 from deployments.models import Target
 from deployments.protection.targets import describe_binding, describe_target, review_target_change
-from deployments.queue import nudge_reevaluation_of
-from deployments.target_lock import lock_target, refuse_while_carried_out
+from deployments.targets.change_lock import lock_target, require_no_deployment_in_progress
 
 
 @reviewed_action("remove_binding")
@@ -23,8 +23,8 @@ def remove_binding(environment: Environment, binding_id: int, *, by: User) -> Ta
         ApprovalRequired: the change needs a second user's approval and was saved as a proposal.
     """
     target = lock_target(environment)
-    require(Permission.MANAGE_PROJECT, by, target.environment.project)
-    refuse_while_carried_out(target.environment)
+    require_permission(Permission.MANAGE_PROJECT, by, target.environment.project)
+    require_no_deployment_in_progress(target.environment)
     binding = target.bindings.select_related("artifact").filter(pk=binding_id).first()
     if binding is None:
         raise NotFound("The target has no such binding.")
@@ -47,5 +47,5 @@ def remove_binding(environment: Environment, binding_id: int, *, by: User) -> Ta
         workload=binding.place,
         revision=target.revision,
     )
-    nudge_reevaluation_of(environment.pk)
+    enqueue_environment_reevaluation(environment.pk)
     return target

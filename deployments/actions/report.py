@@ -4,21 +4,21 @@ import hmac
 
 from django.db import transaction
 
-from catalog.models import the_portal
+from catalog.models import get_system_user
 from deployments.audit_events import DeploymentEvent
-from deployments.errors import CallbackRefused, NotWaiting
-from deployments.executors.callback import callback_token, digest_of_token
+from deployments.errors import InvalidCallbackToken, NotAwaitingResult
+from deployments.executors.callback import callback_token, hash_token
+from deployments.lifecycle.results import record_result, validate_result
 from deployments.models import Deployment
-from deployments.results import checked, take
 
-_REFUSED = (
+_INVALID_TOKEN_MESSAGE = (
     "The token does not match this deployment. Send the callback token from the webhook request "
     "unchanged."
 )
 
 
 @transaction.atomic(durable=True)
-def report(deployment_id: int, token: str, *, result: str, comment: str = "") -> Deployment:
+def report_result(deployment_id: int, token: str, *, result: str, comment: str = "") -> Deployment:
     """Record the executor's result and end the deployment.
 
     The callback token is the only credential. It is valid for one report, from the time the webhook
@@ -30,29 +30,29 @@ def report(deployment_id: int, token: str, *, result: str, comment: str = "") ->
         InvalidInput: the result or the comment is invalid.
     """
     if not Deployment.objects.filter(pk=deployment_id).exists():
-        raise CallbackRefused(_REFUSED)
+        raise InvalidCallbackToken(_INVALID_TOKEN_MESSAGE)
     deployment = Deployment.objects.lock_with_request(deployment_id)
-    if not _is_ours(deployment, token):
-        raise CallbackRefused(_REFUSED)
+    if not _token_matches(deployment, token):
+        raise InvalidCallbackToken(_INVALID_TOKEN_MESSAGE)
     if not deployment.callback_digest or deployment.is_finished:
-        raise NotWaiting(
+        raise NotAwaitingResult(
             f"The {deployment.audit_object['label']} is {deployment.get_state_display().lower()}. "
             "A result can be reported only once, while the deployment is waiting for it."
         )
-    outcome, cleaned_comment = checked(result, comment)
-    take(
+    outcome, cleaned_comment = validate_result(result, comment)
+    record_result(
         deployment,
         outcome,
         cleaned_comment,
         event=DeploymentEvent.REPORTED,
-        by=the_portal(),
-        who="The executor",
+        by=get_system_user(),
+        reporter="The executor",
     )
     return deployment
 
 
-def _is_ours(deployment: Deployment, token: str) -> bool:
+def _token_matches(deployment: Deployment, token: str) -> bool:
     """Return whether the token belongs to the deployment, even if it was already used."""
-    digest = digest_of_token(token)
-    expected = digest_of_token(callback_token(deployment))
+    digest = hash_token(token)
+    expected = hash_token(callback_token(deployment))
     return hmac.compare_digest(digest, deployment.callback_digest or expected)

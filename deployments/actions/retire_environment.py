@@ -2,16 +2,16 @@
 
 from django.utils import timezone
 
-from audit.record import record
+from audit.recording.record import record
 from catalog.audit_events import CatalogEvent
-from catalog.errors import WrongMoment
+from catalog.db.locking import lock_row
+from catalog.db.validation import check_reason
+from catalog.errors import InvalidState
 from catalog.grants import sync_grants
-from catalog.locking import locked
 from catalog.models import Environment, User
-from catalog.permissions import Permission, require
-from catalog.protection.review import require_second_person, reviewed_action
-from catalog.validation import check_reason
-from deployments.closing import forget_findings, refuse_under_way
+from catalog.permissions import Permission, require_permission
+from catalog.protection.review import require_second_approver, reviewed_action
+from deployments.targets.retirement import require_nothing_in_progress, stop_monitoring
 
 
 @reviewed_action("retire_environment")
@@ -24,15 +24,17 @@ def retire_environment(environment: Environment, *, reason: str, by: User) -> En
         InvalidState: the environment is already retired, or has changes in progress.
         ApprovalRequired: the change needs a second user's approval and was saved as a proposal.
     """
-    project = locked(environment.project)
-    environment = locked(environment)  # submitting a change request locks this row too
-    require(Permission.MANAGE_PROJECT, by, project)
-    cleaned_reason = check_reason(reason, ask="Enter a reason for retiring the environment.")
+    project = lock_row(environment.project)
+    environment = lock_row(environment)  # submitting a change request locks this row too
+    require_permission(Permission.MANAGE_PROJECT, by, project)
+    cleaned_reason = check_reason(
+        reason, required_message="Enter a reason for retiring the environment."
+    )
     if environment.retired_at is not None:
-        raise WrongMoment(f"{environment} is already retired.")
-    refuse_under_way([environment])
+        raise InvalidState(f"{environment} is already retired.")
+    require_nothing_in_progress([environment])
     if environment.protected:
-        require_second_person(
+        require_second_approver(
             summary=f"Retire {environment} and stop monitoring it",
             before={"state": "in use"},
             after={"state": "retired", "reason": cleaned_reason},
@@ -49,5 +51,5 @@ def retire_environment(environment: Environment, *, reason: str, by: User) -> En
         by=by,
         private={"reason": cleaned_reason},
     )
-    forget_findings([environment], "The environment was retired.")
+    stop_monitoring([environment], "The environment was retired.")
     return environment

@@ -3,26 +3,27 @@
 from dataclasses import dataclass
 from typing import Any
 
-from audit.record import record
-from catalog.locking import locked
+from audit.recording.record import record
+from catalog.db.locking import lock_row
+from catalog.db.validation import collect_field_errors, raise_if_errors
 from catalog.models import Environment, User
-from catalog.permissions import Permission, require
+from catalog.permissions import Permission, require_permission
 from catalog.protection.arguments import storable
 from catalog.protection.review import reviewed_action
-from catalog.validation import complaints_of, refuse
 from deployments.audit_events import DeploymentEvent
-from deployments.errors import TargetRefused
+from deployments.errors import InvalidTarget
 from deployments.executors.port import Executor
-from deployments.executors.registry import known_executors, target_fields
+from deployments.executors.registry import get_executors, target_fields
+from deployments.executors.secrets import bind_target_secrets
+from deployments.lifecycle.queue import enqueue_environment_reevaluation
 from deployments.models import Target
+from deployments.observation.location import watched_location
 from deployments.protection.targets import describe_target, review_target_change
-from deployments.queue import nudge_reevaluation_of
-from deployments.secrets import bind_target_secrets
-from deployments.status.observation import TARGET_CHANGED, end_observation, watched_location
-from deployments.target_lock import refuse_while_carried_out
-from deployments.testing import want_test
+from deployments.status.observation import TARGET_CHANGED, end_observation
+from deployments.targets.change_lock import require_no_deployment_in_progress
+from deployments.targets.connection_test import queue_connection_test
 
-SHORTEST = 10
+MIN_TIMEOUT_SECONDS = 10
 
 
 @storable("TargetSpec")
@@ -53,17 +54,17 @@ def set_target(environment: Environment, spec: TargetSpec, *, by: User) -> Targe
         InvalidTarget, InvalidInput: a field is invalid, or refers to another project's resource.
         ApprovalRequired: the change needs a second user's approval and was saved as a proposal.
     """
-    environment = locked(environment)
-    require(Permission.MANAGE_PROJECT, by, environment.project)
-    refuse_while_carried_out(environment)
-    executor = _chosen(spec.executor)
+    environment = lock_row(environment)
+    require_permission(Permission.MANAGE_PROJECT, by, environment.project)
+    require_no_deployment_in_progress(environment)
+    executor = _get_executor(spec.executor)
     target = Target.objects.filter(environment=environment).first()
     before = describe_target(target)
     target = target or Target(revision=0)
     target.environment = environment
     previous_location = watched_location(target)
-    _fill(target, executor, spec)
-    _check(target, executor)
+    _apply_spec(target, executor, spec)
+    _validate_target(target, executor)
     bind_target_secrets(target, by=by)
     target.revision += 1
     target.save()
@@ -79,19 +80,19 @@ def set_target(environment: Environment, spec: TargetSpec, *, by: User) -> Targe
     )
     if previous_location != watched_location(target):
         end_observation(environment, reason=TARGET_CHANGED)
-    want_test(target)
-    nudge_reevaluation_of(environment.pk)
+    queue_connection_test(target)
+    enqueue_environment_reevaluation(environment.pk)
     return target
 
 
-def _chosen(kind: str) -> Executor:
-    kinds = known_executors()
+def _get_executor(kind: str) -> Executor:
+    kinds = get_executors()
     if kind not in list(kinds):
-        raise TargetRefused.of("executor", f"Use one of {', '.join(kinds)}.")
+        raise InvalidTarget.for_field("executor", f"Use one of {', '.join(kinds)}.")
     return kinds[kind]
 
 
-def _fill(target: Target, executor: Executor, spec: TargetSpec) -> None:
+def _apply_spec(target: Target, executor: Executor, spec: TargetSpec) -> None:
     """Copy the executor's fields from the spec to the target, and clear all other fields."""
     target.executor = executor.kind
     timeout = spec.timeout_seconds
@@ -101,14 +102,14 @@ def _fill(target: Target, executor: Executor, spec: TargetSpec) -> None:
         field.put(target, spec.fields.get(field.name, field.empty) if is_needed else field.empty)
 
 
-def _check(target: Target, executor: Executor) -> None:
-    errors = complaints_of(target, "timeout_seconds")
+def _validate_target(target: Target, executor: Executor) -> None:
+    errors = collect_field_errors(target, "timeout_seconds")
     for field in executor.fields:
         errors |= field.complaints(target)
-    refuse(errors)
-    if not SHORTEST <= target.timeout_seconds <= executor.longest_seconds:
-        raise TargetRefused.of(
+    raise_if_errors(errors)
+    if not MIN_TIMEOUT_SECONDS <= target.timeout_seconds <= executor.longest_seconds:
+        raise InvalidTarget.for_field(
             "timeout_seconds",
-            f"Enter a timeout from {SHORTEST} to {executor.longest_seconds} seconds for this executor.",
+            f"Enter a timeout from {MIN_TIMEOUT_SECONDS} to {executor.longest_seconds} seconds for this executor.",
         )
     executor.check(target)

@@ -2,13 +2,13 @@
 
 from django.db import transaction
 
-from audit.record import record
+from audit.recording.record import record
 from catalog.audit_events import CatalogEvent
-from catalog.errors import WrongMoment
+from catalog.db.locking import lock_row
+from catalog.errors import InvalidState
 from catalog.grants import sync_grants
-from catalog.locking import locked
 from catalog.models import Project, User
-from catalog.permissions import Permission, require
+from catalog.permissions import Permission, require_permission
 
 
 @transaction.atomic(durable=True)
@@ -19,10 +19,10 @@ def unarchive_project(project: Project, *, by: User) -> Project:
         NotPermitted: without ``manage_project``.
         InvalidState: the project is not archived.
     """
-    project = locked(project)
-    require(Permission.MANAGE_PROJECT, by, project)
+    project = lock_row(project)
+    require_permission(Permission.MANAGE_PROJECT, by, project)
     if project.archived_at is None:
-        raise WrongMoment(f"{project} is not archived.")
+        raise InvalidState(f"{project} is not archived.")
     project.environments.filter(retired_at=project.archived_at).update(retired_at=None)
     project.archived_at = None
     project.save(update_fields=["archived_at"])

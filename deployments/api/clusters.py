@@ -7,9 +7,9 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.describe import call
-from catalog.api.endpoint import Endpoint, one
-from catalog.api.strict import StrictSerializer, Text
+from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.openapi import api_operation
+from catalog.api.strict import StrictCharField, StrictSerializer
 from catalog.models import TokenScope as Scope
 from deployments.actions.create_cluster import create_cluster
 from deployments.models import Cluster
@@ -26,9 +26,9 @@ class ClusterSerializer(serializers.Serializer[Any]):
 class NewClusterSerializer(StrictSerializer):
     """A new cluster. `credentials` is the name of the mounted file."""
 
-    name = Text(max_length=63)
-    server = Text(max_length=300, required=False, allow_blank=True)
-    credentials = Text(max_length=100, required=False, allow_blank=True)
+    name = StrictCharField(max_length=63)
+    server = StrictCharField(max_length=300, required=False, allow_blank=True)
+    credentials = StrictCharField(max_length=100, required=False, allow_blank=True)
 
 
 class ClusterFilter(filters.FilterSet):
@@ -44,32 +44,36 @@ class ClustersView(Endpoint):
     filterset_class = ClusterFilter
     required_scope = Scope.ADMIN
 
-    @call("clusters", "List clusters", name="clusters_list", answer=ClusterSerializer(many=True))
+    @api_operation(
+        "clusters", "List clusters", name="clusters_list", response=ClusterSerializer(many=True)
+    )
     def get(self, request: Request) -> Response:
         """Clusters are shared by all projects."""
-        return self.listed(Cluster.objects.all(), ClusterSerializer)
+        return self.list_response(Cluster.objects.all(), ClusterSerializer)
 
-    @call(
+    @api_operation(
         "clusters",
         "Add a cluster",
         name="clusters_create",
         body=NewClusterSerializer,
-        answer=ClusterSerializer,
+        response=ClusterSerializer,
         status=201,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request) -> Response:
         """Requires administrator access."""
-        cluster = create_cluster(**self.body(NewClusterSerializer), by=self.caller)
+        cluster = create_cluster(**self.validate_body(NewClusterSerializer), by=self.caller)
         return Response(ClusterSerializer(cluster).data, status=201)
 
 
 class ClusterView(Endpoint):
     """``clusters/{name}/``."""
 
-    @call("clusters", "Get a cluster", name="clusters_read", answer=ClusterSerializer)
+    @api_operation("clusters", "Get a cluster", name="clusters_read", response=ClusterSerializer)
     def get(self, request: Request, name: str) -> Response:
         """Returns the cluster with the given name."""
         return Response(
-            ClusterSerializer(one(Cluster.objects.filter(name=name), f"no cluster {name}")).data
+            ClusterSerializer(
+                get_or_not_found(Cluster.objects.filter(name=name), f"no cluster {name}")
+            ).data
         )

@@ -8,14 +8,20 @@ from rest_framework.permissions import AllowAny
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.describe import call
-from catalog.api.endpoint import Endpoint, one
-from catalog.api.strict import Choice, StrictSerializer, Text, Whole
+from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.openapi import api_operation
+from catalog.api.strict import (
+    StrictCharField,
+    StrictChoiceField,
+    StrictIntegerField,
+    StrictSerializer,
+)
 from catalog.models import TokenScope as Scope
-from deployments.actions.attest import attest
-from deployments.actions.report import report
-from deployments.models import Deployment, DeploymentState, StepState, StepVerb
-from deployments.results import LONGEST_COMMENT, Result
+from deployments.actions.report import report_result
+from deployments.actions.submit_manual_result import submit_manual_result
+from deployments.lifecycle.results import MAX_COMMENT_LENGTH
+from deployments.models import Deployment, DeploymentState, StepState, StepType
+from deployments.states import Result
 
 
 class DeploymentSummarySerializer(serializers.Serializer[Any]):
@@ -36,7 +42,7 @@ class StepSerializer(serializers.Serializer[Any]):
     """A deployment step and its result."""
 
     position = serializers.IntegerField()
-    verb = serializers.ChoiceField(StepVerb.choices)
+    verb = serializers.ChoiceField(StepType.choices)
     title = serializers.CharField()
     workload = serializers.CharField()
     state = serializers.ChoiceField(StepState.choices)
@@ -59,14 +65,14 @@ class DeploymentSerializer(DeploymentSummarySerializer):
 class AttestationSerializer(StrictSerializer):
     """The reported result of a deployment. A failure requires a comment."""
 
-    result = Choice(Result.choices)
-    comment = Text(max_length=LONGEST_COMMENT, required=False, allow_blank=True)
+    result = StrictChoiceField(Result.choices)
+    comment = StrictCharField(max_length=MAX_COMMENT_LENGTH, required=False, allow_blank=True)
 
 
 class WordSerializer(AttestationSerializer):
     """A result reported by a user."""
 
-    step = Whole(
+    step = StrictIntegerField(
         min_value=1,
         required=False,
         help_text="The ID of the verification step that the result is for.",
@@ -76,7 +82,7 @@ class WordSerializer(AttestationSerializer):
 class ReportSerializer(AttestationSerializer):
     """A result reported by a webhook executor. `token` is the callback token from the webhook."""
 
-    token = Text(max_length=200)
+    token = StrictCharField(max_length=200)
 
 
 class DeploymentFilter(filters.FilterSet):
@@ -98,61 +104,63 @@ class DeploymentsView(Endpoint):
     queryset = Deployment.objects.none()
     filterset_class = DeploymentFilter
 
-    @call(
+    @api_operation(
         "deployments",
         "List deployments across projects",
         name="deployments_list",
-        answer=DeploymentSummarySerializer(many=True),
+        response=DeploymentSummarySerializer(many=True),
     )
     def get(self, request: Request) -> Response:
         """Returns the newest deployments first."""
         rows = Deployment.objects.visible_to(self.caller)
         related = rows.select_related("environment__project", "change_request__release")
-        return self.listed(related, DeploymentSummarySerializer)
+        return self.list_response(related, DeploymentSummarySerializer)
 
 
 class DeploymentView(Endpoint):
     """``deployments/{id}/``."""
 
-    @call("deployments", "Get a deployment", name="deployments_read", answer=DeploymentSerializer)
+    @api_operation(
+        "deployments", "Get a deployment", name="deployments_read", response=DeploymentSerializer
+    )
     def get(self, request: Request, pk: int) -> Response:
         """Includes the deployment's steps."""
-        return Response(DeploymentSerializer(self._visible(pk)).data)
+        return Response(DeploymentSerializer(self._get_deployment(pk)).data)
 
-    def _visible(self, pk: int) -> Deployment:
+    def _get_deployment(self, pk: int) -> Deployment:
         rows = Deployment.objects.visible_to(self.caller).prefetch_related("steps")
         related = rows.select_related("environment__project", "change_request__release")
-        return one(related.filter(pk=pk), f"no deployment {pk}")
+        return get_or_not_found(related.filter(pk=pk), f"no deployment {pk}")
 
 
-class AttestView(DeploymentView):
+class ManualResultView(DeploymentView):
     """``deployments/{id}/attest/``."""
 
     required_scope = Scope.CHANGES
     http_method_names = ["post", "options"]
 
-    @call(
+    @api_operation(
         "deployments",
         "Report the result of a manual deployment",
         name="deployments_attest",
         body=WordSerializer,
-        answer=DeploymentSerializer,
+        response=DeploymentSerializer,
         scope=Scope.CHANGES,
     )
     def post(self, request: Request, pk: int) -> Response:
         """For users and manual deployment targets. Requires `deploy_to_environment`."""
-        self._visible(pk)
-        attest(pk, **self.body(AttestationSerializer), by=self.caller)
-        return Response(DeploymentSerializer(self._visible(pk)).data)
+        self._get_deployment(pk)
+        submit_manual_result(pk, **self.validate_body(AttestationSerializer), by=self.caller)
+        return Response(DeploymentSerializer(self._get_deployment(pk)).data)
 
 
-class ReportView(Endpoint):
+class ResultCallbackView(Endpoint):
     """``deployments/{id}/report/``: authenticated by the callback token only."""
 
     authentication_classes = []
     permission_classes = [AllowAny]
 
-    @call(
+    @api_operation(
         "deployments",
         "Report the result of a webhook deployment",
         name="deployments_report",
@@ -161,5 +169,5 @@ class ReportView(Endpoint):
     )
     def post(self, request: Request, pk: int) -> Response:
         """Authenticate with the callback token from the signed webhook. The token is valid for one report."""
-        report(pk, **self.body(ReportSerializer))
+        report_result(pk, **self.validate_body(ReportSerializer))
         return Response(status=204)

@@ -9,25 +9,29 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.actions.change_environment import change_environment
-from catalog.api.describe import call
+from catalog.actions.update_environment import update_environment
 from catalog.api.endpoint import Endpoint
-from catalog.api.environments import LAST_POSITION, EnvironmentSerializer
-from catalog.api.strict import Choice, StrictSerializer, Whole
+from catalog.api.environments import MAX_POSITION_VALUE, EnvironmentSerializer
+from catalog.api.openapi import api_operation
+from catalog.api.strict import StrictChoiceField, StrictIntegerField, StrictSerializer
 from catalog.models import Environment, Tier
 from catalog.models import TokenScope as Scope
 from deployments.api.findings import FoundSerializer
-from deployments.barred import barred_in
-from deployments.findings.present import findings_in
-from deployments.observation.present import Seen, compared, seen_in
-from deployments.rolling_back import pin_of
-from deployments.running import Now, Running, runs_in
-from deployments.status.verification import Verification
-from releases.api.change_request_documents import MayBeginSerializer
+from deployments.findings.display import get_unresolved_findings
+from deployments.live_state.deployed_versions import (
+    DeployedState,
+    DeployedVersion,
+    get_deployed_state,
+)
+from deployments.live_state.quarantined import get_quarantines_by_environment
+from deployments.live_state.rollback import get_active_pin
+from deployments.live_state.verification import Verification
+from deployments.observation.display import LiveState, compare_with_approved, get_live_states
+from releases.api.change_request_serializers import MayBeginSerializer
 from releases.api.locks import LockSerializer
-from releases.calendar.environment_calendar import calendar_of
+from releases.blockers.calendar import find_calendar_blockers
+from releases.calendar.environment_calendar import load_environment_calendar
 from releases.models import Lock
-from releases.start_holds.calendar import of_calendar
 
 
 class RunningSerializer(serializers.Serializer[Any]):
@@ -132,8 +136,8 @@ class EnvironmentChangesSerializer(StrictSerializer):
     Omitted fields are unchanged. If the position is taken, other environments move.
     """
 
-    tier = Choice(Tier.choices, required=False)
-    position = Whole(min_value=0, max_value=LAST_POSITION, required=False)
+    tier = StrictChoiceField(Tier.choices, required=False)
+    position = StrictIntegerField(min_value=0, max_value=MAX_POSITION_VALUE, required=False)
     protected = serializers.BooleanField(required=False)
 
 
@@ -142,57 +146,61 @@ class EnvironmentView(Endpoint):
 
     required_scope = Scope.ADMIN
 
-    @call(
+    @api_operation(
         "environments",
         "Get an environment with its approved and live state",
         name="environments_read",
-        answer=EnvironmentNowSerializer,
+        response=EnvironmentNowSerializer,
     )
     def get(self, request: Request, slug: str, name: str) -> Response:
         """A release changes only the artifacts it contains, so the state can come from several releases."""
-        return Response(_now(self.environment(slug, name)))
+        return Response(_serialize_environment(self.get_environment(slug, name)))
 
-    @call(
+    @api_operation(
         "environments",
         "Update an environment",
         name="environments_change",
         body=EnvironmentChangesSerializer,
-        answer=EnvironmentNowSerializer,
+        response=EnvironmentNowSerializer,
         scope=Scope.ADMIN,
     )
     def patch(self, request: Request, slug: str, name: str) -> Response:
         """Requires `manage_project`."""
-        environment = self.environment(slug, name)
-        fields = self.body(EnvironmentChangesSerializer)
-        return Response(_now(change_environment(environment, **fields, by=self.caller)))
+        environment = self.get_environment(slug, name)
+        fields = self.validate_body(EnvironmentChangesSerializer)
+        return Response(
+            _serialize_environment(update_environment(environment, **fields, by=self.caller))
+        )
 
 
-def _now(environment: Environment) -> dict[str, Any]:
-    state = runs_in(environment.pk)
+def _serialize_environment(environment: Environment) -> dict[str, Any]:
+    state = get_deployed_state(environment.pk)
     at = timezone.now()
     lock = Lock.objects.standing(at).filter(environment=environment).select_related("locked_by")
-    pinned = pin_of(environment)
+    pinned = get_active_pin(environment)
     return {
         **EnvironmentSerializer(environment).data,
         "release": state.release or None,
         "change_request": state.number,
         "since": state.since,
-        "should_run": _documents(state.runs),
-        "runs": _documents(version for version in state.runs if version.verification.is_verified),
+        "should_run": _serialize_versions(state.runs),
+        "runs": _serialize_versions(
+            version for version in state.runs if version.verification.is_verified
+        ),
         "verification": ArtifactVerificationSerializer(state.runs, many=True).data,
         "barred": BarOnSerializer(
-            barred_in([(environment, state)])[environment.pk], many=True
+            get_quarantines_by_environment([(environment, state)])[environment.pk], many=True
         ).data,
-        "may_begin": _may_begin(environment, at),
+        "may_begin": _serialize_calendar_status(environment, at),
         "lock": LockSerializer(active_lock).data if (active_lock := lock.first()) else None,
         "doubts": [unknown.sentence for unknown in state.doubts],
         "pinned": PinnedSerializer(pinned).data if pinned else None,
-        "findings": FoundSerializer(findings_in(environment), many=True).data,
-        "observed": observed(seen_in([environment.pk])[environment.pk], state),
+        "findings": FoundSerializer(get_unresolved_findings(environment), many=True).data,
+        "observed": serialize_live_state(get_live_states([environment.pk])[environment.pk], state),
     }
 
 
-def observed(live_state: Seen, state: Now) -> dict[str, Any]:
+def serialize_live_state(live_state: LiveState, state: DeployedState) -> dict[str, Any]:
     """Serialize the live state, with the change request that approved each image."""
     return {
         "at": live_state.at,
@@ -203,21 +211,21 @@ def observed(live_state: Seen, state: Now) -> dict[str, Any]:
                 **comparison.image.as_json(),
                 "approved_by": comparison.running.number if comparison.running else None,
             }
-            for comparison in compared(live_state, state)
+            for comparison in compare_with_approved(live_state, state)
         ],
     }
 
 
-def _may_begin(environment: Environment, at: datetime) -> dict[str, Any]:
-    calendar = calendar_of(environment, at=at)
-    reasons = [blocker.sentence for blocker in of_calendar(calendar, at)]
-    next_opening = calendar.opening(at) if reasons else None
+def _serialize_calendar_status(environment: Environment, at: datetime) -> dict[str, Any]:
+    calendar = load_environment_calendar(environment, at=at)
+    reasons = [blocker.message for blocker in find_calendar_blockers(calendar, at)]
+    next_opening = calendar.find_next_opening(at) if reasons else None
     return MayBeginSerializer(
         {"now": not reasons, "reasons": reasons, "next_opening": next_opening}
     ).data
 
 
-def _documents(versions: Iterable[Running]) -> list[dict[str, Any]]:
+def _serialize_versions(versions: Iterable[DeployedVersion]) -> list[dict[str, Any]]:
     return [
         {
             "artifact": version.artifact,

@@ -8,16 +8,16 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.describe import call
-from catalog.api.endpoint import Endpoint, one
-from catalog.api.strict import Moment, StrictSerializer, Text
+from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.openapi import api_operation
+from catalog.api.strict import StrictCharField, StrictDateTimeField, StrictSerializer
 from catalog.models import TokenScope as Scope
-from deployments.actions.accept_finding import LONGEST_REASON, accept_finding
-from deployments.findings.present import title_of
-from deployments.findings.ways_out import adopt, restore
+from deployments.actions.accept_finding import MAX_REASON_LENGTH, accept_finding
+from deployments.findings.display import get_finding_title
+from deployments.findings.remediation import adopt_live_state, revert_drift
 from models_registry.models import Finding, FindingState, Severity
-from releases.api.change_request_documents import ChangeRequestSerializer
-from releases.api.polled import document_of
+from releases.api.change_request_queries import fetch_change_request_json
+from releases.api.change_request_serializers import ChangeRequestSerializer
 
 
 class FoundSerializer(serializers.Serializer[Any]):
@@ -51,22 +51,22 @@ class FoundSerializer(serializers.Serializer[Any]):
 
     def get_title(self, finding: Finding) -> str:
         """Return the title of the finding's kind."""
-        return title_of(finding)
+        return get_finding_title(finding)
 
 
 class ReasonSerializer(StrictSerializer):
     """The reason for the request."""
 
-    reason = Text(max_length=LONGEST_REASON)
+    reason = StrictCharField(max_length=MAX_REASON_LENGTH)
 
 
 class AcceptanceSerializer(ReasonSerializer):
     """A risk acceptance. Without `until`, it lasts until the live state changes."""
 
-    until = Moment(required=False, allow_null=True)
+    until = StrictDateTimeField(required=False, allow_null=True)
 
 
-class FoundFilter(filters.FilterSet):
+class FindingFilter(filters.FilterSet):
     state = filters.ChoiceFilter(choices=FindingState.choices)
     project = filters.CharFilter("project__slug")
     environment = filters.CharFilter("environment__name", "now_or_formerly")
@@ -74,25 +74,25 @@ class FoundFilter(filters.FilterSet):
     severity = filters.MultipleChoiceFilter(choices=Severity.choices)
 
 
-_ALONG = ("project", "environment", "model", "owner")
+_RELATED_FIELDS = ("project", "environment", "model", "owner")
 
 
-class FoundView(Endpoint):
+class FindingsView(Endpoint):
     """``findings/``."""
 
     queryset = Finding.objects.none()
-    filterset_class = FoundFilter
+    filterset_class = FindingFilter
 
-    @call(
+    @api_operation(
         "findings",
         "List findings",
         name="findings_list",
-        answer=FoundSerializer(many=True),
+        response=FoundSerializer(many=True),
     )
     def get(self, request: Request) -> Response:
         """Returns the newest findings first. Findings are opened and resolved automatically."""
-        rows = Finding.objects.visible_to(self.caller).select_related(*_ALONG)
-        return self.listed(rows, FoundSerializer)
+        rows = Finding.objects.visible_to(self.caller).select_related(*_RELATED_FIELDS)
+        return self.list_response(rows, FoundSerializer)
 
 
 class FindingEndpoint(Endpoint):
@@ -107,24 +107,24 @@ class FindingEndpoint(Endpoint):
             NotFound: the finding does not exist, or the caller cannot view its project.
         """
         visible = Finding.objects.visible_to(self.caller).select_related(
-            *_ALONG, "environment__project"
+            *_RELATED_FIELDS, "environment__project"
         )
-        return one(visible.filter(pk=pk), f"no finding {pk}")
+        return get_or_not_found(visible.filter(pk=pk), f"no finding {pk}")
 
-    def asked(self, number: int) -> HttpResponse:
+    def change_request_response(self, number: int) -> HttpResponse:
         """Return a 201 response with the new change request."""
-        return self.written(document_of(number, caller=self.caller), 201)
+        return self.raw_json_response(fetch_change_request_json(number, caller=self.caller), 201)
 
 
-class AcceptView(FindingEndpoint):
+class AcceptFindingView(FindingEndpoint):
     """``findings/{id}/accept/``."""
 
-    @call(
+    @api_operation(
         "findings",
         "Accept the risk of a finding",
         name="findings_accept",
         body=AcceptanceSerializer,
-        answer=FoundSerializer,
+        response=FoundSerializer,
         scope=Scope.CHANGES,
     )
     def post(self, request: Request, pk: int) -> Response:
@@ -133,38 +133,38 @@ class AcceptView(FindingEndpoint):
         Requires `deploy_to_environment`.
         """
         finding = self.finding(pk)
-        fields = self.body(AcceptanceSerializer)
+        fields = self.validate_body(AcceptanceSerializer)
         return Response(FoundSerializer(accept_finding(finding, **fields, by=self.caller)).data)
 
 
-class RestoreView(FindingEndpoint):
+class RevertDriftView(FindingEndpoint):
     """``findings/{id}/restore/``."""
 
-    @call(
+    @api_operation(
         "findings",
         "Revert drift",
         name="findings_restore",
         body=ReasonSerializer,
-        answer=ChangeRequestSerializer,
+        response=ChangeRequestSerializer,
         status=201,
         scope=Scope.CHANGES,
     )
     def post(self, request: Request, pk: int) -> HttpResponse:
         """Submits a `rollback` change request, which is subject to the policy. Requires `submit_change`."""
         finding = self.finding(pk)
-        fields = self.body(ReasonSerializer)
-        return self.asked(restore(finding, **fields, by=self.caller).number)
+        fields = self.validate_body(ReasonSerializer)
+        return self.change_request_response(revert_drift(finding, **fields, by=self.caller).number)
 
 
-class AdoptView(FindingEndpoint):
+class AdoptLiveStateView(FindingEndpoint):
     """``findings/{id}/adopt/``."""
 
-    @call(
+    @api_operation(
         "findings",
         "Adopt the live state",
         name="findings_adopt",
         body=ReasonSerializer,
-        answer=ChangeRequestSerializer,
+        response=ChangeRequestSerializer,
         status=201,
         scope=Scope.CHANGES,
     )
@@ -174,5 +174,7 @@ class AdoptView(FindingEndpoint):
         If the version or release does not exist yet, also requires the permission to create it.
         """
         finding = self.finding(pk)
-        fields = self.body(ReasonSerializer)
-        return self.asked(adopt(finding, **fields, by=self.caller).number)
+        fields = self.validate_body(ReasonSerializer)
+        return self.change_request_response(
+            adopt_live_state(finding, **fields, by=self.caller).number
+        )

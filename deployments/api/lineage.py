@@ -7,25 +7,25 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.describe import call
-from catalog.api.endpoint import Endpoint, one
+from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.openapi import api_operation
 from catalog.models import ArtifactVersion
-from deployments.lineage.graph import Graph, Kind
+from deployments.lineage.graph import Graph, NodeKind
 from deployments.lineage.queries import (
-    FOR_THE_API,
-    lineage_of,
-    lineage_of_environment,
-    lineage_of_record,
+    API_LIMITS,
+    get_environment_lineage,
+    get_model_version_lineage,
+    get_version_lineage,
 )
 from models_registry.models import ModelVersion
-from releases.parsers.pins import ALGORITHMS, STRENGTHS
+from report_formats.facts.dataset_versions import ALGORITHMS, STRENGTHS
 
 
 class NodeSerializer(serializers.Serializer[Any]):
     """A dataset, training run, version, release or deployment."""
 
     id = serializers.CharField(help_text="A stable node ID. It is not used in any other endpoint.")
-    kind = serializers.ChoiceField([(str(kind), str(kind)) for kind in Kind])
+    kind = serializers.ChoiceField([(str(kind), str(kind)) for kind in NodeKind])
     name = serializers.CharField()
     detail = serializers.CharField()
     digest = serializers.CharField(
@@ -37,7 +37,7 @@ class NodeSerializer(serializers.Serializer[Any]):
         help_text="For datasets: how reliably the digest identifies the content.",
     )
     algorithm = serializers.ChoiceField(
-        [(name, algorithm.words) for name, algorithm in ALGORITHMS.items() if name],
+        [(name, algorithm.label) for name, algorithm in ALGORITHMS.items() if name],
         allow_blank=True,
         help_text="For datasets: the digest algorithm.",
     )
@@ -74,28 +74,28 @@ class LineageSerializer(serializers.Serializer[Any]):
 class VersionLineageView(Endpoint):
     """``artifact-versions/{id}/lineage/``."""
 
-    @call(
+    @api_operation(
         "lineage",
         "Get the lineage of an artifact version",
         name="artifact_version_lineage",
-        answer=LineageSerializer,
+        response=LineageSerializer,
     )
     def get(self, request: Request, pk: int) -> Response:
         """Includes datasets, the training run, releases with their other versions, and deployments."""
         visible = ArtifactVersion.objects.visible_to(self.caller)
         versions = visible.filter(pk=pk).select_related("artifact__project")
-        version = one(versions, f"no artifact version {pk}")
-        return _answer(lineage_of(version, bounds=FOR_THE_API))
+        version = get_or_not_found(versions, f"no artifact version {pk}")
+        return _graph_response(get_version_lineage(version, limits=API_LIMITS))
 
 
 class ModelVersionLineageView(Endpoint):
     """``model-versions/{id}/lineage/``."""
 
-    @call(
+    @api_operation(
         "lineage",
         "Get the lineage of a model version",
         name="model_version_lineage",
-        answer=LineageSerializer,
+        response=LineageSerializer,
     )
     def get(self, request: Request, pk: int) -> Response:
         """Until the version's digest is known, the graph contains only its inputs."""
@@ -103,27 +103,27 @@ class ModelVersionLineageView(Endpoint):
         related = visible.select_related(
             "model__registry__project", "model__artifact", "artifact_version"
         )
-        record = one(related, f"no model version {pk}")
-        return _answer(lineage_of_record(record, bounds=FOR_THE_API))
+        record = get_or_not_found(related, f"no model version {pk}")
+        return _graph_response(get_model_version_lineage(record, limits=API_LIMITS))
 
 
 class EnvironmentLineageView(Endpoint):
     """``projects/{slug}/environments/{name}/lineage/``."""
 
-    @call(
+    @api_operation(
         "lineage",
         "Get the lineage of an environment",
         name="environments_lineage",
-        answer=LineageSerializer,
+        response=LineageSerializer,
     )
     def get(self, request: Request, slug: str, name: str) -> Response:
         """Includes every deployed version with its release and its inputs."""
-        environment = self.environment(slug, name)
-        graph = lineage_of_environment(environment, bounds=FOR_THE_API)
-        return _answer(graph)
+        environment = self.get_environment(slug, name)
+        graph = get_environment_lineage(environment, limits=API_LIMITS)
+        return _graph_response(graph)
 
 
-def _answer(graph: Graph) -> Response:
+def _graph_response(graph: Graph) -> Response:
     document = {
         "nodes": [asdict(node) for node in graph.nodes],
         "edges": [asdict(edge) for edge in graph.edges],

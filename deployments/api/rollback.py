@@ -3,29 +3,29 @@
 from django.http import HttpResponse
 from rest_framework.request import Request
 
-from catalog.api.describe import call
 from catalog.api.endpoint import Endpoint
-from catalog.api.strict import StrictSerializer, Text
+from catalog.api.openapi import api_operation
+from catalog.api.strict import StrictCharField, StrictSerializer
 from catalog.errors import InvalidInput
 from catalog.models import TokenScope as Scope
-from deployments.rolling_back import roll_back
-from releases.actions.unpin import LONGEST_REASON, unpin
-from releases.api.change_request_documents import ChangeRequestSerializer
-from releases.api.polled import document_of
+from deployments.live_state.rollback import roll_back
+from releases.actions.unpin import MAX_REASON_LENGTH, unpin_environment
+from releases.api.change_request_queries import fetch_change_request_json
+from releases.api.change_request_serializers import ChangeRequestSerializer
 from releases.models import Release
 
 
 class WayBackSerializer(StrictSerializer):
     """A rollback request. Without `release`, the previous release is used."""
 
-    reason = Text(max_length=4000)
-    release = Text(max_length=128, required=False, help_text="The release version.")
+    reason = StrictCharField(max_length=4000)
+    release = StrictCharField(max_length=128, required=False, help_text="The release version.")
 
 
 class LetGoSerializer(StrictSerializer):
     """The reason for unpinning the environment."""
 
-    reason = Text(max_length=LONGEST_REASON)
+    reason = StrictCharField(max_length=MAX_REASON_LENGTH)
 
 
 class RollbackView(Endpoint):
@@ -33,12 +33,12 @@ class RollbackView(Endpoint):
 
     required_scope = Scope.CHANGES
 
-    @call(
+    @api_operation(
         "environments",
         "Roll back an environment",
         name="environments_roll_back",
         body=WayBackSerializer,
-        answer=ChangeRequestSerializer,
+        response=ChangeRequestSerializer,
         status=201,
         scope=Scope.CHANGES,
     )
@@ -48,17 +48,19 @@ class RollbackView(Endpoint):
         After the rollback is deployed, the environment is pinned: only rollbacks and emergency
         changes can start until it is unpinned.
         """
-        environment = self.environment(slug, name)
-        fields = self.body(WayBackSerializer)
+        environment = self.get_environment(slug, name)
+        fields = self.validate_body(WayBackSerializer)
         release = None
         if version := fields.get("release"):
             release = Release.objects.filter(project=environment.project, version=version).first()
             if release is None:
-                raise InvalidInput.of("release", f"{slug} has no release {version!r:.80}.")
+                raise InvalidInput.for_field("release", f"{slug} has no release {version!r:.80}.")
         change_request = roll_back(
             environment, reason=fields["reason"], release=release, by=self.caller
         )
-        return self.written(document_of(change_request.number, caller=self.caller), 201)
+        return self.raw_json_response(
+            fetch_change_request_json(change_request.number, caller=self.caller), 201
+        )
 
 
 class UnpinView(Endpoint):
@@ -66,7 +68,7 @@ class UnpinView(Endpoint):
 
     required_scope = Scope.CHANGES
 
-    @call(
+    @api_operation(
         "environments",
         "Unpin an environment",
         name="environments_unpin",
@@ -76,5 +78,7 @@ class UnpinView(Endpoint):
     )
     def post(self, request: Request, slug: str, name: str) -> HttpResponse:
         """Changes blocked by the pin continue. Requires `deploy_to_environment`."""
-        unpin(self.environment(slug, name), **self.body(LetGoSerializer), by=self.caller)
+        unpin_environment(
+            self.get_environment(slug, name), **self.validate_body(LetGoSerializer), by=self.caller
+        )
         return HttpResponse(status=204)

@@ -7,9 +7,9 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.describe import call, query
 from catalog.api.endpoint import Endpoint
-from catalog.api.strict import Moment, StrictSerializer
+from catalog.api.openapi import api_operation, query_parameter
+from catalog.api.strict import StrictDateTimeField, StrictSerializer
 from deployments.api.environments import SeenImageSerializer
 from deployments.models import Snapshot
 
@@ -34,8 +34,8 @@ class SnapshotSerializer(serializers.Serializer[Any]):
     images = ImageThenSerializer(many=True)
 
 
-class _AskedSerializer(StrictSerializer):
-    at = Moment()
+class _QuerySerializer(StrictSerializer):
+    at = StrictDateTimeField()
 
 
 class SnapshotsView(Endpoint):
@@ -43,13 +43,13 @@ class SnapshotsView(Endpoint):
 
     queryset = Snapshot.objects.none()
 
-    @call(
+    @api_operation(
         "environments",
         "List an environment's live state snapshots",
         name="snapshots_list",
-        answer=SnapshotSerializer(many=True),
+        response=SnapshotSerializer(many=True),
         parameters=[
-            query(
+            query_parameter(
                 "at",
                 OpenApiTypes.DATETIME,
                 "Return only the snapshot that was current at this time.",
@@ -58,9 +58,9 @@ class SnapshotsView(Endpoint):
     )
     def get(self, request: Request, slug: str, name: str) -> Response:
         """Returns the newest snapshots first. A snapshot is taken whenever the live state changes."""
-        rows = Snapshot.objects.filter(environment=self.environment(slug, name))
+        rows = Snapshot.objects.filter(environment=self.get_environment(slug, name))
         if "at" in request.query_params:
-            serializer = _AskedSerializer(data={"at": request.query_params["at"]})
+            serializer = _QuerySerializer(data={"at": request.query_params["at"]})
             serializer.is_valid(raise_exception=True)
             rows = rows.filter(pk__in=rows.at(serializer.validated_data["at"]).values("pk")[:1])
-        return self.listed(rows, SnapshotSerializer)
+        return self.list_response(rows, SnapshotSerializer)

@@ -6,9 +6,14 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.describe import call
 from catalog.api.endpoint import Endpoint
-from catalog.api.strict import Choice, StrictSerializer, Text, Whole
+from catalog.api.openapi import api_operation
+from catalog.api.strict import (
+    StrictCharField,
+    StrictChoiceField,
+    StrictIntegerField,
+    StrictSerializer,
+)
 from catalog.errors import InvalidInput, NotFound
 from catalog.models import Artifact, Environment
 from catalog.models import TokenScope as Scope
@@ -17,12 +22,12 @@ from deployments.actions.remove_binding import remove_binding
 from deployments.actions.set_target import TargetSpec, set_target
 from deployments.clients.serving import ServingMode
 from deployments.executors.kubernetes.workloads import WORKLOADS
-from deployments.executors.kubernetes.workloads.inference_services import MOST_PARTS
-from deployments.executors.registry import choices, target_fields
+from deployments.executors.kubernetes.workloads.inference_services import MAX_CANARY_STEPS
+from deployments.executors.registry import get_executor_choices, target_fields
 from deployments.models import Target
 
-LARGEST = 2**31 - 1
-MOST_REPLICAS = 32767
+MAX_INT32 = 2**31 - 1
+MAX_REPLICAS = 32767
 
 
 class BindingSerializer(serializers.Serializer[Any]):
@@ -55,7 +60,7 @@ class TargetSerializer(serializers.Serializer[Any]):
         """Return the common fields and the fields of every executor."""
         return {
             "environment": serializers.CharField(source="environment.name"),
-            "executor": serializers.ChoiceField(choices()),
+            "executor": serializers.ChoiceField(get_executor_choices()),
             **{name: field.in_answer() for name, field in target_fields().items()},
             "timeout_seconds": serializers.IntegerField(),
             "revision": serializers.IntegerField(),
@@ -69,25 +74,27 @@ class WantedTargetSerializer(StrictSerializer):
     def get_fields(self) -> Fields:
         """Return the common fields and the fields of every executor."""
         return {
-            "executor": Choice(choices()),
+            "executor": StrictChoiceField(get_executor_choices()),
             **{name: field.in_request() for name, field in target_fields().items()},
-            "timeout_seconds": Whole(max_value=LARGEST, required=False),
+            "timeout_seconds": StrictIntegerField(max_value=MAX_INT32, required=False),
         }
 
 
 class NewBindingSerializer(StrictSerializer):
     """A new binding of an image to a container, or of a model to an InferenceService."""
 
-    artifact = Text(max_length=200, help_text="The artifact name.")
-    workload = Text(max_length=63)
-    container = Text(
+    artifact = StrictCharField(max_length=200, help_text="The artifact name.")
+    workload = StrictCharField(max_length=63)
+    container = StrictCharField(
         max_length=63,
         required=False,
         allow_blank=True,
         help_text="The container name. Required for workloads that run images.",
     )
-    workload_kind = Choice(list(WORKLOADS), required=False)
-    replicas = Whole(min_value=0, max_value=MOST_REPLICAS, required=False, allow_null=True)
+    workload_kind = StrictChoiceField(list(WORKLOADS), required=False)
+    replicas = StrictIntegerField(
+        min_value=0, max_value=MAX_REPLICAS, required=False, allow_null=True
+    )
     adopt = serializers.BooleanField(required=False)
     security_context = serializers.DictField(
         required=False,
@@ -96,7 +103,7 @@ class NewBindingSerializer(StrictSerializer):
             "true}. If omitted, the workload's own is kept."
         ),
     )
-    model_format = Text(
+    model_format = StrictCharField(
         max_length=40,
         required=False,
         allow_blank=True,
@@ -105,15 +112,15 @@ class NewBindingSerializer(StrictSerializer):
             "model's flavors."
         ),
     )
-    runtime = Text(max_length=63, required=False, allow_blank=True)
-    serving_mode = Choice([str(mode) for mode in ServingMode], required=False)
+    runtime = StrictCharField(max_length=63, required=False, allow_blank=True)
+    serving_mode = StrictChoiceField([str(mode) for mode in ServingMode], required=False)
     canary_percents = serializers.ListField(
-        child=Whole(min_value=1, max_value=99),
+        child=StrictIntegerField(min_value=1, max_value=99),
         required=False,
-        max_length=MOST_PARTS,
+        max_length=MAX_CANARY_STEPS,
         help_text="The traffic percentages that a new model receives, in order.",
     )
-    canary_hold_seconds = Whole(min_value=0, max_value=LARGEST, required=False)
+    canary_hold_seconds = StrictIntegerField(min_value=0, max_value=MAX_INT32, required=False)
 
 
 class TargetView(Endpoint):
@@ -121,22 +128,22 @@ class TargetView(Endpoint):
 
     required_scope = Scope.ADMIN
 
-    @call(
+    @api_operation(
         "targets",
         "Get an environment's deployment target",
         name="targets_read",
-        answer=TargetSerializer,
+        response=TargetSerializer,
     )
     def get(self, request: Request, slug: str, name: str) -> Response:
         """Includes the bindings. Returns 404 if the environment has no target."""
-        return Response(_shown(self.environment(slug, name)))
+        return Response(_serialize_target(self.get_environment(slug, name)))
 
-    @call(
+    @api_operation(
         "targets",
         "Set an environment's deployment target",
         name="targets_set",
         body=WantedTargetSerializer,
-        answer=TargetSerializer,
+        response=TargetSerializer,
         scope=Scope.ADMIN,
     )
     def put(self, request: Request, slug: str, name: str) -> Response:
@@ -144,10 +151,10 @@ class TargetView(Endpoint):
 
         Requires `manage_project`.
         """
-        environment = self.environment(slug, name)
-        fields = self.body(WantedTargetSerializer)
+        environment = self.get_environment(slug, name)
+        fields = self.validate_body(WantedTargetSerializer)
         set_target(environment, TargetSpec(**fields), by=self.caller)
-        return Response(_shown(environment))
+        return Response(_serialize_target(environment))
 
 
 class BindingsView(Endpoint):
@@ -155,20 +162,20 @@ class BindingsView(Endpoint):
 
     required_scope = Scope.ADMIN
 
-    @call(
+    @api_operation(
         "targets",
         "Bind an artifact to a workload",
         name="bindings_add",
         body=NewBindingSerializer,
-        answer=BindingSerializer,
+        response=BindingSerializer,
         status=201,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, slug: str, name: str) -> Response:
         """Invalidates the approvals of open change requests. Requires `manage_project`."""
-        environment = self.environment(slug, name)
-        fields = self.body(NewBindingSerializer)
-        artifact = _artifact(environment, fields.pop("artifact"))
+        environment = self.get_environment(slug, name)
+        fields = self.validate_body(NewBindingSerializer)
+        artifact = _get_artifact(environment, fields.pop("artifact"))
         binding = add_binding(environment, artifact, BindingSpec(**fields), by=self.caller)
         return Response(BindingSerializer(binding).data, status=201)
 
@@ -178,14 +185,16 @@ class BindingView(Endpoint):
 
     required_scope = Scope.ADMIN
 
-    @call("targets", "Remove a binding", name="bindings_remove", status=204, scope=Scope.ADMIN)
+    @api_operation(
+        "targets", "Remove a binding", name="bindings_remove", status=204, scope=Scope.ADMIN
+    )
     def delete(self, request: Request, slug: str, name: str, pk: int) -> Response:
         """The workload keeps running its current version. Requires `manage_project`."""
-        remove_binding(self.environment(slug, name), pk, by=self.caller)
+        remove_binding(self.get_environment(slug, name), pk, by=self.caller)
         return Response(status=204)
 
 
-def _shown(environment: Environment) -> Any:
+def _serialize_target(environment: Environment) -> Any:
     rows = Target.objects.filter(environment=environment).select_related("environment", "cluster")
     target = rows.prefetch_related("bindings__artifact").first()
     if target is None:
@@ -193,8 +202,8 @@ def _shown(environment: Environment) -> Any:
     return TargetSerializer(target).data
 
 
-def _artifact(environment: Environment, name: str) -> Artifact:
+def _get_artifact(environment: Environment, name: str) -> Artifact:
     artifact = Artifact.objects.filter(project=environment.project, name=name).first()
     if artifact is None:
-        raise InvalidInput.of("artifact", f"The project has no artifact {name!r:.80}.")
+        raise InvalidInput.for_field("artifact", f"The project has no artifact {name!r:.80}.")
     return artifact

@@ -13,21 +13,16 @@ from typing import Any
 from kubernetes import client
 from urllib3.exceptions import HTTPError
 
-from deployments.clients import answers, cluster_objects, manifests
-from deployments.clients.cluster import (
-    FIELD_MANAGER,
-    ClusterRefused,
-    ClusterUnavailable,
-    Workload,
-)
+from deployments.clients import cluster_objects, manifests, responses
+from deployments.clients.cluster import FIELD_MANAGER, ClusterRejected, ClusterUnavailable, Workload
 from deployments.clients.connection import CONNECT_SECONDS, READ_SECONDS
-from deployments.clients.kinds import KINDS
+from deployments.clients.workload_kinds import WORKLOAD_BEHAVIORS
 
 Object = dict[str, Any]
 
-APPLY = "application/apply-patch+yaml"
+APPLY_CONTENT_TYPE = "application/apply-patch+yaml"
 JSON = "application/json"
-PAGE = 500
+PAGE_SIZE = 500
 """Objects per page of a list."""
 
 
@@ -43,8 +38,8 @@ class ApiServer:
     def __repr__(self) -> str:
         return f"KubernetesCluster({self._host!r})"
 
-    def _live(self, workload: Workload) -> Object:
-        return self._ask("GET", manifests.path_of(workload), about=str(workload))
+    def _get_object(self, workload: Workload) -> Object:
+        return self._request("GET", manifests.get_workload_path(workload), about=str(workload))
 
     def _apply(
         self, workload: Workload, body: Object, *, dry_run: bool, force: bool
@@ -53,18 +48,23 @@ class ApiServer:
         query = [("fieldManager", FIELD_MANAGER), ("force", "true" if force else "false")]
         if dry_run:
             query.append(("dryRun", "All"))
-        path = manifests.path_of(workload)
-        applied, warnings = self._exchange(
-            "PATCH", path, query=query, body=body, content_type=APPLY, about=str(workload)
+        path = manifests.get_workload_path(workload)
+        applied, warnings = self._request_with_warnings(
+            "PATCH",
+            path,
+            query=query,
+            body=body,
+            content_type=APPLY_CONTENT_TYPE,
+            about=str(workload),
         )
-        return applied, answers.warnings_in(warnings)
+        return applied, responses.parse_warnings(warnings)
 
-    def _pods(self, live: Object, workload: Workload) -> tuple[list[Object], list[Object]]:
+    def _list_pods(self, live: Object, workload: Workload) -> tuple[list[Object], list[Object]]:
         """Return all of a workload's pods, and the pods of its current revision."""
-        kind = KINDS.get(workload.kind)
+        kind = WORKLOAD_BEHAVIORS.get(workload.kind)
         if kind is not None and not kind.runs_always:
             return [], []
-        selector = [("labelSelector", cluster_objects.selector_of(live))]
+        selector = [("labelSelector", cluster_objects.format_label_selector(live))]
         namespace_path = f"namespaces/{workload.namespace}"
         if kind is not None and not kind.has_replica_sets:
             owned_pods = cluster_objects.owned_by(
@@ -78,7 +78,7 @@ class ApiServer:
         )
         if kind is not None and kind.is_new is not None:
             return pods, [pod for pod in pods if kind.is_new(pod, live)]
-        current = cluster_objects.present_revision(live, owned)
+        current = cluster_objects.find_current_replica_set(live, owned)
         return pods, cluster_objects.owned_by(pods, [current] if current else [])
 
     def _list(self, path: str, query: list[tuple[str, str]] | None = None) -> Iterator[Object]:
@@ -88,19 +88,19 @@ class ApiServer:
         """
         continue_token = ""
         while True:
-            paged = [*(query or []), ("limit", str(PAGE))]
+            paged = [*(query or []), ("limit", str(PAGE_SIZE))]
             if continue_token:
                 paged.append(("continue", continue_token))
-            page = self._ask("GET", path, query=paged, about=path)
+            page = self._request("GET", path, query=paged, about=path)
             yield from page.get("items") or []
             continue_token = (page.get("metadata") or {}).get("continue") or ""
             if not continue_token:
                 return
 
-    def _ask(self, method: str, path: str, *, about: str, **options: Any) -> Object:
-        return self._exchange(method, path, about=about, **options)[0]
+    def _request(self, method: str, path: str, *, about: str, **options: Any) -> Object:
+        return self._request_with_warnings(method, path, about=about, **options)[0]
 
-    def _exchange(
+    def _request_with_warnings(
         self,
         method: str,
         path: str,
@@ -115,19 +115,19 @@ class ApiServer:
             response = self._send(method, path, query=query, body=body, content_type=content_type)
             raw = response.read()
         except HTTPError as error:
-            raise answers.not_reached(self._host, error) from error
+            raise responses.build_connection_error(self._host, error) from error
         except client.ApiException as error:
             # The client wraps a failed TLS handshake in this exception.
-            raise ClusterRefused(
+            raise ClusterRejected(
                 f"Could not connect to the cluster at {self._host}: {error.reason}"
             ) from error
-        self._note_time(response.getheader("date"))
+        self._record_server_time(response.getheader("date"))
         text = (raw or b"").decode("utf-8", "replace")
         if not 200 <= response.status < 300:  # noqa: PLR2004 -- the statuses of success
-            raise answers.refusal(self._host, response.status, text, about)
-        return self._read(text), response.getheader("warning") or ""
+            raise responses.build_status_error(self._host, response.status, text, about)
+        return self._parse_json(text), response.getheader("warning") or ""
 
-    def _read(self, text: str) -> Object:
+    def _parse_json(self, text: str) -> Object:
         try:
             payload = json.loads(text)
         except ValueError as error:
@@ -163,6 +163,6 @@ class ApiServer:
         timeout = (CONNECT_SECONDS, read_seconds or self._read_seconds)
         return self._api.call_api(*request, _request_timeout=timeout)
 
-    def _note_time(self, date: str | None) -> None:
+    def _record_server_time(self, date: str | None) -> None:
         """Store the server's time, so that pod ages are measured by the cluster's clock."""
         self._now = parsedate_to_datetime(date) if date else datetime.now(UTC)

@@ -21,14 +21,14 @@ ANNOTATION_RELEASE = "gatehouse.dev/release"
 ANNOTATION_DIGEST = "gatehouse.dev/digest"
 LABEL_MANAGED_BY = "app.kubernetes.io/managed-by"
 
-DEFAULT_PATIENCE = timedelta(seconds=60)
+DEFAULT_GRACE_PERIOD = timedelta(seconds=60)
 """How long a new pod may fail to start before its rollout counts as failed.
 
 Registry outages and slow-starting dependencies cause temporary failures, so a single failed poll is
 tolerated. The cluster's own ``progressDeadlineSeconds`` fails a rollout regardless.
 """
 
-AT_ONCE = timedelta(0)
+NO_STABILITY_PERIOD = timedelta(0)
 """A rollout is complete as soon as the cluster reports it; see ``steady`` in :meth:`Cluster.rollout`."""
 
 
@@ -39,7 +39,7 @@ class ClusterError(Exception):
 
     def __init__(self, message: str) -> None:
         super().__init__(message)
-        self.sentence = message
+        self.message = message
 
 
 class ClusterUnavailable(ClusterError):
@@ -56,7 +56,7 @@ class FieldConflict:
     field: str
 
 
-class ClusterRefused(ClusterError):
+class ClusterRejected(ClusterError):
     """A permanent error, such as a forbidden, invalid or conflicting request."""
 
     code = "cluster_refused"
@@ -69,7 +69,7 @@ class ClusterRefused(ClusterError):
         self.conflicts = conflicts
 
 
-class NotAllowed(ClusterRefused):
+class ClusterAccessDenied(ClusterRejected):
     """A 401 or 403 response.
 
     An API server that has just started also responds this way until it has loaded its roles:
@@ -79,7 +79,7 @@ class NotAllowed(ClusterRefused):
     code = "not_allowed"
 
 
-class WorkloadMissing(ClusterRefused):
+class WorkloadMissing(ClusterRejected):
     """The workload does not exist, and no template was given to create it."""
 
     code = "workload_missing"
@@ -96,7 +96,7 @@ class WorkloadKind(StrEnum):
     INFERENCE_SERVICE = "InferenceService"
 
 
-OF_CONTAINERS = (WorkloadKind.DEPLOYMENT,)
+LISTED_WORKLOAD_KINDS = (WorkloadKind.DEPLOYMENT,)
 """The container workload kinds that a connection test lists."""
 
 
@@ -209,10 +209,10 @@ class RunningContainer:
     """Whether the pod belongs to the workload's current revision."""
     terminating: bool
     started_at: datetime | None = None
-    started_as_told: bool = False
+    started_after_update: bool = False
     """Whether the container started after its image was last set in the pod spec."""
 
-    def runs(self, digest: str) -> bool | None:
+    def runs_digest(self, digest: str) -> bool | None:
         """Return whether the container runs the image with this digest, or None if that is unknown.
 
         A node stores an image once, by its config digest, and reports the first name under which it
@@ -227,15 +227,15 @@ class RunningContainer:
             return True
         if not self.image.endswith(f"@{digest}"):
             return False
-        return True if self.started_as_told else None
+        return True if self.started_after_update else None
 
     @property
-    def runs_as(self) -> str | None:
+    def effective_digest(self) -> str | None:
         """The digest of the running image, or None if it is unknown."""
         specified = self.image.rpartition("@")[2] if "@" in self.image else ""
         if not specified or not self.image_id:
             return self.digest
-        matches_spec = self.runs(specified)
+        matches_spec = self.runs_digest(specified)
         return self.digest if matches_spec is False else specified if matches_spec else None
 
 
@@ -270,7 +270,7 @@ class ClusterCheck:
     version: str
     may_apply: bool | None
     """``None`` if the cluster does not offer SelfSubjectAccessReview."""
-    sentence: str
+    message: str
 
 
 class Cluster(Protocol):
@@ -285,7 +285,7 @@ class Cluster(Protocol):
     def create_namespace(self, namespace: str) -> None:
         """Create the namespace. Raise ClusterRejected if that is not allowed."""
 
-    def require_sight(self, namespace: str) -> None:
+    def require_read_access(self, namespace: str) -> None:
         """Raise ClusterRejected unless pods, ReplicaSets and events can be listed."""
 
     def current(self, workload: Workload) -> WorkloadState:
@@ -327,8 +327,8 @@ class Cluster(Protocol):
         self,
         workload: Workload,
         *,
-        patience: timedelta = DEFAULT_PATIENCE,
-        steady: timedelta = AT_ONCE,
+        patience: timedelta = DEFAULT_GRACE_PERIOD,
+        steady: timedelta = NO_STABILITY_PERIOD,
     ) -> RolloutStatus:
         """Return the rollout status of the workload's current revision.
 

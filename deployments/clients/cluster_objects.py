@@ -5,6 +5,7 @@ from collections.abc import Iterable, Mapping
 from datetime import datetime
 from typing import Any
 
+from deployments.clients.api_resources import API_RESOURCES, get_pod_template
 from deployments.clients.cluster import (
     RunningContainer,
     RunningDigests,
@@ -12,10 +13,9 @@ from deployments.clients.cluster import (
     WorkloadKind,
     WorkloadState,
 )
-from deployments.clients.places import PLACES, template_of
 
 Object = dict[str, Any]
-Owner = tuple[str, datetime | None]
+FieldOwner = tuple[str, datetime | None]
 """A field manager's name and the time of its last write."""
 
 _DIGEST = re.compile(r"@(sha256:[0-9a-f]{64})$")
@@ -23,10 +23,10 @@ _HASH = "pod-template-hash"
 _CONTAINERS = {"initContainers": "initContainerStatuses", "containers": "containerStatuses"}
 
 
-def state_of(workload: Workload, live: Object) -> WorkloadState:
+def parse_workload_state(workload: Workload, live: Object) -> WorkloadState:
     """Parse a workload object into its state."""
     metadata, spec, status = live["metadata"], live["spec"], live.get("status") or {}
-    pod = template_of(workload.kind, live)["spec"]
+    pod = get_pod_template(workload.kind, live)["spec"]
     return WorkloadState(
         workload=workload,
         exists=True,
@@ -45,7 +45,7 @@ def state_of(workload: Workload, live: Object) -> WorkloadState:
     )
 
 
-def selector_of(live: Object) -> str:
+def format_label_selector(live: Object) -> str:
     """Format a workload's ``spec.selector`` as a label selector string."""
     selector = live["spec"]["selector"]
     terms = [f"{name}={value}" for name, value in (selector.get("matchLabels") or {}).items()]
@@ -74,27 +74,27 @@ def owned_by(objects: Iterable[Object], owners: Iterable[Object]) -> list[Object
     ]
 
 
-def present_revision(live: Object, replica_sets: list[Object]) -> Object | None:
+def find_current_replica_set(live: Object, replica_sets: list[Object]) -> Object | None:
     """Return the ReplicaSet for a Deployment's current template, using the controller's rule."""
-    template = _comparable(live["spec"]["template"])
+    template = _normalize_template(live["spec"]["template"])
     matching = [
         replica_set
         for replica_set in replica_sets
-        if _comparable(replica_set["spec"]["template"]) == template
+        if _normalize_template(replica_set["spec"]["template"]) == template
     ]
     return min(
         matching, key=lambda replica_set: replica_set["metadata"]["creationTimestamp"], default=None
     )
 
 
-def _comparable(template: Object) -> Object:
+def _normalize_template(template: Object) -> Object:
     metadata = dict(template.get("metadata") or {})
     metadata.pop("creationTimestamp", None)
     labels = {k: v for k, v in (metadata.get("labels") or {}).items() if k != _HASH}
     return {**template, "metadata": {**metadata, "labels": labels}}
 
 
-def running(
+def parse_running_digests(
     workload: Workload, pods: Iterable[Object], new_pods: Iterable[Object]
 ) -> RunningDigests:
     """Return the containers of all pods that have not terminated."""
@@ -108,7 +108,7 @@ def running(
     return RunningDigests(workload, tuple(containers))
 
 
-def containers_of(pod: Object) -> Iterable[RunningContainer]:
+def parse_containers(pod: Object) -> Iterable[RunningContainer]:
     """Return the containers of a pod, init containers first."""
     return _containers(pod, is_new=True)
 
@@ -120,7 +120,7 @@ def _containers(pod: Object, *, is_new: bool) -> Iterable[RunningContainer]:
         for container in pod["spec"].get(kind) or []:
             container_status = reported.get(container["name"]) or {}
             image_id = container_status.get("imageID") or ""
-            started_at = moment(
+            started_at = parse_timestamp(
                 ((container_status.get("state") or {}).get("running") or {}).get("startedAt")
             )
             image_set_at = _image_set_at(pod, kind, container["name"])
@@ -129,12 +129,12 @@ def _containers(pod: Object, *, is_new: bool) -> Iterable[RunningContainer]:
                 container=container["name"],
                 image=container.get("image", ""),
                 image_id=image_id,
-                digest=digest_of(image_id),
+                digest=parse_image_digest(image_id),
                 ready=bool(container_status.get("ready")),
                 new=is_new,
                 terminating="deletionTimestamp" in pod["metadata"],
                 started_at=started_at,
-                started_as_told=started_at is not None
+                started_after_update=started_at is not None
                 and image_set_at is not None
                 and started_at >= image_set_at,
             )
@@ -142,33 +142,37 @@ def _containers(pod: Object, *, is_new: bool) -> Iterable[RunningContainer]:
 
 def _image_set_at(pod: Object, kind: str, container: str) -> datetime | None:
     """Return when the container's image was last set in the pod, according to ``managedFields``."""
-    owners = owners_of(pod, "f:spec", f"f:{kind}", _named(container), "f:image")
+    owners = get_field_owners(pod, "f:spec", f"f:{kind}", _container_key(container), "f:image")
     return max((at for _, at in owners if at is not None), default=None)
 
 
-def image_owners(workload_kind: str, workload: Object, kind: str, container: str) -> list[Owner]:
+def image_owners(
+    workload_kind: str, workload: Object, kind: str, container: str
+) -> list[FieldOwner]:
     """Return the field managers that own a container's image in a workload's template."""
-    path = [f"f:{step}" for step in PLACES[WorkloadKind(workload_kind)].template]
-    return owners_of(workload, *path, "f:spec", f"f:{kind}", _named(container), "f:image")
+    path = [f"f:{step}" for step in API_RESOURCES[WorkloadKind(workload_kind)].template]
+    return get_field_owners(
+        workload, *path, "f:spec", f"f:{kind}", _container_key(container), "f:image"
+    )
 
 
-def _named(container: str) -> str:
+def _container_key(container: str) -> str:
     return f'k:{{"name":"{container}"}}'
 
 
-def owners_of(live: Object, *steps: str) -> list[Owner]:
+def get_field_owners(live: Object, *steps: str) -> list[FieldOwner]:
     """Return the field managers that own a field, each with the time of its last write."""
     return [
-        (str(entry.get("manager") or ""), moment(entry.get("time")))
+        (str(entry.get("manager") or ""), parse_timestamp(entry.get("time")))
         for entry in live["metadata"].get("managedFields") or []
         if _owns(entry.get("fieldsV1") or {}, steps)
     ]
 
 
-def is_leaf(live: Object, *steps: str) -> bool:
+def is_atomic_field(live: Object, *steps: str) -> bool:
     """Return whether the field is owned as one atomic value."""
     child_path = (*steps, "f:")
-    return bool(owners_of(live, *child_path))
+    return bool(get_field_owners(live, *child_path))
 
 
 def _owns(fields: Object, steps: tuple[str, ...]) -> bool:
@@ -182,7 +186,7 @@ def _owns(fields: Object, steps: tuple[str, ...]) -> bool:
     return True
 
 
-def digest_of(image_id: str) -> str | None:
+def parse_image_digest(image_id: str) -> str | None:
     """Extract the digest from ``repository@sha256:…``.
 
     A bare ``sha256:…`` is the node's ID of the image config, not a registry digest.
@@ -191,7 +195,7 @@ def digest_of(image_id: str) -> str | None:
     return match[1] if match else None
 
 
-def enforced_on_pods(namespace: Object) -> str:
+def get_pod_security_level(namespace: Object) -> str:
     """Return the Pod Security level that a namespace's labels enforce, as ``level:version``."""
     labels = namespace["metadata"].get("labels") or {}
     level = labels.get("pod-security.kubernetes.io/enforce")
@@ -199,11 +203,11 @@ def enforced_on_pods(namespace: Object) -> str:
     return f"{level}:{version}" if level else ""
 
 
-def moment(value: Any) -> datetime | None:
+def parse_timestamp(value: Any) -> datetime | None:
     return datetime.fromisoformat(value) if value else None
 
 
-def condition(live: Mapping[str, Any], kind: str) -> Object:
+def get_condition(live: Mapping[str, Any], kind: str) -> Object:
     """Return the object's condition of this type, or an empty dict."""
     conditions = (live.get("status") or {}).get("conditions") or []
     return next((condition for condition in conditions if condition["type"] == kind), {})

@@ -9,12 +9,12 @@ from urllib.parse import urlsplit
 import yaml
 from kubernetes import client, config
 
-from deployments.clients.cluster import ClusterRefused
+from deployments.clients.cluster import ClusterRejected
 
 CONNECT_SECONDS = 3.0
 READ_SECONDS = 10.0
 """The read timeout. The official client has none by default."""
-CONNECTIONS = 8
+POOL_SIZE = 8
 """The connection pool size per process and cluster."""
 
 
@@ -37,7 +37,7 @@ class ClusterConnection:
     read_seconds: float = READ_SECONDS
 
     @classmethod
-    def of(cls, server: str, credentials: Path | None) -> "ClusterConnection":
+    def from_credentials(cls, server: str, credentials: Path | None) -> "ClusterConnection":
         """Build a connection from a mounted kubeconfig, a bearer token file, or neither.
 
         A ``ca.crt`` next to a token file is used as the CA bundle. Raise ClusterRejected if the file
@@ -48,7 +48,7 @@ class ClusterConnection:
         try:
             document = yaml.safe_load(credentials.read_text())
         except (OSError, UnicodeDecodeError, yaml.YAMLError) as error:
-            raise ClusterRefused(
+            raise ClusterRejected(
                 f"The credentials file {credentials.name} cannot be read ({type(error).__name__})."
             ) from error
         if isinstance(document, dict) and "clusters" in document:
@@ -72,26 +72,26 @@ def open_client(connection: ClusterConnection) -> client.ApiClient:
     """Create an API client. Raise ClusterRejected if the credentials are unusable."""
     configuration: Any = client.Configuration()
     try:
-        _load(connection, configuration)
+        _load_credentials(connection, configuration)
     except (config.ConfigException, OSError) as error:
-        raise ClusterRefused(f"The cluster's credentials cannot be used: {error}") from error
+        raise ClusterRejected(f"The cluster's credentials cannot be used: {error}") from error
     if connection.server:
         configuration.host = connection.server.rstrip("/")
     if connection.ca_file is not None:
         configuration.ssl_ca_cert = str(connection.ca_file)
     # The client's retries would multiply every timeout. Callers decide whether to retry.
     configuration.retries = 0
-    configuration.connection_pool_maxsize = CONNECTIONS
+    configuration.connection_pool_maxsize = POOL_SIZE
     if not configuration.verify_ssl:
-        raise ClusterRefused(
+        raise ClusterRejected(
             "The kubeconfig sets insecure-skip-tls-verify, which is not allowed. Add the "
             "cluster's certificate authority to the kubeconfig instead."
         )
-    _refuse_plain_http(configuration)
+    _reject_plain_http(configuration)
     return client.ApiClient(configuration)
 
 
-def _load(connection: ClusterConnection, configuration: Any) -> None:
+def _load_credentials(connection: ClusterConnection, configuration: Any) -> None:
     loaders: Any = config
     if connection.kubeconfig is not None:
         loaders.load_kube_config(
@@ -103,7 +103,7 @@ def _load(connection: ClusterConnection, configuration: Any) -> None:
     elif not connection.server:
         loaders.load_incluster_config(client_configuration=configuration)
     elif connection.token_file is not None:
-        _TokenFile(connection.token_file).put(configuration)
+        _TokenFile(connection.token_file).install(configuration)
     elif connection.token:
         _use_token(configuration, connection.token)
 
@@ -119,7 +119,7 @@ class _TokenFile:
         self._path = path
         self._read_at = 0
 
-    def put(self, configuration: Any) -> None:
+    def install(self, configuration: Any) -> None:
         self.refresh(configuration)
         configuration.refresh_api_key_hook = self.refresh
 
@@ -130,13 +130,13 @@ class _TokenFile:
             self._read_at = changed_at
 
 
-def _refuse_plain_http(configuration: Any) -> None:
+def _reject_plain_http(configuration: Any) -> None:
     """Reject sending a token unencrypted to another host."""
     url = urlsplit(configuration.host)
     if url.scheme == "https" or not configuration.api_key:
         return
     if not _is_loopback(url.hostname or ""):
-        raise ClusterRefused(
+        raise ClusterRejected(
             f"{configuration.host} uses plain HTTP, which would expose the token. Use an https:// URL."
         )
 

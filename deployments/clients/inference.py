@@ -7,41 +7,41 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
+from deployments.clients.api_resources import API_RESOURCES
 from deployments.clients.cluster import (
     FIELD_MANAGER,
     LABEL_MANAGED_BY,
     Workload,
 )
-from deployments.clients.places import PLACES
-from deployments.clients.serving import Predictor, Serving, ServingMode, ServingState
+from deployments.clients.serving import Predictor, ServingMode, ServingSpec, ServingState
 
 Object = dict[str, Any]
 
-MODE = "serving.kserve.io/deploymentMode"
-STOP = "serving.kserve.io/stop"
-SOURCE = "internal.serving.kserve.io/storage-initializer-sourceuri"
+MODE_ANNOTATION = "serving.kserve.io/deploymentMode"
+STOP_ANNOTATION = "serving.kserve.io/stop"
+SOURCE_URI_ANNOTATION = "internal.serving.kserve.io/storage-initializer-sourceuri"
 """The pod annotation in which KServe stores the URI that the storage initializer loads."""
-OF_SERVICE = "serving.kserve.io/inferenceservice"
-OF_REVISION = "serving.knative.dev/revision"
-_SECOND_PROTOCOL = frozenset({"mlflow", "tensorrt"})
+SERVICE_LABEL = "serving.kserve.io/inferenceservice"
+REVISION_LABEL = "serving.knative.dev/revision"
+_V2_ONLY_FORMATS = frozenset({"mlflow", "tensorrt"})
 """Formats whose runtimes in KServe's config/runtimes support only protocol v2.
 
 A model without a protocol defaults to v1 (``ModelSpec.GetProtocol``) and would match none of them.
 """
-MOST_PODS = 10_000
-_FORMER_MODES = {"RawDeployment": ServingMode.STANDARD, "Serverless": ServingMode.KNATIVE}
+MAX_PODS = 10_000
+_LEGACY_MODES = {"RawDeployment": ServingMode.STANDARD, "Serverless": ServingMode.KNATIVE}
 
 
 # Building manifests
 
 
-def to_apply(workload: Workload, serving: Serving) -> Object:
+def build_manifest(workload: Workload, serving: ServingSpec) -> Object:
     """Build the complete manifest. Server-side apply releases every field that is omitted."""
-    annotations = {MODE: str(serving.mode)}
+    annotations = {MODE_ANNOTATION: str(serving.mode)}
     if serving.stopped:
-        annotations[STOP] = "true"
+        annotations[STOP_ANNOTATION] = "true"
     return {
-        "apiVersion": PLACES[workload.kind].api_version,
+        "apiVersion": API_RESOURCES[workload.kind].api_version,
         "kind": workload.kind.value,
         "metadata": {
             "name": workload.name,
@@ -49,27 +49,27 @@ def to_apply(workload: Workload, serving: Serving) -> Object:
             "annotations": annotations,
             "labels": {LABEL_MANAGED_BY: FIELD_MANAGER},
         },
-        "spec": _spec(serving),
+        "spec": _build_spec(serving),
     }
 
 
-def _spec(serving: Serving) -> Object:
+def _build_spec(serving: ServingSpec) -> Object:
     challenger = serving.challenger
     if challenger is None:
-        return {"predictor": _predictor(serving.predictor)}
+        return {"predictor": _build_predictor(serving.predictor)}
     if serving.mode is ServingMode.KNATIVE:
         return {
-            "predictor": {**_predictor(challenger), "canaryTrafficPercent": serving.percent},
+            "predictor": {**_build_predictor(challenger), "canaryTrafficPercent": serving.percent},
         }
-    stable, sized_challenger = _with_all_their_pods(serving.predictor, challenger)
-    canary = _predictor(sized_challenger)
+    stable, sized_challenger = _size_for_canary(serving.predictor, challenger)
+    canary = _build_predictor(sized_challenger)
     # The CRD requires a container name here. KServe's own clients send an empty one.
     canary["model"]["name"] = ""
     entry = {"trafficPercent": serving.percent, "predictor": canary}
-    return {"predictor": _predictor(stable), "canary": [entry]}
+    return {"predictor": _build_predictor(stable), "canary": [entry]}
 
 
-def _with_all_their_pods(stable: Predictor, challenger: Predictor) -> tuple[Predictor, Predictor]:
+def _size_for_canary(stable: Predictor, challenger: Predictor) -> tuple[Predictor, Predictor]:
     """Size both predictors for the full load, so that either can take over alone.
 
     KServe subtracts a canary's replicas from the predictor (``reconcileRawDeployment``), limits a
@@ -77,26 +77,26 @@ def _with_all_their_pods(stable: Predictor, challenger: Predictor) -> tuple[Pred
     pods at 0% (``canaryReplicaCount``). The predictor therefore requests the sum, up to its
     maximum.
     """
-    stable_pods = _pods(stable)
+    stable_pods = _replica_count(stable)
     challenger_pods = min(
-        _pods(challenger), max(stable.most - stable_pods, 1) if stable.most else MOST_PODS
+        _replica_count(challenger), max(stable.most - stable_pods, 1) if stable.most else MAX_PODS
     )
-    total_pods = min(stable_pods + challenger_pods, stable.most or MOST_PODS)
+    total_pods = min(stable_pods + challenger_pods, stable.most or MAX_PODS)
     return replace(stable, replicas=total_pods), replace(challenger, replicas=challenger_pods)
 
 
-def _pods(predictor: Predictor) -> int:
+def _replica_count(predictor: Predictor) -> int:
     return max(1 if predictor.replicas is None else predictor.replicas, 1)
 
 
-def _predictor(predictor: Predictor) -> Object:
+def _build_predictor(predictor: Predictor) -> Object:
     model: Object = {
         "modelFormat": {"name": predictor.model_format},
         "storageUri": predictor.storage_uri,
     }
     if predictor.runtime:
         model["runtime"] = predictor.runtime
-    elif predictor.model_format in _SECOND_PROTOCOL:
+    elif predictor.model_format in _V2_ONLY_FORMATS:
         model["protocolVersion"] = "v2"
     body: Object = {"annotations": dict(predictor.annotations), "model": model}
     if predictor.name:
@@ -109,24 +109,27 @@ def _predictor(predictor: Predictor) -> Object:
 # Parsing objects
 
 
-def state_of(workload: Workload, live: Object) -> ServingState:
+def parse_serving_state(workload: Workload, live: Object) -> ServingState:
     """Parse the service's desired state."""
     metadata, spec = live["metadata"], live.get("spec") or {}
     annotations = metadata.get("annotations") or {}
     body = spec.get("predictor") or {}
-    pinned = mode_of(live) is ServingMode.KNATIVE and body.get("canaryTrafficPercent") is not None
+    pinned = (
+        get_serving_mode(live) is ServingMode.KNATIVE
+        and body.get("canaryTrafficPercent") is not None
+    )
     return ServingState(
         workload=workload,
         exists=True,
-        predictor=_alone(predictor_of(body), spec.get("canary") or [], live),
-        mode=mode_of(live),
+        predictor=_without_canaries(parse_predictor(body), spec.get("canary") or [], live),
+        mode=get_serving_mode(live),
         canaries=len(spec.get("canary") or []) + pinned,
-        stopped=annotations.get(STOP) == "true",
-        is_ours=(metadata.get("labels") or {}).get(LABEL_MANAGED_BY) == FIELD_MANAGER,
+        stopped=annotations.get(STOP_ANNOTATION) == "true",
+        is_managed=(metadata.get("labels") or {}).get(LABEL_MANAGED_BY) == FIELD_MANAGER,
     )
 
 
-def _alone(stable: Predictor, canaries: list[Object], live: Object) -> Predictor:
+def _without_canaries(stable: Predictor, canaries: list[Object], live: Object) -> Predictor:
     """Return the predictor with its replica count excluding canaries, and its maximum."""
     maximum = (live["spec"]["predictor"]).get("maxReplicas") or 0
     if stable.replicas is None:
@@ -136,11 +139,11 @@ def _alone(stable: Predictor, canaries: list[Object], live: Object) -> Predictor
     )
     own_replicas = max(stable.replicas - canary_replicas, 1) if canaries else stable.replicas
     return replace(
-        stable, replicas=own_replicas, most=own_replicas if _others_scale(live) else maximum
+        stable, replicas=own_replicas, most=own_replicas if _is_scaled_externally(live) else maximum
     )
 
 
-def _others_scale(live: Object) -> bool:
+def _is_scaled_externally(live: Object) -> bool:
     """Return whether another field manager owns the replica count."""
     for entry in live["metadata"].get("managedFields") or []:
         fields = (entry.get("fieldsV1") or {}).get("f:spec") or {}
@@ -151,16 +154,16 @@ def _others_scale(live: Object) -> bool:
     return False
 
 
-def mode_of(live: Object) -> ServingMode:
+def get_serving_mode(live: Object) -> ServingMode:
     """Return the deployment mode, by its current or legacy name. The cluster's default is in the status."""
-    mode = (live["metadata"].get("annotations") or {}).get(MODE)
+    mode = (live["metadata"].get("annotations") or {}).get(MODE_ANNOTATION)
     mode = mode or (live.get("status") or {}).get("deploymentMode")
-    if mode in _FORMER_MODES:
-        return _FORMER_MODES[mode]
+    if mode in _LEGACY_MODES:
+        return _LEGACY_MODES[mode]
     return ServingMode(mode) if mode in list(ServingMode) else ServingMode.STANDARD
 
 
-def predictor_of(body: Object) -> Predictor:
+def parse_predictor(body: Object) -> Predictor:
     model = body.get("model") or {}
     return Predictor(
         storage_uri=model.get("storageUri") or "",
@@ -172,7 +175,7 @@ def predictor_of(body: Object) -> Predictor:
     )
 
 
-def child_name(service: str, predictor: Predictor) -> str:
+def get_deployment_name(service: str, predictor: Predictor) -> str:
     """Return the name of a predictor's Deployment in the Standard mode."""
     middle = f"-{predictor.name}" if predictor.name else ""
     return f"{service}{middle}-predictor"
@@ -180,17 +183,17 @@ def child_name(service: str, predictor: Predictor) -> str:
 
 def latest_revision(live: Object) -> str:
     """Return the current predictor's Knative revision, or an empty string."""
-    return str(component_of(live).get("latestCreatedRevision") or "")
+    return str(get_predictor_status(live).get("latestCreatedRevision") or "")
 
 
-def component_of(live: Object) -> Object:
+def get_predictor_status(live: Object) -> Object:
     """Return the predictor's component status."""
     components = (live.get("status") or {}).get("components") or {}
     status: Object = components.get("predictor") or {}
     return status
 
 
-def elsewhere(live: Object) -> tuple[str, ...]:
+def describe_other_traffic(live: Object) -> tuple[str, ...]:
     """Describe the canaries and other revisions that receive traffic."""
     canaries = [
         (
@@ -202,29 +205,29 @@ def elsewhere(live: Object) -> tuple[str, ...]:
     latest = latest_revision(live)
     revisions = [
         f"{target.get('percent', 0)}% of traffic goes to revision {target.get('revisionName', '')}"
-        for target in component_of(live).get("traffic") or []
+        for target in get_predictor_status(live).get("traffic") or []
         if target.get("percent") and target.get("revisionName") != latest
     ]
     return (*canaries, *revisions)
 
 
-def part_of_revision(live: Object) -> int | None:
+def get_revision_traffic(live: Object) -> int | None:
     """Return the latest revision's traffic percentage, or None until Knative reports it."""
     latest = latest_revision(live)
-    shares = component_of(live).get("traffic") or []
+    shares = get_predictor_status(live).get("traffic") or []
     return next(
         (share.get("percent", 0) for share in shares if share.get("revisionName") == latest), None
     )
 
 
-def part_of_service(route: Object, name: str) -> int | None:
+def get_route_traffic(route: Object, name: str) -> int | None:
     """Return the traffic percentage that an HTTPRoute sends to a Service, or None until it is accepted.
 
     ``canaryStatuses`` only repeats the spec. KServe 0.20.0 creates canaries but sends them no
     traffic. Later versions write weights into the route (``applyCanaryWeights`` in
     httproute_reconciler.go).
     """
-    if not _is_in_force(route):
+    if not _is_route_accepted(route):
         return None
     percentages = []
     for rule in (route.get("spec") or {}).get("rules") or []:
@@ -235,7 +238,7 @@ def part_of_service(route: Object, name: str) -> int | None:
     return min(percentages, default=0)
 
 
-def _is_in_force(route: Object) -> bool:
+def _is_route_accepted(route: Object) -> bool:
     """Return whether a gateway has accepted the route's current generation."""
     parents = (route.get("status") or {}).get("parents") or []
     conditions = [condition for parent in parents for condition in parent.get("conditions") or []]
@@ -246,7 +249,7 @@ def _is_in_force(route: Object) -> bool:
     )
 
 
-def annotations_of(body: Mapping[str, Any]) -> Mapping[str, str]:
+def get_annotations(body: Mapping[str, Any]) -> Mapping[str, str]:
     """Return an object's annotations."""
     annotations: Mapping[str, str] = body["metadata"].get("annotations") or {}
     return annotations

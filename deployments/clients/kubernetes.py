@@ -13,12 +13,12 @@ from typing import Any
 
 from deployments.clients import cluster_objects, manifests, rollouts
 from deployments.clients.cluster import (
-    AT_ONCE,
-    DEFAULT_PATIENCE,
-    OF_CONTAINERS,
+    DEFAULT_GRACE_PERIOD,
+    LISTED_WORKLOAD_KINDS,
+    NO_STABILITY_PERIOD,
+    ClusterAccessDenied,
     ClusterCheck,
-    ClusterRefused,
-    NotAllowed,
+    ClusterRejected,
     RolloutStatus,
     RunningDigests,
     StuckPod,
@@ -28,18 +28,18 @@ from deployments.clients.cluster import (
     WorkloadState,
 )
 from deployments.clients.connection import ClusterConnection, open_client
-from deployments.clients.kinds import KINDS, with_stuck_pods
-from deployments.clients.kserve import ModelCalls
+from deployments.clients.kserve import KServeClient
 from deployments.clients.serving import ServingCluster
-from deployments.clients.watching import WatchCalls
+from deployments.clients.watching import WatchClient
+from deployments.clients.workload_kinds import WORKLOAD_BEHAVIORS, with_stuck_pods
 
 Object = dict[str, Any]
-_opening = threading.Lock()
+_connect_lock = threading.Lock()
 
 
 def connect(connection: ClusterConnection) -> ServingCluster:
     """Return this process's client for a cluster. Raise ClusterRejected for invalid credentials."""
-    with _opening:
+    with _connect_lock:
         return _connect(connection, connection.changed_at())
 
 
@@ -48,11 +48,11 @@ def _connect(connection: ClusterConnection, changed_at: int) -> "KubernetesClust
     return KubernetesCluster(open_client(connection), read_seconds=connection.read_seconds)
 
 
-class KubernetesCluster(ModelCalls, WatchCalls):
+class KubernetesCluster(KServeClient, WatchClient):
     """Implements :class:`deployments.clients.serving.ServingCluster` against an API server."""
 
     def check(self, namespace: str = "default") -> ClusterCheck:
-        version = self._ask("GET", "/version", about="the version endpoint").get(
+        version = self._request("GET", "/version", about="the version endpoint").get(
             "gitVersion", "unknown"
         )
         may_apply = self._may_apply(namespace)
@@ -74,37 +74,41 @@ class KubernetesCluster(ModelCalls, WatchCalls):
         }
         path = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews"
         try:
-            review = self._ask("POST", path, body=body, about="an access review")
-        except ClusterRefused:
+            review = self._request("POST", path, body=body, about="an access review")
+        except ClusterRejected:
             return None
         return bool((review.get("status") or {}).get("allowed"))
 
     def require_namespace(self, namespace: str) -> None:
         path, about = f"/api/v1/namespaces/{namespace}", f"namespace {namespace}"
-        with suppress(NotAllowed):  # permission to read namespaces is optional
-            self._ask("GET", path, about=about)
+        with suppress(ClusterAccessDenied):  # permission to read namespaces is optional
+            self._request("GET", path, about=about)
 
     def create_namespace(self, namespace: str) -> None:
         body = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": namespace}}
-        self._ask("POST", "/api/v1/namespaces", body=body, about=f"the new namespace {namespace}")
+        self._request(
+            "POST", "/api/v1/namespaces", body=body, about=f"the new namespace {namespace}"
+        )
 
-    def require_sight(self, namespace: str) -> None:
+    def require_read_access(self, namespace: str) -> None:
         for prefix, resource in (
             ("/api/v1", "pods"),
             ("/apis/apps/v1", "replicasets"),
             ("/api/v1", "events"),
         ):
             path = f"{prefix}/namespaces/{namespace}/{resource}"
-            self._ask("GET", path, query=[("limit", "1")], about=f"the {resource} of {namespace}")
+            self._request(
+                "GET", path, query=[("limit", "1")], about=f"the {resource} of {namespace}"
+            )
 
     def current(self, workload: Workload) -> WorkloadState:
         try:
-            live = self._live(workload)
+            live = self._get_object(workload)
         except WorkloadMissing:
             return WorkloadState(workload, exists=False)
         return replace(
-            cluster_objects.state_of(workload, live),
-            security=manifests.security_before(workload.kind, live),
+            cluster_objects.parse_workload_state(workload, live),
+            security=manifests.get_restorable_security_contexts(workload.kind, live),
         )
 
     def apply(
@@ -122,43 +126,51 @@ class KubernetesCluster(ModelCalls, WatchCalls):
         if not restore:
             manifests.check_images(workload, images)
         try:
-            live = self._live(workload)
+            live = self._get_object(workload)
         except WorkloadMissing:
             live = None
-        body = manifests.to_apply(workload, live, images, template)
-        keep = not restore and live is not None and manifests.is_one_value(workload.kind, live)
-        manifests.secure(body, images, security or {}, keep=keep)
-        manifests.mark(body, annotations)
+        body = manifests.build_manifest(workload, live, images, template)
+        keep = (
+            not restore
+            and live is not None
+            and manifests.has_atomic_containers(workload.kind, live)
+        )
+        manifests.set_security_contexts(body, images, security or {}, keep=keep)
+        manifests.set_annotations(body, annotations)
         applied, warnings = self._apply(workload, body, dry_run=dry_run, force=force)
-        return replace(cluster_objects.state_of(workload, applied), warnings=warnings)
+        return replace(cluster_objects.parse_workload_state(workload, applied), warnings=warnings)
 
     def pod_security(self, namespace: str) -> str | None:
         try:
-            live = self._ask(
+            live = self._request(
                 "GET", f"/api/v1/namespaces/{namespace}", about=f"namespace {namespace}"
             )
-        except ClusterRefused:
+        except ClusterRejected:
             return None
-        return cluster_objects.enforced_on_pods(live)
+        return cluster_objects.get_pod_security_level(live)
 
     def rollout(
         self,
         workload: Workload,
         *,
-        patience: timedelta = DEFAULT_PATIENCE,
-        steady: timedelta = AT_ONCE,
+        patience: timedelta = DEFAULT_GRACE_PERIOD,
+        steady: timedelta = NO_STABILITY_PERIOD,
     ) -> RolloutStatus:
-        live = self._live(workload)
-        status = KINDS[workload.kind].status(live)
-        if status.done and not (steady and KINDS[workload.kind].runs_always):
+        live = self._get_object(workload)
+        status = WORKLOAD_BEHAVIORS[workload.kind].status(live)
+        if status.done and not (steady and WORKLOAD_BEHAVIORS[workload.kind].runs_always):
             return status
-        pods, new = self._pods(live, workload)
+        pods, new = self._list_pods(live, workload)
         if status.done:
-            return rollouts.if_steady(status, new, steady=steady, patience=patience, at=self._now)
+            return rollouts.require_stable_pods(
+                status, new, steady=steady, patience=patience, at=self._now
+            )
         if workload.kind is WorkloadKind.STATEFUL_SET:
             status = with_stuck_pods(status, live, pods)
-        problems = rollouts.problems_of(new)
-        evaluated = rollouts.with_reasons(status, live, problems, at=self._now, patience=patience)
+        problems = rollouts.get_pod_problems(new)
+        evaluated = rollouts.evaluate_pod_problems(
+            status, live, problems, at=self._now, patience=patience
+        )
         if not problems and not evaluated.failed:
             return evaluated
         return RolloutStatus(**{**vars(evaluated), "warnings": self._warnings(workload, live, new)})
@@ -168,21 +180,23 @@ class KubernetesCluster(ModelCalls, WatchCalls):
         body = {"apiVersion": "v1", "kind": "DeleteOptions", "preconditions": {"uid": pod.uid}}
         path = f"/api/v1/namespaces/{namespace}/pods/{pod.name}"
         with suppress(WorkloadMissing):
-            self._ask("DELETE", path, body=body, about=f"pod {pod.name}")
+            self._request("DELETE", path, body=body, about=f"pod {pod.name}")
 
     def running_digests(self, workload: Workload) -> RunningDigests:
-        all_pods, new = self._pods(self._live(workload), workload)
-        return cluster_objects.running(workload, all_pods, new)
+        all_pods, new = self._list_pods(self._get_object(workload), workload)
+        return cluster_objects.parse_running_digests(workload, all_pods, new)
 
     def list_workloads(self, namespace: str) -> list[WorkloadState]:
         states = [
-            cluster_objects.state_of(Workload(namespace, live["metadata"]["name"], kind), live)
-            for kind in OF_CONTAINERS
-            for live in self._list(manifests.collection(kind, namespace))
+            cluster_objects.parse_workload_state(
+                Workload(namespace, live["metadata"]["name"], kind), live
+            )
+            for kind in LISTED_WORKLOAD_KINDS
+            for live in self._list(manifests.get_collection_path(kind, namespace))
         ]
         return sorted(states, key=lambda state: state.workload)
 
     def _warnings(self, workload: Workload, live: Object, pods: list[Object]) -> tuple[str, ...]:
         path = f"/api/v1/namespaces/{workload.namespace}/events"
         events = self._list(path, [("fieldSelector", "type=Warning")])
-        return rollouts.warnings_of(events, [live, *pods])
+        return rollouts.get_warning_events(events, [live, *pods])

@@ -7,15 +7,15 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from deployments.clients import cluster_objects
+from deployments.clients.api_resources import API_RESOURCES, ensure_pod_template, get_pod_template
 from deployments.clients.cluster import (
     FIELD_MANAGER,
     LABEL_MANAGED_BY,
-    ClusterRefused,
+    ClusterRejected,
     Workload,
     WorkloadKind,
     WorkloadMissing,
 )
-from deployments.clients.places import PLACES, make_template, template_of
 
 Object = dict[str, Any]
 
@@ -23,17 +23,17 @@ _BY_DIGEST = re.compile(r".+@sha256:[0-9a-f]{64}")
 _CONTAINERS = ("containers", "initContainers")
 
 
-def path_of(workload: Workload) -> str:
+def get_workload_path(workload: Workload) -> str:
     """Return a workload's API path."""
-    return f"{collection(workload.kind, workload.namespace)}/{workload.name}"
+    return f"{get_collection_path(workload.kind, workload.namespace)}/{workload.name}"
 
 
-def collection(kind: WorkloadKind, namespace: str) -> str:
-    resource = PLACES[kind]
+def get_collection_path(kind: WorkloadKind, namespace: str) -> str:
+    resource = API_RESOURCES[kind]
     return f"/apis/{resource.api_version}/namespaces/{namespace}/{resource.plural}"
 
 
-def to_apply(
+def build_manifest(
     workload: Workload,
     live: Object | None,
     images: Mapping[str, str],
@@ -45,25 +45,28 @@ def to_apply(
     Gatehouse already owns: the whole template if it created the workload, otherwise the images.
     Raise WorkloadMissing, or ClusterRejected for an unknown container.
     """
-    owned = {} if live is None else owned_part(live)
+    owned = {} if live is None else extract_owned_fields(live)
     is_ours = live is None or "selector" in (owned.get("spec") or {})
     if template is not None and is_ours and workload.kind is WorkloadKind.DEPLOYMENT:
-        body: Object = {"spec": _filled_in(workload, template)}
-        _put_images(body["spec"]["template"]["spec"], images)
+        body: Object = {"spec": _complete_template(workload, template)}
+        _set_images(body["spec"]["template"]["spec"], images)
     elif live is None:
         raise WorkloadMissing(
             f"{workload} does not exist in the cluster, and Gatehouse has no template to create it from."
         )
     else:
         body = owned
-        spec = make_template(workload.kind, body).setdefault("spec", {})
-        pod = template_of(workload.kind, live)["spec"]
-        if is_one_value(workload.kind, live):
+        spec = ensure_pod_template(workload.kind, body).setdefault("spec", {})
+        pod = get_pod_template(workload.kind, live)["spec"]
+        if has_atomic_containers(workload.kind, live):
             spec |= {kind: copy.deepcopy(pod[kind]) for kind in _CONTAINERS if kind in pod}
             # Do not overwrite a concurrent change made between the read and the apply.
-            body["metadata"] = {**body.get("metadata", {}), "resourceVersion": _revision(live)}
-        _put_known_images(workload, spec, pod, images)
-    body["apiVersion"], body["kind"] = PLACES[workload.kind].api_version, workload.kind.value
+            body["metadata"] = {
+                **body.get("metadata", {}),
+                "resourceVersion": _resource_version(live),
+            }
+        _set_existing_images(workload, spec, pod, images)
+    body["apiVersion"], body["kind"] = API_RESOURCES[workload.kind].api_version, workload.kind.value
     metadata = body.setdefault("metadata", {})
     metadata["name"], metadata["namespace"] = workload.name, workload.namespace
     if is_ours:
@@ -71,21 +74,21 @@ def to_apply(
     return body
 
 
-def _revision(live: Object) -> str:
+def _resource_version(live: Object) -> str:
     return str(live["metadata"]["resourceVersion"])
 
 
-def is_one_value(kind: WorkloadKind, live: Object) -> bool:
+def has_atomic_containers(kind: WorkloadKind, live: Object) -> bool:
     """Return whether applying one container replaces the whole container list.
 
     This happens when a CRD defines no list key, as in Argo Rollouts before 1.9. Managers then own
     ``f:containers`` as a single value.
     """
-    path = ["f:" + step for step in PLACES[kind].template]
-    return cluster_objects.is_leaf(live, *path, "f:spec", "f:containers")
+    path = ["f:" + step for step in API_RESOURCES[kind].template]
+    return cluster_objects.is_atomic_field(live, *path, "f:spec", "f:containers")
 
 
-def secure(
+def set_security_contexts(
     body: Object, images: Mapping[str, str], security: Mapping[str, Any], *, keep: bool = False
 ) -> None:
     """Set the security contexts of the containers whose images are applied.
@@ -101,14 +104,16 @@ def secure(
                 container["securityContext"] = copy.deepcopy(security[container["name"]])
 
 
-def security_before(kind: WorkloadKind, live: Object) -> Object:
+def get_restorable_security_contexts(kind: WorkloadKind, live: Object) -> Object:
     """Return the security contexts to restore in a rollback, by container.
 
     These are the ones Gatehouse owns, or all of them if the container list is atomic.
     """
     return {
         container["name"]: container["securityContext"]
-        for container in _containers_of(live if is_one_value(kind, live) else owned_part(live))
+        for container in _containers_of(
+            live if has_atomic_containers(kind, live) else extract_owned_fields(live)
+        )
         if container.get("securityContext")
     }
 
@@ -121,7 +126,7 @@ def _containers_of(body: Object) -> Iterator[Object]:
         yield from pod.get(kind) or []
 
 
-def mark(body: Object, annotations: Mapping[str, str] | None) -> None:
+def set_annotations(body: Object, annotations: Mapping[str, str] | None) -> None:
     """Set the annotations that Gatehouse owns. ``None`` keeps the current ones."""
     if annotations is not None:
         body["metadata"]["annotations"] = dict(annotations)
@@ -130,16 +135,16 @@ def mark(body: Object, annotations: Mapping[str, str] | None) -> None:
 def check_images(workload: Workload, images: Mapping[str, str]) -> None:
     """Raise ClusterRejected unless every image is referenced by digest."""
     if not images:
-        raise ClusterRefused(f"There are no images to apply to {workload}.")
+        raise ClusterRejected(f"There are no images to apply to {workload}.")
     for container, image in images.items():
         if not _BY_DIGEST.fullmatch(image):
-            raise ClusterRefused(
+            raise ClusterRejected(
                 f"{workload}: image {image!r} of container {container} has no digest. Use "
                 "repository@sha256:…."
             )
 
 
-def _filled_in(workload: Workload, template: Mapping[str, Any]) -> Object:
+def _complete_template(workload: Workload, template: Mapping[str, Any]) -> Object:
     """Add the default selector and matching labels to a template."""
     spec: Object = copy.deepcopy(dict(template))
     fallback = {"matchLabels": {"app.kubernetes.io/name": workload.name}}
@@ -152,13 +157,15 @@ def _filled_in(workload: Workload, template: Mapping[str, Any]) -> Object:
     return spec
 
 
-def _put_images(pod: Object, images: Mapping[str, str]) -> None:
+def _set_images(pod: Object, images: Mapping[str, str]) -> None:
     for container, image in images.items():
-        kinds = [kind for kind in _CONTAINERS if _named(pod.get(kind), container)]
-        _item(pod.setdefault(kinds[0] if kinds else "containers", []), container)["image"] = image
+        kinds = [kind for kind in _CONTAINERS if _has_container(pod.get(kind), container)]
+        _get_or_add_container(pod.setdefault(kinds[0] if kinds else "containers", []), container)[
+            "image"
+        ] = image
 
 
-def _put_known_images(
+def _set_existing_images(
     workload: Workload, owned: Object, live: Object, images: Mapping[str, str]
 ) -> None:
     """Set the images of existing containers.
@@ -166,20 +173,20 @@ def _put_known_images(
     An unknown name is rejected, because it would add a container.
     """
     for container, image in images.items():
-        kinds = [kind for kind in _CONTAINERS if _named(live.get(kind), container)]
+        kinds = [kind for kind in _CONTAINERS if _has_container(live.get(kind), container)]
         if not kinds:
             names = [entry["name"] for kind in _CONTAINERS for entry in live.get(kind) or []]
-            raise ClusterRefused(
+            raise ClusterRejected(
                 f"{workload} has no container {container!r}. Bind one of its containers: {', '.join(names)}."
             )
-        _item(owned.setdefault(kinds[0], []), container)["image"] = image
+        _get_or_add_container(owned.setdefault(kinds[0], []), container)["image"] = image
 
 
-def _named(containers: Any, name: str) -> bool:
+def _has_container(containers: Any, name: str) -> bool:
     return any(container["name"] == name for container in containers or [])
 
 
-def _item(containers: list[Object], name: str) -> Object:
+def _get_or_add_container(containers: list[Object], name: str) -> Object:
     for container in containers:
         if container["name"] == name:
             return container
@@ -187,7 +194,7 @@ def _item(containers: list[Object], name: str) -> Object:
     return containers[-1]
 
 
-def owned_part(live: Object) -> Object:
+def extract_owned_fields(live: Object) -> Object:
     """Extract the fields that Gatehouse owns from a live object.
 
     Uses ``metadata.managedFields``, like client-go's ``ExtractDeployment``.

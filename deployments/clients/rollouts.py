@@ -6,13 +6,13 @@ from datetime import datetime, timedelta
 from typing import Any
 
 from deployments.clients.cluster import PodProblem, RolloutPhase, RolloutStatus
-from deployments.clients.cluster_objects import condition, moment
+from deployments.clients.cluster_objects import get_condition, parse_timestamp
 
 Object = dict[str, Any]
 
-NEVER_STARTS = frozenset({"InvalidImageName", "ErrImageNeverPull"})
+PERMANENT_WAITING_REASONS = frozenset({"InvalidImageName", "ErrImageNeverPull"})
 """Waiting reasons that never resolve on their own."""
-CANNOT_START = frozenset(
+START_FAILURE_REASONS = frozenset(
     {
         "CrashLoopBackOff",
         "CreateContainerConfigError",
@@ -21,15 +21,15 @@ CANNOT_START = frozenset(
         "ImageInspectError",
         "ImagePullBackOff",
         "RunContainerError",
-        *NEVER_STARTS,
+        *PERMANENT_WAITING_REASONS,
     }
 )
 _POD_SECURITY = "violates PodSecurity"
 _CONTAINERS = ("initContainerStatuses", "containerStatuses")
-_MOST_WARNINGS = 5
+_MAX_WARNINGS = 5
 
 
-def status_of(live: Object) -> RolloutStatus:
+def get_deployment_status(live: Object) -> RolloutStatus:
     """Return a Deployment's rollout status from the object alone."""
     metadata, spec, status = live["metadata"], live["spec"], live.get("status") or {}
     rollout = RolloutStatus(
@@ -43,14 +43,14 @@ def status_of(live: Object) -> RolloutStatus:
         generation=metadata.get("generation", 0),
         observed_generation=status.get("observedGeneration", 0),
     )
-    pending_reason = _waits_for(rollout, paused=bool(spec.get("paused")))
+    pending_reason = _get_pending_reason(rollout, paused=bool(spec.get("paused")))
     if pending_reason:
         return replace(rollout, reason=pending_reason)
     reason = f"{rollout.available} of {rollout.desired} pods run the new version."
     return replace(rollout, phase=RolloutPhase.DONE, reason=reason)
 
 
-def _waits_for(rollout: RolloutStatus, *, paused: bool) -> str:
+def _get_pending_reason(rollout: RolloutStatus, *, paused: bool) -> str:
     """Return what the rollout is waiting for, or an empty string if it is complete."""
     if rollout.observed_generation < rollout.generation:
         return "Waiting for the cluster to observe the new version."
@@ -65,7 +65,7 @@ def _waits_for(rollout: RolloutStatus, *, paused: bool) -> str:
     return ""
 
 
-def if_steady(
+def require_stable_pods(
     rollout: RolloutStatus,
     pods: Iterable[Object],
     *,
@@ -81,7 +81,7 @@ def if_steady(
     """
     active_pods = [pod for pod in pods if "deletionTimestamp" not in pod["metadata"]]
     for pod in active_pods:
-        name, previous_run = pod["metadata"]["name"], _ran_before_it_ended(pod)
+        name, previous_run = pod["metadata"]["name"], _previous_run_time(pod)
         needed = min(max(steady, previous_run + steady), max(steady, patience))
         since = _ready_since(pod)
         if since is None or since + needed > at:
@@ -100,18 +100,18 @@ def if_steady(
 
 def _ready_since(pod: Object) -> datetime | None:
     """Return when the pod became ready with its current containers, or None if it is not ready."""
-    ready = condition(pod, "Ready")
+    ready = get_condition(pod, "Ready")
     if ready.get("status") != "True":
         return None
     start_times = [
         ((container.get("state") or {}).get("running") or {}).get("startedAt")
         for container in (pod.get("status") or {}).get("containerStatuses") or []
     ]
-    times = [moment(value) for value in (ready.get("lastTransitionTime"), *start_times)]
+    times = [parse_timestamp(value) for value in (ready.get("lastTransitionTime"), *start_times)]
     return max((time for time in times if time is not None), default=None)
 
 
-def _ran_before_it_ended(pod: Object) -> timedelta:
+def _previous_run_time(pod: Object) -> timedelta:
     """Return the longest previous run time among the pod's restarted containers."""
     ended = [
         (state.get("lastState") or {}).get("terminated") or {}
@@ -125,7 +125,7 @@ def _ran_before_it_ended(pod: Object) -> timedelta:
     return max(runs, default=timedelta(0))
 
 
-def with_reasons(
+def evaluate_pod_problems(
     rollout: RolloutStatus,
     live: Object,
     problems: tuple[PodProblem, ...],
@@ -137,23 +137,23 @@ def with_reasons(
     if rollout.observed_generation < rollout.generation:
         return rollout
     rollout = replace(rollout, problems=problems)
-    progressing = condition(live, "Progressing")
+    progressing = get_condition(live, "Progressing")
     if progressing.get("reason") == "ProgressDeadlineExceeded":
-        detail = sentence_of(problems[0]) if problems else progressing.get("message", "")
+        detail = format_pod_problem(problems[0]) if problems else progressing.get("message", "")
         reason = f"The rollout exceeded its progress deadline (ProgressDeadlineExceeded). {detail}"
         return replace(rollout, phase=RolloutPhase.FAILED, reason=reason)
-    failure = condition(live, "ReplicaFailure")
+    failure = get_condition(live, "ReplicaFailure")
     if failure.get("status") == "True":
-        return _without_pods(rollout, failure, at, patience)
+        return _evaluate_replica_failure(rollout, failure, at, patience)
     for problem in problems:
-        if _is_hopeless(problem, at, patience):
-            return replace(rollout, phase=RolloutPhase.FAILED, reason=sentence_of(problem))
+        if _is_fatal(problem, at, patience):
+            return replace(rollout, phase=RolloutPhase.FAILED, reason=format_pod_problem(problem))
     if problems:
-        return replace(rollout, reason=f"{rollout.reason} {sentence_of(problems[0])}")
+        return replace(rollout, reason=f"{rollout.reason} {format_pod_problem(problems[0])}")
     return rollout
 
 
-def _without_pods(
+def _evaluate_replica_failure(
     rollout: RolloutStatus, failure: Object, at: datetime, patience: timedelta
 ) -> RolloutStatus:
     """Evaluate a rollout whose pods the cluster rejects.
@@ -162,7 +162,7 @@ def _without_pods(
     """
     message = failure.get("message", "")
     reason = f"The cluster rejected the pods: {message}"
-    since = moment(failure.get("lastTransitionTime"))
+    since = parse_timestamp(failure.get("lastTransitionTime"))
     is_late = since is not None and since + patience <= at
     has_failed = is_late or _POD_SECURITY in message
     return replace(
@@ -170,14 +170,14 @@ def _without_pods(
     )
 
 
-def _is_hopeless(problem: PodProblem, at: datetime, patience: timedelta) -> bool:
-    if problem.reason in NEVER_STARTS:
+def _is_fatal(problem: PodProblem, at: datetime, patience: timedelta) -> bool:
+    if problem.reason in PERMANENT_WAITING_REASONS:
         return True
     is_late = problem.since is not None and problem.since + patience <= at
-    return problem.reason in CANNOT_START and is_late
+    return problem.reason in START_FAILURE_REASONS and is_late
 
 
-def problems_of(pods: Iterable[Object]) -> tuple[PodProblem, ...]:
+def get_pod_problems(pods: Iterable[Object]) -> tuple[PodProblem, ...]:
     """Return the problems of the pods' containers, most severe first."""
     problems = [
         problem
@@ -185,12 +185,12 @@ def problems_of(pods: Iterable[Object]) -> tuple[PodProblem, ...]:
         if "deletionTimestamp" not in pod["metadata"]
         for problem in _pod_problems(pod)
     ]
-    return tuple(sorted(problems, key=lambda problem: problem.reason not in CANNOT_START))
+    return tuple(sorted(problems, key=lambda problem: problem.reason not in START_FAILURE_REASONS))
 
 
 def _pod_problems(pod: Object) -> Iterable[PodProblem]:
-    name, since = pod["metadata"]["name"], moment(pod["metadata"].get("creationTimestamp"))
-    scheduled = condition(pod, "PodScheduled")
+    name, since = pod["metadata"]["name"], parse_timestamp(pod["metadata"].get("creationTimestamp"))
+    scheduled = get_condition(pod, "PodScheduled")
     if scheduled.get("status") == "False":
         reason, message = scheduled.get("reason", ""), scheduled.get("message", "")
         yield PodProblem(name, "", reason or "Unschedulable", message, since=since)
@@ -216,7 +216,7 @@ def _container_problem(pod: str, container: Object) -> PodProblem | None:
     return PodProblem(pod, container["name"], reason, message, exit_code, restarts)
 
 
-def sentence_of(problem: PodProblem) -> str:
+def format_pod_problem(problem: PodProblem) -> str:
     """Format a pod problem as a user-facing message."""
     if not problem.container:
         return f"Pod {problem.pod} cannot be scheduled: {problem.message or problem.reason}."
@@ -230,16 +230,16 @@ def sentence_of(problem: PodProblem) -> str:
     return message + "."
 
 
-def warnings_of(events: Iterable[Object], objects: Iterable[Object]) -> tuple[str, ...]:
+def get_warning_events(events: Iterable[Object], objects: Iterable[Object]) -> tuple[str, ...]:
     """Return the latest distinct warning events for the objects, newest first."""
     uids = {obj["metadata"]["uid"] for obj in objects}
     own_events = [event for event in events if event["involvedObject"].get("uid") in uids]
-    own_events.sort(key=_when, reverse=True)
+    own_events.sort(key=_event_time, reverse=True)
     messages = [f"{event.get('reason', '')}: {event.get('message', '')}" for event in own_events]
-    return tuple(dict.fromkeys(messages))[:_MOST_WARNINGS]
+    return tuple(dict.fromkeys(messages))[:_MAX_WARNINGS]
 
 
-def _when(event: Object) -> str:
+def _event_time(event: Object) -> str:
     series = event.get("series") or {}
     timestamps = (
         series.get("lastObservedTime"),

@@ -10,7 +10,7 @@ from datetime import timedelta
 from enum import StrEnum
 from typing import Any, Protocol
 
-from deployments.clients.cluster import DEFAULT_PATIENCE, Cluster, RolloutStatus, Workload
+from deployments.clients.cluster import DEFAULT_GRACE_PERIOD, Cluster, RolloutStatus, Workload
 
 ANNOTATION_MODEL_DIGEST = "gatehouse.dev/model-digest"
 """The model's approved digest. Set on the predictor; KServe copies it to the pods."""
@@ -55,7 +55,7 @@ class Predictor:
 
 
 @dataclass(frozen=True)
-class Serving:
+class ServingSpec:
     """The desired state of an InferenceService.
 
     In Standard mode, a challenger runs next to the predictor. In Knative mode, it *is* the
@@ -82,7 +82,7 @@ class ServingState:
     canaries: int = 0
     """The number of canaries from any manager. A pinned Knative revision counts as one."""
     stopped: bool = False
-    is_ours: bool = False
+    is_managed: bool = False
 
 
 @dataclass(frozen=True)
@@ -99,13 +99,13 @@ class ServingPod:
 
 
 @dataclass(frozen=True)
-class Served:
+class ServingBackends:
     """The pods and revisions that serve an InferenceService's traffic."""
 
     workload: Workload
     pods: tuple[ServingPod, ...]
     """The pods of every predictor and revision."""
-    elsewhere: tuple[str, ...] = ()
+    other_traffic: tuple[str, ...] = ()
     """Descriptions of other canaries and revisions that receive traffic."""
 
 
@@ -116,7 +116,12 @@ class ServingCluster(Cluster, Protocol):
         """Read an InferenceService. ``exists`` is false if it was not found."""
 
     def serve(
-        self, workload: Workload, serving: Serving, *, dry_run: bool = False, force: bool = False
+        self,
+        workload: Workload,
+        serving: ServingSpec,
+        *,
+        dry_run: bool = False,
+        force: bool = False,
     ) -> ServingState:
         """Create or update the service with server-side apply.
 
@@ -130,7 +135,7 @@ class ServingCluster(Cluster, Protocol):
         predictor: Predictor,
         *,
         beside: bool = False,
-        patience: timedelta = DEFAULT_PATIENCE,
+        patience: timedelta = DEFAULT_GRACE_PERIOD,
     ) -> RolloutStatus:
         """Return the rollout status of the predictor, or of a challenger if ``beside`` is true.
 
@@ -143,5 +148,5 @@ class ServingCluster(Cluster, Protocol):
     def traffic(self, workload: Workload, challenger: Predictor) -> int | None:
         """Return the challenger's actual traffic percentage, or None until it is reported."""
 
-    def served(self, workload: Workload) -> Served:
+    def get_backends(self, workload: Workload) -> ServingBackends:
         """Return the service's pods and any other recipients of its traffic."""

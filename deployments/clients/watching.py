@@ -14,8 +14,8 @@ from typing import Any, Final, Protocol, TypeVar
 from kubernetes import client
 from urllib3.exceptions import HTTPError
 
-from deployments.clients import answers, manifests
-from deployments.clients.api_server import PAGE, ApiServer
+from deployments.clients import manifests, responses
+from deployments.clients.api_server import PAGE_SIZE, ApiServer
 from deployments.clients.cluster import ClusterUnavailable, WorkloadKind
 
 Object = dict[str, Any]
@@ -26,55 +26,59 @@ SLACK_SECONDS: Final = 5.0
 """How long a watch may overrun its timeout before the connection counts as dead."""
 
 
-class Forgotten(ClusterUnavailable):
+class WatchExpired(ClusterUnavailable):
     """The resource version has expired (410 Gone). List the objects again."""
 
     code = "forgotten"
 
 
 @dataclass(frozen=True)
-class Change:
+class WatchEvent:
     """An added, modified or deleted object. A bookmark has no object."""
 
     revision: str
     live: Object | None = None
-    is_gone: bool = False
+    is_deleted: bool = False
 
 
 class WatchedCluster(Protocol):
     """A client that can list and watch objects. It raises only ``ClusterError``."""
 
-    def listed(
+    def list_objects(
         self, kind: str, namespace: str, read: Callable[[Object], Item]
     ) -> tuple[list[Item], str]:
         """Return every object of a kind, converted by ``read``, and the resource version to watch from."""
 
-    def changes(self, kind: str, namespace: str, since: str, *, seconds: float) -> Iterator[Change]:
+    def watch_objects(
+        self, kind: str, namespace: str, since: str, *, seconds: float
+    ) -> Iterator[WatchEvent]:
         """Yield the events after a resource version for this many seconds.
 
         Raise an error if it has expired.
         """
 
 
-class WatchCalls(ApiServer):
+class WatchClient(ApiServer):
     """Implements list and watch against an API server."""
 
-    def listed(
+    def list_objects(
         self, kind: str, namespace: str, read: Callable[[Object], Item]
     ) -> tuple[list[Item], str]:
         path, items, continue_token = _path(kind, namespace), [], ""
         while True:
-            query = [("limit", str(PAGE))]
+            query = [("limit", str(PAGE_SIZE))]
             if continue_token:
                 query.append(("continue", continue_token))
-            page = self._ask("GET", path, query=query, about=f"the {kind}s of {namespace}")
+            page = self._request("GET", path, query=query, about=f"the {kind}s of {namespace}")
             items += [read(item) for item in page.get("items") or []]
             metadata = page.get("metadata") or {}
             continue_token = metadata.get("continue") or ""
             if not continue_token:
                 return items, str(metadata.get("resourceVersion") or "")
 
-    def changes(self, kind: str, namespace: str, since: str, *, seconds: float) -> Iterator[Change]:
+    def watch_objects(
+        self, kind: str, namespace: str, since: str, *, seconds: float
+    ) -> Iterator[WatchEvent]:
         query = [
             ("watch", "true"),
             ("allowWatchBookmarks", "true"),
@@ -87,7 +91,7 @@ class WatchCalls(ApiServer):
                 "GET", _path(kind, namespace), query=query, read_seconds=seconds + SLACK_SECONDS
             )
         except HTTPError as error:
-            raise answers.not_reached(self._host, error) from error
+            raise responses.build_connection_error(self._host, error) from error
         except client.ApiException as error:
             raise ClusterUnavailable(
                 f"Could not connect to the cluster at {self._host}: {error.reason}"
@@ -95,39 +99,39 @@ class WatchCalls(ApiServer):
         try:
             if response.status != HTTPStatus.OK:
                 text = (response.read() or b"").decode("utf-8", "replace")
-                raise self._refusal(response.status, text, about)
-            for line in _lines(response.response.stream(65_536)):
-                yield self._change_in(line, about)
+                raise self._build_error(response.status, text, about)
+            for line in _split_lines(response.response.stream(65_536)):
+                yield self._parse_event(line, about)
         except HTTPError as error:
-            raise answers.not_reached(self._host, error) from error
+            raise responses.build_connection_error(self._host, error) from error
         finally:
             # An open watch would keep streaming into a pooled connection that another request
             # reuses.
             response.response.close()
 
-    def _change_in(self, line: bytes, about: str) -> Change:
-        event = self._read(line.decode("utf-8", "replace"))
+    def _parse_event(self, line: bytes, about: str) -> WatchEvent:
+        event = self._parse_json(line.decode("utf-8", "replace"))
         live = event.get("object") or {}
         if event.get("type") == "ERROR":
-            raise self._refusal(int(live.get("code") or 500), json.dumps(live), about)
+            raise self._build_error(int(live.get("code") or 500), json.dumps(live), about)
         revision = str((live.get("metadata") or {}).get("resourceVersion") or "")
         if event.get("type") == "BOOKMARK":
-            return Change(revision)
-        return Change(revision, live, is_gone=event.get("type") == "DELETED")
+            return WatchEvent(revision)
+        return WatchEvent(revision, live, is_deleted=event.get("type") == "DELETED")
 
-    def _refusal(self, status: int, text: str, about: str) -> Exception:
+    def _build_error(self, status: int, text: str, about: str) -> Exception:
         if status == HTTPStatus.GONE:
-            return Forgotten(f"The watch on the cluster at {self._host} has expired.")
-        return answers.refusal(self._host, status, text, about)
+            return WatchExpired(f"The watch on the cluster at {self._host} has expired.")
+        return responses.build_status_error(self._host, status, text, about)
 
 
 def _path(kind: str, namespace: str) -> str:
     if kind == POD:
         return f"/api/v1/namespaces/{namespace}/pods"
-    return manifests.collection(WorkloadKind(kind), namespace)
+    return manifests.get_collection_path(WorkloadKind(kind), namespace)
 
 
-def _lines(chunks: Iterator[bytes]) -> Iterator[bytes]:
+def _split_lines(chunks: Iterator[bytes]) -> Iterator[bytes]:
     """Reassemble the chunks into lines. Each line is one event."""
     rest = b""
     for chunk in chunks:

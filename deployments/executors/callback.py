@@ -14,6 +14,6 @@ def callback_token(deployment: Deployment) -> str:
     ).hexdigest()
 
 
-def digest_of_token(token: str) -> str:
+def hash_token(token: str) -> str:
     """Return the token's SHA-256 hash, which is stored instead of the token."""
     return hashlib.sha256(token.encode("utf-8", "surrogatepass")).hexdigest()

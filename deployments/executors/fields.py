@@ -6,11 +6,11 @@ from typing import Any, Final
 from django import forms
 from rest_framework import serializers
 
-from catalog.api.strict import Text
-from catalog.validation import Complaints, complaints_of, complaints_of_text
+from catalog.api.strict import StrictCharField
+from catalog.db.validation import FieldErrors, collect_field_errors, collect_text_errors
 from deployments.models import Target
 
-PLAIN_TEXT: Final = {"autocapitalize": "off", "spellcheck": "false"}
+PLAIN_TEXT_ATTRS: Final = {"autocapitalize": "off", "spellcheck": "false"}
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -41,18 +41,18 @@ class TargetField:
             max_length=self.longest,
             label=self.label,
             help_text=help_text,
-            widget=forms.TextInput(attrs=PLAIN_TEXT),
+            widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
         )
 
     def in_request(self) -> serializers.Field[Any, Any, Any, Any]:
         """Return the serializer field for requests."""
-        return Text(max_length=self.longest, required=False, allow_blank=True)
+        return StrictCharField(max_length=self.longest, required=False, allow_blank=True)
 
     def in_answer(self) -> serializers.Field[Any, Any, Any, Any]:
         """Return the serializer field for responses."""
-        return serializers.CharField(**self._of_answer())
+        return serializers.CharField(**self._response_options())
 
-    def _of_answer(self) -> dict[str, Any]:
+    def _response_options(self) -> dict[str, Any]:
         options: dict[str, Any] = {"help_text": self.for_clients} if self.for_clients else {}
         return (
             options
@@ -82,14 +82,14 @@ class TargetField:
         else:
             target.options[self.name] = value
 
-    def complaints(self, target: Target) -> Complaints:
+    def complaints(self, target: Target) -> FieldErrors:
         """Return the validation errors for the target's value, keyed by the field name."""
         value = self.of(target)
         if self.missing and value == self.empty:
             return {self.name: [self.missing]}
         if self._has_column:
-            return complaints_of(target, self.name)
-        return complaints_of_text(self.name, value, longest=self.longest)
+            return collect_field_errors(target, self.name)
+        return collect_text_errors(self.name, value, max_length=self.longest)
 
     @property
     def _has_column(self) -> bool:

@@ -17,7 +17,7 @@ from typing import Any
 from catalog.models import ArtifactVersion
 from deployments.executors.fields import TargetField
 from deployments.executors.work import Work
-from deployments.models import StepVerb, Target
+from deployments.models import StepType, Target
 from releases.models import ChangeRequest
 
 Document = dict[str, Any]
@@ -49,7 +49,7 @@ NoAnswer = TransientError
 class PlannedStep:
     """A step that is displayed before it starts."""
 
-    verb: StepVerb
+    verb: StepType
     title: str
     workload: str = ""
     record: dict[str, Any] = field(default_factory=dict)

@@ -11,7 +11,7 @@ from deployments.models import Target
 
 
 @cache
-def known_executors() -> dict[str, Executor]:
+def get_executors() -> dict[str, Executor]:
     """Return the executors by kind, in display order."""
     loaded = [module.EXECUTOR for module in load_subpackage_modules(executors, "executor")]
     return {
@@ -20,23 +20,21 @@ def known_executors() -> dict[str, Executor]:
     }
 
 
-def executor_of(target: Target) -> Executor:
+def get_executor(target: Target) -> Executor:
     """Return the target's executor."""
-    return executor_named(target.executor)
+    return get_executor_by_kind(target.executor)
 
 
-def executor_named(kind: str) -> Executor:
+def get_executor_by_kind(kind: str) -> Executor:
     """Return the executor for a kind, or a placeholder if it is not installed."""
-    return known_executors().get(kind) or UnknownExecutor(kind)
+    return get_executors().get(kind) or UnknownExecutor(kind)
 
 
-def choices() -> list[tuple[str, str]]:
+def get_executor_choices() -> list[tuple[str, str]]:
     """Return ``(kind, title)`` pairs for a choice field."""
-    return [(executor.kind, executor.title) for executor in known_executors().values()]
+    return [(executor.kind, executor.title) for executor in get_executors().values()]
 
 
 def target_fields() -> dict[str, TargetField]:
     """Return the fields of all executors by name. Executors may share a field."""
-    return {
-        field.name: field for executor in known_executors().values() for field in executor.fields
-    }
+    return {field.name: field for executor in get_executors().values() for field in executor.fields}

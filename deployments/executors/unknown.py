@@ -20,7 +20,7 @@ class UnknownExecutor(Executor):
     def __init__(self, kind: str) -> None:
         self.kind = self.title = kind
         self.adverb = f"by {kind}"
-        self._sentence = (
+        self._message = (
             f"This version of Gatehouse has no executor {kind!r}. Edit the deployment target, or "
             "run a version that includes the executor."
         )
@@ -34,10 +34,10 @@ class UnknownExecutor(Executor):
 
     def obstacles(self, versions: Sequence[ArtifactVersion], target: Target) -> list[str]:
         """Block every change request."""
-        return [self._sentence]
+        return [self._message]
 
     def steps(self, change_request: ChangeRequest, target: Target) -> list[PlannedStep]:
         return []
 
     def advance(self, work: Work) -> Done | Waits:
-        raise PermanentError(self._sentence)
+        raise PermanentError(self._message)

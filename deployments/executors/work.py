@@ -15,30 +15,30 @@ from django.conf import settings
 from django.db import transaction
 from django.utils import timezone
 
-from audit.names import EventName
-from audit.record import record
-from catalog.models import ArtifactVersion, the_portal
+from audit.recording.event_types import EventName
+from audit.recording.record import record
+from catalog.models import ArtifactVersion, get_system_user
 from common.leases import Lease, LeaseLost
 from deployments.models import (
     Deployment,
     DeploymentState,
     DeploymentStep,
     StepState,
-    StepVerb,
+    StepType,
     Target,
 )
-from releases import progress
-from releases.bars import bars_on, standing
-from releases.calendar.environment_calendar import calendar_for
+from releases.calendar.environment_calendar import load_request_calendar
 from releases.clearance import check_clearance
 from releases.models import ChangeRequest
+from releases.quarantine.lookup import active_quarantines, find_release_quarantines
 from releases.states import ChangeRequestState
+from releases.workflow import transitions
 
-LONGEST_SENTENCE = 2000
+MAX_MESSAGE_LENGTH = 2000
 """Messages from clusters and executors are truncated, so that an event always fits in an audit entry."""
 
 
-STOP_SEEN_WITHIN = 5.0
+STOP_CHECK_INTERVAL_SECONDS = 5.0
 """The maximum delay before a waiting step notices a quarantine or freeze.
 
 External changes always check first.
@@ -51,7 +51,7 @@ POLLS_PER_SECOND = 10
 """The budget that all running deployments share, until each has reached the longest interval."""
 
 
-class Suspended(Exception):
+class DeploymentSuspended(Exception):
     """The current step has to wait. The worker releases the deployment, and any worker resumes it later."""
 
     def __init__(self, resume_at: datetime) -> None:
@@ -59,7 +59,7 @@ class Suspended(Exception):
         self.resume_at = resume_at
 
 
-class MayNotGoOn(Exception):
+class DeploymentBlocked(Exception):
     """The deployment must stop and roll back, for example because its release was quarantined."""
 
     def __init__(self, sentence: str) -> None:
@@ -67,7 +67,7 @@ class MayNotGoOn(Exception):
         self.sentence = sentence
 
 
-class StoppedByFreeze(MayNotGoOn):
+class StoppedByFreeze(DeploymentBlocked):
     """A freeze has started that rolls back deployments in progress."""
 
 
@@ -75,7 +75,7 @@ class OutcomeUnknown(Exception):
     """The deployment must stop, but an earlier call may have reached the target and cannot be undone."""
 
 
-def lease_end() -> datetime:
+def get_lease_expiry() -> datetime:
     """Return the expiry time of a lease acquired now."""
     return timezone.now() + timedelta(seconds=settings.CARRY_OUT_LEASE_SECONDS)
 
@@ -93,10 +93,10 @@ def poll_interval(waited: timedelta) -> timedelta:
     return min(max(waited / 3, fair_share, MIN_POLL_INTERVAL), longest)
 
 
-def plain(message: str) -> str:
+def sanitize_message(message: str) -> str:
     """Clean and truncate an external message so that it can be stored and displayed."""
     cleaned = message.encode("utf-8", "replace").decode().replace("\x00", "").strip()
-    return cleaned if len(cleaned) <= LONGEST_SENTENCE else f"{cleaned[:LONGEST_SENTENCE]}…"
+    return cleaned if len(cleaned) <= MAX_MESSAGE_LENGTH else f"{cleaned[:MAX_MESSAGE_LENGTH]}…"
 
 
 class Work:
@@ -113,8 +113,8 @@ class Work:
         self.holder = deployment.lease_holder
         self.steps = list(deployment.steps.all())
         self.is_resumed = False
-        self._kept = time.monotonic()
-        self._seen_free = float("-inf")
+        self._renewed_at = time.monotonic()
+        self._checked_at = float("-inf")
 
     @property
     def change_request(self) -> ChangeRequest:
@@ -129,27 +129,27 @@ class Work:
         )
 
     @property
-    def out_of_time(self) -> bool:
+    def is_past_deadline(self) -> bool:
         """Whether the deployment's deadline has passed."""
         return timezone.now() >= self.deployment.give_up_at
 
     @property
-    def has_changed_something(self) -> bool:
+    def may_have_applied(self) -> bool:
         """Whether an apply has succeeded or has an unknown result."""
         states = (StepState.DONE, StepState.RUNNING)
-        return any(step.verb == StepVerb.APPLY and step.state in states for step in self.steps)
+        return any(step.verb == StepType.APPLY and step.state in states for step in self.steps)
 
-    def step(self, verb: StepVerb) -> DeploymentStep:
+    def step(self, verb: StepType) -> DeploymentStep:
         """Return the only step of this type."""
         return next(step for step in self.steps if step.verb == verb)
 
-    def open(self, verb: StepVerb) -> list[DeploymentStep]:
+    def open(self, verb: StepType) -> list[DeploymentStep]:
         """Return the incomplete steps of this type."""
         return [step for step in self.steps if step.verb == verb and step.is_open]
 
     # The lease
 
-    def still_leased(self, deployment: Deployment) -> Deployment:
+    def check_lease(self, deployment: Deployment) -> Deployment:
         """Return the locked row if this worker still holds its lease.
 
         Raises:
@@ -168,11 +168,11 @@ class Work:
         """
         with transaction.atomic(durable=True):
             rows = Deployment.objects.select_for_update(of=("self",), no_key=True)
-            deployment = self.still_leased(rows.get(pk=self.deployment.pk))
+            deployment = self.check_lease(rows.get(pk=self.deployment.pk))
             deployment.change_request = self.change_request
             deployment_lease(deployment).renew()
             yield deployment
-        self._kept = time.monotonic()
+        self._renewed_at = time.monotonic()
 
     def confirm(self) -> None:
         """Check the lease, quarantines and freezes immediately before an external change.
@@ -181,7 +181,7 @@ class Work:
             DeploymentBlocked: the deployment must stop.
         """
         with self.leased():
-            self._refuse_to_go_on()
+            self._check_not_blocked()
 
     def require_clearance(self) -> None:
         """Call before the first change to the target. The clearance of an earlier turn is no longer valid.
@@ -193,29 +193,33 @@ class Work:
             return
         self.confirm()
         if reasons := check_clearance(self.change_request).reasons:
-            raise MayNotGoOn(
+            raise DeploymentBlocked(
                 f"The deployment was delayed and is no longer cleared. {' '.join(reasons)} "
                 "Submit a new change request."
             )
 
-    def _refuse_to_go_on(self, *, within: float = 0.0) -> None:
+    def _check_not_blocked(self, *, max_age: float = 0.0) -> None:
         """Stop the deployment if its content was quarantined, or a freeze with rollback has started.
 
         Args:
             max_age: reuse a result that is at most this many seconds old.
         """
-        if self.deployment.reason or time.monotonic() - self._seen_free < within:
+        if self.deployment.reason or time.monotonic() - self._checked_at < max_age:
             return  # already rolling back, or checked recently
-        quarantines = standing(bars_on(self.change_request.release, self._versions))
+        quarantines = active_quarantines(
+            find_release_quarantines(self.change_request.release, self._versions)
+        )
         if quarantines:
-            raise MayNotGoOn(" ".join(f"{quarantine.plain}." for quarantine in quarantines))
+            raise DeploymentBlocked(
+                " ".join(f"{quarantine.log_message}." for quarantine in quarantines)
+            )
         now = timezone.now()
-        for restriction in calendar_for(self.change_request, at=now).holding(now):
-            if restriction.puts_back:
+        for restriction in load_request_calendar(self.change_request, at=now).get_restrictions(now):
+            if restriction.requires_rollback:
                 raise StoppedByFreeze(
                     f"The freeze {restriction.entry.name} started, and it rolls back deployments in progress."
                 )
-        self._seen_free = time.monotonic()
+        self._checked_at = time.monotonic()
 
     @cached_property
     def _versions(self) -> list[ArtifactVersion]:
@@ -223,7 +227,7 @@ class Work:
 
     def keep(self) -> None:
         """Renew the lease once a third of it has elapsed. Call this between external requests."""
-        if time.monotonic() - self._kept > settings.CARRY_OUT_LEASE_SECONDS / 3:
+        if time.monotonic() - self._renewed_at > settings.CARRY_OUT_LEASE_SECONDS / 3:
             self.confirm()
 
     # Steps
@@ -231,19 +235,19 @@ class Work:
     def begin(self, step: DeploymentStep) -> None:
         """Mark a step as running. A resumed step checks for a quarantine or freeze here."""
         with self.leased():
-            self._refuse_to_go_on(within=STOP_SEEN_WITHIN)
+            self._check_not_blocked(max_age=STOP_CHECK_INTERVAL_SECONDS)
             step.state = StepState.RUNNING
             step.started_at = step.started_at or timezone.now()
             step.save(update_fields=["state", "started_at"])
 
     def say(self, step: DeploymentStep, sentence: str) -> None:
         """Update the step's progress message if it has changed."""
-        if plain(sentence) == step.sentence:
+        if sanitize_message(sentence) == step.sentence:
             self.keep()
             return
         with self.leased():
-            self._refuse_to_go_on(within=STOP_SEEN_WITHIN)
-            step.sentence = plain(sentence)
+            self._check_not_blocked(max_age=STOP_CHECK_INTERVAL_SECONDS)
+            step.sentence = sanitize_message(sentence)
             step.save(update_fields=["sentence"])
 
     def remember(self, step: DeploymentStep, **facts: Any) -> None:
@@ -290,7 +294,7 @@ class Work:
         self.say(step, message)
         now = timezone.now()
         delay = poll_interval(now - (step.started_at or now)) if interval is None else interval
-        raise Suspended(now + (delay if at_most is None else min(delay, at_most)))
+        raise DeploymentSuspended(now + (delay if at_most is None else min(delay, at_most)))
 
     def ask(self, step: DeploymentStep, event: EventName, **facts: Any) -> None:
         """Record an event on the change request that notifies users, at most once per step."""
@@ -299,7 +303,7 @@ class Work:
         with self.leased():
             step.record = step.record | {"asked": True}
             step.save(update_fields=["record"])
-            record(event, subject=self.change_request, by=the_portal(), **facts)
+            record(event, subject=self.change_request, by=get_system_user(), **facts)
 
     def done(
         self,
@@ -319,7 +323,7 @@ class Work:
                 deployment.tries = 0
                 deployment.save(update_fields=["tries"])
             if event is not None:
-                record(event, subject=deployment, by=the_portal(), **facts)
+                record(event, subject=deployment, by=get_system_user(), **facts)
 
     def failed(self, step: DeploymentStep, sentence: str) -> None:
         """Mark one step as failed without ending the deployment."""
@@ -330,14 +334,14 @@ class Work:
     @staticmethod
     def _close(step: DeploymentStep, state: StepState, sentence: str) -> None:
         step.state = state
-        step.sentence = plain(sentence)
+        step.sentence = sanitize_message(sentence)
         step.finished_at = timezone.now()
 
-    def everything_is_rolled_out(self) -> None:
+    def start_verification(self) -> None:
         """Move the change request to the verifying state. Idempotent."""
         with transaction.atomic(durable=True):
             deployment = Deployment.objects.lock_with_request(self.deployment.pk)
-            self.still_leased(deployment)
+            self.check_lease(deployment)
             if deployment.change_request.state == ChangeRequestState.DEPLOYING:
-                progress.verify(deployment.change_request, by=the_portal())
+                transitions.mark_verifying(deployment.change_request, by=get_system_user())
             self.deployment.change_request = deployment.change_request

@@ -5,23 +5,23 @@ from functools import cache
 
 from common.plugins import load_modules
 from deployments.findings import kinds
-from deployments.findings.kind import FindingKind, Found
-from deployments.findings.situation import Situation
+from deployments.findings.base import DetectedProblem, FindingKind
+from deployments.findings.context import DetectionContext
 
 
 @cache
-def known_kinds() -> dict[str, FindingKind]:
+def get_finding_kinds() -> dict[str, FindingKind]:
     """Return the finding kinds by name, in priority order."""
     loaded = [module.KIND for module in load_modules(kinds)]
     return {kind.name: kind for kind in sorted(loaded, key=lambda kind: kind.position)}
 
 
-def judge(context: Situation) -> Iterator[tuple[FindingKind, Found]]:
+def detect_problems(context: DetectionContext) -> Iterator[tuple[FindingKind, DetectedProblem]]:
     """Yield the detected problems. Most kinds skip a location that an earlier kind has reported."""
     reported: set[str] = set()
-    for kind in known_kinds().values():
-        for problem in list(kind.look(context)):
-            if kind.yields and problem.place in reported:
+    for kind in get_finding_kinds().values():
+        for problem in list(kind.detect(context)):
+            if kind.skips_reported_locations and problem.location in reported:
                 continue
-            reported.add(problem.place)
+            reported.add(problem.location)
             yield kind, problem

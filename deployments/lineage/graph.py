@@ -13,13 +13,13 @@ from datetime import datetime
 from enum import StrEnum
 from typing import Final
 
-from releases.comparing.datasets import MADE, Dataset
+from releases.model_review.comparison.datasets import DERIVED_ROLE, Dataset
 
-MOST_LEVELS_OF_DATA: Final = 3
+MAX_DATASET_LEVELS: Final = 3
 """The maximum number of dataset columns, including the sources."""
 
 
-class Kind(StrEnum):
+class NodeKind(StrEnum):
     """The type of a node."""
 
     DATASET = "dataset"
@@ -30,7 +30,7 @@ class Kind(StrEnum):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Run:
+class TrainingRun:
     """The MLflow run that trained a version."""
 
     id: str
@@ -40,7 +40,7 @@ class Run:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Stage:
+class PipelineStage:
     """A pipeline stage with its input and output paths."""
 
     reads: frozenset[str]
@@ -48,7 +48,7 @@ class Stage:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Made:
+class VersionInfo:
     """A version and its inputs.
 
     Attributes:
@@ -65,12 +65,12 @@ class Made:
     pk: int | None
     is_subject: bool
     datasets: Sequence[Dataset] = ()
-    stages: Sequence[Stage] = ()
-    run: Run | None = None
+    stages: Sequence[PipelineStage] = ()
+    run: TrainingRun | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Released:
+class ReleaseInfo:
     """A release and the IDs of its artifact versions.
 
     Attributes:
@@ -84,11 +84,11 @@ class Released:
     sealed_at: datetime
     items: frozenset[int]
     datasets: Sequence[Dataset] = ()
-    stages: Sequence[Stage] = ()
+    stages: Sequence[PipelineStage] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Carried:
+class DeploymentInfo:
     """A deployment of a release to an environment.
 
     Attributes:
@@ -105,13 +105,13 @@ class Carried:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Facts:
+class LineageData:
     """The input for building a graph, with notes on missing or omitted data."""
 
-    versions: Sequence[Made]
-    releases: Sequence[Released] = ()
-    deployments: Sequence[Carried] = ()
-    addresses: Mapping[str, str] = field(default_factory=dict)
+    versions: Sequence[VersionInfo]
+    releases: Sequence[ReleaseInfo] = ()
+    deployments: Sequence[DeploymentInfo] = ()
+    dataset_urls: Mapping[str, str] = field(default_factory=dict)
     """Dataset page URLs by digest."""
     remarks: Sequence[str] = ()
 
@@ -121,14 +121,14 @@ class Node:
     """A graph node. ``level`` is its zero-based column."""
 
     id: str
-    kind: Kind
+    kind: NodeKind
     name: str
     detail: str = ""
     digest: str = ""
     strength: str = ""
     """The strength of a dataset's digest: strong, weak or none."""
     algorithm: str = ""
-    """The algorithm of a dataset's digest, a key of ``releases.parsers.pins.ALGORITHMS``."""
+    """The algorithm of a dataset's digest, a key of ``report_formats.facts.dataset_versions.ALGORITHMS``."""
     state: str = ""
     at: datetime | None = None
     url: str = ""
@@ -154,15 +154,15 @@ class Graph:
     edges: Sequence[Edge]
     remarks: Sequence[str]
 
-    def of(self, kind: Kind) -> list[Node]:
+    def nodes_of_kind(self, kind: NodeKind) -> list[Node]:
         """Return the nodes of a kind."""
         return [node for node in self.nodes if node.kind == kind]
 
 
-def graph_of(lineage: Facts) -> Graph:
+def build_graph(lineage: LineageData) -> Graph:
     """Build the graph."""
     edges = list(dict.fromkeys(_edges(lineage)))
-    live = _live(lineage, edges)
+    live = _find_live_nodes(lineage, edges)
     levels = _levels(lineage, edges)
     nodes = {node.id: node for node in _nodes(lineage)}
     placed = [
@@ -171,25 +171,25 @@ def graph_of(lineage: Facts) -> Graph:
     return Graph(
         nodes=sorted(placed, key=lambda node: node.level),
         edges=[edge for edge in edges if levels[edge.source] < levels[edge.target]],
-        remarks=[*_gaps(lineage), *lineage.remarks],
+        remarks=[*_describe_gaps(lineage), *lineage.remarks],
     )
 
 
 def dataset_id(dataset: Dataset) -> str:
     """Return a dataset's node ID. Identical versions of a dataset share one node."""
-    key = f"{dataset.name}\0{dataset.context}\0{dataset.best.digest}"
+    key = f"{dataset.name}\0{dataset.context}\0{dataset.strongest.digest}"
     return f"dataset:{hashlib.sha256(key.encode()).hexdigest()[:16]}"
 
 
-def _nodes(lineage: Facts) -> Iterator[Node]:
+def _nodes(lineage: LineageData) -> Iterator[Node]:
     for version in lineage.versions:
-        yield from (_dataset(dataset, lineage.addresses) for dataset in version.datasets)
+        yield from (_dataset(dataset, lineage.dataset_urls) for dataset in version.datasets)
         run = version.run
         if run:
-            yield Node(id=run.id, kind=Kind.RUN, name=run.name, detail=run.detail, url=run.url)
+            yield Node(id=run.id, kind=NodeKind.RUN, name=run.name, detail=run.detail, url=run.url)
         yield Node(
             id=version.id,
-            kind=Kind.VERSION,
+            kind=NodeKind.VERSION,
             name=version.name,
             detail=version.kind,
             digest=version.digest,
@@ -197,10 +197,10 @@ def _nodes(lineage: Facts) -> Iterator[Node]:
             is_subject=version.is_subject,
         )
     for release in lineage.releases:
-        yield from (_dataset(dataset, lineage.addresses) for dataset in release.datasets)
+        yield from (_dataset(dataset, lineage.dataset_urls) for dataset in release.datasets)
         yield Node(
             id=f"release:{release.pk}",
-            kind=Kind.RELEASE,
+            kind=NodeKind.RELEASE,
             name=release.name,
             detail=release.detail,
             at=release.sealed_at,
@@ -209,7 +209,7 @@ def _nodes(lineage: Facts) -> Iterator[Node]:
     for deployment in lineage.deployments:
         yield Node(
             id=f"deployment:{deployment.pk}",
-            kind=Kind.DEPLOYMENT,
+            kind=NodeKind.DEPLOYMENT,
             name=deployment.environment,
             detail=deployment.detail,
             state=deployment.state,
@@ -222,17 +222,17 @@ def _dataset(dataset: Dataset, urls: Mapping[str, str]) -> Node:
     parts = [dataset.details, dataset.context]
     return Node(
         id=dataset_id(dataset),
-        kind=Kind.DATASET,
+        kind=NodeKind.DATASET,
         name=dataset.name,
         detail=", ".join(part for part in parts if part),
-        digest=dataset.best.digest,
-        strength=dataset.best.strength,
-        algorithm=dataset.best.algorithm,
-        url=urls.get(dataset.best.digest, ""),
+        digest=dataset.strongest.digest,
+        strength=dataset.strongest.strength,
+        algorithm=dataset.strongest.algorithm,
+        url=urls.get(dataset.strongest.digest, ""),
     )
 
 
-def _edges(lineage: Facts) -> Iterator[Edge]:
+def _edges(lineage: LineageData) -> Iterator[Edge]:
     released: dict[int, str] = {}
     for version in lineage.versions:
         if version.pk is not None:
@@ -252,10 +252,14 @@ def _edges(lineage: Facts) -> Iterator[Edge]:
             yield Edge(source=f"release:{deployment.release}", target=f"deployment:{deployment.pk}")
 
 
-def _data_edges(datasets: Sequence[Dataset], stages: Sequence[Stage], end: str) -> Iterator[Edge]:
+def _data_edges(
+    datasets: Sequence[Dataset], stages: Sequence[PipelineStage], end: str
+) -> Iterator[Edge]:
     """Yield the edges between datasets, following the pipeline stages, and from datasets to ``end``."""
     by_path = {dataset.path: dataset_id(dataset) for dataset in datasets if dataset.path}
-    derived_paths = {dataset.path for dataset in datasets if dataset.path and dataset.role == MADE}
+    derived_paths = {
+        dataset.path for dataset in datasets if dataset.path and dataset.role == DERIVED_ROLE
+    }
     for dataset in datasets:
         node_id = dataset_id(dataset)
         read_by = [stage for stage in stages if dataset.path and dataset.path in stage.reads]
@@ -267,15 +271,15 @@ def _data_edges(datasets: Sequence[Dataset], stages: Sequence[Stage], end: str) 
             yield Edge(source=node_id, target=end)
 
 
-def _levels(lineage: Facts, edges: Sequence[Edge]) -> dict[str, int]:
+def _levels(lineage: LineageData, edges: Sequence[Edge]) -> dict[str, int]:
     """Return each node's column: datasets by derivation depth, then one column per node kind."""
     lists = [version.datasets for version in lineage.versions]
     lists += [release.datasets for release in lineage.releases]
     data = {dataset_id(dataset): 0 for datasets in lists for dataset in datasets}
     inner = [edge for edge in edges if edge.source in data and edge.target in data]
-    for _ in range(MOST_LEVELS_OF_DATA - 1):
+    for _ in range(MAX_DATASET_LEVELS - 1):
         for edge in inner:
-            deeper = min(data[edge.source] + 1, MOST_LEVELS_OF_DATA - 1)
+            deeper = min(data[edge.source] + 1, MAX_DATASET_LEVELS - 1)
             data[edge.target] = max(data[edge.target], deeper)
     runs = {version.run.id for version in lineage.versions if version.run}
     level = max(data.values(), default=-1) + 1
@@ -287,7 +291,7 @@ def _levels(lineage: Facts, edges: Sequence[Edge]) -> dict[str, int]:
     return levels | {f"deployment:{deployment.pk}": level for deployment in lineage.deployments}
 
 
-def _live(lineage: Facts, edges: Sequence[Edge]) -> set[str]:
+def _find_live_nodes(lineage: LineageData, edges: Sequence[Edge]) -> set[str]:
     """Return the IDs of current deployments and all their inputs.
 
     Only the graph's subjects count, because other versions in a release may have been replaced
@@ -312,7 +316,7 @@ def _live(lineage: Facts, edges: Sequence[Edge]) -> set[str]:
     return live
 
 
-def _gaps(lineage: Facts) -> Iterable[str]:
+def _describe_gaps(lineage: LineageData) -> Iterable[str]:
     """Yield notes on missing information, so that an incomplete graph does not look complete."""
     reported = {pk for release in lineage.releases if release.datasets for pk in release.items}
     for version in lineage.versions:

@@ -3,11 +3,11 @@
 from collections import defaultdict
 from collections.abc import Collection, Mapping
 
-from releases.comparing.known import says_something
+from releases.model_review.comparison.version_data import is_conclusive
 from releases.models import DATA_KINDS, Evidence
 
 
-def reports_of(releases: Collection[int]) -> Mapping[int, list[Evidence]]:
+def get_release_data_reports(releases: Collection[int]) -> Mapping[int, list[Evidence]]:
     """Return the latest report of each name, by release ID. Runs one query.
 
     An empty latest report is omitted, and still supersedes earlier ones.
@@ -15,6 +15,6 @@ def reports_of(releases: Collection[int]) -> Mapping[int, list[Evidence]]:
     reports: dict[int, list[Evidence]] = defaultdict(list)
     rows = Evidence.objects.counting().filter(release__in=releases, kind__in=DATA_KINDS)
     for row in rows.order_by("release_id", "kind", "-id"):
-        if row.release_id and says_something(row):
+        if row.release_id and is_conclusive(row):
             reports[row.release_id].append(row)
     return reports

@@ -3,24 +3,24 @@
 from django.urls import reverse
 
 from catalog.models import User
-from deployments.lineage.graph import Graph, Kind
-from deployments.lineage.queries import FOR_A_PAGE, lineage_of_record
+from deployments.lineage.graph import Graph, NodeKind
+from deployments.lineage.queries import PAGE_LIMITS, get_model_version_lineage
+from models_registry.display.sections import Section
 from models_registry.models import ModelVersion
-from models_registry.sections import Section
 
 
 def lineage_section(version: ModelVersion, _caller: User) -> Section:
     """Return the version's datasets, runs, releases and current deployments, with a link to the graph."""
-    graph = lineage_of_record(version, bounds=FOR_A_PAGE)
+    graph = get_model_version_lineage(version, limits=PAGE_LIMITS)
     context = {
         "url": reverse("deployments:model-version-lineage", args=[version.pk]),
-        "data": graph.of(Kind.DATASET),
-        "runs": graph.of(Kind.RUN),
-        "releases": graph.of(Kind.RELEASE),
+        "data": graph.nodes_of_kind(NodeKind.DATASET),
+        "runs": graph.nodes_of_kind(NodeKind.RUN),
+        "releases": graph.nodes_of_kind(NodeKind.RELEASE),
         "places": _serving(graph),
     }
     return Section("deployments/lineage/section.html", context)
 
 
 def _serving(graph: Graph) -> list[object]:
-    return [node for node in graph.of(Kind.DEPLOYMENT) if node.state == "serving"]
+    return [node for node in graph.nodes_of_kind(NodeKind.DEPLOYMENT) if node.state == "serving"]

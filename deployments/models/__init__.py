@@ -7,24 +7,24 @@ from deployments.models.deployment import (
     DeploymentState,
     DeploymentStep,
     StepState,
-    StepVerb,
+    StepType,
 )
 from deployments.models.observation import Snapshot, Watcher
 from deployments.models.target import Cluster, Target, WorkloadBinding
-from deployments.models.target_test import TargetAnswer, TargetTest
+from deployments.models.target_test import ConnectionTestResult, TargetTest
 
 __all__ = [
     "OPEN_STEPS",
     "UNFINISHED",
     "Cluster",
+    "ConnectionTestResult",
     "Deployment",
     "DeploymentState",
     "DeploymentStep",
     "Snapshot",
     "StepState",
-    "StepVerb",
+    "StepType",
     "Target",
-    "TargetAnswer",
     "TargetTest",
     "Watcher",
     "WorkloadBinding",

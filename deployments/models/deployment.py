@@ -8,7 +8,7 @@ from django.db import models
 from django.utils import timezone
 
 from catalog.models import Environment, Project
-from releases.locking import lock_change_request
+from releases.changes.locking import lock_change_request
 from releases.models import ChangeRequest
 
 if TYPE_CHECKING:
@@ -50,7 +50,7 @@ class DeploymentQuerySet(models.QuerySet["Deployment"]):
             state=DeploymentState.RUNNING, lease_holder="", tries=0, try_again_at__gt=timezone.now()
         )
 
-    def from_a_later_clock(self) -> "DeploymentQuerySet":
+    def with_skewed_lease(self) -> "DeploymentQuerySet":
         """Return deployments whose lease is longer than the maximum, because the clock was set back."""
         longest = timezone.now() + timedelta(seconds=settings.CARRY_OUT_LEASE_SECONDS)
         return self.filter(state=DeploymentState.RUNNING, lease_until__gt=longest)
@@ -167,7 +167,7 @@ class Deployment(models.Model):
         return self.change_request.project.slug
 
 
-class StepVerb(models.TextChoices):
+class StepType(models.TextChoices):
     """The type of a deployment step."""
 
     PLAN = "plan", "Plan"
@@ -176,7 +176,7 @@ class StepVerb(models.TextChoices):
     SHIFT = "shift", "Shift traffic"
     PROMOTE = "promote", "Promote"
     VERIFY = "verify", "Verify"
-    PUT_BACK = "put_back", "Roll back"
+    ROLL_BACK = "put_back", "Roll back"
     CALL = "call", "Send webhook"
     ATTEST = "attest", "Wait for the result"
 
@@ -197,7 +197,7 @@ class DeploymentStep(models.Model):
 
     deployment = models.ForeignKey(Deployment, models.PROTECT, related_name="steps")
     position = models.PositiveSmallIntegerField()
-    verb = models.CharField(max_length=20, choices=StepVerb)
+    verb = models.CharField(max_length=20, choices=StepType)
     workload = models.CharField(max_length=63, blank=True)
     """The step's workload. Empty for steps that apply to the whole deployment."""
     title = models.CharField(max_length=200)
@@ -215,7 +215,7 @@ class DeploymentStep(models.Model):
                 fields=["deployment", "position"], name="deployment_step_position_once"
             ),
             models.CheckConstraint(
-                condition=models.Q(verb__in=StepVerb.values), name="deployment_step_verb_is_known"
+                condition=models.Q(verb__in=StepType.values), name="deployment_step_verb_is_known"
             ),
             models.CheckConstraint(
                 condition=models.Q(state__in=StepState.values),

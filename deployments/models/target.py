@@ -20,7 +20,7 @@ FILE_NAME = RegexValidator(
     r"^[A-Za-z0-9]([A-Za-z0-9._-]{0,98}[A-Za-z0-9])?\Z",
     "Enter a file name without a path, using letters, digits, dots, hyphens and underscores.",
 )
-MOST_REPLICAS = 1000
+MAX_REPLICAS = 1000
 
 
 class Cluster(models.Model):
@@ -116,7 +116,7 @@ class WorkloadBinding(models.Model):
     security_context = models.JSONField(default=dict, blank=True)
     """The container's security context in Kubernetes format. If empty, the workload's own is kept."""
     replicas = models.PositiveSmallIntegerField(
-        null=True, blank=True, validators=[MaxValueValidator(MOST_REPLICAS)]
+        null=True, blank=True, validators=[MaxValueValidator(MAX_REPLICAS)]
     )
     """For a Deployment, used only when Gatehouse creates it. For an InferenceService, ``minReplicas``."""
     adopt = models.BooleanField(default=False)
@@ -152,7 +152,7 @@ class WorkloadBinding(models.Model):
         return f"{self.workload_kind} {self.workload}"
 
     @property
-    def canary_words(self) -> str:
+    def canary_description(self) -> str:
         """The canary steps as display text. Empty if there are none."""
         if not self.canary_percents:
             return ""

@@ -8,11 +8,11 @@ from django.utils import timezone
 
 from deployments.models.target import Target
 
-LOST_AFTER: Final = timedelta(seconds=30)
+PENDING_TIMEOUT: Final = timedelta(seconds=30)
 """If a test is still pending after this long, its task is assumed lost and is queued again."""
 
 
-class TargetAnswer(models.TextChoices):
+class ConnectionTestResult(models.TextChoices):
     """The result of a connection test."""
 
     WAITING = "", "Testing"
@@ -22,10 +22,10 @@ class TargetAnswer(models.TextChoices):
 
 
 class TargetTestQuerySet(models.QuerySet["TargetTest"]):
-    def forgotten(self) -> "TargetTestQuerySet":
+    def stale(self) -> "TargetTestQuerySet":
         """Return the tests that are still pending after the timeout."""
-        cutoff = timezone.now() - LOST_AFTER
-        return self.filter(result=TargetAnswer.WAITING, asked_at__lte=cutoff)
+        cutoff = timezone.now() - PENDING_TIMEOUT
+        return self.filter(result=ConnectionTestResult.WAITING, asked_at__lte=cutoff)
 
 
 class TargetTest(models.Model):
@@ -37,7 +37,7 @@ class TargetTest(models.Model):
     asked_at = models.DateTimeField()
     prepares = models.BooleanField(default=False, db_default=False)
     """Whether the test creates missing resources, such as the namespace."""
-    result = models.CharField(max_length=10, choices=TargetAnswer, blank=True)
+    result = models.CharField(max_length=10, choices=ConnectionTestResult, blank=True)
     sentence = models.TextField(blank=True)
     workloads = models.JSONField(default=list)
     """``[{"kind", "name", "container", "image"}]``: the containers that could be bound."""

@@ -6,10 +6,14 @@ from typing import Any
 from django.db.models import Model
 
 from catalog.models import User
-from catalog.protection.review import require_second_person
-from catalog.protection.rules import authorize_escape, describe_escape, review_permission
+from catalog.protection.review import require_second_approver
+from catalog.protection.rules import (
+    authorize_leaving_rule_scope,
+    describe_rules_no_longer_applied,
+    get_review_permission,
+)
 from deployments.executors.kubernetes.workloads import WORKLOADS
-from deployments.executors.registry import executor_of
+from deployments.executors.registry import get_executor
 from deployments.models import Target, WorkloadBinding
 from releases.protection.rules import find_rules
 
@@ -18,7 +22,7 @@ def describe_target(target: Target | None) -> dict[str, Any]:
     """Return the target's settings for a diff."""
     if target is None:
         return {}
-    values = {field.name: field.of(target) for field in executor_of(target).fields}
+    values = {field.name: field.of(target) for field in get_executor(target).fields}
     return {
         "executor": target.executor,
         **{
@@ -62,7 +66,7 @@ def review_target_change(
         rule
         for neighbor in neighbors
         if _workloads(neighbor) & _workloads(target)
-        for rule in authorize_escape(
+        for rule in authorize_leaving_rule_scope(
             find_rules(neighbor.environment), find_rules(environment), by=by
         )
     ]
@@ -71,11 +75,11 @@ def review_target_change(
     if not affected and not any(rule.is_baseline for rule in escaped):
         return
     shared = {"shares namespace with": [other.name for other in involved[1:]]} if neighbors else {}
-    require_second_person(
+    require_second_approver(
         summary=summary,
         before=before,
-        after={**after, **shared, **describe_escape(escaped)},
-        permission=review_permission(escaped),
+        after={**after, **shared, **describe_rules_no_longer_applied(escaped)},
+        permission=get_review_permission(escaped),
         project=environment.project,
         environments=affected,
     )

@@ -4,16 +4,16 @@ from urllib.parse import urlsplit
 
 from django.db.models import Q
 
-from deployments.checks.kind import CHECK
-from deployments.executors.registry import executor_of
+from deployments.checks.base import CHECK_KEY
+from deployments.executors.registry import get_executor
+from deployments.lifecycle.queue import get_models_to_deploy
 from deployments.models import DeploymentStep, StepState, Target
-from deployments.queue import models_about_to_go
 
 
 def target_endpoint(condition: Q) -> str:
     """Return the endpoint of the matching target; empty if there is none."""
     target = Target.objects.filter(condition).first()
-    return executor_of(target).endpoint(target) if target else ""
+    return get_executor(target).endpoint(target) if target else ""
 
 
 def deployment_endpoint(number: int) -> str:
@@ -23,9 +23,9 @@ def deployment_endpoint(number: int) -> str:
     )
     record = running.values_list("record", flat=True).first()
     if record is None:
-        registry = models_about_to_go(number).values_list("model__registry_id", flat=True).first()
+        registry = get_models_to_deploy(number).values_list("model__registry_id", flat=True).first()
         if registry is not None:
             return f"registry:{registry}"
-    elif address := record.get(CHECK, {}).get("address"):
+    elif address := record.get(CHECK_KEY, {}).get("address"):
         return str(urlsplit(address).netloc)
     return target_endpoint(Q(environment__change_requests=number))

@@ -2,26 +2,15 @@
 
 from typing import Final
 
-from audit.record import record
-from catalog.models import Environment, the_portal
+from audit.recording.record import record
+from catalog.models import Environment, get_system_user
 from deployments.audit_events import DeploymentEvent
-from deployments.executors.registry import executor_of
-from deployments.findings.registry import known_kinds
-from deployments.findings.writing import close_finding
-from deployments.models import Snapshot, Target
+from deployments.findings.registry import get_finding_kinds
+from deployments.findings.transitions import close_finding
+from deployments.models import Snapshot
 from models_registry.models import Finding
 
-NOT_WATCHED: Final = (
-    "This environment is not watched: it is retired, or its target is not a cluster."
-)
 TARGET_CHANGED: Final = "The deployment target was changed after the last observation."
-
-
-def watched_location(target: Target | None) -> tuple[int, str] | None:
-    """Return the cluster ID and namespace that the watcher follows for the target, if any."""
-    if target is None or target.cluster_id is None or not executor_of(target).binds_workloads:
-        return None
-    return target.cluster_id, target.namespace
 
 
 def end_observation(environment: Environment, *, reason: str) -> None:
@@ -32,12 +21,12 @@ def end_observation(environment: Environment, *, reason: str) -> None:
             environment=environment, images=last.images, is_known=False, why_not=reason
         )
         record(
-            DeploymentEvent.OUT_OF_SIGHT,
+            DeploymentEvent.LIVE_STATE_UNKNOWN,
             subject=environment,
-            by=the_portal(),
+            by=get_system_user(),
             why=reason,
             snapshot=snapshot.pk,
         )
-    kinds = [kind.name for kind in known_kinds().values() if kind.is_watched]
+    kinds = [kind.name for kind in get_finding_kinds().values() if kind.is_watched]
     for finding in Finding.objects.unsettled().filter(environment=environment, kind__in=kinds):
         close_finding(finding, reason)

@@ -2,7 +2,7 @@
 
 from collections import defaultdict
 
-from deployments.running import runs_in
+from deployments.live_state.deployed_versions import get_deployed_state
 from releases.models import ChangeRequest
 
 
@@ -12,7 +12,7 @@ def describe_deployment(change_request: ChangeRequest) -> str:
     if deployment_id is None:
         return ""
     names = defaultdict(list)
-    for run in runs_in(change_request.environment_id, before=deployment_id + 1).runs:
+    for run in get_deployed_state(change_request.environment_id, before=deployment_id + 1).runs:
         if run.number == change_request.number:
             names[run.verification.label].append(run.artifact)
     return " ".join(f"{label}: {', '.join(artifacts)}." for label, artifacts in names.items())

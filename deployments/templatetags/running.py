@@ -6,13 +6,13 @@ from typing import NamedTuple
 from django import template
 
 from catalog.models import Environment, Project, User
-from deployments.barred import BarredPlace, barred_places
-from deployments.running import newest_in
+from deployments.live_state.deployed_versions import get_latest_releases
+from deployments.live_state.quarantined import QuarantinedEnvironment, find_quarantined_environments
 
 register = template.Library()
 
 
-class Stop(NamedTuple):
+class EnvironmentSummary(NamedTuple):
     """An environment in a project's promotion path, with its latest release."""
 
     environment: Environment
@@ -22,20 +22,23 @@ class Stop(NamedTuple):
 
 
 @register.simple_tag
-def ways_through(projects: Sequence[Project]) -> list[tuple[Project, list[Stop]]]:
+def ways_through(projects: Sequence[Project]) -> list[tuple[Project, list[EnvironmentSummary]]]:
     """Return each project with its promotion path. The caller has prefetched the environments."""
     environments = [
         environment for project in projects for environment in project.environments.all()
     ]
-    newest = newest_in(environment.pk for environment in environments)
+    newest = get_latest_releases(environment.pk for environment in environments)
     quarantined_ids = {
-        quarantined.environment.pk for quarantined in barred_places(lambda: projects)
+        quarantined.environment.pk
+        for quarantined in find_quarantined_environments(lambda: projects)
     }
     return [
         (
             project,
             [
-                Stop(environment, *newest[environment.pk], environment.pk in quarantined_ids)
+                EnvironmentSummary(
+                    environment, *newest[environment.pk], environment.pk in quarantined_ids
+                )
                 for environment in project.environments.all()
             ],
         )
@@ -44,6 +47,6 @@ def ways_through(projects: Sequence[Project]) -> list[tuple[Project, list[Stop]]
 
 
 @register.simple_tag
-def barred_for(reader: User) -> list[BarredPlace]:
+def barred_for(reader: User) -> list[QuarantinedEnvironment]:
     """Return the environments that run quarantined content, in the projects the user can view."""
-    return barred_places(lambda: Project.objects.visible_to(reader))
+    return find_quarantined_environments(lambda: Project.objects.visible_to(reader))

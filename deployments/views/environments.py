@@ -15,33 +15,38 @@ from django.utils import timezone
 from catalog.models import ArtifactKind, Environment
 from catalog.permissions import Permission
 from catalog.views.page import PageAction
-from catalog.views.projects import EnvironmentPart
-from deployments.barred import barred_in
-from deployments.executors.registry import executor_of
-from deployments.findings.present import FindingRow, findings_in
+from catalog.views.projects import BaseEnvironmentPage
+from deployments.executors.registry import get_executor
+from deployments.findings.display import FindingRow, get_unresolved_findings
 from deployments.forms import ReasonForm
+from deployments.live_state.deployed_versions import DeployedState, get_deployed_state
+from deployments.live_state.quarantined import get_quarantines_by_environment
+from deployments.live_state.rollback import find_rollback_release, roll_back
 from deployments.models import Deployment, DeploymentState, Target, TargetTest
-from deployments.observation.present import compared, seen_in
-from deployments.rolling_back import roll_back, way_back
-from deployments.running import Now, runs_in
+from deployments.observation.display import compare_with_approved, get_live_states
 from models_registry.models import Finding
 from releases.actions.lock_environment import lock_environment
 from releases.actions.unlock_environment import unlock_environment
-from releases.actions.unpin import unpin
-from releases.bars import is_barred
-from releases.baselines.scope import baseline_summaries, summaries_for
-from releases.calendar.environment_calendar import calendar_of
+from releases.actions.unpin import unpin_environment
+from releases.blockers.calendar import find_calendar_blockers
+from releases.calendar.environment_calendar import load_environment_calendar
+from releases.changes.list_rows import (
+    LIST_RELATED_FIELDS,
+    build_request_row,
+    get_change_request_url,
+    summarize_blockers,
+)
 from releases.forms.calendar import LockForm
-from releases.history import Timeline
+from releases.history import DeploymentHistory
 from releases.models import ChangeRequest, Pin, PolicyActivation
-from releases.rows import SHOWN_WITH, address_of, held_up_by, row_of
-from releases.start_holds.calendar import of_calendar
-from releases.states import UNDER_WAY
+from releases.policy.baselines.scope import build_baselines_annotation, filter_applicable_summaries
+from releases.quarantine.lookup import is_quarantined_expression
+from releases.states import ACTIVE_STATES
 
-MOST_DEPLOYMENTS = 15
-MOST_WAITING = 20
+MAX_DEPLOYMENTS = 15
+MAX_OPEN_REQUESTS = 20
 
-_LOOKS = {
+_BADGES = {
     DeploymentState.RUNNING: "deploying",
     DeploymentState.WAITING: "current",
     DeploymentState.SUCCEEDED: "done",
@@ -50,7 +55,7 @@ _LOOKS = {
 }
 
 
-class EnvironmentPage(EnvironmentPart):
+class EnvironmentPage(BaseEnvironmentPage):
     """``/projects/<slug>/environments/<name>/``."""
 
     template_name = "deployments/environment.html"
@@ -59,16 +64,16 @@ class EnvironmentPage(EnvironmentPart):
     def crumbs(self) -> list[tuple[str, str]]:
         return super().crumbs[:-1]
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         environment = self.environment
-        state = runs_in(environment.pk)
-        past = list(self._past())
-        quarantines = barred_in([(environment, state)])[environment.pk]
-        waiting, pinned = self._waiting()
-        may_submit = self._may(Permission.SUBMIT_CHANGE)
-        may_deploy = self._may(Permission.DEPLOY)
-        target_context, policy = self._reached(), self._policy()
-        timeline = Timeline.load(environment.pk) if may_submit else Timeline(())
+        state = get_deployed_state(environment.pk)
+        past = list(self._get_recent_deployments())
+        quarantines = get_quarantines_by_environment([(environment, state)])[environment.pk]
+        waiting, pinned = self._get_open_requests()
+        may_submit = self._has_permission(Permission.SUBMIT_CHANGE)
+        may_deploy = self._has_permission(Permission.DEPLOY)
+        target_context, policy = self._target_context(), self._policy()
+        timeline = DeploymentHistory.load(environment.pk) if may_submit else DeploymentHistory(())
         targets = {target.release_id for target in timeline.rollback_targets()}
         loaded = {
             attempt.change_request.release_id: (
@@ -77,59 +82,64 @@ class EnvironmentPage(EnvironmentPart):
             for attempt in past
         }
         return {
-            **super().context(),
+            **super().get_context(),
             "missing": []
             if state.release or environment.retired_at
-            else list(self._missing(target_context, policy)),
+            else list(self._get_setup_steps(target_context, policy)),
             "now": state,
             "barred": quarantines,
-            **self._seen(state),
+            **self._live_state_context(state),
             "pinned": pinned,
-            "way_back": way_back(timeline, loaded=loaded),
+            "way_back": find_rollback_release(timeline, loaded=loaded),
             "back_form": ReasonForm(auto_id="id_back_%s"),
             "unpin_form": ReasonForm(auto_id="id_unpin_%s"),
             "may_deploy": may_deploy,
-            "again_url": self._again(state, waiting) if may_submit else "",
+            "again_url": self._get_redeploy_url(state, waiting) if may_submit else "",
             **target_context,
-            **self._held_by(may_lock=may_deploy),
+            **self._calendar_context(may_lock=may_deploy),
             "policy": policy,
-            "past": [self._attempt(deployment, targets) for deployment in past],
-            "baselines": summaries_for(environment, environment.baselines),  # type: ignore[attr-defined]  # annotated
+            "past": [self._build_deployment_row(deployment, targets) for deployment in past],
+            "baselines": filter_applicable_summaries(environment, environment.baselines),  # type: ignore[attr-defined]  # annotated
             "waiting": [
-                row_of(request, ask=held_up_by(request), with_risk=False) for request in waiting
+                build_request_row(request, ask=summarize_blockers(request), with_risk=False)
+                for request in waiting
             ],
             "may_submit": may_submit,
-            "may_audit": self.permissions.may(Permission.VIEW_AUDIT),
-            "may_manage": self.permissions.may(Permission.MANAGE_PROJECT),
-            "may_activate": self._may(Permission.ACTIVATE_POLICY),
+            "may_audit": self.permissions.has(Permission.VIEW_AUDIT),
+            "may_manage": self.permissions.has(Permission.MANAGE_PROJECT),
+            "may_activate": self._has_permission(Permission.ACTIVATE_POLICY),
         }
 
-    def _may(self, permission: Permission) -> bool:
+    def _has_permission(self, permission: Permission) -> bool:
         """Return whether the user has the permission here. Always false in a retired environment."""
         in_use = self.environment.retired_at is None
-        return in_use and self.permissions.may(permission, self.environment.pk)
+        return in_use and self.permissions.has(permission, self.environment.pk)
 
-    def _waiting(self) -> tuple[list[ChangeRequest], ChangeRequest | None]:
+    def _get_open_requests(self) -> tuple[list[ChangeRequest], ChangeRequest | None]:
         """Return the requests in progress, and the rollback that pinned the environment. Runs one query."""
         requests = ChangeRequest.objects.filter(environment=self.environment)
-        waiting = requests.filter(state__in=UNDER_WAY).order_by("-number")[:MOST_WAITING]
+        waiting = requests.filter(state__in=ACTIVE_STATES).order_by("-number")[:MAX_OPEN_REQUESTS]
         rollback = Pin.objects.holding().filter(environment=self.environment)
         numbers = waiting.values("pk").union(rollback.values("change_request"))
         rows = list(
-            requests.filter(pk__in=numbers).select_related(*SHOWN_WITH, "pin").order_by("-number")
+            requests.filter(pk__in=numbers)
+            .select_related(*LIST_RELATED_FIELDS, "pin")
+            .order_by("-number")
         )
-        pinned = next((request for request in rows if request.state not in UNDER_WAY), None)
+        pinned = next((request for request in rows if request.state not in ACTIVE_STATES), None)
         return [request for request in rows if request != pinned], pinned
 
-    def _seen(self, state: Now) -> dict[str, Any]:
+    def _live_state_context(self, state: DeployedState) -> dict[str, Any]:
         """Return the live state and findings. The live state is None for a target that cannot be watched."""
-        if self.target is None or not executor_of(self.target).binds_workloads:
+        if self.target is None or not get_executor(self.target).binds_workloads:
             has_any = self.environment.has_findings  # type: ignore[attr-defined]  # annotated
-            rows = findings_in(self.environment) if has_any else ()
+            rows = get_unresolved_findings(self.environment) if has_any else ()
             return {"seen": None, "findings": [FindingRow(row) for row in rows]}
-        live_state = seen_in([self.environment.pk])[self.environment.pk]
-        images = compared(live_state, state)
-        finding_rows = [FindingRow(finding) for finding in findings_in(self.environment)]
+        live_state = get_live_states([self.environment.pk])[self.environment.pk]
+        images = compare_with_approved(live_state, state)
+        finding_rows = [
+            FindingRow(finding) for finding in get_unresolved_findings(self.environment)
+        ]
         fingerprint = (
             live_state,
             images,
@@ -143,16 +153,16 @@ class EnvironmentPage(EnvironmentPart):
             "findings": finding_rows,
         }
 
-    def environments(self) -> "QuerySet[Environment]":
+    def get_environment_queryset(self) -> "QuerySet[Environment]":
         """Return the visible environments with their targets and active policies."""
         findings = Finding.objects.unsettled().filter(environment=OuterRef("pk"))
         return (
             super()
-            .environments()
+            .get_environment_queryset()
             .select_related("target__cluster", "target__last_test")
             .annotate(
                 has_findings=Exists(findings),
-                baselines=baseline_summaries(),
+                baselines=build_baselines_annotation(),
                 activation=FilteredRelation(
                     "policy_activations", condition=Q(policy_activations__ended_at=None)
                 ),
@@ -165,11 +175,11 @@ class EnvironmentPage(EnvironmentPart):
         """The environment's deployment target, if it has one."""
         return getattr(self.environment, "target", None)
 
-    def _reached(self) -> dict[str, Any]:
+    def _target_context(self) -> dict[str, Any]:
         target = self.target
         if target is None:
             return {"target": None}
-        executor = executor_of(target)
+        executor = get_executor(target)
         visible_fields = [
             (field.label, field.of(target)) for field in executor.fields if field.is_shown
         ]
@@ -178,30 +188,30 @@ class EnvironmentPage(EnvironmentPart):
         return {
             "target": target,
             "target_test": test,
-            "bindable": self._bindable(test, target) if test else [],
+            "bindable": self._get_unbound_containers(test, target) if test else [],
             "executor": executor,
             "reached": [(label, value) for label, value in visible_fields if value],
             "bindings": list(bindings),
         }
 
-    def _held_by(self, *, may_lock: bool) -> dict[str, Any]:
+    def _calendar_context(self, *, may_lock: bool) -> dict[str, Any]:
         """Return the calendar blockers and the lock."""
         now = timezone.now()
-        calendar = calendar_of(self.environment, at=now)
+        calendar = load_environment_calendar(self.environment, at=now)
         return {
-            "holds": [blocker.sentence for blocker in of_calendar(calendar, now)],
+            "holds": [blocker.message for blocker in find_calendar_blockers(calendar, now)],
             "lock": calendar.lock,
             "may_unlock": may_lock and calendar.lock is not None,
             "lock_form": LockForm() if may_lock and calendar.lock is None else None,
         }
 
-    def _missing(
+    def _get_setup_steps(
         self, target_context: dict[str, Any], policy: PolicyActivation | None
     ) -> Iterator[tuple[str, str]]:
         """Yield the remaining setup steps, each with a URL if the user has permission."""
         url_args = [self.project.slug, self.environment.name]
-        can_manage = self.permissions.may(Permission.MANAGE_PROJECT)
-        can_activate = self.permissions.may(Permission.ACTIVATE_POLICY, self.environment.pk)
+        can_manage = self.permissions.has(Permission.MANAGE_PROJECT)
+        can_activate = self.permissions.has(Permission.ACTIVATE_POLICY, self.environment.pk)
         if target_context["target"] is None:
             page = reverse("deployments:set-target", args=url_args)
             yield "Configure the deployment target", page if can_manage else ""
@@ -215,10 +225,10 @@ class EnvironmentPage(EnvironmentPart):
             page = reverse("releases:new-release", args=url_args[:1])
             yield (
                 "Create the first release",
-                page if self.permissions.may(Permission.SEAL_RELEASE) else "",
+                page if self.permissions.has(Permission.CREATE_RELEASE) else "",
             )
 
-    def _bindable(self, test: TargetTest, target: Target) -> list[dict[str, Any]]:
+    def _get_unbound_containers(self, test: TargetTest, target: Target) -> list[dict[str, Any]]:
         """Return the unbound containers, each with the URL of a prefilled binding form."""
         bound = {(binding.workload, binding.container) for binding in target.bindings.all()}
         artifacts = {
@@ -231,7 +241,9 @@ class EnvironmentPage(EnvironmentPart):
             location = {"workload": workload["name"], "container": workload["container"]}
             if (workload["name"], workload["container"]) in bound:
                 continue
-            artifact = artifacts.get(_name_of(workload["image"])) or artifacts.get(workload["name"])
+            artifact = artifacts.get(_get_image_name(workload["image"])) or artifacts.get(
+                workload["name"]
+            )
             query = location | ({"artifact": artifact} if artifact else {})
             containers.append(workload | {"url": f"{page}?{urlencode(query)}"})
         return containers
@@ -239,12 +251,12 @@ class EnvironmentPage(EnvironmentPart):
     def _policy(self) -> PolicyActivation | None:
         return getattr(self.environment, "activation", None)
 
-    def _past(self) -> "QuerySet[Deployment]":
+    def _get_recent_deployments(self) -> "QuerySet[Deployment]":
         attempts = self.environment.deployments.select_related("change_request__release")
-        quarantined = is_barred("change_request__release__")
-        return attempts.annotate(is_quarantined=quarantined).order_by("-id")[:MOST_DEPLOYMENTS]
+        quarantined = is_quarantined_expression("change_request__release__")
+        return attempts.annotate(is_quarantined=quarantined).order_by("-id")[:MAX_DEPLOYMENTS]
 
-    def _again(self, state: Now, waiting: Sequence[ChangeRequest]) -> str:
+    def _get_redeploy_url(self, state: DeployedState, waiting: Sequence[ChangeRequest]) -> str:
         """Return the URL to redeploy the latest release, if the state is unknown and no request is open."""
         is_requested = any(request.release_id == state.release_id for request in waiting)
         if is_requested or not (state.doubts and state.release_id):
@@ -252,7 +264,9 @@ class EnvironmentPage(EnvironmentPart):
         page = reverse("releases:new-change-request", args=[self.project.slug])
         return f"{page}?release={state.release_id}&environment={self.environment.pk}"
 
-    def _attempt(self, deployment: Deployment, rollback_targets: set[int]) -> dict[str, Any]:
+    def _build_deployment_row(
+        self, deployment: Deployment, rollback_targets: set[int]
+    ) -> dict[str, Any]:
         request = deployment.change_request
         succeeded = deployment.state == DeploymentState.SUCCEEDED
         is_quarantined = deployment.is_quarantined  # type: ignore[attr-defined]  # annotated
@@ -262,9 +276,9 @@ class EnvironmentPage(EnvironmentPart):
         return {
             "deployment": deployment,
             "request": request,
-            "url": address_of(request.number),
+            "url": get_change_request_url(request.number),
             "release": request.release.version,
-            "look": _LOOKS[DeploymentState(deployment.state)],
+            "look": _BADGES[DeploymentState(deployment.state)],
             "back_url": f"{page}?{query}" if can_roll_back else "",
         }
 
@@ -274,15 +288,15 @@ class RollBack(PageAction, EnvironmentPage):
 
     form_name = "back_form"
 
-    def form(self, data: Any = None) -> ReasonForm:
+    def get_form(self, data: Any = None) -> ReasonForm:
         return ReasonForm(data, auto_id="id_back_%s")
 
-    def act(self, fields: dict[str, Any]) -> HttpResponse:
+    def perform_action(self, fields: dict[str, Any]) -> HttpResponse:
         """Submit the change request and redirect to it."""
         change_request = roll_back(self.environment, **fields, by=self.caller)
         return redirect("portal:change-request", change_request.number)
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return self.environment_url
 
 
@@ -291,30 +305,30 @@ class Unpin(PageAction, EnvironmentPage):
 
     form_name = "unpin_form"
 
-    def form(self, data: Any = None) -> ReasonForm:
+    def get_form(self, data: Any = None) -> ReasonForm:
         return ReasonForm(data, auto_id="id_unpin_%s")
 
-    def act(self, fields: dict[str, Any]) -> str:
-        unpin(self.environment, **fields, by=self.caller)
+    def perform_action(self, fields: dict[str, Any]) -> str:
+        unpin_environment(self.environment, **fields, by=self.caller)
         return "The environment was unpinned."
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return self.environment_url
 
 
-def _name_of(image: str) -> str:
+def _get_image_name(image: str) -> str:
     """Return the last path segment of an image's repository, which is usually the artifact name."""
     return image.partition("@")[0].rpartition("/")[2].partition(":")[0]
 
 
-class SeenLive(EnvironmentPage):
+class LiveStateFragment(EnvironmentPage):
     """``/projects/<slug>/environments/<name>/seen/``: the live state fragment that htmx polls."""
 
-    template_name = "deployments/seen.html"
+    template_name = "deployments/live_state.html"
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
         """Return 204 if nothing has changed."""
-        context = self._seen(runs_in(self.environment.pk))
+        context = self._live_state_context(get_deployed_state(self.environment.pk))
         if context["seen"] is None or request.GET.get("version") == context["seen_version"]:
             return HttpResponse(status=HTTPStatus.NO_CONTENT)
         page = {"project": self.project, "environment": self.environment}
@@ -326,23 +340,23 @@ class LockEnvironment(PageAction, EnvironmentPage):
 
     form_name = "lock_form"
 
-    def form(self, data: Any = None) -> LockForm:
+    def get_form(self, data: Any = None) -> LockForm:
         return LockForm(data)
 
-    def act(self, fields: dict[str, Any]) -> str:
+    def perform_action(self, fields: dict[str, Any]) -> str:
         lock_environment(self.environment, **fields, by=self.caller)
         return f"{self.environment.name} was locked. No deployments start until it is unlocked."
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return self.environment_url
 
 
 class UnlockEnvironment(PageAction, EnvironmentPage):
     """``/projects/<slug>/environments/<name>/unlock/``."""
 
-    def act(self, fields: dict[str, Any]) -> str:
+    def perform_action(self, fields: dict[str, Any]) -> str:
         unlock_environment(self.environment, by=self.caller)
         return f"{self.environment.name} was unlocked. Waiting changes will continue."
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return self.environment_url

@@ -7,65 +7,65 @@ from django.db.models import QuerySet
 from catalog.models import Artifact, ArtifactKind
 from catalog.permissions import Permission
 from catalog.views.page import FormPage, PageAction
-from catalog.views.projects import EnvironmentPart
+from catalog.views.projects import BaseEnvironmentPage
 from deployments.actions.add_binding import BindingSpec, add_binding
-from deployments.actions.ask_target import ask_target
 from deployments.actions.remove_binding import remove_binding
+from deployments.actions.request_connection_test import request_connection_test
 from deployments.actions.set_target import TargetSpec, set_target
-from deployments.executors.registry import executor_of, target_fields
+from deployments.executors.registry import get_executor, target_fields
 from deployments.forms import BindingForm, TargetForm
 from deployments.models import Target
 from deployments.views.environments import EnvironmentPage
 
 
-class TestedLive(EnvironmentPage):
+class ConnectionTestFragment(EnvironmentPage):
     """``/projects/<slug>/environments/<name>/target/test/``: the connection test fragment that htmx polls."""
 
     template_name = "deployments/target_test.html"
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         return {
             "project": self.project,
             "environment": self.environment,
-            "may_manage": self.permissions.may(Permission.MANAGE_PROJECT),
-            **self._reached(),
+            "may_manage": self.permissions.has(Permission.MANAGE_PROJECT),
+            **self._target_context(),
         }
 
 
-class AskTarget(PageAction, EnvironmentPage):
+class TestConnection(PageAction, EnvironmentPage):
     """``/projects/<slug>/environments/<name>/target/test/now/``."""
 
-    def act(self, fields: dict[str, Any]) -> str:
-        ask_target(self.environment, by=self.caller)
+    def perform_action(self, fields: dict[str, Any]) -> str:
+        request_connection_test(self.environment, by=self.caller)
         return "The connection test has started."
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return self.environment_url
 
 
-class SetTarget(FormPage, EnvironmentPart):
+class SetTarget(FormPage, BaseEnvironmentPage):
     """``/projects/<slug>/environments/<name>/target/``."""
 
     template_name = "catalog/project_form.html"
     form_class = TargetForm
 
-    def form(self, data: Any = None) -> TargetForm:
+    def get_form(self, data: Any = None) -> TargetForm:
         """Prefill the form with the current target."""
         target = Target.objects.filter(environment=self.environment).first()
         if target is None:
             return TargetForm(data)
         current = {name: field.of(target) for name, field in target_fields().items()}
-        is_default = target.timeout_seconds == executor_of(target).usual_seconds
+        is_default = target.timeout_seconds == get_executor(target).usual_seconds
         common = {
             "executor": target.executor,
             "timeout_seconds": None if is_default else target.timeout_seconds,
         }
         return TargetForm(data, initial=current | common)
 
-    def context(self) -> dict[str, Any]:
-        self.require(Permission.MANAGE_PROJECT)
+    def get_context(self) -> dict[str, Any]:
+        self.require_permission(Permission.MANAGE_PROJECT)
         return {
-            **super().context(),
+            **super().get_context(),
             "title": f"Deployment target for {self.environment.name}",
             "lead": (
                 "The target is part of the approval statement. Changing it invalidates the "
@@ -75,7 +75,7 @@ class SetTarget(FormPage, EnvironmentPart):
             "cancel_url": self.environment_url,
         }
 
-    def act(self, fields: dict[str, Any]) -> str:
+    def perform_action(self, fields: dict[str, Any]) -> str:
         before = Target.objects.filter(environment=self.environment).first()
         if before and before.executor != fields["executor"]:
             given = fields["timeout_seconds"]
@@ -85,17 +85,17 @@ class SetTarget(FormPage, EnvironmentPart):
         set_target(self.environment, TargetSpec(**fields), by=self.caller)
         return "The deployment target was saved."
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return self.environment_url
 
 
-class AddBinding(FormPage, EnvironmentPart):
+class AddBinding(FormPage, BaseEnvironmentPage):
     """``/projects/<slug>/environments/<name>/bindings/``."""
 
     template_name = "catalog/project_form.html"
     form_class = BindingForm
 
-    def form(self, data: Any = None) -> BindingForm:
+    def get_form(self, data: Any = None) -> BindingForm:
         """Offer the project's images and models, and prefill the form from the query string."""
         initial = {
             name: value for name in BindingForm.base_fields if (value := self.request.GET.get(name))
@@ -106,10 +106,10 @@ class AddBinding(FormPage, EnvironmentPart):
         kinds = (ArtifactKind.IMAGE, ArtifactKind.MODEL)
         return self.project.artifacts.filter(kind__in=kinds).order_by("name")
 
-    def context(self) -> dict[str, Any]:
-        self.require(Permission.MANAGE_PROJECT)
+    def get_context(self) -> dict[str, Any]:
+        self.require_permission(Permission.MANAGE_PROJECT)
         return {
-            **super().context(),
+            **super().get_context(),
             "title": f"Bind an artifact in {self.environment.name}",
             "lead": (
                 "Bind an image to a container, or a model to an InferenceService. Every image in "
@@ -119,7 +119,7 @@ class AddBinding(FormPage, EnvironmentPart):
             "cancel_url": self.environment_url,
         }
 
-    def act(self, fields: dict[str, Any]) -> str:
+    def perform_action(self, fields: dict[str, Any]) -> str:
         artifact = self._artifacts().get(pk=fields.pop("artifact"))
         fields_with_defaults = ("canary_hold_seconds", "serving_mode", "security_context")
         given = {
@@ -130,16 +130,16 @@ class AddBinding(FormPage, EnvironmentPart):
         binding = add_binding(self.environment, artifact, BindingSpec(**given), by=self.caller)
         return f"{artifact.name} was bound to {binding.place}."
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return self.environment_url
 
 
 class RemoveBinding(PageAction, EnvironmentPage):
     """``/projects/<slug>/environments/<name>/bindings/<id>/remove/``."""
 
-    def act(self, fields: dict[str, Any]) -> str:
+    def perform_action(self, fields: dict[str, Any]) -> str:
         remove_binding(self.environment, self.kwargs["pk"], by=self.caller)
         return "The binding was removed. The workload keeps running its current version."
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return self.environment_url

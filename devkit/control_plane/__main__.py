@@ -15,30 +15,30 @@ import threading
 from collections.abc import Mapping
 from pathlib import Path
 
-from devkit.control_plane import definitions, programs
-from devkit.control_plane.node import PlayedNode
-from devkit.control_plane.plane import ControlPlane
-from devkit.control_plane.starting import CannotStart
-from devkit.sandbox_cluster.cluster import Pace
+from devkit.control_plane import binaries, custom_resources
+from devkit.control_plane.node import SimulatedNode
+from devkit.control_plane.server import ControlPlane
+from devkit.control_plane.startup import StartupError
+from devkit.sandbox_cluster.cluster import Timings
 
-NOT_HERE = os.EX_UNAVAILABLE
+EXIT_NOT_INSTALLED = os.EX_UNAVAILABLE
 """Exit status when the Kubernetes binaries are not installed."""
-_TERMINATED = 128 + signal.SIGTERM
+_EXIT_TERMINATED = 128 + signal.SIGTERM
 
 
 def main(arguments: list[str] | None = None) -> int:
     """Run the command, or wait for a signal, and return the exit status."""
-    options = _parser().parse_args(arguments)
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(_TERMINATED))
+    options = _build_parser().parse_args(arguments)
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(_EXIT_TERMINATED))
     try:
-        binary_paths = programs.find()
-    except programs.ProgramsMissing as missing:
+        binary_paths = binaries.find_binaries()
+    except binaries.MissingBinariesError as missing:
         sys.stderr.write(f"gatehouse: {missing}\n")
-        return NOT_HERE
+        return EXIT_NOT_INSTALLED
     try:
         with tempfile.TemporaryDirectory(prefix="gatehouse-kubernetes-") as home:
             return _serve(ControlPlane(binary_paths, Path(home)), options)
-    except CannotStart as error:
+    except StartupError as error:
         sys.stderr.write(f"Cannot start the control plane: {error}\n")
         return 1
 
@@ -47,14 +47,14 @@ def _serve(plane: ControlPlane, options: argparse.Namespace) -> int:
     if options.port:
         plane.port = options.port
     with plane.running(), plane.client() as client:
-        definitions.install(client)
-        node = PlayedNode(client, Pace(start=options.start_delay))
+        custom_resources.install_crds(client)
+        node = SimulatedNode(client, Timings(start=options.start_delay))
         node.start()
         signal.signal(signal.SIGHUP, lambda *_: plane.restart_api_server())
         try:
             if options.command:
                 environment = {**os.environ, "KUBECONFIG": str(plane.kubeconfig)}
-                return _run(options.command, environment)
+                return _run_command(options.command, environment)
             sys.stdout.write(f"Kubernetes ready:  export KUBECONFIG={plane.kubeconfig}\n")
             sys.stdout.flush()
             with contextlib.suppress(KeyboardInterrupt):
@@ -64,7 +64,7 @@ def _serve(plane: ControlPlane, options: argparse.Namespace) -> int:
             node.stop()
 
 
-def _run(command: list[str], environment: Mapping[str, str]) -> int:
+def _run_command(command: list[str], environment: Mapping[str, str]) -> int:
     """Run the command and return its exit status. The command always exits before this process."""
     process = subprocess.Popen(command, env=environment)
     try:
@@ -76,7 +76,7 @@ def _run(command: list[str], environment: Mapping[str, str]) -> int:
         return process.wait()
 
 
-def _parser() -> argparse.ArgumentParser:
+def _build_parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="devkit.control_plane", description=__doc__)
     parser.add_argument(
         "--port", type=int, default=0, help="API server port (default: any free port)"

@@ -5,15 +5,15 @@ from datetime import timedelta
 from django.utils import timezone
 
 from catalog.models import Project, Tier, User
-from releases.actions.set_period import set_period
+from releases.actions.create_period import create_period
 from releases.models import PeriodKind
 
 
-def plan(payments: Project, credit: Project, *, by: User) -> None:
+def schedule_restrictions(payments: Project, credit: Project, *, by: User) -> None:
     """Schedule a freeze for payments and a daily change window for credit scoring."""
     now = timezone.now().replace(minute=0, second=0)
     freeze_start = now + timedelta(days=6)
-    set_period(
+    create_period(
         PeriodKind.FREEZE,
         name="Ledger audit",
         reason="Finance is auditing the ledger. No changes are allowed during the audit.",
@@ -24,7 +24,7 @@ def plan(payments: Project, credit: Project, *, by: User) -> None:
         allows=["rollback", "emergency"],
         by=by,
     )
-    set_period(
+    create_period(
         PeriodKind.WINDOW,
         name="Outside the nightly batch",
         reason="The nightly batch scores all open applications and takes four hours.",

@@ -22,7 +22,7 @@ _TITLES: Final = {
 }
 
 
-def commits_of(artifact: str, version: str, head: str) -> list[dict[str, str]]:
+def build_commits(artifact: str, version: str, head: str) -> list[dict[str, str]]:
     """Return a version's commits, newest first. ``head`` is the ID of the newest commit."""
     titles = _TITLES.get(version, (f"Release {version}",))
     older_ids = (

@@ -13,12 +13,12 @@ import pandas as pd
 from sklearn.linear_model import LogisticRegression
 from sklearn.metrics import accuracy_score, f1_score, precision_score, recall_score, roc_auc_score
 
-NAME: Final = "credit-risk"
+MODEL_NAME: Final = "credit-risk"
 _SEED: Final = 20261
 
 
 @dataclass(frozen=True)
-class Attempt:
+class TrainingRun:
     """The author, commit, data range and estimator of one training run."""
 
     user: str
@@ -29,11 +29,11 @@ class Attempt:
     is_dirty: bool = False
 
 
-ATTEMPTS: Final = (
-    Attempt(
+TRAINING_RUNS: Final = (
+    TrainingRun(
         "meit", "5d1c" * 10, "2026-01 to 2026-06", 1500, LogisticRegression(C=0.5, max_iter=500)
     ),
-    Attempt(
+    TrainingRun(
         "lvogt",
         "a94f" * 10,
         "2026-01 to 2026-09",
@@ -43,7 +43,7 @@ ATTEMPTS: Final = (
 )
 
 
-def loans(rows: int) -> pd.DataFrame:
+def generate_loans(rows: int) -> pd.DataFrame:
     """Return synthetic loan data. The ``bad`` column marks defaults."""
     rng = np.random.default_rng(_SEED)
     frame = pd.DataFrame(
@@ -59,9 +59,9 @@ def loans(rows: int) -> pd.DataFrame:
     return frame
 
 
-def train(training_run: Attempt) -> None:
+def train(training_run: TrainingRun) -> None:
     """Train, evaluate, log and register one model version."""
-    frame = loans(training_run.rows)
+    frame = generate_loans(training_run.rows)
     split = int(training_run.rows * 0.75)
     training, test = frame[:split], frame[split:]
     features = [name for name in frame.columns if name != "bad"]
@@ -79,14 +79,14 @@ def train(training_run: Attempt) -> None:
             mlflow.log_input(data, context=context)
         mlflow.log_params({**training_run.model.get_params(), "features": ", ".join(features)})
         model = training_run.model.fit(training[features], training["bad"])
-        mlflow.log_metrics(measured(model, test[features], test["bad"]))
+        mlflow.log_metrics(evaluate(model, test[features], test["bad"]))
         signature = mlflow.models.infer_signature(test[features], model.predict(test[features]))
         mlflow.sklearn.log_model(
-            model, name="model", signature=signature, registered_model_name=NAME
+            model, name="model", signature=signature, registered_model_name=MODEL_NAME
         )
 
 
-def measured(model: Any, features: pd.DataFrame, labels: pd.Series) -> dict[str, float]:
+def evaluate(model: Any, features: pd.DataFrame, labels: pd.Series) -> dict[str, float]:
     """Return the model's classification metrics."""
     predictions, probabilities = model.predict(features), model.predict_proba(features)[:, 1]
     return {
@@ -101,12 +101,12 @@ def measured(model: Any, features: pd.DataFrame, labels: pd.Series) -> dict[str,
 def main() -> None:
     """Train the missing versions and make version 1 the champion."""
     client = mlflow.MlflowClient()
-    existing_count = len(client.search_model_versions(f"name='{NAME}'"))
+    existing_count = len(client.search_model_versions(f"name='{MODEL_NAME}'"))
     mlflow.set_experiment("credit-scoring")
-    for training_run in ATTEMPTS[existing_count:]:
+    for training_run in TRAINING_RUNS[existing_count:]:
         train(training_run)
     if not existing_count:
-        client.set_registered_model_alias(NAME, "champion", "1")
+        client.set_registered_model_alias(MODEL_NAME, "champion", "1")
 
 
 if __name__ == "__main__":

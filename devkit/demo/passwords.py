@@ -4,14 +4,14 @@ from django.contrib.auth.hashers import PBKDF2PasswordHasher
 from django.test.utils import override_settings
 
 
-class QuickHasher(PBKDF2PasswordHasher):
+class FastPasswordHasher(PBKDF2PasswordHasher):
     """PBKDF2 with few iterations. Django upgrades the hash when the user signs in."""
 
     iterations = 1000
 
 
-def quick_digests() -> override_settings:
+def use_fast_hasher() -> override_settings:
     """Return a context manager that enables the fast hasher."""
     return override_settings(
-        PASSWORD_HASHERS=[f"{QuickHasher.__module__}.{QuickHasher.__qualname__}"]
+        PASSWORD_HASHERS=[f"{FastPasswordHasher.__module__}.{FastPasswordHasher.__qualname__}"]
     )

@@ -8,23 +8,23 @@ from typing import Any
 
 from catalog.actions.register_artifact_version import register_artifact_version
 from catalog.models import ArtifactKind, ArtifactVersion, Environment, Project, User
-from deployments.dry_run import dry_run
-from devkit.demo.cast import DOMAIN
-from devkit.demo.commits import commits_of
+from deployments.runner.dry_run import dry_run
+from devkit.demo.commits import build_commits
+from devkit.demo.users import DOMAIN
 from devkit.foreground import deploy_and_wait
-from models_registry.actions.confirm_version import settle_look
+from models_registry.actions.confirm_version import finish_version_check
 from models_registry.models import ModelVersion
 from releases.actions.add_evidence import add_evidence
 from releases.actions.approve import approve
+from releases.actions.create_release import create_release
 from releases.actions.reject import reject
-from releases.actions.seal_release import seal_release
 from releases.actions.submit import submit
 from releases.models import ChangeRequest, Release
 from releases.states import ChangeRequestState
 
 REGISTRY = "registry.demo.example"
-GIT = "https://git.demo.example"
-CI = "https://ci.demo.example"
+GIT_URL = "https://git.demo.example"
+CI_URL = "https://ci.demo.example"
 _FILE_NAMES = {"junit": "junit.xml", "dvc": "dvc.lock"}
 
 
@@ -53,19 +53,19 @@ class Pipeline:
             version=version,
             digest=f"sha256:{seed}",
             uri=f"{REGISTRY}/{self.project.slug}/{name}",
-            repository=f"{GIT}/{self.project.slug}/{artifact}",
+            repository=f"{GIT_URL}/{self.project.slug}/{artifact}",
             commit=seed[:40],
             authors=[
                 {"name": author.full_name, "email": f"{author.username}@{DOMAIN}"}
                 for author in authors
             ],
-            commits=commits_of(artifact, version, seed[:40]),
-            build_url=f"{CI}/{self.project.slug}/builds/{int(seed[:4], 16)}",
+            commits=build_commits(artifact, version, seed[:40]),
+            build_url=f"{CI_URL}/{self.project.slug}/builds/{int(seed[:4], 16)}",
             by=self.account,
         )
         return artifact_version
 
-    def report(self, version: ArtifactVersion, reports: Mapping[str, bytes]) -> None:
+    def upload_reports(self, version: ArtifactVersion, reports: Mapping[str, bytes]) -> None:
         """Upload reports, keyed by evidence kind."""
         for kind, content in reports.items():
             add_evidence(
@@ -76,9 +76,9 @@ class Pipeline:
                 by=self.account,
             )
 
-    def seal(self, version: str, *items: ArtifactVersion, notes: str = "") -> Release:
+    def create_release(self, version: str, *items: ArtifactVersion, notes: str = "") -> Release:
         """Create a release."""
-        return seal_release(
+        return create_release(
             self.project,
             version=version,
             artifact_versions=[item.pk for item in items],
@@ -86,7 +86,7 @@ class Pipeline:
             by=self.account,
         )
 
-    def ask(
+    def submit_request(
         self, release: Release, environment: Environment, reason: str, **options: Any
     ) -> ChangeRequest:
         """Submit a change request and perform its dry run, as a worker would."""
@@ -96,16 +96,20 @@ class Pipeline:
         return request
 
 
-def sign(request: ChangeRequest, user: User, comment: str = "") -> None:
+def approve_as(request: ChangeRequest, user: User, comment: str = "") -> None:
     """Approve the current statement, after marking its models as confirmed by the fictional MLflow."""
     for version in ModelVersion.objects.filter(artifact_version__releases=request.release_id):
-        settle_look(version, "")
-    approve(request.number, statement_digest=_digest(request), comment=comment, by=user)
+        finish_version_check(version, "")
+    approve(
+        request.number, statement_digest=_get_statement_digest(request), comment=comment, by=user
+    )
 
 
-def refuse(request: ChangeRequest, user: User, comment: str) -> None:
+def reject_as(request: ChangeRequest, user: User, comment: str) -> None:
     """Reject the request."""
-    reject(request.number, statement_digest=_digest(request), comment=comment, by=user)
+    reject(
+        request.number, statement_digest=_get_statement_digest(request), comment=comment, by=user
+    )
 
 
 def deploy(
@@ -120,7 +124,7 @@ def deploy(
         )
 
 
-def _digest(request: ChangeRequest) -> str:
+def _get_statement_digest(request: ChangeRequest) -> str:
     request.refresh_from_db()
     if request.statement is None:
         raise RuntimeError(f"Cannot load the demo: {request.label} has no approval statement.")

@@ -75,20 +75,20 @@ _CARD = {
 }
 
 
-def _rule(name: str, title: str, *roles: str) -> dict[str, Any]:
+def _approval_rule(name: str, title: str, *roles: str) -> dict[str, Any]:
     return {"name": name, "title": title, "roles": list(roles), "required": 1}
 
 
-_ENGINEERING = _rule("engineering", "Engineering", "developer", "release-manager")
-_SECURITY = _rule("security", "Security", "security")
-_RISK = _rule("risk", "Risk and compliance", "risk")
-_PRODUCT = _rule("product", "Product owner", "product-owner")
-_ON_CALL = _rule("on-call", "On-call", "operator", "release-manager")
-_WAY_BACK = {"approvals": [_ON_CALL], "after_failed_verification": True}
-_SCIENCE = _rule("data-science", "Data science", "data-scientist")
-_VALIDATION = _rule("validation", "Independent validation", "validator")
+_ENGINEERING = _approval_rule("engineering", "Engineering", "developer", "release-manager")
+_SECURITY = _approval_rule("security", "Security", "security")
+_RISK = _approval_rule("risk", "Risk and compliance", "risk")
+_PRODUCT = _approval_rule("product", "Product owner", "product-owner")
+_ON_CALL = _approval_rule("on-call", "On-call", "operator", "release-manager")
+_ROLLBACK = {"approvals": [_ON_CALL], "after_failed_verification": True}
+_SCIENCE = _approval_rule("data-science", "Data science", "data-scientist")
+_VALIDATION = _approval_rule("validation", "Independent validation", "validator")
 
-DOCUMENTS: dict[str, tuple[str, dict[str, Any]]] = {
+POLICY_DOCUMENTS: dict[str, tuple[str, dict[str, Any]]] = {
     "staging": (
         "Services in staging",
         {
@@ -96,7 +96,7 @@ DOCUMENTS: dict[str, tuple[str, dict[str, Any]]] = {
             "description": "Requirements for deploying a service to staging.",
             "gates": [_TESTS, _COVERAGE, _SCAN],
             "approvals": [_ENGINEERING, _SECURITY],
-            "rollback": _WAY_BACK,
+            "rollback": _ROLLBACK,
             "separation_of_duties": {"unknown_authors": "allow"},
             "request_ttl_hours": 336,
         },
@@ -112,7 +112,7 @@ DOCUMENTS: dict[str, tuple[str, dict[str, Any]]] = {
             "gates": [_TESTS, _COVERAGE, _SCAN],
             "requires": {"verified_in": ["staging"]},
             "approvals": [_ENGINEERING, _SECURITY, _RISK],
-            "rollback": _WAY_BACK,
+            "rollback": _ROLLBACK,
             "separation_of_duties": {"unknown_authors": "block"},
             "request_ttl_hours": 336,
         },
@@ -146,10 +146,10 @@ DOCUMENTS: dict[str, tuple[str, dict[str, Any]]] = {
 }
 
 
-def publish_all(*, by: User) -> dict[str, PolicyVersion]:
+def publish_policies(*, by: User) -> dict[str, PolicyVersion]:
     """Create and publish all demo policies."""
     published = {}
-    for name, (title, document) in DOCUMENTS.items():
+    for name, (title, document) in POLICY_DOCUMENTS.items():
         policy = create_policy(name=name, title=title, by=by)
         draft = save_policy_version(policy, document=document, by=by)
         published[name] = publish_policy(draft, by=by)

@@ -4,7 +4,7 @@ import json
 from typing import Any, NamedTuple
 from xml.etree import ElementTree as ET
 
-_CASES = (
+_TEST_NAMES = (
     "test_transfer_debits_account_once",
     "test_transfer_rejects_insufficient_funds",
     "test_concurrent_transfers_preserve_balance",
@@ -14,32 +14,36 @@ _CASES = (
 )
 
 
-def junit(suite: str, *, failing: str = "") -> bytes:
+def build_junit(suite: str, *, failing: str = "") -> bytes:
     """Return a JUnit report. ``failing`` names a test case that fails."""
     root = ET.Element("testsuite", name=suite)
-    for position, name in enumerate(_CASES):
+    for position, name in enumerate(_TEST_NAMES):
         case = ET.SubElement(root, "testcase", classname=suite, name=name, time=f"0.{position}7")
         if name == failing:
             ET.SubElement(case, "failure", message="expected 10.02, got 10.03")
     return ET.tostring(root)
 
 
-def metrics(**values: Any) -> bytes:
+def build_metrics(**values: Any) -> bytes:
     """Return a metrics document."""
     return json.dumps(values).encode()
 
 
-def measured(*, coverage: float, lines: int, duration_minutes: int) -> dict[str, bytes]:
+def build_coverage_reports(
+    *, coverage: float, lines: int, duration_minutes: int
+) -> dict[str, bytes]:
     """Return a coverage.py report and a metrics report, keyed by evidence kind."""
     covered = round(lines * coverage / 100)
     counts = {"covered_lines": covered, "num_statements": lines}
     files = {"ledger/transfers.py": {"summary": counts}}
     report = {"meta": {"format": 3, "version": "7.6.1"}, "files": files, "totals": counts}
-    metrics_report = metrics(coverage=coverage, lines=lines, duration_minutes=duration_minutes)
+    metrics_report = build_metrics(
+        coverage=coverage, lines=lines, duration_minutes=duration_minutes
+    )
     return {"coverage": json.dumps(report).encode(), "metrics": metrics_report}
 
 
-class Flaw(NamedTuple):
+class Vulnerability(NamedTuple):
     """A published vulnerability in the base image."""
 
     id: str
@@ -48,14 +52,16 @@ class Flaw(NamedTuple):
     score: str
 
 
-_CRITICAL = (Flaw("CVE-2023-45853", "zlib: heap overflow in MiniZip", "zlib1g 1.2.13", "9.8"),)
+_CRITICAL = (
+    Vulnerability("CVE-2023-45853", "zlib: heap overflow in MiniZip", "zlib1g 1.2.13", "9.8"),
+)
 _HIGH = (
-    Flaw("CVE-2023-4911", "glibc: buffer overflow in ld.so", "libc6 2.36", "7.8"),
-    Flaw("CVE-2024-2961", "glibc: out of bounds write in iconv", "libc6 2.36", "7.3"),
+    Vulnerability("CVE-2023-4911", "glibc: buffer overflow in ld.so", "libc6 2.36", "7.8"),
+    Vulnerability("CVE-2024-2961", "glibc: out of bounds write in iconv", "libc6 2.36", "7.3"),
 )
 
 
-def sarif(*, critical: int = 0, high: int = 0) -> bytes:
+def build_sarif(*, critical: int = 0, high: int = 0) -> bytes:
     """Return an image scan report in SARIF format."""
     vulnerabilities = [*_CRITICAL[:critical], *_HIGH[:high]]
     results = [

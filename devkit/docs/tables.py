@@ -4,12 +4,12 @@ import argparse
 from importlib.resources import files
 
 from catalog.models import Environment, Project, User
-from catalog.permissions import ENVIRONMENT_PERMISSIONS, Permission, PortalPermission
+from catalog.permissions import ENVIRONMENT_PERMISSIONS, GlobalPermission, Permission
 from catalog.roles import BUILT_IN_ROLES
 from devkit.docs.markdown import format_table
 from integrations.ci_identity import pipelines
-from integrations.cli.gatehouse import COMMANDS, for_every_command
-from releases.parsers.known import kinds_to_send
+from integrations.cli.gatehouse import COMMANDS, build_common_parser
+from report_formats.discovery import get_uploadable_kinds
 
 
 def render_roles() -> str:
@@ -38,7 +38,7 @@ def render_permissions() -> str:
 def render_global_permissions() -> str:
     """Return the permissions that apply across projects."""
     labels = _permission_labels()
-    codenames = (permission.partition(".")[2] for permission in PortalPermission)
+    codenames = (permission.partition(".")[2] for permission in GlobalPermission)
     rows = ((f"`{codename}`", labels[codename]) for codename in codenames)
     return format_table(("Permission", "Description"), rows)
 
@@ -52,7 +52,7 @@ def _permission_labels() -> dict[str, str]:
 
 def render_evidence_kinds() -> str:
     """Return the built-in evidence kinds with their formats."""
-    rows = ((f"`{kind.kind}`", kind.title, kind.hint) for kind in kinds_to_send())
+    rows = ((f"`{kind.kind}`", kind.title, kind.hint) for kind in get_uploadable_kinds())
     return format_table(("Kind", "Name", "Formats"), sorted(rows))
 
 
@@ -63,7 +63,7 @@ def render_pipeline(filename: str, language: str) -> str:
 
 def render_cli() -> str:
     """Return the global options, then one section per command."""
-    parts = ["## Global options", _format_arguments(for_every_command())]
+    parts = ["## Global options", _format_arguments(build_common_parser())]
     for name, (action, add_arguments) in COMMANDS.items():
         parts += [f"## `gatehouse {name}`", (action.__doc__ or "").partition("\n")[0]]
         if add_arguments:

@@ -6,12 +6,12 @@ import sys
 
 from devkit.launcher import instance
 from devkit.launcher.environment import current_layout
-from devkit.launcher.errors import CannotStart
-from devkit.launcher.launcher import reset, run, say
+from devkit.launcher.errors import StartupError
+from devkit.launcher.launcher import print_status, reset, run
 from devkit.launcher.serve_postgres import serve_postgres
 
 
-def _port(text: str) -> int:
+def _parse_port(text: str) -> int:
     if not text.isdecimal() or not 0 < int(text) < 65536:  # noqa: PLR2004 -- the last port
         raise argparse.ArgumentTypeError(
             f"{text!r} is not a valid port. Enter a number from 1 to 65535."
@@ -19,7 +19,7 @@ def _port(text: str) -> int:
     return int(text)
 
 
-def _arguments(program: str) -> argparse.Namespace:
+def _parse_arguments(program: str) -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         prog=program,
         description="Run Gatehouse and its services on this machine.",
@@ -30,7 +30,7 @@ def _arguments(program: str) -> argparse.Namespace:
     )
     commands = parser.add_subparsers(dest="command", required=True)
     runner = commands.add_parser("run", help="start Gatehouse and keep it running")
-    runner.add_argument("--port", type=_port, default=8123)
+    runner.add_argument("--port", type=_parse_port, default=8123)
     runner.add_argument("--demo", action=argparse.BooleanOptionalAction, default=None)
     commands.add_parser("stop", help="stop the running instance")
     commands.add_parser("reset", help="stop Gatehouse and delete its data")
@@ -41,20 +41,20 @@ def _arguments(program: str) -> argparse.Namespace:
 def main(program: str = "python -m devkit.launcher") -> int:
     """Run the command. On failure, print the error and return exit status 1."""
     os.umask(0o077)
-    arguments = _arguments(program)
+    arguments = _parse_arguments(program)
     layout = current_layout()
     try:
         match arguments.command:
             case "run":
                 run(layout, arguments.port, demo=arguments.demo)
             case "stop":
-                say("stopped." if instance.stop(layout) else "not running.")
+                print_status("stopped." if instance.stop_launcher(layout) else "not running.")
             case "reset":
                 reset(layout)
-                say("data deleted. Installed packages were kept.")
+                print_status("data deleted. Installed packages were kept.")
             case _:
                 serve_postgres(layout)
-    except CannotStart as error:
+    except StartupError as error:
         print(f"gatehouse: {error}", file=sys.stderr, flush=True)
         return 1
     return 0

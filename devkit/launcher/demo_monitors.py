@@ -7,29 +7,31 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 
 from devkit.launcher import preparation
-from devkit.launcher.errors import CannotStart
+from devkit.launcher.errors import StartupError
 from devkit.launcher.monitors import Monitors
 
 
 @dataclass(frozen=True)
-class DemoMonitors:
+class DemoMonitorSetup:
     """Background task that sets up demo monitoring."""
 
     monitors: Monitors
-    portal: str
-    cluster: str
+    gatehouse_url: str
+    cluster_url: str
     environment: Mapping[str, str]
     launch: Callable[[], None]
-    say: Callable[[str], None]
+    report: Callable[[str], None]
 
     def run(self) -> None:
         """Register the alert source once and start both servers. Print a message on failure."""
-        services = f"{self.cluster}/sandbox/v1/metrics"
-        self.monitors.configure({"gatehouse": self.portal, "services": services}, self.portal)
+        services = f"{self.cluster_url}/sandbox/v1/metrics"
+        self.monitors.configure(
+            {"gatehouse": self.gatehouse_url, "services": services}, self.gatehouse_url
+        )
         try:
             if not self.monitors.token.exists():
                 token = str(self.monitors.token)
-                preparation.manage(self.environment, "connect_demo_monitor", token)
+                preparation.run_management_command(self.environment, "connect_demo_monitor", token)
             self.launch()
-        except CannotStart as error:
-            self.say(f"cannot set up Prometheus for the demo: {error}")
+        except StartupError as error:
+            self.report(f"cannot set up Prometheus for the demo: {error}")

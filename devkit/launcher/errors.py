@@ -1,5 +1,5 @@
 """Launcher errors."""
 
 
-class CannotStart(Exception):
+class StartupError(Exception):
     """Gatehouse cannot start on this machine. The message gives the cause and the fix."""

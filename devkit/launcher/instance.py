@@ -9,23 +9,23 @@ from pathlib import Path
 
 import psutil
 
-from devkit.launcher.errors import CannotStart
-from devkit.launcher.layout import Layout, typed
+from devkit.launcher.errors import StartupError
+from devkit.launcher.layout import Layout, format_command
 
 
-def holder(layout: Layout) -> tuple[int, int] | None:
+def find_running_launcher(layout: Layout) -> tuple[int, int] | None:
     """Return the PID and port of the running launcher, or None."""
     try:
         with layout.lock.open("r+") as lock:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except BlockingIOError:
-        return _announced(layout.lock)
+        return _read_lock_file(layout.lock)
     except OSError:
         return None
     return None
 
 
-def _announced(lock: Path) -> tuple[int, int]:
+def _read_lock_file(lock: Path) -> tuple[int, int]:
     try:
         content = json.loads(lock.read_text())
         return int(content["pid"]), int(content["port"])
@@ -34,7 +34,7 @@ def _announced(lock: Path) -> tuple[int, int]:
 
 
 @contextmanager
-def only_one(layout: Layout, port: int) -> Iterator[None]:
+def lock_installation(layout: Layout, port: int) -> Iterator[None]:
     """Hold the installation's launcher lock for the duration of the block.
 
     Raises:
@@ -44,11 +44,11 @@ def only_one(layout: Layout, port: int) -> Iterator[None]:
         try:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError as error:
-            pid, running_port = _announced(layout.lock)
-            raise CannotStart(
+            pid, running_port = _read_lock_file(layout.lock)
+            raise StartupError(
                 "Gatehouse is already running from this directory at "
                 f"http://localhost:{running_port} (pid {pid}). Use that instance, or stop it "
-                f"first:  {typed('stop')}"
+                f"first:  {format_command('stop')}"
             ) from error
         lock.truncate(0)
         lock.write(json.dumps({"pid": os.getpid(), "port": port}))
@@ -56,9 +56,9 @@ def only_one(layout: Layout, port: int) -> Iterator[None]:
         yield
 
 
-def stop(layout: Layout, seconds: float = 60) -> bool:
+def stop_launcher(layout: Layout, seconds: float = 60) -> bool:
     """Stop the running launcher and wait for it to exit. Return whether one was running."""
-    running = holder(layout)
+    running = find_running_launcher(layout)
     if running is None or not running[0]:
         return False
     process = psutil.Process(running[0])

@@ -17,15 +17,15 @@ from types import FrameType
 import psycopg
 from celery import Celery
 
-from audit.sequencer.batch import Halted
-from audit.sequencer.start_checks import refuse_if_behind
+from audit.sequencer.batch import SequencerHalted
+from audit.sequencer.start_checks import halt_if_behind
 from devkit.launcher import ports, preparation, processes, programs
-from devkit.launcher.demo_models import DemoModels
-from devkit.launcher.demo_monitors import DemoMonitors
+from devkit.launcher.demo_models import DemoModelSetup
+from devkit.launcher.demo_monitors import DemoMonitorSetup
 from devkit.launcher.environment import DATABASE, Installation, embedded_postgres
-from devkit.launcher.errors import CannotStart
-from devkit.launcher.instance import only_one, stop
-from devkit.launcher.layout import ROOT, Layout, typed
+from devkit.launcher.errors import StartupError
+from devkit.launcher.instance import lock_installation, stop_launcher
+from devkit.launcher.layout import ROOT, Layout, format_command
 from devkit.launcher.logs import LogFollower
 from devkit.launcher.postgres import PostgresServer
 from devkit.launcher.supervision import Supervisor
@@ -34,11 +34,11 @@ _READY_SECONDS = 120.0
 _WATCH_SECONDS = 1.0
 
 
-class Stopped(BaseException):
+class StopRequested(BaseException):
     """The launcher received SIGINT, SIGTERM or SIGHUP."""
 
 
-def say(message: str) -> None:
+def print_status(message: str) -> None:
     """Print a progress message."""
     # Use a single write, because several threads may print at once.
     sys.stdout.write(f"gatehouse: {message}\n")
@@ -49,7 +49,7 @@ def _raise_stopped(number: int, _frame: FrameType | None) -> None:
     # A second signal must not interrupt the shutdown.
     for stop_signal in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(stop_signal, signal.SIG_IGN)
-    raise Stopped(signal.Signals(number).name)
+    raise StopRequested(signal.Signals(number).name)
 
 
 def run(layout: Layout, port: int, *, demo: bool | None = None) -> None:
@@ -65,19 +65,19 @@ def run(layout: Layout, port: int, *, demo: bool | None = None) -> None:
         signal.signal(number, _raise_stopped)
     layout.create()
     try:
-        with only_one(layout, port):
-            _recover(layout)
-            _require_free(port)
+        with lock_installation(layout, port):
+            _stop_leftovers(layout)
+            _require_free_port(port)
             Launcher(layout, port, demo=demo).run()
-    except Stopped:
-        say("stopped.")
+    except StopRequested:
+        print_status("stopped.")
 
 
 def reset(layout: Layout) -> None:
     """Stop Gatehouse and delete its data, secrets and logs."""
-    stop(layout)
+    stop_launcher(layout)
     postgres = embedded_postgres(layout)
-    processes.end(processes.leftovers(layout, postgres))
+    processes.terminate_all(processes.find_leftovers(layout, postgres))
     shutil.rmtree(postgres.data, ignore_errors=True)
     shutil.rmtree(postgres.sockets, ignore_errors=True)
     for path in layout.home.glob("*"):
@@ -85,21 +85,23 @@ def reset(layout: Layout) -> None:
             shutil.rmtree(path) if path.is_dir() else path.unlink()
 
 
-def _recover(layout: Layout) -> None:
+def _stop_leftovers(layout: Layout) -> None:
     """Terminate the processes left behind by a killed run."""
-    leftovers = processes.leftovers(layout, embedded_postgres(layout))
+    leftovers = processes.find_leftovers(layout, embedded_postgres(layout))
     if leftovers:
-        say(f"an earlier run was killed; stopping its {len(leftovers)} leftover processes …")
-        processes.end(leftovers)
+        print_status(
+            f"an earlier run was killed; stopping its {len(leftovers)} leftover processes …"
+        )
+        processes.terminate_all(leftovers)
 
 
-def _require_free(port: int) -> None:
+def _require_free_port(port: int) -> None:
     if ports.is_free(port):
         return
-    process = ports.holder(port)
+    process = ports.find_listening_process(port)
     owner = f" by {process.name()} (pid {process.pid})" if process else ""
-    raise CannotStart(
-        f"Port {port} is in use{owner}. Choose another port:  {typed('run', port=ports.next_free(port))}"
+    raise StartupError(
+        f"Port {port} is in use{owner}. Choose another port:  {format_command('run', port=ports.next_free_port(port))}"
     )
 
 
@@ -121,8 +123,8 @@ class Launcher:
             # LOG_LEVEL=INFO`.
             "LOG_LEVEL": os.environ.get("LOG_LEVEL", "WARNING"),
         }
-        self.services = programs.services(self.installation)
-        self.portal = programs.portal(self.installation)
+        self.services = programs.get_service_programs(self.installation)
+        self.portal = programs.get_application_programs(self.installation)
         self.supervisor = Supervisor(layout, [*self.services, *self.portal])
 
     def run(self) -> None:
@@ -135,12 +137,14 @@ class Launcher:
         follower.start()
         try:
             self._start()
-            self._banner(time.monotonic() - started_at)
+            self._print_banner(time.monotonic() - started_at)
             self._watch()
         finally:
-            say("stopping …")
+            print_status("stopping …")
             self.supervisor.stop()
-            processes.end(processes.leftovers(self.layout, self.installation.postgres))
+            processes.terminate_all(
+                processes.find_leftovers(self.layout, self.installation.postgres)
+            )
             follower.stop()
 
     def _start(self) -> None:
@@ -151,27 +155,29 @@ class Launcher:
             self._migrate()
             self._recover_log()
             static.result()
-        if self.layout.demo_begun.exists() or self._is_asked_for_demo_elsewhere():
+        if self.layout.demo_pending.exists() or self._should_load_external_demo():
             self._load_demo()
-        say("starting the web server, the worker and the scheduler …")
-        self._launch(programs.SERVING)
+        print_status("starting the web server, the worker and the scheduler …")
+        self._launch(programs.STAGE_APPLICATION)
         self._wait_until_ready()
-        self._launch(programs.AFTERWARDS)
+        self._launch(programs.STAGE_BACKGROUND)
         if self.installation.mlflow and self.layout.demo_loaded.exists():
-            models = DemoModels(self.installation.mlflow, self.layout, self.environment, say)
+            models = DemoModelSetup(
+                self.installation.mlflow, self.layout, self.environment, print_status
+            )
             threading.Thread(target=models.run, daemon=True).start()
         self._launch_monitors()
 
     def _launch_monitors(self) -> None:
         """Start Prometheus for the demo in the background, if it is installed."""
         if self.installation.monitors and self.layout.demo_loaded.exists():
-            monitors = DemoMonitors(
+            monitors = DemoMonitorSetup(
                 self.installation.monitors,
                 f"http://127.0.0.1:{self.installation.port}",
                 self.installation.variables["SANDBOX_CLUSTER_URL"],
                 self.environment,
-                lambda: self._launch(programs.WITH_DEMO),
-                say,
+                lambda: self._launch(programs.STAGE_DEMO),
+                print_status,
             )
             threading.Thread(target=monitors.run, daemon=True).start()
 
@@ -181,51 +187,51 @@ class Launcher:
             *[program.name for program in all_programs if program.stage == stage]
         )
 
-    def _is_asked_for_demo_elsewhere(self) -> bool:
+    def _should_load_external_demo(self) -> bool:
         """Return whether to load the demo into an external database: only on request, and only once."""
         is_embedded = self.installation.postgres is not None
         return not is_embedded and self.demo and not self.layout.demo_loaded.exists()
 
     def _start_services(self) -> None:
-        say("starting PostgreSQL, Valkey and the sandbox cluster …")
+        print_status("starting PostgreSQL, Valkey and the sandbox cluster …")
         postgres, valkey = self.installation.postgres, self.installation.valkey
         if postgres:
-            postgres.initialise()
+            postgres.initialize()
         if valkey:
             valkey.configure()
         self.supervisor.start(self.environment)
-        self._launch(programs.SERVICES)
+        self._launch(programs.STAGE_DATABASES)
         if postgres:
             postgres.wait_until_ready()
             self._prepare_database(postgres)
-        self._launch(programs.WORLD)
+        self._launch(programs.STAGE_CLUSTER)
         if valkey:
             valkey.wait_until_ready()
 
     def _prepare_database(self, postgres: PostgresServer) -> None:
-        if self.layout.demo_begun.exists():
-            say("the demo was only partially loaded; recreating the database …")
+        if self.layout.demo_pending.exists():
+            print_status("the demo was only partially loaded; recreating the database …")
             postgres.drop(DATABASE)
         if postgres.prepare(DATABASE):
-            self.installation.begin_anew()
+            self.installation.reset_state()
             if self.demo:
-                self.layout.demo_begun.touch()
+                self.layout.demo_pending.touch()
 
-    def _once(self, stamp: Path, digest: str, message: str, work: Callable[[], None]) -> None:
+    def _run_once(self, stamp: Path, digest: str, message: str, work: Callable[[], None]) -> None:
         def announce_and_run() -> None:
-            say(message)
+            print_status(message)
             work()
 
-        preparation.once(stamp, digest, announce_and_run)
+        preparation.run_once(stamp, digest, announce_and_run)
 
     def _migrate(self) -> None:
         # An external database may have changed since the last run, so always migrate it.
         database_id = DATABASE if self.installation.postgres else f"seen at {time.time()}"
-        self._once(
+        self._run_once(
             self.layout.migrated,
-            preparation.digest_of(preparation.migrations(), database_id),
+            preparation.compute_digest(preparation.list_schema_files(), database_id),
             "applying database migrations …",
-            lambda: preparation.manage(
+            lambda: preparation.run_management_command(
                 self.environment, "migrate", "--no-input", "--verbosity", "0", role="owner"
             ),
         )
@@ -235,22 +241,26 @@ class Launcher:
         log_root = Path(self.environment["LOG_ROOT"])
         with psycopg.connect(self.environment["DATABASE_SEQUENCER_URL"]) as connection:
             try:
-                refuse_if_behind(connection, log_root)
-            except Halted:
-                say("the database was restored from a backup; recovering its audit log …")
+                halt_if_behind(connection, log_root)
+            except SequencerHalted:
+                print_status("the database was restored from a backup; recovering its audit log …")
             else:
                 return
         try:
-            preparation.manage(self.environment, "recover_log", "--reimport", role="owner")
-        except CannotStart:
-            preparation.manage(self.environment, "recover_log", "--open-new", role="owner")
+            preparation.run_management_command(
+                self.environment, "recover_log", "--reimport", role="owner"
+            )
+        except StartupError:
+            preparation.run_management_command(
+                self.environment, "recover_log", "--open-new", role="owner"
+            )
 
     def _collect_static(self) -> None:
-        self._once(
+        self._run_once(
             self.layout.static_collected,
-            preparation.digest_of(preparation.static_files()),
+            preparation.compute_digest(preparation.list_static_files()),
             "collecting static files …",
-            lambda: preparation.manage(
+            lambda: preparation.run_management_command(
                 self.environment, "collectstatic", "--no-input", "--clear", "--verbosity", "0"
             ),
         )
@@ -262,18 +272,18 @@ class Launcher:
             while not broker.control.ping(timeout=0.5, limit=1) and time.monotonic() < deadline:
                 continue
         while True:
-            status, body = self._ask(f"http://127.0.0.1:{self.installation.port}/readyz")
+            status, body = self._fetch(f"http://127.0.0.1:{self.installation.port}/readyz")
             if status == HTTPStatus.OK:
                 return
             if time.monotonic() > deadline:
-                raise CannotStart(
+                raise StartupError(
                     f"Gatehouse did not become ready within {_READY_SECONDS:.0f} s. Last "
                     f"response: {body[:500] or 'none'}. See the logs in {self.layout.logs}."
                 )
             time.sleep(0.5)
 
     @staticmethod
-    def _ask(url: str) -> tuple[int, str]:
+    def _fetch(url: str) -> tuple[int, str]:
         """Return the response status and body. The status is 0 if the request fails."""
         opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         try:
@@ -286,27 +296,27 @@ class Launcher:
 
     def _load_demo(self) -> None:
         if preparation.has_command("load_demo"):
-            say("loading the demo …")
+            print_status("loading the demo …")
             self._wait_for_cluster()
             preparation.load_demo(self.layout, self.environment)
-        self.layout.demo_begun.unlink(missing_ok=True)
+        self.layout.demo_pending.unlink(missing_ok=True)
 
     def _wait_for_cluster(self) -> None:
         url = f"{self.installation.variables['SANDBOX_CLUSTER_URL']}/version"
         deadline = time.monotonic() + _READY_SECONDS
-        while self._ask(url)[0] != HTTPStatus.OK:
+        while self._fetch(url)[0] != HTTPStatus.OK:
             if time.monotonic() > deadline:
-                raise CannotStart(
+                raise StartupError(
                     f"The sandbox cluster did not start. See the logs in {self.layout.logs}."
                 )
             time.sleep(0.1)
 
-    def _banner(self, seconds: float) -> None:
+    def _print_banner(self, seconds: float) -> None:
         url = f"http://localhost:{self.installation.port}"
         lines = ["", f"Gatehouse is ready after {seconds:.1f} s:  {url}"]
         if self.layout.demo_loaded.exists():
             lines += ["", self.layout.demo_loaded.read_text(encoding="utf-8").strip()]
-            if token := preparation.demo_token(self.layout, self.environment):
+            if token := preparation.get_demo_token(self.layout, self.environment):
                 lines += ["", f"API token of {preparation.DEMO_ACCOUNT}:  {token}"]
         if server := self.installation.mlflow:
             lines += ["", f"MLflow (starting in the background):  {server.url}"]
@@ -327,26 +337,26 @@ class Launcher:
         while True:
             time.sleep(_WATCH_SECONDS)
             if not self.supervisor.is_alive:
-                self._revive()
+                self._restart_supervisor()
                 previous_pids = {}
             current_pids = self.supervisor.pids()
             for name, pid in current_pids.items():
                 if previous_pids.get(name, pid) != pid:
-                    self._report(name, pid)
+                    self._report_restart(name, pid)
             previous_pids |= current_pids
 
-    def _report(self, name: str, pid: int) -> None:
+    def _report_restart(self, name: str, pid: int) -> None:
         if pid:
-            say(f"{name} exited and was restarted.")
+            print_status(f"{name} exited and was restarted.")
         else:
-            say(
+            print_status(
                 f"{name} keeps failing and will not be restarted. See {self.layout.logs / name}.log"
             )
 
-    def _revive(self) -> None:
-        say("the supervisor died; restarting all processes …")
-        processes.end(processes.leftovers(self.layout, self.installation.postgres))
+    def _restart_supervisor(self) -> None:
+        print_status("the supervisor died; restarting all processes …")
+        processes.terminate_all(processes.find_leftovers(self.layout, self.installation.postgres))
         self._start_services()
-        self._launch(programs.SERVING)
-        self._launch(programs.AFTERWARDS)
+        self._launch(programs.STAGE_APPLICATION)
+        self._launch(programs.STAGE_BACKGROUND)
         self._launch_monitors()

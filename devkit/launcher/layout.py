@@ -7,7 +7,7 @@ import tempfile
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from devkit.launcher.errors import CannotStart
+from devkit.launcher.errors import StartupError
 
 ROOT = Path(__file__).resolve().parent.parent.parent
 """The source root: the checkout, or the directory where the package is installed."""
@@ -15,7 +15,7 @@ ROOT = Path(__file__).resolve().parent.parent.parent
 IS_CHECKOUT = (ROOT / "Makefile").is_file() and (ROOT / "requirements").is_dir()
 
 
-def _home() -> Path:
+def _default_home() -> Path:
     """Return the default data directory."""
     if IS_CHECKOUT:
         return ROOT / ".gatehouse"
@@ -23,7 +23,7 @@ def _home() -> Path:
     return (data if data.is_absolute() else Path.home() / ".local" / "share") / "gatehouse"
 
 
-def typed(command: str, *, port: int | None = None) -> str:
+def format_command(command: str, *, port: int | None = None) -> str:
     """Return the `make` or `gatehouse` command line to show in a message."""
     if IS_CHECKOUT:
         return f"make {command}" + (f" PORT={port}" if port else "")
@@ -31,11 +31,11 @@ def typed(command: str, *, port: int | None = None) -> str:
 
 
 # `sockaddr_un.sun_path` is 108 bytes on Linux and 104 on macOS, including the trailing NUL.
-LONGEST_SOCKET_PATH = 103
+MAX_SOCKET_PATH_BYTES = 103
 _SOCKET_NAME = "/.s.PGSQL.5432.lock"
 
 
-def private_directory(path: Path) -> Path:
+def create_private_directory(path: Path) -> Path:
     """Create a directory that only the current user can access and return it.
 
     Raises:
@@ -43,14 +43,14 @@ def private_directory(path: Path) -> Path:
     """
     path.mkdir(mode=0o700, parents=True, exist_ok=True)
     if path.is_symlink() or path.stat().st_uid != os.geteuid():
-        raise CannotStart(f"{path} belongs to another user. Remove it, then start again.")
+        raise StartupError(f"{path} belongs to another user. Remove it, then start again.")
     path.chmod(0o700)
     return path
 
 
 def socket_directory(home: Path) -> Path:
     """Return a socket directory in ``home``, or a temporary one if that path would be too long."""
-    if len(os.fsencode(f"{home / 'run'}{_SOCKET_NAME}")) <= LONGEST_SOCKET_PATH:
+    if len(os.fsencode(f"{home / 'run'}{_SOCKET_NAME}")) <= MAX_SOCKET_PATH_BYTES:
         return home / "run"
     digest = hashlib.sha256(os.fsencode(home)).hexdigest()[:12]
     return Path(tempfile.gettempdir()) / f"gatehouse-{os.geteuid()}-{digest}"
@@ -60,7 +60,7 @@ def socket_directory(home: Path) -> Path:
 class Layout:
     """The paths of one installation's files under ``home``."""
 
-    home: Path = field(default_factory=_home)
+    home: Path = field(default_factory=_default_home)
 
     @property
     def environment(self) -> Path:
@@ -173,7 +173,7 @@ class Layout:
         return self.mlflow / "demo-trained"
 
     @property
-    def demo_begun(self) -> Path:
+    def demo_pending(self) -> Path:
         """A marker file that exists while the demo is pending or partially loaded."""
         return self.home / "demo-begun"
 
@@ -192,9 +192,9 @@ class Layout:
         """The stamp file with the digest of the applied migrations."""
         return self.home / "migrated"
 
-    def forget(self) -> None:
+    def delete_database_state(self) -> None:
         """Delete the files that belonged to the previous database."""
-        stamps = (self.migrated, self.demo_begun, self.demo_loaded, self.demo_token)
+        stamps = (self.migrated, self.demo_pending, self.demo_loaded, self.demo_token)
         for path in (*stamps, self.cluster_state):
             path.unlink(missing_ok=True)
         # A key must never sign two logs, so the next log gets a new key.
@@ -219,4 +219,4 @@ class Layout:
             self.home, self.logs, self.valkey, self.sockets, self.clusters, self.secrets,
             self.mlflow_secrets,
         ):  # fmt: skip
-            private_directory(path)
+            create_private_directory(path)

@@ -5,7 +5,7 @@ import threading
 from pathlib import Path
 from typing import TextIO
 
-_COLOURS = (36, 33, 35, 32, 34, 31)
+_COLORS = (36, 33, 35, 32, 34, 31)
 _POLL_SECONDS = 0.25
 
 
@@ -18,7 +18,7 @@ class LogFollower(threading.Thread):
         self._out = out
         self._width = max(map(len, names))
         self._files = {name: directory / f"{name}.log" for name in names}
-        self._seen = {name: self._size(path) for name, path in self._files.items()}
+        self._offsets = {name: self._size(path) for name, path in self._files.items()}
         self._partial = dict.fromkeys(names, b"")
         self._stopping = threading.Event()
 
@@ -39,25 +39,30 @@ class LogFollower(threading.Thread):
 
     def _show_new_lines(self) -> None:
         for name in self._files:
-            for line in self._new_lines(name):
-                print(self._label(name), line.decode(errors="replace"), file=self._out, flush=True)
+            for line in self._read_new_lines(name):
+                print(
+                    self._format_label(name),
+                    line.decode(errors="replace"),
+                    file=self._out,
+                    flush=True,
+                )
 
-    def _new_lines(self, name: str) -> list[bytes]:
+    def _read_new_lines(self, name: str) -> list[bytes]:
         path = self._files[name]
         size = self._size(path)
-        if size < self._seen[name]:
-            self._seen[name] = 0  # the supervisor rotated the file
-        if size == self._seen[name]:
+        if size < self._offsets[name]:
+            self._offsets[name] = 0  # the supervisor rotated the file
+        if size == self._offsets[name]:
             return []
         with path.open("rb") as log:
-            log.seek(self._seen[name])
+            log.seek(self._offsets[name])
             text = self._partial[name] + log.read()
-            self._seen[name] = log.tell()
+            self._offsets[name] = log.tell()
         *lines, self._partial[name] = text.split(b"\n")
         return lines
 
-    def _label(self, name: str) -> str:
+    def _format_label(self, name: str) -> str:
         label = f"{name:<{self._width}} |"
         if not self._out.isatty():
             return label
-        return f"\033[{_COLOURS[list(self._files).index(name) % len(_COLOURS)]}m{label}\033[0m"
+        return f"\033[{_COLORS[list(self._files).index(name) % len(_COLORS)]}m{label}\033[0m"

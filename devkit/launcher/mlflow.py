@@ -14,10 +14,10 @@ from pathlib import Path
 
 from devkit.launcher.layout import ROOT
 
-ENVIRONMENT = ROOT / ".venv-mlflow"
+MLFLOW_VENV = ROOT / ".venv-mlflow"
 
 
-def installed(environment: Path = ENVIRONMENT) -> Path | None:
+def find_mlflow_python(environment: Path = MLFLOW_VENV) -> Path | None:
     """Return the Python interpreter that has MLflow installed, or None."""
     configured = os.environ.get("MLFLOW_PYTHON")
     python = Path(configured) if configured else environment / "bin" / "python"
@@ -25,7 +25,7 @@ def installed(environment: Path = ENVIRONMENT) -> Path | None:
     return python if is_ready else None
 
 
-def new_webhook_key() -> str:
+def generate_webhook_key() -> str:
     """Generate the key that MLflow uses to encrypt webhook secrets."""
     return base64.urlsafe_b64encode(os.urandom(32)).decode()
 
@@ -80,7 +80,7 @@ class MlflowServer:
         except (urllib.error.URLError, OSError):
             return False
 
-    def inherits(self, parent: Mapping[str, str]) -> dict[str, str]:
+    def build_client_environment(self, parent: Mapping[str, str]) -> dict[str, str]:
         """Return the full environment for an MLflow client, without inherited Python or Django settings."""
         inherited = {k: v for k, v in parent.items() if not k.startswith(("PYTHON", "DJANGO_"))}
         return {**inherited, **self.environment(), "MLFLOW_TRACKING_URI": self.url}

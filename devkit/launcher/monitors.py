@@ -11,18 +11,18 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
 
-from devkit.launcher.layout import ROOT, private_directory
+from devkit.launcher.layout import ROOT, create_private_directory
 
 RULES: Final = ROOT / "docker" / "prometheus" / "gatehouse.rules.yml"
 """The alerting rules recommended for every installation."""
 DEMO_RULES: Final = ROOT / "devkit" / "demo" / "services.rules.yml"
-SOURCE: Final = "alertmanager"
+ALERT_SOURCE_NAME: Final = "alertmanager"
 """The name of the demo's alert source."""
 _ALERTMANAGERS: Final = ("prometheus-alertmanager", "alertmanager")
 """The executable's name in Debian and upstream."""
 
 
-def installed() -> tuple[str, str] | None:
+def find_monitor_binaries() -> tuple[str, str] | None:
     """Return the paths of Prometheus and Alertmanager, or None if either is missing."""
     prometheus = shutil.which("prometheus")
     alertmanager = next(filter(None, map(shutil.which, _ALERTMANAGERS)), None)
@@ -39,7 +39,7 @@ class Monitors:
     prometheus_port: int
     alertmanager_port: int
     rules: Sequence[Path] = (RULES, DEMO_RULES)
-    every: str = "5s"
+    interval: str = "5s"
     """The scrape and rule evaluation interval."""
 
     @property
@@ -59,13 +59,13 @@ class Monitors:
 
     def configure(self, targets: Mapping[str, str], gatehouse_url: str) -> None:
         """Write both configuration files. ``targets`` maps job names to the URLs to scrape."""
-        private_directory(self.home)
-        jobs = [_job(name, url) for name, url in targets.items()]
+        create_private_directory(self.home)
+        jobs = [_build_scrape_job(name, url) for name, url in targets.items()]
         alertmanagers = [{"static_configs": [{"targets": [f"127.0.0.1:{self.alertmanager_port}"]}]}]
         self._write(
             "prometheus.yml",
             {
-                "global": {"scrape_interval": self.every, "evaluation_interval": self.every},
+                "global": {"scrape_interval": self.interval, "evaluation_interval": self.interval},
                 # An installed package does not include every rule file.
                 "rule_files": [str(path) for path in self.rules if path.is_file()],
                 "scrape_configs": jobs,
@@ -73,7 +73,7 @@ class Monitors:
             },
         )
         webhook = {
-            "url": f"{gatehouse_url}/api/v1/signals/{SOURCE}/",
+            "url": f"{gatehouse_url}/api/v1/signals/{ALERT_SOURCE_NAME}/",
             "http_config": {"authorization": {"credentials_file": str(self.token)}},
         }
         route = {"receiver": "gatehouse", "group_wait": "1s", "group_interval": "5s"}
@@ -106,7 +106,7 @@ class Monitors:
         ]
 
 
-def _job(name: str, url: str) -> dict[str, Any]:
+def _build_scrape_job(name: str, url: str) -> dict[str, Any]:
     host, slash, path = url.removeprefix("http://").partition("/")
     return {
         "job_name": name,

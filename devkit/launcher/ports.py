@@ -24,7 +24,7 @@ def free_port() -> int:
         return port
 
 
-def next_free(port: int) -> int:
+def next_free_port(port: int) -> int:
     """Return the first free port shortly after ``port``, or else any free port."""
     return next(
         (candidate for candidate in range(port + 1, min(port + 50, 65536)) if is_free(candidate)),
@@ -32,7 +32,7 @@ def next_free(port: int) -> int:
     )
 
 
-def holder(port: int) -> psutil.Process | None:
+def find_listening_process(port: int) -> psutil.Process | None:
     """Return the process that listens on ``port``, if it is visible to the current user."""
     try:
         for connection in psutil.net_connections("tcp"):

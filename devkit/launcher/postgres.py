@@ -14,9 +14,9 @@ import psycopg
 from psycopg import sql
 
 from devkit.launcher.binaries import postgres_binary
-from devkit.launcher.errors import CannotStart
-from devkit.launcher.layout import typed
-from devkit.launcher.unprivileged import Identity, postgres_identity
+from devkit.launcher.errors import StartupError
+from devkit.launcher.layout import format_command
+from devkit.launcher.unprivileged import PostgresIdentity, postgres_identity
 
 SUPERUSER = "postgres"
 ROLES_SQL = Path(__file__).resolve().parent.parent.parent / "audit" / "sql" / "roles.sql"
@@ -24,7 +24,7 @@ ROLES_SQL = Path(__file__).resolve().parent.parent.parent / "audit" / "sql" / "r
 _STATUS_LINE = 7
 """Zero-based index of LOCK_FILE_LINE_PM_STATUS (see PostgreSQL's miscadmin.h)."""
 
-_ALWAYS = {
+_BASE_SETTINGS = {
     "listen_addresses": "",
     "unix_socket_permissions": "0700",
     "timezone": "UTC",
@@ -37,7 +37,7 @@ _ALWAYS = {
     "random_page_cost": "1.1",
 }
 # Test databases need not survive a crash, and these settings make them much faster.
-_FORGETFUL = {
+_NON_DURABLE_SETTINGS = {
     "fsync": "off",
     "full_page_writes": "off",
     "synchronous_commit": "off",
@@ -54,16 +54,16 @@ class PostgresServer:
     sockets: Path
     durable: bool = True
     """False in tests, where commits are not flushed to disk."""
-    identity: Identity = field(default_factory=postgres_identity)
+    identity: PostgresIdentity = field(default_factory=postgres_identity)
 
-    def initialise(self) -> bool:
+    def initialize(self) -> bool:
         """Create the data directory if needed and return whether it was created.
 
         Raises:
             StartupError: initdb failed, or the data is from another major version.
         """
         if (self.data / "PG_VERSION").is_file():
-            self._refuse_other_version()
+            self._check_data_version()
             return False
         # Initialize a temporary directory and rename it, so a killed initdb leaves no partial data.
         temporary = self.data.with_name(f"{self.data.name}.unfinished")
@@ -75,13 +75,13 @@ class PostgresServer:
         command += [] if self.durable else ["--no-sync"]
         result = subprocess.run(command, capture_output=True, text=True, check=False)
         if result.returncode:
-            raise CannotStart(
+            raise StartupError(
                 f"PostgreSQL could not create its data directory: {result.stderr.strip()}"
             )
         temporary.rename(self.data)
         return True
 
-    def _refuse_other_version(self) -> None:
+    def _check_data_version(self) -> None:
         data_version = (self.data / "PG_VERSION").read_text().strip()
         result = subprocess.run(
             [str(postgres_binary("postgres")), "--version"],
@@ -89,15 +89,15 @@ class PostgresServer:
         )  # fmt: skip
         server_version = result.stdout.split()[-1].split(".")[0]
         if data_version != server_version:
-            raise CannotStart(
+            raise StartupError(
                 f"The data in {self.data} was created by PostgreSQL {data_version}, but version "
                 f"{server_version} is installed. Dump it with the older version, or delete it:  "
-                f"{typed('reset')}"
+                f"{format_command('reset')}"
             )
 
     def command(self) -> list[str]:
         """Return the command line that starts the server."""
-        settings = _ALWAYS | ({} if self.durable else _FORGETFUL)
+        settings = _BASE_SETTINGS | ({} if self.durable else _NON_DURABLE_SETTINGS)
         arguments = [*self.identity.command("postgres"), "-D", str(self.data)]
         arguments += ["-k", str(self.sockets)]
         for name, value in settings.items():
@@ -144,7 +144,7 @@ class PostgresServer:
         deadline = time.monotonic() + seconds
         while not self._is_ready():
             if time.monotonic() > deadline:
-                raise CannotStart(f"PostgreSQL did not start within {seconds:.0f} s.")
+                raise StartupError(f"PostgreSQL did not start within {seconds:.0f} s.")
             time.sleep(0.02)
 
     def _is_ready(self) -> bool:

@@ -9,12 +9,12 @@ import sys
 from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
 
-from devkit.launcher.errors import CannotStart
+from devkit.launcher.errors import StartupError
 from devkit.launcher.layout import ROOT, Layout
 
 MANAGE = [sys.executable, "-m", "portal.manage"]
 DEMO_ACCOUNT = "ci-payments"
-_WITHOUT_WAITING = {"CARRY_OUT_STEADY_SECONDS": "0", "CARRY_OUT_PATIENCE_SECONDS": "2"}
+_DEMO_LOAD_SETTINGS = {"CARRY_OUT_STEADY_SECONDS": "0", "CARRY_OUT_PATIENCE_SECONDS": "2"}
 """The demo's deployments are backdated, so there is no need to wait for their pods to stabilize."""
 _PACKAGES = (
     "assurance", "audit", "catalog", "deployments", "integrations", "models_registry", "portal", "releases",
@@ -22,7 +22,7 @@ _PACKAGES = (
 )  # fmt: skip
 
 
-def digest_of(paths: Iterable[Path], *extra: str) -> str:
+def compute_digest(paths: Iterable[Path], *extra: str) -> str:
     """Return a digest of the names, sizes and modification times of ``paths``, plus ``extra``."""
     digest = hashlib.sha256("\n".join(extra).encode())
     for path in sorted(paths):
@@ -31,7 +31,7 @@ def digest_of(paths: Iterable[Path], *extra: str) -> str:
     return digest.hexdigest()
 
 
-def once(stamp: Path, digest: str, work: Callable[[], None]) -> bool:
+def run_once(stamp: Path, digest: str, work: Callable[[], None]) -> bool:
     """Run ``work`` unless ``stamp`` already contains ``digest``. Return whether it ran."""
     if stamp.is_file() and stamp.read_text() == digest:
         return False
@@ -40,9 +40,9 @@ def once(stamp: Path, digest: str, work: Callable[[], None]) -> bool:
     return True
 
 
-def migrations() -> list[Path]:
+def list_schema_files() -> list[Path]:
     """Return every file that can change the schema."""
-    sources = _locks()
+    sources = _list_lock_files()
     for package in _PACKAGES:
         # Search recursively, because `integrations` contains nested apps with their own tables.
         sources += (ROOT / package).rglob("migrations/*.py")
@@ -54,19 +54,21 @@ def migrations() -> list[Path]:
     return sources
 
 
-def static_files() -> list[Path]:
+def list_static_files() -> list[Path]:
     """Return every file that is served under /static/."""
     installed = ROOT / "portal" / "static"
     files = (installed if installed.is_dir() else ROOT / "static").rglob("*")
-    return _locks() + [path for path in files if path.is_file()]
+    return _list_lock_files() + [path for path in files if path.is_file()]
 
 
-def _locks() -> list[Path]:
+def _list_lock_files() -> list[Path]:
     """Return the dependency lock file. An installed package has none."""
     return list(ROOT.glob("requirements/devkit.lock"))
 
 
-def manage(environment: Mapping[str, str], *arguments: str, role: str = "app") -> None:
+def run_management_command(
+    environment: Mapping[str, str], *arguments: str, role: str = "app"
+) -> None:
     """Run a management command. Its output is shown only if it fails.
 
     Raises:
@@ -82,7 +84,7 @@ def manage(environment: Mapping[str, str], *arguments: str, role: str = "app") -
         check=False,
     )
     if result.returncode:
-        raise CannotStart(
+        raise StartupError(
             f"`manage.py {' '.join(arguments)}` failed:\n{result.stdout[-2000:]}{result.stderr[-4000:]}"
         )
 
@@ -102,7 +104,7 @@ def load_demo(layout: Layout, environment: Mapping[str, str]) -> None:
     """
     result = subprocess.run(
         [*MANAGE, "load_demo"],
-        env={**_WITHOUT_WAITING, **environment},
+        env={**_DEMO_LOAD_SETTINGS, **environment},
         cwd=ROOT,
         stdin=subprocess.DEVNULL,
         stdout=subprocess.PIPE,
@@ -110,11 +112,11 @@ def load_demo(layout: Layout, environment: Mapping[str, str]) -> None:
         check=False,
     )
     if result.returncode:
-        raise CannotStart("The demo could not be loaded. See the error above.")
+        raise StartupError("The demo could not be loaded. See the error above.")
     layout.demo_loaded.write_text(result.stdout, encoding="utf-8")
 
 
-def demo_token(layout: Layout, environment: Mapping[str, str]) -> str | None:
+def get_demo_token(layout: Layout, environment: Mapping[str, str]) -> str | None:
     """Return the demo API token, which is issued once and saved to a file (mode 0600)."""
     path = layout.demo_token
     if path.is_file():

@@ -10,20 +10,20 @@ import psutil
 from devkit.launcher.layout import Layout
 from devkit.launcher.postgres import PostgresServer
 
-MARK = "GATEHOUSE_SUPERVISED"
+SUPERVISED_VARIABLE = "GATEHOUSE_SUPERVISED"
 """Environment variable that marks each supervised process with its installation's home directory."""
 
-_PATIENCE_SECONDS = 15.0
+_STOP_TIMEOUT_SECONDS = 15.0
 
 
 def _is_marked(process: psutil.Process, home: str) -> bool:
     try:
-        return process.environ().get(MARK) == home and process.pid != os.getpid()
+        return process.environ().get(SUPERVISED_VARIABLE) == home and process.pid != os.getpid()
     except (psutil.Error, OSError):
         return False
 
 
-def leftovers(layout: Layout, postgres: PostgresServer | None) -> list[psutil.Process]:
+def find_leftovers(layout: Layout, postgres: PostgresServer | None) -> list[psutil.Process]:
     """Return the running processes from an earlier run of this installation."""
     matches = [
         process for process in psutil.process_iter() if _is_marked(process, str(layout.home))
@@ -42,7 +42,7 @@ def _is_alive(process: psutil.Process) -> bool:
         return False
 
 
-def _send(processes: Iterable[psutil.Process], number: signal.Signals) -> None:
+def _send_signal(processes: Iterable[psutil.Process], number: signal.Signals) -> None:
     for process in processes:
         with contextlib.suppress(psutil.Error):
             process.send_signal(number)
@@ -58,7 +58,7 @@ def _wait(processes: list[psutil.Process], seconds: float) -> list[psutil.Proces
     return alive
 
 
-def _supervisor_first(processes: list[psutil.Process]) -> list[psutil.Process]:
+def _filter_supervisors(processes: list[psutil.Process]) -> list[psutil.Process]:
     def is_supervisor(process: psutil.Process) -> bool:
         try:
             return any("supervisord" in argument for argument in process.cmdline())
@@ -68,13 +68,13 @@ def _supervisor_first(processes: list[psutil.Process]) -> list[psutil.Process]:
     return [process for process in processes if is_supervisor(process)]
 
 
-def end(processes: list[psutil.Process]) -> None:
+def terminate_all(processes: list[psutil.Process]) -> None:
     """Terminate ``processes``, starting with the supervisor so that it cannot restart the others."""
-    supervisors = _supervisor_first(processes)
-    _send(supervisors, signal.SIGTERM)
-    _send(_wait(supervisors, _PATIENCE_SECONDS), signal.SIGKILL)
+    supervisors = _filter_supervisors(processes)
+    _send_signal(supervisors, signal.SIGTERM)
+    _send_signal(_wait(supervisors, _STOP_TIMEOUT_SECONDS), signal.SIGKILL)
     others = [process for process in processes if _is_alive(process)]
     # On SIGTERM, PostgreSQL waits for its clients, which are also being terminated.
-    _send(others, signal.SIGTERM)
-    _send(_wait(others, _PATIENCE_SECONDS), signal.SIGKILL)
-    _wait(others, _PATIENCE_SECONDS)
+    _send_signal(others, signal.SIGTERM)
+    _send_signal(_wait(others, _STOP_TIMEOUT_SECONDS), signal.SIGKILL)
+    _wait(others, _STOP_TIMEOUT_SECONDS)

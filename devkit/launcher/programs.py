@@ -7,60 +7,60 @@ from devkit.launcher.environment import Installation
 from devkit.launcher.preparation import MANAGE
 from devkit.launcher.supervision import Program
 
-SERVICES, WORLD, SERVING, AFTERWARDS, WITH_DEMO = 1, 2, 3, 4, 5
+STAGE_DATABASES, STAGE_CLUSTER, STAGE_APPLICATION, STAGE_BACKGROUND, STAGE_DEMO = 1, 2, 3, 4, 5
 """Startup stages. Processes stop in the reverse order."""
 
 QUEUES = "default,carry_out"
 
 
-def services(installation: Installation) -> list[Program]:
+def get_service_programs(installation: Installation) -> list[Program]:
     """Return the embedded servers that all other processes depend on."""
     programs = []
     if installation.postgres:
         command = [sys.executable, "-m", "devkit.launcher", "serve-postgres"]
         programs.append(
-            Program("postgres", command, stage=SERVICES, stop_signal="INT", stop_seconds=20)
+            Program("postgres", command, stage=STAGE_DATABASES, stop_signal="INT", stop_seconds=20)
         )
     if installation.valkey:
-        programs.append(Program("valkey", installation.valkey.command(), stage=SERVICES))
+        programs.append(Program("valkey", installation.valkey.command(), stage=STAGE_DATABASES))
     return programs
 
 
-def _witnesses(installation: Installation) -> list[Program]:
+def _get_witness_programs(installation: Installation) -> list[Program]:
     """Return the checkpoint courier and, unless an external witness is configured, the local witness."""
     courier = [*MANAGE, "courier"]
-    programs = [Program("courier", courier, stage=AFTERWARDS)]
+    programs = [Program("courier", courier, stage=STAGE_BACKGROUND)]
     port = installation.variables.get("WITNESS_PORT")
     if port:
         home = installation.layout.witness
         command = [sys.executable, "-m", "audit.witness", "--listen", f"127.0.0.1:{port}"]
         command += ["--quiet", "--state", str(home / "state"), "--key", str(home / "key")]
         command += ["--policy", str(home / "policy")]
-        programs.append(Program("witness", command, stage=SERVING))
+        programs.append(Program("witness", command, stage=STAGE_APPLICATION))
     return programs
 
 
-def _mlflow(installation: Installation) -> list[Program]:
+def _get_mlflow_programs(installation: Installation) -> list[Program]:
     """Return the MLflow server if it is installed. It starts slowly, so startup does not wait for it."""
     server = installation.mlflow
     if server is None:
         return []
     environment = server.environment()
-    return [Program("mlflow", server.command(), stage=AFTERWARDS, environment=environment)]
+    return [Program("mlflow", server.command(), stage=STAGE_BACKGROUND, environment=environment)]
 
 
-def _monitors(installation: Installation) -> list[Program]:
+def _get_monitor_programs(installation: Installation) -> list[Program]:
     """Return Prometheus and Alertmanager if they are installed."""
     monitors = installation.monitors
     if monitors is None:
         return []
     return [
-        Program("alertmanager", monitors.alertmanager_command(), stage=WITH_DEMO),
-        Program("prometheus", monitors.prometheus_command(), stage=WITH_DEMO),
+        Program("alertmanager", monitors.alertmanager_command(), stage=STAGE_DEMO),
+        Program("prometheus", monitors.prometheus_command(), stage=STAGE_DEMO),
     ]
 
 
-def portal(installation: Installation) -> list[Program]:
+def get_application_programs(installation: Installation) -> list[Program]:
     """Return the Gatehouse processes and the sandbox cluster."""
     python = [sys.executable, "-m"]
     # In a container, root may be the only user.
@@ -83,29 +83,33 @@ def portal(installation: Installation) -> list[Program]:
     listen += ["--log-level", "warning"]
     scale = ["--worker-class", "gthread", "--workers", "2", "--threads", threads, "--preload"]
     return [
-        Program("cluster", [*python, "devkit.sandbox_cluster", *cluster_options], stage=WORLD),
+        Program(
+            "cluster", [*python, "devkit.sandbox_cluster", *cluster_options], stage=STAGE_CLUSTER
+        ),
         Program(
             "worker",
             [*celery, "worker", "--queues", QUEUES, "--concurrency", "4", "--loglevel", "WARNING"],
-            stage=SERVING,
+            stage=STAGE_APPLICATION,
             # Soft shutdown: tasks that do not finish in five seconds are requeued.
             stop_signal="QUIT",
             stop_seconds=15,
         ),
-        Program("sequencer", [*python, "audit.sequencer"], stage=SERVING),
-        Program("signer", [*python, "audit.signer"], stage=SERVING),
-        *_witnesses(installation),
-        Program("streamer", [*MANAGE, "streamer"], stage=AFTERWARDS),
-        Program("notifier", [*MANAGE, "notifier"], stage=AFTERWARDS),
-        Program("watcher", [*MANAGE, "watcher"], stage=AFTERWARDS),
+        Program("sequencer", [*python, "audit.sequencer"], stage=STAGE_APPLICATION),
+        Program("signer", [*python, "audit.signer"], stage=STAGE_APPLICATION),
+        *_get_witness_programs(installation),
+        Program("streamer", [*MANAGE, "streamer"], stage=STAGE_BACKGROUND),
+        Program("notifier", [*MANAGE, "notifier"], stage=STAGE_BACKGROUND),
+        Program("watcher", [*MANAGE, "watcher"], stage=STAGE_BACKGROUND),
         Program(
             "web",
             [*python, "gunicorn", "portal.wsgi", *scale, *listen],
-            stage=SERVING,
+            stage=STAGE_APPLICATION,
             environment={"WEB_THREADS": threads},
         ),
-        *_mlflow(installation),
-        *_monitors(installation),
+        *_get_mlflow_programs(installation),
+        *_get_monitor_programs(installation),
         # Start beat last. Nothing depends on it, and the others need the CPU during startup.
-        Program("beat", [*celery, "beat", "--schedule", schedule, "--pidfile="], stage=AFTERWARDS),
+        Program(
+            "beat", [*celery, "beat", "--schedule", schedule, "--pidfile="], stage=STAGE_BACKGROUND
+        ),
     ]

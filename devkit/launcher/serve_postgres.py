@@ -6,10 +6,10 @@ import time
 from typing import NoReturn
 
 from devkit.launcher.environment import embedded_postgres
-from devkit.launcher.errors import CannotStart
+from devkit.launcher.errors import StartupError
 from devkit.launcher.layout import Layout
 
-_PATIENCE_SECONDS = 20.0
+_LOCK_TIMEOUT_SECONDS = 20.0
 
 
 def _lock_data(layout: Layout) -> None:
@@ -23,13 +23,13 @@ def _lock_data(layout: Layout) -> None:
     """
     handle = os.open(layout.home / "postgres.lock", os.O_RDWR | os.O_CREAT, 0o600)
     os.set_inheritable(handle, True)  # noqa: FBT003 -- positional only
-    deadline = time.monotonic() + _PATIENCE_SECONDS
+    deadline = time.monotonic() + _LOCK_TIMEOUT_SECONDS
     while True:
         try:
             fcntl.flock(handle, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError as error:
             if time.monotonic() > deadline:
-                raise CannotStart(
+                raise StartupError(
                     "Another PostgreSQL server is still using this data directory."
                 ) from error
             time.sleep(0.1)

@@ -15,14 +15,14 @@ from xmlrpc.client import Fault, ServerProxy
 
 from supervisor.xmlrpc import SupervisorTransport
 
-from devkit.launcher.errors import CannotStart
+from devkit.launcher.errors import StartupError
 from devkit.launcher.layout import ROOT, Layout
-from devkit.launcher.processes import MARK
+from devkit.launcher.processes import SUPERVISED_VARIABLE
 
 _START_SECONDS = 20.0
 STATE_STARTING, STATE_RUNNING, STATE_STOPPING, STATE_FATAL = 10, 20, 40, 200
 """Process state codes in the supervisord API."""
-_ALIVE = {STATE_STARTING, STATE_RUNNING, STATE_STOPPING}
+_ACTIVE_STATES = {STATE_STARTING, STATE_RUNNING, STATE_STOPPING}
 
 
 @dataclass(frozen=True)
@@ -38,7 +38,7 @@ class Program:
     """Shutdown timeout, after which the whole process group is killed."""
     environment: Mapping[str, str] = field(default_factory=dict)
 
-    def section(self, logs: Path) -> str:
+    def render_section(self, logs: Path) -> str:
         """Return the program's configuration section, with autostart disabled."""
         environment = ",".join(f'{name}="{value}"' for name, value in self.environment.items())
         lines = [
@@ -72,9 +72,9 @@ class Supervisor:
         self.programs = programs
         self._socket = layout.sockets / "supervisor.sock"
         self._process: subprocess.Popen[bytes] | None = None
-        layout.supervisor.write_text(self._configuration(), encoding="utf-8")
+        layout.supervisor.write_text(self._render_configuration(), encoding="utf-8")
 
-    def _configuration(self) -> str:
+    def _render_configuration(self) -> str:
         lines = [
             "[supervisord]",
             "nodaemon=true",
@@ -96,7 +96,7 @@ class Supervisor:
             "supervisor.rpcinterface_factory=supervisor.rpcinterface:make_main_rpcinterface",
         ]
         head = "\n".join(line.replace("%", "%%") for line in lines)
-        sections = [program.section(self.layout.logs) for program in self.programs]
+        sections = [program.render_section(self.layout.logs) for program in self.programs]
         return "\n".join([head, *sections])
 
     def start(self, environment: Mapping[str, str]) -> None:
@@ -110,16 +110,16 @@ class Supervisor:
         command += ["--configuration", str(self.layout.supervisor)]
         self._process = subprocess.Popen(
             command,
-            env={**environment, MARK: str(self.layout.home)},
+            env={**environment, SUPERVISED_VARIABLE: str(self.layout.home)},
             cwd=ROOT,
             stdin=subprocess.DEVNULL,
             # Use a new session so that only the launcher receives Ctrl-C and controls the shutdown.
             start_new_session=True,
         )
         deadline = time.monotonic() + _START_SECONDS
-        while not self._answers():
+        while not self._is_responding():
             if time.monotonic() > deadline or not self.is_alive:
-                raise CannotStart(
+                raise StartupError(
                     f"The supervisor did not start. See {self.layout.logs / 'supervisord.log'}."
                 )
             time.sleep(0.05)
@@ -133,7 +133,7 @@ class Supervisor:
         transport = SupervisorTransport(None, None, f"unix://{self._socket}")
         return ServerProxy("http://127.0.0.1", transport=transport).supervisor
 
-    def _answers(self) -> bool:
+    def _is_responding(self) -> bool:
         try:
             self._rpc().getState()
         except OSError:
@@ -147,7 +147,7 @@ class Supervisor:
             try:
                 rpc.startProcess(name, False)  # noqa: FBT003 -- XML-RPC has no keyword arguments
             except Fault as fault:
-                raise CannotStart(f"{name} could not be started: {fault.faultString}") from fault
+                raise StartupError(f"{name} could not be started: {fault.faultString}") from fault
 
     def pids(self) -> dict[str, int]:
         """Return PIDs by program name, with 0 for failed programs. Empty if supervisord has exited."""
@@ -185,7 +185,7 @@ class Supervisor:
         deadline = time.monotonic() + max(program.stop_seconds for program in programs) + 5
         while time.monotonic() < deadline:
             states = {info["name"]: info["state"] for info in rpc.getAllProcessInfo()}
-            if not any(states[name] in _ALIVE for name in names):
+            if not any(states[name] in _ACTIVE_STATES for name in names):
                 return
             # Polling also wakes supervisord, which otherwise reaps children only once a second.
             time.sleep(0.05)

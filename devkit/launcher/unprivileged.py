@@ -21,17 +21,29 @@ from functools import cache
 from pathlib import Path
 
 from devkit.launcher.binaries import postgres_binary
-from devkit.launcher.errors import CannotStart
+from devkit.launcher.errors import StartupError
 from devkit.launcher.layout import socket_directory
 
-NOBODY = 65534
-_NAMESPACE = ("unshare", "--user", f"--map-user={NOBODY}", f"--map-group={NOBODY}", "--")
-_NOBODY = ("setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups", "--")
-_SHARED = Path("/var/tmp")  # noqa: S108 -- the owner of each directory in it is checked
+NOBODY_UID = 65534
+_NAMESPACE_PREFIX = (
+    "unshare",
+    "--user",
+    f"--map-user={NOBODY_UID}",
+    f"--map-group={NOBODY_UID}",
+    "--",
+)
+_NOBODY_PREFIX = (
+    "setpriv",
+    f"--reuid={NOBODY_UID}",
+    f"--regid={NOBODY_UID}",
+    "--clear-groups",
+    "--",
+)
+_SHARED_DIRECTORY = Path("/var/tmp")  # noqa: S108 -- the owner of each directory in it is checked
 
 
 @dataclass(frozen=True)
-class Identity:
+class PostgresIdentity:
     """The operating system user that PostgreSQL runs as."""
 
     prefix: tuple[str, ...]
@@ -50,11 +62,11 @@ class Identity:
 
     def data_directory(self, home: Path) -> Path:
         """Return the data directory for the installation at ``home``."""
-        return (_nobodys(home) if self.is_nobody else home) / "postgres"
+        return (_get_shared_home(home) if self.is_nobody else home) / "postgres"
 
     def socket_directory(self, home: Path) -> Path:
         """Return the socket directory for the installation at ``home``."""
-        return _nobodys(home) / "run" if self.is_nobody else socket_directory(home)
+        return _get_shared_home(home) / "run" if self.is_nobody else socket_directory(home)
 
     def create(self, directory: Path) -> None:
         """Create ``directory`` so that only the PostgreSQL user can access it.
@@ -62,19 +74,19 @@ class Identity:
         Raises:
             StartupError: the directory belongs to another user.
         """
-        owner_uid = NOBODY if self.is_nobody else os.geteuid()
+        owner_uid = NOBODY_UID if self.is_nobody else os.geteuid()
         if not directory.exists():
             directory.mkdir(mode=0o700, parents=True)
             os.chown(directory, owner_uid, -1)
         if directory.is_symlink() or directory.stat().st_uid != owner_uid:
-            raise CannotStart(f"{directory} belongs to another user. Remove it, then start again.")
+            raise StartupError(f"{directory} belongs to another user. Remove it, then start again.")
         directory.chmod(0o700)
 
 
-def _nobodys(home: Path) -> Path:
+def _get_shared_home(home: Path) -> Path:
     """Return a substitute for ``home`` that the `nobody` user can access."""
     digest = hashlib.sha256(os.fsencode(home)).hexdigest()[:12]
-    return _SHARED / f"gatehouse-{digest}"
+    return _SHARED_DIRECTORY / f"gatehouse-{digest}"
 
 
 @cache
@@ -85,9 +97,9 @@ def _copy_programs(package: Path) -> Path:
         StartupError: the directory exists and belongs to another user.
     """
     build = hashlib.sha256(postgres_binary("postgres").read_bytes()).hexdigest()[:12]
-    copy = _SHARED / f"gatehouse-postgres-{build}"
+    copy = _SHARED_DIRECTORY / f"gatehouse-postgres-{build}"
     if not copy.exists():
-        with tempfile.TemporaryDirectory(dir=_SHARED) as temporary:
+        with tempfile.TemporaryDirectory(dir=_SHARED_DIRECTORY) as temporary:
             staged = Path(temporary) / "copy"
             # The programs load their libraries from a sibling of the package.
             for directory in (package, *package.parent.glob(f"{package.name}.libs")):
@@ -97,19 +109,22 @@ def _copy_programs(package: Path) -> Path:
             with suppress(OSError):  # another process finished first
                 staged.rename(copy)
     if copy.is_symlink() or copy.stat().st_uid != os.geteuid():
-        raise CannotStart(f"{copy} belongs to another user. Remove it, then start again.")
+        raise StartupError(f"{copy} belongs to another user. Remove it, then start again.")
     return copy
 
 
-def _works(prefix: tuple[str, ...]) -> bool:
+def _can_run_with(prefix: tuple[str, ...]) -> bool:
     """Check that PostgreSQL starts with this prefix. Unlike `postgres`, `initdb` needs bundled libraries."""
     if shutil.which(prefix[0]) is None:
         return False
-    command = [*Identity(prefix, is_nobody=prefix == _NOBODY).command("initdb"), "--version"]
+    command = [
+        *PostgresIdentity(prefix, is_nobody=prefix == _NOBODY_PREFIX).command("initdb"),
+        "--version",
+    ]
     return subprocess.run(command, capture_output=True, check=False).returncode == 0
 
 
-def _has_a_name() -> bool:
+def _has_passwd_entry() -> bool:
     """Return whether the current user has a passwd entry, which `initdb` needs. Containers may lack one."""
     try:
         pwd.getpwuid(os.geteuid())
@@ -119,7 +134,7 @@ def _has_a_name() -> bool:
 
 
 @cache
-def postgres_identity() -> Identity:
+def postgres_identity() -> PostgresIdentity:
     """Return the first identity under which PostgreSQL can run on this machine.
 
     Raises:
@@ -127,16 +142,16 @@ def postgres_identity() -> Identity:
             available.
     """
     is_root = os.geteuid() == 0
-    if not is_root and _has_a_name():
-        return Identity(())
-    if _works(_NAMESPACE):
-        return Identity(_NAMESPACE)
-    if is_root and _works(_NOBODY):
-        return Identity(_NOBODY, is_nobody=True)
+    if not is_root and _has_passwd_entry():
+        return PostgresIdentity(())
+    if _can_run_with(_NAMESPACE_PREFIX):
+        return PostgresIdentity(_NAMESPACE_PREFIX)
+    if is_root and _can_run_with(_NOBODY_PREFIX):
+        return PostgresIdentity(_NOBODY_PREFIX, is_nobody=True)
     user_description = (
         "as root" if is_root else f"as user ID {os.geteuid()}, which has no passwd entry"
     )
-    raise CannotStart(
+    raise StartupError(
         f"PostgreSQL cannot run {user_description}, and this machine allows neither a user "
         "namespace nor switching to the user nobody. Run Gatehouse as another user, or set "
         "DATABASE_URL."

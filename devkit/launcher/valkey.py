@@ -8,9 +8,9 @@ from pathlib import Path
 import redis
 
 from devkit.launcher.binaries import valkey_binary
-from devkit.launcher.errors import CannotStart
+from devkit.launcher.errors import StartupError
 
-BROKER, CACHE = 0, 1
+BROKER_DB, CACHE_DB = 0, 1
 """Separate database numbers, so that clearing the cache does not empty the queues."""
 
 
@@ -65,13 +65,13 @@ class ValkeyServer:
             StartupError: the server was not ready within ``seconds``.
         """
         deadline = time.monotonic() + seconds
-        with redis.Redis.from_url(self.url(BROKER), socket_timeout=2) as client:
+        with redis.Redis.from_url(self.url(BROKER_DB), socket_timeout=2) as client:
             while True:
                 try:
                     client.ping()
                 except redis.RedisError as error:
                     if time.monotonic() > deadline:
-                        raise CannotStart(
+                        raise StartupError(
                             f"Valkey did not start within {seconds:.0f} s: {error}"
                         ) from error
                 else:

@@ -3,12 +3,12 @@
 from pathlib import Path
 from typing import Final
 
-from audit.tlog.errors import Malformed
+from audit.tlog.errors import MalformedDocument
 from audit.tlog.keys import SigningKey
-from audit.witness.command import keys_in, make_keys
-from devkit.launcher.errors import CannotStart
+from audit.witness.command import generate_key_file, read_key_file
+from devkit.launcher.errors import StartupError
 
-NAME: Final = "localhost/witness"
+WITNESS_NAME: Final = "localhost/witness"
 
 
 def write_policy(directory: Path, signer_key: Path, port: int) -> Path:
@@ -19,10 +19,10 @@ def write_policy(directory: Path, signer_key: Path, port: int) -> Path:
     """
     key, policy = directory / "key", directory / "policy"
     try:
-        keys = keys_in(key) if key.exists() else make_keys(key, NAME)
-        log = SigningKey.of(signer_key.read_text(encoding="utf-8").split()[0]).verifier
-    except (Malformed, OSError, IndexError) as error:
-        raise CannotStart(f"Cannot read the audit log or witness keys: {error}") from error
+        keys = read_key_file(key) if key.exists() else generate_key_file(key, WITNESS_NAME)
+        log = SigningKey.parse(signer_key.read_text(encoding="utf-8").split()[0]).verifier
+    except (MalformedDocument, OSError, IndexError) as error:
+        raise StartupError(f"Cannot read the audit log or witness keys: {error}") from error
     names = [f"local-{number}" for number in range(1, len(keys) + 1)]
     lines = [f"log {log}"]
     lines += [

@@ -6,14 +6,14 @@ import signal
 import sys
 from pathlib import Path
 
-from devkit.sandbox_cluster.cluster import Pace
+from devkit.sandbox_cluster.cluster import Timings
 from devkit.sandbox_cluster.server import Server, Settings
-from devkit.sandbox_cluster.snapshot import SnapshotUnreadable
+from devkit.sandbox_cluster.snapshot import InvalidSnapshotError
 
 
 def main(arguments: list[str] | None = None) -> int:
     """Serve until SIGINT or SIGTERM and return the exit status."""
-    options = _parser().parse_args(arguments)
+    options = _build_parser().parse_args(arguments)
     try:
         token = options.token_file.read_text().strip() if options.token_file else ""
         server = Server(
@@ -24,10 +24,10 @@ def main(arguments: list[str] | None = None) -> int:
                 token=token,
                 certificate=options.certificate,
                 key=options.key,
-                pace=Pace(start=options.start_delay),
+                timings=Timings(start=options.start_delay),
             )
         )
-    except (OSError, SnapshotUnreadable) as error:
+    except (OSError, InvalidSnapshotError) as error:
         sys.stderr.write(f"Cannot start the sandbox cluster: {error}\n")
         return 1
     asyncio.run(_serve(server))
@@ -37,15 +37,15 @@ def main(arguments: list[str] | None = None) -> int:
 async def _serve(server: Server) -> None:
     for number in (signal.SIGINT, signal.SIGTERM):
         asyncio.get_running_loop().add_signal_handler(number, server.stop)
-    await server.run(_announce)
+    await server.run(_print_url)
 
 
-def _announce(url: str) -> None:
+def _print_url(url: str) -> None:
     sys.stdout.write(f"Sandbox cluster ready at {url}\n")
     sys.stdout.flush()
 
 
-def _parser() -> argparse.ArgumentParser:
+def _build_parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="devkit.sandbox_cluster", description=__doc__)
     parser.add_argument("--host", default="127.0.0.1")
     parser.add_argument(

@@ -12,7 +12,7 @@ from devkit.sandbox_cluster.cluster import Cluster
 from devkit.sandbox_cluster.requests import read_json
 
 
-class Admin:
+class AdminApi:
     """Endpoints that tests and the demo use to inject failures."""
 
     def __init__(self, cluster: Cluster) -> None:
@@ -21,10 +21,10 @@ class Admin:
     def routes(self) -> list[Route]:
         return [
             Route("/sandbox/v1/faults", self.list_faults, methods=["GET"]),
-            Route("/sandbox/v1/faults", self.declare_fault, methods=["POST"]),
-            Route("/sandbox/v1/faults", self.lift_faults, methods=["DELETE"]),
-            Route("/sandbox/v1/faults/{fault_id}", self.lift_fault, methods=["DELETE"]),
-            Route("/sandbox/v1/controller", self.steer, methods=["PUT"]),
+            Route("/sandbox/v1/faults", self.add_fault, methods=["POST"]),
+            Route("/sandbox/v1/faults", self.remove_all_faults, methods=["DELETE"]),
+            Route("/sandbox/v1/faults/{fault_id}", self.remove_fault, methods=["DELETE"]),
+            Route("/sandbox/v1/controller", self.set_paused, methods=["PUT"]),
             Route("/sandbox/v1/compact", self.compact, methods=["POST"]),
         ]
 
@@ -32,20 +32,20 @@ class Admin:
         faults = [fault.as_json() for fault in self._cluster.faults.all()]
         return JSONResponse({"faults": faults, "paused": self._cluster.paused})
 
-    async def declare_fault(self, request: Request) -> Response:
-        fault = self._cluster.faults.declare(read_json(await request.body()))
+    async def add_fault(self, request: Request) -> Response:
+        fault = self._cluster.faults.add(read_json(await request.body()))
         return JSONResponse(fault.as_json(), HTTPStatus.CREATED)
 
-    async def lift_faults(self, request: Request) -> Response:
-        self._cluster.faults.lift_all()
+    async def remove_all_faults(self, request: Request) -> Response:
+        self._cluster.faults.remove_all()
         return Response(status_code=HTTPStatus.NO_CONTENT)
 
-    async def lift_fault(self, request: Request) -> Response:
-        if not self._cluster.faults.lift(request.path_params["fault_id"]):
+    async def remove_fault(self, request: Request) -> Response:
+        if not self._cluster.faults.remove(request.path_params["fault_id"]):
             raise errors.no_such_path()
         return Response(status_code=HTTPStatus.NO_CONTENT)
 
-    async def steer(self, request: Request) -> Response:
+    async def set_paused(self, request: Request) -> Response:
         """Pause the controllers and the node with ``{"paused": true}``, or resume them with ``false``."""
         body: Any = read_json(await request.body())
         if not isinstance(body, dict) or not isinstance(body.get("paused"), bool):

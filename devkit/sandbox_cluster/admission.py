@@ -9,16 +9,16 @@ from devkit.sandbox_cluster.store import Store
 Object = dict[str, Any]
 
 
-def refusal(store: Store, namespace: str, pod_spec: Object) -> str:
+def get_rejection_reason(store: Store, namespace: str, pod_spec: Object) -> str:
     """Return the reason why the namespace rejects the pod, or "" if it is admitted."""
-    reason = pod_security.refusal(store.get(NAMESPACE, "", namespace), pod_spec)
-    return reason or _over_quota(store, namespace)
+    reason = pod_security.get_rejection_reason(store.get(NAMESPACE, "", namespace), pod_spec)
+    return reason or _check_quota(store, namespace)
 
 
-def _over_quota(store: Store, namespace: str) -> str:
+def _check_quota(store: Store, namespace: str) -> str:
     for quota in store.all(RESOURCE_QUOTA, namespace):
         limit = (quota["spec"].get("hard") or {}).get("pods")
-        used = _living(store, namespace) if limit else 0
+        used = _count_active_pods(store, namespace) if limit else 0
         if limit and used >= int(limit):
             return (
                 f"exceeded quota: {quota['metadata']['name']}, requested: pods=1, "
@@ -27,6 +27,6 @@ def _over_quota(store: Store, namespace: str) -> str:
     return ""
 
 
-def _living(store: Store, namespace: str) -> int:
+def _count_active_pods(store: Store, namespace: str) -> int:
     phases = (pod.get("status", {}).get("phase") for pod in store.all(POD, namespace))
     return sum(phase not in {"Succeeded", "Failed"} for phase in phases)

@@ -11,22 +11,22 @@ from starlette.responses import JSONResponse, PlainTextResponse, Response, Strea
 from starlette.routing import Route
 
 from devkit.sandbox_cluster import deletion, errors, listing, pod_security, resources, verbs
-from devkit.sandbox_cluster.admin import Admin
+from devkit.sandbox_cluster.admin import AdminApi
 from devkit.sandbox_cluster.cluster import Cluster
 from devkit.sandbox_cluster.errors import StatusError
-from devkit.sandbox_cluster.guard import Guard
+from devkit.sandbox_cluster.middleware import SandboxMiddleware
 from devkit.sandbox_cluster.requests import (
     Target,
-    name_it,
     read_body,
     read_json,
     read_options,
     read_path,
+    set_identity_from_path,
 )
-from devkit.sandbox_cluster.resources import MAKES_PODS, NAMESPACE
+from devkit.sandbox_cluster.resources import NAMESPACE, WORKLOAD_RESOURCES
 from devkit.sandbox_cluster.snapshot import Snapshot
-from devkit.sandbox_cluster.traffic import Traffic
-from devkit.sandbox_cluster.watching import Watch
+from devkit.sandbox_cluster.traffic import TrafficMetrics
+from devkit.sandbox_cluster.watch import Watch
 
 Object = dict[str, Any]
 logger = logging.getLogger(__name__)
@@ -41,11 +41,11 @@ VERSION = {
 }
 """The Kubernetes version that the sandbox imitates."""
 
-PATCHES = (verbs.MERGE_PATCH, verbs.STRATEGIC_PATCH, verbs.APPLY_PATCH)
+PATCH_CONTENT_TYPES = (verbs.MERGE_PATCH, verbs.STRATEGIC_PATCH, verbs.APPLY_PATCH)
 METHODS = ["GET", "POST", "PUT", "PATCH", "DELETE"]
 
 
-class Api:
+class ResourceApi:
     """Handle resource requests under ``/api`` and ``/apis``."""
 
     def __init__(self, cluster: Cluster, snapshot: Snapshot) -> None:
@@ -76,7 +76,7 @@ class Api:
     async def _list(self, request: Request, target: Target) -> Response:
         if request.query_params.get("watch") in {"true", "1"}:
             return self._watch(request, target)
-        return JSONResponse(listing.listing(self._store, target, request.query_params))
+        return JSONResponse(listing.list_objects(self._store, target, request.query_params))
 
     def _watch(self, request: Request, target: Target) -> Response:
         watch = Watch(self._store, target, request.query_params)
@@ -88,18 +88,22 @@ class Api:
             raise errors.method_not_allowed()
         body = read_body(target, await request.body())
         created = verbs.create(self._store, target, body, options)
-        return await self._kept(created, HTTPStatus.CREATED, self._warnings(target, created))
+        return await self._save_and_respond(
+            created, HTTPStatus.CREATED, self._warning_headers(target, created)
+        )
 
     async def _replace(self, request: Request, target: Target) -> Response:
         options = read_options(request.query_params, _user_agent(request))
         body = read_body(target, await request.body())
         replaced = verbs.replace(self._store, target, body, options)
-        return await self._kept(replaced, headers=self._warnings(target, replaced))
+        return await self._save_and_respond(
+            replaced, headers=self._warning_headers(target, replaced)
+        )
 
     async def _patch(self, request: Request, target: Target) -> Response:
         content_type = request.headers.get("content-type", "").partition(";")[0].strip()
-        if content_type not in PATCHES:
-            raise errors.unsupported_media_type(content_type, list(PATCHES))
+        if content_type not in PATCH_CONTENT_TYPES:
+            raise errors.unsupported_media_type(content_type, list(PATCH_CONTENT_TYPES))
         is_apply = content_type == verbs.APPLY_PATCH
         options = read_options(request.query_params, _user_agent(request), apply=is_apply)
         raw = await request.body()
@@ -107,38 +111,38 @@ class Api:
         if not isinstance(body, dict):
             raise errors.bad_request("a patch must be an object")
         if not is_apply and "metadata" in body:
-            name_it(target, {**body, "metadata": dict(body["metadata"] or {})})
+            set_identity_from_path(target, {**body, "metadata": dict(body["metadata"] or {})})
         patched, is_new = verbs.patch(self._store, target, content_type, body, options)
         status = HTTPStatus.CREATED if is_new else HTTPStatus.OK
-        return await self._kept(patched, status, self._warnings(target, patched))
+        return await self._save_and_respond(patched, status, self._warning_headers(target, patched))
 
-    def _warnings(self, target: Target, body: Object) -> dict[str, str]:
+    def _warning_headers(self, target: Target, body: Object) -> dict[str, str]:
         """Build a Warning header for pods that will be rejected (see ``NewWarningHeader``)."""
-        if target.resource not in MAKES_PODS or target.subresource:
+        if target.resource not in WORKLOAD_RESOURCES or target.subresource:
             return {}
         namespace = self._store.get(NAMESPACE, "", target.namespace)
-        text = pod_security.warning(namespace, body["spec"]["template"]["spec"])
+        text = pod_security.get_warning(namespace, body["spec"]["template"]["spec"])
         quoted = text.replace("\\", "\\\\").replace('"', '\\"')
         return {"Warning": f'299 - "{quoted}"'} if text else {}
 
     async def _delete(self, request: Request, target: Target) -> Response:
         options = await _delete_options(request)
-        return await self._kept(deletion.delete(self._store, target, options))
+        return await self._save_and_respond(deletion.delete(self._store, target, options))
 
     async def _delete_many(self, request: Request, target: Target) -> Response:
         options = await _delete_options(request)
-        object_list = listing.listing(self._store, target, request.query_params)
+        object_list = listing.list_objects(self._store, target, request.query_params)
         for item in object_list["items"]:
             metadata = item["metadata"]
             item_target = Target(target.resource, metadata.get("namespace", ""), metadata["name"])
             deletion.delete(self._store, item_target, options)
-        return await self._kept(object_list)
+        return await self._save_and_respond(object_list)
 
-    async def _kept(
+    async def _save_and_respond(
         self, body: Object, status: int = HTTPStatus.OK, headers: dict[str, str] | None = None
     ) -> Response:
         """Save the state to disk and then return the response."""
-        await self._snapshot.keep()
+        await self._snapshot.save()
         return JSONResponse(body, status, headers)
 
 
@@ -148,10 +152,10 @@ def _user_agent(request: Request) -> str:
 
 async def _delete_options(request: Request) -> Object:
     raw = await request.body()
-    return deletion.merged_options(request.query_params, read_json(raw) if raw else None)
+    return deletion.parse_delete_options(request.query_params, read_json(raw) if raw else None)
 
 
-async def _ok(_request: Request) -> Response:
+async def _health(_request: Request) -> Response:
     return PlainTextResponse("ok")
 
 
@@ -187,7 +191,7 @@ async def _review_access(request: Request) -> Response:
     return JSONResponse(review, HTTPStatus.CREATED)
 
 
-async def _answer_refusal(_request: Request, error: Exception) -> Response:
+async def _handle_error(_request: Request, error: Exception) -> Response:
     if not isinstance(error, StatusError):
         logger.error("Unhandled error in the sandbox cluster", exc_info=error)
         error = StatusError(500, "InternalError", f"Internal error occurred: {error!r}")
@@ -195,13 +199,15 @@ async def _answer_refusal(_request: Request, error: Exception) -> Response:
     return JSONResponse(error.as_json(), error.code, headers)
 
 
-def build(cluster: Cluster, snapshot: Snapshot, *, token: str = "") -> Guard:
+def build_application(
+    cluster: Cluster, snapshot: Snapshot, *, token: str = ""
+) -> SandboxMiddleware:
     """Build the ASGI application."""
-    admin = Admin(cluster)
+    admin = AdminApi(cluster)
     routes = [
-        Route("/livez", _ok),
-        Route("/readyz", _ok),
-        Route("/healthz", _ok),
+        Route("/livez", _health),
+        Route("/readyz", _health),
+        Route("/healthz", _health),
         Route("/version", _version),
         Route("/version/", _version),
         Route("/api", _discover),
@@ -215,9 +221,9 @@ def build(cluster: Cluster, snapshot: Snapshot, *, token: str = "") -> Guard:
             methods=["POST"],
         ),
         *admin.routes(),
-        Route("/sandbox/v1/metrics", Traffic(cluster).expose),
-        Route("/{path:path}", Api(cluster, snapshot).__call__, methods=METHODS),
+        Route("/sandbox/v1/metrics", TrafficMetrics(cluster).expose),
+        Route("/{path:path}", ResourceApi(cluster, snapshot).__call__, methods=METHODS),
     ]
-    handlers: Any = {StatusError: _answer_refusal, Exception: _answer_refusal}
+    handlers: Any = {StatusError: _handle_error, Exception: _handle_error}
     application = Starlette(routes=routes, exception_handlers=handlers)
-    return Guard(application, cluster.faults, token)
+    return SandboxMiddleware(application, cluster.faults, token)

@@ -10,15 +10,15 @@ from dataclasses import dataclass
 from typing import Any
 
 from devkit.sandbox_cluster import errors, fieldsets, schema
-from devkit.sandbox_cluster.fieldsets import Flat, Path, flatten
-from devkit.sandbox_cluster.managers import APPLY, Manager, Managers
+from devkit.sandbox_cluster.fieldsets import FlatFields, Path, flatten
+from devkit.sandbox_cluster.managed_fields import APPLY, FieldManager, ManagedFields
 from devkit.sandbox_cluster.objects import clone
 
 Object = dict[str, Any]
 
 
 @dataclass(frozen=True)
-class Applying:
+class ApplyOptions:
     """The field manager, API version and flags of an apply request."""
 
     manager: str
@@ -28,26 +28,26 @@ class Applying:
     subresource: str = ""
 
 
-def apply(live: Object | None, body: Object, options: Applying) -> Object:
+def apply(live: Object | None, body: Object, options: ApplyOptions) -> Object:
     """Return the object with ``body`` applied. Raise 409 if another manager owns a changed field."""
-    manager = Manager(APPLY, options.manager, options.subresource)
+    manager = FieldManager(APPLY, options.manager, options.subresource)
     api_version, custom = options.api_version, options.custom
     body = without_nulls(body)
     applied = frozenset(flatten(body, custom=custom))
     if live is None:
         created = clone(body)
-        managers = Managers()
+        managers = ManagedFields()
         managers.set(manager, applied)
         managers.write(created, api_version)
         return created
 
-    managers = Managers.of(live)
+    managers = ManagedFields.from_object(live)
     old = flatten(live, custom=custom)
     merged: Object = _merge(live, body, (), custom)
     new = flatten(merged, custom=custom)
-    conflicts = _conflicts(managers, manager, old, new)
+    conflicts = _find_conflicts(managers, manager, old, new)
     if conflicts and not options.force:
-        raise _refusal(conflicts, api_version)
+        raise _build_conflict_error(conflicts, api_version)
     for other, paths in conflicts.items():
         managers.set(other, managers.owned[other] - paths)
 
@@ -56,12 +56,16 @@ def apply(live: Object | None, body: Object, options: Applying) -> Object:
     managers.set(manager, applied)
     # Process list items before their fields, so that an item that remains keeps its key fields.
     for path in sorted(dropped, key=len):
-        if not _is_key(path) and not managers.own(manager, path) and not _beneath(applied, path):
+        if (
+            not _is_key(path)
+            and not managers.is_owned_by_others(manager, path)
+            and not _has_path_under(applied, path)
+        ):
             _remove(merged, path)
     final = flatten(merged, custom=custom)
-    managers.forget(frozenset(old) - frozenset(final))
+    managers.remove_paths(frozenset(old) - frozenset(final))
     if final != old or owned != applied:
-        managers.wrote(manager)
+        managers.record_write(manager)
     managers.write(merged, api_version)
     return merged
 
@@ -74,13 +78,13 @@ def _is_key(path: Path) -> bool:
     return kind == "k" and name in dict(keys)
 
 
-def _beneath(paths: frozenset[Path], path: Path) -> bool:
+def _has_path_under(paths: frozenset[Path], path: Path) -> bool:
     return any(candidate[: len(path)] == path for candidate in paths)
 
 
-def _conflicts(
-    managers: Managers, manager: Manager, old: Flat, new: Flat
-) -> dict[Manager, frozenset[Path]]:
+def _find_conflicts(
+    managers: ManagedFields, manager: FieldManager, old: FlatFields, new: FlatFields
+) -> dict[FieldManager, frozenset[Path]]:
     changed = frozenset(path for path in new if path not in old or old[path] != new[path])
     overlaps = {
         other: owned & changed for other, owned in managers.owned.items() if other != manager
@@ -88,16 +92,18 @@ def _conflicts(
     return {other: paths for other, paths in sorted(overlaps.items()) if paths}
 
 
-def _refusal(conflicts: dict[Manager, frozenset[Path]], api_version: str) -> errors.StatusError:
-    manager_names = {manager: manager.spelled(api_version) for manager in conflicts}
+def _build_conflict_error(
+    conflicts: dict[FieldManager, frozenset[Path]], api_version: str
+) -> errors.StatusError:
+    manager_names = {manager: manager.describe(api_version) for manager in conflicts}
     causes = [
         errors.Cause(
             "FieldManagerConflict",
             f"conflict with {manager_names[manager]}",
-            fieldsets.spelled(path),
+            fieldsets.format_path(path),
         )
         for manager, paths in conflicts.items()
-        for path in fieldsets.in_order(paths)
+        for path in fieldsets.sort_paths(paths)
     ]
     if len(causes) == 1:
         cause = causes[0]
@@ -106,7 +112,7 @@ def _refusal(conflicts: dict[Manager, frozenset[Path]], api_version: str) -> err
     lines = []
     for manager, paths in conflicts.items():
         lines.append(f"conflicts with {manager_names[manager]}:")
-        lines.extend(f"- {fieldsets.spelled(path)}" for path in fieldsets.in_order(paths))
+        lines.extend(f"- {fieldsets.format_path(path)}" for path in fieldsets.sort_paths(paths))
     message = f"Apply failed with {len(causes)} conflicts: " + "\n".join(lines)
     return errors.apply_conflict(message, causes)
 
@@ -152,7 +158,7 @@ def _remove(body: Object, path: Path) -> None:
     parents: list[tuple[Any, Any]] = []
     node: Any = body
     for step in path:
-        position = _place(node, step)
+        position = _resolve_step(node, step)
         if position is None:
             return
         # The merged object shares data with the live object, which must not be modified.
@@ -165,7 +171,7 @@ def _remove(body: Object, path: Path) -> None:
         del parent[position]
 
 
-def _place(node: Any, step: fieldsets.Step) -> Any:
+def _resolve_step(node: Any, step: fieldsets.Step) -> Any:
     """Return the key or index that a path step refers to, or ``None`` if it does not exist."""
     kind, value = step
     if kind == "f":

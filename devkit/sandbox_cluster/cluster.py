@@ -4,12 +4,12 @@ import time
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
-from devkit.sandbox_cluster.faults import Faults
+from devkit.sandbox_cluster.faults import FaultRegistry
 from devkit.sandbox_cluster.store import Store
 
 
 @dataclass(frozen=True)
-class Pace:
+class Timings:
     """Simulated delays, in seconds."""
 
     start: float = 0.3
@@ -20,7 +20,7 @@ class Pace:
     """Run time of a Job's pod."""
     back_off: float = 0.5
     """Initial backoff after a failed image pull or a crash. It doubles after each failure."""
-    longest_back_off: float = 10.0
+    max_back_off: float = 10.0
     """Maximum backoff."""
 
 
@@ -29,8 +29,8 @@ class Cluster:
     """State shared by the API, the controllers and the node."""
 
     store: Store = field(default_factory=Store)
-    faults: Faults = field(default_factory=Faults)
-    pace: Pace = field(default_factory=Pace)
+    faults: FaultRegistry = field(default_factory=FaultRegistry)
+    timings: Timings = field(default_factory=Timings)
     clock: Callable[[], float] = time.monotonic
     paused: bool = False
     """Whether the controllers and the node are paused. The API keeps serving requests."""

@@ -19,7 +19,7 @@ TEMPLATE_GENERATION = "deprecated.daemonset.template.generation"
 """The annotation that counts a DaemonSet's template changes. Its pods carry the value as a label."""
 
 
-def fill_in(resource: Resource, body: Object) -> None:
+def apply_defaults(resource: Resource, body: Object) -> None:
     """Set an object's default values in place."""
     if resource == NAMESPACE:
         body.setdefault("spec", {}).setdefault("finalizers", ["kubernetes"])

@@ -4,28 +4,28 @@ from collections.abc import Mapping
 from http import HTTPStatus
 from typing import Any
 
-from devkit.sandbox_cluster import errors, verbs, writing
-from devkit.sandbox_cluster.controllers.garbage import FOREGROUND, ORPHAN
+from devkit.sandbox_cluster import errors, verbs, writes
+from devkit.sandbox_cluster.controllers.garbage_collector import FOREGROUND, ORPHAN
 from devkit.sandbox_cluster.requests import Target
 from devkit.sandbox_cluster.resources import NAMESPACE, POD
 from devkit.sandbox_cluster.store import Store
 
 Object = dict[str, Any]
 
-POLICIES = {"Background": None, "Foreground": FOREGROUND, "Orphan": ORPHAN}
+PROPAGATION_POLICIES = {"Background": None, "Foreground": FOREGROUND, "Orphan": ORPHAN}
 
 
-def merged_options(query: Mapping[str, str], body: Any) -> Object:
+def parse_delete_options(query: Mapping[str, str], body: Any) -> Object:
     """Read ``DeleteOptions`` from the body. Query parameters take precedence."""
     options: Object = dict(body) if isinstance(body, dict) else {}
     for name in ("propagationPolicy", "gracePeriodSeconds", "dryRun"):
         if name in query:
             options[name] = query[name]
     policy = options.get("propagationPolicy") or "Background"
-    if policy not in POLICIES:
+    if policy not in PROPAGATION_POLICIES:
         raise errors.bad_request(
             f'invalid DeleteOptions: propagationPolicy: Unsupported value: "{policy}": '
-            f"supported values: {', '.join(POLICIES)}"
+            f"supported values: {', '.join(PROPAGATION_POLICIES)}"
         )
     if not str(options.get("gracePeriodSeconds") or 0).isdecimal():
         raise errors.bad_request("invalid DeleteOptions: gracePeriodSeconds must be 0 or more")
@@ -38,18 +38,18 @@ def delete(store: Store, target: Target, options: Object) -> Object:
     live = store.get(resource, target.namespace, target.name)
     _check_preconditions(target, live, options.get("preconditions") or {})
     if options.get("dryRun"):
-        return _done(target, live)
+        return _success_status(target, live)
     if resource == NAMESPACE:
         return verbs.delete_namespace(store, live)
-    policy = POLICIES[options.get("propagationPolicy") or "Background"]
+    policy = PROPAGATION_POLICIES[options.get("propagationPolicy") or "Background"]
     if policy is not None and resource != POD:
-        return _mark(store, target, live, policy)
+        return _delete_with_finalizer(store, target, live, policy)
     if resource == POD:
         return _delete_pod(store, target, live, options)
     if live["metadata"].get("finalizers"):
-        return writing.begin_deletion(store, resource, live)
+        return writes.mark_for_deletion(store, resource, live)
     store.remove(resource, target.namespace, target.name)
-    return _done(target, live)
+    return _success_status(target, live)
 
 
 def _delete_pod(store: Store, target: Target, live: Object, options: Object) -> Object:
@@ -59,24 +59,24 @@ def _delete_pod(store: Store, target: Target, live: Object, options: Object) -> 
     grace = int(grace_period)
     if grace == 0 and not live["metadata"].get("finalizers"):
         return store.remove(POD, target.namespace, target.name)
-    return writing.begin_deletion(store, POD, live, grace=grace)
+    return writes.mark_for_deletion(store, POD, live, grace=grace)
 
 
-def _mark(store: Store, target: Target, live: Object, finalizer: str) -> Object:
+def _delete_with_finalizer(store: Store, target: Target, live: Object, finalizer: str) -> Object:
     finalizers = live["metadata"].get("finalizers") or []
     metadata = {**live["metadata"], "finalizers": [*finalizers, finalizer]}
-    return writing.begin_deletion(store, target.resource, {**live, "metadata": metadata})
+    return writes.mark_for_deletion(store, target.resource, {**live, "metadata": metadata})
 
 
 def _check_preconditions(target: Target, live: Object, preconditions: Object) -> None:
     for name, label in (("uid", "UID"), ("resourceVersion", "ResourceVersion")):
         if preconditions.get(name) and preconditions[name] != live["metadata"][name]:
-            raise errors.another_one(
+            raise errors.delete_precondition_failed(
                 target.resource, target.name, label, preconditions[name], live["metadata"][name]
             )
 
 
-def _done(target: Target, deleted: Object) -> Object:
+def _success_status(target: Target, deleted: Object) -> Object:
     details: Object = {
         "name": target.name,
         "kind": target.resource.plural,

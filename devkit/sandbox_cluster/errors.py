@@ -76,7 +76,7 @@ def already_exists(resource: Resource, name: str) -> StatusError:
     )
 
 
-def modified_meanwhile(resource: Resource, name: str) -> StatusError:
+def version_conflict(resource: Resource, name: str) -> StatusError:
     return StatusError(
         HTTPStatus.CONFLICT,
         "Conflict",
@@ -98,7 +98,7 @@ def precondition_failed(
     )
 
 
-def another_one(
+def delete_precondition_failed(
     resource: Resource, name: str, field_name: str, expected: str, actual: str
 ) -> StatusError:
     """Return the error for a failed delete precondition (apiserver/pkg/registry/rest/delete.go)."""
@@ -106,7 +106,7 @@ def another_one(
     return StatusError(
         HTTPStatus.CONFLICT,
         "Conflict",
-        f'Operation cannot be fulfilled on {_kind_of(resource)} "{name}": the {field_name} in the '
+        f'Operation cannot be fulfilled on {_qualified_kind(resource)} "{name}": the {field_name} in the '
         f"precondition ({expected}) does not match the {field_name} in record ({actual}). "
         f"The object might have been {explanation}",
         {**_details(resource, name), "kind": resource.kind},
@@ -133,12 +133,12 @@ def invalid(resource: Resource, name: str, causes: list[Cause]) -> StatusError:
     return StatusError(
         HTTPStatus.UNPROCESSABLE_ENTITY,
         "Invalid",
-        f'{_kind_of(resource)} "{name}" is invalid: {summary}',
+        f'{_qualified_kind(resource)} "{name}" is invalid: {summary}',
         details,
     )
 
 
-def _kind_of(resource: Resource) -> str:
+def _qualified_kind(resource: Resource) -> str:
     return f"{resource.kind}.{resource.group}" if resource.group else resource.kind
 
 

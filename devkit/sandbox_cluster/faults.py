@@ -28,7 +28,7 @@ IMAGE_KINDS = (
 API_KINDS = ("hang", "error", "close", "slow")
 ALL_KINDS = (*IMAGE_KINDS, *MODEL_KINDS, *ROUTE_KINDS, *API_KINDS)
 
-NAMED = {
+FAULTS_BY_PREFIX = {
     "broken-image": "image_pull",
     "broken-crash": "crash_loop",
     "broken-ready": "never_ready",
@@ -38,8 +38,8 @@ NAMED = {
 }
 """Fault kinds by repository name prefix. Any other ``broken-`` name causes a crash loop."""
 
-_TEXTS = ("repository", "digest", "address", "message", "method", "path")
-_NUMBERS = ("exit_code", "status", "requests", "seconds", "delay")
+_STRING_FIELDS = ("repository", "digest", "address", "message", "method", "path")
+_NUMBER_FIELDS = ("exit_code", "status", "requests", "seconds", "delay")
 
 
 @dataclass
@@ -68,7 +68,7 @@ class Fault:
     id: str = field(default_factory=lambda: uuid.uuid4().hex[:12])
     ends_at: float | None = None
 
-    def strikes_image(self, image: Image) -> bool:
+    def matches_image(self, image: Image) -> bool:
         if self.kind not in IMAGE_KINDS:
             return False
         if self.digest:
@@ -79,10 +79,10 @@ class Fault:
             repository.rpartition("/")[2],
         }
 
-    def strikes_model(self, address: str) -> bool:
+    def matches_model(self, address: str) -> bool:
         return self.kind in MODEL_KINDS and self.address in address
 
-    def strikes_request(self, method: str, path: str) -> bool:
+    def matches_request(self, method: str, path: str) -> bool:
         if self.kind not in API_KINDS:
             return False
         return self.method.upper() in {"", method} and self.path in path
@@ -91,25 +91,25 @@ class Fault:
         return {name: value for name, value in asdict(self).items() if name != "ends_at"}
 
 
-class Faults:
+class FaultRegistry:
     """The active faults."""
 
     def __init__(self, clock: Callable[[], float] = time.monotonic) -> None:
         self._clock = clock
         self._faults: dict[str, Fault] = {}
 
-    def declare(self, body: Any) -> Fault:
+    def add(self, body: Any) -> Fault:
         """Add a fault from the body of ``POST /sandbox/v1/faults``. Raise 400 if it is invalid."""
-        fault = _read(body)
+        fault = _parse_fault(body)
         if fault.seconds is not None:
             fault.ends_at = self._clock() + fault.seconds
         self._faults[fault.id] = fault
         return fault
 
-    def lift(self, fault_id: str) -> bool:
+    def remove(self, fault_id: str) -> bool:
         return self._faults.pop(fault_id, None) is not None
 
-    def lift_all(self) -> None:
+    def remove_all(self) -> None:
         self._faults.clear()
 
     def all(self) -> list[Fault]:
@@ -126,21 +126,21 @@ class Faults:
     def has(self, kind: str) -> bool:
         return any(fault.kind == kind for fault in self.all())
 
-    def of_image(self, image: Image) -> Fault | None:
+    def find_for_image(self, image: Image) -> Fault | None:
         """Return the fault for an image. Injected faults take precedence over name prefixes."""
         for fault in self.all():
-            if fault.strikes_image(image):
+            if fault.matches_image(image):
                 return fault
         name = image.repository.rpartition("/")[2]
         if not name.startswith("broken-"):
             return None
-        kinds = (kind for prefix, kind in NAMED.items() if name.startswith(prefix))
+        kinds = (kind for prefix, kind in FAULTS_BY_PREFIX.items() if name.startswith(prefix))
         return Fault(next(kinds, "crash_loop"))
 
-    def of_model(self, address: str) -> Fault | None:
+    def find_for_model(self, address: str) -> Fault | None:
         """Return the fault that prevents a model from loading. Local paths always fail."""
         for fault in self.all():
-            if fault.strikes_model(address):
+            if fault.matches_model(address):
                 return fault
         if "://" not in address:
             return Fault("model_load", message=f"Local path {address} does not exist.")
@@ -150,19 +150,19 @@ class Faults:
             )
         return None
 
-    def of_request(self, method: str, path: str) -> Fault | None:
+    def consume_for_request(self, method: str, path: str) -> Fault | None:
         """Return the fault for a request and count the request against the fault's limit."""
         for fault in self.all():
-            if fault.strikes_request(method, path):
+            if fault.matches_request(method, path):
                 if fault.requests is not None:
                     fault.requests -= 1
                     if fault.requests <= 0:
-                        self.lift(fault.id)
+                        self.remove(fault.id)
                 return fault
         return None
 
 
-def _read(body: Any) -> Fault:
+def _parse_fault(body: Any) -> Fault:
     _check_fields(body)
     if body["kind"] in IMAGE_KINDS and not (body.get("repository") or body.get("digest")):
         raise bad_request("an image fault needs a repository or a digest")
@@ -174,13 +174,13 @@ def _read(body: Any) -> Fault:
 def _check_fields(body: Any) -> None:
     if not isinstance(body, dict) or body.get("kind") not in ALL_KINDS:
         raise bad_request(f"kind must be one of {', '.join(ALL_KINDS)}")
-    unknown = set(body) - {"kind", *_TEXTS, *_NUMBERS}
+    unknown = set(body) - {"kind", *_STRING_FIELDS, *_NUMBER_FIELDS}
     if unknown:
         raise bad_request(f"unknown fields: {', '.join(sorted(unknown))}")
-    for name in _TEXTS:
+    for name in _STRING_FIELDS:
         if not isinstance(body.get(name, ""), str):
             raise bad_request(f"{name} must be a string")
-    for name in _NUMBERS:
+    for name in _NUMBER_FIELDS:
         value = body.get(name, 0)
         if not isinstance(value, int | float) or isinstance(value, bool) or value < 0:
             raise bad_request(f"{name} must be a number of zero or more")

@@ -13,7 +13,7 @@ from devkit.sandbox_cluster import schema
 Object = dict[str, Any]
 Step = tuple[str, Any]
 Path = tuple[Step, ...]
-Flat = dict[Path, Any]
+FlatFields = dict[Path, Any]
 
 ITEM = object()
 """Placeholder value for a list-map item. The item's fields have their own paths."""
@@ -34,13 +34,13 @@ _SERVER_OWNED = frozenset(
 )
 
 
-def flatten(body: Object, *, custom: bool) -> Flat:
+def flatten(body: Object, *, custom: bool) -> FlatFields:
     """Return an object's ownable paths and their values.
 
     Fields that the server sets, such as the name, UID and resource version, have no owner and are
     omitted.
     """
-    flat: Flat = {}
+    flat: FlatFields = {}
     for name, value in body.items():
         if name in {"apiVersion", "kind"}:
             continue
@@ -53,7 +53,9 @@ def flatten(body: Object, *, custom: bool) -> Flat:
     return flat
 
 
-def _flatten(value: Any, path: Path, names: tuple[str, ...], flat: Flat, custom: bool) -> None:  # noqa: FBT001 -- recursion
+def _flatten(
+    value: Any, path: Path, names: tuple[str, ...], flat: FlatFields, custom: bool
+) -> None:  # noqa: FBT001 -- recursion
     if isinstance(value, dict) and value and not schema.is_atomic_map(names, custom=custom):
         for name, inner in value.items():
             _flatten(inner, (*path, ("f", name)), (*names, name), flat, custom)
@@ -67,7 +69,7 @@ def _flatten_list(
     value: list[Any],
     path: Path,
     names: tuple[str, ...],
-    flat: Flat,
+    flat: FlatFields,
     custom: bool,  # noqa: FBT001 -- recursion
 ) -> None:
     kind, keys = schema.list_kind(names, custom=custom)
@@ -87,7 +89,7 @@ def _flatten_list(
 def encode(paths: Iterable[Path]) -> Object:
     """Encode a set of paths as ``fieldsV1``."""
     root: Object = {}
-    for path in sorted(paths, key=_order):
+    for path in sorted(paths, key=_sort_key):
         node = root
         for step in path:
             node = node.setdefault(_encode_step(step), {})
@@ -140,20 +142,20 @@ def _decode_step(text: str) -> Step:
     return ("v", json.loads(value))
 
 
-def _order(path: Path) -> list[tuple[str, str]]:
+def _sort_key(path: Path) -> list[tuple[str, str]]:
     return [(kind, value if kind == "f" else json.dumps(value)) for kind, value in path]
 
 
-def in_order(paths: Iterable[Path]) -> list[Path]:
-    return sorted(paths, key=_order)
+def sort_paths(paths: Iterable[Path]) -> list[Path]:
+    return sorted(paths, key=_sort_key)
 
 
-def spelled(path: Path) -> str:
+def format_path(path: Path) -> str:
     """Format a path as conflict messages do: ``.spec.containers[name="api"].image``."""
-    return "".join(_spell_step(step) for step in path)
+    return "".join(_format_step(step) for step in path)
 
 
-def _spell_step(step: Step) -> str:
+def _format_step(step: Step) -> str:
     kind, value = step
     if kind == "f":
         return f".{value}"

@@ -26,7 +26,7 @@ class Image:
         return f"{self.repository}@{self.digest}"
 
 
-def parse(reference: str) -> Image:
+def parse_image_reference(reference: str) -> Image:
     """Parse an image reference.
 
     There is no registry, so a tag resolves to a digest derived from the reference and never
@@ -47,6 +47,6 @@ def parse(reference: str) -> Image:
     return Image(reference, repository, digest, valid)
 
 
-def another_digest(digest: str) -> str:
+def derive_digest(digest: str) -> str:
     """Derive a different, deterministic digest from ``digest``."""
     return "sha256:" + hashlib.sha256(b"another than " + digest.encode()).hexdigest()

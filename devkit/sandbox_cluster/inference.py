@@ -14,18 +14,18 @@ from devkit.sandbox_cluster import errors
 
 Object = dict[str, Any]
 
-MODE = "serving.kserve.io/deploymentMode"
-STOP = "serving.kserve.io/stop"
-SOURCE = "internal.serving.kserve.io/storage-initializer-sourceuri"
+MODE_ANNOTATION = "serving.kserve.io/deploymentMode"
+STOP_ANNOTATION = "serving.kserve.io/stop"
+STORAGE_URI_ANNOTATION = "internal.serving.kserve.io/storage-initializer-sourceuri"
 """The pod annotation that contains the model's storage URI."""
 SERVICE_LABEL = "serving.kserve.io/inferenceservice"
 REVISION_LABEL = "serving.knative.dev/revision"
 
 STANDARD, KNATIVE = "Standard", "Knative"
-_FORMER_NAMES = {"RawDeployment": STANDARD, "Serverless": KNATIVE}
-_ALL = 100
-_NAME = "[a-z]([-a-z0-9]*[a-z0-9])?"
-_FIXED = ("maxReplicas", "scaleTarget", "scaleMetric", "autoScaling")
+_LEGACY_MODES = {"RawDeployment": STANDARD, "Serverless": KNATIVE}
+_MAX_PERCENT = 100
+_NAME_PATTERN = "[a-z]([-a-z0-9]*[a-z0-9])?"
+_AUTOSCALING_FIELDS = ("maxReplicas", "scaleTarget", "scaleMetric", "autoScaling")
 
 
 @dataclass(frozen=True)
@@ -57,38 +57,38 @@ RUNTIMES = (
 """The runtimes in KServe's order of preference."""
 
 
-def mode_of(body: Object) -> str:
+def get_mode(body: Object) -> str:
     """Return the service's deployment mode, translating legacy names."""
-    mode = str((body["metadata"].get("annotations") or {}).get(MODE) or STANDARD)
-    return _FORMER_NAMES.get(mode, mode)
+    mode = str((body["metadata"].get("annotations") or {}).get(MODE_ANNOTATION) or STANDARD)
+    return _LEGACY_MODES.get(mode, mode)
 
 
 def is_stopped(body: Object) -> bool:
-    return (body["metadata"].get("annotations") or {}).get(STOP) == "true"
+    return (body["metadata"].get("annotations") or {}).get(STOP_ANNOTATION) == "true"
 
 
-def model_of(predictor: Object) -> Object:
+def get_model(predictor: Object) -> Object:
     model = predictor.get("model")
     return model if isinstance(model, dict) else {}
 
 
-def predictor_of(body: Object) -> Object:
+def get_predictor(body: Object) -> Object:
     predictor = (body.get("spec") or {}).get("predictor")
     return predictor if isinstance(predictor, dict) else {}
 
 
-def canaries_of(body: Object) -> list[Object]:
+def get_canaries(body: Object) -> list[Object]:
     canaries = (body.get("spec") or {}).get("canary")
     return canaries if isinstance(canaries, list) else []
 
 
-def address_of(predictor: Object) -> str:
-    return str(model_of(predictor).get("storageUri") or "")
+def get_storage_uri(predictor: Object) -> str:
+    return str(get_model(predictor).get("storageUri") or "")
 
 
 def check(body: Object, before: Object | None) -> None:
     """Validate a service and raise the same 403 error as KServe's validating webhook."""
-    error = (before and _changed(body, before)) or _complaint(body)
+    error = (before and _validate_update(body, before)) or _validate_spec(body)
     if error:
         raise errors.forbidden(
             'admission webhook "inferenceservice.kserve-webhook-server.validator" denied the '
@@ -96,45 +96,45 @@ def check(body: Object, before: Object | None) -> None:
         )
 
 
-def _changed(body: Object, before: Object) -> str:
+def _validate_update(body: Object, before: Object) -> str:
     previous_mode = (before.get("status") or {}).get("deploymentMode")
-    if previous_mode and mode_of(body) != previous_mode:
+    if previous_mode and get_mode(body) != previous_mode:
         return (
             f"update rejected: deploymentMode cannot be changed from '{previous_mode}' to "
-            f"'{mode_of(body)}'"
+            f"'{get_mode(body)}'"
         )
-    old, new = predictor_of(before), predictor_of(body)
-    if old.get("name") != new.get("name") and address_of(old) == address_of(new):
+    old, new = get_predictor(before), get_predictor(body)
+    if old.get("name") != new.get("name") and get_storage_uri(old) == get_storage_uri(new):
         return "predictor.name change requires a model change (e.g. storageUri)"
     return ""
 
 
-def _complaint(body: Object) -> str:
-    name, predictor = body["metadata"]["name"], predictor_of(body)
-    if not re.fullmatch(_NAME, name):
+def _validate_spec(body: Object) -> str:
+    name, predictor = body["metadata"]["name"], get_predictor(body)
+    if not re.fullmatch(_NAME_PATTERN, name):
         return (
             f'the InferenceService "{name}" is invalid: a InferenceService name must consist of lower '
             "case alphanumeric characters or '-', and must start with alphabetical character. (e.g. "
-            f'"my-name" or "abc-123", regex used for validation is \'{_NAME}\')'
+            f'"my-name" or "abc-123", regex used for validation is \'{_NAME_PATTERN}\')'
         )
-    if model_of(predictor).get("name"):
+    if get_model(predictor).get("name"):
         return "the 'name' field is not allowed in standard predictor"
     max_replicas = predictor.get("maxReplicas") or 0
-    if 0 < max_replicas < _least(predictor):
+    if 0 < max_replicas < _min_replicas(predictor):
         return "'MinReplicas' cannot be greater than MaxReplicas"
-    return next(_complaints_of_canaries(body), "") if canaries_of(body) else ""
+    return next(_validate_canaries(body), "") if get_canaries(body) else ""
 
 
-def _least(predictor: Object) -> int:
+def _min_replicas(predictor: Object) -> int:
     replicas: int | None = predictor.get("minReplicas")
     return 1 if replicas is None else replicas
 
 
-def _complaints_of_canaries(body: Object) -> Iterator[str]:
-    if mode_of(body) != STANDARD:
+def _validate_canaries(body: Object) -> Iterator[str]:
+    if get_mode(body) != STANDARD:
         yield "canary is only supported in Standard deployment mode"
-    stable, names = predictor_of(body), set[str]()
-    for number, canary in enumerate(canaries_of(body)):
+    stable, names = get_predictor(body), set[str]()
+    for number, canary in enumerate(get_canaries(body)):
         name = canary["predictor"].get("name") or ""
         if not name:
             yield f"canary[{number}] predictor.name is required"
@@ -143,18 +143,18 @@ def _complaints_of_canaries(body: Object) -> Iterator[str]:
         if name == stable.get("name"):
             yield f'canary predictor.name "{name}" conflicts with stable predictor name'
         names.add(name)
-        yield from (f'canary "{name}" {error}' for error in _complaints_of_canary(canary, stable))
-    total = sum(entry["trafficPercent"] for entry in canaries_of(body))
-    if total > _ALL:
+        yield from (f'canary "{name}" {error}' for error in _validate_canary(canary, stable))
+    total = sum(entry["trafficPercent"] for entry in get_canaries(body))
+    if total > _MAX_PERCENT:
         yield f"sum of canary trafficPercent values ({total}) must be <= 100"
 
 
-def _complaints_of_canary(canary: Object, stable: Object) -> Iterator[str]:
+def _validate_canary(canary: Object, stable: Object) -> Iterator[str]:
     predictor = canary["predictor"]
-    for field in _FIXED:
+    for field in _AUTOSCALING_FIELDS:
         if predictor.get(field):
             yield f"must not set {field} (canary uses fixed replicas)"
-    replicas, stable_replicas = predictor.get("minReplicas"), _least(stable)
+    replicas, stable_replicas = predictor.get("minReplicas"), _min_replicas(stable)
     if replicas is not None and replicas > stable_replicas:
         yield f"minReplicas ({replicas}) must not exceed stable predictor minReplicas ({stable_replicas})"
 
@@ -163,7 +163,7 @@ def _complaints_of_canary(canary: Object, stable: Object) -> Iterator[str]:
 
 
 @dataclass(frozen=True)
-class Unserved(Exception):
+class InvalidPredictorError(Exception):
     """The controller cannot build a predictor.
 
     ``reason`` and ``failure_message``, if set, appear in the service's ``modelStatus``.
@@ -174,29 +174,33 @@ class Unserved(Exception):
     failure_message: str = ""
 
 
-LOADABLE = ("gs://", "s3://", "pvc://", "file://", "https://", "http://", "hdfs://", "webhdfs://",
+SUPPORTED_SCHEMES = ("gs://", "s3://", "pvc://", "file://", "https://", "http://", "hdfs://", "webhdfs://",
             "oci://", "oci+native://", "oci+fetch://", "hf://")  # fmt: skip
 
 
-def runtime_of(predictor: Object) -> str:
+def select_runtime(predictor: Object) -> str:
     """Return the name of the runtime for a predictor, or raise ``InvalidPredictorError``."""
-    storage_uri = address_of(predictor)
-    if re.search(r"\w+?://", storage_uri) and not storage_uri.startswith(LOADABLE):
-        raise Unserved(
-            f"StorageURI not supported: storageUri, must be one of: [{', '.join(LOADABLE)}] or match "
+    storage_uri = get_storage_uri(predictor)
+    if re.search(r"\w+?://", storage_uri) and not storage_uri.startswith(SUPPORTED_SCHEMES):
+        raise InvalidPredictorError(
+            f"StorageURI not supported: storageUri, must be one of: [{', '.join(SUPPORTED_SCHEMES)}] or match "
             "https://{}.blob.core.windows.net/{}/{} or be an absolute or relative local path. StorageUri "
             f"[{storage_uri}] is not supported"
         )
-    model = model_of(predictor)
+    model = get_model(predictor)
     model_format = (model.get("modelFormat") or {}).get("name") or ""
-    return _named(model, model_format) if model.get("runtime") else _chosen(model, model_format)
+    return (
+        _check_named_runtime(model, model_format)
+        if model.get("runtime")
+        else _auto_select_runtime(model, model_format)
+    )
 
 
-def _named(model: Object, model_format: str) -> str:
+def _check_named_runtime(model: Object, model_format: str) -> str:
     name, protocol = str(model["runtime"]), model.get("protocolVersion")
     runtime = next((runtime for runtime in RUNTIMES if runtime.name == name), None)
     if runtime is None:
-        raise Unserved(
+        raise InvalidPredictorError(
             f"No ServingRuntimes or ClusterServingRuntimes with the name: {name}",
             "RuntimeNotRecognized",
             "Waiting for runtime to become available",
@@ -204,7 +208,7 @@ def _named(model: Object, model_format: str) -> str:
     unsupported = "protocol version" if protocol and protocol not in runtime.protocols else ""
     unsupported = unsupported or ("" if model_format in runtime.formats else "framework/version")
     if unsupported:
-        raise Unserved(
+        raise InvalidPredictorError(
             f"specified runtime {name} does not support specified {unsupported}",
             "NoSupportingRuntime",
             f"Specified runtime does not support specified {unsupported}",
@@ -212,13 +216,13 @@ def _named(model: Object, model_format: str) -> str:
     return name
 
 
-def _chosen(model: Object, model_format: str) -> str:
+def _auto_select_runtime(model: Object, model_format: str) -> str:
     """Select a runtime automatically. The protocol defaults to v1, as in ``ModelSpec.GetProtocol``."""
     protocol = model.get("protocolVersion") or ("v2" if model_format == "triton" else "v1")
     for runtime in RUNTIMES:
         if model_format in runtime.formats and protocol in runtime.protocols:
             return runtime.name
-    raise Unserved(
+    raise InvalidPredictorError(
         f"no runtime found to support predictor with model type: {{{model_format} <nil>}}",
         "NoSupportingRuntime",
         "No runtime found to support specified framework/version",

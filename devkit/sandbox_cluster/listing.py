@@ -14,10 +14,10 @@ from devkit.sandbox_cluster.store import Store
 Object = dict[str, Any]
 
 
-def selection(target: Target, query: Mapping[str, str]) -> Callable[[Object], bool]:
+def build_filter(target: Target, query: Mapping[str, str]) -> Callable[[Object], bool]:
     """Return a predicate that combines a request's namespace, name and selectors."""
-    labels = selectors.by_labels(query.get("labelSelector", ""))
-    fields = selectors.by_fields(query.get("fieldSelector", ""), target.resource)
+    labels = selectors.parse_label_selector(query.get("labelSelector", ""))
+    fields = selectors.parse_field_selector(query.get("fieldSelector", ""), target.resource)
 
     def matches(body: Object) -> bool:
         metadata = body["metadata"]
@@ -30,35 +30,35 @@ def selection(target: Target, query: Mapping[str, str]) -> Callable[[Object], bo
     return matches
 
 
-def listing(store: Store, target: Target, query: Mapping[str, str]) -> Object:
+def list_objects(store: Store, target: Target, query: Mapping[str, str]) -> Object:
     """Return a list or one page of it. All pages use the revision of the first page."""
-    matches = selection(target, query)
+    matches = build_filter(target, query)
     revision, after = _starting_point(store, query)
     if revision == store.revision:
         objects = store.all(target.resource, target.namespace)
     else:
         objects = store.all_at(target.resource, target.namespace, revision)
-    items = [body for body in objects if _place(body) > after and matches(body)]
+    items = [body for body in objects if _object_key(body) > after and matches(body)]
     metadata: Object = {"resourceVersion": str(revision)}
-    limit = _number(query, "limit")
+    limit = _parse_int(query, "limit")
     if limit and len(items) > limit:
         rest, items = items[limit:], items[:limit]
-        metadata["continue"] = _token(revision, _place(items[-1]))
+        metadata["continue"] = _encode_token(revision, _object_key(items[-1]))
         if not query.get("labelSelector") and not query.get("fieldSelector"):
             metadata["remainingItemCount"] = len(rest)
     return {
         "kind": f"{target.resource.kind}List",
         "apiVersion": target.resource.api_version,
         "metadata": metadata,
-        "items": [_item(target.resource, body) for body in items],
+        "items": [_format_item(target.resource, body) for body in items],
     }
 
 
-def _place(body: Object) -> tuple[str, str]:
+def _object_key(body: Object) -> tuple[str, str]:
     return (body["metadata"].get("namespace", ""), body["metadata"]["name"])
 
 
-def _item(resource: Resource, body: Object) -> Object:
+def _format_item(resource: Resource, body: Object) -> Object:
     """Return a list item. Built-in resources omit their kind, while custom resources keep it."""
     if resource.custom:
         return body
@@ -73,7 +73,7 @@ def _starting_point(store: Store, query: Mapping[str, str]) -> tuple[int, tuple[
                 "resourceVersion: Forbidden: specifying resource version is not allowed when "
                 "using continue"
             )
-        return _read_token(token)
+        return _decode_token(token)
     revision = read_revision(store, query)
     if query.get("resourceVersionMatch") == "Exact" and revision:
         return revision, ("", "")
@@ -82,13 +82,13 @@ def _starting_point(store: Store, query: Mapping[str, str]) -> tuple[int, tuple[
 
 def read_revision(store: Store, query: Mapping[str, str]) -> int:
     """Parse ``resourceVersion``, where 0 means any. Raise 504 if it is in the future."""
-    revision = _number(query, "resourceVersion")
+    revision = _parse_int(query, "resourceVersion")
     if revision > store.revision:
-        raise _too_large(revision, store.revision)
+        raise _revision_too_large(revision, store.revision)
     return revision
 
 
-def _too_large(revision: int, current: int) -> StatusError:
+def _revision_too_large(revision: int, current: int) -> StatusError:
     cause = {"reason": "ResourceVersionTooLarge", "message": "Too large resource version"}
     return StatusError(
         504,
@@ -98,7 +98,7 @@ def _too_large(revision: int, current: int) -> StatusError:
     )
 
 
-def _number(query: Mapping[str, str], name: str) -> int:
+def _parse_int(query: Mapping[str, str], name: str) -> int:
     value = query.get(name, "")
     if value and not value.isdecimal():
         raise errors.bad_request(
@@ -108,12 +108,12 @@ def _number(query: Mapping[str, str], name: str) -> int:
     return int(value or 0)
 
 
-def _token(revision: int, last: tuple[str, str]) -> str:
+def _encode_token(revision: int, last: tuple[str, str]) -> str:
     token = {"v": "meta.k8s.io/v1", "rv": revision, "start": list(last)}
     return base64.urlsafe_b64encode(json.dumps(token).encode()).decode().rstrip("=")
 
 
-def _read_token(token: str) -> tuple[int, tuple[str, str]]:
+def _decode_token(token: str) -> tuple[int, tuple[str, str]]:
     try:
         padded = token + "=" * (-len(token) % 4)
         payload = json.loads(base64.urlsafe_b64decode(padded))

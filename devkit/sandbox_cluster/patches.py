@@ -13,7 +13,7 @@ _DELETE_FROM_LIST = "$deleteFromPrimitiveList/"
 _IGNORED = ("$setElementOrder/", "$retainKeys")
 
 
-def merge(live: Any, patch: Any) -> Any:
+def apply_merge_patch(live: Any, patch: Any) -> Any:
     """Apply a JSON merge patch: maps are merged, ``null`` deletes and other values replace."""
     if not isinstance(patch, dict):
         return clone(patch)
@@ -22,11 +22,11 @@ def merge(live: Any, patch: Any) -> Any:
         if value is None:
             merged.pop(name, None)
         else:
-            merged[name] = merge(merged.get(name), value)
+            merged[name] = apply_merge_patch(merged.get(name), value)
     return merged
 
 
-def strategic(live: Any, patch: Any) -> Any:
+def apply_strategic_patch(live: Any, patch: Any) -> Any:
     """Apply a strategic merge patch, which also merges lists by their merge key."""
     if not isinstance(patch, dict):
         return clone(patch)
@@ -50,7 +50,7 @@ def _strategic_field(merged: Object, name: str, value: Any) -> None:
     elif isinstance(value, list):
         merged[name] = _strategic_list(merged.get(name) or [], value, name)
     else:
-        merged[name] = strategic(merged.get(name), value)
+        merged[name] = apply_strategic_patch(merged.get(name), value)
 
 
 def _strategic_list(live: list[Any], patch: list[Any], name: str) -> list[Any]:
@@ -75,6 +75,6 @@ def _merge_item(merged: list[Any], item: Object, key: str) -> None:
         if index is not None:
             del merged[index]
     elif index is None:
-        merged.insert(0, strategic({}, item))
+        merged.insert(0, apply_strategic_patch({}, item))
     else:
-        merged[index] = strategic(merged[index], item)
+        merged[index] = apply_strategic_patch(merged[index], item)

@@ -12,32 +12,34 @@ ENFORCE, WARN = "pod-security.kubernetes.io/enforce", "pod-security.kubernetes.i
 _LEVELS = ("privileged", "baseline", "restricted")
 
 
-def refusal(namespace: Object, pod_spec: Object) -> str:
+def get_rejection_reason(namespace: Object, pod_spec: Object) -> str:
     """Return the reason why the namespace rejects the pod, or "" if it is allowed."""
     labels = namespace["metadata"].get("labels") or {}
-    violations = _violations(labels.get(ENFORCE, "privileged"), pod_spec)
+    violations = _format_violations(labels.get(ENFORCE, "privileged"), pod_spec)
     return f"violates PodSecurity {violations}" if violations else ""
 
 
-def warning(namespace: Object, pod_spec: Object) -> str:
+def get_warning(namespace: Object, pod_spec: Object) -> str:
     """Return the warning for a client that writes this pod spec, or "" if there is none."""
     labels = namespace["metadata"].get("labels") or {}
-    violations = _violations(labels.get(WARN) or labels.get(ENFORCE, "privileged"), pod_spec)
+    violations = _format_violations(labels.get(WARN) or labels.get(ENFORCE, "privileged"), pod_spec)
     return f"would violate PodSecurity {violations}" if violations else ""
 
 
-def _violations(level: str, pod_spec: Object) -> str:
+def _format_violations(level: str, pod_spec: Object) -> str:
     strictness = _LEVELS.index(level)
     violations = [
-        f"{rule} ({'pod or ' if applies_to_pod else ''}{_named(names)} {requirement})"
+        f"{rule} ({'pod or ' if applies_to_pod else ''}{_format_containers(names)} {requirement})"
         for rule_level, rule, requirement, is_violated, applies_to_pod in _RULES
         if strictness >= _LEVELS.index(rule_level)
-        and (names := list(_breaking(pod_spec, is_violated)))
+        and (names := list(_violating_containers(pod_spec, is_violated)))
     ]
     return f'"{level}:latest": {", ".join(violations)}' if violations else ""
 
 
-def _breaking(pod_spec: Object, is_violated: Callable[[Object, Object], bool]) -> Iterator[str]:
+def _violating_containers(
+    pod_spec: Object, is_violated: Callable[[Object, Object], bool]
+) -> Iterator[str]:
     pod_context = pod_spec.get("securityContext") or {}
     for kind in ("initContainers", "containers"):
         for container in pod_spec.get(kind) or []:
@@ -45,12 +47,12 @@ def _breaking(pod_spec: Object, is_violated: Callable[[Object, Object], bool]) -
                 yield container["name"]
 
 
-def _named(names: list[str]) -> str:
+def _format_containers(names: list[str]) -> str:
     quoted = ", ".join(f'"{name}"' for name in names)
     return f"containers {quoted}" if len(names) > 1 else f"container {quoted}"
 
 
-def _no_profile(context: Object, pod_context: Object) -> bool:
+def _lacks_seccomp_profile(context: Object, pod_context: Object) -> bool:
     profile = context.get("seccompProfile") or pod_context.get("seccompProfile") or {}
     return profile.get("type") not in {"RuntimeDefault", "Localhost"}
 
@@ -90,7 +92,7 @@ _RULES: tuple[tuple[str, str, str, Callable[[Object, Object], bool], bool], ...]
         "restricted",
         "seccompProfile",
         'must set securityContext.seccompProfile.type to "RuntimeDefault" or "Localhost"',
-        _no_profile,
+        _lacks_seccomp_profile,
         True,
     ),
 )

@@ -8,12 +8,19 @@ from typing import Any
 from devkit.sandbox_cluster import crds, schema
 from devkit.sandbox_cluster.errors import Cause, StatusError, bad_request
 from devkit.sandbox_cluster.objects import clone
-from devkit.sandbox_cluster.resources import MAKES_PODS, Resource
+from devkit.sandbox_cluster.resources import WORKLOAD_RESOURCES, Resource
 
 Object = dict[str, Any]
 
-_GO = {str: "string", int: "int32", bool: "bool", dict: "map", list: "slice"}
-_JSON = {str: "string", int: "number", float: "number", bool: "bool", dict: "object", list: "array"}
+_GO_TYPE_NAMES = {str: "string", int: "int32", bool: "bool", dict: "map", list: "slice"}
+_JSON_TYPE_NAMES = {
+    str: "string",
+    int: "number",
+    float: "number",
+    bool: "bool",
+    dict: "object",
+    list: "array",
+}
 
 _TYPES: dict[str, type | tuple[type, ...]] = {
     "metadata.labels": dict,
@@ -69,13 +76,13 @@ _CONTAINER_TYPES: dict[str, type | tuple[type, ...]] = {
 _POD_SPECS = {
     "Pod": "spec",
     "CronJob": "spec.jobTemplate.spec.template.spec",
-    **{resource.kind: "spec.template.spec" for resource in MAKES_PODS},
+    **{resource.kind: "spec.template.spec" for resource in WORKLOAD_RESOURCES},
 }
 
-_NAME = r"[a-z0-9]([-a-z0-9]*[a-z0-9])?"
+_NAME_PATTERN = r"[a-z0-9]([-a-z0-9]*[a-z0-9])?"
 
 
-def _types_of(resource: Resource) -> dict[str, type | tuple[type, ...]]:
+def _expected_types(resource: Resource) -> dict[str, type | tuple[type, ...]]:
     """Return the expected type of each known path. For custom resources, only metadata is typed."""
     if resource.custom:
         return {path: kind for path, kind in _TYPES.items() if path.startswith("metadata")}
@@ -94,54 +101,54 @@ def _types_of(resource: Resource) -> dict[str, type | tuple[type, ...]]:
 
 def check_types(resource: Resource, body: Object) -> None:
     """Raise 400 for a value of the wrong JSON type, as decoding into the Go type would."""
-    types = _types_of(resource)
+    types = _expected_types(resource)
     _check_items(resource, body)
     for path, value in _walk(body, ""):
         kind = types.get(path)
-        if kind is None or value is None or _is(value, kind):
+        if kind is None or value is None or _has_json_type(value, kind):
             continue
         first = kind if isinstance(kind, type) else kind[0]
         raise bad_request(
             f'{resource.kind} in version "{resource.version}" cannot be handled as a '
-            f"{resource.kind}: json: cannot unmarshal {_JSON[type(value)]} into Go struct field "
-            f"{resource.kind}.{path} of type {_GO[first]}"
+            f"{resource.kind}: json: cannot unmarshal {_JSON_TYPE_NAMES[type(value)]} into Go struct field "
+            f"{resource.kind}.{path} of type {_GO_TYPE_NAMES[first]}"
         )
 
 
 def _check_items(resource: Resource, body: Object) -> None:
     """Reject list-map items that are not objects or whose keys are not scalars."""
-    for names, value in _lists(body, ()):
+    for names, value in _walk_lists(body, ()):
         kind, keys = schema.list_kind(names, custom=resource.custom)
         for item in value if kind != schema.ATOMIC else []:
-            plain = item if kind == schema.SET else _keys_of(item, keys)
+            plain = item if kind == schema.SET else _find_invalid_key(item, keys)
             if isinstance(plain, dict | list):
                 raise bad_request(
                     f'{resource.kind} in version "{resource.version}" cannot be handled as a '
-                    f"{resource.kind}: json: cannot unmarshal {_JSON.get(type(item), 'value')} "
+                    f"{resource.kind}: json: cannot unmarshal {_JSON_TYPE_NAMES.get(type(item), 'value')} "
                     f"into Go struct field {resource.kind}.{'.'.join(names)} of its type"
                 )
 
 
-def _keys_of(item: Any, keys: tuple[str, ...]) -> Any:
+def _find_invalid_key(item: Any, keys: tuple[str, ...]) -> Any:
     """Return a non-scalar key, or a non-object item in a list, or None if the item is valid."""
     if not isinstance(item, dict):
         return [item]
     return next((item[key] for key in keys if isinstance(item.get(key), dict | list)), None)
 
 
-def _is(value: Any, kind: type | tuple[type, ...]) -> bool:
+def _has_json_type(value: Any, kind: type | tuple[type, ...]) -> bool:
     """Check a value's JSON type. Python treats ``True`` as an int, but JSON does not."""
     if isinstance(value, bool):
         return kind is bool
     return isinstance(value, kind)
 
 
-_FREE_KEYS = ("labels", "annotations", "matchLabels")
+_FREE_FORM_MAPS = ("labels", "annotations", "matchLabels")
 
 
 def _walk(value: Any, path: str) -> Iterator[tuple[str, Any]]:
     if isinstance(value, dict):
-        is_free_form = path.rpartition(".")[2] in _FREE_KEYS
+        is_free_form = path.rpartition(".")[2] in _FREE_FORM_MAPS
         for name, inner in value.items():
             field_path = f"{path}.{'*' if is_free_form else name}".lstrip(".")
             yield field_path, inner
@@ -156,10 +163,10 @@ def check_typed_patch(resource: Resource, body: Object) -> None:
 
     The real server returns 500 for these errors.
     """
-    undeclared = crds.undeclared(resource.plural, body) if resource.custom else ""
+    undeclared = crds.find_undeclared_field(resource.plural, body) if resource.custom else ""
     if undeclared:
-        raise _untyped(resource, body, undeclared)
-    for names, value in _lists(body, ()):
+        raise _typed_patch_error(resource, body, undeclared)
+    for names, value in _walk_lists(body, ()):
         kind, keys = schema.list_kind(names, custom=resource.custom)
         if kind != schema.MAP:
             continue
@@ -171,23 +178,23 @@ def check_typed_patch(resource: Resource, body: Object) -> None:
                 formatted_key = ",".join(
                     f"{name}={json.dumps(key_value)}" for name, key_value in key
                 )
-                raise _untyped(
+                raise _typed_patch_error(
                     resource, body, f"{path}: duplicate entries for key [{formatted_key}]"
                 )
             seen.add(key)
 
 
-def _lists(value: Any, names: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...], list[Any]]]:
+def _walk_lists(value: Any, names: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...], list[Any]]]:
     if isinstance(value, dict):
         for name, inner in value.items():
-            yield from _lists(inner, (*names, name))
+            yield from _walk_lists(inner, (*names, name))
     elif isinstance(value, list):
         yield names, value
         for inner in value:
-            yield from _lists(inner, names)
+            yield from _walk_lists(inner, names)
 
 
-def _untyped(resource: Resource, body: Object, detail: str) -> StatusError:
+def _typed_patch_error(resource: Resource, body: Object, detail: str) -> StatusError:
     metadata = body["metadata"]
     object_name = f"{metadata.get('namespace', '')}/{metadata['name']}"
     return StatusError(
@@ -215,12 +222,12 @@ def _check_container(container: Object, field_path: str, seen: set[str]) -> list
     name = container.get("name") or ""
     if not name:
         causes.append(Cause("FieldValueRequired", "Required value", f"{field_path}.name"))
-    elif not re.fullmatch(_NAME, name):
+    elif not re.fullmatch(_NAME_PATTERN, name):
         rule = "a lowercase RFC 1123 label must consist of lower case alphanumeric characters or"
         message = (
             f"Invalid value: \"{name}\": {rule} '-', and must start and end with an alphanumeric "
             "character (e.g. 'my-name',  or '123-abc', regex used for validation is "
-            f"'{_NAME}')"
+            f"'{_NAME_PATTERN}')"
         )
         causes.append(Cause("FieldValueInvalid", message, f"{field_path}.name"))
     elif name in seen:
@@ -243,7 +250,7 @@ def _check_container(container: Object, field_path: str, seen: set[str]) -> list
     return causes
 
 
-def fixed(pod: Object) -> Object:
+def get_immutable_spec(pod: Object) -> Object:
     """Return the immutable part of a pod's spec."""
     spec = clone(pod.get("spec") or {})
     for name in ("activeDeadlineSeconds", "tolerations", "terminationGracePeriodSeconds"):

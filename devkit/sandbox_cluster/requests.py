@@ -38,10 +38,10 @@ def read_path(path: str) -> Target:
     is_namespaced = len(rest) > 2 and rest[0] == "namespaces" and rest[2] != "status"  # noqa: PLR2004 -- namespaces/{name}/{resource}
     if is_namespaced:
         namespace, rest = rest[1], rest[2:]
-    return _target(group, version, namespace, rest)
+    return _resolve_target(group, version, namespace, rest)
 
 
-def _target(group: str, version: str, namespace: str, rest: list[str]) -> Target:
+def _resolve_target(group: str, version: str, namespace: str, rest: list[str]) -> Target:
     resource = resources.find(group, version, rest[0])
     if resource is None or len(rest) > 3:  # noqa: PLR2004 -- kind, name, subresource
         raise errors.no_such_path()
@@ -56,7 +56,7 @@ def _target(group: str, version: str, namespace: str, rest: list[str]) -> Target
 
 
 @dataclass(frozen=True)
-class Options:
+class WriteOptions:
     """The query options of a write request."""
 
     manager: str
@@ -64,7 +64,7 @@ class Options:
     force: bool = False
 
 
-def read_options(query: Mapping[str, str], user_agent: str, *, apply: bool = False) -> Options:
+def read_options(query: Mapping[str, str], user_agent: str, *, apply: bool = False) -> WriteOptions:
     """Parse the write options. The field manager defaults to the user agent."""
     dry_run = query.get("dryRun", "")
     if dry_run not in {"", "All"}:
@@ -84,7 +84,7 @@ def read_options(query: Mapping[str, str], user_agent: str, *, apply: bool = Fal
     if force and not apply:
         message = "Forbidden: may not be specified for non-apply patch"
         raise _bad_option("force", "FieldValueForbidden", message)
-    return Options(manager or user_agent.partition("/")[0] or "unknown", bool(dry_run), force)
+    return WriteOptions(manager or user_agent.partition("/")[0] or "unknown", bool(dry_run), force)
 
 
 def _bad_option(field: str, reason: str, message: str) -> StatusError:
@@ -125,11 +125,11 @@ def read_body(target: Target, raw: bytes, *, apply: bool = False) -> Object:
             f'{kind} in version "{resource.version}" cannot be handled as a {resource.kind}: '
             f"no kind {kind!r} is registered here"
         )
-    name_it(target, body)
+    set_identity_from_path(target, body)
     return body
 
 
-def name_it(target: Target, body: Object) -> None:
+def set_identity_from_path(target: Target, body: Object) -> None:
     """Set the body's name and namespace from the path, or raise 400 if they differ."""
     metadata = body.setdefault("metadata", {})
     if not isinstance(metadata, dict):

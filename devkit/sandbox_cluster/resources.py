@@ -39,7 +39,7 @@ class Resource:
     def key(self) -> str:
         return f"{self.group}/{self.plural}"
 
-    def discovered(self) -> list[dict[str, Any]]:
+    def discovery_entries(self) -> list[dict[str, Any]]:
         """Return this resource's entries for its group's ``APIResourceList``."""
         entry: dict[str, Any] = {
             "name": self.plural,
@@ -180,16 +180,16 @@ RESOURCES = (
     HTTP_ROUTE,
 )
 
-MAKES_PODS = frozenset({DEPLOYMENT, REPLICA_SET, STATEFUL_SET, DAEMON_SET, ROLLOUT})
+WORKLOAD_RESOURCES = frozenset({DEPLOYMENT, REPLICA_SET, STATEFUL_SET, DAEMON_SET, ROLLOUT})
 """Resources whose spec has a selector and a pod template."""
 
 
-BY_KEY = {resource.key: resource for resource in RESOURCES}
+RESOURCES_BY_KEY = {resource.key: resource for resource in RESOURCES}
 
 
 def find(group: str, version: str, plural: str) -> Resource | None:
     """Return the resource for a path, or ``None`` if the cluster does not serve it."""
-    resource = BY_KEY.get(f"{group}/{plural}")
+    resource = RESOURCES_BY_KEY.get(f"{group}/{plural}")
     return resource if resource is not None and resource.version == version else None
 
 
@@ -200,7 +200,7 @@ def resource_list(group: str, version: str) -> dict[str, Any] | None:
     ]
     if not matching and group != "authorization.k8s.io":
         return None
-    entries = [entry for resource in matching for entry in resource.discovered()]
+    entries = [entry for resource in matching for entry in resource.discovery_entries()]
     if group == "authorization.k8s.io":
         entries = [
             {

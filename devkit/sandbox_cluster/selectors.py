@@ -8,14 +8,14 @@ from devkit.sandbox_cluster.errors import bad_request
 from devkit.sandbox_cluster.resources import Resource
 
 Object = dict[str, Any]
-Matches = Callable[[Object], bool]
+Predicate = Callable[[Object], bool]
 
 _SET = re.compile(r"^(?P<key>[^\s=!,()]+)\s+(?P<op>in|notin)\s*\((?P<values>[^()]*)\)$")
 _EQUAL = re.compile(r"^(?P<key>[^\s=!,()]+)\s*(?P<op>==|=|!=)\s*(?P<value>[^\s=!,()]*)$")
 _EXISTS = re.compile(r"^(?P<not>!?)\s*(?P<key>[^\s=!,()]+)$")
 
 
-def by_labels(selector: str) -> Matches:
+def parse_label_selector(selector: str) -> Predicate:
     """Parse a label selector such as ``a=b,c!=d,e in (f,g),h,!i``. Raise 400 if it is invalid."""
     terms = [_label_term(term) for term in _split(selector)]
 
@@ -49,13 +49,13 @@ def _label_term(term: str) -> Callable[[dict[str, str]], bool]:
     raise bad_request(f"unable to parse requirement: found '{term}', expected: identifier")
 
 
-def by_fields(selector: str, resource: Resource) -> Matches:
+def parse_field_selector(selector: str, resource: Resource) -> Predicate:
     """Parse a field selector such as ``status.phase!=Running``. Each resource allows only some fields."""
     terms = [_field_term(term, resource) for term in selector.split(",") if term]
     return lambda body: all(term(body) for term in terms)
 
 
-def _field_term(term: str, resource: Resource) -> Matches:
+def _field_term(term: str, resource: Resource) -> Predicate:
     match = _EQUAL.match(term.strip())
     if match is None:
         raise bad_request(f"invalid field selector: '{term}'; can't understand '{term}'")
@@ -78,7 +78,7 @@ def field_value(body: Object, path: str) -> str:
     return "" if value is None else str(value)
 
 
-def by_selector(selector: Object) -> Matches:
+def parse_workload_selector(selector: Object) -> Predicate:
     """Return a predicate for a workload's ``spec.selector``: ``matchLabels`` and ``matchExpressions``."""
     match_labels = selector.get("matchLabels") or {}
     terms = [_expression(expression) for expression in selector.get("matchExpressions") or []]

@@ -12,15 +12,15 @@ from typing import Any
 
 import uvicorn
 
-from devkit.sandbox_cluster import api, writing
-from devkit.sandbox_cluster.cluster import Cluster, Pace
-from devkit.sandbox_cluster.controllers.loop import Controllers
+from devkit.sandbox_cluster import api, writes
+from devkit.sandbox_cluster.cluster import Cluster, Timings
+from devkit.sandbox_cluster.controllers.loop import ControllerManager
 from devkit.sandbox_cluster.resources import NAMESPACE
 from devkit.sandbox_cluster.snapshot import Snapshot
 
-NAMESPACES = ("default", "kube-system", "kube-public", "kube-node-lease")
+DEFAULT_NAMESPACES = ("default", "kube-system", "kube-public", "kube-node-lease")
 """The namespaces that every new cluster has."""
-GRACE = 1
+SHUTDOWN_GRACE_SECONDS = 1
 """How long open watches can delay a shutdown."""
 
 
@@ -34,10 +34,10 @@ class Settings:
     token: str = field(default="", repr=False)
     certificate: Path | None = None
     key: Path | None = None
-    pace: Pace = field(default_factory=Pace)
+    timings: Timings = field(default_factory=Timings)
 
 
-class _Serving(uvicorn.Server):
+class _UvicornServer(uvicorn.Server):
     """A uvicorn server that reports when it is ready and leaves signal handling to its caller.
 
     uvicorn's own handlers would re-raise the signal before the state is saved.
@@ -69,26 +69,26 @@ class Server:
 
     def __init__(self, settings: Settings) -> None:
         self.settings = settings
-        self.cluster = Cluster(pace=settings.pace)
+        self.cluster = Cluster(timings=settings.timings)
         self.snapshot = Snapshot(self.cluster.store, settings.state)
         self.snapshot.load()
-        for name in NAMESPACES:
+        for name in DEFAULT_NAMESPACES:
             if self.cluster.store.find(NAMESPACE, "", name) is None:
                 body = {"metadata": {"name": name}}
-                writing.create(self.cluster.store, NAMESPACE, body, "kube-apiserver")
-        self.snapshot.keep_now()
+                writes.create(self.cluster.store, NAMESPACE, body, "kube-apiserver")
+        self.snapshot.save_sync()
         self.socket = _bind(settings.host, settings.port)
-        application = api.build(self.cluster, self.snapshot, token=settings.token)
+        application = api.build_application(self.cluster, self.snapshot, token=settings.token)
         config = uvicorn.Config(
             application,
             lifespan="off",
             log_level="critical",
             access_log=False,
-            timeout_graceful_shutdown=GRACE,
+            timeout_graceful_shutdown=SHUTDOWN_GRACE_SECONDS,
             ssl_certfile=settings.certificate,
             ssl_keyfile=settings.key,
         )
-        self._uvicorn = _Serving(config)
+        self._uvicorn = _UvicornServer(config)
 
     @property
     def url(self) -> str:
@@ -104,14 +104,14 @@ class Server:
 
     @asynccontextmanager
     async def _controllers(self) -> AsyncIterator[None]:
-        task = asyncio.create_task(Controllers(self.cluster).run(self.snapshot))
+        task = asyncio.create_task(ControllerManager(self.cluster).run(self.snapshot))
         try:
             yield
         finally:
             task.cancel()
             with contextlib.suppress(asyncio.CancelledError):
                 await task
-            self.snapshot.keep_now()
+            self.snapshot.save_sync()
 
     def stop(self) -> None:
         self._uvicorn.should_exit = True

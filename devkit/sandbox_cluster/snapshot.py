@@ -12,10 +12,10 @@ from typing import Any
 
 from devkit.sandbox_cluster.store import Store
 
-FORMAT = 1
+FORMAT_VERSION = 1
 
 
-class SnapshotUnreadable(Exception):
+class InvalidSnapshotError(Exception):
     """The state file is invalid or has an unsupported format."""
 
 
@@ -34,14 +34,16 @@ class Snapshot:
             return
         try:
             state = json.loads(self._path.read_text())
-            if state["format"] != FORMAT:
-                raise SnapshotUnreadable(f"{self._path} has format {state['format']}, not {FORMAT}")
+            if state["format"] != FORMAT_VERSION:
+                raise InvalidSnapshotError(
+                    f"{self._path} has format {state['format']}, not {FORMAT_VERSION}"
+                )
             objects = {
                 kind: {_key(body): body for body in bodies}
                 for kind, bodies in state["objects"].items()
             }
         except (ValueError, KeyError, TypeError) as error:
-            raise SnapshotUnreadable(
+            raise InvalidSnapshotError(
                 f"{self._path} is not a valid sandbox cluster state file ({error}). Move or "
                 "delete it to start with an empty cluster."
             ) from error
@@ -52,7 +54,7 @@ class Snapshot:
         self._store.compact()
         self._saved = self._store.revision
 
-    async def keep(self) -> None:
+    async def save(self) -> None:
         """Wait until all writes so far are on disk."""
         target_revision = self._store.revision
         if self._path is None or self._saved >= target_revision:
@@ -62,25 +64,25 @@ class Snapshot:
                 return
             revision = self._store.revision
             state = json.dumps(self._as_json())
-            await asyncio.to_thread(_replace, self._path, state)
+            await asyncio.to_thread(_write_atomically, self._path, state)
             self._saved = revision
 
-    def keep_now(self) -> None:
+    def save_sync(self) -> None:
         """Save synchronously, for use at startup and shutdown."""
         if self._path is not None and self._saved < self._store.revision:
-            _replace(self._path, json.dumps(self._as_json()))
+            _write_atomically(self._path, json.dumps(self._as_json()))
             self._saved = self._store.revision
 
     def _as_json(self) -> dict[str, Any]:
         objects = {kind: list(by_key.values()) for kind, by_key in self._store.objects.items()}
-        return {"format": FORMAT, "revision": self._store.revision, "objects": objects}
+        return {"format": FORMAT_VERSION, "revision": self._store.revision, "objects": objects}
 
 
 def _key(body: dict[str, Any]) -> tuple[str, str]:
     return (body["metadata"].get("namespace", ""), body["metadata"]["name"])
 
 
-def _replace(path: Path, state: str) -> None:
+def _write_atomically(path: Path, state: str) -> None:
     path.parent.mkdir(parents=True, exist_ok=True)
     temporary = path.with_name(f"{path.name}.new")
     with temporary.open("w") as stream:

@@ -20,10 +20,10 @@ from devkit.sandbox_cluster.resources import Resource
 Object = dict[str, Any]
 Key = tuple[str, str]
 """Namespace (empty for cluster-scoped resources) and name."""
-Place = tuple[str, Key]
+Location = tuple[str, Key]
 """Resource key and object key."""
 
-HISTORY = 5_000
+MAX_HISTORY = 5_000
 """Number of changes kept for watches. A real cluster compacts its history after five minutes."""
 
 
@@ -51,15 +51,15 @@ def owner_uids(body: Object) -> list[str]:
 class Store:
     """The cluster's objects and their change history."""
 
-    def __init__(self, *, history: int = HISTORY) -> None:
+    def __init__(self, *, history: int = MAX_HISTORY) -> None:
         self.revision = 1
         self.compacted = 1
         """A watch that starts before this revision fails with 410."""
         self.objects: dict[str, dict[Key, Object]] = {}
         self.changes: deque[Change] = deque()
         self._history = history
-        self._places: dict[str, Place] = {}
-        self._dependents: dict[str, dict[Place, None]] = {}
+        self._locations: dict[str, Location] = {}
+        self._dependents: dict[str, dict[Location, None]] = {}
         self._listeners: set[asyncio.Event] = set()
 
     # Reading
@@ -84,17 +84,17 @@ class Store:
         locations = self._dependents.get(owner["metadata"]["uid"], {})
         return [by_key[key] for kind, key in sorted(locations) if kind == resource.key]
 
-    def called(self, resource: Resource, uids: Iterable[str]) -> list[Object]:
+    def by_uids(self, resource: Resource, uids: Iterable[str]) -> list[Object]:
         """Return a resource's objects that have one of the given UIDs, in key order."""
-        locations = filter(None, map(self._places.get, uids))
+        locations = filter(None, map(self._locations.get, uids))
         keys = sorted(key for kind, key in locations if kind == resource.key)
         return [self.objects[resource.key][key] for key in keys]
 
     def has(self, uid: str) -> bool:
-        return uid in self._places
+        return uid in self._locations
 
     def owners(self, body: Object) -> list[Object]:
-        locations = filter(None, map(self._places.get, owner_uids(body)))
+        locations = filter(None, map(self._locations.get, owner_uids(body)))
         return [self.objects[kind][key] for kind, key in locations]
 
     def dependents(self, uids: Iterable[str]) -> set[str]:
@@ -104,19 +104,19 @@ class Store:
 
     def index(self) -> None:
         """Rebuild the UID and ownership indexes after ``objects`` is replaced."""
-        self._places.clear()
+        self._locations.clear()
         self._dependents.clear()
         for kind, by_key in self.objects.items():
             for key, body in by_key.items():
-                self._own(kind, key, body)
+                self._add_to_index(kind, key, body)
 
-    def _own(self, kind: str, key: Key, body: Object) -> None:
-        self._places[body["metadata"]["uid"]] = (kind, key)
+    def _add_to_index(self, kind: str, key: Key, body: Object) -> None:
+        self._locations[body["metadata"]["uid"]] = (kind, key)
         for uid in owner_uids(body):
             self._dependents.setdefault(uid, {})[kind, key] = None
 
-    def _disown(self, kind: str, key: Key, body: Object) -> None:
-        self._places.pop(body["metadata"]["uid"], None)
+    def _remove_from_index(self, kind: str, key: Key, body: Object) -> None:
+        self._locations.pop(body["metadata"]["uid"], None)
         for uid in owner_uids(body):
             self._dependents.get(uid, {}).pop((kind, key), None)
 
@@ -171,7 +171,7 @@ class Store:
         metadata = body["metadata"]
         key = (metadata.get("namespace", ""), metadata["name"])
         before = self.get(resource, *key)
-        if _same(before, body):
+        if _is_unchanged(before, body):
             return before
         updated = clone(body)
         self._put("MODIFIED", resource, key, updated, before)
@@ -195,9 +195,9 @@ class Store:
     ) -> None:
         self.revision += 1
         if before is not None:
-            self._disown(resource.key, key, before)
+            self._remove_from_index(resource.key, key, before)
         if kind != "DELETED":
-            self._own(resource.key, key, body)
+            self._add_to_index(resource.key, key, body)
         body["metadata"]["resourceVersion"] = str(self.revision)
         self.changes.append(Change(self.revision, kind, resource.key, key, body, before))
         while len(self.changes) > self._history:
@@ -217,7 +217,7 @@ class Store:
             listener.set()
 
     @contextmanager
-    def listening(self) -> Iterator[asyncio.Event]:
+    def listen(self) -> Iterator[asyncio.Event]:
         """Yield an event that is set on every change."""
         listener = asyncio.Event()
         self._listeners.add(listener)
@@ -227,7 +227,7 @@ class Store:
             self._listeners.discard(listener)
 
 
-def _same(before: Object, after: Object) -> bool:
+def _is_unchanged(before: Object, after: Object) -> bool:
     return _without_revision(before) == _without_revision(after)
 
 

@@ -11,28 +11,28 @@ from devkit.sandbox_cluster.resources import (
     CRON_JOB,
     DEPLOYMENT,
     INFERENCE_SERVICE,
-    MAKES_PODS,
     NAMESPACE,
     POD,
     ROLLOUT,
+    WORKLOAD_RESOURCES,
     Resource,
 )
 
 Object = dict[str, Any]
 
-LABEL = r"[a-z0-9]([-a-z0-9]*[a-z0-9])?"
-SUBDOMAIN = rf"{LABEL}(\.{LABEL})*"
+DNS_LABEL_PATTERN = r"[a-z0-9]([-a-z0-9]*[a-z0-9])?"
+DNS_SUBDOMAIN_PATTERN = rf"{DNS_LABEL_PATTERN}(\.{DNS_LABEL_PATTERN})*"
 _QUALIFIED = r"([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]"
 
 _SUBDOMAIN_RULE = (
     "a lowercase RFC 1123 subdomain must consist of lower case alphanumeric characters, '-' or "
     "'.', and must start and end with an alphanumeric character (e.g. 'example.com', regex used "
-    f"for validation is '{SUBDOMAIN}')"
+    f"for validation is '{DNS_SUBDOMAIN_PATTERN}')"
 )
 _LABEL_RULE = (
     "a lowercase RFC 1123 label must consist of lower case alphanumeric characters or '-', and "
     "must start and end with an alphanumeric character (e.g. 'my-name',  or '123-abc', regex used "
-    f"for validation is '{LABEL}')"
+    f"for validation is '{DNS_LABEL_PATTERN}')"
 )
 _VALUE_RULE = (
     "a valid label must be an empty string or consist of alphanumeric characters, '-', '_' or "
@@ -45,14 +45,14 @@ _KEY_RULE = (
     "validation is '([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]')"
 )
 _CRON_FIELDS = 5
-ANNOTATION_LIMIT = 256 * 1024
+MAX_ANNOTATION_BYTES = 256 * 1024
 
 
-def required(field: str, detail: str = "") -> Cause:
+def required_value(field: str, detail: str = "") -> Cause:
     return Cause("FieldValueRequired", "Required value" + (f": {detail}" if detail else ""), field)
 
 
-def wrong(field: str, value: Any, rule: str) -> Cause:
+def invalid_value(field: str, value: Any, rule: str) -> Cause:
     formatted = json.dumps(value, separators=(",", ":"))
     return Cause("FieldValueInvalid", f"Invalid value: {formatted}: {rule}", field)
 
@@ -62,14 +62,14 @@ def check(resource: Resource, body: Object, before: Object | None = None) -> Non
     pod_validation.check_types(resource, body)
     causes = [*_check_metadata(resource, body["metadata"])]
     spec = body.get("spec")
-    if resource in MAKES_PODS:
-        causes += _check_replicated(spec or {})
-    if resource in _OF_SPECS:
-        causes += _OF_SPECS[resource](spec or {})
+    if resource in WORKLOAD_RESOURCES:
+        causes += _check_workload(spec or {})
+    if resource in _SPEC_VALIDATORS:
+        causes += _SPEC_VALIDATORS[resource](spec or {})
     if before is not None:
-        causes += _check_unchanged(resource, before, body)
+        causes += _check_immutable(resource, before, body)
     if resource.custom:
-        causes += crds.complaints(resource.plural, body)
+        causes += crds.find_violations(resource.plural, body)
     if causes:
         raise errors.invalid(resource, body["metadata"]["name"], causes)
     if resource == INFERENCE_SERVICE:
@@ -79,69 +79,74 @@ def check(resource: Resource, body: Object, before: Object | None = None) -> Non
 def _check_metadata(resource: Resource, metadata: Object) -> list[Cause]:
     causes = []
     name = metadata["name"]
-    if resource == NAMESPACE and not _fits(LABEL, name, 63):
-        causes.append(wrong("metadata.name", name, _LABEL_RULE))
-    elif not _fits(SUBDOMAIN, name, 253):
-        causes.append(wrong("metadata.name", name, _SUBDOMAIN_RULE))
+    if resource == NAMESPACE and not _matches(DNS_LABEL_PATTERN, name, 63):
+        causes.append(invalid_value("metadata.name", name, _LABEL_RULE))
+    elif not _matches(DNS_SUBDOMAIN_PATTERN, name, 253):
+        causes.append(invalid_value("metadata.name", name, _SUBDOMAIN_RULE))
     causes += _check_labels(metadata.get("labels") or {}, "metadata.labels")
     for index, owner in enumerate(metadata.get("ownerReferences") or []):
         causes += [
-            required(f"metadata.ownerReferences[{index}].{name}", f"{name} must not be empty")
+            required_value(f"metadata.ownerReferences[{index}].{name}", f"{name} must not be empty")
             for name in ("apiVersion", "kind", "name", "uid")
             if not owner.get(name)
         ]
     annotations = metadata.get("annotations") or {}
     causes += [
-        wrong("metadata.annotations", key, _KEY_RULE) for key in annotations if not _is_key(key)
+        invalid_value("metadata.annotations", key, _KEY_RULE)
+        for key in annotations
+        if not _is_key(key)
     ]
-    if sum(len(key) + len(value or "") for key, value in annotations.items()) > ANNOTATION_LIMIT:
+    if (
+        sum(len(key) + len(value or "") for key, value in annotations.items())
+        > MAX_ANNOTATION_BYTES
+    ):
         causes.append(
             Cause(
                 "FieldValueTooLong",
-                f"Too long: may not be more than {ANNOTATION_LIMIT} bytes",
+                f"Too long: may not be more than {MAX_ANNOTATION_BYTES} bytes",
                 "metadata.annotations",
             )
         )
     return causes
 
 
-def _fits(pattern: str, value: str, limit: int) -> bool:
+def _matches(pattern: str, value: str, limit: int) -> bool:
     return len(value) <= limit and re.fullmatch(pattern, value) is not None
 
 
 def _is_key(key: str) -> bool:
     prefix, slash, name = key.rpartition("/")
-    if slash and not _fits(SUBDOMAIN, prefix.lower(), 253):
+    if slash and not _matches(DNS_SUBDOMAIN_PATTERN, prefix.lower(), 253):
         return False
-    return _fits(_QUALIFIED, name, 63)
+    return _matches(_QUALIFIED, name, 63)
 
 
 def _check_labels(labels: Object, field: str) -> list[Cause]:
-    causes = [wrong(field, key, _KEY_RULE) for key in labels if not _is_key(key)]
+    causes = [invalid_value(field, key, _KEY_RULE) for key in labels if not _is_key(key)]
     causes += [
-        wrong(field, value, _VALUE_RULE)
+        invalid_value(field, value, _VALUE_RULE)
         for value in labels.values()
-        if value and not _fits(_QUALIFIED, value, 63)
+        if value and not _matches(_QUALIFIED, value, 63)
     ]
     return causes
 
 
-def _check_replicated(spec: Object) -> list[Cause]:
+def _check_workload(spec: Object) -> list[Cause]:
     causes = []
     if spec.get("replicas", 0) < 0:
         rule = "must be greater than or equal to 0"
-        causes.append(wrong("spec.replicas", spec["replicas"], rule))
+        causes.append(invalid_value("spec.replicas", spec["replicas"], rule))
     selector = spec.get("selector")
     template = spec.get("template") or {}
     labels = (template.get("metadata") or {}).get("labels") or {}
     expressions = _check_expressions(selector or {})
     if not selector:
-        causes.append(required("spec.selector"))
+        causes.append(required_value("spec.selector"))
     elif expressions:
         causes += expressions
-    elif not selectors.by_selector(selector)({"metadata": {"labels": labels}}):
+    elif not selectors.parse_workload_selector(selector)({"metadata": {"labels": labels}}):
         rule = "`selector` does not match template `labels`"
-        causes.append(wrong("spec.template.metadata.labels", labels, rule))
+        causes.append(invalid_value("spec.template.metadata.labels", labels, rule))
     causes += _check_labels(labels, "spec.template.metadata.labels")
     causes += pod_validation.check_pod_spec(template.get("spec") or {}, "spec.template.spec")
     return causes
@@ -152,10 +157,10 @@ def _check_expressions(selector: Object) -> list[Cause]:
     for index, expression in enumerate(selector.get("matchExpressions") or []):
         field_path = f"spec.selector.matchExpressions[{index}]"
         if not isinstance(expression, dict) or not expression.get("key"):
-            causes.append(required(f"{field_path}.key"))
+            causes.append(required_value(f"{field_path}.key"))
         elif expression.get("operator") not in selectors.OPERATORS:
             rule = "not a valid selector operator"
-            causes.append(wrong(f"{field_path}.operator", expression.get("operator"), rule))
+            causes.append(invalid_value(f"{field_path}.operator", expression.get("operator"), rule))
     return causes
 
 
@@ -174,18 +179,18 @@ def _check_strategy(spec: Object) -> list[Cause]:
         rule = "Forbidden: may not be specified when strategy `type` is 'Recreate'"
         return [Cause("FieldValueForbidden", rule, "spec.strategy.rollingUpdate")]
     causes = [
-        wrong(f"spec.strategy.rollingUpdate.{name}", rolling[name], rule)
+        invalid_value(f"spec.strategy.rollingUpdate.{name}", rolling[name], rule)
         for name in ("maxUnavailable", "maxSurge")
-        if (rule := _amount_rule(rolling[name]))
+        if (rule := _check_int_or_percent(rolling[name]))
     ]
     if not causes and all(str(rolling[name]) in {"0", "0%"} for name in rolling):
         rule = "may not be 0 when `maxSurge` is 0"
         field = "spec.strategy.rollingUpdate.maxUnavailable"
-        causes.append(wrong(field, rolling["maxUnavailable"], rule))
+        causes.append(invalid_value(field, rolling["maxUnavailable"], rule))
     return causes
 
 
-def _amount_rule(amount: int | str) -> str:
+def _check_int_or_percent(amount: int | str) -> str:
     if isinstance(amount, int):
         return "" if amount >= 0 else "must be greater than or equal to 0"
     if re.fullmatch(r"[0-9]+%", amount):
@@ -202,22 +207,26 @@ def _check_cron_job(spec: Object) -> list[Cause]:
     causes = pod_validation.check_pod_spec(pod, field_path)
     fields = (spec.get("schedule") or "").split()
     if not fields:
-        causes.append(required("spec.schedule"))
+        causes.append(required_value("spec.schedule"))
     elif len(fields) != _CRON_FIELDS and not fields[0].startswith("@"):
         rule = f"expected exactly {_CRON_FIELDS} fields, found {len(fields)}: [{' '.join(fields)}]"
-        causes.append(wrong("spec.schedule", spec["schedule"], rule))
+        causes.append(invalid_value("spec.schedule", spec["schedule"], rule))
     if pod["restartPolicy"] == "Always":
-        causes.append(required(f"{field_path}.restartPolicy", 'valid values: "OnFailure", "Never"'))
+        causes.append(
+            required_value(f"{field_path}.restartPolicy", 'valid values: "OnFailure", "Never"')
+        )
     return causes
 
 
-def _check_unchanged(resource: Resource, before: Object, body: Object) -> list[Cause]:
+def _check_immutable(resource: Resource, before: Object, body: Object) -> list[Cause]:
     """Reject changes to immutable fields: a workload's selector and most of a pod's spec."""
-    if resource in MAKES_PODS - {ROLLOUT}:
+    if resource in WORKLOAD_RESOURCES - {ROLLOUT}:
         old, new = before["spec"].get("selector"), body["spec"].get("selector")
         if old != new:
-            return [wrong("spec.selector", new, "field is immutable")]
-    if resource == POD and pod_validation.fixed(before) != pod_validation.fixed(body):
+            return [invalid_value("spec.selector", new, "field is immutable")]
+    if resource == POD and pod_validation.get_immutable_spec(
+        before
+    ) != pod_validation.get_immutable_spec(body):
         rule = (
             "Forbidden: pod updates may not change fields other than "
             "`spec.containers[*].image`,`spec.initContainers[*].image`,"
@@ -229,7 +238,7 @@ def _check_unchanged(resource: Resource, before: Object, body: Object) -> list[C
     return []
 
 
-_OF_SPECS: dict[Resource, Callable[[Object], list[Cause]]] = {
+_SPEC_VALIDATORS: dict[Resource, Callable[[Object], list[Cause]]] = {
     DEPLOYMENT: _check_strategy,
     CRON_JOB: _check_cron_job,
     POD: lambda spec: pod_validation.check_pod_spec(spec, "spec"),

@@ -9,12 +9,12 @@ from devkit.sandbox_cluster import (
     patches,
     pod_validation,
     validation,
-    writing,
+    writes,
 )
-from devkit.sandbox_cluster.controllers import garbage
-from devkit.sandbox_cluster.controllers.replica_sets import suffix
-from devkit.sandbox_cluster.managers import UPDATE, Manager, after_update
-from devkit.sandbox_cluster.requests import Options, Target, name_it
+from devkit.sandbox_cluster.controllers import garbage_collector
+from devkit.sandbox_cluster.controllers.replica_sets import random_suffix
+from devkit.sandbox_cluster.managed_fields import UPDATE, FieldManager, update_ownership
+from devkit.sandbox_cluster.requests import Target, WriteOptions, set_identity_from_path
 from devkit.sandbox_cluster.resources import NAMESPACE, POD
 from devkit.sandbox_cluster.store import Store, now
 
@@ -25,28 +25,28 @@ STRATEGIC_PATCH = "application/strategic-merge-patch+json"
 APPLY_PATCH = "application/apply-patch+yaml"
 
 
-def create(store: Store, target: Target, body: Object, options: Options) -> Object:
+def create(store: Store, target: Target, body: Object, options: WriteOptions) -> Object:
     body = apply.without_nulls(body)
     resource, metadata = target.resource, body["metadata"]
     if metadata.get("resourceVersion"):
         raise errors.bad_request("resourceVersion should not be set on objects to be created")
     if not metadata.get("name"):
         if not metadata.get("generateName"):
-            cause = validation.required("metadata.name", "name or generateName is required")
+            cause = validation.required_value("metadata.name", "name or generateName is required")
             raise errors.invalid(resource, "", [cause])
-        metadata["name"] = metadata["generateName"] + suffix()
+        metadata["name"] = metadata["generateName"] + random_suffix()
     for name in ("uid", "creationTimestamp", "deletionTimestamp", "managedFields", "generation"):
         metadata.pop(name, None)
     if resource.has_status:
         body.pop("status", None)
     pod_validation.check_types(resource, body)
-    created = writing.prepared(resource, body)
-    manager = Manager(UPDATE, options.manager)
-    after_update(None, created, manager, resource.api_version, custom=resource.custom)
+    created = writes.prepare_new(resource, body)
+    manager = FieldManager(UPDATE, options.manager)
+    update_ownership(None, created, manager, resource.api_version, custom=resource.custom)
     return _store_new(store, target, created, options)
 
 
-def _store_new(store: Store, target: Target, created: Object, options: Options) -> Object:
+def _store_new(store: Store, target: Target, created: Object, options: WriteOptions) -> Object:
     """Validate and store a new object. A dry run returns the object without storing it."""
     _check_admission(store, target, created)
     validation.check(target.resource, created)
@@ -72,7 +72,7 @@ def _check_admission(store: Store, target: Target, created: Object) -> None:
             f"{target.namespace} because it is being terminated"
         )
     rejection = (
-        admission.refusal(store, target.namespace, created["spec"])
+        admission.get_rejection_reason(store, target.namespace, created["spec"])
         if target.resource == POD
         else ""
     )
@@ -80,16 +80,18 @@ def _check_admission(store: Store, target: Target, created: Object) -> None:
         raise errors.forbidden(f'pods "{name}" is forbidden: {rejection}')
 
 
-def replace(store: Store, target: Target, body: Object, options: Options) -> Object:
+def replace(store: Store, target: Target, body: Object, options: WriteOptions) -> Object:
     live = store.get(target.resource, target.namespace, target.name)
     if target.resource.custom and not body["metadata"].get("resourceVersion"):
-        cause = validation.wrong("metadata.resourceVersion", 0, "must be specified for an update")
+        cause = validation.invalid_value(
+            "metadata.resourceVersion", 0, "must be specified for an update"
+        )
         raise errors.invalid(target.resource, target.name, [cause])
     return _write(store, target, live, body, options)
 
 
 def patch(
-    store: Store, target: Target, content_type: str, body: Object, options: Options
+    store: Store, target: Target, content_type: str, body: Object, options: WriteOptions
 ) -> tuple[Object, bool]:
     """Patch or apply an object. Return the object and whether it was created."""
     if content_type == APPLY_PATCH:
@@ -97,19 +99,25 @@ def patch(
     live = store.get(target.resource, target.namespace, target.name)
     if content_type == STRATEGIC_PATCH and target.resource.custom:
         raise errors.unsupported_media_type(content_type, [MERGE_PATCH, APPLY_PATCH])
-    apply_patch = patches.strategic if content_type == STRATEGIC_PATCH else patches.merge
+    apply_patch = (
+        patches.apply_strategic_patch
+        if content_type == STRATEGIC_PATCH
+        else patches.apply_merge_patch
+    )
     merged = apply_patch(live, body)
-    name_it(target, merged)
+    set_identity_from_path(target, merged)
     return _write(store, target, live, merged, options), False
 
 
-def _apply(store: Store, target: Target, body: Object, options: Options) -> tuple[Object, bool]:
+def _apply(
+    store: Store, target: Target, body: Object, options: WriteOptions
+) -> tuple[Object, bool]:
     resource = target.resource
     if body["metadata"].get("managedFields"):
         raise errors.bad_request("metadata.managedFields must be nil")
     pod_validation.check_types(resource, body)
     pod_validation.check_typed_patch(resource, body)
-    body = _only(body, target)
+    body = _writable_fields(body, target)
     live = store.find(resource, target.namespace, target.name)
     if live is None and target.subresource:
         raise errors.not_found(resource, target.name)
@@ -118,7 +126,7 @@ def _apply(store: Store, target: Target, body: Object, options: Options) -> tupl
     applied = apply.apply(
         live,
         body,
-        apply.Applying(
+        apply.ApplyOptions(
             manager=options.manager,
             api_version=resource.api_version,
             force=options.force,
@@ -128,13 +136,13 @@ def _apply(store: Store, target: Target, body: Object, options: Options) -> tupl
     )
     pod_validation.check_types(resource, applied)
     if live is None:
-        return _store_new(store, target, writing.prepared(resource, applied), options), True
-    changed = writing.succeeding(resource, live, applied)
+        return _store_new(store, target, writes.prepare_new(resource, applied), options), True
+    changed = writes.prepare_update(resource, live, applied)
     validation.check(resource, changed, live)
-    return _keep(store, target, changed, options), False
+    return _store_update(store, target, changed, options), False
 
 
-def _only(body: Object, target: Target) -> Object:
+def _writable_fields(body: Object, target: Target) -> Object:
     """Return the fields that this target accepts: only the status, or everything except the status."""
     if target.subresource:
         allowed = ("apiVersion", "kind", "metadata", "status")
@@ -147,7 +155,7 @@ def _only(body: Object, target: Target) -> Object:
 def _check_preconditions(target: Target, live: Object, metadata: Object) -> None:
     expected_version = metadata.get("resourceVersion")
     if expected_version and expected_version != live["metadata"]["resourceVersion"]:
-        raise errors.modified_meanwhile(target.resource, target.name)
+        raise errors.version_conflict(target.resource, target.name)
     uid = metadata.get("uid")
     if uid and uid != live["metadata"]["uid"]:
         raise errors.precondition_failed(
@@ -155,7 +163,9 @@ def _check_preconditions(target: Target, live: Object, metadata: Object) -> None
         )
 
 
-def _write(store: Store, target: Target, live: Object, desired: Object, options: Options) -> Object:
+def _write(
+    store: Store, target: Target, live: Object, desired: Object, options: WriteOptions
+) -> Object:
     """Copy the writable fields from ``desired``, then validate and store the result."""
     resource = target.resource
     desired = apply.without_nulls(desired)
@@ -171,17 +181,17 @@ def _write(store: Store, target: Target, live: Object, desired: Object, options:
         after.pop("status", None)
         if "status" in live:
             after["status"] = live["status"]
-    after = writing.succeeding(resource, live, after)
+    after = writes.prepare_update(resource, live, after)
     validation.check(resource, after, live)
-    manager = Manager(UPDATE, options.manager, target.subresource)
-    after_update(live, after, manager, resource.api_version, custom=resource.custom)
-    return _keep(store, target, after, options)
+    manager = FieldManager(UPDATE, options.manager, target.subresource)
+    update_ownership(live, after, manager, resource.api_version, custom=resource.custom)
+    return _store_update(store, target, after, options)
 
 
-def _keep(store: Store, target: Target, after: Object, options: Options) -> Object:
+def _store_update(store: Store, target: Target, after: Object, options: WriteOptions) -> Object:
     if options.dry_run:
         return after
-    return garbage.finish(store, target.resource, after)
+    return garbage_collector.save_or_finalize(store, target.resource, after)
 
 
 def delete_namespace(store: Store, live: Object) -> Object:

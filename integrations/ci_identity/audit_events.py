@@ -1,16 +1,16 @@
 """Audit events for OIDC trusts."""
 
-from audit.names import EventName
+from audit.recording.event_types import EventName
 
 
 class CiIdentityEvent(EventName):
     """Changes to OIDC trusts, and sign-ins that use them."""
 
-    TRUSTED = (
+    TRUST_CREATED = (
         "ci_identity.trusted",
         "{actor} allowed CI jobs of {object} to authenticate as {account}.",
     )
-    TRUST_ENDED = (
+    TRUST_REVOKED = (
         "ci_identity.trust_ended",
         "{actor} revoked the OIDC trust of {account} for {object}.",
     )

@@ -3,7 +3,7 @@
 from catalog.errors import NotPermitted
 
 
-class IdentityRefused(NotPermitted):
+class InvalidIdentityToken(NotPermitted):
     """The identity token failed verification."""
 
     code = "identity_refused"
@@ -15,7 +15,7 @@ class IdentityNotTrusted(NotPermitted):
     code = "identity_not_trusted"
 
 
-class IdentityUsed(NotPermitted):
+class IdentityTokenReused(NotPermitted):
     """The identity token has already been exchanged."""
 
     code = "identity_used"

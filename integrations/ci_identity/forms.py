@@ -5,7 +5,7 @@ from typing import Any
 
 from django import forms
 
-from integrations.ci_identity.issuers.port import Issuer
+from integrations.ci_identity.issuers.base import Issuer
 
 
 class TrustForm(forms.Form):
@@ -29,20 +29,24 @@ class TrustForm(forms.Form):
     def __init__(self, kind: Issuer, data: Any = None) -> None:
         super().__init__(data)
         self.kind = kind
-        self.fields["issuer"].initial = kind.usual
-        if kind.like:
-            self.fields["issuer"].help_text = f"The URL of the OIDC issuer, such as {kind.like}."
-        last_claim = list(kind.identity)[-1]
-        self.parts = {f"claims.{name}": name for name in kind.identity}
-        for field, name in self.parts.items():
-            help_text = kind.where if name == last_claim else ""
+        self.fields["issuer"].initial = kind.default_url
+        if kind.example_url:
+            self.fields[
+                "issuer"
+            ].help_text = f"The URL of the OIDC issuer, such as {kind.example_url}."
+        last_claim = list(kind.identity_claims)[-1]
+        self.identity_fields = {f"claims.{name}": name for name in kind.identity_claims}
+        for field, name in self.identity_fields.items():
+            help_text = kind.identity_help if name == last_claim else ""
             self.fields[field] = forms.CharField(label=name, max_length=500, help_text=help_text)
-        optional_claims = ", ".join(kind.further)
+        optional_claims = ", ".join(kind.optional_claims)
         self.fields[
             "claims"
-        ].help_text = f"One per line, such as {kind.example}. Supported claims: {optional_claims}."
-        self.order_fields(["issuer", *self.parts, "claims", "keys"])
-        if not kind.further:
+        ].help_text = (
+            f"One per line, such as {kind.example_claim}. Supported claims: {optional_claims}."
+        )
+        self.order_fields(["issuer", *self.identity_fields, "claims", "keys"])
+        if not kind.optional_claims:
             del self.fields["claims"]
 
     def clean_claims(self) -> dict[str, str]:
@@ -66,10 +70,10 @@ class TrustForm(forms.Form):
                 'Enter valid JSON. A JWKS starts with {"keys": [.'
             ) from None
 
-    def trusted(self) -> dict[str, Any]:
+    def get_trust_arguments(self) -> dict[str, Any]:
         """Return the keyword arguments for ``create_trust``."""
         cleaned = self.cleaned_data
-        claims = {name: cleaned[field] for field, name in self.parts.items()}
+        claims = {name: cleaned[field] for field, name in self.identity_fields.items()}
         return {
             "issuer": cleaned["issuer"],
             "kind": self.kind.kind,

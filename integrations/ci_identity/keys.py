@@ -16,94 +16,94 @@ import jwt
 import orjson
 import structlog
 
-from audit import outgoing
 from catalog.errors import InvalidInput, Unavailable
+from common.http import guard
 
 log = structlog.get_logger(__name__)
 
 FRESH_SECONDS: Final = 600.0
-ASKED_AGAIN_AFTER: Final = 60.0
+MIN_REFETCH_SECONDS: Final = 60.0
 """Limits refetching, so that tokens with unknown key IDs cannot each trigger a request."""
 STALE_SECONDS: Final = 24 * 3600.0
 """How long cached keys remain valid while the issuer is unavailable."""
-MOST_KEYS: Final = 50
+MAX_KEYS: Final = 50
 
 Keys = Mapping[str, jwt.PyJWK]
 
 
 @dataclass
-class Kept:
+class CachedKeys:
     """An issuer's keys, with the times of the last successful fetch and the last attempt."""
 
     keys: Keys = field(default_factory=dict)
-    told_at: float = -math.inf
-    asked_at: float = -math.inf
+    fetched_at: float = -math.inf
+    attempted_at: float = -math.inf
     lock: threading.Lock = field(default_factory=threading.Lock)
 
 
-_kept: defaultdict[str, Kept] = defaultdict(Kept)
+_key_cache: defaultdict[str, CachedKeys] = defaultdict(CachedKeys)
 
 
-def keys_of(issuer: str, key_id: str) -> Keys:
+def get_issuer_keys(issuer: str, key_id: str) -> Keys:
     """Return the issuer's keys, refetching them if they are stale or lack the key ID.
 
     Raises:
         Unavailable: the fetch failed and the cached keys are too old.
     """
-    cached = _kept[issuer]
+    cached = _key_cache[issuer]
     with cached.lock:  # per issuer, so that an outage delays only that issuer's jobs
         now = time.monotonic()
-        is_fresh = key_id in cached.keys and now - cached.told_at < FRESH_SECONDS
-        if not is_fresh and now - cached.asked_at >= ASKED_AGAIN_AFTER:
-            _ask(issuer, cached, now)
-        if now - cached.told_at > STALE_SECONDS:
+        is_fresh = key_id in cached.keys and now - cached.fetched_at < FRESH_SECONDS
+        if not is_fresh and now - cached.attempted_at >= MIN_REFETCH_SECONDS:
+            _try_refresh(issuer, cached, now)
+        if now - cached.fetched_at > STALE_SECONDS:
             raise Unavailable(f"Cannot fetch the signing keys of {issuer}. Try again in a minute.")
         return cached.keys
 
 
-def _ask(issuer: str, cached: Kept, now: float) -> None:
-    cached.asked_at = now
+def _try_refresh(issuer: str, cached: CachedKeys, now: float) -> None:
+    cached.attempted_at = now
     with suppress(Unavailable):  # already logged; the cached keys stay valid
-        cached.keys = fetched(issuer)
-        cached.told_at = now
+        cached.keys = fetch_issuer_keys(issuer)
+        cached.fetched_at = now
 
 
-def keep_keys_of(issuer: str) -> None:
+def refresh_issuer_keys(issuer: str) -> None:
     """Fetch and cache the issuer's keys now, ignoring the refetch limit.
 
     Raises:
         Unavailable: the keys cannot be fetched.
     """
-    keys = fetched(issuer)
-    cached = _kept[issuer]
+    keys = fetch_issuer_keys(issuer)
+    cached = _key_cache[issuer]
     with cached.lock:
         cached.keys = keys
-        cached.told_at = cached.asked_at = time.monotonic()
+        cached.fetched_at = cached.attempted_at = time.monotonic()
 
 
-def fetched(issuer: str) -> Keys:
+def fetch_issuer_keys(issuer: str) -> Keys:
     """Fetch the issuer's keys through OIDC discovery.
 
     Raises:
         Unavailable: the keys cannot be fetched.
     """
-    discovery = _document(f"{issuer.rstrip('/')}/.well-known/openid-configuration")
+    discovery = _fetch_json(f"{issuer.rstrip('/')}/.well-known/openid-configuration")
     if discovery.get("issuer") != issuer:
         raise Unavailable(
             f"The discovery document at {issuer} names a different issuer: {discovery.get('issuer')!r:.200}."
         )
-    keys = read_keys(_document(str(discovery.get("jwks_uri"))))
+    keys = parse_jwks(_fetch_json(str(discovery.get("jwks_uri"))))
     if not keys:
         raise Unavailable(f"{issuer} publishes no usable signing key.")
     return keys
 
 
-def _document(url: str) -> dict[str, Any]:
+def _fetch_json(url: str) -> dict[str, Any]:
     try:
-        response = outgoing.send("GET", url, b"", {"Accept": "application/json"})
-    except outgoing.OutgoingError as error:
-        log.warning("ci_identity.keys_not_fetched", url=url, why=error.sentence)
-        raise Unavailable(f"Cannot fetch the issuer's keys: {error.sentence}") from error
+        response = guard.send("GET", url, b"", {"Accept": "application/json"})
+    except guard.OutgoingError as error:
+        log.warning("ci_identity.keys_not_fetched", url=url, why=error.message)
+        raise Unavailable(f"Cannot fetch the issuer's keys: {error.message}") from error
     if response.status != 200:  # noqa: PLR2004 -- of HTTP
         raise Unavailable(f"Cannot fetch the issuer's keys: {url} returned HTTP {response.status}.")
     try:
@@ -113,11 +113,11 @@ def _document(url: str) -> dict[str, Any]:
     return document if isinstance(document, dict) else {}
 
 
-def read_keys(document: Mapping[str, Any]) -> Keys:
+def parse_jwks(document: Mapping[str, Any]) -> Keys:
     """Return the asymmetric signing keys of a JWKS by key ID, skipping all others."""
     keys: dict[str, jwt.PyJWK] = {}
     entries = document.get("keys")
-    for entry in entries[:MOST_KEYS] if isinstance(entries, list) else ():
+    for entry in entries[:MAX_KEYS] if isinstance(entries, list) else ():
         if (
             not isinstance(entry, dict)
             or entry.get("use", "sig") != "sig"
@@ -131,7 +131,7 @@ def read_keys(document: Mapping[str, Any]) -> Keys:
     return keys
 
 
-def checked_keys(jwks: Any) -> dict[str, Any] | None:
+def validate_jwks(jwks: Any) -> dict[str, Any] | None:
     """Validate a user-supplied JWKS. Return None if it is empty.
 
     Raises:
@@ -139,10 +139,12 @@ def checked_keys(jwks: Any) -> dict[str, Any] | None:
     """
     if not jwks:
         return None
-    if not isinstance(jwks, dict) or not read_keys(jwks):
-        raise InvalidInput.of(
+    if not isinstance(jwks, dict) or not parse_jwks(jwks):
+        raise InvalidInput.for_field(
             "keys", 'No usable key found. Paste the issuer\'s JWKS: {"keys": [{…}]}.'
         )
     if any("d" in entry for entry in jwks["keys"] if isinstance(entry, dict)):
-        raise InvalidInput.of("keys", "The JWKS contains a private key. Enter public keys only.")
-    return {"keys": jwks["keys"][:MOST_KEYS]}
+        raise InvalidInput.for_field(
+            "keys", "The JWKS contains a private key. Enter public keys only."
+        )
+    return {"keys": jwks["keys"][:MAX_KEYS]}

@@ -13,7 +13,7 @@ from catalog.models import ServiceAccount, TokenScope
 class TrustQuerySet(models.QuerySet["Trust"]):
     """Queries for OIDC trusts."""
 
-    def standing(self) -> "TrustQuerySet":
+    def active(self) -> "TrustQuerySet":
         """Return the unrevoked trusts of active service accounts."""
         return self.filter(ended_at=None, account__user__is_active=True)
 

@@ -10,6 +10,6 @@ TRUSTS = "service-accounts/<username:username>/trusts/"
 
 urlpatterns: list[URLPattern | URLResolver] = [
     path(TRUSTS, views.TrustsPage.as_view(), name="trusts"),
-    path(f"{TRUSTS}<int:pk>/end/", views.EndTrust.as_view(), name="end-trust"),
+    path(f"{TRUSTS}<int:pk>/end/", views.RevokeTrustAction.as_view(), name="end-trust"),
     path(f"{TRUSTS}<slug:kind>/", views.TrustsPage.as_view(), name="trusts-of"),
 ]

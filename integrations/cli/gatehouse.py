@@ -34,16 +34,23 @@ if TYPE_CHECKING:
 # ── errors.py ─────────────────────────────────────────────────────────────────────────────────────
 # Exit statuses and the exception that ends a command.
 
-YES, NO, WRONG_USE, NOT_TOLD, NOT_ALLOWED, PENDING = 0, 1, 2, 3, 4, 8
+EXIT_SUCCESS, EXIT_FAILURE, EXIT_USAGE, EXIT_UNKNOWN, EXIT_FORBIDDEN, EXIT_PENDING = (
+    0,
+    1,
+    2,
+    3,
+    4,
+    8,
+)
 
 
-class Stop(Exception):
+class CommandError(Exception):
     """Ends the command with an exit code and an error message."""
 
     def __init__(self, status: int, message: str, problem: Mapping[str, Any] | None = None) -> None:
         super().__init__(message)
         self.status = status
-        self.sentence = message
+        self.message = message
         self.problem = dict(problem or {})
 
 
@@ -59,7 +66,7 @@ def read_text(path: str) -> str:
         with open(path, encoding="utf-8") as file:
             return file.read()
     except (OSError, ValueError) as error:
-        raise Stop(WRONG_USE, f"Cannot read {path}: {error}.") from error
+        raise CommandError(EXIT_USAGE, f"Cannot read {path}: {error}.") from error
 
 
 def read_bytes(path: str, max_bytes: int = -1) -> bytes:
@@ -68,10 +75,10 @@ def read_bytes(path: str, max_bytes: int = -1) -> bytes:
         with open(path, "rb") as file:
             return file.read(max_bytes)
     except OSError as error:
-        raise Stop(WRONG_USE, f"Cannot read {path}: {error}.") from error
+        raise CommandError(EXIT_USAGE, f"Cannot read {path}: {error}.") from error
 
 
-def files_named(patterns: Sequence[str]) -> list[str]:
+def expand_file_patterns(patterns: Sequence[str]) -> list[str]:
     """Return the files that match the patterns, expanding globs that the shell did not."""
     from glob import glob
 
@@ -80,8 +87,8 @@ def files_named(patterns: Sequence[str]) -> list[str]:
         matches = [pattern] if os.path.isfile(pattern) else sorted(glob(pattern, recursive=True))
         matches = [path for path in matches if os.path.isfile(path)]
         if not matches:
-            raise Stop(
-                WRONG_USE, f"No file matches {pattern}. Check that the report was generated."
+            raise CommandError(
+                EXIT_USAGE, f"No file matches {pattern}. Check that the report was generated."
             )
         paths += [path for path in matches if path not in paths]
     return paths
@@ -91,7 +98,7 @@ def files_named(patterns: Sequence[str]) -> list[str]:
 # Running external programs.
 
 
-def run(*command: str) -> Any:
+def run_process(*command: str) -> Any:
     """Run a program and return the completed process, or None if it cannot be started."""
     import subprocess
 
@@ -107,7 +114,7 @@ def run(*command: str) -> Any:
 # HTTP requests, directly or through a proxy.
 
 
-class Answer:
+class HttpResponse:
     """An HTTP response."""
 
     def __init__(self, status: int, headers: Mapping[str, str], content: bytes) -> None:
@@ -115,7 +122,7 @@ class Answer:
         self.headers = headers
         self.content = content
 
-    def document(self) -> Any:
+    def json(self) -> Any:
         """Return the parsed JSON body, or None if it is not JSON."""
         try:
             return json.loads(self.content)
@@ -123,15 +130,15 @@ class Answer:
             return None
 
 
-def fetch(
+def send_http_request(
     method: str,
     url: str,
     *,
     body: bytes | None = None,
     headers: Mapping[str, str] | None = None,
     ca_file: str = "",
-    seconds: float = 60,
-) -> Answer:
+    timeout: float = 60,
+) -> HttpResponse:
     """Send one request. Redirects are not followed, because they could leak the token."""
     # urllib.request and requests take longer to import than the whole command should run.
     from http.client import HTTPConnection, HTTPSConnection
@@ -145,7 +152,7 @@ def fetch(
         "Accept": "application/json",
         **(headers or {}),
     }
-    host, port, proxy = parts.hostname or "", parts.port, proxy_for(url)
+    host, port, proxy = parts.hostname or "", parts.port, get_proxy(url)
     connection: HTTPConnection
     if parts.scheme == "https":
         import ssl
@@ -153,26 +160,26 @@ def fetch(
         ssl_context = ssl.create_default_context(cafile=ca_file or None)
         address = (proxy.hostname, proxy.port or 8080) if proxy else (host, port)
         connection = HTTPSConnection(
-            address[0] or "", address[1], timeout=seconds, context=ssl_context
+            address[0] or "", address[1], timeout=timeout, context=ssl_context
         )
         if proxy:
-            connection.set_tunnel(host, port or 443, headers=proxy_sign_in(proxy))
+            connection.set_tunnel(host, port or 443, headers=get_proxy_auth_header(proxy))
     elif proxy:
-        connection = HTTPConnection(proxy.hostname or "", proxy.port or 8080, timeout=seconds)
+        connection = HTTPConnection(proxy.hostname or "", proxy.port or 8080, timeout=timeout)
         target = f"http://{parts.netloc}{target}"
-        request_headers.update(proxy_sign_in(proxy))
+        request_headers.update(get_proxy_auth_header(proxy))
     else:
-        connection = HTTPConnection(host, port, timeout=seconds)
+        connection = HTTPConnection(host, port, timeout=timeout)
     try:
         connection.request(method, target, body=body, headers=request_headers)
         response = connection.getresponse()
         response_headers = {name.lower(): value for name, value in response.headers.items()}
-        return Answer(response.status, response_headers, response.read())
+        return HttpResponse(response.status, response_headers, response.read())
     finally:
         connection.close()
 
 
-def proxy_for(url: str) -> Any:
+def get_proxy(url: str) -> Any:
     """Return the parsed proxy URL that the environment configures for ``url``, or None."""
     if not any(name.lower().endswith("_proxy") for name in os.environ):
         return None
@@ -186,7 +193,7 @@ def proxy_for(url: str) -> Any:
     return urlsplit(proxy_url if "://" in proxy_url else f"http://{proxy_url}")
 
 
-def proxy_sign_in(proxy: Any) -> dict[str, str]:
+def get_proxy_auth_header(proxy: Any) -> dict[str, str]:
     """Return the Proxy-Authorization header if the proxy URL has credentials."""
     if not proxy.username:
         return {}
@@ -200,14 +207,14 @@ def proxy_sign_in(proxy: Any) -> dict[str, str]:
 # ── oidc.py ───────────────────────────────────────────────────────────────────────────────────────
 # OIDC identity tokens from CI systems.
 
-IDENTIFYING = (
+IDENTITY_CLAIMS = (
     "repository_id", "repository_owner_id", "project_id", "namespace_id", "oidc.circleci.com/org-id",
     "oidc.circleci.com/project-id", "oidc.circleci.com/vcs-origin", "organization_id", "pipeline_id", "sub",
 )  # fmt: skip
 """The claims that identify a job, across all supported CI systems."""
 
 
-def spoken_of(identity: str) -> str:
+def describe_identity(identity: str) -> str:
     """Describe the claims needed to trust this job, without revealing the token."""
     from base64 import urlsafe_b64decode
 
@@ -215,77 +222,86 @@ def spoken_of(identity: str) -> str:
         claims = json.loads(urlsafe_b64decode(identity.split(".")[1] + "=="))
     except (ValueError, IndexError):
         return "unknown (the token cannot be decoded)"
-    identifying = [f"{name} {claims[name]}" for name in IDENTIFYING if claims.get(name)]
+    identifying = [f"{name} {claims[name]}" for name in IDENTITY_CLAIMS if claims.get(name)]
     return ", ".join([f"issuer {claims.get('iss')}", *identifying])
 
 
-class Identity:
+class IdentityProvider:
     """A CI system's way of providing identity tokens."""
 
     def __init__(self, job_key: str, token: Callable[[str], str]) -> None:
-        self.of_job = job_key
+        self.job_key = job_key
         """A value that is unique to the job. Only its hash is written to disk."""
-        self.token = token
+        self.get_token = token
 
 
-def identity_source() -> Identity | None:
+def detect_identity_provider() -> IdentityProvider | None:
     """Return the job's identity token provider, or None if OIDC is unavailable."""
     env = os.environ
     if id_token := env.get("GATEHOUSE_ID_TOKEN"):  # GitLab's id_tokens, Jenkins' withCredentials
-        return Identity(id_token, lambda _: id_token)
+        return IdentityProvider(id_token, lambda _: id_token)
     if path := env.get("GATEHOUSE_ID_TOKEN_FILE"):  # Kubernetes renews the file
-        return Identity(path, lambda _: read_text(path).strip())
+        return IdentityProvider(path, lambda _: read_text(path).strip())
     fetchers = {
-        "ACTIONS_ID_TOKEN_REQUEST_TOKEN": of_github,
-        "CIRCLE_WORKFLOW_JOB_ID": of_circleci,
-        "BUILDKITE_JOB_ID": of_buildkite,
-        "SYSTEM_ACCESSTOKEN": of_azure,
+        "ACTIONS_ID_TOKEN_REQUEST_TOKEN": fetch_github_token,
+        "CIRCLE_WORKFLOW_JOB_ID": fetch_circleci_token,
+        "BUILDKITE_JOB_ID": fetch_buildkite_token,
+        "SYSTEM_ACCESSTOKEN": fetch_azure_token,
     }
     return next(
-        (Identity(env[name], fetcher) for name, fetcher in fetchers.items() if env.get(name)), None
+        (
+            IdentityProvider(env[name], fetcher)
+            for name, fetcher in fetchers.items()
+            if env.get(name)
+        ),
+        None,
     )
 
 
-def of_github(audience: str) -> str:
+def fetch_github_token(audience: str) -> str:
     """Request a token from the GitHub runner (docs.github.com, "OpenID Connect reference")."""
     from urllib.parse import quote
 
     url = f"{os.environ['ACTIONS_ID_TOKEN_REQUEST_URL']}&audience={quote(audience, safe='')}"
-    return asked_for(url, "GET", os.environ.get("ACTIONS_ID_TOKEN_REQUEST_TOKEN", ""), "value")
+    return fetch_identity_token(
+        url, "GET", os.environ.get("ACTIONS_ID_TOKEN_REQUEST_TOKEN", ""), "value"
+    )
 
 
-def of_azure(_audience: str) -> str:
+def fetch_azure_token(_audience: str) -> str:
     """Request a token as azure-identity's AzurePipelinesCredential does. The audience is fixed."""
     from urllib.parse import quote
 
     url = f"{os.environ['SYSTEM_OIDCREQUESTURI']}?api-version=7.1"
     if connection := os.environ.get("GATEHOUSE_SERVICE_CONNECTION_ID"):
         url += f"&serviceConnectionId={quote(connection, safe='')}"
-    return asked_for(url, "POST", os.environ["SYSTEM_ACCESSTOKEN"], "oidcToken")
+    return fetch_identity_token(url, "POST", os.environ["SYSTEM_ACCESSTOKEN"], "oidcToken")
 
 
-def asked_for(url: str, method: str, bearer: str, field: str) -> str:
+def fetch_identity_token(url: str, method: str, bearer: str, field: str) -> str:
     """Request an identity token from the CI system's token endpoint, with retries."""
     headers = {"Authorization": f"Bearer {bearer}", "X-TFS-FedAuthRedirect": "Suppress"}
     body = b"" if method == "POST" else None
     for delay in (1, 3, 0):
         try:
-            response = fetch(method, url, headers=headers, body=body)
+            response = send_http_request(method, url, headers=headers, body=body)
             if response.status < 300:
-                return str(response.document()[field])
+                return str(response.json()[field])
             reason = f"HTTP {response.status}"
         except (OSError, KeyError, TypeError) as error:
             reason = str(error)
         time.sleep(delay)
-    raise Stop(NOT_TOLD, f"Cannot get an identity token from the CI system: {reason}.")
+    raise CommandError(EXIT_UNKNOWN, f"Cannot get an identity token from the CI system: {reason}.")
 
 
-def of_circleci(audience: str) -> str:
+def fetch_circleci_token(audience: str) -> str:
     """Request a token from the CircleCI agent. Only the audience can be customized."""
-    return said_by("circleci", "run", "oidc", "get", "--claims", json.dumps({"aud": audience}))
+    return run_token_command(
+        "circleci", "run", "oidc", "get", "--claims", json.dumps({"aud": audience})
+    )
 
 
-def of_buildkite(audience: str) -> str:
+def fetch_buildkite_token(audience: str) -> str:
     """Request a token from the Buildkite agent, which includes the IDs only on request."""
     options = (
         "--audience",
@@ -295,15 +311,17 @@ def of_buildkite(audience: str) -> str:
         "--claim",
         "organization_id,pipeline_id",
     )
-    return said_by("buildkite-agent", "oidc", "request-token", *options)
+    return run_token_command("buildkite-agent", "oidc", "request-token", *options)
 
 
-def said_by(*command: str) -> str:
+def run_token_command(*command: str) -> str:
     """Run a CI agent command and return the token that it prints."""
-    process = run(*command)
+    process = run_process(*command)
     if process is None or process.returncode or not process.stdout.strip():
         reason = process.stderr.strip() if process else "it is not installed"
-        raise Stop(NOT_TOLD, f"Cannot get an identity token from {command[0]}: {reason}.")
+        raise CommandError(
+            EXIT_UNKNOWN, f"Cannot get an identity token from {command[0]}: {reason}."
+        )
     return str(process.stdout).strip()
 
 
@@ -311,7 +329,7 @@ def said_by(*command: str) -> str:
 # Text and JSON output.
 
 
-def plain(text: object) -> str:
+def sanitize_log_line(text: object) -> str:
     """Return the text as one line that no CI system interprets as a command.
 
     GitHub and Azure execute log lines such as ``::add-path::…`` and ``##vso[…]``, and reasons and
@@ -322,7 +340,7 @@ def plain(text: object) -> str:
     return f": {line[1:]}" if line.startswith("::") else line
 
 
-class Voice:
+class Console:
     """Writes progress messages, and in JSON mode one result object to standard output."""
 
     def __init__(self, *, as_json: bool, quiet: bool) -> None:
@@ -330,21 +348,27 @@ class Voice:
         self.quiet = quiet
         self.result: dict[str, Any] = {}
 
-    def say(self, text: object) -> None:
+    def info(self, text: object) -> None:
         """Print a progress message."""
         if not self.quiet:
-            print(plain(text), file=sys.stderr if self.as_json else sys.stdout, flush=True)
+            print(
+                sanitize_log_line(text), file=sys.stderr if self.as_json else sys.stdout, flush=True
+            )
 
     def item(self, text: object) -> None:
         """Print a list item."""
         if not self.quiet:
-            print(f"  - {plain(text)}", file=sys.stderr if self.as_json else sys.stdout, flush=True)
+            print(
+                f"  - {sanitize_log_line(text)}",
+                file=sys.stderr if self.as_json else sys.stdout,
+                flush=True,
+            )
 
     def warn(self, text: object) -> None:
         """Print a warning to standard error, even in quiet mode."""
-        print(f"gatehouse: {plain(text)}", file=sys.stderr, flush=True)
+        print(f"gatehouse: {sanitize_log_line(text)}", file=sys.stderr, flush=True)
 
-    def end(self, status: int) -> int:
+    def finish(self, status: int) -> int:
         """Print the JSON result if requested, and return the exit code."""
         if self.as_json:
             print(
@@ -357,7 +381,7 @@ class Voice:
 # A private on-disk cache that shares an API token between the commands of one job.
 
 
-def place_for(key: str) -> str:
+def get_cache_path(key: str) -> str:
     """Return the cache file for a key, in a directory that only the current user can read."""
     from hashlib import sha256
     from tempfile import gettempdir
@@ -367,7 +391,7 @@ def place_for(key: str) -> str:
     return os.path.join(folder, sha256(key.encode()).hexdigest())
 
 
-def is_private(folder: str) -> bool:
+def ensure_private_directory(folder: str) -> bool:
     """Create the directory if needed, and return whether only the current user can access it."""
     os.makedirs(folder, mode=0o700, exist_ok=True)
     stat = os.lstat(folder)
@@ -376,16 +400,18 @@ def is_private(folder: str) -> bool:
     )
 
 
-def read_kept(path: str) -> dict[str, Any]:
+def read_cached_token(path: str) -> dict[str, Any]:
     """Return the token that an earlier command of this job cached."""
     try:
-        cached = json.loads(read_text(path)) if is_private(os.path.dirname(path)) else {}
-    except (OSError, ValueError, Stop):
+        cached = (
+            json.loads(read_text(path)) if ensure_private_directory(os.path.dirname(path)) else {}
+        )
+    except (OSError, ValueError, CommandError):
         return {}
     return cached if isinstance(cached, dict) else {}
 
 
-def keep(path: str, text: str, *, first: bool = False) -> str:
+def write_cache(path: str, text: str, *, first: bool = False) -> str:
     """Cache the text for the job's later commands, and return the cached value.
 
     Args:
@@ -393,7 +419,7 @@ def keep(path: str, text: str, *, first: bool = False) -> str:
     """
     temp_path = f"{path}.{os.getpid()}"
     try:
-        if not is_private(os.path.dirname(path)):
+        if not ensure_private_directory(os.path.dirname(path)):
             return text
         with os.fdopen(
             os.open(temp_path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "w"
@@ -415,47 +441,49 @@ def keep(path: str, text: str, *, first: bool = False) -> str:
 # ── api_client.py ─────────────────────────────────────────────────────────────────────────────────
 # The Gatehouse API client: authentication, retries and error responses.
 
-TRIES = 6
-LONGEST_PAUSE = 30.0
-RENEW_BEFORE = 180
+MAX_ATTEMPTS = 6
+MAX_BACKOFF_SECONDS = 30.0
+RENEW_BEFORE_SECONDS = 180
 """Renew an exchanged API token this many seconds before it expires."""
 
 
-class Portal:
+class ApiClient:
     """A client for the Gatehouse REST API, with retries."""
 
-    def __init__(self, args: argparse.Namespace, console: Voice) -> None:
-        self.url = checked_url(args.url)
+    def __init__(self, args: argparse.Namespace, console: Console) -> None:
+        self.url = validate_base_url(args.url)
         self.ca_file: str = args.ca_file
-        self.voice = console
-        self.sign_in = SignIn(args, self)
+        self.console = console
+        self.authenticator = Authenticator(args, self)
         self._project: str = args.project
 
     @property
-    def project(self) -> str:
+    def project_path(self) -> str:
         """The path prefix of the project's endpoints."""
         if not re.fullmatch(r"[\w-]+", self._project):
-            raise Stop(WRONG_USE, "No project specified. Use --project or set GATEHOUSE_PROJECT.")
+            raise CommandError(
+                EXIT_USAGE, "No project specified. Use --project or set GATEHOUSE_PROJECT."
+            )
         return f"projects/{self._project}/"
 
     def get(self, path: str, **query: str) -> Any:
         """Send a GET request and return the JSON response."""
-        return self.ask("GET", with_query(path, query)).document()
+        return self.request("GET", with_query(path, query)).json()
 
-    def pages(self, path: str, **query: str) -> Iterator[Any]:
+    def paginate(self, path: str, **query: str) -> Iterator[Any]:
         """Yield every item of a paginated list."""
         url: str | None = with_query(path, query)
         while url:
-            page = self.ask("GET", url).document()
+            page = self.request("GET", url).json()
             yield from page["results"]
             url = (page.get("next") or "").partition("/api/v1/")[2]
 
     def post(self, path: str, document: Mapping[str, Any], *, key: str = "") -> Any:
         """Send a POST request. All retries use the same idempotency key."""
         body = json.dumps(document).encode()
-        return self.ask("POST", path, body=body, key=key).document()
+        return self.request("POST", path, body=body, key=key).json()
 
-    def ask(
+    def request(
         self,
         method: str,
         path: str,
@@ -463,9 +491,9 @@ class Portal:
         body: bytes | None = None,
         content_type: str = "application/json",
         key: str = "",
-        known: str = "",
-        is_open: bool = False,
-    ) -> Answer:
+        etag: str = "",
+        anonymous: bool = False,
+    ) -> HttpResponse:
         """Send a request with retries, and raise ``CommandError`` unless it succeeds.
 
         Args:
@@ -476,49 +504,54 @@ class Portal:
         headers = {"Content-Type": content_type} if body is not None else {}
         if method == "POST":
             headers["Idempotency-Key"] = key or os.urandom(16).hex()
-        if known:
-            headers["If-None-Match"] = known
-        if not is_open:
-            headers["Authorization"] = f"Bearer {self.sign_in.token()}"
-        response = self._persist(method, path, body, headers)
-        if response.status == 304 or (response.status < 300 and response.document() is not None):
+        if etag:
+            headers["If-None-Match"] = etag
+        if not anonymous:
+            headers["Authorization"] = f"Bearer {self.authenticator.get_token()}"
+        response = self._send_with_retries(method, path, body, headers)
+        if response.status == 304 or (response.status < 300 and response.json() is not None):
             return response
-        raise refusal(response, self.url)
+        raise build_api_error(response, self.url)
 
-    def _persist(
+    def _send_with_retries(
         self, method: str, path: str, body: bytes | None, headers: Mapping[str, str]
-    ) -> Answer:
+    ) -> HttpResponse:
         from http.client import HTTPException
 
         last_error, delay = "", 0.0
-        for attempt in range(TRIES):
+        for attempt in range(MAX_ATTEMPTS):
             time.sleep(delay)
-            delay = float(min(2**attempt, LONGEST_PAUSE))
+            delay = float(min(2**attempt, MAX_BACKOFF_SECONDS))
             try:
                 url = f"{self.url}/api/v1/{path}"
-                response = fetch(method, url, body=body, headers=headers, ca_file=self.ca_file)
+                response = send_http_request(
+                    method, url, body=body, headers=headers, ca_file=self.ca_file
+                )
             except (OSError, HTTPException) as error:
                 if "CERTIFICATE" in str(error):
-                    raise Stop(
-                        NOT_TOLD, f"{error}. Use --ca-file to specify the CA certificate."
+                    raise CommandError(
+                        EXIT_UNKNOWN, f"{error}. Use --ca-file to specify the CA certificate."
                     ) from error
                 last_error = f"{type(error).__name__}: {error}"
                 continue
-            if not may_try_again(response):
+            if not is_retryable(response):
                 return response
             last_error = f"HTTP {response.status}"
-            delay = min(max(delay, seconds_in(response.headers.get("retry-after"))), LONGEST_PAUSE)
-        raise Stop(
-            NOT_TOLD,
-            f"Request to {self.url} failed after {TRIES} attempts. Last error: {last_error}.",
+            delay = min(
+                max(delay, parse_retry_after(response.headers.get("retry-after"))),
+                MAX_BACKOFF_SECONDS,
+            )
+        raise CommandError(
+            EXIT_UNKNOWN,
+            f"Request to {self.url} failed after {MAX_ATTEMPTS} attempts. Last error: {last_error}.",
         )
 
 
-def checked_url(url: str) -> str:
+def validate_base_url(url: str) -> str:
     """Validate the Gatehouse URL and return it without a trailing slash."""
     if not re.match(r"https?://[^/]", url):
-        raise Stop(
-            WRONG_USE,
+        raise CommandError(
+            EXIT_USAGE,
             "No valid Gatehouse URL specified. Use --url or set GATEHOUSE_URL, such as "
             "https://gatehouse.example.com.",
         )
@@ -532,93 +565,96 @@ def with_query(path: str, query: Mapping[str, str]) -> str:
     return f"{path}?{urlencode(query)}" if query else path
 
 
-def may_try_again(response: Answer) -> bool:
+def is_retryable(response: HttpResponse) -> bool:
     """Return whether a retry may succeed."""
     if response.status == 409:
-        return (response.document() or {}).get("code") == "still_in_progress"
+        return (response.json() or {}).get("code") == "still_in_progress"
     return response.status == 429 or response.status >= 500
 
 
-def seconds_in(header: str | None) -> float:
+def parse_retry_after(header: str | None) -> float:
     """Return the seconds in a Retry-After header, or 0."""
     return float(header) if header and header.isdecimal() else 0.0
 
 
-def refusal(response: Answer, url: str) -> Stop:
+def build_api_error(response: HttpResponse, url: str) -> CommandError:
     """Convert an unsuccessful response to a ``CommandError``."""
-    problem = response.document()
+    problem = response.json()
     if response.status < 300:
-        return Stop(
-            NOT_TOLD, f"The response from {url} is not from the Gatehouse API. Check the URL."
+        return CommandError(
+            EXIT_UNKNOWN, f"The response from {url} is not from the Gatehouse API. Check the URL."
         )
     if response.status < 400:
         location = response.headers.get("location", "elsewhere")
-        return Stop(
-            WRONG_USE, f"{url} redirects to {location}. Set GATEHOUSE_URL to the final URL."
+        return CommandError(
+            EXIT_USAGE, f"{url} redirects to {location}. Set GATEHOUSE_URL to the final URL."
         )
     if not isinstance(problem, dict):
         problem = {}
     message = problem.get("detail") or f"{url} returned HTTP {response.status}."
     if response.status == 404:
         message += " If it exists, this account does not have permission to view it."
-    exit_codes = {401: NOT_ALLOWED, 403: NOT_ALLOWED, 404: NOT_ALLOWED, 409: NO}
-    return Stop(exit_codes.get(response.status, WRONG_USE), message, problem)
+    exit_codes = {401: EXIT_FORBIDDEN, 403: EXIT_FORBIDDEN, 404: EXIT_FORBIDDEN, 409: EXIT_FAILURE}
+    return CommandError(exit_codes.get(response.status, EXIT_USAGE), message, problem)
 
 
-class SignIn:
+class Authenticator:
     """Provides the API token: a configured one, or one obtained through OIDC."""
 
-    def __init__(self, args: argparse.Namespace, client: Portal) -> None:
-        self.portal = client
-        self.given = os.environ.get("GATEHOUSE_TOKEN", "").strip()
+    def __init__(self, args: argparse.Namespace, client: ApiClient) -> None:
+        self.client = client
+        self.static_token = os.environ.get("GATEHOUSE_TOKEN", "").strip()
         if args.token_file:
-            self.given = read_text(args.token_file).strip()
+            self.static_token = read_text(args.token_file).strip()
         self.project: str = args.project
-        self.uses_identity = not args.no_oidc
+        self.uses_oidc = not args.no_oidc
         self._exchanged: dict[str, Any] = {}
 
-    def token(self) -> str:
+    def get_token(self) -> str:
         """Return a valid API token, renewing it if necessary."""
-        if self.given:
-            return self.given
-        source = identity_source() if self.uses_identity else None
+        if self.static_token:
+            return self.static_token
+        source = detect_identity_provider() if self.uses_oidc else None
         if source is None:
-            raise Stop(
-                NOT_ALLOWED,
+            raise CommandError(
+                EXIT_FORBIDDEN,
                 "No API token found. Set GATEHOUSE_TOKEN, or enable OIDC for this job (GitHub: "
                 "permissions: id-token: write; GitLab: id_tokens).",
             )
-        cache_path = place_for(f"{self.portal.url} {self.project} {source.of_job}")
+        cache_path = get_cache_path(f"{self.client.url} {self.project} {source.job_key}")
         if self._exchanged.get("renew_at", 0) <= time.time():
-            self._exchanged = read_kept(cache_path)
+            self._exchanged = read_cached_token(cache_path)
         if self._exchanged.get("renew_at", 0) <= time.time():
             self._exchanged = self._exchange(source, cache_path)
-            keep(cache_path, json.dumps(self._exchanged))
+            write_cache(cache_path, json.dumps(self._exchanged))
         return str(self._exchanged["token"])
 
-    def _exchange(self, source: Identity, cache_path: str) -> dict[str, Any]:
-        audience = self.portal.ask("GET", "ci/audience/", is_open=True).document()["audience"]
-        identity = source.token(audience)
+    def _exchange(self, source: IdentityProvider, cache_path: str) -> dict[str, Any]:
+        audience = self.client.request("GET", "ci/audience/", anonymous=True).json()["audience"]
+        identity = source.get_token(audience)
         body = {"token": identity, **({"project": self.project} if self.project else {})}
         # Some CI systems issue one identity token per job, so all commands share an idempotency
         # key.
-        idempotency_key = keep(f"{cache_path}.word", os.urandom(16).hex(), first=True)
+        idempotency_key = write_cache(f"{cache_path}.word", os.urandom(16).hex(), first=True)
         try:
-            response = self.portal.ask(
+            response = self.client.request(
                 "POST",
                 "ci/tokens/",
                 body=json.dumps(body).encode(),
                 key=idempotency_key,
-                is_open=True,
+                anonymous=True,
             )
-        except Stop as error:
+        except CommandError as error:
             if error.problem.get("code", "").startswith("identity_"):
-                self.portal.voice.warn(f"This job's identity: {spoken_of(identity)}.")
+                self.client.console.warn(f"This job's identity: {describe_identity(identity)}.")
             raise
-        issued = response.document()
+        issued = response.json()
         lifetime = seconds_until(issued["expires_at"], response.headers.get("date"))
-        self.portal.voice.say(f"Signed in as {issued['service_account']} using OIDC.")
-        return {"token": issued["token"], "renew_at": time.time() + max(lifetime - RENEW_BEFORE, 5)}
+        self.client.console.info(f"Signed in as {issued['service_account']} using OIDC.")
+        return {
+            "token": issued["token"],
+            "renew_at": time.time() + max(lifetime - RENEW_BEFORE_SECONDS, 5),
+        }
 
 
 def seconds_until(end: str, date: str | None) -> float:
@@ -634,21 +670,21 @@ def seconds_until(end: str, date: str | None) -> float:
 # ── arguments.py ──────────────────────────────────────────────────────────────────────────────────
 # Command-line arguments of the subcommands.
 
-_TIME = re.compile(r"(\d+)([smhd]?)")
-_SECONDS = {"": 1, "s": 1, "m": 60, "h": 3600, "d": 86400}
+_DURATION = re.compile(r"(\d+)([smhd]?)")
+_UNIT_SECONDS = {"": 1, "s": 1, "m": 60, "h": 3600, "d": 86400}
 
 
-def duration(text: str) -> float:
+def parse_duration(text: str) -> float:
     """Parse a duration such as 90, 30m or 2h into seconds."""
-    match = _TIME.fullmatch(text)
+    match = _DURATION.fullmatch(text)
     if match is None:
         raise argparse.ArgumentTypeError(
             f"invalid duration {text!r}; use a value such as 90, 30m or 2h"
         )
-    return float(match[1]) * _SECONDS[match[2]]
+    return float(match[1]) * _UNIT_SECONDS[match[2]]
 
 
-class InOrder(argparse.Action):
+class OrderedAppendAction(argparse.Action):
     """Collects options in order, because each report belongs to the preceding artifact."""
 
     def __call__(self, parser: Any, namespace: Any, values: Any, option_string: Any = None) -> None:
@@ -659,32 +695,34 @@ class InOrder(argparse.Action):
         ]
 
 
-def given(value: str) -> str:
+def require_non_empty(value: str) -> str:
     """Reject an empty value, so that an unset variable does not select the default."""
     if not value.strip():
         raise argparse.ArgumentTypeError("the value is empty; check that the variable is set")
     return value
 
 
-def approval_job(job: str) -> str:
+def parse_approval_job(job: str) -> str:
     """Reject ``--hold`` outside CircleCI."""
     if not os.environ.get("CIRCLE_WORKFLOW_ID"):
         raise argparse.ArgumentTypeError("approval jobs are only available in CircleCI; use --wait")
-    return given(job)
+    return require_non_empty(job)
 
 
-def texts(parser: argparse.ArgumentParser, **flags: str) -> None:
+def add_string_options(parser: argparse.ArgumentParser, **flags: str) -> None:
     """Add string options that default to environment variables: --since to GATEHOUSE_SINCE."""
     for name, help_text in flags.items():
         default = os.environ.get(f"GATEHOUSE_{name.upper()}") or None
         flag = f"--{name.replace('_', '-')}"
-        parser.add_argument(flag, type=given, default=default, help=help_text, metavar="…")
+        parser.add_argument(
+            flag, type=require_non_empty, default=default, help=help_text, metavar="…"
+        )
 
 
-def for_every_command() -> argparse.ArgumentParser:
+def build_common_parser() -> argparse.ArgumentParser:
     """Return a parser with the options that all commands share."""
     flags = argparse.ArgumentParser(add_help=False)
-    texts(
+    add_string_options(
         flags,
         url="Gatehouse URL",
         project="project slug",
@@ -701,9 +739,9 @@ def for_every_command() -> argparse.ArgumentParser:
     return flags
 
 
-def about_artifacts(parser: argparse.ArgumentParser) -> None:
+def add_artifact_options(parser: argparse.ArgumentParser) -> None:
     """Add the options that describe an artifact."""
-    texts(
+    add_string_options(
         parser,
         name="artifact name (default: the image or file name)",
         kind="image, model, dataset, package, chart or file",
@@ -711,19 +749,19 @@ def about_artifacts(parser: argparse.ArgumentParser) -> None:
     )
 
 
-def about_reports(parser: argparse.ArgumentParser) -> None:
+def add_report_options(parser: argparse.ArgumentParser) -> None:
     """Add the options that describe a report."""
-    texts(
+    add_string_options(
         parser,
         report_name="name of the job or check that produced the report",
         report_kind="report type (default: detected automatically)",
     )
 
 
-def about_requests(parser: argparse.ArgumentParser) -> None:
+def add_change_request_options(parser: argparse.ArgumentParser) -> None:
     """Add the options that describe a change request."""
-    parser.add_argument("environment", type=given)
-    texts(
+    parser.add_argument("environment", type=require_non_empty)
+    add_string_options(
         parser,
         reason="reason for the change, shown to approvers",
         not_before="earliest start time, such as 2027-01-10T07:00:00+01:00",
@@ -736,68 +774,76 @@ def about_requests(parser: argparse.ArgumentParser) -> None:
     exclusive = parser.add_mutually_exclusive_group()
     exclusive.add_argument("--wait", action="store_true", help="wait for the verdict")
     help_text = "name of the next CircleCI approval job, which Gatehouse will approve"
-    exclusive.add_argument("--hold", type=approval_job, help=help_text, metavar="JOB")
+    exclusive.add_argument("--hold", type=parse_approval_job, help=help_text, metavar="JOB")
 
 
 RUN_HELP = "ID of the pipeline run that uses the approval (default: from the CI system)"
 
 
-def about_waiting(parser: argparse.ArgumentParser) -> None:
+def add_wait_options(parser: argparse.ArgumentParser) -> None:
     """Add the options that control waiting for a verdict."""
     wait_targets = ("deployed", "approved", "clearance")
     help_text = "use clearance if this pipeline deploys: approved is also true during a freeze"
     parser.add_argument(
         "--for", dest="wait_for", choices=wait_targets, default="deployed", help=help_text
     )
-    texts(parser, run=RUN_HELP)
+    add_string_options(parser, run=RUN_HELP)
     parser.add_argument(
         "--timeout",
-        type=duration,
+        type=parse_duration,
         default=3600.0,
         help="maximum wait, such as 90, 30m or 2h (default: 1h)",
     )
     blocks_help = "keep waiting while a gate fails, for example until another job uploads a report"
     parser.add_argument("--through-blocks", action="store_true", help=blocks_help)
-    texts(parser, dotenv="dotenv file to append the change request number to")
+    add_string_options(parser, dotenv="dotenv file to append the change request number to")
 
 
-def of_register(parser: argparse.ArgumentParser) -> None:
+def add_register_arguments(parser: argparse.ArgumentParser) -> None:
     """Add the arguments of ``register``."""
-    parser.add_argument("reference", type=given, metavar="IMAGE@DIGEST|FILE")
+    parser.add_argument("reference", type=require_non_empty, metavar="IMAGE@DIGEST|FILE")
     parser.add_argument(
         "--report",
-        type=given,
+        type=require_non_empty,
         action="append",
         metavar="FILE",
         help="report to upload for the artifact",
     )
-    about_artifacts(parser)
-    about_reports(parser)
+    add_artifact_options(parser)
+    add_report_options(parser)
 
 
-def of_report(parser: argparse.ArgumentParser) -> None:
+def add_report_arguments(parser: argparse.ArgumentParser) -> None:
     """Add the arguments of ``report``."""
-    parser.add_argument("files", type=given, nargs="+", metavar="FILE")
-    texts(parser, artifact="artifact that the reports belong to, if the version has several")
-    about_reports(parser)
+    parser.add_argument("files", type=require_non_empty, nargs="+", metavar="FILE")
+    add_string_options(
+        parser, artifact="artifact that the reports belong to, if the version has several"
+    )
+    add_report_options(parser)
 
 
-def of_release(parser: argparse.ArgumentParser) -> None:
+def add_release_arguments(parser: argparse.ArgumentParser) -> None:
     """Add the arguments of ``release``."""
     help_text = "artifact to include (default: all that are registered with this version)"
-    parser.add_argument("--artifact", type=given, action="append", metavar="NAME", help=help_text)
-    texts(parser, notes_file="file that contains the release notes")
+    parser.add_argument(
+        "--artifact", type=require_non_empty, action="append", metavar="NAME", help=help_text
+    )
+    add_string_options(parser, notes_file="file that contains the release notes")
 
 
-def of_request(parser: argparse.ArgumentParser) -> None:
+def add_request_arguments(parser: argparse.ArgumentParser) -> None:
     """Add the arguments of ``request``."""
-    about_requests(parser)
-    about_waiting(parser)
+    add_change_request_options(parser)
+    add_wait_options(parser)
 
 
-def of_ship(parser: argparse.ArgumentParser) -> None:
+def add_ship_arguments(parser: argparse.ArgumentParser) -> None:
     """Add the arguments of ``ship``."""
-    ordered: dict[str, Any] = {"action": InOrder, "type": given, "dest": "ordered_options"}
+    ordered: dict[str, Any] = {
+        "action": OrderedAppendAction,
+        "type": require_non_empty,
+        "dest": "ordered_options",
+    }
     parser.add_argument(
         "--artifact",
         metavar="IMAGE@DIGEST|FILE",
@@ -807,48 +853,50 @@ def of_ship(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--report", metavar="FILE", help="report for the preceding artifact", **ordered
     )
-    texts(parser, since="tag or commit of the previous release; authors are collected from there")
+    add_string_options(
+        parser, since="tag or commit of the previous release; authors are collected from there"
+    )
     parser.set_defaults(name="", kind="")
-    about_reports(parser)
-    of_request(parser)
+    add_report_options(parser)
+    add_request_arguments(parser)
 
 
-def of_wait(parser: argparse.ArgumentParser) -> None:
+def add_wait_arguments(parser: argparse.ArgumentParser) -> None:
     """Add the arguments of ``wait``."""
-    parser.add_argument("change_request", type=given, nargs="?", metavar="CR-42")
-    about_waiting(parser)
+    parser.add_argument("change_request", type=require_non_empty, nargs="?", metavar="CR-42")
+    add_wait_options(parser)
 
 
-def of_finish(parser: argparse.ArgumentParser) -> None:
+def add_finish_arguments(parser: argparse.ArgumentParser) -> None:
     """Add the arguments of finish."""
-    parser.add_argument("environment", type=given)
+    parser.add_argument("environment", type=require_non_empty)
     parser.add_argument("--result", choices=("succeeded", "failed"), required=True)
-    texts(parser, comment="details, such as why it failed", run=RUN_HELP)
+    add_string_options(parser, comment="details, such as why it failed", run=RUN_HELP)
 
 
-def of_verify(parser: argparse.ArgumentParser) -> None:
+def add_verify_arguments(parser: argparse.ArgumentParser) -> None:
     """Add the arguments of ``verify``."""
-    parser.add_argument("reference", type=given, metavar="IMAGE@DIGEST|FILE")
-    parser.add_argument("--environment", type=given, required=True)
-    about_artifacts(parser)
+    parser.add_argument("reference", type=require_non_empty, metavar="IMAGE@DIGEST|FILE")
+    parser.add_argument("--environment", type=require_non_empty, required=True)
+    add_artifact_options(parser)
 
 
-def of_withdraw(parser: argparse.ArgumentParser) -> None:
+def add_withdraw_arguments(parser: argparse.ArgumentParser) -> None:
     """Add the arguments of ``withdraw``."""
-    parser.add_argument("change_request", type=given, metavar="CR-42")
-    texts(parser, comment="reason for withdrawing")
+    parser.add_argument("change_request", type=require_non_empty, metavar="CR-42")
+    add_string_options(parser, comment="reason for withdrawing")
 
 
-def of_environment(parser: argparse.ArgumentParser) -> None:
+def add_environment_argument(parser: argparse.ArgumentParser) -> None:
     """Add the positional environment argument."""
-    parser.add_argument("environment", type=given)
+    parser.add_argument("environment", type=require_non_empty)
 
 
 # ── ci.py ─────────────────────────────────────────────────────────────────────────────────────────
 # CI system detection and the variables that describe a build.
 
 
-class Ci:
+class CiSystem:
     """Templates for a CI system's build details. Names in braces are environment variables."""
 
     def __init__(
@@ -858,30 +906,30 @@ class Ci:
         self.marker = marker
         self.tag = tag
         self.commit = commit
-        self.home = home
-        self.build = build
+        self.repository_url = home
+        self.build_url = build
         self.run = run
 
 
-KNOWN_CIS = (
-    Ci("GitHub Actions", "GITHUB_ACTIONS", tag="{GITHUB_REF}", commit="{GITHUB_SHA}", run="{GITHUB_RUN_ID}",
+CI_SYSTEMS = (
+    CiSystem("GitHub Actions", "GITHUB_ACTIONS", tag="{GITHUB_REF}", commit="{GITHUB_SHA}", run="{GITHUB_RUN_ID}",
        home="{GITHUB_SERVER_URL}/{GITHUB_REPOSITORY}",
        build="{GITHUB_SERVER_URL}/{GITHUB_REPOSITORY}/actions/runs/{GITHUB_RUN_ID}"),
-    Ci("GitLab", "GITLAB_CI", tag="refs/tags/{CI_COMMIT_TAG}", commit="{CI_COMMIT_SHA}",
+    CiSystem("GitLab", "GITLAB_CI", tag="refs/tags/{CI_COMMIT_TAG}", commit="{CI_COMMIT_SHA}",
        home="{CI_PROJECT_URL}", build="{CI_PIPELINE_URL}", run="{CI_PIPELINE_ID}"),
-    Ci("CircleCI", "CIRCLECI", tag="refs/tags/{CIRCLE_TAG}", commit="{CIRCLE_SHA1}",
+    CiSystem("CircleCI", "CIRCLECI", tag="refs/tags/{CIRCLE_TAG}", commit="{CIRCLE_SHA1}",
        home="{CIRCLE_REPOSITORY_URL}", build="{CIRCLE_BUILD_URL}", run="{CIRCLE_WORKFLOW_ID}"),
-    Ci("Buildkite", "BUILDKITE", tag="refs/tags/{BUILDKITE_TAG}", commit="{BUILDKITE_COMMIT}",
+    CiSystem("Buildkite", "BUILDKITE", tag="refs/tags/{BUILDKITE_TAG}", commit="{BUILDKITE_COMMIT}",
        home="{BUILDKITE_REPO}", build="{BUILDKITE_BUILD_URL}", run="{BUILDKITE_BUILD_ID}"),
-    Ci("Azure Pipelines", "TF_BUILD", tag="{BUILD_SOURCEBRANCH}", commit="{BUILD_SOURCEVERSION}",
+    CiSystem("Azure Pipelines", "TF_BUILD", tag="{BUILD_SOURCEBRANCH}", commit="{BUILD_SOURCEVERSION}",
        home="{BUILD_REPOSITORY_URI}", run="{BUILD_BUILDID}",
        build="{SYSTEM_COLLECTIONURI}{SYSTEM_TEAMPROJECT}/_build/results?buildId={BUILD_BUILDID}"),
-    Ci("Jenkins", "JENKINS_URL", tag="refs/tags/{TAG_NAME}", commit="{GIT_COMMIT}",
+    CiSystem("Jenkins", "JENKINS_URL", tag="refs/tags/{TAG_NAME}", commit="{GIT_COMMIT}",
        home="{GIT_URL}", build="{BUILD_URL}", run="{BUILD_TAG}"),
 )  # fmt: skip
 
 
-def filled(template: str) -> str:
+def expand_variables(template: str) -> str:
     """Expand environment variables in the template. Return "" if any is unset."""
     names = re.findall(r"\{(\w+)\}", template)
     if not all(os.environ.get(name) for name in names):
@@ -889,24 +937,26 @@ def filled(template: str) -> str:
     return template.format(**{name: os.environ[name] for name in names})
 
 
-def this_ci() -> Ci:
+def detect_ci() -> CiSystem:
     """Return the CI system that runs this job, or a placeholder with empty templates."""
-    unknown = Ci("not detected", "", tag="", commit="", home="", build="", run="")
-    return next((ci for ci in KNOWN_CIS if os.environ.get(ci.marker)), unknown)
+    unknown = CiSystem("not detected", "", tag="", commit="", home="", build="", run="")
+    return next((ci for ci in CI_SYSTEMS if os.environ.get(ci.marker)), unknown)
 
 
-def run_id(args: argparse.Namespace) -> str:
+def get_run_id(args: argparse.Namespace) -> str:
     """Return the id of this pipeline run. Outside a known CI, one shell or script is one run."""
     from socket import gethostname
 
-    return str(args.run or filled(this_ci().run) or f"{gethostname()}-{os.getppid()}")[-120:]
+    return str(args.run or expand_variables(detect_ci().run) or f"{gethostname()}-{os.getppid()}")[
+        -120:
+    ]
 
 
 # ── git.py ────────────────────────────────────────────────────────────────────────────────────────
 # Commits and authors from the Git checkout.
 
-FROM_THE_BEGINNING = "0" * 40
-MOST_COMMITS = 200
+NO_BASE_COMMIT = "0" * 40
+MAX_COMMITS = 200
 """The commit list is for reviewers, who would not read a longer one."""
 
 
@@ -914,35 +964,39 @@ class Checkout:
     """The Git repository in the working directory, if there is one."""
 
     def __init__(self) -> None:
-        process = run("git", "rev-parse", "--verify", "HEAD")
-        self.why_not = ""
+        process = run_process("git", "rev-parse", "--verify", "HEAD")
+        self.error = ""
         if process is None:
-            self.why_not = "git is not installed"
+            self.error = "git is not installed"
         elif process.returncode and self.git("rev-parse", "--git-dir"):
-            self.why_not = "the repository has no commits"
+            self.error = "the repository has no commits"
         elif process.returncode:
-            self.why_not = process.stderr.strip() or "not a Git repository"
-        self.commit = "" if self.why_not else str(process.stdout).strip()
+            self.error = process.stderr.strip() or "not a Git repository"
+        self.commit = "" if self.error else str(process.stdout).strip()
 
     def git(self, *arguments: str) -> str | None:
         """Run git and return its output, or None if it fails."""
-        process = run("git", *arguments)
+        process = run_process("git", *arguments)
         return (
             str(process.stdout).strip() if process is not None and not process.returncode else None
         )
 
-    def home(self) -> str:
+    def get_repository_url(self) -> str:
         """Return the repository URL without embedded credentials."""
-        url = filled(this_ci().home) or self.git("remote", "get-url", "origin") or ""
+        url = (
+            expand_variables(detect_ci().repository_url)
+            or self.git("remote", "get-url", "origin")
+            or ""
+        )
         return re.sub(r"^(\w+://)[^/@]*@", r"\1", url)[:500]
 
-    def since(self, ref: str, registered: Iterable[str]) -> str:
+    def find_base_commit(self, ref: str, registered: Iterable[str]) -> str:
         """Return the previous release's commit: the given ref, or the last registered ancestor."""
         if ref:
             commit = self.git("rev-parse", "--verify", "--quiet", f"{ref}^{{commit}}")
             if commit is None:
-                raise Stop(
-                    WRONG_USE,
+                raise CommandError(
+                    EXIT_USAGE,
                     f"Commit {ref!r} is not in this clone. Fetch the tags and the full history.",
                 )
             return commit
@@ -951,9 +1005,9 @@ class Checkout:
                 continue
             if self.git("merge-base", "--is-ancestor", commit, self.commit) is not None:
                 return commit
-        return FROM_THE_BEGINNING
+        return NO_BASE_COMMIT
 
-    def starting_commit(self, project_created_at: str) -> str:
+    def find_starting_commit(self, project_created_at: str) -> str:
         """Return the last commit from before the project existed, never HEAD; empty if there is none."""
         from calendar import timegm
 
@@ -970,14 +1024,14 @@ class Checkout:
             start = commit
         return start
 
-    def authors(self, since: str) -> tuple[list[dict[str, str]], bool]:
+    def list_authors(self, since: str) -> tuple[list[dict[str, str]], bool]:
         """Return the authors of all commits after ``since``, and whether the clone is too shallow."""
         # Lower-case placeholders ignore .mailmap, which may add an identity but must not hide one.
         log_format = (
             "%x00%H%n%an <%ae>%n%cn <%ce>%n%aN <%aE>%n%cN <%cE>%n"
             "%(trailers:key=Co-authored-by,valueonly)"
         )
-        revision_range = self.commit if since == FROM_THE_BEGINNING else f"{since}..{self.commit}"
+        revision_range = self.commit if since == NO_BASE_COMMIT else f"{since}..{self.commit}"
         log = self.git(
             "--no-replace-objects",
             "log",
@@ -987,8 +1041,8 @@ class Checkout:
             "--",
         )
         if log is None:
-            raise Stop(
-                WRONG_USE, f"git log failed for {revision_range}, so the authors are unknown."
+            raise CommandError(
+                EXIT_USAGE, f"git log failed for {revision_range}, so the authors are unknown."
             )
         authors: dict[str, dict[str, str]] = {}
         commits = set()
@@ -1002,15 +1056,15 @@ class Checkout:
                     authors.setdefault(
                         f"{name} {email}", {"name": name[:254], "email": email[:254]}
                     )
-        return list(authors.values()), bool(commits & self._cut_off())
+        return list(authors.values()), bool(commits & self._get_shallow_commits())
 
-    def commits(self, since: str) -> list[dict[str, str]]:
+    def list_commits(self, since: str) -> list[dict[str, str]]:
         """Return the newest commits after ``since``, each with its subject line."""
-        revision_range = self.commit if since == FROM_THE_BEGINNING else f"{since}..{self.commit}"
+        revision_range = self.commit if since == NO_BASE_COMMIT else f"{since}..{self.commit}"
         log = self.git(
             "log",
             "--no-show-signature",
-            f"--max-count={MOST_COMMITS}",
+            f"--max-count={MAX_COMMITS}",
             "--format=%H %s",
             revision_range,
             "--",
@@ -1018,16 +1072,16 @@ class Checkout:
         entries = (line.partition(" ") for line in (log or "").splitlines())
         return [{"id": commit, "title": title[:300]} for commit, _, title in entries if commit]
 
-    def _cut_off(self) -> set[str]:
+    def _get_shallow_commits(self) -> set[str]:
         """Return the commits whose parents a shallow clone left out."""
         path = self.git("rev-parse", "--git-path", "shallow")
         return set(read_text(path).split()) if path and os.path.isfile(path) else set()
 
 
-def checked_out_commit() -> dict[str, str]:
+def get_checked_out_commit() -> dict[str, str]:
     """Return the commit and its repository, or nothing unless both are known."""
     checkout = Checkout()
-    source = {"commit": checkout.commit, "repository": checkout.home()}
+    source = {"commit": checkout.commit, "repository": checkout.get_repository_url()}
     return source if all(source.values()) else {}
 
 
@@ -1040,30 +1094,32 @@ _DIGEST = re.compile(r"sha256:[0-9a-f]{64}")
 _IMAGE = re.compile(r"(?P<uri>[^@\s]+?)(:[\w][\w.-]{0,127})?@(?P<digest>sha256:[0-9a-f]{64})")
 
 
-def version_of(args: argparse.Namespace) -> str:
+def resolve_version(args: argparse.Namespace) -> str:
     """Return the build's version: the option if given, else the Git tag, else the commit."""
     if args.version:
         return str(args.version)
-    tag = filled(this_ci().tag)
+    tag = expand_variables(detect_ci().tag)
     if tag.startswith("refs/tags/"):
         return re.sub(r"[^A-Za-z0-9.+_-]+", "-", tag[len("refs/tags/") :])
-    commit = filled(this_ci().commit) or Checkout().commit
+    commit = expand_variables(detect_ci().commit) or Checkout().commit
     if not commit:
-        raise Stop(WRONG_USE, "No version specified. Use --version or set GATEHOUSE_VERSION.")
+        raise CommandError(
+            EXIT_USAGE, "No version specified. Use --version or set GATEHOUSE_VERSION."
+        )
     return commit[:12]
 
 
-def described(reference: str, args: argparse.Namespace) -> dict[str, Any]:
+def describe_artifact(reference: str, args: argparse.Namespace) -> dict[str, Any]:
     """Return the name, kind, digest and URI of an image reference or a file."""
     if os.path.isfile(reference):
-        description = of_buildx(reference) or of_file(reference)
+        description = describe_buildx_image(reference) or describe_file(reference)
     elif match := _IMAGE.fullmatch(reference):
-        description = of_image(match["uri"], match["digest"])
+        description = describe_image(match["uri"], match["digest"])
     elif _DIGEST.fullmatch(reference) and args.name:
         description = {"artifact": args.name, "kind": "image", "digest": reference}
     else:
-        raise Stop(
-            WRONG_USE,
+        raise CommandError(
+            EXIT_USAGE,
             f"{reference} is not a file or an image with a digest "
             "(registry.example.com/api@sha256:…). Push the image first, then get the digest from "
             "the registry or from docker buildx --metadata-file.",
@@ -1075,12 +1131,12 @@ def described(reference: str, args: argparse.Namespace) -> dict[str, Any]:
     return description
 
 
-def of_image(uri: str, digest: str) -> dict[str, Any]:
+def describe_image(uri: str, digest: str) -> dict[str, Any]:
     """Describe an image. Its name is the last segment of its URI."""
     return {"artifact": uri.rpartition("/")[2], "kind": "image", "digest": digest, "uri": uri}
 
 
-def of_buildx(path: str) -> dict[str, Any] | None:
+def describe_buildx_image(path: str) -> dict[str, Any] | None:
     """Describe the image in a ``docker buildx build --metadata-file`` file; None for other files."""
     if not path.endswith(".json") or os.path.getsize(path) > 1_000_000:
         return None
@@ -1089,10 +1145,10 @@ def of_buildx(path: str) -> dict[str, Any] | None:
         digest, name = metadata["containerimage.digest"], metadata["image.name"]
     except (ValueError, KeyError, TypeError):
         return None
-    return of_image(re.sub(r":[\w.-]+$", "", name.partition(",")[0]), digest)
+    return describe_image(re.sub(r":[\w.-]+$", "", name.partition(",")[0]), digest)
 
 
-def of_file(path: str) -> dict[str, Any]:
+def describe_file(path: str) -> dict[str, Any]:
     """Describe a file by its SHA-256 digest."""
     from hashlib import sha256
 
@@ -1108,29 +1164,31 @@ def of_file(path: str) -> dict[str, Any]:
     }
 
 
-def source_of(
-    client: Portal, artifact: str, args: argparse.Namespace, start: str | None = None
+def collect_source_details(
+    client: ApiClient, artifact: str, args: argparse.Namespace, start: str | None = None
 ) -> dict[str, Any]:
     """Return the build's source details and its authors since the last registered version.
 
     `start` is the starting commit that the server has recorded, if it rejected the computed one.
     """
-    checkout, ci = Checkout(), this_ci()
+    checkout, ci = Checkout(), detect_ci()
     source: dict[str, Any] = {
-        "build_url": filled(ci.build),
-        "commit": checkout.commit or filled(ci.commit),
+        "build_url": expand_variables(ci.build_url),
+        "commit": checkout.commit or expand_variables(ci.commit),
     }
-    if checkout.why_not:
-        client.voice.warn(
-            f"Cannot determine the commit authors, which policies may require: {checkout.why_not}."
+    if checkout.error:
+        client.console.warn(
+            f"Cannot determine the commit authors, which policies may require: {checkout.error}."
         )
         return {name: value for name, value in source.items() if value}
-    earlier = client.get(f"{client.project}artifact-versions/", artifact=artifact)["results"]
-    since = checkout.since(args.since, (previous["source"]["commit"] for previous in earlier))
-    authors, is_truncated = checkout.authors(since)
+    earlier = client.get(f"{client.project_path}artifact-versions/", artifact=artifact)["results"]
+    since = checkout.find_base_commit(
+        args.since, (previous["source"]["commit"] for previous in earlier)
+    )
+    authors, is_truncated = checkout.list_authors(since)
     if is_truncated:
-        raise Stop(
-            WRONG_USE,
+        raise CommandError(
+            EXIT_USAGE,
             "Cannot determine the authors since the last release because this is a shallow "
             "clone. Gatehouse needs them to prevent self-approval. Fetch the full history "
             "(GitHub: fetch-depth: 0, GitLab: GIT_DEPTH: 0, Jenkins: disable shallow clone, "
@@ -1138,61 +1196,65 @@ def source_of(
         )
     source |= (
         {"authors": authors, "authors_since": since}
-        if since != FROM_THE_BEGINNING
+        if since != NO_BASE_COMMIT
         else {"authors": authors}
     )
-    if since == FROM_THE_BEGINNING:
+    if since == NO_BASE_COMMIT:
         if start is None:
-            start = checkout.starting_commit(client.get(client.project)["created_at"])
-        since = checkout.since("", [start])
-        if since != FROM_THE_BEGINNING:
-            recent = checkout.authors(since)[0]
+            start = checkout.find_starting_commit(client.get(client.project_path)["created_at"])
+        since = checkout.find_base_commit("", [start])
+        if since != NO_BASE_COMMIT:
+            recent = checkout.list_authors(since)[0]
             former = [author for author in authors if author not in recent]
             former = former[: max(0, MAX_AUTHORS - len(recent))]
             source |= {"authors": recent, "starting_commit": since, "earlier_authors": former}
-    source["commits"] = checkout.commits(since)
-    source["repository"] = checkout.home()
+    source["commits"] = checkout.list_commits(since)
+    source["repository"] = checkout.get_repository_url()
     return {name: value for name, value in source.items() if value}
 
 
-def register(client: Portal, reference: str, args: argparse.Namespace) -> dict[str, Any]:
+def register_artifact(
+    client: ApiClient, reference: str, args: argparse.Namespace
+) -> dict[str, Any]:
     """Register an artifact version and return it. Idempotent."""
-    description = described(reference, args)
-    version = version_of(args)
+    description = describe_artifact(reference, args)
+    version = resolve_version(args)
     existing = client.get(
-        f"{client.project}artifact-versions/", artifact=description["artifact"], version=version
+        f"{client.project_path}artifact-versions/",
+        artifact=description["artifact"],
+        version=version,
     )
     for candidate in existing["results"]:
         if candidate["digest"] == description["digest"]:  # its authors were recorded then
-            client.voice.say(f"{candidate['artifact']} {version} is already registered.")
+            client.console.info(f"{candidate['artifact']} {version} is already registered.")
             return dict(candidate)
     body = {
         **description,
         "version": version,
-        "source": source_of(client, description["artifact"], args),
+        "source": collect_source_details(client, description["artifact"], args),
     }
     try:
-        created = client.post(f"{client.project}artifact-versions/", body)
-    except Stop as error:
+        created = client.post(f"{client.project_path}artifact-versions/", body)
+    except CommandError as error:
         field_errors = error.problem.get("errors", {})
         if "artifact" in field_errors:
             message = (
-                f"Invalid artifact name {description['artifact']!r}. {error.sentence} Use "
+                f"Invalid artifact name {description['artifact']!r}. {error.message} Use "
                 "register --name to choose another."
             )
-            raise Stop(error.status, message, error.problem) from error
+            raise CommandError(error.status, message, error.problem) from error
         if not {"source.build_url", "source.starting_commit"} & field_errors.keys():
             raise
         if "source.starting_commit" in field_errors:
             recorded = error.problem.get("starting_commit", "")
-            body["source"] = source_of(client, description["artifact"], args, recorded)
+            body["source"] = collect_source_details(client, description["artifact"], args, recorded)
         if "source.build_url" in field_errors:
-            client.voice.warn(f"Omitting the build URL: {error.sentence}")
+            client.console.warn(f"Omitting the build URL: {error.message}")
             del body["source"]["build_url"]
-        created = client.post(f"{client.project}artifact-versions/", body)
+        created = client.post(f"{client.project_path}artifact-versions/", body)
     count = len(created["source"]["authors"])
     authors = "1 author" if count == 1 else f"{count} authors"
-    client.voice.say(
+    client.console.info(
         f"Registered {created['artifact']} {version} as {created['digest'][:19]}…, {authors}."
     )
     return dict(created)
@@ -1201,21 +1263,21 @@ def register(client: Portal, reference: str, args: argparse.Namespace) -> dict[s
 # ── change_requests.py ────────────────────────────────────────────────────────────────────────────
 # Submitting and finding change requests.
 
-UNFINISHED = (
+UNFINISHED_STATES = (
     "deploying", "verifying", "queued", "scheduled", "approved", "awaiting_approval", "checking",
     "submitted", "blocked",
 )  # fmt: skip
 """States of a change request, the most advanced first."""
 
 
-def ask_for(client: Portal, release: int | str, args: argparse.Namespace) -> int:
+def submit_change_request(client: ApiClient, release: int | str, args: argparse.Namespace) -> int:
     """Submit a change request and return its number. Reuses one that is already open."""
     version = str(args.release_version)
-    current = client.get(f"{client.project}environments/{args.environment}/")
+    current = client.get(f"{client.project_path}environments/{args.environment}/")
     if current["release"] == version and current["change_request"] and not current["doubts"]:
-        client.voice.say(f"{version} is already deployed to {args.environment}.")
+        client.console.info(f"{version} is already deployed to {args.environment}.")
         return int(current["change_request"])
-    build = filled(this_ci().build)
+    build = expand_variables(detect_ci().build_url)
     body = {
         "release": release,
         "environment": args.environment,
@@ -1226,27 +1288,27 @@ def ask_for(client: Portal, release: int | str, args: argparse.Namespace) -> int
         if getattr(args, name):
             body[name] = getattr(args, name)
     try:
-        created = client.post(f"{client.project}change-requests/", body)
-    except Stop as error:
+        created = client.post(f"{client.project_path}change-requests/", body)
+    except CommandError as error:
         if "change_request" not in error.problem:
             raise
         return int(error.problem["change_request"])
     return int(created["number"])
 
 
-def number_of(text: str) -> int:
+def parse_request_number(text: str) -> int:
     """Parse a reference such as CR-42 into its number."""
     match = re.fullmatch(r"(?:CR-)?(\d{1,18})", text, re.IGNORECASE)
     if match is None:
-        raise Stop(WRONG_USE, f"Invalid change request {text!r}. Use the format CR-42.")
+        raise CommandError(EXIT_USAGE, f"Invalid change request {text!r}. Use the format CR-42.")
     return int(match[1])
 
 
-def hand_on(client: Portal, number: int, args: argparse.Namespace) -> None:
+def export_change_request(client: ApiClient, number: int, args: argparse.Namespace) -> None:
     """Print the change request's URL and export its number for later pipeline steps."""
     url = f"{client.url}/change-requests/CR-{number}/"
-    client.voice.say(f"CR-{number}: {url}")
-    client.voice.result.update(change_request=number, url=url)
+    client.console.info(f"CR-{number}: {url}")
+    client.console.result.update(change_request=number, url=url)
     for path, names in (
         (os.environ.get("GITHUB_OUTPUT"), ("change-request", "url")),
         (args.dotenv, ("GATEHOUSE_CHANGE_REQUEST", "GATEHOUSE_CHANGE_REQUEST_URL")),
@@ -1256,7 +1318,7 @@ def hand_on(client: Portal, number: int, args: argparse.Namespace) -> None:
                 file.write(f"{names[0]}=CR-{number}\n{names[1]}={url}\n")
 
 
-def leave_on_hold(client: Portal, number: int, args: argparse.Namespace) -> None:
+def register_approval_job(client: ApiClient, number: int, args: argparse.Namespace) -> None:
     """Ask Gatehouse to approve the next CircleCI approval job once the change is cleared."""
     body = {
         "system": "circleci",
@@ -1264,31 +1326,33 @@ def leave_on_hold(client: Portal, number: int, args: argparse.Namespace) -> None
         "job": args.hold,
         "change_request": f"CR-{number}",
     }
-    client.post(f"{client.project}environments/{args.environment}/gate/", body)
-    client.voice.say(f"Job {args.hold} will be approved when CR-{number} is cleared to deploy.")
+    client.post(f"{client.project_path}environments/{args.environment}/gate/", body)
+    client.console.info(f"Job {args.hold} will be approved when CR-{number} is cleared to deploy.")
 
 
-def find_request(client: Portal, version: str) -> int:
+def find_request(client: ApiClient, version: str) -> int:
     """Return the release's only open change request, or its newest if all have ended."""
-    requests = list(client.pages(f"{client.project}change-requests/", release=version))
+    requests = list(client.paginate(f"{client.project_path}change-requests/", release=version))
     if not requests:
-        raise Stop(WRONG_USE, f"Release {version} has no change request. Run gatehouse request.")
-    unfinished = [request for request in requests if request["state"] in UNFINISHED]
+        raise CommandError(
+            EXIT_USAGE, f"Release {version} has no change request. Run gatehouse request."
+        )
+    unfinished = [request for request in requests if request["state"] in UNFINISHED_STATES]
     if len(unfinished) > 1:
         names = ", ".join(f"CR-{cr['number']} ({cr['environment']})" for cr in unfinished)
-        raise Stop(
-            WRONG_USE,
+        raise CommandError(
+            EXIT_USAGE,
             f"Release {version} has several open change requests: {names}. Name one, for example "
             f"gatehouse wait CR-{unfinished[0]['number']}.",
         )
     return int((unfinished or requests)[0]["number"])
 
 
-def find_request_with(client: Portal, environment: str, digest: str) -> int | None:
+def find_request_by_digest(client: ApiClient, environment: str, digest: str) -> int | None:
     """Return the most advanced unblocked request that deploys the digest to the environment."""
-    path = f"{client.project}change-requests/"
-    for state in UNFINISHED[:-1]:
-        for request in reversed(list(client.pages(path, environment=environment, state=state))):
+    path = f"{client.project_path}change-requests/"
+    for state in UNFINISHED_STATES[:-1]:
+        for request in reversed(list(client.paginate(path, environment=environment, state=state))):
             release = client.get(f"releases/{request['release']['id']}/")
             if any(item["digest"] == digest for item in release["items"]):
                 return int(request["number"])
@@ -1299,30 +1363,32 @@ def find_request_with(client: Portal, environment: str, digest: str) -> int | No
 # Creating releases from registered artifact versions.
 
 
-def registered(client: Portal, version: str, names: Sequence[str]) -> list[dict[str, Any]]:
+def get_registered_artifacts(
+    client: ApiClient, version: str, names: Sequence[str]
+) -> list[dict[str, Any]]:
     """Return the artifact versions registered as ``version``, optionally limited to ``names``."""
     by_name = {
         item["artifact"]: item
-        for item in client.pages(f"{client.project}artifact-versions/", version=version)
+        for item in client.paginate(f"{client.project_path}artifact-versions/", version=version)
     }
     missing = [name for name in names if name not in by_name]
     if missing or not by_name:
         missing_names = ", ".join(missing) or "any artifact"
-        raise Stop(
-            WRONG_USE,
+        raise CommandError(
+            EXIT_USAGE,
             f"Version {version} is not registered for {missing_names}. Run gatehouse register first.",
         )
     return [by_name[name] for name in names or sorted(by_name)]
 
 
-def seal(
-    client: Portal, version: str, items: Iterable[Mapping[str, Any]], notes: str
+def create_release(
+    client: ApiClient, version: str, items: Iterable[Mapping[str, Any]], notes: str
 ) -> dict[str, Any]:
     """Create a release and return it. Idempotent."""
     ids = [item["id"] for item in items]
     body = {"version": version, "artifact_versions": ids, **({"notes": notes} if notes else {})}
-    release = client.post(f"{client.project}releases/", body)
-    client.voice.say(
+    release = client.post(f"{client.project_path}releases/", body)
+    client.console.info(
         f"Release {version}: {', '.join(item['artifact'] for item in release['items'])}."
     )
     return dict(release)
@@ -1336,8 +1402,8 @@ _BAD_REPORT = 400
 """The HTTP status for a file that the server cannot parse as a report."""
 
 
-def send_reports(
-    client: Portal,
+def upload_reports(
+    client: ApiClient,
     version: Mapping[str, Any],
     patterns: Sequence[str],
     args: argparse.Namespace,
@@ -1352,35 +1418,37 @@ def send_reports(
     endpoint = f"artifact-versions/{version['id']}/evidence/"
     existing = client.get(endpoint, counts="true")["results"]
     uploaded, errors = [], []
-    files = files_named(patterns)
+    files = expand_file_patterns(patterns)
     # The server never replaces a report whose files belong to the same call.
     sent_with = " ".join(sha256(read_bytes(path)).hexdigest() for path in files)
-    for paths in together(files):
+    for paths in group_report_files(files):
         contents = [read_bytes(path) for path in paths]
-        report = same_report(existing, contents, args)
+        report = find_identical_report(existing, contents, args)
         if report is None:
             try:
-                report = upload(client, endpoint, list(zip(paths, contents)), sent_with, args)
-            except Stop as error:
+                report = upload_report(
+                    client, endpoint, list(zip(paths, contents)), sent_with, args
+                )
+            except CommandError as error:
                 if error.problem.get("status") != _BAD_REPORT:
                     raise
-                errors.append(f"{', '.join(paths[:3])}: {error.sentence}")
+                errors.append(f"{', '.join(paths[:3])}: {error.message}")
                 if "kind" in error.problem.get("errors", {}):
                     errors.append("Upload it separately with --report-kind.")
                 continue
         uploaded.append(report)
         name = f" {report['name']}" if report["name"] else ""
-        client.voice.say(f"{version['artifact']}: {report['kind']}{name}: {report['summary']}")
+        client.console.info(f"{version['artifact']}: {report['kind']}{name}: {report['summary']}")
         for replaced in report.get("replaces", ()):
-            client.voice.item(
+            client.console.item(
                 f"Replaces report {replaced['id']} ({replaced['file_name']}): {replaced['summary']}"
             )
     if errors:
-        raise Stop(WRONG_USE, " ".join(errors))
+        raise CommandError(EXIT_USAGE, " ".join(errors))
     return uploaded
 
 
-def together(paths: Iterable[str]) -> Iterator[list[str]]:
+def group_report_files(paths: Iterable[str]) -> Iterator[list[str]]:
     """Yield the files of each report. JUnit files are grouped, as tools write one per class."""
     suites = []
     for path in paths:
@@ -1392,7 +1460,7 @@ def together(paths: Iterable[str]) -> Iterator[list[str]]:
         yield suites
 
 
-def same_report(
+def find_identical_report(
     existing: Iterable[dict[str, Any]], contents: Sequence[bytes], args: argparse.Namespace
 ) -> dict[str, Any] | None:
     """Return the existing report with identical content. A re-upload would invalidate approvals."""
@@ -1406,8 +1474,8 @@ def same_report(
     return None
 
 
-def upload(
-    client: Portal,
+def upload_report(
+    client: ApiClient,
     endpoint: str,
     files: Sequence[tuple[str, bytes]],
     sent_with: str,
@@ -1416,7 +1484,7 @@ def upload(
     """Upload the files as one report."""
     boundary = os.urandom(16).hex()
     parts = [("name", args.report_name), ("kind", args.report_kind)]
-    parts += [("sent_with", sent_with), ("path", plain(files[0][0])[-500:])]
+    parts += [("sent_with", sent_with), ("path", sanitize_log_line(files[0][0])[-500:])]
     body = b"".join(
         f'--{boundary}\r\nContent-Disposition: form-data; name="{name}"\r\n\r\n{value}\r\n'.encode()
         for name, value in parts
@@ -1428,19 +1496,19 @@ def upload(
         body += head.encode() + content + b"\r\n"
     body += f"--{boundary}--\r\n".encode()
     kind = f"multipart/form-data; boundary={boundary}"
-    return dict(client.ask("POST", endpoint, body=body, content_type=kind).document())
+    return dict(client.request("POST", endpoint, body=body, content_type=kind).json())
 
 
 # ── verdicts.py ───────────────────────────────────────────────────────────────────────────────────
 # Waiting for the verdict or clearance of a change request.
 
-HOLD = 25
+LONG_POLL_SECONDS = 25
 """How long the server keeps a verdict request open."""
-MAX_GATE_PAUSE = 10.0
+MAX_GATE_POLL_SECONDS = 10.0
 """Seconds between two calls to the gate, at most."""
 
 
-def follow(client: Portal, number: int, args: argparse.Namespace) -> int:
+def wait_for_verdict(client: ApiClient, number: int, args: argparse.Namespace) -> int:
     """Wait for the verdict and return the exit code. Each reason is printed once."""
     if args.wait_for == "clearance":
         return wait_for_clearance(client, number, args)
@@ -1450,135 +1518,145 @@ def follow(client: Portal, number: int, args: argparse.Namespace) -> int:
     while True:
         remaining = deadline - time.monotonic()
         try:
-            wait = f"{max(min(HOLD, remaining), 0):.0f}"
-            response = client.ask(
-                "GET", with_query(f"change-requests/{number}/verdict/", {"wait": wait}), known=etag
+            wait = f"{max(min(LONG_POLL_SECONDS, remaining), 0):.0f}"
+            response = client.request(
+                "GET", with_query(f"change-requests/{number}/verdict/", {"wait": wait}), etag=etag
             )
-        except Stop as error:
-            if error.status != NOT_TOLD or remaining <= 0:
+        except CommandError as error:
+            if error.status != EXIT_UNKNOWN or remaining <= 0:
                 raise
-            client.voice.warn(f"{error.sentence} Retrying.")
+            client.console.warn(f"{error.message} Retrying.")
             continue
         if response.status != 304:
-            verdict, etag = response.document(), response.headers.get("etag", "")
-            printed = tell(client.voice, verdict, printed)
-        client.voice.result.update(verdict)
-        status = meaning_of(verdict, args)
-        if status != PENDING or time.monotonic() >= deadline:
+            verdict, etag = response.json(), response.headers.get("etag", "")
+            printed = print_verdict(client.console, verdict, printed)
+        client.console.result.update(verdict)
+        status = get_exit_code(verdict, args)
+        if status != EXIT_PENDING or time.monotonic() >= deadline:
             return status
-        time.sleep(seconds_in(response.headers.get("retry-after")))
+        time.sleep(parse_retry_after(response.headers.get("retry-after")))
 
 
-def wait_for_clearance(client: Portal, number: int, args: argparse.Namespace) -> int:
+def wait_for_clearance(client: ApiClient, number: int, args: argparse.Namespace) -> int:
     """Poll the environment's gate until it clears this run, which uses up the approval."""
     deadline = time.monotonic() + args.timeout
     request = client.get(f"change-requests/{number}/")
     gate = f"projects/{request['project']}/environments/{request['environment']}/gate/"
-    body = {"run": run_id(args), "change_request": f"CR-{number}", **checked_out_commit()}
+    body = {"run": get_run_id(args), "change_request": f"CR-{number}", **get_checked_out_commit()}
     summary, delay = "", 1.0
     while True:
         try:
             response = client.post(gate, body)
             verdict = client.get(f"change-requests/{number}/verdict/")
-        except Stop as error:
-            if error.status != NOT_TOLD or time.monotonic() >= deadline:
+        except CommandError as error:
+            if error.status != EXIT_UNKNOWN or time.monotonic() >= deadline:
                 raise
-            client.voice.warn(f"{error.sentence} Retrying.")
+            client.console.warn(f"{error.message} Retrying.")
             continue
-        client.voice.result.update(verdict, clearance=response["decision"], run=body["run"])
+        client.console.result.update(verdict, clearance=response["decision"], run=body["run"])
         if response["summary"] != summary:
             summary = response["summary"]
-            client.voice.say(summary)
+            client.console.info(summary)
         if response["decision"] != "pending":
-            return YES if response["decision"] == "approved" else NO
-        if meaning_of(verdict, args) == NO:
-            return NO
+            return EXIT_SUCCESS if response["decision"] == "approved" else EXIT_FAILURE
+        if get_exit_code(verdict, args) == EXIT_FAILURE:
+            return EXIT_FAILURE
         if (remaining := deadline - time.monotonic()) <= 0:
-            return PENDING
+            return EXIT_PENDING
         time.sleep(min(delay, remaining))
-        delay = min(2 * delay, MAX_GATE_PAUSE)
+        delay = min(2 * delay, MAX_GATE_POLL_SECONDS)
 
 
-def tell(console: Voice, verdict: Mapping[str, Any], printed: set[str]) -> set[str]:
+def print_verdict(console: Console, verdict: Mapping[str, Any], printed: set[str]) -> set[str]:
     """Print the parts of a verdict that are new, and return all of its lines."""
     lines = {str(verdict["state"]), *verdict["reasons"]}
     if verdict["state"] not in printed:
         decision, state = str(verdict["decision"]), str(verdict["state"]).replace("_", " ")
-        console.say(decision if decision == state else f"{decision} ({state})")
+        console.info(decision if decision == state else f"{decision} ({state})")
     for reason in verdict["reasons"]:
         if reason not in printed:
             console.item(reason)
     return lines
 
 
-def meaning_of(verdict: Mapping[str, Any], args: argparse.Namespace) -> int:
+def get_exit_code(verdict: Mapping[str, Any], args: argparse.Namespace) -> int:
     """Return the exit status of a verdict."""
     decision = verdict["decision"]
     if decision == "deployed" or (decision == "approved" and args.wait_for == "approved"):
-        return YES
+        return EXIT_SUCCESS
     if verdict["done"]:
-        return NO
-    return NO if decision == "blocked" and not args.through_blocks else PENDING
+        return EXIT_FAILURE
+    return EXIT_FAILURE if decision == "blocked" and not args.through_blocks else EXIT_PENDING
 
 
-def standing(client: Portal, number: int, args: argparse.Namespace) -> int:
+def report_current_verdict(client: ApiClient, number: int, args: argparse.Namespace) -> int:
     """Print the current verdict. Succeeds unless the request has already failed."""
     verdict = client.get(f"change-requests/{number}/verdict/")
-    client.voice.result.update(verdict)
-    tell(client.voice, verdict, set())
-    return NO if meaning_of(verdict, args) == NO else YES
+    client.console.result.update(verdict)
+    print_verdict(client.console, verdict, set())
+    return EXIT_FAILURE if get_exit_code(verdict, args) == EXIT_FAILURE else EXIT_SUCCESS
 
 
 # ── commands.py ───────────────────────────────────────────────────────────────────────────────────
 # The subcommands. Each docstring is also the help text of its command.
 
 
-def do_register(client: Portal, args: argparse.Namespace) -> int:
+def handle_register(client: ApiClient, args: argparse.Namespace) -> int:
     """Register an artifact by its digest."""
-    artifact_version = register(client, args.reference, args)
-    client.voice.result = artifact_version
+    artifact_version = register_artifact(client, args.reference, args)
+    client.console.result = artifact_version
     if args.report:
-        client.voice.result["evidence"] = send_reports(client, artifact_version, args.report, args)
-    return YES
+        client.console.result["evidence"] = upload_reports(
+            client, artifact_version, args.report, args
+        )
+    return EXIT_SUCCESS
 
 
-def do_report(client: Portal, args: argparse.Namespace) -> int:
+def handle_report(client: ApiClient, args: argparse.Namespace) -> int:
     """Upload reports for a registered artifact: tests, coverage, scans or metrics."""
-    version = version_of(args)
-    items = registered(client, version, [args.artifact] if args.artifact else [])
+    version = resolve_version(args)
+    items = get_registered_artifacts(client, version, [args.artifact] if args.artifact else [])
     if len(items) > 1:
         names = ", ".join(item["artifact"] for item in items)
-        raise Stop(
-            WRONG_USE,
+        raise CommandError(
+            EXIT_USAGE,
             f"Version {version} has several artifacts: {names}. Select one with --artifact.",
         )
-    client.voice.result["evidence"] = send_reports(client, items[0], args.files, args)
-    return YES
+    client.console.result["evidence"] = upload_reports(client, items[0], args.files, args)
+    return EXIT_SUCCESS
 
 
-def do_release(client: Portal, args: argparse.Namespace) -> int:
+def handle_release(client: ApiClient, args: argparse.Namespace) -> int:
     """Create a release from the artifacts registered with this version."""
-    version = version_of(args)
+    version = resolve_version(args)
     notes = read_text(args.notes_file) if args.notes_file else ""
-    client.voice.result = seal(client, version, registered(client, version, args.artifact), notes)
-    return YES
+    client.console.result = create_release(
+        client, version, get_registered_artifacts(client, version, args.artifact), notes
+    )
+    return EXIT_SUCCESS
 
 
-def do_request(client: Portal, args: argparse.Namespace) -> int:
+def handle_request(client: ApiClient, args: argparse.Namespace) -> int:
     """Submit a change request to deploy a release to an environment."""
-    args.release_version = version_of(args)
-    return after_asking(client, ask_for(client, args.release_version, args), args)
+    args.release_version = resolve_version(args)
+    return track_change_request(
+        client, submit_change_request(client, args.release_version, args), args
+    )
 
 
-def after_asking(client: Portal, number: int, args: argparse.Namespace) -> int:
+def track_change_request(client: ApiClient, number: int, args: argparse.Namespace) -> int:
     """Export the change request, then wait for it or report its status."""
-    hand_on(client, number, args)
+    export_change_request(client, number, args)
     if args.hold:
-        leave_on_hold(client, number, args)
-    return follow(client, number, args) if args.wait else standing(client, number, args)
+        register_approval_job(client, number, args)
+    return (
+        wait_for_verdict(client, number, args)
+        if args.wait
+        else report_current_verdict(client, number, args)
+    )
 
 
-def do_ship(client: Portal, args: argparse.Namespace) -> int:
+def handle_ship(client: ApiClient, args: argparse.Namespace) -> int:
     """Run register, report, release and request in one command."""
     reports_by_artifact: dict[str, list[str]] = {}
     for flag, value in args.ordered_options or ():
@@ -1587,159 +1665,171 @@ def do_ship(client: Portal, args: argparse.Namespace) -> int:
         elif reports_by_artifact:
             reports.append(value)
         else:
-            raise Stop(WRONG_USE, "--report must follow the --artifact that it belongs to.")
+            raise CommandError(
+                EXIT_USAGE, "--report must follow the --artifact that it belongs to."
+            )
     if not reports_by_artifact:
-        raise Stop(
-            WRONG_USE, "No artifact specified. Use --artifact IMAGE@sha256:… for each artifact."
+        raise CommandError(
+            EXIT_USAGE, "No artifact specified. Use --artifact IMAGE@sha256:… for each artifact."
         )
     items = []
     for reference, reports in reports_by_artifact.items():
-        items.append(register(client, reference, args))
+        items.append(register_artifact(client, reference, args))
         if reports:
-            send_reports(client, items[-1], reports, args)
-    args.release_version = version_of(args)
-    release = seal(client, args.release_version, items, "")
-    return after_asking(client, ask_for(client, release["id"], args), args)
+            upload_reports(client, items[-1], reports, args)
+    args.release_version = resolve_version(args)
+    release = create_release(client, args.release_version, items, "")
+    return track_change_request(client, submit_change_request(client, release["id"], args), args)
 
 
-def do_wait(client: Portal, args: argparse.Namespace) -> int:
+def handle_wait(client: ApiClient, args: argparse.Namespace) -> int:
     """Wait for the verdict on a change request."""
     reference = args.change_request or os.environ.get("GATEHOUSE_CHANGE_REQUEST")
-    number = number_of(reference) if reference else find_request(client, version_of(args))
-    hand_on(client, number, args)
-    return follow(client, number, args)
+    number = (
+        parse_request_number(reference)
+        if reference
+        else find_request(client, resolve_version(args))
+    )
+    export_change_request(client, number, args)
+    return wait_for_verdict(client, number, args)
 
 
-def do_finish(client: Portal, args: argparse.Namespace) -> int:
+def handle_finish(client: ApiClient, args: argparse.Namespace) -> int:
     """Report the result of the deployment that this run was cleared for."""
-    body = {"run": run_id(args), "result": args.result, "comment": args.comment}
+    body = {"run": get_run_id(args), "result": args.result, "comment": args.comment}
     if args.result == "failed" and not args.comment:
-        body["comment"] = f"See {filled(this_ci().build) or 'the pipeline log'}."
-    deployment = client.post(f"{client.project}environments/{args.environment}/gate/result/", body)
-    client.voice.result = deployment
-    client.voice.say(f"CR-{deployment['change_request']}: the deployment {deployment['state']}.")
-    return YES
+        body["comment"] = f"See {expand_variables(detect_ci().build_url) or 'the pipeline log'}."
+    deployment = client.post(
+        f"{client.project_path}environments/{args.environment}/gate/result/", body
+    )
+    client.console.result = deployment
+    client.console.info(f"CR-{deployment['change_request']}: the deployment {deployment['state']}.")
+    return EXIT_SUCCESS
 
 
-def do_check(client: Portal, args: argparse.Namespace) -> int:
+def handle_check(client: ApiClient, args: argparse.Namespace) -> int:
     """Check whether a release would pass the gates, and list freezes and locks; nothing is created."""
-    body = {"release": version_of(args), "environment": args.environment}
+    body = {"release": resolve_version(args), "environment": args.environment}
     try:
-        result = client.post(f"{client.project}check/", body)
-    except Stop as error:
-        if error.status != NOT_ALLOWED or error.problem.get("status") != 404:
+        result = client.post(f"{client.project_path}check/", body)
+    except CommandError as error:
+        if error.status != EXIT_FORBIDDEN or error.problem.get("status") != 404:
             raise
-        client.get(client.project)  # raises if the 404 was for the project
-        raise Stop(
-            NOT_TOLD,
+        client.get(client.project_path)  # raises if the 404 was for the project
+        raise CommandError(
+            EXIT_UNKNOWN,
             "This Gatehouse server does not support the check command. Upgrade the server.",
         ) from error
-    client.voice.result = result
-    client.voice.say("Dry run passed." if result["would_pass"] else "Dry run failed.")
+    client.console.result = result
+    client.console.info("Dry run passed." if result["would_pass"] else "Dry run failed.")
     for gate in result.get("gates", ()):
         if gate["outcome"] not in ("pass", "waived"):
-            client.voice.item(f"{gate['name']}: {gate['detail']} {gate.get('satisfied_by', '')}")
+            client.console.item(f"{gate['name']}: {gate['detail']} {gate.get('satisfied_by', '')}")
     for reason in result.get("may_begin", {}).get("reasons", ()):
-        client.voice.item(f"Cannot start now: {reason}")
+        client.console.item(f"Cannot start now: {reason}")
     for rule in result.get("rules", ()):
         approvers = ", ".join(approver["name"] for approver in rule.get("eligible", ())) or "none"
-        client.voice.item(
+        client.console.item(
             f"{rule.get('title') or rule['name']}: needs {rule['required']}; eligible approvers: {approvers}."
         )
-    return YES if result["would_pass"] is True else NO
+    return EXIT_SUCCESS if result["would_pass"] is True else EXIT_FAILURE
 
 
-def do_verify(client: Portal, args: argparse.Namespace) -> int:
+def handle_verify(client: ApiClient, args: argparse.Namespace) -> int:
     """Check whether an image or file is currently approved for an environment."""
-    description = described(args.reference, args)
+    description = describe_artifact(args.reference, args)
     digest, environment = description["digest"], args.environment
-    current = client.get(f"{client.project}environments/{environment}/")
-    client.voice.result = {"digest": digest, "environment": environment, "approved": False}
-    versions = client.get(f"{client.project}artifact-versions/", digest=digest)["results"]
+    current = client.get(f"{client.project_path}environments/{environment}/")
+    client.console.result = {"digest": digest, "environment": environment, "approved": False}
+    versions = client.get(f"{client.project_path}artifact-versions/", digest=digest)["results"]
     if not versions:
-        raise Stop(NO, f"{digest} is not registered in this project.")
+        raise CommandError(EXIT_FAILURE, f"{digest} is not registered in this project.")
     if any(version["barred"] for version in versions):
-        raise Stop(NO, f"{digest} is quarantined. See {client.url}/bars/ for the reason.")
+        raise CommandError(
+            EXIT_FAILURE, f"{digest} is quarantined. See {client.url}/bars/ for the reason."
+        )
     number = next(
         (item["change_request"] for item in current["should_run"] if item["digest"] == digest), None
     )
     reasons = []
     if number is None:
-        number = find_request_with(client, environment, digest)
+        number = find_request_by_digest(client, environment, digest)
         if number is None:
-            raise Stop(NO, f"No approved change request for {environment} contains {digest}.")
+            raise CommandError(
+                EXIT_FAILURE, f"No approved change request for {environment} contains {digest}."
+            )
         reasons = client.get(f"change-requests/{number}/clearance/")["reasons"]
-    client.voice.result.update(approved=not reasons, change_request=number)
-    client.voice.say(
+    client.console.result.update(approved=not reasons, change_request=number)
+    client.console.info(
         f"CR-{number} "
         f"{'contains this digest but is not yet cleared' if reasons else 'approves this digest'} "
         f"for {environment}."
     )
     for reason in reasons:
-        client.voice.item(reason)
-    return PENDING if reasons else YES
+        client.console.item(reason)
+    return EXIT_PENDING if reasons else EXIT_SUCCESS
 
 
-def do_status(client: Portal, args: argparse.Namespace) -> int:
+def handle_status(client: ApiClient, args: argparse.Namespace) -> int:
     """Show the release and artifacts deployed to an environment."""
-    path = f"{client.project}environments/{args.environment}/"
+    path = f"{client.project_path}environments/{args.environment}/"
     current = client.get(path)
-    client.voice.result = current
+    client.console.result = current
     since = (
         f" since {current['since']}, by CR-{current['change_request']}"
         if current["change_request"]
         else ""
     )
-    client.voice.say(f"{args.environment}: {current['release'] or 'nothing deployed'}{since}")
+    client.console.info(f"{args.environment}: {current['release'] or 'nothing deployed'}{since}")
     reasons = {entry["artifact"]: entry["reason"] for entry in current.get("verification", ())}
     for item in current["should_run"]:
         line = f"{item['artifact']} {item['version']} {item['digest'][:19]}…"
-        client.voice.item(f"{line} {reasons.get(item['artifact'], '')}".rstrip())
+        client.console.item(f"{line} {reasons.get(item['artifact'], '')}".rstrip())
     for warning in current["doubts"]:
-        client.voice.item(warning)
-    return YES
+        client.console.item(warning)
+    return EXIT_SUCCESS
 
 
-def do_withdraw(client: Portal, args: argparse.Namespace) -> int:
+def handle_withdraw(client: ApiClient, args: argparse.Namespace) -> int:
     """Withdraw a change request that has not started deploying."""
-    number = number_of(args.change_request)
+    number = parse_request_number(args.change_request)
     body = {"comment": args.comment} if args.comment else {}
-    client.voice.result = client.post(f"change-requests/{number}/withdraw/", body)
-    client.voice.say(f"CR-{number} was withdrawn.")
-    return YES
+    client.console.result = client.post(f"change-requests/{number}/withdraw/", body)
+    client.console.info(f"CR-{number} was withdrawn.")
+    return EXIT_SUCCESS
 
 
-def do_doctor(client: Portal, args: argparse.Namespace) -> int:
+def handle_doctor(client: ApiClient, args: argparse.Namespace) -> int:
     """Check the connection, clock, CI system, Git history, token and project."""
-    info, checkout = client.voice.say, Checkout()
+    info, checkout = client.console.info, Checkout()
     info(f"Server: {client.url}")
-    response = fetch("GET", f"{client.url}/livez", ca_file=client.ca_file)
+    response = send_http_request("GET", f"{client.url}/livez", ca_file=client.ca_file)
     if response.status != 200:
-        raise Stop(
-            NOT_TOLD,
+        raise CommandError(
+            EXIT_UNKNOWN,
             f"{client.url} returned HTTP {response.status}. Check that it is a Gatehouse server.",
         )
-    if skew := clock_skew(response.headers.get("date")):
+    if skew := measure_clock_skew(response.headers.get("date")):
         info(
             f"Clock: differs from the server by {skew:.0f} seconds. Identity tokens may be rejected."
         )
-    ci = this_ci()
+    ci = detect_ci()
     info(f"CI: {ci.name}")
-    info(f"Commit: {checkout.commit or checkout.why_not}")
+    info(f"Commit: {checkout.commit or checkout.error}")
     if checkout.commit and checkout.git("rev-parse", "--is-shallow-repository") == "true":
         info("History: shallow clone. Fetch the full history so that all authors are found.")
     me = client.get("me/")
     token = me.get("token") or {}
-    client.voice.result = {"me": me, "ci": ci.name}
+    client.console.result = {"me": me, "ci": ci.name}
     info(
         f"Account: {me['username']}, {', '.join(token.get('scopes', ()))}, until {token.get('expires_at')}"
     )
-    environments = [item["name"] for item in client.pages(f"{client.project}environments/")]
+    environments = [item["name"] for item in client.paginate(f"{client.project_path}environments/")]
     info(f"Project: {args.project}, with {', '.join(environments) or 'no environments'}")
-    return YES
+    return EXIT_SUCCESS
 
 
-def clock_skew(date: str | None) -> float:
+def measure_clock_skew(date: str | None) -> float:
     """Return the clock difference in seconds, or 0 if it is negligible."""
     from email.utils import parsedate_to_datetime
 
@@ -1754,14 +1844,14 @@ def clock_skew(date: str | None) -> float:
 VERSION = "0.3.0"
 
 
-def parsed(argv: Sequence[str] | None) -> argparse.Namespace:
+def parse_arguments(argv: Sequence[str] | None) -> argparse.Namespace:
     """Parse the command line. Omitted options become empty strings."""
     parser = argparse.ArgumentParser(
         prog="gatehouse", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument("--version", action="version", version=f"gatehouse {VERSION}")
     commands = parser.add_subparsers(dest="command", required=True, metavar="COMMAND")
-    common = for_every_command()
+    common = build_common_parser()
     for name, (handler, add_arguments) in COMMANDS.items():
         description = handler.__doc__
         subparser = commands.add_parser(
@@ -1776,40 +1866,40 @@ def parsed(argv: Sequence[str] | None) -> argparse.Namespace:
     return args
 
 
-COMMANDS: dict[str, tuple[Callable[[Portal, argparse.Namespace], int], Any]] = {
-    "register": (do_register, of_register),
-    "report": (do_report, of_report),
-    "release": (do_release, of_release),
-    "request": (do_request, of_request),
-    "ship": (do_ship, of_ship),
-    "wait": (do_wait, of_wait),
-    "finish": (do_finish, of_finish),
-    "check": (do_check, of_environment),
-    "verify": (do_verify, of_verify),
-    "status": (do_status, of_environment),
-    "withdraw": (do_withdraw, of_withdraw),
-    "doctor": (do_doctor, None),
+COMMANDS: dict[str, tuple[Callable[[ApiClient, argparse.Namespace], int], Any]] = {
+    "register": (handle_register, add_register_arguments),
+    "report": (handle_report, add_report_arguments),
+    "release": (handle_release, add_release_arguments),
+    "request": (handle_request, add_request_arguments),
+    "ship": (handle_ship, add_ship_arguments),
+    "wait": (handle_wait, add_wait_arguments),
+    "finish": (handle_finish, add_finish_arguments),
+    "check": (handle_check, add_environment_argument),
+    "verify": (handle_verify, add_verify_arguments),
+    "status": (handle_status, add_environment_argument),
+    "withdraw": (handle_withdraw, add_withdraw_arguments),
+    "doctor": (handle_doctor, None),
 }
 """The handler of each command, and the function that adds its arguments."""
 
 
 def main(argv: Sequence[str] | None = None) -> int:
     """Run the command and return its exit code."""
-    args = parsed(argv)
-    console = Voice(as_json=args.output == "json", quiet=args.quiet)
+    args = parse_arguments(argv)
+    console = Console(as_json=args.output == "json", quiet=args.quiet)
     try:
-        return console.end(COMMANDS[args.command][0](Portal(args, console), args))
-    except Stop as failure:
-        console.warn(failure.sentence)
-        console.result = {**console.result, "detail": failure.sentence, **failure.problem}
-        return console.end(failure.status)
+        return console.finish(COMMANDS[args.command][0](ApiClient(args, console), args))
+    except CommandError as failure:
+        console.warn(failure.message)
+        console.result = {**console.result, "detail": failure.message, **failure.problem}
+        return console.finish(failure.status)
     except KeyboardInterrupt:
         console.warn("Interrupted.")
-        return console.end(NOT_TOLD)
+        return console.finish(EXIT_UNKNOWN)
     except (OSError, LookupError, TypeError, ValueError) as error:
         # An unexpected response or a full disk must never be reported as success.
         console.warn(f"Unexpected error: {type(error).__name__}: {error}")
-        return console.end(NOT_TOLD)
+        return console.finish(EXIT_UNKNOWN)
 
 
 if __name__ == "__main__":

@@ -7,6 +7,6 @@ from integrations.cli import views
 app_name = "cli"
 
 urlpatterns: list[URLPattern | URLResolver] = [
-    path("gatehouse", views.program, name="program"),
-    path("gatehouse.sha256", views.checksum, name="checksum"),
+    path("gatehouse", views.download_cli, name="program"),
+    path("gatehouse.sha256", views.download_checksum, name="checksum"),
 ]

@@ -3,15 +3,17 @@
 from collections.abc import Iterable
 
 from catalog.models import ProjectUserObjectPermission
-from catalog.permissions import Permission, administers
-from integrations.notifications.message import Occasion
+from catalog.permissions import Permission, is_administrator
+from integrations.notifications.message import EventContext
 from integrations.notifications.models import Subscription
 
 
 class Audience:
     """The current project access of some subscriptions' owners, loaded in at most one query."""
 
-    def __init__(self, subscriptions: Iterable[Subscription], contexts: Iterable[Occasion]) -> None:
+    def __init__(
+        self, subscriptions: Iterable[Subscription], contexts: Iterable[EventContext]
+    ) -> None:
         grants = ProjectUserObjectPermission.objects.with_permission(
             Permission.VIEW_PROJECT.codename
         ).filter(
@@ -20,7 +22,7 @@ class Audience:
         )
         self._access = set(grants.values_list("user_id", "content_object__slug"))
 
-    def may_receive(self, subscription: Subscription, context: Occasion) -> bool:
+    def may_receive(self, subscription: Subscription, context: EventContext) -> bool:
         """Return whether the message may go to this subscription.
 
         Mail to a user's own address follows that user's access. Any other destination was chosen by
@@ -29,7 +31,7 @@ class Audience:
         if not subscription.is_own_mail:
             return True
         owner, project = subscription.owner, context.event.project
-        if administers(owner):
+        if is_administrator(owner):
             return True
         if project is None:
             return subscription.only_mine and owner.is_active

@@ -1,6 +1,6 @@
 """Audit events for subscriptions. Sent messages are recorded as deliveries instead."""
 
-from audit.names import EventName
+from audit.recording.event_types import EventName
 
 
 class NotificationEvent(EventName):
@@ -15,4 +15,4 @@ class NotificationEvent(EventName):
     )
     CONFIRMED = "notifications.confirmed", "{actor} confirmed the subscription for {place}."
     TESTED = "notifications.tested", "{actor} sent a test message to {place}."
-    SENT_AGAIN = "notifications.sent_again", "{actor} resent {count} to {place}."
+    RESENT = "notifications.sent_again", "{actor} resent {count} to {place}."

@@ -4,11 +4,11 @@ from abc import ABC, abstractmethod
 from collections.abc import Sequence
 from typing import ClassVar
 
-from audit.webhooks import SECRET_NAME
 from catalog.errors import InvalidInput
 from catalog.secrets.models import SecretSource
 from catalog.secrets.reference import SecretRef
-from integrations.notifications.message import Message, one_line
+from common.http.webhook_signing import SECRET_NAME_PATTERN
+from integrations.notifications.message import Message, to_single_line
 from integrations.notifications.models import Subscription
 
 
@@ -30,12 +30,12 @@ class Channel(ABC):
     title: ClassVar[str]
     help: ClassVar[str]
     position: ClassVar[int]
-    needs: ClassVar[tuple[str, ...]]
-    takes: ClassVar[tuple[str, ...]] = ()
-    joins: ClassVar[bool] = True
-    takes_options: ClassVar[bool] = False
+    required_fields: ClassVar[tuple[str, ...]]
+    optional_fields: ClassVar[tuple[str, ...]] = ()
+    supports_digests: ClassVar[bool] = True
+    supports_options: ClassVar[bool] = False
 
-    def check(self, subscription: Subscription) -> None:
+    def validate(self, subscription: Subscription) -> None:
         """Validate a subscription before it is saved.
 
         Raises:
@@ -43,18 +43,18 @@ class Channel(ABC):
         """
         for field in ("address", "secret"):
             value = getattr(subscription, field)
-            if field in self.needs and not value:
-                raise InvalidInput.of(
+            if field in self.required_fields and not value:
+                raise InvalidInput.for_field(
                     field, f"This field is required for {self.title}. {self.help}"
                 )
-            if value and field not in (*self.needs, *self.takes):
-                raise InvalidInput.of(
+            if value and field not in (*self.required_fields, *self.optional_fields):
+                raise InvalidInput.for_field(
                     field, f"{self.title} does not use this field. Leave it empty."
                 )
-        if subscription.options and not self.takes_options:
-            raise InvalidInput.of("options", f"{self.title} does not support options.")
-        if subscription.secret and not SECRET_NAME.fullmatch(subscription.secret):
-            raise InvalidInput.of(
+        if subscription.options and not self.supports_options:
+            raise InvalidInput.for_field("options", f"{self.title} does not support options.")
+        if subscription.secret and not SECRET_NAME_PATTERN.fullmatch(subscription.secret):
+            raise InvalidInput.for_field(
                 "secret",
                 "Enter the name of a file in NOTIFICATION_SECRETS_DIR, not its content or path.",
             )
@@ -69,7 +69,7 @@ class Channel(ABC):
         )
 
     @abstractmethod
-    def place(self, subscription: Subscription) -> str:
+    def describe_destination(self, subscription: Subscription) -> str:
         """Describe the destination without revealing secrets."""
 
     @abstractmethod
@@ -84,14 +84,14 @@ class Channel(ABC):
             EndpointGone: the destination no longer exists.
         """
 
-    def ended(self, subscription: Subscription) -> None:  # noqa: B027 -- optional hook
+    def on_subscription_ended(self, subscription: Subscription) -> None:  # noqa: B027 -- optional hook
         """Run in the caller's transaction after a subscription ends."""
 
 
-def joined_title(messages: Sequence[Message]) -> str:
+def get_digest_title(messages: Sequence[Message]) -> str:
     """Return the title of a single message or of a digest."""
     if len(messages) == 1:
         return messages[0].title
     projects = sorted({message.project for message in messages if message.project})
     prefix = f"[{projects[0]}] " if len(projects) == 1 else ""
-    return one_line(f"{prefix}{len(messages)} messages from Gatehouse")
+    return to_single_line(f"{prefix}{len(messages)} messages from Gatehouse")

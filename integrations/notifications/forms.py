@@ -7,11 +7,11 @@ from django.db.models import QuerySet
 
 from catalog.models import Environment, Project
 from integrations.notifications.channel import Channel
-from integrations.notifications.models import LONGEST_ADDRESS, Pace
-from integrations.notifications.registry import known_kinds
+from integrations.notifications.models import MAX_ADDRESS_LENGTH, Frequency
+from integrations.notifications.registry import get_notification_types
 
 
-class ChoicesForm(forms.Form):
+class PreferencesForm(forms.Form):
     """A user's personal notification events and frequency."""
 
     events = forms.MultipleChoiceField(
@@ -19,7 +19,7 @@ class ChoicesForm(forms.Form):
     )
     pace = forms.ChoiceField(
         label="Frequency",
-        choices=Pace.choices,
+        choices=Frequency.choices,
         help_text="Failures and emergencies are always sent immediately.",
     )
 
@@ -28,14 +28,16 @@ class ChoicesForm(forms.Form):
         events = self.fields["events"]
         if isinstance(events, forms.MultipleChoiceField):
             events.choices = [
-                (name, kind.title) for name, kind in known_kinds().items() if not kind.is_mandatory
+                (name, kind.title)
+                for name, kind in get_notification_types().items()
+                if not kind.is_mandatory
             ]
 
 
 class SubscriptionForm(forms.Form):
     """A new subscription, with only the fields that its channel uses."""
 
-    address = forms.CharField(label="Address", max_length=LONGEST_ADDRESS, required=False)
+    address = forms.CharField(label="Address", max_length=MAX_ADDRESS_LENGTH, required=False)
     secret = forms.CharField(
         label="Secret",
         max_length=100,
@@ -55,7 +57,7 @@ class SubscriptionForm(forms.Form):
         Environment.objects.none(), required=False, empty_label="All environments"
     )
     events = forms.MultipleChoiceField(label="Events", widget=forms.CheckboxSelectMultiple)
-    pace = forms.ChoiceField(label="Frequency", choices=Pace.choices)
+    pace = forms.ChoiceField(label="Frequency", choices=Frequency.choices)
 
     def __init__(
         self, channel: Channel, projects: QuerySet[Project], *args: Any, **options: Any
@@ -64,7 +66,7 @@ class SubscriptionForm(forms.Form):
         events, project = self.fields["events"], self.fields["project"]
         environment = self.fields["environment"]
         if isinstance(events, forms.MultipleChoiceField):
-            events.choices = [(name, kind.title) for name, kind in known_kinds().items()]
+            events.choices = [(name, kind.title) for name, kind in get_notification_types().items()]
         if isinstance(project, forms.ModelChoiceField):
             project.queryset = projects
         if isinstance(environment, forms.ModelChoiceField):
@@ -73,13 +75,13 @@ class SubscriptionForm(forms.Form):
             )
             environment.queryset = environments.order_by("project__slug", "position")
         for name in ("address", "secret"):
-            if name not in (*channel.needs, *channel.takes):
+            if name not in (*channel.required_fields, *channel.optional_fields):
                 del self.fields[name]
             else:
-                self.fields[name].required = name in channel.needs
-        if not channel.joins:
+                self.fields[name].required = name in channel.required_fields
+        if not channel.supports_digests:
             del self.fields["pace"]
-        if not channel.takes_options:
+        if not channel.supports_options:
             del self.fields["options"]
 
     def clean_options(self) -> dict[str, str]:

@@ -6,12 +6,18 @@ from datetime import datetime, timedelta
 from typing import Any, ClassVar
 
 from catalog.models import EnvironmentUserObjectPermission, UserKind
-from integrations.notifications.message import Message, Occasion, one_line, page, shortened
+from integrations.notifications.message import (
+    EventContext,
+    Message,
+    build_absolute_url,
+    to_single_line,
+    truncate_text,
+)
+from releases.changes.list_rows import get_change_request_url
 from releases.models import ChangeRequest
-from releases.rows import address_of
 
 
-class Kind(ABC):
+class NotificationType(ABC):
     """A type of notification, defined by a module in ``kinds``.
 
     Attributes:
@@ -29,88 +35,88 @@ class Kind(ABC):
     title: ClassVar[str]
     position: ClassVar[int]
     events: ClassVar[Collection[str]]
-    is_usual: ClassVar[bool] = True
+    is_default: ClassVar[bool] = True
     is_mandatory: ClassVar[bool] = False
     is_urgent: ClassVar[bool] = False
-    tells_of_an_act: ClassVar[bool] = False
+    skips_actor: ClassVar[bool] = False
     verb: ClassVar[str]
 
-    def tells_of(self, context: Occasion) -> bool:
+    def applies_to(self, context: EventContext) -> bool:
         """Return whether this event triggers the notification."""
         return True
 
     @abstractmethod
-    def concerns(self, context: Occasion) -> Collection[int]:
+    def get_recipient_ids(self, context: EventContext) -> Collection[int]:
         """Return the IDs of the users to notify."""
 
-    def due_at(self, context: Occasion) -> datetime | None:
+    def get_due_at(self, context: EventContext) -> datetime | None:
         """Return the earliest send time, or None to send immediately."""
         return None
 
-    def once(self, context: Occasion) -> str:
+    def get_dedup_key(self, context: EventContext) -> str:
         """Return a key that prevents duplicates; empty to notify for every event."""
         return ""
 
-    def reminds_after(self) -> timedelta | None:
+    def get_reminder_delay(self) -> timedelta | None:
         """Return the delay before a single reminder, or None for no reminder."""
         return None
 
-    def still_holds(self, context: Occasion, user_id: int | None) -> bool:
+    def is_still_relevant(self, context: EventContext, user_id: int | None) -> bool:
         """Return whether the message is still relevant at send time, for one user or in general."""
         return True
 
     @abstractmethod
-    def compose(self, context: Occasion, message_id: str) -> Message:
+    def compose(self, context: EventContext, message_id: str) -> Message:
         """Build the message."""
 
 
-class AboutRequest(Kind):
+class ChangeRequestNotification(NotificationType):
     """A notification about a change request."""
 
     action: ClassVar[str] = "View change request"
 
-    def tells_of(self, context: Occasion) -> bool:
+    def applies_to(self, context: EventContext) -> bool:
         """Require the event's change request to exist."""
         return context.request is not None
 
-    def concerns(self, context: Occasion) -> Collection[int]:
+    def get_recipient_ids(self, context: EventContext) -> Collection[int]:
         """Notify the requester."""
-        return whose(_request(context))
+        return get_requester_ids(_require_change_request(context))
 
     @abstractmethod
-    def headline(self, request: ChangeRequest) -> str:
+    def get_headline(self, request: ChangeRequest) -> str:
         """Return the part of the title after the change request's label."""
 
     @abstractmethod
-    def sentence(self, context: Occasion, request: ChangeRequest) -> str:
+    def get_body(self, context: EventContext, request: ChangeRequest) -> str:
         """Return the message body: what happened and what to do."""
 
-    def compose(self, context: Occasion, message_id: str) -> Message:
+    def compose(self, context: EventContext, message_id: str) -> Message:
         """Build the message from the headline, body and change request details."""
-        request = _request(context)
+        request = _require_change_request(context)
         environment, release = request.environment.name, request.release.version
-        title = f"[{request.project.slug}] {request.label} {self.headline(request)}"
+        title = f"[{request.project.slug}] {request.label} {self.get_headline(request)}"
         return Message(
             id=message_id,
             kind=self.name,
-            title=one_line(title),
-            text=shortened(self.sentence(context, request)),
+            title=to_single_line(title),
+            text=truncate_text(self.get_body(context, request)),
             facts=(
                 ("Release", release),
                 ("Environment", environment),
                 ("Project", request.project.name),
                 ("Requested by", request.requested_by.display_name),
-                ("Reason", shortened(one_line(request.reason), 300)),
+                ("Reason", truncate_text(to_single_line(request.reason), 300)),
             ),
-            url=page(address_of(request.number)),
+            url=build_absolute_url(get_change_request_url(request.number)),
             action=self.action,
             thread=request.label,
             project=request.project.slug,
             at=context.event.recorded_at,
-            machine=self.for_machines(request),
+            payload=self.build_payload(request),
         )
 
-    def for_machines(self, request: ChangeRequest) -> dict[str, Any]:
+    def build_payload(self, request: ChangeRequest) -> dict[str, Any]:
         """Return the webhook payload. It has only immutable values, so that retries are identical."""
         return {
             "subject": "changerequest",
@@ -127,21 +133,21 @@ class AboutRequest(Kind):
         }
 
 
-def whose(request: ChangeRequest) -> set[int]:
+def get_requester_ids(request: ChangeRequest) -> set[int]:
     """Return the requester's ID, or the contributors' IDs if a pipeline submitted the request."""
     if request.requested_by.kind == UserKind.PERSON:
         return {request.requested_by_id}
     return {contributor.person_id for contributor in request.contributors.all()}
 
 
-def operators_of(context: Occasion) -> set[int]:
+def get_deployer_ids(context: EventContext) -> set[int]:
     """Return the IDs of the users who can deploy to the event's environment."""
     grants = EnvironmentUserObjectPermission.objects.with_permission("deploy_to_environment")
     environment_grants = grants.filter(content_object_id=context.environment_id)
     return set(environment_grants.values_list("user_id", flat=True))
 
 
-def _request(context: Occasion) -> ChangeRequest:
+def _require_change_request(context: EventContext) -> ChangeRequest:
     if context.request is None:
         raise TypeError(f"{context.event} is not about a change request.")
     return context.request

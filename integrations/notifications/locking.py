@@ -1,9 +1,9 @@
 """Lock a subscription for an action."""
 
-from catalog.errors import NotFound, WrongMoment
+from catalog.errors import InvalidState, NotFound
 from catalog.models import User
 from integrations.notifications.models import Subscription
-from integrations.notifications.permissions import require_hold_on
+from integrations.notifications.permissions import require_can_manage_subscription
 
 
 def lock_subscription(pk: int, *, by: User) -> Subscription:
@@ -21,7 +21,7 @@ def lock_subscription(pk: int, *, by: User) -> Subscription:
     )
     if subscription is None:
         raise NotFound("The subscription does not exist, or you do not have permission to view it.")
-    require_hold_on(subscription, by)
+    require_can_manage_subscription(subscription, by)
     if subscription.ended_at:
-        raise WrongMoment(f"The subscription has ended. {subscription.ended_because}")
+        raise InvalidState(f"The subscription has ended. {subscription.ended_because}")
     return subscription

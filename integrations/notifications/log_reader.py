@@ -14,22 +14,22 @@ from django.db.models import Q
 from django.utils import timezone
 
 from audit.models import Event, Leaf, Tree
-from audit.parts import part_of
+from audit.parts import get_facts_section
 from catalog.models import User, UserKind
 from integrations.notifications.audience import Audience
-from integrations.notifications.kind import Kind
-from integrations.notifications.message import Occasion
-from integrations.notifications.models import Delivery, LogCursor, Pace, Subscription
-from integrations.notifications.occasions import occasions_of
-from integrations.notifications.registry import kinds_of_events, usual_kinds
+from integrations.notifications.event_contexts import load_event_contexts
+from integrations.notifications.kind import NotificationType
+from integrations.notifications.message import EventContext
+from integrations.notifications.models import Delivery, Frequency, LogCursor, Subscription
+from integrations.notifications.registry import get_default_type_names, get_types_by_event
 
-BATCH: Final = 500
+BATCH_SIZE: Final = 500
 """Audit events per transaction."""
-MORNING: Final = 8
+DAILY_DIGEST_HOUR: Final = 8
 """The hour at which daily digests are sent, in the recipient's time zone."""
 
 
-def read_more() -> int:
+def process_next_events() -> int:
     """Process up to ``BATCH_SIZE`` sealed events and return how many were read.
 
     Returns 0 if another process holds the cursor.
@@ -39,13 +39,17 @@ def read_more() -> int:
         if cursor is None:
             return 0
         tree = Tree.objects.only("origin", "size").get()
-        start = cursor.size if cursor.origin in {"", tree.origin} else _after_a_restore(cursor)
-        end = min(start + BATCH, tree.size)
+        start = (
+            cursor.size
+            if cursor.origin in {"", tree.origin}
+            else _find_position_after_restore(cursor)
+        )
+        end = min(start + BATCH_SIZE, tree.size)
         if end <= start:
             return 0
         batch = Event.objects.filter(leaf__idx__gte=start, leaf__idx__lt=end)
-        events = batch.filter(type__in=list(kinds_of_events())).order_by("leaf__idx")
-        tell(occasions_of(events))
+        events = batch.filter(type__in=list(get_types_by_event())).order_by("leaf__idx")
+        queue_deliveries(load_event_contexts(events))
         cursor.origin, cursor.size = tree.origin, end
         last = batch.order_by("-leaf__idx").values_list("recorded_at", flat=True).first()
         cursor.told_until = last or cursor.told_until
@@ -53,49 +57,53 @@ def read_more() -> int:
     return end - start
 
 
-def _after_a_restore(cursor: LogCursor) -> int:
+def _find_position_after_restore(cursor: LogCursor) -> int:
     """Return the position to resume from in a restored log, skipping processed events."""
     later = Leaf.objects.filter(event__recorded_at__gt=cursor.told_until).order_by("idx")
     first = later.values_list("idx", flat=True).first()
     return Tree.objects.values_list("size", flat=True).get() if first is None else first
 
 
-def tell(contexts: Collection[Occasion]) -> None:
+def queue_deliveries(contexts: Collection[EventContext]) -> None:
     """Queue all deliveries that these events trigger."""
     notifications = [
-        (context, kind, set(kind.concerns(context)))
+        (context, kind, set(kind.get_recipient_ids(context)))
         for context in contexts
-        for kind in kinds_of_events()[context.event.type]
-        if kind.tells_of(context)
+        for kind in get_types_by_event()[context.event.type]
+        if kind.applies_to(context)
     ]
     if not notifications:
         return
-    personal = _personal({user_id for *_, user_ids in notifications for user_id in user_ids})
-    project_subscriptions = _others({context.event.project for context, *_ in notifications})
+    personal = _get_personal_subscriptions(
+        {user_id for *_, user_ids in notifications for user_id in user_ids}
+    )
+    project_subscriptions = _get_project_subscriptions(
+        {context.event.project for context, *_ in notifications}
+    )
     audience = Audience([*personal.values(), *project_subscriptions], contexts)
     deliveries: list[Delivery] = []
     for context, kind, user_ids in notifications:
         personal_targets = [
             personal[user_id]
             for user_id in sorted(user_ids & personal.keys())
-            if _wants(personal[user_id], kind)
-            and not (kind.tells_of_an_act and _did_it(personal[user_id].owner, context))
+            if _is_subscribed(personal[user_id], kind)
+            and not (kind.skips_actor and _is_actor(personal[user_id].owner, context))
         ]
         emailed_user_ids = {subscription.owner_id for subscription in personal_targets}
         project_targets = [
             subscription
             for subscription in project_subscriptions
             if kind.name in subscription.events
-            and _is_within(subscription, context)
+            and _is_in_scope(subscription, context)
             and not (subscription.is_own_mail and subscription.owner_id in emailed_user_ids)
         ]
         for subscription in (*personal_targets, *project_targets):
             if audience.may_receive(subscription, context):
-                deliveries += _due(subscription, kind, context)
+                deliveries += _build_deliveries(subscription, kind, context)
     Delivery.objects.bulk_create(deliveries, ignore_conflicts=True)
 
 
-def _personal(user_ids: set[int]) -> dict[int, Subscription]:
+def _get_personal_subscriptions(user_ids: set[int]) -> dict[int, Subscription]:
     """Return each user's personal subscription by user ID, creating missing ones."""
     existing = Subscription.objects.standing().filter(
         only_mine=True, channel="email", owner__in=user_ids
@@ -106,7 +114,7 @@ def _personal(user_ids: set[int]) -> dict[int, Subscription]:
     missing = User.objects.filter(
         pk__in=user_ids - by_owner.keys(), kind=UserKind.PERSON, is_active=True
     )
-    created = [personal_subscription(user) for user in missing]
+    created = [build_personal_subscription(user) for user in missing]
     if created:
         Subscription.objects.bulk_create(created, ignore_conflicts=True)
         by_owner = {
@@ -119,12 +127,14 @@ def _personal(user_ids: set[int]) -> dict[int, Subscription]:
     }
 
 
-def personal_subscription(user: User) -> Subscription:
+def build_personal_subscription(user: User) -> Subscription:
     """Return an unsaved personal email subscription with the default events."""
-    return Subscription(owner=user, only_mine=True, channel="email", events=usual_kinds())
+    return Subscription(
+        owner=user, only_mine=True, channel="email", events=get_default_type_names()
+    )
 
 
-def _others(projects: Collection[str | None]) -> list[Subscription]:
+def _get_project_subscriptions(projects: Collection[str | None]) -> list[Subscription]:
     return list(
         Subscription.objects.standing()
         .filter(Q(project=None) | Q(project__slug__in=[project for project in projects if project]))
@@ -133,15 +143,15 @@ def _others(projects: Collection[str | None]) -> list[Subscription]:
     )
 
 
-def _wants(subscription: Subscription, kind: Kind) -> bool:
+def _is_subscribed(subscription: Subscription, kind: NotificationType) -> bool:
     return kind.is_mandatory or kind.name in subscription.events
 
 
-def _did_it(user: User, context: Occasion) -> bool:
-    return part_of(context.event.facts, "actor").get("id") == user.pseudonym
+def _is_actor(user: User, context: EventContext) -> bool:
+    return get_facts_section(context.event.facts, "actor").get("id") == user.pseudonym
 
 
-def _is_within(subscription: Subscription, context: Occasion) -> bool:
+def _is_in_scope(subscription: Subscription, context: EventContext) -> bool:
     if subscription.project and subscription.project.slug != context.event.project:
         return False
     return (
@@ -149,12 +159,14 @@ def _is_within(subscription: Subscription, context: Occasion) -> bool:
     )
 
 
-def _due(subscription: Subscription, kind: Kind, context: Occasion) -> Iterator[Delivery]:
+def _build_deliveries(
+    subscription: Subscription, kind: NotificationType, context: EventContext
+) -> Iterator[Delivery]:
     now = timezone.now()
-    message_id, dedup_key = f"{context.event.uid}.{kind.name}", kind.once(context)
-    due_at = kind.due_at(context) or now
+    message_id, dedup_key = f"{context.event.uid}.{kind.name}", kind.get_dedup_key(context)
+    due_at = kind.get_due_at(context) or now
     if not kind.is_urgent:
-        due_at = max(due_at, next_list(subscription, now))
+        due_at = max(due_at, get_next_digest_time(subscription, now))
     first = Delivery(
         subscription=subscription,
         message_id=message_id,
@@ -165,7 +177,7 @@ def _due(subscription: Subscription, kind: Kind, context: Occasion) -> Iterator[
         due_at=due_at,
     )
     yield first
-    reminder_delay = kind.reminds_after()
+    reminder_delay = kind.get_reminder_delay()
     if reminder_delay and subscription.only_mine:
         yield Delivery(
             subscription=subscription,
@@ -178,12 +190,12 @@ def _due(subscription: Subscription, kind: Kind, context: Occasion) -> Iterator[
         )
 
 
-def next_list(subscription: Subscription, now: datetime) -> datetime:
+def get_next_digest_time(subscription: Subscription, now: datetime) -> datetime:
     """Return when the subscription's next non-urgent messages are sent."""
-    if subscription.pace == Pace.HOURLY:
+    if subscription.pace == Frequency.HOURLY:
         return now.replace(minute=0, second=0, microsecond=0) + timedelta(hours=1)
-    if subscription.pace == Pace.DAILY:
+    if subscription.pace == Frequency.DAILY:
         local_now = now.astimezone(ZoneInfo(subscription.owner.time_zone or "UTC"))
-        morning = local_now.replace(hour=MORNING, minute=0, second=0, microsecond=0)
+        morning = local_now.replace(hour=DAILY_DIGEST_HOUR, minute=0, second=0, microsecond=0)
         return morning if morning > local_now else morning + timedelta(days=1)
     return now

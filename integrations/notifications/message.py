@@ -8,15 +8,15 @@ from typing import Any, Final
 from django.conf import settings
 
 from audit.models import Event
-from audit.parts import part_of
+from audit.parts import get_facts_section
 from releases.models import ChangeRequest
 
-LONGEST_TEXT: Final = 1500
+MAX_TEXT_LENGTH: Final = 1500
 """Longer user text is truncated. The linked page shows all of it."""
 
 
 @dataclass(frozen=True)
-class Occasion:
+class EventContext:
     """An audit event with the current state of its subject.
 
     Attributes:
@@ -27,26 +27,26 @@ class Occasion:
 
     event: Event
     request: ChangeRequest | None = None
-    words: Mapping[str, str] = field(default_factory=dict)
+    personal_data: Mapping[str, str] = field(default_factory=dict)
 
     @property
     def data(self) -> Mapping[str, Any]:
         """The event's data fields."""
-        return part_of(self.event.facts, "data")
+        return get_facts_section(self.event.facts, "data")
 
     @property
     def environment_id(self) -> int | None:
         """The ID of the event's environment, if any."""
         if self.request:
             return self.request.environment_id
-        subject = part_of(self.event.facts, "object")
+        subject = get_facts_section(self.event.facts, "object")
         number = subject.get("id")
         return number if subject.get("type") == "environment" and isinstance(number, int) else None
 
     @property
     def subject(self) -> str:
         """The label of the event's subject, such as ``CR-12``."""
-        return str(part_of(self.event.facts, "object").get("label", self.event.stream))
+        return str(get_facts_section(self.event.facts, "object").get("label", self.event.stream))
 
 
 @dataclass(frozen=True)
@@ -76,19 +76,19 @@ class Message:
     action: str = "Open"
     thread: str = ""
     project: str = ""
-    machine: Mapping[str, Any] = field(default_factory=dict)
+    payload: Mapping[str, Any] = field(default_factory=dict)
 
 
-def one_line(text: str) -> str:
+def to_single_line(text: str) -> str:
     """Remove line breaks and control characters, which would allow header injection."""
     return " ".join("".join(char if char.isprintable() else " " for char in text).split())
 
 
-def shortened(text: str, max_length: int = LONGEST_TEXT) -> str:
+def truncate_text(text: str, max_length: int = MAX_TEXT_LENGTH) -> str:
     """Truncate the text with an ellipsis."""
     return text if len(text) <= max_length else f"{text[: max_length - 1]}…"
 
 
-def page(path: str) -> str:
+def build_absolute_url(path: str) -> str:
     """Return the absolute URL of a path."""
     return f"{settings.PUBLIC_URL.rstrip('/')}{path}"

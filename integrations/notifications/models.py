@@ -9,20 +9,20 @@ from django.db import models
 from django.db.models import Exists, OuterRef, Q
 
 from catalog.models import Environment, Project, ProjectUserObjectPermission, User
-from catalog.models.project import visible_project_ids
-from catalog.permissions import administers
-from common.leases import unleased
+from catalog.models.project import get_visible_project_ids
+from catalog.permissions import is_administrator
+from common.leases import build_unleased_filter
 
-LONGEST_ADDRESS: Final = 1000
+MAX_ADDRESS_LENGTH: Final = 1000
 """Power Automate URLs are long."""
-OWN_MAIL: Final = Q(channel="email", address="")
+PERSONAL_EMAIL_FILTER: Final = Q(channel="email", address="")
 """Matches subscriptions that go to the email address of their owner's account."""
 
 
-class Pace(models.TextChoices):
+class Frequency(models.TextChoices):
     """How often non-urgent messages are sent."""
 
-    AT_ONCE = "at_once", "Immediately"
+    IMMEDIATE = "at_once", "Immediately"
     HOURLY = "hourly", "Hourly digest"
     DAILY = "daily", "Daily digest"
 
@@ -30,16 +30,18 @@ class Pace(models.TextChoices):
 class SubscriptionQuerySet(models.QuerySet["Subscription"]):
     """Queries for subscriptions."""
 
-    def standing(self) -> "SubscriptionQuerySet":
+    def active(self) -> "SubscriptionQuerySet":
         """Return the subscriptions that have not ended."""
         return self.filter(ended_at=None)
 
     def visible_to(self, user: User) -> "SubscriptionQuerySet":
         """Return the user's own in projects they can see, and all of the projects they manage."""
-        if administers(user):
+        if is_administrator(user):
             return self.filter(Q(only_mine=False) | Q(owner=user))
         managed = ProjectUserObjectPermission.objects.held_by(user, "manage_project")
-        accessible = Q(project__in=visible_project_ids(user)) | (Q(project=None) & OWN_MAIL)
+        accessible = Q(project__in=get_visible_project_ids(user)) | (
+            Q(project=None) & PERSONAL_EMAIL_FILTER
+        )
         return self.filter(
             (Q(owner=user) & accessible)
             | Q(only_mine=False, project__in=managed.values("content_object_id"))
@@ -50,10 +52,10 @@ class SubscriptionQuerySet(models.QuerySet["Subscription"]):
         waiting = Delivery.objects.filter(
             subscription=OuterRef("pk"), state=DeliveryState.WAITING, due_at__lte=now
         )
-        return self.standing().filter(
+        return self.active().filter(
             Exists(waiting),
             Q(paused_at=None),
-            unleased(now),
+            build_unleased_filter(now),
             Q(not_before=None) | Q(not_before__lte=now),
         )
 
@@ -86,11 +88,11 @@ class Subscription(models.Model):
     owner = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
     only_mine = models.BooleanField(default=False)
     channel = models.CharField(max_length=20)
-    address = models.CharField(max_length=LONGEST_ADDRESS, blank=True)
+    address = models.CharField(max_length=MAX_ADDRESS_LENGTH, blank=True)
     secret = models.CharField(max_length=100, blank=True)
     events = ArrayField(models.CharField(max_length=40), default=list)
     options = models.JSONField(default=dict, blank=True)
-    pace = models.CharField(max_length=10, choices=Pace, default=Pace.AT_ONCE)
+    pace = models.CharField(max_length=10, choices=Frequency, default=Frequency.IMMEDIATE)
     project = models.ForeignKey(Project, models.PROTECT, null=True, blank=True, related_name="+")
     environment = models.ForeignKey(
         Environment, models.PROTECT, null=True, blank=True, related_name="+"
@@ -121,7 +123,7 @@ class Subscription(models.Model):
                 name="one_personal_mail_subscription",
             ),
             models.CheckConstraint(
-                condition=Q(pace__in=Pace.values), name="notifications_pace_is_known"
+                condition=Q(pace__in=Frequency.values), name="notifications_pace_is_known"
             ),
         ]
         indexes = [
@@ -161,8 +163,8 @@ class DeliveryState(models.TextChoices):
 
     WAITING = "waiting", "Waiting"
     SENT = "sent", "Sent"
-    NOT_NEEDED = "not_needed", "Skipped"
-    GIVEN_UP = "given_up", "Failed"
+    SKIPPED = "not_needed", "Skipped"
+    FAILED = "given_up", "Failed"
 
 
 class Delivery(models.Model):

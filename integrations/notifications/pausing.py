@@ -8,13 +8,17 @@ from django.db.models import Exists, OuterRef, Q
 from django.db.models.functions import Coalesce
 from django.utils import timezone
 
-from audit.record import record
-from catalog.errors import WrongMoment
-from catalog.models import ProjectUserObjectPermission, User, UserKind, the_portal
+from audit.recording.record import record
+from catalog.errors import InvalidState
+from catalog.models import ProjectUserObjectPermission, User, UserKind, get_system_user
 from catalog.permissions import Permission
 from integrations.notifications.audit_events import NotificationEvent
-from integrations.notifications.ending import place_of
-from integrations.notifications.models import OWN_MAIL, Subscription, SubscriptionQuerySet
+from integrations.notifications.lifecycle import describe_destination
+from integrations.notifications.models import (
+    PERSONAL_EMAIL_FILTER,
+    Subscription,
+    SubscriptionQuerySet,
+)
 
 PAUSED_MESSAGE: Final = (
     "The user who added this destination no longer has access. Nothing is sent until a project "
@@ -25,8 +29,8 @@ PAUSED_MESSAGE: Final = (
 def pause_after_access_removed(project_ids: Collection[int]) -> None:
     """Pause the subscriptions orphaned by a change to memberships, teams or accounts."""
     # Administrators need no membership, so their deactivation names no project.
-    affected = Q(project__in=project_ids) | ~Exists(_authors().filter(is_active=True))
-    _pause(_orphaned().filter(affected))
+    affected = Q(project__in=project_ids) | ~Exists(_author_subquery().filter(is_active=True))
+    _pause(_get_orphaned_subscriptions().filter(affected))
 
 
 def check_destination(subscription: Subscription) -> bool:
@@ -37,7 +41,7 @@ def check_destination(subscription: Subscription) -> bool:
     """
     if subscription.paused_at:
         return False
-    orphaned = _orphaned().filter(pk=subscription.pk)
+    orphaned = _get_orphaned_subscriptions().filter(pk=subscription.pk)
     if subscription.is_own_mail or not orphaned.exists():
         return True
     with transaction.atomic():
@@ -48,20 +52,22 @@ def check_destination(subscription: Subscription) -> bool:
 def require_not_paused(subscription: Subscription) -> None:
     """Raise ``InvalidState`` if the subscription is paused."""
     if subscription.paused_at:
-        raise WrongMoment(PAUSED_MESSAGE)
+        raise InvalidState(PAUSED_MESSAGE)
 
 
-def _authors() -> Any:
+def _author_subquery() -> Any:
     return User.objects.filter(pk=OuterRef("author_id"))
 
 
-def _orphaned() -> SubscriptionQuerySet:
+def _get_orphaned_subscriptions() -> SubscriptionQuerySet:
     """Return the active subscriptions whose destination was chosen by a user without access."""
-    is_admin = _authors().filter(Q(is_superuser=True) | Q(kind=UserKind.SYSTEM), is_active=True)
+    is_admin = _author_subquery().filter(
+        Q(is_superuser=True) | Q(kind=UserKind.SYSTEM), is_active=True
+    )
     is_member = ProjectUserObjectPermission.objects.with_permission(
         Permission.VIEW_PROJECT.codename
     ).filter(user=OuterRef("author_id"), content_object=OuterRef("project"))
-    running = Subscription.objects.standing().filter(paused_at=None).exclude(OWN_MAIL)
+    running = Subscription.objects.standing().filter(paused_at=None).exclude(PERSONAL_EMAIL_FILTER)
     return running.annotate(author_id=Coalesce("destination_set_by", "owner")).filter(
         ~Exists(is_admin), ~Exists(is_member)
     )
@@ -75,6 +81,6 @@ def _pause(subscriptions: SubscriptionQuerySet) -> None:
         record(
             NotificationEvent.PAUSED,
             subject=subscription,
-            by=the_portal(),
-            private={"place": place_of(subscription)},
+            by=get_system_user(),
+            private={"place": describe_destination(subscription)},
         )

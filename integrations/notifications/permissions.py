@@ -2,11 +2,11 @@
 
 from catalog.errors import NotPermitted
 from catalog.models import Project, User
-from catalog.permissions import Permission, administers, require
+from catalog.permissions import Permission, is_administrator, require_permission
 from integrations.notifications.models import Subscription
 
 
-def require_to_tell(project: Project | None, by: User) -> None:
+def require_can_add_destination(project: Project | None, by: User) -> None:
     """Check that the user can send a project's notifications to other destinations.
 
     Raises:
@@ -14,15 +14,15 @@ def require_to_tell(project: Project | None, by: User) -> None:
             is given.
     """
     if project is not None:
-        require(Permission.MANAGE_PROJECT, by, project)
-    elif not administers(by):
+        require_permission(Permission.MANAGE_PROJECT, by, project)
+    elif not is_administrator(by):
         raise NotPermitted(
             "Only administrators can send notifications for all projects to other destinations. "
             "Select a project that you manage, or use your own email address."
         )
 
 
-def require_hold_on(subscription: Subscription, by: User) -> None:
+def require_can_manage_subscription(subscription: Subscription, by: User) -> None:
     """Check that the user owns the subscription or manages its project.
 
     Raises:
@@ -32,4 +32,4 @@ def require_hold_on(subscription: Subscription, by: User) -> None:
         return
     if subscription.only_mine:
         raise NotPermitted("You cannot change another user's personal notifications.")
-    require_to_tell(subscription.project, by)
+    require_can_add_destination(subscription.project, by)

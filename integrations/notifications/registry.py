@@ -6,19 +6,19 @@ from functools import cache
 from common.plugins import load_modules, load_subpackage_modules
 from integrations.notifications import channels, kinds
 from integrations.notifications.channel import Channel
-from integrations.notifications.kind import Kind
+from integrations.notifications.kind import NotificationType
 from integrations.tickets import systems
 
 
 @cache
-def known_kinds() -> Mapping[str, Kind]:
+def get_notification_types() -> Mapping[str, NotificationType]:
     """Return the notification types by name, in display order."""
-    types: list[Kind] = [module.KIND for module in load_modules(kinds)]
+    types: list[NotificationType] = [module.KIND for module in load_modules(kinds)]
     return {kind.name: kind for kind in sorted(types, key=lambda kind: kind.position)}
 
 
 @cache
-def known_channels() -> Mapping[str, Channel]:
+def get_channels() -> Mapping[str, Channel]:
     """Return the channels by name, in display order."""
     modules = load_modules(channels) + load_subpackage_modules(systems, "channel")
     discovered: list[Channel] = [module.CHANNEL for module in modules]
@@ -29,15 +29,15 @@ def known_channels() -> Mapping[str, Channel]:
 
 
 @cache
-def kinds_of_events() -> Mapping[str, tuple[Kind, ...]]:
+def get_types_by_event() -> Mapping[str, tuple[NotificationType, ...]]:
     """Return the notification types that each audit event type can trigger."""
-    events = {str(event) for kind in known_kinds().values() for event in kind.events}
+    events = {str(event) for kind in get_notification_types().values() for event in kind.events}
     return {
-        event: tuple(kind for kind in known_kinds().values() if event in kind.events)
+        event: tuple(kind for kind in get_notification_types().values() if event in kind.events)
         for event in events
     }
 
 
-def usual_kinds() -> list[str]:
+def get_default_type_names() -> list[str]:
     """Return the names of the notification types that are enabled by default."""
-    return [name for name, kind in known_kinds().items() if kind.is_usual]
+    return [name for name, kind in get_notification_types().items() if kind.is_default]

@@ -6,15 +6,19 @@ from integrations.notifications.views import subscriptions as views
 
 app_name = "notifications"
 
-MINE = "account/notifications/"
-ONE = f"{MINE}<int:pk>/"
+BASE_PATH = "account/notifications/"
+SUBSCRIPTION_PATH = f"{BASE_PATH}<int:pk>/"
 
 urlpatterns: list[URLPattern | URLResolver] = [
-    path(MINE, views.MinePage.as_view(), name="mine"),
-    path(f"{MINE}new/<slug:channel>/", views.NewSubscriptionPage.as_view(), name="new"),
-    path(ONE, views.SubscriptionPage.as_view(), name="subscription"),
-    path(f"{ONE}test/", views.SendTest.as_view(), name="test"),
-    path(f"{ONE}confirm/", views.ConfirmSubscription.as_view(), name="confirm"),
-    path(f"{ONE}end/", views.EndSubscription.as_view(), name="end"),
-    path(f"{ONE}deliveries/<int:delivery>/again/", views.SendAgain.as_view(), name="again"),
+    path(BASE_PATH, views.PreferencesPage.as_view(), name="mine"),
+    path(f"{BASE_PATH}new/<slug:channel>/", views.NewSubscriptionPage.as_view(), name="new"),
+    path(SUBSCRIPTION_PATH, views.SubscriptionPage.as_view(), name="subscription"),
+    path(f"{SUBSCRIPTION_PATH}test/", views.SendTestAction.as_view(), name="test"),
+    path(f"{SUBSCRIPTION_PATH}confirm/", views.ConfirmSubscriptionAction.as_view(), name="confirm"),
+    path(f"{SUBSCRIPTION_PATH}end/", views.EndSubscriptionAction.as_view(), name="end"),
+    path(
+        f"{SUBSCRIPTION_PATH}deliveries/<int:delivery>/again/",
+        views.ResendDeliveryAction.as_view(),
+        name="again",
+    ),
 ]

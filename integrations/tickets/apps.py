@@ -10,7 +10,7 @@ class TicketsConfig(AppConfig):
 
     def ready(self) -> None:
         """Register the blocker for tickets that are not approved yet."""
-        from integrations.tickets.start_hold import UNDECIDED_TICKET  # noqa: PLC0415 -- needs the models
-        from releases.start_holds import ask_also  # noqa: PLC0415 -- needs the models
+        from integrations.tickets.blocker import TICKET_APPROVAL_BLOCKER  # noqa: PLC0415 -- needs the models
+        from releases.blockers import register_blocker_source  # noqa: PLC0415 -- needs the models
 
-        ask_also(UNDECIDED_TICKET)
+        register_blocker_source(TICKET_APPROVAL_BLOCKER)

@@ -3,10 +3,10 @@
 import base64
 
 from catalog.secrets.reference import SecretRef
-from integrations.calling import Away, load_secret
+from integrations.outbound.client import TransientError, load_secret
 
 
-def authorization(ref: SecretRef) -> str:
+def build_authorization_header(ref: SecretRef) -> str:
     """Return the header value for ``user:password``, a bare token or a complete header.
 
     Raises:
@@ -14,7 +14,7 @@ def authorization(ref: SecretRef) -> str:
     """
     text = load_secret(ref)
     if not (text.isascii() and text.isprintable()):
-        raise Away(
+        raise TransientError(
             f"The secret {ref.name} is not a valid header value. It must be one line of ASCII."
         )
     if text.startswith(("Bearer ", "Basic ")):

@@ -4,15 +4,15 @@ from typing import Final
 
 from django.db import models
 
-from integrations.lane import Lane
 from integrations.notifications.models import Subscription
+from integrations.outbound.connection_lease import LeasedConnection
 from releases.models import ChangeRequest
-from releases.states import GRANTED, ChangeRequestState
+from releases.states import APPROVED_STATES, ChangeRequestState
 
-_SHOWN: Final = 50
+_MAX_LISTED: Final = 50
 
 
-class DecidingSystem(Lane):
+class DecidingSystem(LeasedConnection):
     """Polling state for a subscription whose ticket system controls when changes start.
 
     Attributes:
@@ -28,9 +28,9 @@ class DecidingSystem(Lane):
     def undecided(self) -> "models.QuerySet[Ticket]":
         """Return the tickets of change requests that have not started."""
         pending = self.tickets.filter(
-            change_request__state__in=[ChangeRequestState.AWAITING_APPROVAL, *GRANTED]
+            change_request__state__in=[ChangeRequestState.AWAITING_APPROVAL, *APPROVED_STATES]
         )
-        return pending.select_related("change_request").order_by("-change_request")[:_SHOWN]
+        return pending.select_related("change_request").order_by("-change_request")[:_MAX_LISTED]
 
 
 class Ticket(models.Model):

@@ -3,17 +3,21 @@
 from django.db import transaction
 from django.utils import timezone
 
-from audit.record import record
-from catalog.locking import locked
+from audit.recording.record import record
+from catalog.db.locking import lock_row
+from catalog.db.validation import format_field_changes
 from catalog.models import User
-from catalog.permissions import Permission, require
+from catalog.permissions import Permission, require_permission
 from catalog.secrets.binding import bind_secret
-from catalog.validation import in_words
-from models_registry.actions.create_registry import RegistrySpec, check, fill
+from models_registry.actions.create_registry import (
+    RegistrySpec,
+    apply_registry_spec,
+    validate_registry,
+)
 from models_registry.audit_events import ModelEvent
-from models_registry.clients.secrets import registry_refs
+from models_registry.clients.secrets import get_registry_secret_refs
 from models_registry.models import Registry, Sync
-from models_registry.queue import nudge_sync
+from models_registry.sync.queue import enqueue_registry_sync
 
 _FIELDS = ("tracking_url", "name_pattern", "credentials", "webhook_secret", "is_active")
 
@@ -26,14 +30,14 @@ def change_registry(registry: Registry, spec: RegistrySpec, *, by: User) -> Regi
         NotPermitted: The user lacks ``manage_project``.
         InvalidRegistry, InvalidInput: A field is invalid.
     """
-    project = locked(registry.project)
-    registry = locked(registry)
+    project = lock_row(registry.project)
+    registry = lock_row(registry)
     registry.project = project
-    require(Permission.MANAGE_PROJECT, by, project)
+    require_permission(Permission.MANAGE_PROJECT, by, project)
     before = {name: getattr(registry, name) for name in _FIELDS}
-    old_refs = registry_refs(registry)
-    fill(registry, spec)
-    check(registry)
+    old_refs = get_registry_secret_refs(registry)
+    apply_registry_spec(registry, spec)
+    validate_registry(registry)
     changed = {
         name: [old_value, getattr(registry, name)]
         for name, old_value in before.items()
@@ -41,7 +45,7 @@ def change_registry(registry: Registry, spec: RegistrySpec, *, by: User) -> Regi
     }
     if not changed:
         return registry
-    for field, ref in registry_refs(registry).items():
+    for field, ref in get_registry_secret_refs(registry).items():
         if ref != old_refs[field]:
             bind_secret(ref, field=field, by=by)
     registry.save(update_fields=_FIELDS)
@@ -53,11 +57,13 @@ def change_registry(registry: Registry, spec: RegistrySpec, *, by: User) -> Regi
         ModelEvent.REGISTRY_CHANGED,
         subject=registry,
         by=by,
-        what=in_words({name: [_said(a), _said(b)] for name, (a, b) in changed.items()}),
+        what=format_field_changes(
+            {name: [_format_value(a), _format_value(b)] for name, (a, b) in changed.items()}
+        ),
     )
-    nudge_sync(registry.pk)
+    enqueue_registry_sync(registry.pk)
     return registry
 
 
-def _said(value: object) -> object:
+def _format_value(value: object) -> object:
     return ("yes" if value else "no") if isinstance(value, bool) else value

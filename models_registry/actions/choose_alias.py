@@ -1,14 +1,14 @@
 """Configure the MLflow alias that is set after a verified deployment to an environment."""
 
-from audit.record import record
-from catalog.locking import locked
+from audit.recording.record import record
+from catalog.db.locking import lock_row
+from catalog.db.validation import check_fields
 from catalog.models import Environment, User
-from catalog.permissions import Permission, require
-from catalog.protection.review import require_second_person, reviewed_action
-from catalog.validation import check_fields
-from models_registry.aliases import alias_of, end_unasked
+from catalog.permissions import Permission, require_permission
+from catalog.protection.review import require_second_approver, reviewed_action
 from models_registry.audit_events import ModelEvent
 from models_registry.models import AliasOrder, EnvironmentAlias
+from models_registry.sync.aliases import get_environment_alias, supersede_alias_order
 
 
 @reviewed_action("choose_alias")
@@ -23,8 +23,8 @@ def choose_alias(environment: Environment, alias: str, *, by: User) -> Environme
         InvalidInput: The alias is not valid in MLflow.
         ApprovalRequired: The change needs a second approver and was saved as a proposal.
     """
-    environment = locked(environment)
-    require(Permission.MANAGE_PROJECT, by, environment.project)
+    environment = lock_row(environment)
+    require_permission(Permission.MANAGE_PROJECT, by, environment.project)
     row = EnvironmentAlias.objects.filter(environment=environment).first()
     if row is not None and row.alias == alias:
         return row
@@ -33,13 +33,15 @@ def choose_alias(environment: Environment, alias: str, *, by: User) -> Environme
     check_fields(row, "alias")
     protected = environment.project.environments.protected()
     if affected := [
-        other for other in protected if other == environment or (alias and alias_of(other) == alias)
+        other
+        for other in protected
+        if other == environment or (alias and get_environment_alias(other) == alias)
     ]:
         # Any client that loads a model by this alias serves the version deployed to the
         # environment.
-        require_second_person(
+        require_second_approver(
             summary=f"Change the model alias of {environment}",
-            before={"alias": alias_of(environment)},
+            before={"alias": get_environment_alias(environment)},
             after={"alias": alias},
             permission=Permission.MANAGE_PROJECT,
             project=environment.project,
@@ -50,5 +52,5 @@ def choose_alias(environment: Environment, alias: str, *, by: User) -> Environme
     orders = AliasOrder.objects.idle().filter(environment=environment).exclude(alias=alias)
     related = orders.select_related("model__registry__project", "version", "environment")
     for order in related.select_for_update(of=("self",), no_key=True).order_by("pk"):
-        end_unasked(order, alias)
+        supersede_alias_order(order, alias)
     return row

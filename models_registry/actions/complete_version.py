@@ -7,29 +7,29 @@ from django.conf import settings
 from django.db import transaction
 from django.utils import timezone
 
-from audit.record import record
+from audit.recording.record import record
+from catalog.artifacts.authors import format_authors
 from catalog.audit_events import CatalogEvent
-from catalog.authors import in_words
 from catalog.models import ArtifactVersion, User
 from common.leases import Lease
 from common.retries import backoff
 from models_registry.audit_events import ModelEvent
-from models_registry.clients.port import RunSeen
-from models_registry.digesting import (
-    FilesRead,
-    digest_of_files,
-    digest_of_record,
-    flavours_of,
-    signature_of,
-)
+from models_registry.clients.base import RemoteRun
 from models_registry.models import DigestBasis, Intake, ModelVersion
-from models_registry.returning import claim_of, link
-from models_registry.snapshot import Metric, add_measured, keep_run
+from models_registry.retraining.version_linking import get_retraining_tag, link_retraining_request
+from models_registry.sync.digests import (
+    FileScan,
+    compute_files_digest,
+    compute_metadata_digest,
+    parse_flavors,
+    parse_model_signature,
+)
+from models_registry.sync.snapshot import Metric, merge_logged_metrics, snapshot_run
 
-Logged = tuple[Sequence[Metric], str]
-NOTHING_LOGGED: Logged = ((), "")
-LONGEST_URI = 500
-LONGEST_PAUSE = 3600
+LoggedMetrics = tuple[Sequence[Metric], str]
+NO_LOGGED_METRICS: LoggedMetrics = ((), "")
+MAX_URI_LENGTH = 500
+MAX_BACKOFF_SECONDS = 3600
 
 
 @transaction.atomic(durable=True)
@@ -44,7 +44,7 @@ def claim_version(registry_id: int) -> ModelVersion | None:
 
 
 @transaction.atomic(durable=True)
-def renew_version(version: ModelVersion) -> None:
+def renew_import_lease(version: ModelVersion) -> None:
     """Renew the lease while large files are being read."""
     _lease(version).renew()
 
@@ -57,7 +57,7 @@ def postpone_version(version: ModelVersion, sentence: str, *, seconds: int | Non
         seconds: A fixed delay that does not count as a failure. The default is exponential backoff.
     """
     tries = version.intake_tries if seconds is None else 0
-    delay = backoff(tries, initial=10, maximum=LONGEST_PAUSE) if seconds is None else seconds
+    delay = backoff(tries, initial=10, maximum=MAX_BACKOFF_SECONDS) if seconds is None else seconds
     _lease(version).held().filter(intake=Intake.WAITING).update(
         intake_due_at=timezone.now() + timedelta(seconds=delay),
         intake_tries=tries,
@@ -68,10 +68,10 @@ def postpone_version(version: ModelVersion, sentence: str, *, seconds: int | Non
 @transaction.atomic(durable=True)
 def complete_version(
     version: ModelVersion,
-    read: FilesRead,
-    run: RunSeen | None = None,
+    read: FileScan,
+    run: RemoteRun | None = None,
     *,
-    logged: Logged = NOTHING_LOGGED,
+    logged: LoggedMetrics = NO_LOGGED_METRICS,
     by: User,
 ) -> ModelVersion:
     """Store the file digests and register the artifact version. Idempotent.
@@ -87,11 +87,11 @@ def complete_version(
     )
     if row.intake == Intake.COMPLETE:
         return row
-    previous_tag = claim_of(row)
+    previous_tag = get_retraining_tag(row)
     if run is not None:
-        keep_run(row, run)
-    add_measured(row, *logged)
-    digest = _write(row, read)
+        snapshot_run(row, run)
+    merge_logged_metrics(row, *logged)
+    digest = _apply_file_scan(row, read)
     row.artifact_version = _register(row, digest, by=by)
     row.save()
     record(
@@ -104,12 +104,12 @@ def complete_version(
         snapshot=row.snapshot_digest,
         files=len(row.files),
     )
-    if claim_of(row) != previous_tag:
-        link(row, by=by)
+    if get_retraining_tag(row) != previous_tag:
+        link_retraining_request(row, by=by)
     return row
 
 
-def authors_of(row: ModelVersion) -> list[dict[str, str]]:
+def get_version_authors(row: ModelVersion) -> list[dict[str, str]]:
     """Return the users who trained and registered the version, for separation of duties.
 
     An empty list means that the authors are unknown, not that there are none.
@@ -118,22 +118,25 @@ def authors_of(row: ModelVersion) -> list[dict[str, str]]:
     return [{"email": name} if "@" in name else {"mlflow": name} for name in names]
 
 
-def _write(row: ModelVersion, scan: FilesRead) -> str:
+def _apply_file_scan(row: ModelVersion, scan: FileScan) -> str:
     """Copy the file data to the row and return the digest."""
     row.intake = Intake.COMPLETE
     row.download_uri = scan.uri
     row.files, row.size = scan.files or [], scan.size
-    row.flavours, row.signature = flavours_of(scan.description), signature_of(scan.description)
+    row.flavours, row.signature = (
+        parse_flavors(scan.description),
+        parse_model_signature(scan.description),
+    )
     row.remarks = [*row.remarks, *scan.remarks]
     if scan.files:
         row.digest_basis, row.digest_sentence = DigestBasis.FILES, scan.sentence
-        return digest_of_files(scan.files)
+        return compute_files_digest(scan.files)
     row.digest_basis = DigestBasis.RECORD
     row.digest_sentence = (
         f"{scan.sentence} The digest covers the version's MLflow metadata only, so it does not "
         "detect changes to the files."
     )
-    return digest_of_record(row)
+    return compute_metadata_digest(row)
 
 
 def _register(row: ModelVersion, digest: str, *, by: User) -> ArtifactVersion:
@@ -144,10 +147,10 @@ def _register(row: ModelVersion, digest: str, *, by: User) -> ArtifactVersion:
         artifact=artifact,
         version=str(row.number),
         digest=digest,
-        uri=uri if len(uri) <= LONGEST_URI else "",
+        uri=uri if len(uri) <= MAX_URI_LENGTH else "",
         repository=row.git_repository,
         commit=row.git_commit,
-        authors=authors_of(row),
+        authors=get_version_authors(row),
         registered_by=by,
     )
     version.save(force_insert=True)
@@ -155,7 +158,7 @@ def _register(row: ModelVersion, digest: str, *, by: User) -> ArtifactVersion:
         CatalogEvent.ARTIFACT_VERSION_REGISTERED,
         subject=version,
         by=by,
-        private={"authors": in_words(version.authors)} if version.authors else {},
+        private={"authors": format_authors(version.authors)} if version.authors else {},
         kind=artifact.kind,
         digest=version.digest,
         uri=version.uri,

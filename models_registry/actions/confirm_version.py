@@ -6,17 +6,17 @@ from django.conf import settings
 from django.db import transaction
 from django.utils import timezone
 
-from audit.record import record
-from catalog.models import the_portal
-from catalog.nudges import REEVALUATE_PROJECT, nudge
+from audit.recording.record import record
+from catalog.models import get_system_user
+from catalog.workers.enqueue import REEVALUATE_PROJECT_TASK, enqueue_task
 from common.leases import Lease
 from models_registry.audit_events import ModelEvent
 from models_registry.models import Hint, ModelVersion
-from models_registry.queue import nudge_hints
+from models_registry.sync.queue import enqueue_hint_sync
 
 
 @transaction.atomic(durable=True)
-def claim_look(pk: int) -> ModelVersion | None:
+def claim_version_check(pk: int) -> ModelVersion | None:
     """Lease the version for a check, or return None if another worker is checking it."""
     rows = ModelVersion.objects.select_related("model__registry__project", "artifact_version")
     version = rows.select_for_update(of=("self",), no_key=True).get(pk=pk)
@@ -27,19 +27,19 @@ def claim_look(pk: int) -> ModelVersion | None:
 
 
 @transaction.atomic(durable=True)
-def renew_look(version: ModelVersion) -> None:
+def renew_version_check(version: ModelVersion) -> None:
     """Renew the lease while large files are being read."""
     _lease(version).renew()
 
 
 @transaction.atomic(durable=True)
-def give_up_look(version: ModelVersion) -> None:
+def abort_version_check(version: ModelVersion) -> None:
     """Release the lease after MLflow failed to respond, keeping the previous result and timestamp."""
     _lease(version).release()
 
 
 @transaction.atomic(durable=True)
-def settle_look(version: ModelVersion, mismatch: str) -> None:
+def finish_version_check(version: ModelVersion, mismatch: str) -> None:
     """Store the check result, and reevaluate change requests if it changed.
 
     Args:
@@ -53,10 +53,10 @@ def settle_look(version: ModelVersion, mismatch: str) -> None:
     registry = version.model.registry
     event = ModelEvent.VERSION_MISSED if mismatch else ModelEvent.VERSION_THERE_AGAIN
     outcome = "failure" if mismatch else "success"
-    record(event, subject=row, by=the_portal(), outcome=outcome, why=mismatch)
+    record(event, subject=row, by=get_system_user(), outcome=outcome, why=mismatch)
     Hint.objects.get_or_create(registry=registry, model_name=version.model.name)
-    nudge_hints(registry.pk)
-    nudge(REEVALUATE_PROJECT, registry.project_id)
+    enqueue_hint_sync(registry.pk)
+    enqueue_task(REEVALUATE_PROJECT_TASK, registry.project_id)
 
 
 def _lease(version: ModelVersion) -> Lease[ModelVersion]:

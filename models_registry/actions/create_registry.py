@@ -6,21 +6,21 @@ from urllib.parse import urlsplit
 
 from django.db import transaction
 
-from audit.outgoing import OutgoingRefused, check_url, refuse_metadata
-from audit.record import record
-from catalog.locking import locked
+from audit.recording.record import record
+from catalog.db.locking import lock_row
+from catalog.db.validation import check_fields, reject_duplicates
 from catalog.models import Project, User
-from catalog.permissions import Permission, require
+from catalog.permissions import Permission, require_permission
 from catalog.secrets.binding import bind_secret
-from catalog.validation import check_fields, refusing_duplicates
+from common.http.guard import OutgoingBlocked, check_url, reject_metadata_addresses
 from models_registry.audit_events import ModelEvent
-from models_registry.clients.secrets import registry_refs
-from models_registry.errors import RegistryUnfit
+from models_registry.clients.naming import split_patterns
+from models_registry.clients.secrets import get_registry_secret_refs
+from models_registry.errors import InvalidRegistry
 from models_registry.models import Registry, Sync
-from models_registry.naming import patterns_of
-from models_registry.queue import nudge_sync
+from models_registry.sync.queue import enqueue_registry_sync
 
-MOST_PATTERNS = 50
+MAX_PATTERNS = 50
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -51,14 +51,14 @@ def create_registry(project: Project, name: str, spec: RegistrySpec, *, by: User
         InvalidRegistry, InvalidInput: A field is invalid.
         AlreadyExists: The project already has a registry with this name.
     """
-    project = locked(project)
-    require(Permission.MANAGE_PROJECT, by, project)
+    project = lock_row(project)
+    require_permission(Permission.MANAGE_PROJECT, by, project)
     registry = Registry(project=project, name=name, created_by=by)
-    fill(registry, spec)
-    check(registry, "name")
-    for field, ref in registry_refs(registry).items():
+    apply_registry_spec(registry, spec)
+    validate_registry(registry, "name")
+    for field, ref in get_registry_secret_refs(registry).items():
         bind_secret(ref, field=field, by=by)
-    with refusing_duplicates("name", f"This project already has a registry named {name!r}."):
+    with reject_duplicates("name", f"This project already has a registry named {name!r}."):
         registry.save(force_insert=True)
     Sync.objects.create(registry=registry)
     record(
@@ -70,62 +70,62 @@ def create_registry(project: Project, name: str, spec: RegistrySpec, *, by: User
         credentials=registry.credentials,
         webhooks=bool(registry.webhook_secret),
     )
-    nudge_sync(registry.pk)
+    enqueue_registry_sync(registry.pk)
     return registry
 
 
-def fill(registry: Registry, spec: RegistrySpec) -> None:
+def apply_registry_spec(registry: Registry, spec: RegistrySpec) -> None:
     """Copy the settings to the registry without saving it."""
     registry.tracking_url = spec.tracking_url.rstrip("/")
-    registry.name_pattern = ", ".join(patterns_of(spec.name_pattern)) or spec.name_pattern
+    registry.name_pattern = ", ".join(split_patterns(spec.name_pattern)) or spec.name_pattern
     registry.credentials = spec.credentials
     registry.webhook_secret = spec.webhook_secret
     registry.is_active = spec.is_active
 
 
-def check(registry: Registry, *extra_fields: str) -> None:
+def validate_registry(registry: Registry, *extra_fields: str) -> None:
     """Validate the registry's fields.
 
     Raises:
         InvalidRegistry, InvalidInput: A field is invalid.
     """
-    _check_address(registry.tracking_url)
+    _validate_url(registry.tracking_url)
     check_fields(
         registry, *extra_fields, "tracking_url", "name_pattern", "credentials", "webhook_secret"
     )
-    if not 1 <= len(patterns_of(registry.name_pattern)) <= MOST_PATTERNS:
-        raise RegistryUnfit.of(
+    if not 1 <= len(split_patterns(registry.name_pattern)) <= MAX_PATTERNS:
+        raise InvalidRegistry.for_field(
             "name_pattern",
-            f"Enter 1 to {MOST_PATTERNS} comma-separated patterns, or '*' for all models.",
+            f"Enter 1 to {MAX_PATTERNS} comma-separated patterns, or '*' for all models.",
         )
     for field in ("credentials", "webhook_secret"):
         _check_secret(registry, field)
 
 
-def _check_address(url: str) -> None:
+def _validate_url(url: str) -> None:
     """Validate the URL without a DNS lookup. Workers check the resolved address on every call."""
     try:
         host = check_url(url)
-        refuse_literal(host)
-    except OutgoingRefused as error:
-        raise RegistryUnfit.of("tracking_url", error.sentence) from error
+        reject_metadata_ip(host)
+    except OutgoingBlocked as error:
+        raise InvalidRegistry.for_field("tracking_url", error.message) from error
     if urlsplit(url).query:
-        raise RegistryUnfit.of("tracking_url", "Enter the URL without a query string.")
+        raise InvalidRegistry.for_field("tracking_url", "Enter the URL without a query string.")
 
 
-def refuse_literal(host: str) -> None:
-    """Raise ``OutgoingRefused`` if the host is the IP address of a cloud metadata service."""
+def reject_metadata_ip(host: str) -> None:
+    """Raise ``OutgoingBlocked`` if the host is the IP address of a cloud metadata service."""
     try:
         ipaddress.ip_address(host)
     except ValueError:
         return
-    refuse_metadata(host, [host])
+    reject_metadata_addresses(host, [host])
 
 
 def _check_secret(registry: Registry, field: str) -> None:
     name, slug = getattr(registry, field), registry.project.slug
     if name and name != slug and not name.startswith(f"{slug}."):
-        raise RegistryUnfit.of(
+        raise InvalidRegistry.for_field(
             field,
             f"The secret file name must be {slug!r} or start with '{slug}.'. This prevents "
             "projects from using each other's secrets.",

@@ -7,20 +7,20 @@ from django.conf import settings
 from django.db import transaction
 from django.utils import timezone
 
-from audit.record import record
+from audit.recording.record import record
 from catalog.models import User
-from catalog.nudges import REEVALUATE_PROJECT, nudge
+from catalog.workers.enqueue import REEVALUATE_PROJECT_TASK, enqueue_task
 from common.retries import backoff
 from models_registry.audit_events import ModelEvent
-from models_registry.leases import leased_sync, sync_lease
 from models_registry.models import Registry, Sync, SyncPhase, SyncResult
+from models_registry.sync.leases import lock_leased_sync, sync_lease
 
-LONGEST_PAUSE = 900
+MAX_BACKOFF_SECONDS = 900
 """Maximum delay between attempts to sync an unavailable registry."""
 
 
 @transaction.atomic(durable=True)
-def claim(registry_id: int, *, holder: str) -> Registry | None:
+def claim_sync(registry_id: int, *, holder: str) -> Registry | None:
     """Lease a registry, or return None if it is disabled or already leased.
 
     The returned registry carries the previous sync state. The stored page digests are cleared until
@@ -37,7 +37,7 @@ def claim(registry_id: int, *, holder: str) -> Registry | None:
 
 
 @transaction.atomic(durable=True)
-def say(
+def report_sync_progress(
     registry: Registry, phase: SyncPhase, *, done: int = 0, total: int = 0, holder: str
 ) -> None:
     """Renew the lease and record the sync progress.
@@ -45,20 +45,20 @@ def say(
     Raises:
         LeaseLost: Another worker took over.
     """
-    sync = leased_sync(registry, holder)
+    sync = lock_leased_sync(registry, holder)
     if sync.phase == SyncPhase.IDLE:
         sync.began_at = timezone.now()
     sync_lease(sync).renew(phase=phase, done=done, total=total, began_at=sync.began_at)
 
 
 @transaction.atomic(durable=True)
-def release(registry: Registry, *, holder: str) -> None:
+def release_sync(registry: Registry, *, holder: str) -> None:
     """Release the lease after syncing individual models. The next full sync parses every page."""
-    sync_lease(leased_sync(registry, holder)).release(phase=SyncPhase.IDLE)
+    sync_lease(lock_leased_sync(registry, holder)).release(phase=SyncPhase.IDLE)
 
 
 @transaction.atomic(durable=True)
-def succeed(
+def record_sync_success(
     registry: Registry,
     sentence: str,
     *,
@@ -73,9 +73,9 @@ def succeed(
         counts: The numbers of models and versions.
         pages: Response digests, used by the next sync to skip unchanged pages.
     """
-    sync = leased_sync(registry, holder)
+    sync = lock_leased_sync(registry, holder)
     previous_result = sync.result
-    _end(sync, SyncResult.SUCCEEDED, sentence)
+    _finish_sync(sync, SyncResult.SUCCEEDED, sentence)
     sync.succeeded_at, sync.failures = sync.ended_at, 0
     sync.models_seen, sync.versions_seen = counts
     sync.pages = {"versions": pages}
@@ -83,24 +83,30 @@ def succeed(
     sync.save()
     if previous_result in {SyncResult.ERRORED, SyncResult.REFUSED}:
         record(ModelEvent.SYNC_RECOVERED, subject=registry, by=by)
-        nudge(REEVALUATE_PROJECT, registry.project_id)  # unblock requests waiting for MLflow
+        enqueue_task(
+            REEVALUATE_PROJECT_TASK, registry.project_id
+        )  # unblock requests waiting for MLflow
 
 
 @transaction.atomic(durable=True)
-def fail(registry: Registry, sentence: str, *, result: SyncResult, holder: str, by: User) -> None:
+def record_sync_failure(
+    registry: Registry, sentence: str, *, result: SyncResult, holder: str, by: User
+) -> None:
     """Record a failed sync and retry with exponential backoff. Data imported so far is kept."""
-    sync = leased_sync(registry, holder)
+    sync = lock_leased_sync(registry, holder)
     previous_result = sync.result
-    _end(sync, result, sentence)
+    _finish_sync(sync, result, sentence)
     sync.failures += 1
-    delay = backoff(sync.failures, initial=settings.MODELS_SYNC_SECONDS, maximum=LONGEST_PAUSE)
+    delay = backoff(
+        sync.failures, initial=settings.MODELS_SYNC_SECONDS, maximum=MAX_BACKOFF_SECONDS
+    )
     sync.due_at = timezone.now() + timedelta(seconds=delay)
     sync.save()
     if previous_result != result:
         record(ModelEvent.SYNC_FAILED, subject=registry, by=by, outcome="error", why=sentence)
 
 
-def _end(sync: Sync, result: SyncResult, message: str) -> None:
+def _finish_sync(sync: Sync, result: SyncResult, message: str) -> None:
     sync.result, sync.sentence = result, message
     sync.phase, sync.done, sync.total = SyncPhase.IDLE, 0, 0
     sync.ended_at = timezone.now()

@@ -5,23 +5,28 @@ from datetime import datetime, timedelta
 from django.db import transaction
 from django.utils import timezone
 
-from audit.record import record
+from audit.recording.record import record
+from catalog.db.locking import lock_row
+from catalog.db.validation import reject_duplicates
 from catalog.errors import InvalidInput
-from catalog.locking import locked
 from catalog.models import User
-from catalog.permissions import Permission, require
-from catalog.validation import refusing_duplicates
+from catalog.permissions import Permission, require_permission
 from models_registry.audit_events import RetrainingEvent
-from models_registry.cooldown import cools_until
-from models_registry.errors import AlreadyAsked, CoolingDown, NotNow, NoTrigger
+from models_registry.errors import (
+    CooldownActive,
+    InvalidRetrainingState,
+    NoTrigger,
+    RetrainingAlreadyRequested,
+)
 from models_registry.models import (
     Origin,
     RegisteredModel,
     RetrainingRequest,
     RetrainingTrigger,
 )
-from models_registry.queue import nudge_retraining
-from models_registry.retraining_rules import require_asking, said
+from models_registry.retraining.cooldown import get_cooldown_end
+from models_registry.retraining.rules import clean_required_text, require_retraining_permission
+from models_registry.sync.queue import enqueue_retraining
 
 
 @transaction.atomic(durable=True)
@@ -57,17 +62,17 @@ def open_retraining_request(
     model: RegisteredModel, *, reason: str, override: str = "", for_monitor: bool = False, by: User
 ) -> RetrainingRequest:
     """Do the work of ``request_retraining`` inside the transaction of another action."""
-    model = locked(model)
+    model = lock_row(model)
     project = model.registry.project
-    require_asking(by, project)
-    reason = said("reason", reason, what="Enter a reason for retraining.")
+    require_retraining_permission(by, project)
+    reason = clean_required_text("reason", reason, empty_message="Enter a reason for retraining.")
     if override.strip():
-        override = said("override", override, what="")
-        require(Permission.MANAGE_PROJECT, by, project)
-    origin = _origin(by, for_monitor=for_monitor)
-    trigger = _trigger_of(model)
-    _refuse_second(model)
-    overridden = _refuse_heat(model, trigger, override)
+        override = clean_required_text("override", override, empty_message="")
+        require_permission(Permission.MANAGE_PROJECT, by, project)
+    origin = _get_origin(by, for_monitor=for_monitor)
+    trigger = _get_active_trigger(model)
+    _check_no_open_request(model)
+    overridden = _check_cooldown(model, trigger, override)
     now = timezone.now()
     row = RetrainingRequest(
         model=model,
@@ -80,14 +85,14 @@ def open_retraining_request(
         try_at=now,
         expires_at=now + timedelta(seconds=trigger.timeout_seconds),
     )
-    with refusing_duplicates("model", f"{model} already has an open retraining request."):
+    with reject_duplicates("model", f"{model} already has an open retraining request."):
         row.save(force_insert=True)
-    _record(row, by)
-    nudge_retraining(row.pk)
+    _record_requested(row, by)
+    enqueue_retraining(row.pk)
     return row
 
 
-def _record(row: RetrainingRequest, by: User) -> None:
+def _record_requested(row: RetrainingRequest, by: User) -> None:
     private = {"reason": row.reason}
     if row.override:
         private["override"] = row.override
@@ -104,17 +109,19 @@ def _record(row: RetrainingRequest, by: User) -> None:
     )
 
 
-def _origin(by: User, *, for_monitor: bool) -> Origin:
+def _get_origin(by: User, *, for_monitor: bool) -> Origin:
     if by.is_person:
         if for_monitor:
-            raise InvalidInput.of("origin", "The monitor origin requires a service account token.")
+            raise InvalidInput.for_field(
+                "origin", "The monitor origin requires a service account token."
+            )
         return Origin.PERSON
     return Origin.MONITOR if for_monitor else Origin.MACHINE
 
 
-def _trigger_of(model: RegisteredModel) -> RetrainingTrigger:
+def _get_active_trigger(model: RegisteredModel) -> RetrainingTrigger:
     if model.gone_at is not None:
-        raise NotNow(f"Cannot retrain {model} because it was deleted in MLflow.")
+        raise InvalidRetrainingState(f"Cannot retrain {model} because it was deleted in MLflow.")
     trigger = RetrainingTrigger.objects.of_model(model)
     if trigger is None:
         raise NoTrigger(
@@ -128,24 +135,24 @@ def _trigger_of(model: RegisteredModel) -> RetrainingTrigger:
     return trigger
 
 
-def _refuse_second(model: RegisteredModel) -> None:
+def _check_no_open_request(model: RegisteredModel) -> None:
     row = RetrainingRequest.objects.open().filter(model=model).first()
     if row is not None:
-        raise AlreadyAsked(
+        raise RetrainingAlreadyRequested(
             f"{model} already has an open retraining request, {row.label} "
             f"({row.get_state_display().lower()}). Wait for it to end, or withdraw it.",
             extra={"open_request": row.pk},
         )
 
 
-def _refuse_heat(model: RegisteredModel, trigger: RetrainingTrigger, override: str) -> bool:
+def _check_cooldown(model: RegisteredModel, trigger: RetrainingTrigger, override: str) -> bool:
     """Enforce the cooldown and return whether it was overridden."""
-    until: datetime | None = cools_until(model, trigger)
+    until: datetime | None = get_cooldown_end(model, trigger)
     if until is None:
         return False
     if override:
         return True
-    raise CoolingDown(
+    raise CooldownActive(
         f"{model} is in its retraining cooldown until {until:%Y-%m-%d %H:%M} UTC. A project "
         "administrator can override the cooldown with a reason.",
         extra={"possible_from": until.isoformat().replace("+00:00", "Z")},

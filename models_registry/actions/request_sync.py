@@ -3,13 +3,13 @@
 from django.db import transaction
 from django.utils import timezone
 
-from audit.record import record
+from audit.recording.record import record
 from catalog.models import User
-from catalog.permissions import Permission, require
+from catalog.permissions import Permission, require_permission
 from models_registry.audit_events import ModelEvent
 from models_registry.errors import RegistryPaused
 from models_registry.models import Registry, Sync
-from models_registry.queue import nudge_sync
+from models_registry.sync.queue import enqueue_registry_sync
 
 
 @transaction.atomic(durable=True)
@@ -21,7 +21,7 @@ def request_sync(registry: Registry, *, by: User) -> None:
         RegistryPaused: The registry is disabled.
     """
     sync = Sync.objects.select_for_update(no_key=True).get(pk=registry.pk)
-    require(Permission.MANAGE_PROJECT, by, registry.project)
+    require_permission(Permission.MANAGE_PROJECT, by, registry.project)
     if not registry.is_active:
         raise RegistryPaused(
             f"Cannot sync registry {registry} because it is disabled. Ask a project administrator "
@@ -30,4 +30,4 @@ def request_sync(registry: Registry, *, by: User) -> None:
     sync.due_at = timezone.now()
     sync.save(update_fields=["due_at"])
     record(ModelEvent.SYNC_REQUESTED, subject=registry, by=by)
-    nudge_sync(registry.pk)
+    enqueue_registry_sync(registry.pk)

@@ -7,27 +7,27 @@ from urllib.parse import urlsplit
 
 from django.db import transaction
 
-from audit.outgoing import OutgoingRefused, check_url
-from audit.record import record
-from catalog.locking import locked
+from audit.recording.record import record
+from catalog.db.locking import lock_row
+from catalog.db.validation import check_fields, format_field_changes, reject_duplicates
 from catalog.models import Project, User
-from catalog.permissions import Permission, require
+from catalog.permissions import Permission, require_permission
 from catalog.secrets.binding import bind_secret
-from catalog.validation import check_fields, in_words, refusing_duplicates
-from models_registry.actions.create_registry import refuse_literal
+from common.http.guard import OutgoingBlocked, check_url
+from models_registry.actions.create_registry import reject_metadata_ip
 from models_registry.audit_events import RetrainingEvent
-from models_registry.clients.secrets import trigger_ref
-from models_registry.errors import TriggerUnfit
+from models_registry.clients.secrets import get_trigger_secret_ref
+from models_registry.errors import InvalidTrigger
 from models_registry.models import RegisteredModel, RetrainingTrigger, TriggerKind
 
 FIELDS: Final = (
     "kind", "address", "ref", "secret", "parameters", "cooldown_seconds", "timeout_seconds", "is_active",
 )  # fmt: skip
-MOST_PARAMETERS: Final = 20
-LONGEST_VALUE: Final = 1000
-_NAME: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_]{0,99}")
-_RESERVED: Final = "gatehouse_"
-_PATHS: Final = {
+MAX_PARAMETERS: Final = 20
+MAX_PARAMETER_LENGTH: Final = 1000
+_PARAMETER_NAME: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_]{0,99}")
+_RESERVED_PREFIX: Final = "gatehouse_"
+_URL_FORMATS: Final = {
     TriggerKind.GITLAB: (
         re.compile(r".*/api/v4/projects/[^/]+\Z"),
         "https://gitlab.example.com/api/v4/projects/42",
@@ -46,8 +46,8 @@ _PATHS: Final = {
     ),
 }
 _GITLAB: Final = (TriggerKind.GITLAB, TriggerKind.GITLAB_INPUTS, TriggerKind.GITLAB_TRIGGER)
-_PATHS.update(dict.fromkeys(_GITLAB, _PATHS[TriggerKind.GITLAB]))
-_WITH_REF: Final = (*_GITLAB, TriggerKind.GITHUB)
+_URL_FORMATS.update(dict.fromkeys(_GITLAB, _URL_FORMATS[TriggerKind.GITLAB]))
+_KINDS_WITH_REF: Final = (*_GITLAB, TriggerKind.GITHUB)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -75,15 +75,15 @@ def create_trigger(
         InvalidTrigger, InvalidInput: A field is invalid.
         AlreadyExists: A trigger already exists.
     """
-    project = locked(project)
-    require(Permission.MANAGE_PROJECT, by, project)
+    project = lock_row(project)
+    require_permission(Permission.MANAGE_PROJECT, by, project)
     if model is not None and model.registry.project_id != project.pk:
-        raise TriggerUnfit.of("model", f"The model does not belong to project {project}.")
+        raise InvalidTrigger.for_field("model", f"The model does not belong to project {project}.")
     trigger = RetrainingTrigger(project=project, model=model, created_by=by)
-    _fill(trigger, spec)
-    _check(trigger)
-    bind_secret(trigger_ref(trigger), field="secret", by=by)
-    with refusing_duplicates("model", f"A trigger for {trigger.whose} already exists."):
+    _apply_spec(trigger, spec)
+    _validate_trigger(trigger)
+    bind_secret(get_trigger_secret_ref(trigger), field="secret", by=by)
+    with reject_duplicates("model", f"A trigger for {trigger.whose} already exists."):
         trigger.save(force_insert=True)
     record(
         RetrainingEvent.TRIGGER_CREATED,
@@ -92,7 +92,7 @@ def create_trigger(
         whose=trigger.whose,
         kind=trigger.get_kind_display(),
         host=check_url(trigger.address),
-        **_settings(trigger),
+        **_get_audit_facts(trigger),
     )
     return trigger
 
@@ -105,12 +105,12 @@ def change_trigger(trigger: RetrainingTrigger, spec: TriggerSpec, *, by: User) -
         NotPermitted: The user lacks ``manage_project``.
         InvalidTrigger, InvalidInput: A field is invalid.
     """
-    project = locked(trigger.project)
-    require(Permission.MANAGE_PROJECT, by, project)
-    trigger = locked(trigger)
+    project = lock_row(trigger.project)
+    require_permission(Permission.MANAGE_PROJECT, by, project)
+    trigger = lock_row(trigger)
     before = {name: getattr(trigger, name) for name in FIELDS}
-    _fill(trigger, spec)
-    _check(trigger)
+    _apply_spec(trigger, spec)
+    _validate_trigger(trigger)
     changed = {
         name: [old_value, getattr(trigger, name)]
         for name, old_value in before.items()
@@ -119,38 +119,40 @@ def change_trigger(trigger: RetrainingTrigger, spec: TriggerSpec, *, by: User) -
     if not changed:
         return trigger
     if changed.keys() & {"kind", "address", "secret"}:
-        bind_secret(trigger_ref(trigger), field="secret", by=by)
+        bind_secret(get_trigger_secret_ref(trigger), field="secret", by=by)
     trigger.save(update_fields=FIELDS)
     record(
         RetrainingEvent.TRIGGER_CHANGED,
         subject=trigger,
         by=by,
         whose=trigger.whose,
-        what=in_words({name: [_plain(a), _plain(b)] for name, (a, b) in changed.items()}),
-        **_settings(trigger),
+        what=format_field_changes(
+            {name: [_format_value(a), _format_value(b)] for name, (a, b) in changed.items()}
+        ),
+        **_get_audit_facts(trigger),
     )
     return trigger
 
 
-def _fill(trigger: RetrainingTrigger, spec: TriggerSpec) -> None:
+def _apply_spec(trigger: RetrainingTrigger, spec: TriggerSpec) -> None:
     for name in FIELDS:
         setattr(trigger, name, getattr(spec, name))
     if trigger.kind != TriggerKind.WEBHOOK:
         trigger.address = trigger.address.rstrip("/")
-    if trigger.kind not in _WITH_REF:
+    if trigger.kind not in _KINDS_WITH_REF:
         trigger.ref = ""
 
 
-def _check(trigger: RetrainingTrigger) -> None:
+def _validate_trigger(trigger: RetrainingTrigger) -> None:
     check_fields(trigger, "kind", "address", "ref", "secret", "cooldown_seconds", "timeout_seconds")
-    _check_address(trigger)
-    if trigger.kind in _WITH_REF and not trigger.ref:
-        raise TriggerUnfit.of(
+    _validate_url(trigger)
+    if trigger.kind in _KINDS_WITH_REF and not trigger.ref:
+        raise InvalidTrigger.for_field(
             "ref", "Enter the branch or tag to run the pipeline on, such as main."
         )
     slug = trigger.project.slug
     if trigger.secret != slug and not trigger.secret.startswith(f"{slug}."):
-        raise TriggerUnfit.of(
+        raise InvalidTrigger.for_field(
             "secret",
             f"The secret file name must be {slug!r} or start with '{slug}.'. This prevents "
             "projects from using each other's secrets.",
@@ -158,45 +160,49 @@ def _check(trigger: RetrainingTrigger) -> None:
     _check_parameters(trigger.parameters)
 
 
-def _check_address(trigger: RetrainingTrigger) -> None:
+def _validate_url(trigger: RetrainingTrigger) -> None:
     """Validate the URL without a DNS lookup. Workers check the resolved address on every call."""
     try:
-        refuse_literal(check_url(trigger.address))
-    except OutgoingRefused as error:
-        raise TriggerUnfit.of("address", error.sentence) from error
+        reject_metadata_ip(check_url(trigger.address))
+    except OutgoingBlocked as error:
+        raise InvalidTrigger.for_field("address", error.message) from error
     parts = urlsplit(trigger.address)
-    pattern, example = _PATHS.get(TriggerKind(trigger.kind), (None, ""))
+    pattern, example = _URL_FORMATS.get(TriggerKind(trigger.kind), (None, ""))
     if pattern is not None and (not pattern.match(parts.path) or parts.query or ".." in parts.path):
-        raise TriggerUnfit.of(
+        raise InvalidTrigger.for_field(
             "address",
             f"Invalid URL for {trigger.get_kind_display()}. Enter a URL like {example}.",
         )
 
 
 def _check_parameters(parameters: object) -> None:
-    if not isinstance(parameters, dict) or len(parameters) > MOST_PARAMETERS:
-        raise TriggerUnfit.of(
-            "parameters", f"Enter at most {MOST_PARAMETERS} parameters, each with a string value."
+    if not isinstance(parameters, dict) or len(parameters) > MAX_PARAMETERS:
+        raise InvalidTrigger.for_field(
+            "parameters", f"Enter at most {MAX_PARAMETERS} parameters, each with a string value."
         )
     for name, value in parameters.items():
-        if not isinstance(name, str) or not _NAME.fullmatch(name):
-            raise TriggerUnfit.of(
+        if not isinstance(name, str) or not _PARAMETER_NAME.fullmatch(name):
+            raise InvalidTrigger.for_field(
                 "parameters",
                 f"Invalid parameter name {name!r:.80}. Use letters, digits and underscores.",
             )
-        if name.lower().startswith(_RESERVED):
-            raise TriggerUnfit.of(
+        if name.lower().startswith(_RESERVED_PREFIX):
+            raise InvalidTrigger.for_field(
                 "parameters",
-                f"Cannot use the parameter name {name} because the prefix {_RESERVED} is reserved.",
+                f"Cannot use the parameter name {name} because the prefix {_RESERVED_PREFIX} is reserved.",
             )
-        if not isinstance(value, str) or len(value) > LONGEST_VALUE or not value.isprintable():
-            raise TriggerUnfit.of(
+        if (
+            not isinstance(value, str)
+            or len(value) > MAX_PARAMETER_LENGTH
+            or not value.isprintable()
+        ):
+            raise InvalidTrigger.for_field(
                 "parameters",
-                f"The value of {name} must be a single line of at most {LONGEST_VALUE} characters.",
+                f"The value of {name} must be a single line of at most {MAX_PARAMETER_LENGTH} characters.",
             )
 
 
-def _settings(trigger: RetrainingTrigger) -> dict[str, Any]:
+def _get_audit_facts(trigger: RetrainingTrigger) -> dict[str, Any]:
     """Return the settings for the audit event. Includes the secret's name, never its value."""
     return {
         "secret": trigger.secret,
@@ -207,7 +213,7 @@ def _settings(trigger: RetrainingTrigger) -> dict[str, Any]:
     }
 
 
-def _plain(value: object) -> object:
+def _format_value(value: object) -> object:
     if isinstance(value, bool):
         return "yes" if value else "no"
     if isinstance(value, dict):

@@ -2,13 +2,17 @@
 
 from django.db import transaction
 
-from audit.record import record
+from audit.recording.record import record
 from catalog.models import User
-from catalog.permissions import Permission, require
+from catalog.permissions import Permission, require_permission
 from models_registry.audit_events import RetrainingEvent
 from models_registry.models import RetrainingRequest
-from models_registry.retraining_rules import locked_request, move, said
-from models_registry.states import RetrainingVerb
+from models_registry.retraining.rules import (
+    apply_retraining_transition,
+    clean_required_text,
+    lock_retraining_request,
+)
+from models_registry.states import RetrainingTransition
 
 
 @transaction.atomic(durable=True)
@@ -20,11 +24,13 @@ def withdraw_retraining(request: RetrainingRequest, *, comment: str, by: User) -
         InvalidRetrainingState: The request has ended.
         InvalidInput: The comment is empty or too long.
     """
-    row = locked_request(request.pk)
+    row = lock_retraining_request(request.pk)
     is_own = row.requested_by_id == by.pk
     needed = Permission.VIEW_PROJECT if is_own else Permission.MANAGE_PROJECT
-    require(needed, by, row.model.registry.project)
-    comment = said("comment", comment, what="Enter a reason for withdrawing the request.")
+    require_permission(needed, by, row.model.registry.project)
+    comment = clean_required_text(
+        "comment", comment, empty_message="Enter a reason for withdrawing the request."
+    )
     return withdraw_locked_retraining(row, comment=comment, by=by)
 
 
@@ -32,7 +38,7 @@ def withdraw_locked_retraining(
     row: RetrainingRequest, *, comment: str, by: User
 ) -> RetrainingRequest:
     """Withdraw a request that the calling action has locked and authorized."""
-    move(row, RetrainingVerb.WITHDRAW)
+    apply_retraining_transition(row, RetrainingTransition.WITHDRAW)
     row.sentence = "The request was withdrawn." + (
         " Any run that already started continues in the training tool." if row.called_at else ""
     )

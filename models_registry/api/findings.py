@@ -7,14 +7,14 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.describe import call
-from catalog.api.endpoint import Endpoint, one
-from catalog.api.strict import StrictSerializer, Text
+from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.openapi import api_operation
+from catalog.api.strict import StrictCharField, StrictSerializer
 from catalog.models import TokenScope as Scope
 from models_registry.actions.choose_alias import choose_alias
-from models_registry.actions.settle_finding import LONGEST_COMMENT, settle_finding
-from models_registry.aliases import alias_of
+from models_registry.actions.resolve_finding import MAX_COMMENT_LENGTH, resolve_model_finding
 from models_registry.models import Finding, FindingKind, FindingState
+from models_registry.sync.aliases import get_environment_alias
 
 
 class FindingSerializer(serializers.Serializer[Any]):
@@ -37,7 +37,7 @@ class FindingSerializer(serializers.Serializer[Any]):
 class SettlementSerializer(StrictSerializer):
     """The resolution of a finding."""
 
-    comment = Text(max_length=LONGEST_COMMENT)
+    comment = StrictCharField(max_length=MAX_COMMENT_LENGTH)
 
 
 class AliasSerializer(serializers.Serializer[Any]):
@@ -50,7 +50,7 @@ class AliasSerializer(serializers.Serializer[Any]):
 class WantedAliasSerializer(StrictSerializer):
     """The alias to use. An empty string disables the alias."""
 
-    alias = Text(max_length=100, allow_blank=True)
+    alias = StrictCharField(max_length=100, allow_blank=True)
 
 
 class FindingFilter(filters.FilterSet):
@@ -68,37 +68,39 @@ class FindingsView(Endpoint):
     queryset = Finding.objects.none()
     filterset_class = FindingFilter
 
-    @call(
+    @api_operation(
         "model findings",
         "List model findings",
         name="model_findings_list",
-        answer=FindingSerializer(many=True),
+        response=FindingSerializer(many=True),
     )
     def get(self, request: Request, slug: str) -> Response:
         """Returns changes made in MLflow outside Gatehouse, newest first."""
-        rows = Finding.objects.filter(model__registry__project=self.project(slug))
+        rows = Finding.objects.filter(model__registry__project=self.get_project(slug))
         related = rows.select_related("model__registry__project", "version", "environment")
-        return self.listed(related, FindingSerializer)
+        return self.list_response(related, FindingSerializer)
 
 
-class SettleFindingView(Endpoint):
+class ResolveFindingView(Endpoint):
     """``model-findings/{id}/settle/``."""
 
     required_scope = Scope.ADMIN
 
-    @call(
+    @api_operation(
         "model findings",
         "Resolve a finding",
         name="model_findings_settle",
         body=SettlementSerializer,
-        answer=FindingSerializer,
+        response=FindingSerializer,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, pk: int) -> Response:
         """Requires ``manage_project``. Does not undo the change in MLflow."""
         visible = Finding.objects.of_models().visible_to(self.caller).filter(pk=pk)
-        finding = one(visible, f"no model finding {pk}")
-        resolved = settle_finding(finding, **self.body(SettlementSerializer), by=self.caller)
+        finding = get_or_not_found(visible, f"no model finding {pk}")
+        resolved = resolve_model_finding(
+            finding, **self.validate_body(SettlementSerializer), by=self.caller
+        )
         return Response(FindingSerializer(resolved).data)
 
 
@@ -107,27 +109,31 @@ class ModelAliasView(Endpoint):
 
     required_scope = Scope.ADMIN
 
-    @call(
+    @api_operation(
         "model registries",
         "Get an environment's model alias",
         name="model_alias_read",
-        answer=AliasSerializer,
+        response=AliasSerializer,
     )
     def get(self, request: Request, slug: str, name: str) -> Response:
         """Returns the configured alias or the default."""
-        environment = self.environment(slug, name)
-        return Response({"environment": environment.name, "alias": alias_of(environment)})
+        environment = self.get_environment(slug, name)
+        return Response(
+            {"environment": environment.name, "alias": get_environment_alias(environment)}
+        )
 
-    @call(
+    @api_operation(
         "model registries",
         "Set an environment's model alias",
         name="model_alias_choose",
         body=WantedAliasSerializer,
-        answer=AliasSerializer,
+        response=AliasSerializer,
         scope=Scope.ADMIN,
     )
     def put(self, request: Request, slug: str, name: str) -> Response:
         """Requires ``manage_project``. Aliases already set in MLflow are unchanged."""
-        environment = self.environment(slug, name)
-        chosen = choose_alias(environment, **self.body(WantedAliasSerializer), by=self.caller)
+        environment = self.get_environment(slug, name)
+        chosen = choose_alias(
+            environment, **self.validate_body(WantedAliasSerializer), by=self.caller
+        )
         return Response({"environment": environment.name, "alias": chosen.alias})

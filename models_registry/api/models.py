@@ -8,9 +8,8 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.describe import call
-from catalog.api.endpoint import Endpoint, one
-from models_registry.aliases import unsettled_orders
+from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.openapi import api_operation
 from models_registry.models import (
     DigestBasis,
     FindingState,
@@ -18,8 +17,9 @@ from models_registry.models import (
     ModelVersion,
     RegisteredModel,
 )
+from models_registry.sync.aliases import describe_pending_aliases
 
-_OPEN = Count("findings", filter=Q(findings__state=FindingState.OPEN), distinct=True)
+_OPEN_FINDING_COUNT = Count("findings", filter=Q(findings__state=FindingState.OPEN), distinct=True)
 
 
 class ModelSerializer(serializers.Serializer[Any]):
@@ -50,7 +50,7 @@ class OneModelSerializer(ModelSerializer):
 
     def get_unsettled(self, model: RegisteredModel) -> list[str]:
         """Return the status of each unfinished alias update."""
-        return unsettled_orders(model)
+        return describe_pending_aliases(model)
 
 
 class ModelVersionSummarySerializer(serializers.Serializer[Any]):
@@ -167,23 +167,25 @@ class ModelsView(Endpoint):
     queryset = RegisteredModel.objects.none()
     filterset_class = ModelFilter
 
-    @call(
-        "models", "List a project's models", name="models_list", answer=ModelSerializer(many=True)
+    @api_operation(
+        "models", "List a project's models", name="models_list", response=ModelSerializer(many=True)
     )
     def get(self, request: Request, slug: str) -> Response:
         """Returns the models as of the last sync, including those deleted in MLflow."""
-        rows = RegisteredModel.objects.filter(registry__project=self.project(slug))
-        return self.listed(_shown(rows), ModelSerializer)
+        rows = RegisteredModel.objects.filter(registry__project=self.get_project(slug))
+        return self.list_response(_annotate_models(rows), ModelSerializer)
 
 
 class ModelView(Endpoint):
     """``models/{id}/``."""
 
-    @call("models", "Get a model", name="models_read", answer=OneModelSerializer)
+    @api_operation("models", "Get a model", name="models_read", response=OneModelSerializer)
     def get(self, request: Request, pk: int) -> Response:
         """Returns the model as of the last sync."""
-        rows = _shown(RegisteredModel.objects.visible_to(self.caller))
-        return Response(OneModelSerializer(one(rows.filter(pk=pk), f"no model {pk}")).data)
+        rows = _annotate_models(RegisteredModel.objects.visible_to(self.caller))
+        return Response(
+            OneModelSerializer(get_or_not_found(rows.filter(pk=pk), f"no model {pk}")).data
+        )
 
 
 class ModelVersionsView(Endpoint):
@@ -192,32 +194,38 @@ class ModelVersionsView(Endpoint):
     queryset = ModelVersion.objects.none()
     filterset_class = ModelVersionFilter
 
-    @call(
+    @api_operation(
         "models",
         "List the versions of a model",
         name="model_versions_list",
-        answer=ModelVersionSummarySerializer(many=True),
+        response=ModelVersionSummarySerializer(many=True),
     )
     def get(self, request: Request, pk: int) -> Response:
         """Newest first."""
-        model = one(RegisteredModel.objects.visible_to(self.caller).filter(pk=pk), f"no model {pk}")
+        model = get_or_not_found(
+            RegisteredModel.objects.visible_to(self.caller).filter(pk=pk), f"no model {pk}"
+        )
         rows = ModelVersion.objects.filter(model=model).select_related("model", "artifact_version")
-        return self.listed(rows, ModelVersionSummarySerializer)
+        return self.list_response(rows, ModelVersionSummarySerializer)
 
 
 class ModelVersionView(Endpoint):
     """``model-versions/{id}/``."""
 
-    @call(
-        "models", "Get a model version", name="model_versions_read", answer=ModelVersionSerializer
+    @api_operation(
+        "models", "Get a model version", name="model_versions_read", response=ModelVersionSerializer
     )
     def get(self, request: Request, pk: int) -> Response:
         """Includes the import snapshot: run, parameters, metrics, datasets, source and files."""
         rows = ModelVersion.objects.visible_to(self.caller).filter(pk=pk)
         related = rows.select_related("model__registry__project", "artifact_version")
-        return Response(ModelVersionSerializer(one(related, f"no model version {pk}")).data)
+        return Response(
+            ModelVersionSerializer(get_or_not_found(related, f"no model version {pk}")).data
+        )
 
 
-def _shown(rows: "QuerySet[RegisteredModel]") -> "QuerySet[RegisteredModel]":
+def _annotate_models(rows: "QuerySet[RegisteredModel]") -> "QuerySet[RegisteredModel]":
     related = rows.select_related("registry__project", "artifact")
-    return related.annotate(newest_version=Max("versions__number"), open_findings=_OPEN)
+    return related.annotate(
+        newest_version=Max("versions__number"), open_findings=_OPEN_FINDING_COUNT
+    )

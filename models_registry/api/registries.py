@@ -8,15 +8,15 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.describe import call
-from catalog.api.endpoint import Endpoint, one
-from catalog.api.strict import StrictSerializer, Text
+from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.openapi import api_operation
+from catalog.api.strict import StrictCharField, StrictSerializer
 from catalog.models import TokenScope as Scope
 from models_registry.actions.change_registry import change_registry
 from models_registry.actions.create_registry import RegistrySpec, create_registry
 from models_registry.actions.request_sync import request_sync
 from models_registry.models import Registry, SyncPhase, SyncResult
-from models_registry.webhooks import address_of
+from models_registry.sync.webhooks import build_webhook_url
 
 _FIELDS = ("tracking_url", "name_pattern", "credentials", "webhook_secret", "is_active")
 
@@ -57,24 +57,24 @@ class RegistrySerializer(serializers.Serializer[Any]):
 
     def get_webhook_url(self, registry: Registry) -> str:
         """Return the registry's webhook URL."""
-        return address_of(registry, settings.PUBLIC_URL)
+        return build_webhook_url(registry, settings.PUBLIC_URL)
 
 
 class RegistryChangeSerializer(StrictSerializer):
     """The editable fields of a registry."""
 
-    tracking_url = Text(max_length=500, required=False)
-    name_pattern = Text(max_length=500, required=False)
-    credentials = Text(max_length=100, required=False, allow_blank=True)
-    webhook_secret = Text(max_length=100, required=False, allow_blank=True)
+    tracking_url = StrictCharField(max_length=500, required=False)
+    name_pattern = StrictCharField(max_length=500, required=False)
+    credentials = StrictCharField(max_length=100, required=False, allow_blank=True)
+    webhook_secret = StrictCharField(max_length=100, required=False, allow_blank=True)
     is_active = serializers.BooleanField(required=False)
 
 
 class NewRegistrySerializer(RegistryChangeSerializer):
     """A registry to add."""
 
-    name = Text(max_length=63)
-    tracking_url = Text(max_length=500)
+    name = StrictCharField(max_length=63)
+    tracking_url = StrictCharField(max_length=500)
 
 
 class RegistryFilter(filters.FilterSet):
@@ -92,30 +92,30 @@ class RegistriesView(Endpoint):
     filterset_class = RegistryFilter
     required_scope = Scope.ADMIN
 
-    @call(
+    @api_operation(
         "model registries",
         "List a project's model registries",
         name="model_registries_list",
-        answer=RegistrySerializer(many=True),
+        response=RegistrySerializer(many=True),
     )
     def get(self, request: Request, slug: str) -> Response:
         """Includes the sync status of each registry."""
-        rows = Registry.objects.filter(project=self.project(slug))
-        return self.listed(rows.select_related("project", "sync"), RegistrySerializer)
+        rows = Registry.objects.filter(project=self.get_project(slug))
+        return self.list_response(rows.select_related("project", "sync"), RegistrySerializer)
 
-    @call(
+    @api_operation(
         "model registries",
         "Add a model registry",
         name="model_registries_create",
         body=NewRegistrySerializer,
-        answer=RegistrySerializer,
+        response=RegistrySerializer,
         status=201,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, slug: str) -> Response:
         """Requires ``manage_project``. Queues the first sync."""
-        project = self.project(slug)
-        fields = self.body(NewRegistrySerializer)
+        project = self.get_project(slug)
+        fields = self.validate_body(NewRegistrySerializer)
         name = fields.pop("name")
         registry = create_registry(project, name, RegistrySpec(**fields), by=self.caller)
         return Response(RegistrySerializer(registry).data, status=201)
@@ -126,35 +126,35 @@ class RegistryView(Endpoint):
 
     required_scope = Scope.ADMIN
 
-    @call(
+    @api_operation(
         "model registries",
         "Get a model registry",
         name="model_registries_read",
-        answer=RegistrySerializer,
+        response=RegistrySerializer,
     )
     def get(self, request: Request, pk: int) -> Response:
         """Includes the sync status."""
-        return Response(RegistrySerializer(self._visible(pk)).data)
+        return Response(RegistrySerializer(self._get_registry(pk)).data)
 
-    @call(
+    @api_operation(
         "model registries",
         "Update a model registry",
         name="model_registries_change",
         body=RegistryChangeSerializer,
-        answer=RegistrySerializer,
+        response=RegistrySerializer,
         scope=Scope.ADMIN,
     )
     def patch(self, request: Request, pk: int) -> Response:
         """Requires ``manage_project``. Imported models are kept even if they no longer match the patterns."""
-        registry = self._visible(pk)
+        registry = self._get_registry(pk)
         current = {name: getattr(registry, name) for name in _FIELDS}
-        changes = self.body(RegistryChangeSerializer, partial=True)
+        changes = self.validate_body(RegistryChangeSerializer, partial=True)
         change_registry(registry, RegistrySpec(**{**current, **changes}), by=self.caller)
-        return Response(RegistrySerializer(self._visible(pk)).data)
+        return Response(RegistrySerializer(self._get_registry(pk)).data)
 
-    def _visible(self, pk: int) -> Registry:
+    def _get_registry(self, pk: int) -> Registry:
         rows = Registry.objects.visible_to(self.caller).select_related("project", "sync")
-        return one(rows.filter(pk=pk), f"no model registry {pk}")
+        return get_or_not_found(rows.filter(pk=pk), f"no model registry {pk}")
 
 
 class SyncNowView(RegistryView):
@@ -162,15 +162,15 @@ class SyncNowView(RegistryView):
 
     http_method_names = ["post", "options"]
 
-    @call(
+    @api_operation(
         "model registries",
         "Sync a registry now",
         name="model_registries_sync",
-        answer=RegistrySerializer,
+        response=RegistrySerializer,
         status=202,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, pk: int) -> Response:
         """Requires ``manage_project``. Poll the registry for progress."""
-        request_sync(self._visible(pk), by=self.caller)
-        return Response(RegistrySerializer(self._visible(pk)).data, status=202)
+        request_sync(self._get_registry(pk), by=self.caller)
+        return Response(RegistrySerializer(self._get_registry(pk)).data, status=202)

@@ -7,21 +7,26 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.describe import call
-from catalog.api.endpoint import Endpoint, one
-from catalog.api.strict import Choice, StrictSerializer, Text, Whole
+from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.openapi import api_operation
+from catalog.api.strict import (
+    StrictCharField,
+    StrictChoiceField,
+    StrictIntegerField,
+    StrictSerializer,
+)
 from catalog.models import TokenScope as Scope
-from models_registry.actions.clear_retraining import clear_retraining
 from models_registry.actions.request_retraining import request_retraining
 from models_registry.actions.set_trigger import (
     FIELDS,
-    LONGEST_VALUE,
+    MAX_PARAMETER_LENGTH,
     TriggerSpec,
     change_trigger,
     create_trigger,
 )
+from models_registry.actions.verify_retraining_start import verify_retraining_start
 from models_registry.actions.withdraw_retraining import withdraw_retraining
-from models_registry.errors import TriggerUnfit
+from models_registry.errors import InvalidTrigger
 from models_registry.models import (
     Origin,
     RegisteredModel,
@@ -30,10 +35,10 @@ from models_registry.models import (
     TriggerKind,
 )
 from models_registry.models.retraining import RetrainingQuerySet
-from models_registry.retraining_rules import LONGEST_TEXT
+from models_registry.retraining.rules import MAX_TEXT_LENGTH
 from models_registry.states import RetrainingState
 
-_LARGEST = 2**31 - 1
+_MAX_INT32 = 2**31 - 1
 
 
 class TriggerSerializer(serializers.Serializer[Any]):
@@ -61,23 +66,27 @@ class TriggerSerializer(serializers.Serializer[Any]):
 class TriggerChangeSerializer(StrictSerializer):
     """The editable fields of a trigger."""
 
-    kind = Choice(TriggerKind.choices, required=False)
-    address = Text(max_length=500, required=False)
-    ref = Text(max_length=200, required=False, allow_blank=True, help_text="Branch or tag.")
-    secret = Text(max_length=100, required=False)
-    parameters = serializers.DictField(child=Text(max_length=LONGEST_VALUE), required=False)
-    cooldown_seconds = Whole(min_value=0, max_value=_LARGEST, required=False)
-    timeout_seconds = Whole(max_value=_LARGEST, required=False)
+    kind = StrictChoiceField(TriggerKind.choices, required=False)
+    address = StrictCharField(max_length=500, required=False)
+    ref = StrictCharField(
+        max_length=200, required=False, allow_blank=True, help_text="Branch or tag."
+    )
+    secret = StrictCharField(max_length=100, required=False)
+    parameters = serializers.DictField(
+        child=StrictCharField(max_length=MAX_PARAMETER_LENGTH), required=False
+    )
+    cooldown_seconds = StrictIntegerField(min_value=0, max_value=_MAX_INT32, required=False)
+    timeout_seconds = StrictIntegerField(max_value=_MAX_INT32, required=False)
     is_active = serializers.BooleanField(required=False)
 
 
 class NewTriggerSerializer(TriggerChangeSerializer):
     """A new trigger. Omit ``model`` to create the project's default trigger."""
 
-    model = Whole(required=False, allow_null=True, help_text="The model ID.")
-    kind = Choice(TriggerKind.choices)
-    address = Text(max_length=500)
-    secret = Text(max_length=100)
+    model = StrictIntegerField(required=False, allow_null=True, help_text="The model ID.")
+    kind = StrictChoiceField(TriggerKind.choices)
+    address = StrictCharField(max_length=500)
+    secret = StrictCharField(max_length=100)
 
 
 class RetrainingSerializer(serializers.Serializer[Any]):
@@ -113,14 +122,14 @@ class RetrainingSerializer(serializers.Serializer[Any]):
 class NewRetrainingSerializer(StrictSerializer):
     """A new retraining request."""
 
-    reason = Text(max_length=LONGEST_TEXT)
-    override = Text(
-        max_length=LONGEST_TEXT,
+    reason = StrictCharField(max_length=MAX_TEXT_LENGTH)
+    override = StrictCharField(
+        max_length=MAX_TEXT_LENGTH,
         required=False,
         allow_blank=True,
         help_text="The reason for overriding the cooldown. Requires manage_project.",
     )
-    origin = Choice(
+    origin = StrictChoiceField(
         [Origin.MONITOR.value],
         required=False,
         help_text="Set by a service account that acts for a monitor.",
@@ -130,14 +139,14 @@ class NewRetrainingSerializer(StrictSerializer):
 class RetrainingWithdrawalSerializer(StrictSerializer):
     """The reason for withdrawing a request."""
 
-    comment = Text(max_length=LONGEST_TEXT)
+    comment = StrictCharField(max_length=MAX_TEXT_LENGTH)
 
 
 class ClearingSerializer(StrictSerializer):
     """The result of manually checking whether a run started."""
 
     has_begun = serializers.BooleanField()
-    comment = Text(max_length=LONGEST_TEXT)
+    comment = StrictCharField(max_length=MAX_TEXT_LENGTH)
 
 
 class RetrainingFilter(filters.FilterSet):
@@ -154,30 +163,30 @@ class TriggersView(Endpoint):
     queryset = RetrainingTrigger.objects.none()
     required_scope = Scope.ADMIN
 
-    @call(
+    @api_operation(
         "retraining",
         "List a project's retraining triggers",
         name="retraining_triggers_list",
-        answer=TriggerSerializer(many=True),
+        response=TriggerSerializer(many=True),
     )
     def get(self, request: Request, slug: str) -> Response:
         """Returns the project's default trigger and the triggers of individual models."""
-        rows = RetrainingTrigger.objects.filter(project=self.project(slug))
-        return self.listed(rows.select_related("project", "model"), TriggerSerializer)
+        rows = RetrainingTrigger.objects.filter(project=self.get_project(slug))
+        return self.list_response(rows.select_related("project", "model"), TriggerSerializer)
 
-    @call(
+    @api_operation(
         "retraining",
         "Create a retraining trigger",
         name="retraining_triggers_create",
         body=NewTriggerSerializer,
-        answer=TriggerSerializer,
+        response=TriggerSerializer,
         status=201,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, slug: str) -> Response:
         """Requires ``manage_project``."""
-        project = self.project(slug)
-        fields = self.body(NewTriggerSerializer)
+        project = self.get_project(slug)
+        fields = self.validate_body(NewTriggerSerializer)
         model = self._model(fields.pop("model", None))
         trigger = create_trigger(project, model, TriggerSpec(**fields), by=self.caller)
         return Response(TriggerSerializer(trigger).data, status=201)
@@ -188,7 +197,7 @@ class TriggersView(Endpoint):
         visible = RegisteredModel.objects.visible_to(self.caller).select_related("registry")
         model = visible.filter(pk=pk).first()
         if model is None:
-            raise TriggerUnfit.of(
+            raise InvalidTrigger.for_field(
                 "model", f"Model {pk} does not exist, or you do not have access to it."
             )
         return model
@@ -199,35 +208,35 @@ class TriggerView(Endpoint):
 
     required_scope = Scope.ADMIN
 
-    @call(
+    @api_operation(
         "retraining",
         "Get a retraining trigger",
         name="retraining_triggers_read",
-        answer=TriggerSerializer,
+        response=TriggerSerializer,
     )
     def get(self, request: Request, pk: int) -> Response:
         """Does not include the secret's value, which Gatehouse does not store."""
         return Response(TriggerSerializer(self._visible(pk)).data)
 
-    @call(
+    @api_operation(
         "retraining",
         "Update a retraining trigger",
         name="retraining_triggers_change",
         body=TriggerChangeSerializer,
-        answer=TriggerSerializer,
+        response=TriggerSerializer,
         scope=Scope.ADMIN,
     )
     def patch(self, request: Request, pk: int) -> Response:
         """Requires ``manage_project``. ``is_active: false`` disables the trigger. Open requests continue."""
         trigger = self._visible(pk)
         current = {name: getattr(trigger, name) for name in FIELDS}
-        changes = self.body(TriggerChangeSerializer, partial=True)
+        changes = self.validate_body(TriggerChangeSerializer, partial=True)
         change_trigger(trigger, TriggerSpec(**{**current, **changes}), by=self.caller)
         return Response(TriggerSerializer(self._visible(pk)).data)
 
     def _visible(self, pk: int) -> RetrainingTrigger:
         rows = RetrainingTrigger.objects.visible_to(self.caller).select_related("project", "model")
-        return one(rows.filter(pk=pk), f"no retraining trigger {pk}")
+        return get_or_not_found(rows.filter(pk=pk), f"no retraining trigger {pk}")
 
 
 class RetrainingsView(Endpoint):
@@ -236,16 +245,16 @@ class RetrainingsView(Endpoint):
     queryset = RetrainingRequest.objects.none()
     filterset_class = RetrainingFilter
 
-    @call(
+    @api_operation(
         "retraining",
         "List a project's retraining requests",
         name="retraining_requests_list",
-        answer=RetrainingSerializer(many=True),
+        response=RetrainingSerializer(many=True),
     )
     def get(self, request: Request, slug: str) -> Response:
         """Newest first."""
-        rows = RetrainingRequest.objects.filter(model__registry__project=self.project(slug))
-        return self.listed(with_relations(rows), RetrainingSerializer)
+        rows = RetrainingRequest.objects.filter(model__registry__project=self.get_project(slug))
+        return self.list_response(with_relations(rows), RetrainingSerializer)
 
 
 class ModelRetrainingsView(Endpoint):
@@ -254,12 +263,12 @@ class ModelRetrainingsView(Endpoint):
     required_scope = Scope.ARTIFACTS
     http_method_names = ["post", "options"]
 
-    @call(
+    @api_operation(
         "retraining",
         "Request retraining of a model",
         name="retraining_requests_create",
         body=NewRetrainingSerializer,
-        answer=RetrainingSerializer,
+        response=RetrainingSerializer,
         status=201,
         scope=Scope.ARTIFACTS,
     )
@@ -269,8 +278,8 @@ class ModelRetrainingsView(Endpoint):
         A model can have one open request, followed by a cooldown.
         """
         visible = RegisteredModel.objects.visible_to(self.caller).filter(pk=pk)
-        model = one(visible.select_related("registry__project"), f"no model {pk}")
-        fields = self.body(NewRetrainingSerializer)
+        model = get_or_not_found(visible.select_related("registry__project"), f"no model {pk}")
+        fields = self.validate_body(NewRetrainingSerializer)
         for_monitor = fields.pop("origin", None) is not None
         retraining = request_retraining(model, **fields, for_monitor=for_monitor, by=self.caller)
         return Response(RetrainingSerializer(retraining).data, status=201)
@@ -279,11 +288,11 @@ class ModelRetrainingsView(Endpoint):
 class RetrainingView(Endpoint):
     """``retraining-requests/{id}/``."""
 
-    @call(
+    @api_operation(
         "retraining",
         "Get a retraining request",
         name="retraining_requests_read",
-        answer=RetrainingSerializer,
+        response=RetrainingSerializer,
     )
     def get(self, request: Request, pk: int) -> Response:
         """Includes the status of the run."""
@@ -291,7 +300,7 @@ class RetrainingView(Endpoint):
 
     def _visible(self, pk: int) -> RetrainingRequest:
         rows = RetrainingRequest.objects.visible_to(self.caller).filter(pk=pk)
-        return one(with_relations(rows), f"no retraining request {pk}")
+        return get_or_not_found(with_relations(rows), f"no retraining request {pk}")
 
 
 class WithdrawView(RetrainingView):
@@ -300,39 +309,41 @@ class WithdrawView(RetrainingView):
     required_scope = Scope.ARTIFACTS
     http_method_names = ["post", "options"]
 
-    @call(
+    @api_operation(
         "retraining",
         "Withdraw a retraining request",
         name="retraining_requests_withdraw",
         body=RetrainingWithdrawalSerializer,
-        answer=RetrainingSerializer,
+        response=RetrainingSerializer,
         scope=Scope.ARTIFACTS,
     )
     def post(self, request: Request, pk: int) -> Response:
         """Requires ``manage_project`` unless you are the requester. A run that already started continues."""
         withdraw_retraining(
-            self._visible(pk), **self.body(RetrainingWithdrawalSerializer), by=self.caller
+            self._visible(pk), **self.validate_body(RetrainingWithdrawalSerializer), by=self.caller
         )
         return Response(RetrainingSerializer(self._visible(pk)).data)
 
 
-class ClearView(RetrainingView):
+class VerifyRetrainingStartView(RetrainingView):
     """``retraining-requests/{id}/clear/``."""
 
     required_scope = Scope.ARTIFACTS
     http_method_names = ["post", "options"]
 
-    @call(
+    @api_operation(
         "retraining",
         "Report whether a training run started",
         name="retraining_requests_clear",
         body=ClearingSerializer,
-        answer=RetrainingSerializer,
+        response=RetrainingSerializer,
         scope=Scope.ARTIFACTS,
     )
     def post(self, request: Request, pk: int) -> Response:
         """For a request in state ``unclear``. Requires ``register_artifact`` or ``manage_project``."""
-        clear_retraining(self._visible(pk), **self.body(ClearingSerializer), by=self.caller)
+        verify_retraining_start(
+            self._visible(pk), **self.validate_body(ClearingSerializer), by=self.caller
+        )
         return Response(RetrainingSerializer(self._visible(pk)).data)
 
 

@@ -2,7 +2,7 @@
 
 from django.urls import URLPattern, URLResolver, path
 
-from models_registry.api.findings import FindingsView, ModelAliasView, SettleFindingView
+from models_registry.api.findings import FindingsView, ModelAliasView, ResolveFindingView
 from models_registry.api.models import (
     ModelsView,
     ModelVersionsView,
@@ -11,12 +11,12 @@ from models_registry.api.models import (
 )
 from models_registry.api.registries import RegistriesView, RegistryView, SyncNowView
 from models_registry.api.retraining import (
-    ClearView,
     ModelRetrainingsView,
     RetrainingsView,
     RetrainingView,
     TriggersView,
     TriggerView,
+    VerifyRetrainingStartView,
     WithdrawView,
 )
 from models_registry.api.webhooks import WebhookView
@@ -32,7 +32,7 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path("models/<int:pk>/versions/", ModelVersionsView.as_view()),
     path("model-versions/<int:pk>/", ModelVersionView.as_view()),
     path(f"{PROJECT}model-findings/", FindingsView.as_view()),
-    path("model-findings/<int:pk>/settle/", SettleFindingView.as_view()),
+    path("model-findings/<int:pk>/settle/", ResolveFindingView.as_view()),
     path(f"{PROJECT}environments/<slug:name>/model-alias/", ModelAliasView.as_view()),
     path(f"{PROJECT}retraining-triggers/", TriggersView.as_view()),
     path("retraining-triggers/<int:pk>/", TriggerView.as_view()),
@@ -40,6 +40,6 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path("models/<int:pk>/retraining-requests/", ModelRetrainingsView.as_view()),
     path("retraining-requests/<int:pk>/", RetrainingView.as_view()),
     path("retraining-requests/<int:pk>/withdraw/", WithdrawView.as_view()),
-    path("retraining-requests/<int:pk>/clear/", ClearView.as_view()),
+    path("retraining-requests/<int:pk>/clear/", VerifyRetrainingStartView.as_view()),
     path("mlflow-webhooks/<uuid:key>/", WebhookView.as_view(), name="mlflow-webhook"),
 ]

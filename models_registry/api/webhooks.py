@@ -8,11 +8,11 @@ from rest_framework.permissions import AllowAny
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.describe import call
 from catalog.api.endpoint import Endpoint
-from models_registry.actions.take_delivery import take_delivery
-from models_registry.errors import WebhookRefused
-from models_registry.webhooks import LARGEST
+from catalog.api.openapi import api_operation
+from models_registry.actions.receive_webhook import receive_mlflow_webhook
+from models_registry.errors import WebhookRejected
+from models_registry.sync.webhooks import MAX_BODY_BYTES
 
 
 class DeliverySerializer(serializers.Serializer[Any]):
@@ -36,17 +36,17 @@ class WebhookView(Endpoint):
     authentication_classes = []
     permission_classes = [AllowAny]
 
-    @call(
+    @api_operation(
         "model registries",
         "Receive an MLflow webhook",
         name="mlflow_webhooks_take",
         body=DeliverySerializer,
-        answer=TakenSerializer,
+        response=TakenSerializer,
     )
     def post(self, request: Request, key: UUID) -> Response:
         """MLflow signs the raw request body. A valid delivery only queues a sync of the model."""
         # The signature covers the raw bytes, so do not use request.data.
-        body: bytes = request.stream.read(LARGEST + 1) if request.stream else b""
-        if len(body) > LARGEST:
-            raise WebhookRefused(f"The webhook body must not exceed {LARGEST} bytes.")
-        return Response({"detail": take_delivery(key, request.headers, body)})
+        body: bytes = request.stream.read(MAX_BODY_BYTES + 1) if request.stream else b""
+        if len(body) > MAX_BODY_BYTES:
+            raise WebhookRejected(f"The webhook body must not exceed {MAX_BODY_BYTES} bytes.")
+        return Response({"detail": receive_mlflow_webhook(key, request.headers, body)})

@@ -12,34 +12,40 @@ from dataclasses import dataclass
 from typing import Any, Final
 from urllib.parse import urlsplit
 
-from models_registry.clients.mlflow_json import document_of, is_plain, listed, text, whole
-from models_registry.clients.port import (
-    FileSeen,
-    NotShown,
-    RegistryErred,
-    RegistryRefused,
-    StoredVersion,
+from models_registry.clients.base import (
+    NotVisible,
+    RegistryRejected,
+    RegistryServerError,
+    RemoteFile,
+    VersionLocation,
+)
+from models_registry.clients.mlflow_json import (
+    get_object_list,
+    is_safe_id,
+    parse_json_object,
+    to_int,
+    to_text,
 )
 from models_registry.clients.transport import Transport
 
-MOST_FILES: Final = 10_000
-DEEPEST: Final = 20
+MAX_FILES: Final = 10_000
+MAX_DEPTH: Final = 20
 _API: Final = "/api/2.0/mlflow"
-_KEPT: Final = "/api/2.0/mlflow-artifacts/artifacts"
-_FILE: Final = "/model-versions/get-artifact"
-_KEPT_SCHEME: Final = "mlflow-artifacts"
+_HOSTED_ARTIFACTS_PATH: Final = "/api/2.0/mlflow-artifacts/artifacts"
+_DOWNLOAD_PATH: Final = "/model-versions/get-artifact"
+_HOSTED_SCHEME: Final = "mlflow-artifacts"
 
 Row = dict[str, Any]
 ListFolder = Callable[[str], list[Row]]
 """Lists a folder of the version (empty for the root). Returned paths are relative to the root."""
 
 
-def is_kept(uri: str) -> bool:
+def is_hosted_by_mlflow(uri: str) -> bool:
     """Return whether MLflow hosts the files itself, which guarantees that it can read them."""
-    return urlsplit(uri).scheme == _KEPT_SCHEME
+    return urlsplit(uri).scheme == _HOSTED_SCHEME
 
 
-def files_of(transport: Transport, version: StoredVersion) -> list[FileSeen]:
+def list_version_files(transport: Transport, version: VersionLocation) -> list[RemoteFile]:
     """Return a version's files, sorted by path.
 
     Raises:
@@ -47,136 +53,140 @@ def files_of(transport: Transport, version: StoredVersion) -> list[FileSeen]:
             limit.
         RegistryServerError: MLflow cannot reach the artifact store.
     """
-    errors: list[NotShown | RegistryErred] = []
-    for open_listing in _listings(version):
+    errors: list[NotVisible | RegistryServerError] = []
+    for open_listing in _get_lister_factories(version):
         try:
             return _walk(open_listing(transport, version))
-        except _Elsewhere:
+        except _OutsideRoot:
             continue
-        except (NotShown, RegistryErred) as error:
+        except (NotVisible, RegistryServerError) as error:
             errors.append(error)
     if errors:
         raise errors[0]
-    raise RegistryRefused(
+    raise RegistryRejected(
         "MLflow can only list the files of a run or a logged model, and this version's files "
         "belong to neither."
     )
 
 
-def read_file(transport: Transport, version: StoredVersion, path: str) -> Iterator[bytes]:
+def read_file(transport: Transport, version: VersionLocation, path: str) -> Iterator[bytes]:
     """Yield the bytes of one file."""
     params = {"name": version.model, "version": str(version.number), "path": path}
-    yield from transport.stream(_FILE, params)
+    yield from transport.stream(_DOWNLOAD_PATH, params)
 
 
-class _Elsewhere(Exception):
+class _OutsideRoot(Exception):
     """The version's files are not under the listed artifact root."""
 
 
-def _listings(
-    version: StoredVersion,
-) -> Iterator[Callable[[Transport, StoredVersion], ListFolder]]:
-    if is_kept(version.uri):
-        yield _by_path
-    if is_plain(version.model_id):
-        yield _of_logged_model
-    if is_plain(version.run_id):
-        yield _of_run
+def _get_lister_factories(
+    version: VersionLocation,
+) -> Iterator[Callable[[Transport, VersionLocation], ListFolder]]:
+    if is_hosted_by_mlflow(version.uri):
+        yield _build_hosted_lister
+    if is_safe_id(version.model_id):
+        yield _build_logged_model_lister
+    if is_safe_id(version.run_id):
+        yield _build_run_lister
 
 
-def _by_path(transport: Transport, version: StoredVersion) -> ListFolder:
+def _build_hosted_lister(transport: Transport, version: VersionLocation) -> ListFolder:
     root = urlsplit(version.uri).path.strip("/")
 
     def list_folder(folder: str) -> list[Row]:
-        raw = transport.get(_KEPT, {"path": _joined(root, folder)})
-        rows = listed(document_of(b"{}" if raw is None else raw, "mlflow-artifacts"), "files")
-        return [{**row, "path": _joined(folder, text(row.get("path")))} for row in rows]
+        raw = transport.get(_HOSTED_ARTIFACTS_PATH, {"path": _join_path(root, folder)})
+        rows = get_object_list(
+            parse_json_object(b"{}" if raw is None else raw, "mlflow-artifacts"), "files"
+        )
+        return [{**row, "path": _join_path(folder, to_text(row.get("path")))} for row in rows]
 
     return list_folder
 
 
-def _of_logged_model(transport: Transport, version: StoredVersion) -> ListFolder:
+def _build_logged_model_lister(transport: Transport, version: VersionLocation) -> ListFolder:
     call = f"logged-models/{version.model_id}/artifacts/directories"
-    return _below(_Place(transport, call, {}, "artifact_directory_path"), version.uri)
+    return _build_lister(_ArtifactRoot(transport, call, {}, "artifact_directory_path"), version.uri)
 
 
-def _of_run(transport: Transport, version: StoredVersion) -> ListFolder:
-    return _below(
-        _Place(transport, "artifacts/list", {"run_id": version.run_id}, "path"), version.uri
+def _build_run_lister(transport: Transport, version: VersionLocation) -> ListFolder:
+    return _build_lister(
+        _ArtifactRoot(transport, "artifacts/list", {"run_id": version.run_id}, "path"), version.uri
     )
 
 
 @dataclass(frozen=True)
-class _Place:
+class _ArtifactRoot:
     """The artifact listing endpoint of a run or logged model."""
 
     transport: Transport
     call: str
-    asked: dict[str, str]
+    params: dict[str, str]
     folder: str
     """Name of the query parameter that selects a folder."""
 
-    def answer(self, path: str) -> Row:
+    def fetch_listing(self, path: str) -> Row:
         """Return MLflow's listing of a folder."""
-        params = {**self.asked, **({self.folder: path} if path else {})}
+        params = {**self.params, **({self.folder: path} if path else {})}
         raw = self.transport.get(f"{_API}/{self.call}", params)
         if raw is None:
-            raise _Elsewhere
-        return document_of(raw, self.call)
+            raise _OutsideRoot
+        return parse_json_object(raw, self.call)
 
 
-def _below(artifact_root: _Place, uri: str) -> ListFolder:
+def _build_lister(artifact_root: _ArtifactRoot, uri: str) -> ListFolder:
     """Return a function that lists the version's files under an artifact root.
 
     Raises:
         _OutsideRoot: The version's URI is not under the root.
     """
-    root = text(artifact_root.answer("").get("root_uri")).rstrip("/")
+    root = to_text(artifact_root.fetch_listing("").get("root_uri")).rstrip("/")
     if not root or not f"{uri}/".startswith(f"{root}/"):
-        raise _Elsewhere
+        raise _OutsideRoot
     prefix = uri.removeprefix(root).strip("/")
 
     def list_folder(folder: str) -> list[Row]:
-        rows = listed(artifact_root.answer(_joined(prefix, folder)), "files")
-        return [{**row, "path": _inside(text(row.get("path")), prefix)} for row in rows]
+        rows = get_object_list(artifact_root.fetch_listing(_join_path(prefix, folder)), "files")
+        return [
+            {**row, "path": _get_relative_path(to_text(row.get("path")), prefix)} for row in rows
+        ]
 
     return list_folder
 
 
-def _walk(list_folder: ListFolder) -> list[FileSeen]:
-    files: list[FileSeen] = []
+def _walk(list_folder: ListFolder) -> list[RemoteFile]:
+    files: list[RemoteFile] = []
     folders, entry_count = [("", 0)], 0
     while folders:
         folder, depth = folders.pop()
         for row in list_folder(folder):
             path = row["path"]
-            _refuse_path(path, folder)
+            _validate_path(path, folder)
             entry_count += 1
             if row.get("is_dir"):
                 folders.append((path, depth + 1))
             else:
-                files.append(FileSeen(path, whole(row.get("file_size"))))
-        if entry_count > MOST_FILES or depth > DEEPEST:
-            raise RegistryRefused(
-                f"The model exceeds the limit of {MOST_FILES} files and folders or {DEEPEST} folder levels."
+                files.append(RemoteFile(path, to_int(row.get("file_size"))))
+        if entry_count > MAX_FILES or depth > MAX_DEPTH:
+            raise RegistryRejected(
+                f"The model exceeds the limit of {MAX_FILES} files and folders or {MAX_DEPTH} folder levels."
             )
     return sorted(files, key=lambda file: file.path)
 
 
-def _refuse_path(path: str, folder: str) -> None:
+def _validate_path(path: str, folder: str) -> None:
     """Reject paths outside the folder, to prevent traversal and cycles."""
     if ".." in path.split("/") or not path or not path.startswith(f"{folder}/" if folder else ""):
-        raise RegistryRefused(
+        raise RegistryRejected(
             f"MLflow returned an invalid artifact path {path!r}. Paths must be inside the model directory."
         )
 
 
-def _inside(path: str, prefix: str) -> str:
+def _get_relative_path(path: str, prefix: str) -> str:
     """Return the path relative to the prefix, or an empty (invalid) path if it is outside."""
     if not prefix:
         return path
     return path.removeprefix(f"{prefix}/") if path.startswith(f"{prefix}/") else ""
 
 
-def _joined(*parts: str) -> str:
+def _join_path(*parts: str) -> str:
     return "/".join(part for part in parts if part)

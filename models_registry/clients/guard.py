@@ -12,33 +12,33 @@ from urllib3.connection import HTTPConnection, HTTPSConnection
 from urllib3.connectionpool import HTTPConnectionPool, HTTPSConnectionPool
 from urllib3.util.connection import create_connection
 
-from audit.outgoing import resolve
+from common.http.guard import resolve_host
 
-CONNECTIONS: Final = 8
+POOL_SIZE: Final = 8
 """Connection pool size per process and registry."""
 
 
-class _Guarded(HTTPConnection):
+class _GuardedConnection(HTTPConnection):
     """Connects to the checked address while keeping the host name for the request and TLS."""
 
     def _new_conn(self) -> Any:
-        address = resolve(self.host, self.port)[0]
+        address = resolve_host(self.host, self.port)[0]
         seconds: Any = self.timeout
         return create_connection((address, self.port), seconds, socket_options=self.socket_options)
 
 
-class _GuardedTLS(HTTPSConnection):
+class _GuardedTLSConnection(HTTPSConnection):
     """The HTTPS variant. The certificate is verified against the host name."""
 
-    _new_conn = _Guarded._new_conn  # noqa: SLF001 -- the same for both
+    _new_conn = _GuardedConnection._new_conn  # noqa: SLF001 -- the same for both
 
 
 class _Pool(HTTPConnectionPool):
-    ConnectionCls = _Guarded
+    ConnectionCls = _GuardedConnection
 
 
 class _PoolTLS(HTTPSConnectionPool):
-    ConnectionCls = _GuardedTLS
+    ConnectionCls = _GuardedTLSConnection
 
 
 class GuardedAdapter(HTTPAdapter):
@@ -50,10 +50,10 @@ class GuardedAdapter(HTTPAdapter):
         self.poolmanager.pool_classes_by_scheme = {"http": _Pool, "https": _PoolTLS}
 
 
-def guard(session: requests.Session) -> requests.Session:
+def guard_session(session: requests.Session) -> requests.Session:
     """Restrict the session to guarded connections."""
     session.trust_env = False
     session.adapters.clear()
     for scheme in ("https://", "http://"):
-        session.mount(scheme, GuardedAdapter(pool_maxsize=CONNECTIONS))
+        session.mount(scheme, GuardedAdapter(pool_maxsize=POOL_SIZE))
     return session

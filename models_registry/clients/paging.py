@@ -12,13 +12,13 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass
 from typing import Any, Final
 
-from models_registry.clients.port import RegistryUnavailable
+from models_registry.clients.base import RegistryUnavailable
 
-AT_ONCE: Final = 4
+MAX_CONCURRENT_REQUESTS: Final = 4
 
 
 @dataclass(frozen=True)
-class Answer:
+class ListPage:
     """One page of a list response.
 
     Attributes:
@@ -32,18 +32,18 @@ class Answer:
     token: str
 
 
-Ask = Callable[[str], Answer]
+PageFetcher = Callable[[str], ListPage]
 """Fetches the page for a token. The first page has an empty token."""
 
 
-def token_of(offset: int) -> str:
+def build_page_token(offset: int) -> str:
     """Return MLflow's page token for an offset (``SearchUtils.create_page_token``)."""
     if not offset:
         return ""
     return base64.b64encode(json.dumps({"offset": offset}).encode()).decode()
 
 
-def one_by_one(ask: Ask, token: str = "") -> Iterator[Answer]:
+def iter_pages(ask: PageFetcher, token: str = "") -> Iterator[ListPage]:
     """Yield pages sequentially, starting at ``token``.
 
     Raises:
@@ -63,7 +63,7 @@ def one_by_one(ask: Ask, token: str = "") -> Iterator[Answer]:
         seen_tokens.add(token)
 
 
-def several_at_once(ask: Ask, *, size: int, about: int = 0) -> Iterator[Answer]:
+def iter_pages_concurrently(ask: PageFetcher, *, size: int, about: int = 0) -> Iterator[ListPage]:
     """Yield all pages in order while prefetching the next ones.
 
     Args:
@@ -74,24 +74,26 @@ def several_at_once(ask: Ask, *, size: int, about: int = 0) -> Iterator[Answer]:
     Raises:
         RegistryUnavailable: A page token repeats.
     """
-    pending: dict[int, Future[Answer]] = {}
+    pending: dict[int, Future[ListPage]] = {}
     offset, end = 0, max(about, size)
-    with ThreadPoolExecutor(AT_ONCE, thread_name_prefix="mlflow-pages") as pool:
+    with ThreadPoolExecutor(MAX_CONCURRENT_REQUESTS, thread_name_prefix="mlflow-pages") as pool:
         try:
             while True:
                 # Queue one extra page for the first thread that finishes.
-                for start in range(offset, min(end, offset + (AT_ONCE + 1) * size), size):
+                for start in range(
+                    offset, min(end, offset + (MAX_CONCURRENT_REQUESTS + 1) * size), size
+                ):
                     if start not in pending:
-                        pending[start] = pool.submit(ask, token_of(start))
+                        pending[start] = pool.submit(ask, build_page_token(start))
                 page = pending.pop(offset).result()
                 yield page
                 offset += size
-                if page.token != token_of(offset):
+                if page.token != build_page_token(offset):
                     break
                 if offset >= end:  # more rows than expected
-                    end = offset + AT_ONCE * size
+                    end = offset + MAX_CONCURRENT_REQUESTS * size
         finally:
             for future in pending.values():
                 future.cancel()
     if page.token:
-        yield from one_by_one(ask, page.token)
+        yield from iter_pages(ask, page.token)

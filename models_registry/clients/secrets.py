@@ -1,14 +1,14 @@
 """The secrets that registries and retraining triggers use."""
 
-from audit.webhooks import SecretUnreadable
 from catalog.secrets.models import SecretSource
 from catalog.secrets.reference import SecretRef
 from catalog.secrets.store import read_secret
-from models_registry.clients.port import RegistryRefused
+from common.http.webhook_signing import SecretUnreadable
+from models_registry.clients.base import RegistryRejected
 from models_registry.models import Registry, RetrainingTrigger, TriggerKind
 
 
-def registry_refs(registry: Registry) -> dict[str, SecretRef]:
+def get_registry_secret_refs(registry: Registry) -> dict[str, SecretRef]:
     """Return a registry's secrets by field name."""
     source, project_id = SecretSource.MLFLOW, registry.project_id
     return {
@@ -17,7 +17,7 @@ def registry_refs(registry: Registry) -> dict[str, SecretRef]:
     }
 
 
-def trigger_ref(trigger: RetrainingTrigger) -> SecretRef:
+def get_trigger_secret_ref(trigger: RetrainingTrigger) -> SecretRef:
     """Return a trigger's secret. A webhook only signs with it; the other kinds send it."""
     url = "" if trigger.kind == TriggerKind.WEBHOOK else trigger.address
     return SecretRef(SecretSource.RETRAINING, trigger.secret, trigger.project_id, url)
@@ -29,8 +29,8 @@ def load_registry_secret(registry: Registry, field: str) -> str:
     Raises:
         RegistryRejected: The secret is missing or not bound to this project and host.
     """
-    ref = registry_refs(registry)[field]
+    ref = get_registry_secret_refs(registry)[field]
     try:
         return read_secret(ref) if ref.name else ""
     except SecretUnreadable as error:
-        raise RegistryRefused(str(error)) from error
+        raise RegistryRejected(str(error)) from error

@@ -21,34 +21,34 @@ from mlflow.exceptions import MlflowException
 from mlflow.utils import request_utils
 from mlflow.utils.rest_utils import MlflowHostCreds, http_request
 
-from audit.outgoing import OutgoingRefused, OutgoingUnavailable
-from models_registry.clients.guard import guard
-from models_registry.clients.mlflow_json import document_of
-from models_registry.clients.port import (
-    NotShown,
-    RegistryErred,
+from common.http.guard import OutgoingBlocked, OutgoingUnavailable
+from models_registry.clients.base import (
+    NotVisible,
     RegistryError,
-    RegistryRefused,
+    RegistryRejected,
+    RegistryServerError,
     RegistryUnavailable,
 )
+from models_registry.clients.guard import guard_session
+from models_registry.clients.mlflow_json import parse_json_object
 
 CONNECT_SECONDS: Final = 5.0
 READ_SECONDS: Final = 60.0
 FILE_SECONDS: Final = 240.0
 """Timeout for a file's first byte. Must be shorter than the version lease (MODELS_LEASE_SECONDS)."""
-WHOLE_SECONDS: Final = 180.0
+RESPONSE_TIMEOUT_SECONDS: Final = 180.0
 """Timeout for a whole response. A page of 10,000 versions takes seconds, or longer under load."""
-LARGEST_ANSWER: Final = 256 * 1024 * 1024
-_CHUNK: Final = 1024 * 1024
-_SHOWN: Final = 200
-_AGAIN: Final = frozenset(
+MAX_RESPONSE_BYTES: Final = 256 * 1024 * 1024
+_CHUNK_BYTES: Final = 1024 * 1024
+_MAX_DETAIL_LENGTH: Final = 200
+_RETRYABLE_STATUSES: Final = frozenset(
     {HTTPStatus.REQUEST_TIMEOUT, HTTPStatus.TOO_EARLY, HTTPStatus.TOO_MANY_REQUESTS}
 )
-_ABSENT: Final = "RESOURCE_DOES_NOT_EXIST"
-_CREDENTIALS: Final = frozenset({HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN})
-_OF_ONE_THING: Final = frozenset({HTTPStatus.FORBIDDEN, HTTPStatus.NOT_FOUND})
+_NOT_FOUND_CODE: Final = "RESOURCE_DOES_NOT_EXIST"
+_AUTH_STATUSES: Final = frozenset({HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN})
+_NOT_VISIBLE_STATUSES: Final = frozenset({HTTPStatus.FORBIDDEN, HTTPStatus.NOT_FOUND})
 # Selects the SDK's per-process session that does not retry.
-_RETRIES: Final[dict[str, Any]] = {
+_NO_RETRY_OPTIONS: Final[dict[str, Any]] = {
     "max_retries": 0,
     "backoff_factor": 0,
     "backoff_jitter": 0.0,
@@ -58,7 +58,7 @@ _RETRIES: Final[dict[str, Any]] = {
 }
 
 
-_GUARDING: Final = threading.Lock()
+_GUARD_LOCK: Final = threading.Lock()
 
 
 @dataclass(frozen=True)
@@ -79,11 +79,11 @@ class Transport:
 
     def get(self, path: str, parameters: Mapping[str, Any]) -> bytes | None:
         """Return the response body, or None if the resource does not exist."""
-        return self._answer("GET", path, params=dict(parameters))
+        return self._fetch_body("GET", path, params=dict(parameters))
 
     def post(self, path: str, body: Mapping[str, Any]) -> bytes | None:
         """Post JSON and return the response body, or None if the resource does not exist."""
-        return self._answer("POST", path, json=dict(body))
+        return self._fetch_body("POST", path, json=dict(body))
 
     def stream(self, path: str, parameters: Mapping[str, Any]) -> Iterator[bytes]:
         """Stream a file. MLflow downloads the whole file before it starts to respond.
@@ -95,18 +95,18 @@ class Transport:
         response = self._call("GET", path, FILE_SECONDS, params=dict(parameters))
         with response:
             if response.status_code != HTTPStatus.OK:
-                body = _whole(response, path)
-                if _judge(response.status_code, body, path) is None:
-                    raise NotShown("The file does not exist in MLflow.")
-            yield from _chunks(response, path)
+                body = _read_body(response, path)
+                if _check_response(response.status_code, body, path) is None:
+                    raise NotVisible("The file does not exist in MLflow.")
+            yield from _iter_chunks(response, path)
 
-    def _answer(self, method: str, path: str, **options: Any) -> bytes | None:
+    def _fetch_body(self, method: str, path: str, **options: Any) -> bytes | None:
         with self._call(method, path, READ_SECONDS, **options) as response:
-            body = _whole(response, path)
-        return _judge(response.status_code, body, path)
+            body = _read_body(response, path)
+        return _check_response(response.status_code, body, path)
 
     def _call(self, method: str, path: str, seconds: float, **options: Any) -> requests.Response:
-        _guarded_session()
+        _guard_sdk_session()
         try:
             response: requests.Response = http_request(
                 self._credentials(),
@@ -115,11 +115,11 @@ class Transport:
                 timeout=(CONNECT_SECONDS, seconds),
                 allow_redirects=False,
                 stream=True,
-                **_RETRIES,
+                **_NO_RETRY_OPTIONS,
                 **options,
             )
         except MlflowException as error:
-            raise _of(error, self.host) from error
+            raise _convert_sdk_error(error, self.host) from error
         return response
 
     def _credentials(self) -> MlflowHostCreds:
@@ -132,20 +132,20 @@ class Transport:
         )
 
 
-def _guarded_session() -> None:
+def _guard_sdk_session() -> None:
     """Apply SSRF protection to the session that the SDK will use."""
-    session = request_utils._get_request_session(**_RETRIES)  # noqa: SLF001 -- no public way to it
-    with _GUARDING:  # pages are fetched concurrently, and every request must be guarded
+    session = request_utils._get_request_session(**_NO_RETRY_OPTIONS)  # noqa: SLF001 -- no public way to it
+    with _GUARD_LOCK:  # pages are fetched concurrently, and every request must be guarded
         if session.trust_env:
-            guard(session)
+            guard_session(session)
 
 
-def _chunks(response: requests.Response, path: str) -> Iterator[bytes]:
-    deadline = time.monotonic() + WHOLE_SECONDS
+def _iter_chunks(response: requests.Response, path: str) -> Iterator[bytes]:
+    deadline = time.monotonic() + RESPONSE_TIMEOUT_SECONDS
     try:
-        for chunk in response.iter_content(_CHUNK):
+        for chunk in response.iter_content(_CHUNK_BYTES):
             yield chunk
-            if time.monotonic() > deadline and len(chunk) < _CHUNK:
+            if time.monotonic() > deadline and len(chunk) < _CHUNK_BYTES:
                 raise RegistryUnavailable(
                     f"MLflow's response to {path} was too slow and was aborted."
                 )
@@ -155,82 +155,86 @@ def _chunks(response: requests.Response, path: str) -> Iterator[bytes]:
         ) from error
 
 
-def _whole(response: requests.Response, path: str) -> bytes:
+def _read_body(response: requests.Response, path: str) -> bytes:
     parts: list[bytes] = []
     size = 0
-    for chunk in _chunks(response, path):
+    for chunk in _iter_chunks(response, path):
         parts.append(chunk)
         size += len(chunk)
-        if size > LARGEST_ANSWER:
+        if size > MAX_RESPONSE_BYTES:
             raise RegistryUnavailable(
-                f"MLflow's response to {path} exceeds the limit of {LARGEST_ANSWER} bytes."
+                f"MLflow's response to {path} exceeds the limit of {MAX_RESPONSE_BYTES} bytes."
             )
     return b"".join(parts)
 
 
-def _judge(status: int, body: bytes, path: str) -> bytes | None:
+def _check_response(status: int, body: bytes, path: str) -> bytes | None:
     """Return the body of a successful response, or None if the resource does not exist."""
     endpoint = path.rpartition("/2.0/")[2].strip("/")
     if status == HTTPStatus.OK:
         return body
-    if status == HTTPStatus.NOT_FOUND and _code(body, endpoint) == _ABSENT:
+    if status == HTTPStatus.NOT_FOUND and _get_error_code(body, endpoint) == _NOT_FOUND_CODE:
         return None
     if HTTPStatus.MULTIPLE_CHOICES <= status < HTTPStatus.BAD_REQUEST:
-        raise RegistryRefused(
+        raise RegistryRejected(
             f"MLflow redirected the request to {endpoint}, and redirects are not followed. Use "
             "the tracking server's direct URL."
         )
-    raise _error_of(status)(
-        f"The MLflow request to {endpoint} returned HTTP {status}{_words(body, status)}"
+    raise _get_error_class(status)(
+        f"The MLflow request to {endpoint} returned HTTP {status}{_format_error_detail(body, status)}"
     )
 
 
-def _error_of(status: int) -> type[RegistryError]:
-    if status in _AGAIN:
+def _get_error_class(status: int) -> type[RegistryError]:
+    if status in _RETRYABLE_STATUSES:
         return RegistryUnavailable
     if status >= HTTPStatus.INTERNAL_SERVER_ERROR:
-        return RegistryErred
+        return RegistryServerError
     # For a list endpoint this rejects the whole request. Otherwise it applies to one object.
-    return NotShown if status in _OF_ONE_THING else RegistryRefused
+    return NotVisible if status in _NOT_VISIBLE_STATUSES else RegistryRejected
 
 
-def _code(body: bytes, endpoint: str) -> str:
+def _get_error_code(body: bytes, endpoint: str) -> str:
     try:
-        return str(document_of(body, endpoint).get("error_code", ""))
+        return str(parse_json_object(body, endpoint).get("error_code", ""))
     except RegistryUnavailable:
         return ""
 
 
-def _words(body: bytes, status: int) -> str:
+def _format_error_detail(body: bytes, status: int) -> str:
     """Extract MLflow's JSON or plain text error message, ignoring HTML pages."""
     try:
-        message = str(document_of(body, "").get("message", ""))
+        message = str(parse_json_object(body, "").get("message", ""))
     except RegistryUnavailable:
         text = body.decode("utf-8", "replace").strip()
         message = "" if text.startswith(("<", "{", "[")) else text
-    printable = "".join(char for char in message[:_SHOWN] if char.isprintable()).strip(" .")
-    if not printable and status in _CREDENTIALS:
+    printable = "".join(char for char in message[:_MAX_DETAIL_LENGTH] if char.isprintable()).strip(
+        " ."
+    )
+    if not printable and status in _AUTH_STATUSES:
         printable = "the registry's credentials were rejected"
     return f": {printable}." if printable else "."
 
 
-def _of(error: MlflowException, host: str) -> RegistryUnavailable | RegistryRefused:
+def _convert_sdk_error(error: MlflowException, host: str) -> RegistryUnavailable | RegistryRejected:
     """Convert an SDK exception by its cause. The SDK wraps all errors, including the SSRF guard's."""
     cause: BaseException | None = error
     while cause is not None:
-        if isinstance(cause, OutgoingRefused):
-            return RegistryRefused(cause.sentence)
+        if isinstance(cause, OutgoingBlocked):
+            return RegistryRejected(cause.message)
         if isinstance(cause, OutgoingUnavailable):
-            return RegistryUnavailable(cause.sentence)
+            return RegistryUnavailable(cause.message)
         if isinstance(cause, requests.Timeout):
             return RegistryUnavailable(f"The request to MLflow at {host} timed out.")
         if isinstance(cause, requests.RequestException):
-            return RegistryUnavailable(f"Cannot reach MLflow at {host}: {_brief(cause)}.")
+            return RegistryUnavailable(
+                f"Cannot reach MLflow at {host}: {_describe_request_error(cause)}."
+            )
         cause = cause.__cause__ or cause.__context__
     return RegistryUnavailable(f"Cannot reach MLflow at {host}: {type(error).__name__}.")
 
 
-def _brief(error: requests.RequestException) -> str:
+def _describe_request_error(error: requests.RequestException) -> str:
     if isinstance(error, requests.exceptions.SSLError):
         return "its certificate is not trusted"
     return {"ConnectionError": "the connection failed"}.get(

@@ -11,9 +11,9 @@ from catalog.models import Environment
 from models_registry.models.registered_model import RegisteredModel
 from models_registry.models.version import ModelVersion
 
-ALIAS_FORM = re.compile(r"^(?!latest\Z)(?![vV]\d+\Z)[A-Za-z0-9_-]{1,100}\Z")
-ALIAS = RegexValidator(
-    ALIAS_FORM,
+ALIAS_PATTERN = re.compile(r"^(?!latest\Z)(?![vV]\d+\Z)[A-Za-z0-9_-]{1,100}\Z")
+ALIAS_VALIDATOR = RegexValidator(
+    ALIAS_PATTERN,
     "Use letters, digits, hyphens and underscores. MLflow reserves 'latest' and names such as 'v1'.",
 )
 
@@ -24,7 +24,7 @@ class EnvironmentAlias(models.Model):
     environment = models.OneToOneField(
         Environment, models.PROTECT, primary_key=True, related_name="model_alias"
     )
-    alias = models.CharField(max_length=100, blank=True, validators=[ALIAS])
+    alias = models.CharField(max_length=100, blank=True, validators=[ALIAS_VALIDATOR])
     """Empty to set no alias for this environment."""
 
     def __str__(self) -> str:
@@ -51,7 +51,7 @@ class AliasOrderState(models.TextChoices):
     OVERTAKEN = "overtaken", "Superseded by a later deployment or another alias"
 
 
-UNSETTLED = (AliasOrderState.WANTED, AliasOrderState.SETTING, AliasOrderState.REFUSED)
+UNFINISHED_STATES = (AliasOrderState.WANTED, AliasOrderState.SETTING, AliasOrderState.REFUSED)
 """States in which MLflow does not yet have the desired alias."""
 
 
@@ -75,9 +75,9 @@ class AliasOrderQuerySet(models.QuerySet["AliasOrder"]):
     def idle(self) -> "AliasOrderQuerySet":
         """Return the unfinished orders that no worker is applying."""
         leased = models.Q(state=AliasOrderState.SETTING, sentence="", try_at__gt=timezone.now())
-        return self.filter(state__in=UNSETTLED).exclude(leased)
+        return self.filter(state__in=UNFINISHED_STATES).exclude(leased)
 
-    def perhaps_carried_out(self) -> "AliasOrderQuerySet":
+    def possibly_applied(self) -> "AliasOrderQuerySet":
         """Return the orders that reached MLflow or may have."""
         unanswered = models.Q(state=AliasOrderState.OVERTAKEN, tries__gt=0)
         started = models.Q(state__in=[AliasOrderState.SETTING, AliasOrderState.SET])
@@ -119,12 +119,12 @@ class AliasOrder(models.Model):
         return f"{self.alias} to {self.version}"
 
     @property
-    def in_words(self) -> str:
+    def status_message(self) -> str:
         """The status message of an unfinished order, or an empty string.
 
         Requires the version's model and registry, and the environment.
         """
-        if self.state not in UNSETTLED:
+        if self.state not in UNFINISHED_STATES:
             return ""
         prefix = (
             f"{self.version} was deployed to {self.environment.name} (CR-{self.change_request})"

@@ -59,7 +59,7 @@ class FindingQuerySet(models.QuerySet["Finding"]):
         """Return the open and accepted findings."""
         return self.exclude(state=FindingState.SETTLED)
 
-    def of_models(self) -> "FindingQuerySet":
+    def for_models(self) -> "FindingQuerySet":
         """Return the findings about models in MLflow."""
         return self.filter(model__isnull=False)
 

@@ -9,16 +9,16 @@ from django.db import models
 from django.utils import timezone
 
 from catalog.models import Project
-from common.leases import unleased
+from common.leases import build_unleased_filter
 
 if TYPE_CHECKING:
     from catalog.models import User
 
-REGISTRY_NAME = RegexValidator(
+REGISTRY_NAME_VALIDATOR = RegexValidator(
     r"^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\Z",
     "Use 1 to 63 lowercase letters, digits and hyphens, starting and ending with a letter or digit.",
 )
-FILE_NAME = RegexValidator(
+FILE_NAME_VALIDATOR = RegexValidator(
     r"^[A-Za-z0-9]([A-Za-z0-9._-]{0,98}[A-Za-z0-9])?\Z",
     "Enter a file name without a path, using letters, digits, dots, hyphens and underscores.",
 )
@@ -36,19 +36,23 @@ class RegistryQuerySet(models.QuerySet["Registry"]):
     def due(self) -> "RegistryQuerySet":
         """Return the registries that are due for a sync and not leased."""
         now = timezone.now()
-        return self.read().filter(sync__due_at__lte=now).filter(unleased(now, "sync__lease_until"))
+        return (
+            self.read()
+            .filter(sync__due_at__lte=now)
+            .filter(build_unleased_filter(now, "sync__lease_until"))
+        )
 
 
 class Registry(models.Model):
     """An MLflow tracking server whose registered models belong to a project."""
 
     project = models.ForeignKey(Project, models.PROTECT, related_name="model_registries")
-    name = models.CharField(max_length=63, validators=[REGISTRY_NAME])
+    name = models.CharField(max_length=63, validators=[REGISTRY_NAME_VALIDATOR])
     tracking_url = models.URLField(max_length=500)
     """The tracking server's URL, such as ``https://mlflow.example``. May include a path."""
-    credentials = models.CharField(max_length=100, blank=True, validators=[FILE_NAME])
+    credentials = models.CharField(max_length=100, blank=True, validators=[FILE_NAME_VALIDATOR])
     """File in MLFLOW_CREDENTIALS_DIR with a bearer token or ``user:password``. Optional."""
-    webhook_secret = models.CharField(max_length=100, blank=True, validators=[FILE_NAME])
+    webhook_secret = models.CharField(max_length=100, blank=True, validators=[FILE_NAME_VALIDATOR])
     """File in MLFLOW_CREDENTIALS_DIR with the webhook secret. Empty disables webhooks."""
     webhook_key = models.UUIDField(default=uuid.uuid4, unique=True, editable=False)
     """Identifies the registry in its webhook URL."""

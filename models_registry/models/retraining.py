@@ -10,17 +10,17 @@ from django.utils import timezone
 
 from catalog.models import Project
 from models_registry.models.registered_model import RegisteredModel
-from models_registry.models.registry import FILE_NAME
+from models_registry.models.registry import FILE_NAME_VALIDATOR
 from models_registry.models.version import ModelVersion
-from models_registry.states import OPEN, RetrainingState
+from models_registry.states import OPEN_STATES, RetrainingState
 
 if TYPE_CHECKING:
     from catalog.models import User
 
 HOUR = 3600
 DAY = 24 * HOUR
-LONGEST_COOLDOWN = 90 * DAY
-SHORTEST_TIMEOUT, LONGEST_TIMEOUT = 60, 30 * DAY
+MAX_COOLDOWN_SECONDS = 90 * DAY
+MIN_TIMEOUT_SECONDS, MAX_TIMEOUT_SECONDS = 60, 30 * DAY
 
 
 class TriggerKind(models.TextChoices):
@@ -35,7 +35,7 @@ class TriggerKind(models.TextChoices):
     WEBHOOK = "webhook", "Signed webhook"
 
 
-SYSTEMS: Final = {
+TOOL_NAMES: Final = {
     TriggerKind.GITLAB: "GitLab",
     TriggerKind.GITLAB_INPUTS: "GitLab",
     TriggerKind.GITLAB_TRIGGER: "GitLab",
@@ -51,7 +51,7 @@ class TriggerQuerySet(models.QuerySet["RetrainingTrigger"]):
         """Return the triggers in projects that the user can view."""
         return self.filter(project__in=Project.objects.visible_to(user))
 
-    def of_model(self, model: RegisteredModel) -> "RetrainingTrigger | None":
+    def get_for_model(self, model: RegisteredModel) -> "RetrainingTrigger | None":
         """Return the model's own trigger, or else the project's default trigger."""
         rows = self.filter(
             models.Q(model=model) | models.Q(model=None), project_id=model.registry.project_id
@@ -76,17 +76,17 @@ class RetrainingTrigger(models.Model):
     """The API URL of the workflow, project, job or DAG."""
     ref = models.CharField(max_length=200, blank=True)
     """The branch or tag, for GitLab and GitHub."""
-    secret = models.CharField(max_length=100, blank=True, validators=[FILE_NAME])
+    secret = models.CharField(max_length=100, blank=True, validators=[FILE_NAME_VALIDATOR])
     """File in RETRAINING_SECRETS_DIR: a token, ``user:password``, or the secret that signs webhooks."""
     parameters = models.JSONField(default=dict, blank=True)
     """``{name: value}``, sent with the request ID and the model name."""
     cooldown_seconds = models.PositiveIntegerField(
-        default=6 * HOUR, validators=[MaxValueValidator(LONGEST_COOLDOWN)]
+        default=6 * HOUR, validators=[MaxValueValidator(MAX_COOLDOWN_SECONDS)]
     )
     """Minimum time between training runs of the same model."""
     timeout_seconds = models.PositiveIntegerField(
         default=DAY,
-        validators=[MinValueValidator(SHORTEST_TIMEOUT), MaxValueValidator(LONGEST_TIMEOUT)],
+        validators=[MinValueValidator(MIN_TIMEOUT_SECONDS), MaxValueValidator(MAX_TIMEOUT_SECONDS)],
     )
     """How long a request waits for the new version."""
     is_active = models.BooleanField(default=True)
@@ -119,7 +119,7 @@ class RetrainingTrigger(models.Model):
     @property
     def tool(self) -> str:
         """The tool's name."""
-        return SYSTEMS[TriggerKind(self.kind)]
+        return TOOL_NAMES[TriggerKind(self.kind)]
 
     @property
     def whose(self) -> str:
@@ -156,7 +156,7 @@ class RetrainingQuerySet(models.QuerySet["RetrainingRequest"]):
 
     def open(self) -> "RetrainingQuerySet":
         """Return the requests that have not ended."""
-        return self.filter(state__in=OPEN)
+        return self.filter(state__in=OPEN_STATES)
 
     def waiting(self) -> "RetrainingQuerySet":
         """Return the open requests that are due and not leased."""
@@ -221,7 +221,7 @@ class RetrainingRequest(models.Model):
             ),
             models.UniqueConstraint(
                 fields=["model"],
-                condition=models.Q(state__in=OPEN),
+                condition=models.Q(state__in=OPEN_STATES),
                 name="one_open_retraining_request_per_model",
             ),
             models.CheckConstraint(
@@ -233,7 +233,7 @@ class RetrainingRequest(models.Model):
         indexes = [
             models.Index(
                 fields=["try_at"],
-                condition=models.Q(state__in=OPEN),
+                condition=models.Q(state__in=OPEN_STATES),
                 name="open_retraining_requests",
             ),
         ]
@@ -254,7 +254,7 @@ class RetrainingRequest(models.Model):
     @property
     def is_open(self) -> bool:
         """Whether the request has not ended."""
-        return self.state in OPEN
+        return self.state in OPEN_STATES
 
     @property
     def audit_stream(self) -> str:

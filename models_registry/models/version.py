@@ -47,7 +47,7 @@ class ModelVersionQuerySet(models.QuerySet["ModelVersion"]):
         due = self.filter(intake=Intake.WAITING, gone_at=None, intake_due_at__lte=timezone.now())
         return due.order_by("pk")
 
-    def in_doubt(self) -> "ModelVersionQuerySet":
+    def due_for_recheck(self) -> "ModelVersionQuerySet":
         """Return the mismatched versions that are due for another check."""
         now = timezone.now()
         due = models.Q(confirmed_at__lte=now - timedelta(hours=1)) | models.Q(

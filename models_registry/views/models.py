@@ -8,20 +8,20 @@ from django.shortcuts import get_object_or_404
 from django.urls import reverse
 from django.utils.functional import cached_property
 
+from catalog.access.project_permissions import get_project_permissions
 from catalog.permissions import Permission
-from catalog.project_permissions import permissions_in
 from catalog.views.page import Page, PageAction
-from catalog.views.paging import slice_of
+from catalog.views.pagination import paginate
 from catalog.views.projects import ProjectPage
-from models_registry.actions.settle_finding import settle_finding
-from models_registry.aliases import unsettled_orders
-from models_registry.forms import AskForm, ModelFilter, SettleForm
+from models_registry.actions.resolve_finding import resolve_model_finding
+from models_registry.display.sections import get_version_sections
+from models_registry.forms import ModelFilter, ResolveFindingForm, RetrainingRequestForm
 from models_registry.models import Finding, FindingState, ModelVersion, RegisteredModel, Registry
-from models_registry.retraining_look import retraining_of
-from models_registry.sections import sections_of
+from models_registry.retraining.display import build_retraining_summary
+from models_registry.sync.aliases import describe_pending_aliases
 
 PAGE_SIZE: Final = 25
-MOST_FINDINGS: Final = 30
+MAX_FINDINGS: Final = 30
 Crumbs = list[tuple[str, str]]
 
 
@@ -31,7 +31,7 @@ class ModelsPage(ProjectPage):
     template_name = "models_registry/models.html"
     tab = "models_registry:models"
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """List the models and the sync status of their registries."""
         filter_form = ModelFilter(self.request.GET or None)
         models = RegisteredModel.objects.filter(registry__project=self.project)
@@ -45,11 +45,11 @@ class ModelsPage(ProjectPage):
         )
         registries = Registry.objects.filter(project=self.project).select_related("sync")
         return {
-            **super().context(),
-            "shown": slice_of(annotated, self.request, size=PAGE_SIZE),
+            **super().get_context(),
+            "shown": paginate(annotated, self.request, size=PAGE_SIZE),
             "filter": filter_form,
             "registries": list(registries),
-            "may_manage": self.permissions.may(Permission.MANAGE_PROJECT),
+            "may_manage": self.permissions.has(Permission.MANAGE_PROJECT),
         }
 
 
@@ -64,15 +64,15 @@ class ModelPage(Page):
         related = visible.select_related("registry__project", "artifact")
         return get_object_or_404(related, pk=self.kwargs["pk"])
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """Add the model's aliases, versions and findings."""
         model, project = self.model, self.model.registry.project
-        permissions = permissions_in(project, self.caller)
-        retraining = retraining_of(model, permissions)
+        permissions = get_project_permissions(project, self.caller)
+        retraining = build_retraining_summary(model, permissions)
         versions = model.versions.select_related("artifact_version").defer(
             "run_tags", "parameters", "metrics", "datasets", "files", "flavours", "signature"
         )
-        page = slice_of(versions, self.request, key="number", descending=True, size=PAGE_SIZE)
+        page = paginate(versions, self.request, key="number", descending=True, size=PAGE_SIZE)
         for version in page.rows:
             version.model = model
         return {
@@ -80,23 +80,23 @@ class ModelPage(Page):
             "project": project,
             "shown": page,
             "aliases": sorted(model.aliases.items()),
-            "unsettled": unsettled_orders(model),
+            "unsettled": describe_pending_aliases(model),
             "findings": [
-                (finding, self.settle_form_of(finding))
-                for finding in findings_of(Finding.objects.filter(model=model))
+                (finding, self.get_resolve_form(finding))
+                for finding in get_display_findings(Finding.objects.filter(model=model))
             ],
             "retraining": retraining,
-            "ask_form": AskForm(is_hot=retraining.cools_until is not None),
-            "may_settle": permissions.may(Permission.MANAGE_PROJECT),
-            "crumbs": crumbs_of(model)[:-1],
+            "ask_form": RetrainingRequestForm(in_cooldown=retraining.cools_until is not None),
+            "may_settle": permissions.has(Permission.MANAGE_PROJECT),
+            "crumbs": get_model_breadcrumbs(model)[:-1],
         }
 
-    def settle_form_of(self, finding: Finding) -> SettleForm:
+    def get_resolve_form(self, finding: Finding) -> ResolveFindingForm:
         """Return the form for the finding's resolve dialog."""
-        return SettleForm(finding)
+        return ResolveFindingForm(finding)
 
 
-class SettleFinding(PageAction, ModelPage):
+class ResolveFindingPage(PageAction, ModelPage):
     """``/model-findings/<id>/settle/``: on the page of the finding's model."""
 
     @cached_property
@@ -113,22 +113,22 @@ class SettleFinding(PageAction, ModelPage):
         return model
 
     @cached_property
-    def sent(self) -> SettleForm:
-        return SettleForm(self.finding, self.request.POST)
+    def sent(self) -> ResolveFindingForm:
+        return ResolveFindingForm(self.finding, self.request.POST)
 
-    def form(self, data: Any = None) -> SettleForm:
+    def get_form(self, data: Any = None) -> ResolveFindingForm:
         """Return this finding's form, so that only its dialog reopens on a validation error."""
         return self.sent
 
-    def settle_form_of(self, finding: Finding) -> SettleForm:
+    def get_resolve_form(self, finding: Finding) -> ResolveFindingForm:
         """Return the bound form for the submitted finding and blank forms for the others."""
-        return self.sent if finding.pk == self.finding.pk else super().settle_form_of(finding)
+        return self.sent if finding.pk == self.finding.pk else super().get_resolve_form(finding)
 
-    def act(self, fields: dict[str, Any]) -> str:
-        settle_finding(self.finding, comment=fields["comment"], by=self.caller)
+    def perform_action(self, fields: dict[str, Any]) -> str:
+        resolve_model_finding(self.finding, comment=fields["comment"], by=self.caller)
         return "Finding resolved."
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return reverse("models_registry:model", args=[self.model.pk])
 
 
@@ -143,7 +143,7 @@ class ModelVersionPage(Page):
         related = visible.select_related("model__registry__project", "artifact_version")
         return get_object_or_404(related, pk=self.kwargs["pk"])
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """Add the version's snapshot and the sections from other apps."""
         version, model = self.version, self.version.model
         return {
@@ -154,20 +154,21 @@ class ModelVersionPage(Page):
             "inputs": version.signature.get("inputs", []),
             "outputs": version.signature.get("outputs", []),
             "findings": [
-                (finding, None) for finding in findings_of(Finding.objects.filter(version=version))
+                (finding, None)
+                for finding in get_display_findings(Finding.objects.filter(version=version))
             ],
-            "sections": sections_of(version, self.caller),
-            "crumbs": crumbs_of(model),
+            "sections": get_version_sections(version, self.caller),
+            "crumbs": get_model_breadcrumbs(model),
         }
 
 
-def findings_of(findings: "QuerySet[Finding]") -> list[Finding]:
+def get_display_findings(findings: "QuerySet[Finding]") -> list[Finding]:
     """Return the findings to display, open ones first and then newest first."""
     related = findings.select_related("environment__project", "version", "settled_by")
-    return list(related.order_by("state", "-pk")[:MOST_FINDINGS])
+    return list(related.order_by("state", "-pk")[:MAX_FINDINGS])
 
 
-def crumbs_of(model: RegisteredModel) -> Crumbs:
+def get_model_breadcrumbs(model: RegisteredModel) -> Crumbs:
     """Return the breadcrumbs up to and including the model's page."""
     project = model.registry.project
     return [

@@ -12,14 +12,14 @@ from django.utils.functional import cached_property
 from catalog.models import Project
 from catalog.permissions import Permission
 from catalog.views.page import FormPage, PageAction
-from catalog.views.projects import Crumbs, ProjectPage
+from catalog.views.projects import Breadcrumbs, ProjectPage
 from models_registry.actions.change_registry import change_registry
 from models_registry.actions.create_registry import RegistrySpec, create_registry
 from models_registry.actions.request_sync import request_sync
-from models_registry.forms import NewRegistryForm, RegistryForm, SettleForm
+from models_registry.forms import NewRegistryForm, RegistryForm, ResolveFindingForm
 from models_registry.models import Finding, ModelVersion, Registry, Sync, SyncPhase, SyncResult
-from models_registry.views.models import findings_of
-from models_registry.webhooks import address_of
+from models_registry.sync.webhooks import build_webhook_url
+from models_registry.views.models import get_display_findings
 
 STOP_POLLING = 286
 """HTTP status code that tells htmx to stop polling."""
@@ -37,17 +37,17 @@ class NewRegistry(FormPage, ProjectPage):
     template_name = "catalog/project_form.html"
     form_class = NewRegistryForm
 
-    def context(self) -> dict[str, Any]:
-        self.require(Permission.MANAGE_PROJECT)
+    def get_context(self) -> dict[str, Any]:
+        self.require_permission(Permission.MANAGE_PROJECT)
         return {
-            **super().context(),
+            **super().get_context(),
             "title": "New model registry",
             "lead": "Connect an MLflow tracking server to import its registered models as project artifacts.",
             "submit_label": "Add registry",
             "cancel_url": reverse("models_registry:models", args=[self.project.slug]),
         }
 
-    def act(self, fields: dict[str, Any]) -> HttpResponse:
+    def perform_action(self, fields: dict[str, Any]) -> HttpResponse:
         name = fields.pop("name")
         registry = create_registry(self.project, name, RegistrySpec(**fields), by=self.caller)
         return redirect("models_registry:registry", registry.pk)
@@ -68,43 +68,45 @@ class RegistryPage(ProjectPage):
         return self.registry.project
 
     @property
-    def crumbs(self) -> Crumbs:
+    def crumbs(self) -> Breadcrumbs:
         models = ("Models", reverse("models_registry:models", args=[self.project.slug]))
         return [*super().crumbs, models]
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """Add the registry's settings, sync status and findings."""
         registry = self.registry
         return {
-            **super().context(),
-            **standing_of(registry),
-            "webhook_url": address_of(registry, settings.PUBLIC_URL),
+            **super().get_context(),
+            **get_sync_context(registry),
+            "webhook_url": build_webhook_url(registry, settings.PUBLIC_URL),
             "findings": [
-                (finding, SettleForm(finding))
-                for finding in findings_of(Finding.objects.filter(model__registry=registry))
+                (finding, ResolveFindingForm(finding))
+                for finding in get_display_findings(
+                    Finding.objects.filter(model__registry=registry)
+                )
             ],
-            "may_manage": self.permissions.may(Permission.MANAGE_PROJECT),
-            "may_settle": self.permissions.may(Permission.MANAGE_PROJECT),
+            "may_manage": self.permissions.has(Permission.MANAGE_PROJECT),
+            "may_settle": self.permissions.has(Permission.MANAGE_PROJECT),
         }
 
 
-class SyncLive(RegistryPage):
+class SyncStatusFragment(RegistryPage):
     """``/model-registries/<id>/live/``: the sync status fragment, polled during a sync."""
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
-        context = standing_of(self.registry)
+        context = get_sync_context(self.registry)
         status = HTTPStatus.OK if context["is_busy"] else STOP_POLLING
-        return render(request, "models_registry/live.html", context, status=status)
+        return render(request, "models_registry/sync_status.html", context, status=status)
 
 
 class SyncNow(PageAction, RegistryPage):
     """``/model-registries/<id>/sync/``."""
 
-    def act(self, fields: dict[str, Any]) -> str:
+    def perform_action(self, fields: dict[str, Any]) -> str:
         request_sync(self.registry, by=self.caller)
         return "Sync started."
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return reverse("models_registry:registry", args=[self.registry.pk])
 
 
@@ -114,29 +116,29 @@ class EditRegistry(FormPage, RegistryPage):
     template_name = "catalog/project_form.html"
     form_class = RegistryForm
 
-    def form(self, data: Any = None) -> RegistryForm:
+    def get_form(self, data: Any = None) -> RegistryForm:
         names = RegistryForm.base_fields
         return RegistryForm(data, initial={name: getattr(self.registry, name) for name in names})
 
-    def context(self) -> dict[str, Any]:
-        self.require(Permission.MANAGE_PROJECT)
+    def get_context(self) -> dict[str, Any]:
+        self.require_permission(Permission.MANAGE_PROJECT)
         return {
-            **super().context(),
+            **super().get_context(),
             "title": f"Registry {self.registry.name}",
             "lead": "Changing these settings does not remove imported models.",
             "submit_label": "Save",
-            "cancel_url": self.back(),
+            "cancel_url": self.get_success_url(),
         }
 
-    def act(self, fields: dict[str, Any]) -> str:
+    def perform_action(self, fields: dict[str, Any]) -> str:
         change_registry(self.registry, RegistrySpec(**fields), by=self.caller)
         return "Registry saved."
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return reverse("models_registry:registry", args=[self.registry.pk])
 
 
-def standing_of(registry: Registry) -> dict[str, Any]:
+def get_sync_context(registry: Registry) -> dict[str, Any]:
     """Return the template context for the sync status."""
     sync: Sync = registry.sync
     waiting = ModelVersion.objects.filter(

@@ -8,12 +8,11 @@ from django.shortcuts import get_object_or_404, render
 from django.urls import reverse
 from django.utils.functional import cached_property
 
-from catalog.permissions import Permission, require
-from catalog.project_permissions import ProjectPermissions, permissions_in
-from catalog.timeline import timeline_of
+from catalog.access.project_permissions import ProjectPermissions, get_project_permissions
+from catalog.display.timeline import build_timeline
+from catalog.permissions import Permission, require_permission
 from catalog.views.page import FormPage, Page, PageAction
-from catalog.views.projects import Crumbs, ProjectPage
-from models_registry.actions.clear_retraining import clear_retraining
+from catalog.views.projects import Breadcrumbs, ProjectPage
 from models_registry.actions.request_retraining import request_retraining
 from models_registry.actions.set_trigger import (
     FIELDS,
@@ -21,29 +20,30 @@ from models_registry.actions.set_trigger import (
     change_trigger,
     create_trigger,
 )
+from models_registry.actions.verify_retraining_start import verify_retraining_start
 from models_registry.actions.withdraw_retraining import withdraw_retraining
-from models_registry.forms import AskForm, ClearForm, TriggerForm, WithdrawForm
+from models_registry.forms import RetrainingRequestForm, TriggerForm, VerifyStartForm, WithdrawForm
 from models_registry.models import RegisteredModel, RetrainingRequest, RetrainingTrigger
-from models_registry.retraining_look import badge_of, phases_of
+from models_registry.retraining.display import get_retraining_badge, get_retraining_steps
 from models_registry.states import RetrainingState
-from models_registry.views.models import ModelPage, crumbs_of
+from models_registry.views.models import ModelPage, get_model_breadcrumbs
 
 STOP_POLLING: Final = 286
 """HTTP status code that tells htmx to stop polling."""
 
 
-class AskForRetraining(PageAction, ModelPage):
+class RequestRetrainingPage(PageAction, ModelPage):
     """``/models/<id>/ask-for-retraining/``."""
 
-    form_class = AskForm
+    form_class = RetrainingRequestForm
     form_name = "ask_form"
     made: RetrainingRequest
 
-    def act(self, fields: dict[str, Any]) -> str:
+    def perform_action(self, fields: dict[str, Any]) -> str:
         self.made = request_retraining(self.model, **fields, by=self.caller)
         return f"Retraining request {self.made.label} created."
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         """Go to the request, or return to the model."""
         if hasattr(self, "made"):
             return reverse("models_registry:retraining", args=[self.made.pk])
@@ -65,50 +65,50 @@ class RetrainingPage(Page):
 
     @cached_property
     def permissions(self) -> ProjectPermissions:
-        return permissions_in(self.request_row.model.registry.project, self.caller)
+        return get_project_permissions(self.request_row.model.registry.project, self.caller)
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """Add the request's status, timeline and available actions."""
         row, permissions = self.request_row, self.permissions
         row.trigger.model = row.model if row.trigger.model_id else None
-        may_manage = permissions.may(Permission.MANAGE_PROJECT)
+        may_manage = permissions.has(Permission.MANAGE_PROJECT)
         is_own = row.requested_by_id == self.caller.pk
-        may_ask = may_manage or permissions.may(Permission.REGISTER_ARTIFACT)
+        may_ask = may_manage or permissions.has(Permission.REGISTER_ARTIFACT)
         return {
-            **self.standing(),
+            **self.get_status_context(),
             "model": row.model,
             "project": row.model.registry.project,
             "may_withdraw": row.is_open and (is_own or may_manage),
             "may_clear": row.state == RetrainingState.UNCLEAR and may_ask,
             "withdraw_form": WithdrawForm(),
-            "clear_form": ClearForm(),
-            "crumbs": crumbs_of(row.model),
+            "clear_form": VerifyStartForm(),
+            "crumbs": get_model_breadcrumbs(row.model),
         }
 
-    def standing(self) -> dict[str, Any]:
+    def get_status_context(self) -> dict[str, Any]:
         """Return the context for the polled status fragment."""
         row = self.request_row
         return {
             "retraining": row,
-            "badge": badge_of(row),
-            "phases": phases_of(row),
-            "entries": timeline_of(
-                row.audit_stream, may_read_log=self.permissions.may(Permission.VIEW_AUDIT)
+            "badge": get_retraining_badge(row),
+            "phases": get_retraining_steps(row),
+            "entries": build_timeline(
+                row.audit_stream, can_read_log=self.permissions.has(Permission.VIEW_AUDIT)
             ),
             "is_waiting": row.is_open and row.state != RetrainingState.UNCLEAR,
         }
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return reverse("models_registry:retraining", args=[self.request_row.pk])
 
 
-class RetrainingLive(RetrainingPage):
+class RetrainingStatusFragment(RetrainingPage):
     """``/retraining-requests/<id>/live/``: the status fragment, polled while the request is open."""
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
-        context = self.standing()
+        context = self.get_status_context()
         status = HTTPStatus.OK if context["is_waiting"] else STOP_POLLING
-        return render(request, "models_registry/retraining/live.html", context, status=status)
+        return render(request, "models_registry/retraining/status.html", context, status=status)
 
 
 class WithdrawRetraining(PageAction, RetrainingPage):
@@ -117,20 +117,20 @@ class WithdrawRetraining(PageAction, RetrainingPage):
     form_class = WithdrawForm
     form_name = "withdraw_form"
 
-    def act(self, fields: dict[str, Any]) -> str:
+    def perform_action(self, fields: dict[str, Any]) -> str:
         withdraw_retraining(self.request_row, **fields, by=self.caller)
         return "Retraining request withdrawn."
 
 
-class ClearRetraining(PageAction, RetrainingPage):
+class VerifyRetrainingStartPage(PageAction, RetrainingPage):
     """``/retraining-requests/<id>/clear/``."""
 
-    form_class = ClearForm
+    form_class = VerifyStartForm
     form_name = "clear_form"
 
-    def act(self, fields: dict[str, Any]) -> str:
+    def perform_action(self, fields: dict[str, Any]) -> str:
         has_begun = fields["has_begun"] == "yes"
-        clear_retraining(
+        verify_retraining_start(
             self.request_row, has_begun=has_begun, comment=fields["comment"], by=self.caller
         )
         return (
@@ -156,34 +156,34 @@ class TriggerPage(FormPage, ProjectPage):
         """The existing trigger, if any."""
         return RetrainingTrigger.objects.filter(project=self.project, model=self.model).first()
 
-    def form(self, data: Any = None) -> TriggerForm:
-        return TriggerForm(data, initial=TriggerForm.initial_of(self.trigger))
+    def get_form(self, data: Any = None) -> TriggerForm:
+        return TriggerForm(data, initial=TriggerForm.get_initial_data(self.trigger))
 
     @property
-    def crumbs(self) -> Crumbs:
+    def crumbs(self) -> Breadcrumbs:
         models = ("Models", reverse("models_registry:models", args=[self.project.slug]))
         return [*super().crumbs, models]
 
-    def context(self) -> dict[str, Any]:
-        if not self.permissions.may(Permission.MANAGE_PROJECT):
-            require(Permission.MANAGE_PROJECT, self.caller, self.project)
+    def get_context(self) -> dict[str, Any]:
+        if not self.permissions.has(Permission.MANAGE_PROJECT):
+            require_permission(Permission.MANAGE_PROJECT, self.caller, self.project)
         scope = self.model.name if self.model else "any model without its own trigger"
         return {
-            **super().context(),
+            **super().get_context(),
             "title": "Retraining trigger" if self.model else "Default retraining trigger",
             "lead": (
                 f"Gatehouse calls this trigger to retrain {scope}. The URL must be public or on a "
-                f"host that the operator allows.{self.instead_of()}"
+                f"host that the operator allows.{self.get_override_note()}"
             ),
             "submit_label": "Save",
-            "cancel_url": self.back(),
+            "cancel_url": self.get_success_url(),
         }
 
-    def instead_of(self) -> str:
+    def get_override_note(self) -> str:
         """Return a note about the default trigger that this trigger overrides, if any."""
         return ""
 
-    def act(self, fields: dict[str, Any]) -> str:
+    def perform_action(self, fields: dict[str, Any]) -> str:
         spec = TriggerSpec(**{name: fields[name] for name in FIELDS})
         if self.trigger is None:
             create_trigger(self.project, self.model, spec, by=self.caller)
@@ -191,7 +191,7 @@ class TriggerPage(FormPage, ProjectPage):
             change_trigger(self.trigger, spec, by=self.caller)
         return "Retraining trigger saved." if self.model else "Default retraining trigger saved."
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return reverse("models_registry:models", args=[self.project.slug])
 
 
@@ -208,10 +208,10 @@ class ModelTriggerPage(TriggerPage):
         return self.model.registry.project
 
     @property
-    def crumbs(self) -> Crumbs:
-        return crumbs_of(self.model)
+    def crumbs(self) -> Breadcrumbs:
+        return get_model_breadcrumbs(self.model)
 
-    def instead_of(self) -> str:
+    def get_override_note(self) -> str:
         """Return a note about the default trigger that this trigger overrides, if any."""
         default_trigger = RetrainingTrigger.objects.of_model(self.model)
         if (
@@ -224,5 +224,5 @@ class ModelTriggerPage(TriggerPage):
             f" This trigger overrides the default, {default_trigger} ({default_trigger.address})."
         )
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return reverse("models_registry:model", args=[self.model.pk])

@@ -7,10 +7,10 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.describe import call
 from catalog.api.endpoint import Endpoint
+from catalog.api.openapi import api_operation
 from catalog.errors import NotFound
-from portal.change_requests.story import Story
+from portal.change_requests.detail import ChangeRequestDetail
 
 
 class CommitSerializer(serializers.Serializer[Any]):
@@ -56,15 +56,15 @@ class CommitsSerializer(serializers.Serializer[Any]):
 class ChangeRequestCommitsView(Endpoint):
     """``change-requests/{number}/commits/``."""
 
-    @call(
+    @api_operation(
         "change requests",
         "List the commits of a change request",
         name="change_request_commits",
-        answer=CommitsSerializer,
+        response=CommitsSerializer,
     )
     def get(self, request: Request, number: int) -> Response:
         """Compares with the deployed versions or, after deployment, with the previous ones."""
-        detail = Story.of(number, self.caller)
+        detail = ChangeRequestDetail.load(number, self.caller)
         if detail is None:
             raise NotFound(f"Change request CR-{number} was not found.")
         return Response(asdict(detail.commits))

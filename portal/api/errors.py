@@ -18,7 +18,7 @@ from rest_framework import exceptions as drf
 from rest_framework.response import Response
 
 from audit.errors import NotRecordable
-from audit.restored import RestoredFromBackup
+from audit.status.restore_detection import RestoredFromBackup
 from catalog import errors as catalog
 from catalog.protection.errors import ApprovalRequired
 from portal.api.renderers import dumps
@@ -28,22 +28,22 @@ log = structlog.get_logger(__name__)
 
 CONTENT_TYPE = "application/problem+json"
 
-STATUS_OF: dict[type[catalog.DomainError], HTTPStatus] = {
+STATUS_BY_ERROR: dict[type[catalog.DomainError], HTTPStatus] = {
     ApprovalRequired: HTTPStatus.ACCEPTED,
     catalog.InvalidInput: HTTPStatus.BAD_REQUEST,
     catalog.NotPermitted: HTTPStatus.FORBIDDEN,
     catalog.NotFound: HTTPStatus.NOT_FOUND,
     catalog.Conflict: HTTPStatus.CONFLICT,
-    catalog.WrongMoment: HTTPStatus.CONFLICT,
+    catalog.InvalidState: HTTPStatus.CONFLICT,
     releases.NotAnApprover: HTTPStatus.FORBIDDEN,
     releases.SelfApproval: HTTPStatus.FORBIDDEN,
     catalog.Unavailable: HTTPStatus.SERVICE_UNAVAILABLE,
-    releases.EvidenceNotKept: HTTPStatus.INSUFFICIENT_STORAGE,
+    releases.EvidenceStorageError: HTTPStatus.INSUFFICIENT_STORAGE,
     releases.EvidenceLost: HTTPStatus.GONE,
 }
 """An unlisted error gets the status of its nearest listed base class."""
 
-CODE_OF: dict[int, str] = {
+CODE_BY_STATUS: dict[int, str] = {
     HTTPStatus.BAD_REQUEST: "malformed",
     HTTPStatus.UNAUTHORIZED: "not_authenticated",
     HTTPStatus.FORBIDDEN: "not_permitted",
@@ -60,29 +60,33 @@ CODE_OF: dict[int, str] = {
     HTTPStatus.INSUFFICIENT_STORAGE: "no_room",
 }
 
-NOT_FOUND = "The resource does not exist, or you do not have access to it."
-INTERNAL = "An internal server error occurred. The request ID is in the server log."
-NO_DATABASE = (
+NOT_FOUND_MESSAGE = "The resource does not exist, or you do not have access to it."
+INTERNAL_ERROR_MESSAGE = "An internal server error occurred. The request ID is in the server log."
+DATABASE_UNAVAILABLE_MESSAGE = (
     "The database did not respond in time, so the request may or may not have been applied. "
     "Check the current state before retrying."
 )
-NO_ROOM = "The server has no disk space for the request body. Nothing was changed. Try again later."
-_NO_ROOM: frozenset[int] = frozenset({errno.ENOSPC, errno.EDQUOT, errno.EFBIG, errno.EROFS})
+DISK_FULL_MESSAGE = (
+    "The server has no disk space for the request body. Nothing was changed. Try again later."
+)
+_DISK_FULL_ERRNOS: frozenset[int] = frozenset(
+    {errno.ENOSPC, errno.EDQUOT, errno.EFBIG, errno.EROFS}
+)
 
 
-def status_of(error: type[catalog.DomainError]) -> HTTPStatus:
+def get_error_status(error: type[catalog.DomainError]) -> HTTPStatus:
     """Return the HTTP status for a domain error class.
 
     Raises:
         LookupError: Neither the class nor any of its bases is listed.
     """
     for ancestor in error.__mro__:
-        if ancestor in STATUS_OF:
-            return STATUS_OF[ancestor]
+        if ancestor in STATUS_BY_ERROR:
+            return STATUS_BY_ERROR[ancestor]
     raise LookupError(f"No HTTP status is defined for {error.__name__} in portal.api.errors.")
 
 
-def document(
+def build_problem(
     status: int,
     code: str,
     detail: str,
@@ -103,12 +107,12 @@ def document(
     return {**(extra or {}), **problem}
 
 
-def response(status: int, code: str, detail: str, **members: Any) -> HttpResponse:
+def build_problem_response(status: int, code: str, detail: str, **members: Any) -> HttpResponse:
     """Build a problem response for use outside DRF views."""
-    return response_of(document(status, code, detail, **members))
+    return render_problem(build_problem(status, code, detail, **members))
 
 
-def response_of(problem: Mapping[str, Any]) -> HttpResponse:
+def render_problem(problem: Mapping[str, Any]) -> HttpResponse:
     """Wrap a problem document in a Django response."""
     return HttpResponse(dumps(problem), status=problem["status"], content_type=CONTENT_TYPE)
 
@@ -116,73 +120,75 @@ def response_of(problem: Mapping[str, Any]) -> HttpResponse:
 def exception_handler(error: Exception, _context: Mapping[str, Any]) -> Response | None:
     """Convert a view's exception to a problem. Return None to let Django log it and send a 500."""
     if isinstance(error, Http404):
-        error = drf.NotFound(NOT_FOUND)
+        error = drf.NotFound(NOT_FOUND_MESSAGE)
     elif isinstance(error, PermissionDenied):
         error = drf.PermissionDenied()
     if isinstance(error, ApprovalRequired):
-        return Response({**error.extra, "detail": error.sentence}, status=status_of(type(error)))
+        return Response(
+            {**error.extra, "detail": error.message}, status=get_error_status(type(error))
+        )
     if isinstance(error, catalog.DomainError):
-        status = status_of(type(error))
-        problem = document(
-            status, error.code, error.sentence, fields=error.fields, extra=error.extra
+        status = get_error_status(type(error))
+        problem = build_problem(
+            status, error.code, error.message, fields=error.fields, extra=error.extra
         )
         return Response(problem, status=status, content_type=CONTENT_TYPE)
     if isinstance(error, NotRecordable):
-        problem = document(HTTPStatus.BAD_REQUEST, error.code, error.sentence)
+        problem = build_problem(HTTPStatus.BAD_REQUEST, error.code, error.message)
         return Response(problem, status=HTTPStatus.BAD_REQUEST, content_type=CONTENT_TYPE)
     if isinstance(error, drf.APIException):
-        return _of_framework(error)
-    outage = of_failure(error)
+        return _handle_drf_error(error)
+    outage = build_outage_problem(error)
     return Response(outage, status=outage["status"], content_type=CONTENT_TYPE) if outage else None
 
 
-def of_failure(error: Exception) -> dict[str, Any] | None:
+def build_outage_problem(error: Exception) -> dict[str, Any] | None:
     """Return the problem for a database or disk failure, or None for any other exception."""
     if isinstance(error, RestoredFromBackup):
         status, message = HTTPStatus.SERVICE_UNAVAILABLE, str(error)
     elif isinstance(error, OperationalError | InterfaceError):
-        status, message = HTTPStatus.SERVICE_UNAVAILABLE, NO_DATABASE
-    elif isinstance(error, OSError) and error.errno in _NO_ROOM:
-        status, message = HTTPStatus.INSUFFICIENT_STORAGE, NO_ROOM
+        status, message = HTTPStatus.SERVICE_UNAVAILABLE, DATABASE_UNAVAILABLE_MESSAGE
+    elif isinstance(error, OSError) and error.errno in _DISK_FULL_ERRNOS:
+        status, message = HTTPStatus.INSUFFICIENT_STORAGE, DISK_FULL_MESSAGE
     else:
         return None
     log.error("unavailable", exc_info=error)
-    return document(status, CODE_OF[status], message)
+    return build_problem(status, CODE_BY_STATUS[status], message)
 
 
-def _of_framework(error: drf.APIException) -> Response:
+def _handle_drf_error(error: drf.APIException) -> Response:
     headers: dict[str, str] = {}
     if challenge := getattr(error, "auth_header", None):
         headers["WWW-Authenticate"] = challenge
     wait: float | None = getattr(error, "wait", None)
     if wait is not None:
         headers["Retry-After"] = str(max(1, round(wait)))
-    code = CODE_OF.get(error.status_code, "refused")
+    code = CODE_BY_STATUS.get(error.status_code, "refused")
     if isinstance(error, drf.ValidationError):
-        fields = dict(_sentences(error.detail))
-        detail = _summary(fields)
-        problem = document(error.status_code, catalog.InvalidInput.code, detail, fields=fields)
+        fields = dict(_flatten_errors(error.detail))
+        detail = _summarize_errors(fields)
+        problem = build_problem(error.status_code, catalog.InvalidInput.code, detail, fields=fields)
     else:
-        problem = document(error.status_code, code, str(error.detail))
+        problem = build_problem(error.status_code, code, str(error.detail))
     return Response(problem, status=error.status_code, headers=headers, content_type=CONTENT_TYPE)
 
 
-def _sentences(detail: Any, path: str = "") -> Iterator[tuple[str, list[str]]]:
+def _flatten_errors(detail: Any, path: str = "") -> Iterator[tuple[str, list[str]]]:
     """Flatten DRF's nested errors to ``("source.authors[0].email", [message])``."""
     if isinstance(detail, Mapping):
         for name, child in detail.items():
-            yield from _sentences(child, _joined(path, name))
+            yield from _flatten_errors(child, _join_path(path, name))
     elif isinstance(detail, list) and any(isinstance(child, Mapping | list) for child in detail):
         for index, child in enumerate(detail):
             if child:
-                yield from _sentences(child, f"{path}[{index}]")
+                yield from _flatten_errors(child, f"{path}[{index}]")
     elif isinstance(detail, list):
         yield path or "body", [str(message) for message in detail]
     else:
         yield path or "body", [str(detail)]
 
 
-def _joined(path: str, name: object) -> str:
+def _join_path(path: str, name: object) -> str:
     if name == "non_field_errors":
         return path
     if isinstance(name, int):
@@ -190,7 +196,7 @@ def _joined(path: str, name: object) -> str:
     return f"{path}.{name}" if path else str(name)
 
 
-def _summary(fields: Mapping[str, list[str]]) -> str:
+def _summarize_errors(fields: Mapping[str, list[str]]) -> str:
     if len(fields) == 1:
         field, messages = next(iter(fields.items()))
         return f"{field}: {messages[0]}"

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Any, Final
 
-_BY_FORMAT: Final = {
+_EXAMPLES_BY_FORMAT: Final = {
     "date-time": "2026-01-31T12:00:00Z",
     "date": "2026-01-31",
     "email": "mary@example.org",
@@ -11,11 +11,16 @@ _BY_FORMAT: Final = {
     "uuid": "00000000-0000-4000-8000-000000000000",
     "binary": "(file content)",
 }
-_BY_TYPE: Final[dict[str, Any]] = {"integer": 1, "number": 1.5, "boolean": True, "string": "text"}
-_DEEPEST: Final = 6
+_EXAMPLES_BY_TYPE: Final[dict[str, Any]] = {
+    "integer": 1,
+    "number": 1.5,
+    "boolean": True,
+    "string": "text",
+}
+_MAX_DEPTH: Final = 6
 
 
-def resolved(schema: Mapping[str, Any], components: Mapping[str, Any]) -> Mapping[str, Any]:
+def resolve_schema(schema: Mapping[str, Any], components: Mapping[str, Any]) -> Mapping[str, Any]:
     """Follow ``$ref``, and take the first alternative of ``allOf``, ``oneOf`` or ``anyOf``."""
     while True:
         if "$ref" in schema:
@@ -26,48 +31,52 @@ def resolved(schema: Mapping[str, Any], components: Mapping[str, Any]) -> Mappin
             return schema
 
 
-def example_of(schema: Mapping[str, Any], components: Mapping[str, Any], depth: int = 0) -> Any:
+def build_example(schema: Mapping[str, Any], components: Mapping[str, Any], depth: int = 0) -> Any:
     """Return the schema's own example, or generate one."""
-    schema = resolved(schema, components)
+    schema = resolve_schema(schema, components)
     for key in ("example", "default"):
         if key in schema:
             return schema[key]
     if schema.get("enum"):
         return schema["enum"][0]
-    kind = _kind(schema)
+    kind = _get_type(schema)
     if kind == "object":
-        return _object(schema, components, depth)
+        return _build_object_example(schema, components, depth)
     if kind == "array":
         return (
-            [] if depth > _DEEPEST else [example_of(schema.get("items", {}), components, depth + 1)]
+            []
+            if depth > _MAX_DEPTH
+            else [build_example(schema.get("items", {}), components, depth + 1)]
         )
-    return _BY_FORMAT.get(schema.get("format", ""), _BY_TYPE.get(kind))
+    return _EXAMPLES_BY_FORMAT.get(schema.get("format", ""), _EXAMPLES_BY_TYPE.get(kind))
 
 
-def _object(schema: Mapping[str, Any], components: Mapping[str, Any], depth: int) -> dict[str, Any]:
-    if depth > _DEEPEST:
+def _build_object_example(
+    schema: Mapping[str, Any], components: Mapping[str, Any], depth: int
+) -> dict[str, Any]:
+    if depth > _MAX_DEPTH:
         return {}
     return {
-        name: example_of(property_schema, components, depth + 1)
+        name: build_example(property_schema, components, depth + 1)
         for name, property_schema in schema.get("properties", {}).items()
     }
 
 
-def _kind(schema: Mapping[str, Any]) -> str:
+def _get_type(schema: Mapping[str, Any]) -> str:
     kind = schema.get("type", "object" if "properties" in schema else "")
     if isinstance(kind, list):
         return next(str(name) for name in kind if name != "null")
     return str(kind)
 
 
-def type_of(schema: Mapping[str, Any], components: Mapping[str, Any]) -> str:
+def describe_type(schema: Mapping[str, Any], components: Mapping[str, Any]) -> str:
     """Return a short type description for the API reference page."""
-    schema = resolved(schema, components)
+    schema = resolve_schema(schema, components)
     if schema.get("enum"):
         return " · ".join(str(value) for value in schema["enum"] if value not in {None, ""})
-    kind = _kind(schema) or "any"
+    kind = _get_type(schema) or "any"
     if kind == "array":
-        return f"list of {type_of(schema.get('items', {}), components)}"
+        return f"list of {describe_type(schema.get('items', {}), components)}"
     type_name = schema.get("format") or kind
     limits = [
         f"{label} {schema[key]}"

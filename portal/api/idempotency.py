@@ -16,11 +16,11 @@ from rest_framework.exceptions import APIException
 
 from catalog.api.authentication import TokenAuthentication
 from catalog.models import User
-from portal.api import answers, errors, spool
+from portal.api import errors, spool, stored_responses
 
 HEADER: Final = "Idempotency-Key"
-KEY: Final = re.compile(r"[\x21-\x7e]{1,255}")
-FAILURES: Final = (OperationalError, InterfaceError, OSError)
+KEY_PATTERN: Final = re.compile(r"[\x21-\x7e]{1,255}")
+INFRASTRUCTURE_ERRORS: Final = (OperationalError, InterfaceError, OSError)
 
 
 class IdempotencyMiddleware:
@@ -34,36 +34,46 @@ class IdempotencyMiddleware:
         key = request.headers.get(HEADER)
         if key is None or request.method != "POST" or not request.path.startswith("/api/"):
             return self.get_response(request)
-        if not KEY.fullmatch(key):
+        if not KEY_PATTERN.fullmatch(key):
             message = f"{HEADER} must be 1 to 255 visible ASCII characters."
-            return errors.response(400, "invalid", message, fields={HEADER: [message]})
+            return errors.build_problem_response(
+                400, "invalid", message, fields={HEADER: [message]}
+            )
         try:
-            account = caller_of(request)
+            account = authenticate_request(request)
             if account is None:
                 return self.get_response(request)  # The view rejects it.
-            return self._once(request, key, account)
-        except FAILURES as error:  # Views handle their own failures.
-            if (problem := errors.of_failure(error)) is None:
+            return self._process_once(request, key, account)
+        except INFRASTRUCTURE_ERRORS as error:  # Views handle their own failures.
+            if (problem := errors.build_outage_problem(error)) is None:
                 raise
-            return errors.response_of(problem)
+            return errors.render_problem(problem)
 
-    def _once(self, request: HttpRequest, key: str, account: User) -> HttpResponse:
-        with spool.read_once(request) as digest:
-            call = answers.Call(account.pk, key, request.get_full_path()[:2000], digest)
-            return in_one_transaction(lambda: self._answered(request, call))
+    def _process_once(self, request: HttpRequest, key: str, account: User) -> HttpResponse:
+        with spool.buffer_and_hash_body(request) as digest:
+            call = stored_responses.IdempotentRequest(
+                account.pk, key, request.get_full_path()[:2000], digest
+            )
+            return run_in_one_transaction(lambda: self._process_or_replay(request, call))
 
-    def _answered(self, request: HttpRequest, call: answers.Call) -> HttpResponse:
-        if not answers.begin(call):
-            return _busy()
-        if row := answers.found(call):
-            return answers.replay(row) if answers.is_of(row, call) else _reused()
+    def _process_or_replay(
+        self, request: HttpRequest, call: stored_responses.IdempotentRequest
+    ) -> HttpResponse:
+        if not stored_responses.try_lock(call):
+            return _build_in_progress_response()
+        if row := stored_responses.find_response(call):
+            return (
+                stored_responses.replay_response(row)
+                if stored_responses.matches_request(row, call)
+                else _build_reused_key_response()
+            )
         response = self.get_response(request)
         if response.status_code < HTTPStatus.BAD_REQUEST and not response.streaming:
-            answers.keep(call, response)
+            stored_responses.store_response(call, response)
         return response
 
 
-def in_one_transaction(handler: Callable[[], HttpResponse]) -> HttpResponse:
+def run_in_one_transaction(handler: Callable[[], HttpResponse]) -> HttpResponse:
     """Run the view's transactions as one, and roll it back on a server error.
 
     With autocommit off, Django turns the outermost atomic blocks into savepoints, including durable
@@ -74,29 +84,29 @@ def in_one_transaction(handler: Callable[[], HttpResponse]) -> HttpResponse:
     try:
         transaction.set_autocommit(False)
         response = handler()
-        if response.status_code < HTTPStatus.INTERNAL_SERVER_ERROR and not _is_broken():
+        if response.status_code < HTTPStatus.INTERNAL_SERVER_ERROR and not _is_transaction_broken():
             transaction.commit()
             transaction.set_autocommit(True)  # Runs the on_commit callbacks.
             return response
     except BaseException:  # Includes shutdown, so no partial work reaches the next request.
-        _give_up()
+        _abort_transaction()
         raise
-    _give_up()
+    _abort_transaction()
     return response
 
 
-def _is_broken() -> bool:
+def _is_transaction_broken() -> bool:
     """Return whether a database error occurred, in which case Django leaves the block open."""
     return connection.needs_rollback or connection.in_atomic_block
 
 
-def _give_up() -> None:
+def _abort_transaction() -> None:
     """Roll back by closing the connection. The next query opens a new one."""
     connection.in_atomic_block = connection.closed_in_transaction = False
     connection.close()
 
 
-def caller_of(request: HttpRequest) -> User | None:
+def authenticate_request(request: HttpRequest) -> User | None:
     """Return the user identified by token or session, or None if authentication fails."""
     try:
         credentials = TokenAuthentication().authenticate(request)
@@ -108,16 +118,16 @@ def caller_of(request: HttpRequest) -> User | None:
     return user if isinstance(user, User) and user.is_active else None
 
 
-def _reused() -> HttpResponse:
-    return errors.response(
+def _build_reused_key_response() -> HttpResponse:
+    return errors.build_problem_response(
         HTTPStatus.UNPROCESSABLE_ENTITY,
         "idempotency_key_reused",
         f"This {HEADER} was already used with a different path or body. Use a new key for each new request.",
     )
 
 
-def _busy() -> HttpResponse:
-    response = errors.response(
+def _build_in_progress_response() -> HttpResponse:
+    response = errors.build_problem_response(
         HTTPStatus.CONFLICT,
         "still_in_progress",
         "A request with this key is still in progress. Retry in one second.",

@@ -6,10 +6,10 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.describe import call
 from catalog.api.endpoint import Endpoint
+from catalog.api.openapi import api_operation
 from catalog.models import ApiToken
-from catalog.permissions import PortalPermission
+from catalog.permissions import GlobalPermission
 
 
 class TokenInUse(serializers.Serializer[Any]):
@@ -34,22 +34,22 @@ class Me(serializers.Serializer[Any]):
 class MeView(Endpoint):
     """``GET /api/v1/me/``."""
 
-    @call("me", "Get the current account and token", name="me", answer=Me)
+    @api_operation("me", "Get the current account and token", name="me", response=Me)
     def get(self, request: Request) -> Response:
         """Returns the account that the token or session belongs to."""
-        granted = [str(name) for name in PortalPermission if self.caller.has_perm(name.value)]
+        granted = [str(name) for name in GlobalPermission if self.caller.has_perm(name.value)]
         return Response(
             {
                 "username": self.caller.username,
                 "name": self.caller.display_name,
                 "kind": self.caller.kind,
                 "portal_permissions": [name.partition(".")[2] for name in granted],
-                "token": _token(request.auth),
+                "token": _serialize_token(request.auth),
             }
         )
 
 
-def _token(token: object) -> dict[str, Any] | None:
+def _serialize_token(token: object) -> dict[str, Any] | None:
     if not isinstance(token, ApiToken):
         return None
     return {

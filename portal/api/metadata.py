@@ -6,7 +6,7 @@ from rest_framework.metadata import SimpleMetadata
 from rest_framework.request import Request
 
 
-class Metadata(SimpleMetadata):
+class MinimalMetadata(SimpleMetadata):
     """Omit field metadata: it is in the schema, and computing it would run part of the view."""
 
     def determine_actions(self, request: Request, view: Any) -> dict[str, Any]:

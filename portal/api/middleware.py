@@ -8,14 +8,14 @@ from django.http import HttpRequest, HttpResponse
 
 from portal.api import errors
 
-_SENTENCES: Final[dict[int, str]] = {
+_MESSAGES: Final[dict[int, str]] = {
     HTTPStatus.BAD_REQUEST: "The request has an invalid URL, host or header.",
     HTTPStatus.FORBIDDEN: "Request denied. Writes that use a session must include a CSRF token.",
-    HTTPStatus.NOT_FOUND: errors.NOT_FOUND,
+    HTTPStatus.NOT_FOUND: errors.NOT_FOUND_MESSAGE,
     HTTPStatus.REQUEST_ENTITY_TOO_LARGE: "The request body is too large for this endpoint.",
-    HTTPStatus.INTERNAL_SERVER_ERROR: errors.INTERNAL,
+    HTTPStatus.INTERNAL_SERVER_ERROR: errors.INTERNAL_ERROR_MESSAGE,
 }
-_NO_SLASH: Final = (
+_MISSING_SLASH_MESSAGE: Final = (
     "Endpoint not found. API paths end with a slash, and write requests are not redirected."
 )
 
@@ -35,10 +35,12 @@ class ProblemMiddleware:
             "HEAD",
         }:
             # Clients follow a redirected POST with a GET, which would silently drop the change.
-            return errors.response(HTTPStatus.NOT_FOUND, "not_found", _NO_SLASH)
+            return errors.build_problem_response(
+                HTTPStatus.NOT_FOUND, "not_found", _MISSING_SLASH_MESSAGE
+            )
         if response.status_code < HTTPStatus.BAD_REQUEST or _is_json(response):
             return response
-        return _as_problem(response)
+        return _convert_to_problem(response)
 
 
 def _is_json(response: HttpResponse) -> bool:
@@ -47,7 +49,9 @@ def _is_json(response: HttpResponse) -> bool:
     )
 
 
-def _as_problem(response: HttpResponse) -> HttpResponse:
+def _convert_to_problem(response: HttpResponse) -> HttpResponse:
     status = response.status_code
-    code = errors.CODE_OF.get(status, "refused")
-    return errors.response(status, code, _SENTENCES.get(status, "The request was rejected."))
+    code = errors.CODE_BY_STATUS.get(status, "refused")
+    return errors.build_problem_response(
+        status, code, _MESSAGES.get(status, "The request was rejected.")
+    )

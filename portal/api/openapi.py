@@ -12,7 +12,7 @@ from drf_spectacular.generators import SchemaGenerator
 
 from portal.api.errors import CONTENT_TYPE
 
-PROBLEM: Final = {
+PROBLEM_SCHEMA: Final = {
     "type": "object",
     "description": "RFC 9457 problem details. `errors` maps each invalid field to its messages.",
     "required": ["type", "title", "status", "detail", "code"],
@@ -29,7 +29,7 @@ PROBLEM: Final = {
     },
 }
 
-IDEMPOTENCY_KEY: Final = {
+IDEMPOTENCY_KEY_PARAMETER: Final = {
     "name": "Idempotency-Key",
     "in": "header",
     "required": False,
@@ -42,19 +42,21 @@ IDEMPOTENCY_KEY: Final = {
     "schema": {"type": "string", "minLength": 1, "maxLength": 255, "pattern": "^[!-~]+$"},
 }
 
-REFUSALS: Final[dict[HTTPStatus, str]] = {
+ERROR_RESPONSES: Final[dict[HTTPStatus, str]] = {
     HTTPStatus.BAD_REQUEST: "The request is malformed or a field is invalid.",
     HTTPStatus.UNAUTHORIZED: "The token is missing or invalid.",
     HTTPStatus.FORBIDDEN: "You lack permission for this action, or the token lacks the required scope.",
     HTTPStatus.NOT_FOUND: "The resource does not exist, or you do not have access to it.",
     HTTPStatus.TOO_MANY_REQUESTS: "Too many requests. Retry after the number of seconds in `Retry-After`.",
 }
-REFUSALS_OF_WRITES: Final[dict[HTTPStatus, str]] = {
+WRITE_ERROR_RESPONSES: Final[dict[HTTPStatus, str]] = {
     HTTPStatus.CONFLICT: "The request conflicts with the current state of the resource.",
     HTTPStatus.REQUEST_ENTITY_TOO_LARGE: "The request body is too large.",
     HTTPStatus.UNSUPPORTED_MEDIA_TYPE: "The endpoint does not support the content type of the request.",
 }
-REFUSAL_OF_KEYS: Final = "The idempotency key was already used with a different path or body."
+KEY_REUSED_DESCRIPTION: Final = (
+    "The idempotency key was already used with a different path or body."
+)
 
 REVIEWED_OPERATIONS: Final = frozenset(
     {
@@ -84,7 +86,7 @@ REVIEWED_OPERATIONS: Final = frozenset(
     }
 )
 """Write operations that can be saved as a configuration change for a second user to approve."""
-PROPOSED: Final = {
+APPROVAL_REQUIRED_RESPONSE: Final = {
     "description": "The change needs approval from a second user. Nothing has changed yet.",
     "content": {
         "application/json": {
@@ -98,7 +100,7 @@ PROPOSED: Final = {
 }
 
 
-class BearerToken(OpenApiAuthenticationExtension):  # type: ignore[no-untyped-call]  # untyped library
+class BearerTokenScheme(OpenApiAuthenticationExtension):  # type: ignore[no-untyped-call]  # untyped library
     """``Authorization: Bearer gh_…``."""
 
     target_class = "catalog.api.authentication.TokenAuthentication"
@@ -108,57 +110,58 @@ class BearerToken(OpenApiAuthenticationExtension):  # type: ignore[no-untyped-ca
         return {"type": "http", "scheme": "bearer", "bearerFormat": "gh_ followed by 43 characters"}
 
 
-def complete(result: dict[str, Any], **_hook_arguments: object) -> dict[str, Any]:
+def add_common_responses(result: dict[str, Any], **_hook_arguments: object) -> dict[str, Any]:
     """Add shared parameters and error responses to all operations (a postprocessing hook)."""
     components = result.setdefault("components", {})
-    components.setdefault("schemas", {})["Problem"] = PROBLEM
+    components.setdefault("schemas", {})["Problem"] = PROBLEM_SCHEMA
     components["responses"] = {
-        status.name: _problem(description) for status, description in _refusals("post").items()
+        status.name: _build_error_response(description)
+        for status, description in _get_error_responses("post").items()
     }
-    for method, operation in _operations(result):
+    for method, operation in _iter_operations(result):
         if method == "post":
-            operation.setdefault("parameters", []).append(IDEMPOTENCY_KEY)
+            operation.setdefault("parameters", []).append(IDEMPOTENCY_KEY_PARAMETER)
         if operation["operationId"] in REVIEWED_OPERATIONS:
-            operation["responses"]["202"] = PROPOSED
-        for status in _refusals(method):
+            operation["responses"]["202"] = APPROVAL_REQUIRED_RESPONSE
+        for status in _get_error_responses(method):
             shared = {"$ref": f"#/components/responses/{status.name}"}
             operation["responses"].setdefault(str(int(status)), shared)
     return result
 
 
-def _operations(result: dict[str, Any]) -> Iterator[tuple[str, dict[str, Any]]]:
+def _iter_operations(result: dict[str, Any]) -> Iterator[tuple[str, dict[str, Any]]]:
     for path in result["paths"].values():
         yield from path.items()
 
 
-def _refusals(method: str) -> dict[HTTPStatus, str]:
-    responses = dict(REFUSALS)
+def _get_error_responses(method: str) -> dict[HTTPStatus, str]:
+    responses = dict(ERROR_RESPONSES)
     if method != "get":
-        responses |= REFUSALS_OF_WRITES
+        responses |= WRITE_ERROR_RESPONSES
     if method == "post":
-        responses[HTTPStatus.UNPROCESSABLE_ENTITY] = REFUSAL_OF_KEYS
+        responses[HTTPStatus.UNPROCESSABLE_ENTITY] = KEY_REUSED_DESCRIPTION
     return responses
 
 
-def _problem(description: str) -> dict[str, Any]:
+def _build_error_response(description: str) -> dict[str, Any]:
     schema = {"$ref": "#/components/schemas/Problem"}
     return {"description": description, "content": {CONTENT_TYPE: {"schema": schema}}}
 
 
-COMMITTED: Final = Path(__file__).with_name("openapi.json")
+SCHEMA_FILE: Final = Path(__file__).with_name("openapi.json")
 """The committed schema. A test checks that it matches ``generate_schema()``."""
 
 
 @cache
-def whole_schema() -> dict[str, Any]:
+def load_schema() -> dict[str, Any]:
     """Return the OpenAPI document, from the committed file if present; generating takes seconds."""
-    if COMMITTED.is_file():
-        schema: dict[str, Any] = json.loads(COMMITTED.read_bytes())
+    if SCHEMA_FILE.is_file():
+        schema: dict[str, Any] = json.loads(SCHEMA_FILE.read_bytes())
         return schema
-    return composed_schema()
+    return generate_schema()
 
 
-def composed_schema() -> dict[str, Any]:
+def generate_schema() -> dict[str, Any]:
     """Generate the OpenAPI document from the views."""
     schema: dict[str, Any] = SchemaGenerator().get_schema(  # type: ignore[no-untyped-call]  # untyped library
         request=None, public=True

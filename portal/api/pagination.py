@@ -20,9 +20,9 @@ if TYPE_CHECKING:
 DEFAULT_SIZE: Final = 50
 MAX_SIZE: Final = 200
 
-_CURSOR: Final = re.compile(r"([ab])([0-9]{1,19})")
-_SIZE: Final = re.compile(r"[0-9]{1,4}")
-_LARGEST_KEY: Final = 2**63 - 1
+_CURSOR_PATTERN: Final = re.compile(r"([ab])([0-9]{1,19})")
+_SIZE_PATTERN: Final = re.compile(r"[0-9]{1,4}")
+_MAX_KEY: Final = 2**63 - 1
 
 
 class CursorPagination(BasePagination):
@@ -39,7 +39,7 @@ class CursorPagination(BasePagination):
         Raises:
             ValidationError: The cursor or page size is invalid.
         """
-        return self.paginate_fetched(partial(_of_queryset, queryset), request)
+        return self.paginate_fetched(partial(_fetch_from_queryset, queryset), request)
 
     def paginate_fetched(
         self, fetch: Callable[[str, int | None, int], list[Any]], request: Request
@@ -49,27 +49,29 @@ class CursorPagination(BasePagination):
         Raises:
             ValidationError: The cursor or page size is invalid.
         """
-        self._address = request.build_absolute_uri()
-        size = _size(request.query_params.get("page_size"))
-        direction, start = _decoded(request.query_params.get("cursor"))
+        self._url = request.build_absolute_uri()
+        size = _parse_page_size(request.query_params.get("page_size"))
+        direction, start = _decode_cursor(request.query_params.get("cursor"))
         rows = fetch(direction, start, size + 1)
         has_more, rows = len(rows) > size, rows[:size]
         if direction == "a":
             rows.reverse()
-        self._set_links(rows, towards=direction, started=start is not None, more=has_more)
+        self._set_links(rows, direction=direction, has_cursor=start is not None, has_more=has_more)
         return rows
 
-    def _set_links(self, rows: list[Any], *, towards: str, started: bool, more: bool) -> None:
-        older = more if towards == "b" else started
-        newer = started if towards == "b" else more
-        self._next = self._link("b", rows[-1]) if rows and older else None
-        self._previous = self._link("a", rows[0]) if rows and newer else None
+    def _set_links(
+        self, rows: list[Any], *, direction: str, has_cursor: bool, has_more: bool
+    ) -> None:
+        older = has_more if direction == "b" else has_cursor
+        newer = has_cursor if direction == "b" else has_more
+        self._next = self._build_link("b", rows[-1]) if rows and older else None
+        self._previous = self._build_link("a", rows[0]) if rows and newer else None
 
-    def _link(self, direction: str, row: Any) -> str:
+    def _build_link(self, direction: str, row: Any) -> str:
         cursor = (
-            base64.urlsafe_b64encode(f"{direction}{_key_of(row)}".encode()).rstrip(b"=").decode()
+            base64.urlsafe_b64encode(f"{direction}{_get_key(row)}".encode()).rstrip(b"=").decode()
         )
-        return replace_query_param(self._address, "cursor", cursor)
+        return replace_query_param(self._url, "cursor", cursor)
 
     def get_paginated_response(self, data: Any) -> Response:
         return Response(self.page(data))
@@ -105,7 +107,7 @@ class CursorPagination(BasePagination):
         ]
 
 
-def _of_queryset(
+def _fetch_from_queryset(
     queryset: QuerySet[Any, Any], direction: str, start: int | None, limit: int
 ) -> list[Any]:
     if direction == "a":
@@ -114,28 +116,28 @@ def _of_queryset(
     return list(older.order_by("-pk")[:limit])
 
 
-def _key_of(row: Any) -> int:
+def _get_key(row: Any) -> int:
     return row[0] if isinstance(row, tuple) else int(row.pk)
 
 
-def _size(value: str | None) -> int:
+def _parse_page_size(value: str | None) -> int:
     if value is None:
         return DEFAULT_SIZE
-    match = _SIZE.fullmatch(value)
+    match = _SIZE_PATTERN.fullmatch(value)
     if match is None or not 1 <= int(value) <= MAX_SIZE:
         raise ValidationError({"page_size": [f"Enter an integer from 1 to {MAX_SIZE}."]})
     return int(value)
 
 
-def _decoded(cursor: str | None) -> tuple[str, int | None]:
+def _decode_cursor(cursor: str | None) -> tuple[str, int | None]:
     if cursor is None:
         return "b", None
     try:
         decoded = base64.b64decode(cursor + "=" * (-len(cursor) % 4), altchars=b"-_", validate=True)
-        match = _CURSOR.fullmatch(decoded.decode("ascii"))
+        match = _CURSOR_PATTERN.fullmatch(decoded.decode("ascii"))
     except (binascii.Error, ValueError):
         match = None
-    if match is None or int(match[2]) > _LARGEST_KEY:
+    if match is None or int(match[2]) > _MAX_KEY:
         raise ValidationError(
             {"cursor": ["Invalid cursor. Use the `next` or `previous` link of a page."]}
         )

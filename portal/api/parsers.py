@@ -12,7 +12,7 @@ from typing import IO, Any, Final, NoReturn
 from rest_framework.exceptions import ParseError
 from rest_framework.parsers import BaseParser
 
-from catalog.api.bodies import TooLarge
+from catalog.api.body_limits import RequestTooLarge
 from portal.api.renderers import OrjsonRenderer
 
 MAX_BYTES: Final = 2 * 1024 * 1024
@@ -39,20 +39,20 @@ class StrictJSONParser(BaseParser):
             ParseError: The body is not strict JSON. The message gives the reason and position.
             TooLarge: The body is larger than 2 MB.
         """
-        return loads(read(stream, limit=MAX_BYTES))
+        return parse_strict_json(read_limited(stream, limit=MAX_BYTES))
 
 
-def read(stream: IO[bytes], *, limit: int) -> bytes:
-    """Read the body, raising ``TooLarge`` if it exceeds the limit."""
+def read_limited(stream: IO[bytes], *, limit: int) -> bytes:
+    """Read the body, raising ``RequestTooLarge`` if it exceeds the limit."""
     raw = stream.read(limit + 1)
     if len(raw) > limit:
-        raise TooLarge(
+        raise RequestTooLarge(
             f"The request body exceeds the limit of {limit} bytes ({limit // (1024 * 1024)} MB)."
         )
     return raw
 
 
-def loads(raw: bytes) -> Any:
+def parse_strict_json(raw: bytes) -> Any:
     """Parse strict JSON, raising ``ParseError`` if it is invalid."""
     try:
         text = raw.decode("utf-8")
@@ -61,66 +61,66 @@ def loads(raw: bytes) -> Any:
     try:
         value = json.loads(
             text,
-            object_pairs_hook=_object,
-            parse_constant=_constant,
-            parse_int=_integer,
-            parse_float=_number,
+            object_pairs_hook=_build_object,
+            parse_constant=_reject_constant,
+            parse_int=_parse_int,
+            parse_float=_parse_float,
         )
     except json.JSONDecodeError as error:
         raise ParseError(
             f"The request body is not valid JSON: {error.msg} (line {error.lineno}, column {error.colno})."
         ) from None
     except RecursionError:
-        raise ParseError(_TOO_DEEP) from None
-    _check(value, 0)
+        raise ParseError(_TOO_DEEP_MESSAGE) from None
+    _validate_value(value, 0)
     return value
 
 
-_TOO_DEEP: Final = f"The request body is nested more than {MAX_DEPTH} levels deep."
+_TOO_DEEP_MESSAGE: Final = f"The request body is nested more than {MAX_DEPTH} levels deep."
 
 
-def _check(value: Any, depth: int) -> None:
+def _validate_value(value: Any, depth: int) -> None:
     if depth > MAX_DEPTH:
-        raise ParseError(_TOO_DEEP)
+        raise ParseError(_TOO_DEEP_MESSAGE)
     if isinstance(value, str):
-        _text(value)
+        _validate_text(value)
     elif isinstance(value, list):
         for child in value:
-            _check(child, depth + 1)
+            _validate_value(child, depth + 1)
     elif isinstance(value, dict):
         for name, child in value.items():
-            _text(name)
-            _check(child, depth + 1)
+            _validate_text(name)
+            _validate_value(child, depth + 1)
 
 
-def _text(text: str) -> None:
+def _validate_text(text: str) -> None:
     if "\0" in text:
         raise ParseError(
-            f"The string {_shown(text)} contains a NUL character, which is not allowed."
+            f"The string {_quote(text)} contains a NUL character, which is not allowed."
         )
     if not text.isascii():
         try:
             text.encode()
         except UnicodeEncodeError:
             raise ParseError(
-                f"The string {_shown(text)} contains a lone surrogate, which is not valid Unicode."
+                f"The string {_quote(text)} contains a lone surrogate, which is not valid Unicode."
             ) from None
 
 
-def _object(pairs: Iterable[tuple[str, Any]]) -> dict[str, Any]:
+def _build_object(pairs: Iterable[tuple[str, Any]]) -> dict[str, Any]:
     result: dict[str, Any] = {}
     for name, value in pairs:
         if name in result:
-            raise ParseError(f"The key {_shown(name)} appears twice in one object.")
+            raise ParseError(f"The key {_quote(name)} appears twice in one object.")
         result[name] = value
     return result
 
 
-def _constant(name: str) -> NoReturn:
+def _reject_constant(name: str) -> NoReturn:
     raise ParseError(f"The value {name} is not a valid JSON number.")
 
 
-def _integer(digits: str) -> int:
+def _parse_int(digits: str) -> int:
     if len(digits) > MAX_DIGITS:
         raise ParseError(
             f"The request body contains an integer with {len(digits)} digits. The maximum is {MAX_DIGITS}."
@@ -128,13 +128,13 @@ def _integer(digits: str) -> int:
     return int(digits)
 
 
-def _number(digits: str) -> float:
+def _parse_float(digits: str) -> float:
     number = float(digits)
     if not math.isfinite(number):
         raise ParseError(f"The number {digits[:30]} is too large.")
     return number
 
 
-def _shown(text: str) -> str:
+def _quote(text: str) -> str:
     quoted = json.dumps(text)
     return quoted if len(quoted) <= 60 else f"{quoted[:59]}…"  # noqa: PLR2004 -- about half a line

@@ -4,33 +4,34 @@ from collections.abc import Iterator
 from functools import cache
 
 from catalog.errors import DomainError
-from portal.api.errors import CODE_OF, status_of
+from portal.api.errors import CODE_BY_STATUS, get_error_status
 
 
-def every_error(base: type[DomainError] = DomainError) -> Iterator[type[DomainError]]:
+def iter_error_classes(base: type[DomainError] = DomainError) -> Iterator[type[DomainError]]:
     """Yield the domain error classes of all apps."""
     for error in base.__subclasses__():
         yield error
-        yield from every_error(error)
+        yield from iter_error_classes(error)
 
 
 @cache
-def problems() -> list[tuple[str, int, str]]:
+def list_error_codes() -> list[tuple[str, int, str]]:
     """Return ``(code, status, description)`` for each error, sorted by code."""
     by_code = {
-        code: (int(status), _OF_THE_PROTOCOL.get(code, "")) for status, code in CODE_OF.items()
+        code: (int(status), _HTTP_ERROR_DESCRIPTIONS.get(code, ""))
+        for status, code in CODE_BY_STATUS.items()
     }
     by_code["still_in_progress"] = (
         409,
         "A request with this idempotency key is still in progress.",
     )
-    for error in every_error():
+    for error in iter_error_classes():
         description = (error.__doc__ or "").strip().partition("\n")[0]
-        by_code[error.code] = (int(status_of(error)), description)
+        by_code[error.code] = (int(get_error_status(error)), description)
     return [(code, *rest) for code, rest in sorted(by_code.items())]
 
 
-_OF_THE_PROTOCOL = {
+_HTTP_ERROR_DESCRIPTIONS = {
     "malformed": "The request body is not valid JSON.",
     "not_authenticated": "The token is missing or invalid.",
     "method_not_allowed": "The endpoint does not support this method.",

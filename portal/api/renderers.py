@@ -13,10 +13,10 @@ OPTIONS = orjson.OPT_UTC_Z | orjson.OPT_NAIVE_UTC | orjson.OPT_NON_STR_KEYS
 
 def dumps(data: Any) -> bytes:
     """Serialize the data to JSON."""
-    return orjson.dumps(data, default=_plain, option=OPTIONS)
+    return orjson.dumps(data, default=_serialize_default, option=OPTIONS)
 
 
-def _plain(value: Any) -> Any:
+def _serialize_default(value: Any) -> Any:
     if isinstance(value, Promise | Decimal):
         return str(value)
     if isinstance(value, set | frozenset):

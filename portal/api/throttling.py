@@ -19,24 +19,24 @@ if TYPE_CHECKING:
 
 log = structlog.get_logger(__name__)
 
-LOTS: Final = 200
+BATCHES_PER_WINDOW: Final = 200
 """A process reserves this fraction (1/n) of the limit at a time. Unused requests are lost."""
-MOST_LOTS: Final = 10_000
+MAX_CACHED_BATCHES: Final = 10_000
 """The maximum number of accounts for which a process caches a batch."""
 
 
 @dataclass(slots=True)
-class _Lot:
+class _Batch:
     """A batch of requests counted in advance."""
 
     window: int
-    last: int
+    end_count: int
     """The window's request count at the end of this batch."""
-    before: int
-    left: int
+    previous_count: int
+    remaining: int
 
 
-_lots: Final[dict[str, _Lot]] = {}
+_batches: Final[dict[str, _Batch]] = {}
 
 
 class AccountThrottle(SimpleRateThrottle):
@@ -51,7 +51,7 @@ class AccountThrottle(SimpleRateThrottle):
     num_requests: int | None
     duration: int | None
     _client: "redis.Redis | None" = None
-    _connecting = threading.Lock()
+    _client_lock = threading.Lock()
     _breaker = CircuitBreaker()
 
     def get_cache_key(self, request: Request, view: "APIView") -> str | None:
@@ -64,41 +64,46 @@ class AccountThrottle(SimpleRateThrottle):
         if key is None or self.num_requests is None or self._breaker.is_open:
             return True
         try:
-            return self._within(key, time.time())
+            return self._is_within_limit(key, time.time())
         except RedisError:
             self._breaker.record_failure()
             log.warning("throttle_without_cache")
             return True
 
-    def _within(self, key: str, now: float) -> bool:
+    def _is_within_limit(self, key: str, now: float) -> bool:
         length = self.duration or 60
         window, elapsed = divmod(now, length)
         self._wait = length - elapsed
-        count, previous_count = self._counted(key, int(window), length)
+        count, previous_count = self._count_request(key, int(window), length)
         return bool(count + previous_count * (1 - elapsed / length) <= (self.num_requests or 0))
 
-    def _counted(self, key: str, window: int, length: int) -> tuple[int, int]:
+    def _count_request(self, key: str, window: int, length: int) -> tuple[int, int]:
         """Return the request counts of the current and previous windows."""
-        batch = _lots.get(key)
-        if batch is None or batch.window != window or batch.left <= 0:
+        batch = _batches.get(key)
+        if batch is None or batch.window != window or batch.remaining <= 0:
             # Two threads may each reserve a batch. That can overcount, but never undercount.
-            batch = self._taken(key, window, length)
-            _lots[key] = batch
-        batch.left -= 1
-        return batch.last - batch.left, batch.before
+            batch = self._reserve_batch(key, window, length)
+            _batches[key] = batch
+        batch.remaining -= 1
+        return batch.end_count - batch.remaining, batch.previous_count
 
-    def _taken(self, key: str, window: int, length: int) -> "_Lot":
+    def _reserve_batch(self, key: str, window: int, length: int) -> "_Batch":
         """Reserve the account's next batch of requests in one round trip."""
-        size = max(1, (self.num_requests or 0) // LOTS)
+        size = max(1, (self.num_requests or 0) // BATCHES_PER_WINDOW)
         window_key = f"{key}:{window}"
         with self.connection().pipeline(transaction=False) as pipeline:
             pipeline.incrby(window_key, size)
             pipeline.expire(window_key, length * 2)
             pipeline.get(f"{key}:{window - 1}")
             end_count, _, previous_count = pipeline.execute()
-        if len(_lots) >= MOST_LOTS:
-            _lots.clear()
-        return _Lot(window, last=int(end_count), before=int(previous_count or 0), left=size)
+        if len(_batches) >= MAX_CACHED_BATCHES:
+            _batches.clear()
+        return _Batch(
+            window,
+            end_count=int(end_count),
+            previous_count=int(previous_count or 0),
+            remaining=size,
+        )
 
     @classmethod
     def connection(cls) -> "redis.Redis":
@@ -107,7 +112,7 @@ class AccountThrottle(SimpleRateThrottle):
         It is created once, because discarding a second client would close connections that threads
         are still using.
         """
-        with cls._connecting:
+        with cls._client_lock:
             if cls._client is None:
                 caches: dict[str, Any] = settings.CACHES
                 options = caches["default"].get("OPTIONS", {})

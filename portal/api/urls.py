@@ -8,8 +8,8 @@ from portal.api.comparisons import ChangeRequestComparisonsView
 from portal.api.me import MeView
 
 urlpatterns: list[URLPattern | URLResolver] = [
-    path("schema/", reference.schema, name="api-schema"),
-    path("docs/", reference.docs, name="api-docs"),
+    path("schema/", reference.schema_view, name="api-schema"),
+    path("docs/", reference.reference_view, name="api-docs"),
     path(
         "change-requests/<api_number:number>/comparisons/",
         ChangeRequestComparisonsView.as_view(),

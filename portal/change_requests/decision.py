@@ -10,119 +10,127 @@ from zlib import crc32
 from django.urls import reverse
 
 from catalog.permissions import Permission
-from catalog.zones import in_words
-from deployments.executors.registry import executor_named
+from catalog.zones import format_local_time
+from deployments.executors.registry import get_executor_by_kind
 from deployments.models import DeploymentState
-from portal.change_requests.rulings import Signature, signature_of
-from portal.change_requests.story import Story
+from portal.change_requests.detail import ChangeRequestDetail
+from portal.change_requests.gates_and_approvals import ApprovalRow, build_approval_row
+from releases.changes.list_rows import get_approvable_rules
+from releases.changes.list_rows import join_with_and as listed_in_words
+from releases.evaluation.approval_progress import ALREADY_REPRESENTED
 from releases.forms.changes import DecisionForm, RejectForm
 from releases.models import ApprovalDecision, ChangeRequest, Statement
-from releases.rows import in_words as listed_in_words
-from releases.rows import signs_for
-from releases.rule_progress import ALREADY_REPRESENTED
-from releases.states import FINAL, GRANTED, TRANSITIONS, ChangeRequestState, Verb
+from releases.states import (
+    APPROVED_STATES,
+    FINAL_STATES,
+    TRANSITIONS,
+    ChangeRequestState,
+    Transition,
+)
 
-_S = ChangeRequestState
-_UNCHECKED: Final = frozenset({_S.SUBMITTED, _S.CHECKING})
+_State = ChangeRequestState
+_UNEVALUATED_STATES: Final = frozenset({_State.SUBMITTED, _State.CHECKING})
 
 
 @dataclass(kw_only=True)
-class Decision:
+class DecisionPanel:
     """Context for ``components/decision_panel.html`` and the reject-only form."""
 
     may_decide: bool = False
     may_reject: bool = False
-    may_attest: bool = False
+    may_report_result: bool = False
     statement_digest: str = ""
     approve_url: str = ""
     reject_url: str = ""
-    signs_for: list[str] = field(default_factory=list)
+    approver_groups: list[str] = field(default_factory=list)
     notices: list[str] = field(default_factory=list)
-    follows: str = ""
+    approval_effect: str = ""
     """The effect of approving. Polling updates it while the user types a comment."""
     title: str = ""
-    why_not: str = ""
-    own: Signature | None = None
+    unavailable_reason: str = ""
+    own_approval: ApprovalRow | None = None
     form: DecisionForm | None = None
     reject_form: RejectForm | None = None
 
     @property
     def key(self) -> str:
         """A fingerprint of the panel. Polling renders the panel again when it changes."""
-        flags = f"{self.may_decide:d}{self.may_reject:d}{self.may_attest:d}{bool(self.own):d}"
-        text = "".join([self.why_not, *self.notices])
-        return f"{flags}-{self.statement_digest[-12:]}-{hash_of(text)}"
+        flags = f"{self.may_decide:d}{self.may_reject:d}{self.may_report_result:d}{bool(self.own_approval):d}"
+        text = "".join([self.unavailable_reason, *self.notices])
+        return f"{flags}-{self.statement_digest[-12:]}-{compute_checksum(text)}"
 
 
-def hash_of(text: str) -> str:
+def compute_checksum(text: str) -> str:
     """Return a short checksum of the text."""
     return f"{crc32(text.encode()):08x}"
 
 
-def decision_of(detail: Story) -> Decision:
+def build_decision_panel(detail: ChangeRequestDetail) -> DecisionPanel:
     """Return the review panel for the viewer."""
     request = detail.change_request
     digest = request.statement.digest if request.statement else ""
-    decision = Decision(
-        may_decide=_may_approve(detail),
-        may_reject=_may_reject(detail),
-        may_attest=may_attest(detail),
+    decision = DecisionPanel(
+        may_decide=_can_approve(detail),
+        may_reject=_can_reject(detail),
+        may_report_result=can_submit_result(detail),
         statement_digest=digest,
         approve_url=reverse("portal:approve", args=[request.number]),
         reject_url=reverse("portal:reject", args=[request.number]),
-        signs_for=signs_for(detail.rules, detail.reader),
+        approver_groups=get_approvable_rules(detail.rules, detail.viewer),
         notices=request.notices,
-        own=signature_of(detail.own_signature) if detail.own_signature else None,
+        own_approval=build_approval_row(detail.own_approval) if detail.own_approval else None,
     )
     initial = {"statement_digest": digest}
     if decision.may_decide:
-        decision.follows = _follows(detail)
+        decision.approval_effect = _describe_approval_effect(detail)
         decision.form = DecisionForm(initial=initial)
     else:
-        decision.title, decision.why_not = _why_not(detail)
+        decision.title, decision.unavailable_reason = _explain_cannot_approve(detail)
         decision.reject_form = RejectForm(initial=initial, auto_id="id_reject_%s")
     return decision
 
 
-def _may_approve(detail: Story) -> bool:
+def _can_approve(detail: ChangeRequestDetail) -> bool:
     request = detail.change_request
     return (
-        request.state == _S.AWAITING_APPROVAL
+        request.state == _State.AWAITING_APPROVAL
         and request.statement is not None
-        and detail.reader.pk in request.waiting_for
-        and _holds(detail)
+        and detail.viewer.pk in request.waiting_for
+        and _has_approve_permission(detail)
     )
 
 
-def begins(request: ChangeRequest) -> str:
+def describe_deployment_start(request: ChangeRequest) -> str:
     """Describe when deployment starts once the request is fully approved."""
     action = f"deployment to {request.environment.name} starts"
-    if request.statement and _is_by_hand(request.statement):
+    if request.statement and _is_manual(request.statement):
         action = f"manual deployment to {request.environment.name} can start"
     if not request.held_by:
         return f"{action} immediately"
     until = request.held_until
-    return f"{action} {f'on {in_words(until)}' if until else 'when no restriction applies'}"
+    return (
+        f"{action} {f'on {format_local_time(until)}' if until else 'when no restriction applies'}"
+    )
 
 
-def may_attest(detail: Story) -> bool:
+def can_submit_result(detail: ChangeRequestDetail) -> bool:
     """Return whether the viewer can submit a manual result. Webhook executors report their own."""
     request, deployment = detail.change_request, detail.deployment
     if deployment is None or not request.statement:
         return False
-    is_manual = deployment.state == DeploymentState.WAITING and _is_by_hand(request.statement)
+    is_manual = deployment.state == DeploymentState.WAITING and _is_manual(request.statement)
     return (
-        (is_manual or detail.asked_check is not None)
-        and detail.reader.is_person
-        and detail.permissions.may(Permission.DEPLOY, request.environment_id)
+        (is_manual or detail.pending_manual_check is not None)
+        and detail.viewer.is_person
+        and detail.permissions.has(Permission.DEPLOY, request.environment_id)
     )
 
 
-def _is_by_hand(statement: Statement) -> bool:
-    return executor_named(statement.document["target"]["executor"]).is_attested
+def _is_manual(statement: Statement) -> bool:
+    return get_executor_by_kind(statement.document["target"]["executor"]).is_attested
 
 
-def _follows(detail: Story) -> str:
+def _describe_approval_effect(detail: ChangeRequestDetail) -> str:
     """Describe the effect of the viewer's approval. The last approval starts the deployment."""
     remaining = sum(rule["missing"] for rule in detail.rules) - 1
     if remaining > 0:
@@ -130,27 +138,29 @@ def _follows(detail: Story) -> str:
             f"{remaining} more {'approval is' if remaining == 1 else 'approvals are'} required "
             "after yours."
         )
-    return f"Yours is the last required approval: {begins(detail.change_request)}."
-
-
-def _may_reject(detail: Story) -> bool:
-    """Return whether the viewer can reject. Approvers can also reject their own changes."""
-    request = detail.change_request
     return (
-        (ChangeRequestState(request.state), Verb.REJECT) in TRANSITIONS
-        and request.statement is not None
-        and detail.reader.is_person
-        and _named(detail)
-        and _holds(detail)
+        f"Yours is the last required approval: {describe_deployment_start(detail.change_request)}."
     )
 
 
-def _holds(detail: Story) -> bool:
-    return detail.permissions.may(Permission.APPROVE_CHANGE, detail.change_request.environment_id)
+def _can_reject(detail: ChangeRequestDetail) -> bool:
+    """Return whether the viewer can reject. Approvers can also reject their own changes."""
+    request = detail.change_request
+    return (
+        (ChangeRequestState(request.state), Transition.REJECT) in TRANSITIONS
+        and request.statement is not None
+        and detail.viewer.is_person
+        and _is_listed_in_rules(detail)
+        and _has_approve_permission(detail)
+    )
 
 
-def _named(detail: Story) -> bool:
-    name = detail.reader.username
+def _has_approve_permission(detail: ChangeRequestDetail) -> bool:
+    return detail.permissions.has(Permission.APPROVE_CHANGE, detail.change_request.environment_id)
+
+
+def _is_listed_in_rules(detail: ChangeRequestDetail) -> bool:
+    name = detail.viewer.username
     return any(
         name == user["username"]
         for rule in detail.rules
@@ -159,17 +169,17 @@ def _named(detail: Story) -> bool:
     )
 
 
-def _why_not(detail: Story) -> tuple[str, str]:
+def _explain_cannot_approve(detail: ChangeRequestDetail) -> tuple[str, str]:
     """Return a title and the main reason why the viewer cannot approve."""
     request, state = detail.change_request, ChangeRequestState(detail.change_request.state)
-    if state in FINAL or state in {_S.DEPLOYING, _S.VERIFYING}:
+    if state in FINAL_STATES or state in {_State.DEPLOYING, _State.VERIFYING}:
         return "Review closed", f"{request.label} is {state.label.lower()}."
-    if detail.own_signature and detail.own_signature.decision == ApprovalDecision.APPROVED:
+    if detail.own_approval and detail.own_approval.decision == ApprovalDecision.APPROVED:
         return (
             "You approved this request",
             "Your approval stays valid unless the approval statement changes.",
         )
-    if reason := _excluded(detail):
+    if reason := _get_exclusion_reason(detail):
         if reason == ALREADY_REPRESENTED:
             return "Another approver is required", f"You {reason}."
         return (
@@ -179,26 +189,26 @@ def _why_not(detail: Story) -> tuple[str, str]:
                 "required role must approve it."
             ),
         )
-    if not _named(detail) or not _holds(detail):
-        return "Your approval is not required", _no_role(detail)
-    return _wrong_moment(state)
+    if not _is_listed_in_rules(detail) or not _has_approve_permission(detail):
+        return "Your approval is not required", _explain_missing_role(detail)
+    return _explain_state(state)
 
 
-def _wrong_moment(state: ChangeRequestState) -> tuple[str, str]:
-    if state == _S.BLOCKED:
+def _explain_state(state: ChangeRequestState) -> tuple[str, str]:
+    if state == _State.BLOCKED:
         return (
             "Not ready for approval",
             "This request is blocked. It will appear in your inbox when the blockers are resolved.",
         )
-    if state in _UNCHECKED:
+    if state in _UNEVALUATED_STATES:
         return "Not ready for approval", "The gates are being evaluated."
-    if state in GRANTED:
+    if state in APPROVED_STATES:
         return "Fully approved", "All approval rules are met. Your approval is not required."
     return "Your approval is not required", "All approval rules that include you are already met."
 
 
-def _excluded(detail: Story) -> str:
-    name = detail.reader.username
+def _get_exclusion_reason(detail: ChangeRequestDetail) -> str:
+    name = detail.viewer.username
     reasons = (
         str(user["why"])
         for rule in detail.rules
@@ -208,7 +218,7 @@ def _excluded(detail: Story) -> str:
     return next(reasons, "")
 
 
-def _no_role(detail: Story) -> str:
+def _explain_missing_role(detail: ChangeRequestDetail) -> str:
     if not detail.rules:
         return "The policy requires no approvals in this environment."
     titles = listed_in_words([rule["title"] for rule in detail.rules])

@@ -10,21 +10,28 @@ from django.utils import timezone
 
 from catalog.models import Environment
 from catalog.permissions import Permission
-from catalog.zones import in_words
+from catalog.zones import format_local_time
+from deployments.lifecycle.pipeline_runs import is_deployed_manually
 from deployments.models import DeploymentState
-from deployments.pipeline_runs import is_deployed_manually
-from portal.change_requests.decision import may_attest
-from portal.change_requests.holding import Hold, holds_of
-from portal.change_requests.story import Story
-from releases.clearance.turn import find_blocker
-from releases.dry_run import DryRunResult
+from portal.change_requests.blockers import BlockerLink, get_blocker_links
+from portal.change_requests.decision import can_submit_result
+from portal.change_requests.detail import ChangeRequestDetail
+from releases.changes.list_rows import describe_needed_approval, get_change_request_url
+from releases.clearance.queue_order import find_blocker
+from releases.evaluation.target_dry_run import DryRunResult
 from releases.models import ChangeKind
-from releases.rows import address_of, waits_for
 from releases.states import ChangeRequestState
 
-_S = ChangeRequestState
-_AGAIN: Final = frozenset(
-    {_S.REJECTED, _S.EXPIRED, _S.FAILED, _S.ERRORED, _S.WITHDRAWN, _S.ABORTED_BY_FREEZE}
+_State = ChangeRequestState
+_COPYABLE_STATES: Final = frozenset(
+    {
+        _State.REJECTED,
+        _State.EXPIRED,
+        _State.FAILED,
+        _State.ERRORED,
+        _State.WITHDRAWN,
+        _State.ABORTED_BY_FREEZE,
+    }
 )
 
 
@@ -35,20 +42,20 @@ class NextStep:
     tone: str
     title: str
     text: str = ""
-    sentences: list[str] = field(default_factory=list)
-    holds: list[Hold] = field(default_factory=list)
+    messages: list[str] = field(default_factory=list)
+    blockers: list[BlockerLink] = field(default_factory=list)
     action_url: str = ""
     action_label: str = ""
 
 
-def next_step(detail: Story) -> NextStep:
+def get_next_step(detail: ChangeRequestDetail) -> NextStep:
     """Return the next step for the viewer."""
     state = ChangeRequestState(detail.change_request.state)
-    step = _STEPS.get(state)
-    return step(detail) if step else _checking(detail)
+    step = _STATE_HANDLERS.get(state)
+    return step(detail) if step else _describe_checking(detail)
 
 
-def _checking(detail: Story) -> NextStep:
+def _describe_checking(detail: ChangeRequestDetail) -> NextStep:
     if detail.change_request.dry_run.get("result") == DryRunResult.WAITING:
         return NextStep(
             tone="active",
@@ -63,28 +70,28 @@ def _checking(detail: Story) -> NextStep:
     )
 
 
-def _blocked(detail: Story) -> NextStep:
-    blockers = holds_of(detail)
+def _describe_blocked(detail: ChangeRequestDetail) -> NextStep:
+    blockers = get_blocker_links(detail)
     count = len(blockers)
     title = "1 blocker" if count == 1 else f"{count} blockers"
-    return NextStep(tone="bad", title=title, holds=blockers)
+    return NextStep(tone="bad", title=title, blockers=blockers)
 
 
-def _awaiting(detail: Story) -> NextStep:
-    if detail.reader.pk in detail.change_request.waiting_for:
+def _describe_awaiting_approval(detail: ChangeRequestDetail) -> NextStep:
+    if detail.viewer.pk in detail.change_request.waiting_for:
         text = (
-            f"{waits_for(detail.change_request, detail.reader)} Review the changes, then approve "
+            f"{describe_needed_approval(detail.change_request, detail.viewer)} Review the changes, then approve "
             "or reject the request."
         )
         return NextStep(
             tone="warn", title="Needs your approval", text=text,
             action_url="#decision", action_label="Review",
         )  # fmt: skip
-    waiting = [_who(rule) for rule in detail.rules if rule["missing"]]
-    return NextStep(tone="warn", title="Waiting for approvals", sentences=waiting)
+    waiting = [_describe_missing_approvers(rule) for rule in detail.rules if rule["missing"]]
+    return NextStep(tone="warn", title="Waiting for approvals", messages=waiting)
 
 
-def _who(rule: dict[str, object]) -> str:
+def _describe_missing_approvers(rule: dict[str, object]) -> str:
     eligible = rule["eligible"] if isinstance(rule["eligible"], list) else []
     names = [str(approver["name"]) for approver in eligible]
     name_list = f"{', '.join(names[:4])}{' or others' if len(names) > len(names[:4]) else ''}"
@@ -95,16 +102,16 @@ def _who(rule: dict[str, object]) -> str:
     )
 
 
-def _scheduled(detail: Story) -> NextStep:
+def _describe_scheduled(detail: ChangeRequestDetail) -> NextStep:
     starts_at, held_by = detail.change_request.held_until, detail.change_request.held_by
     if starts_at is None:
-        return NextStep(tone="active", title="Approved and scheduled", sentences=held_by)
-    text = f"Deployment starts on {in_words(starts_at)}."
+        return NextStep(tone="active", title="Approved and scheduled", messages=held_by)
+    text = f"Deployment starts on {format_local_time(starts_at)}."
     others = held_by if starts_at != detail.change_request.not_before else []
-    return NextStep(tone="active", title="Approved and scheduled", text=text, sentences=others)
+    return NextStep(tone="active", title="Approved and scheduled", text=text, messages=others)
 
 
-def _queued(detail: Story) -> NextStep:
+def _describe_queued(detail: ChangeRequestDetail) -> NextStep:
     environment_name = detail.change_request.environment.name
     if blocker := find_blocker(detail.change_request, at=timezone.now()):
         text = f"{environment_name} runs one deployment at a time. Rollbacks and emergency changes go first."
@@ -114,7 +121,7 @@ def _queued(detail: Story) -> NextStep:
             tone="active",
             title=f"Queued behind CR-{blocker}",
             text=text,
-            action_url=address_of(blocker),
+            action_url=get_change_request_url(blocker),
             action_label=f"View CR-{blocker}",
         )
     return NextStep(
@@ -127,15 +134,15 @@ def _queued(detail: Story) -> NextStep:
     )
 
 
-def _barred(detail: Story) -> NextStep | None:
+def _describe_quarantine(detail: ChangeRequestDetail) -> NextStep | None:
     """Warn about content that was quarantined after its deployment started."""
-    reasons, environment = detail.parts.barred, detail.change_request.environment
+    reasons, environment = detail.data.quarantine_messages, detail.change_request.environment
     if not reasons or detail.replaced_by is not None:
         return None
-    if detail.change_request.state == _S.DEPLOYED:
+    if detail.change_request.state == _State.DEPLOYED:
         url_args = [detail.change_request.project.slug, environment.name]
         return NextStep(
-            tone="bad", title=f"Quarantined content is deployed in {environment.name}", sentences=reasons,
+            tone="bad", title=f"Quarantined content is deployed in {environment.name}", messages=reasons,
             action_url=reverse("deployments:environment", args=url_args),
             action_label="View rollback options",
         )  # fmt: skip
@@ -143,29 +150,29 @@ def _barred(detail: Story) -> NextStep | None:
         return None  # A worker rolls back automatically.
     undo = "Do not deploy this release. If you already did, roll it back and report the deployment as failed."
     return NextStep(
-        tone="bad", title="This release contains quarantined content", sentences=[*reasons, undo]
+        tone="bad", title="This release contains quarantined content", messages=[*reasons, undo]
     )
 
 
-def _asked(detail: Story) -> NextStep | None:
+def _describe_manual_check(detail: ChangeRequestDetail) -> NextStep | None:
     """Prompt for a post-deploy check that needs manual verification."""
-    if detail.asked_check is None:
+    if detail.pending_manual_check is None:
         return None
-    is_allowed = may_attest(detail)
+    is_allowed = can_submit_result(detail)
     return NextStep(
         tone="warn",
-        title=f"Verification required: {detail.asked_check.title.removeprefix('Check: ')}",
+        title=f"Verification required: {detail.pending_manual_check.title.removeprefix('Check: ')}",
         text="The release is deployed. It will be rolled back unless it is verified before the timeout.",
         action_url="#attest-title" if is_allowed else "",
         action_label="Verify deployment" if is_allowed else "",
     )
 
 
-def _restricted_or_in_pipeline(detail: Story) -> NextStep | None:
-    request, can_attest = detail.change_request, may_attest(detail)
+def _describe_restriction_or_pipeline_run(detail: ChangeRequestDetail) -> NextStep | None:
+    request, can_attest = detail.change_request, can_submit_result(detail)
     if request.held_by:
         advice = "This request blocks the environment's queue until it is deployed or reported as failed."
-        return NextStep(tone="bad", title="Do not deploy now", sentences=[*request.held_by, advice])
+        return NextStep(tone="bad", title="Do not deploy now", messages=[*request.held_by, advice])
     if request.run_cleared_at is None:
         return None
     return NextStep(
@@ -177,11 +184,15 @@ def _restricted_or_in_pipeline(detail: Story) -> NextStep | None:
     )
 
 
-def _carried_out(detail: Story) -> NextStep:
-    if first := _barred(detail) or _asked(detail) or _restricted_or_in_pipeline(detail):
+def _describe_deploying(detail: ChangeRequestDetail) -> NextStep:
+    if (
+        first := _describe_quarantine(detail)
+        or _describe_manual_check(detail)
+        or _describe_restriction_or_pipeline_run(detail)
+    ):
         return first
     deployment = detail.deployment
-    if may_attest(detail):
+    if can_submit_result(detail):
         return NextStep(
             tone="warn",
             title="Ready for manual deployment",
@@ -209,8 +220,8 @@ def _carried_out(detail: Story) -> NextStep:
     )
 
 
-def _deployed(detail: Story) -> NextStep:
-    if warning := _barred(detail):
+def _describe_deployed(detail: ChangeRequestDetail) -> NextStep:
+    if warning := _describe_quarantine(detail):
         return warning
     request = detail.change_request
     environment_name = request.environment.name
@@ -219,72 +230,72 @@ def _deployed(detail: Story) -> NextStep:
             tone="neutral",
             title=f"Previously deployed to {environment_name}",
             text=f"CR-{detail.replaced_by} has since replaced this deployment.",
-            action_url=address_of(detail.replaced_by),
+            action_url=get_change_request_url(detail.replaced_by),
             action_label=f"View CR-{detail.replaced_by}",
         )
     title = f"{request.release.version} is deployed to {environment_name}"
-    return _promote(detail, title) or NextStep(
+    return _suggest_promotion(detail, title) or NextStep(
         tone="good", title=title, text="No further action is needed."
     )
 
 
-def _promote(detail: Story, title: str) -> NextStep | None:
+def _suggest_promotion(detail: ChangeRequestDetail, title: str) -> NextStep | None:
     request = detail.change_request
-    following = next_environment(detail.path, request.environment)
+    following = get_next_environment(detail.environments, request.environment)
     if following is None or request.kind == ChangeKind.ROLLBACK:
         return None
-    if detail.parts.asked_onward:
+    if detail.data.next_request_number:
         return NextStep(
             tone="good", title=title, text=f"Promotion to {following.name} is already requested.",
-            action_url=address_of(detail.parts.asked_onward),
-            action_label=f"View CR-{detail.parts.asked_onward}",
+            action_url=get_change_request_url(detail.data.next_request_number),
+            action_label=f"View CR-{detail.data.next_request_number}",
         )  # fmt: skip
-    if not leads_on(request.release_id, detail.parts.runs_onward):
+    if not is_newer_release(request.release_id, detail.data.next_deployed_release_id):
         return None
     text = f"The next environment is {following.name}."
-    if not detail.permissions.may(Permission.SUBMIT_CHANGE, following.pk):
+    if not detail.permissions.has(Permission.SUBMIT_CHANGE, following.pk):
         return NextStep(tone="good", title=title, text=text)
     return NextStep(
         tone="good", title=title, text=text, action_label=f"Promote to {following.name}",
-        action_url=ask_for(detail, release=request.release_id, environment=following.pk),
+        action_url=build_new_request_url(detail, release=request.release_id, environment=following.pk),
     )  # fmt: skip
 
 
-def next_environment(path: list[Environment], current: Environment) -> Environment | None:
+def get_next_environment(path: list[Environment], current: Environment) -> Environment | None:
     """Return the next environment in the promotion order."""
     return next(
         (environment for environment in path if environment.position > current.position), None
     )
 
 
-def leads_on(release: int, deployed_release: int | None) -> bool:
+def is_newer_release(release: int, deployed_release: int | None) -> bool:
     """Return whether the release was created after the one deployed in the next environment."""
     return deployed_release is None or release > deployed_release
 
 
-def ask_for(detail: Story, **params: object) -> str:
+def build_new_request_url(detail: ChangeRequestDetail, **params: object) -> str:
     """Return the URL of the new change request form, prefilled with the parameters."""
     page = reverse("releases:new-change-request", args=[detail.change_request.project.slug])
     return f"{page}?{urlencode(params)}"
 
 
-def _ended(detail: Story) -> NextStep:
+def _describe_ended(detail: ChangeRequestDetail) -> NextStep:
     request = detail.change_request
     state = ChangeRequestState(request.state)
-    tone, title, text = _ENDINGS[state](detail)
-    is_allowed = state in _AGAIN and detail.permissions.may(
+    tone, title, text = _FINAL_STATE_HANDLERS[state](detail)
+    is_allowed = state in _COPYABLE_STATES and detail.permissions.has(
         Permission.SUBMIT_CHANGE, request.environment_id
     )
     return NextStep(
         tone=tone,
         title=title,
         text=text,
-        action_url=ask_for(detail, again=request.number) if is_allowed else "",
+        action_url=build_new_request_url(detail, again=request.number) if is_allowed else "",
         action_label="Copy to new request" if is_allowed else "",
     )
 
 
-def _rejected(detail: Story) -> tuple[str, str, str]:
+def _describe_rejected(detail: ChangeRequestDetail) -> tuple[str, str, str]:
     rejection = next(
         (approval for approval in reversed(detail.approvals) if approval.decision == "rejected"),
         None,
@@ -294,12 +305,12 @@ def _rejected(detail: Story) -> tuple[str, str, str]:
     return "bad", title, f"{quote}A rejection is final. You can copy this request to a new one."
 
 
-def _failed(detail: Story) -> tuple[str, str, str]:
+def _describe_failed(detail: ChangeRequestDetail) -> tuple[str, str, str]:
     reason = detail.deployment.reason if detail.deployment else ""
     return "bad", "Deployment failed", reason
 
 
-def _errored(detail: Story) -> tuple[str, str, str]:
+def _describe_errored(detail: ChangeRequestDetail) -> tuple[str, str, str]:
     reason = detail.deployment.reason if detail.deployment else ""
     return (
         "unknown",
@@ -308,33 +319,33 @@ def _errored(detail: Story) -> tuple[str, str, str]:
     )
 
 
-def _why_it_ended(detail: Story) -> str:
+def _get_deployment_reason(detail: ChangeRequestDetail) -> str:
     return detail.deployment.reason if detail.deployment else ""
 
 
-_ENDINGS: Final[dict[ChangeRequestState, Callable[[Story], tuple[str, str, str]]]] = {
-    _S.REJECTED: _rejected,
-    _S.FAILED: _failed,
-    _S.ERRORED: _errored,
-    _S.ROLLED_BACK: lambda _: (
+_FINAL_STATE_HANDLERS: Final[dict[ChangeRequestState, Callable[[ChangeRequestDetail], tuple[str, str, str]]]] = {
+    _State.REJECTED: _describe_rejected,
+    _State.FAILED: _describe_failed,
+    _State.ERRORED: _describe_errored,
+    _State.ROLLED_BACK: lambda _: (
         "warn", "Rolled back", "A previously verified release was restored.",
     ),
-    _S.EXPIRED: lambda _: (
+    _State.EXPIRED: lambda _: (
         "neutral", "Expired", "The request expired before it received all required approvals.",
     ),
-    _S.WITHDRAWN: lambda _: ("neutral", "Withdrawn", "Nothing was deployed."),
-    _S.SUPERSEDED: lambda _: ("neutral", "Superseded by a newer request", ""),
-    _S.ABORTED_BY_FREEZE: lambda detail: ("warn", "Stopped by a freeze", _why_it_ended(detail)),
+    _State.WITHDRAWN: lambda _: ("neutral", "Withdrawn", "Nothing was deployed."),
+    _State.SUPERSEDED: lambda _: ("neutral", "Superseded by a newer request", ""),
+    _State.ABORTED_BY_FREEZE: lambda detail: ("warn", "Stopped by a freeze", _get_deployment_reason(detail)),
 }  # fmt: skip
 
-_STEPS: Final[dict[ChangeRequestState, Callable[[Story], NextStep]]] = {
-    _S.BLOCKED: _blocked,
-    _S.AWAITING_APPROVAL: _awaiting,
-    _S.APPROVED: _queued,
-    _S.SCHEDULED: _scheduled,
-    _S.QUEUED: _queued,
-    _S.DEPLOYING: _carried_out,
-    _S.VERIFYING: _carried_out,
-    _S.DEPLOYED: _deployed,
-    **dict.fromkeys(_ENDINGS, _ended),
+_STATE_HANDLERS: Final[dict[ChangeRequestState, Callable[[ChangeRequestDetail], NextStep]]] = {
+    _State.BLOCKED: _describe_blocked,
+    _State.AWAITING_APPROVAL: _describe_awaiting_approval,
+    _State.APPROVED: _describe_queued,
+    _State.SCHEDULED: _describe_scheduled,
+    _State.QUEUED: _describe_queued,
+    _State.DEPLOYING: _describe_deploying,
+    _State.VERIFYING: _describe_deploying,
+    _State.DEPLOYED: _describe_deployed,
+    **dict.fromkeys(_FINAL_STATE_HANDLERS, _describe_ended),
 }

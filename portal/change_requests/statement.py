@@ -6,22 +6,22 @@ from typing import Any
 
 import orjson
 
-from catalog.zones import in_words
-from deployments.statement import in_words as target_in_words
-from portal.change_requests.filled_in import filled_in
-from portal.change_requests.story import Story
-from releases.statement import reports_behind
+from catalog.zones import format_local_time
+from deployments.targets.approval_statement import describe_signed_target as target_in_words
+from portal.change_requests.detail import ChangeRequestDetail
+from portal.change_requests.request_fields import format_request_fields
+from releases.approvals.statement import get_gate_report_digests
 
-Members = list[tuple[str, str]]
+StatementFields = list[tuple[str, str]]
 
 
-def statement_in_words(detail: Story) -> Members:
+def format_statement_fields(detail: ChangeRequestDetail) -> StatementFields:
     """Return ``(label, value)`` pairs, or an empty list before the first evaluation."""
     statement = detail.change_request.statement
-    return list(_members(statement.document)) if statement else []
+    return list(_iter_fields(statement.document)) if statement else []
 
 
-def statement_as_json(detail: Story) -> str:
+def format_statement_json(detail: ChangeRequestDetail) -> str:
     """Return the statement as indented JSON. The hashed form has no whitespace."""
     statement = detail.change_request.statement
     if statement is None:
@@ -31,7 +31,7 @@ def statement_as_json(detail: Story) -> str:
     ).decode()
 
 
-def _members(document: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
+def _iter_fields(document: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
     release, environment = document["release"], document["environment"]
     yield (
         "Release",
@@ -52,21 +52,21 @@ def _members(document: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
             f"version {baseline['version']}, {baseline['digest']}",
         )
     yield "Change type", document["kind"]
-    yield "Earliest start", _begins(document["not_before"])
-    yield from filled_in(document, besides=("kind", "not_before"))
+    yield "Earliest start", _format_start_time(document["not_before"])
+    yield from format_request_fields(document, besides=("kind", "not_before"))
     if "standard" in document:
         violations = " ".join(document["standard"]["against"])
         yield "Standard change", f"no: {violations}" if violations else "yes, no approval required"
     if "running" in document:  # Missing from older statements.
-        yield "Deployed versions", _running(document["running"])
+        yield "Deployed versions", _format_deployed_versions(document["running"])
     for gate in document["gates"]:
         item_suffix = f" for {gate['item']}" if gate["item"] else ""
-        reports = ", ".join(reports_behind(gate))
+        reports = ", ".join(get_gate_report_digests(gate))
         evidence = f", evidence {reports}" if reports else ""
         yield f"Gate {gate['gate']}{item_suffix}", f"{gate['outcome']}{evidence}"
 
 
-def _running(running: Iterable[Mapping[str, Any]]) -> str:
+def _format_deployed_versions(running: Iterable[Mapping[str, Any]]) -> str:
     labels = [
         f"{entry['artifact']} {entry['version']}{'' if entry.get('certain', True) else ' (state unknown)'}"
         for entry in running
@@ -74,5 +74,9 @@ def _running(running: Iterable[Mapping[str, Any]]) -> str:
     return ", ".join(labels) or "no artifact of this release is deployed"
 
 
-def _begins(not_before: str | None) -> str:
-    return in_words(datetime.fromisoformat(not_before)) if not_before else "as soon as approved"
+def _format_start_time(not_before: str | None) -> str:
+    return (
+        format_local_time(datetime.fromisoformat(not_before))
+        if not_before
+        else "as soon as approved"
+    )

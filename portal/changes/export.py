@@ -5,39 +5,41 @@ from typing import Any, Final
 
 from django.db.models import Prefetch, QuerySet
 
-from assurance.packs.csv_text import line
+from assurance.packs.csv_text import format_csv_row
+from releases.changes.list_rows import LIST_RELATED_FIELDS
 from releases.models import Approval, ChangeRequest
-from releases.rows import SHOWN_WITH
 
-BATCH: Final = 500
+BATCH_SIZE: Final = 500
 COLUMNS: Final = (
     "number", "project", "environment", "tier", "release", "kind", "state", "state_since", "requested_by",
     "requested_at", "reason", "approved_by", "rejected_by", "not_before", "deployed_at",
 )  # fmt: skip
 
 
-def lines_of(requests: "QuerySet[ChangeRequest]") -> Iterator[str]:
+def iter_csv_lines(requests: "QuerySet[ChangeRequest]") -> Iterator[str]:
     """Yield the header and the rows, newest first, loading them in batches."""
-    yield line(COLUMNS)
+    yield format_csv_row(COLUMNS)
     decisions = Approval.objects.filter(voided_at=None).order_by("given_at")
-    rows = requests.select_related(*SHOWN_WITH).prefetch_related(Prefetch("approvals", decisions))
+    rows = requests.select_related(*LIST_RELATED_FIELDS).prefetch_related(
+        Prefetch("approvals", decisions)
+    )
     rows = rows.defer("blocking", "rules", "running", "notices", "dry_run").order_by("-number")
-    batch = list(rows[:BATCH])
+    batch = list(rows[:BATCH_SIZE])
     while batch:
-        yield "".join(line(_cells(request)) for request in batch)
-        batch = list(rows.filter(number__lt=batch[-1].number)[:BATCH])
+        yield "".join(format_csv_row(_get_cells(request)) for request in batch)
+        batch = list(rows.filter(number__lt=batch[-1].number)[:BATCH_SIZE])
 
 
-def _cells(request: ChangeRequest) -> Sequence[Any]:
+def _get_cells(request: ChangeRequest) -> Sequence[Any]:
     return [
         request.number, request.project.slug, request.environment.name, request.environment.tier,
         request.release.version, request.kind, request.state, request.state_since,
         request.requested_by.display_name, request.requested_at, request.reason,
-        _names(request, "approved"), _names(request, "rejected"), request.not_before, request.deployed_at,
+        _format_reviewers(request, "approved"), _format_reviewers(request, "rejected"), request.not_before, request.deployed_at,
     ]  # fmt: skip
 
 
-def _names(request: ChangeRequest, decision: str) -> str:
+def _format_reviewers(request: ChangeRequest, decision: str) -> str:
     return ", ".join(
         approval.person_name
         for approval in request.approvals.all()

@@ -6,20 +6,20 @@ from typing import Any, Final
 from django import forms
 from django.db.models import Q, QuerySet
 
-from audit.days import DayField, begin_of, end_of
-from catalog.called import called
+from audit.days import DayField, end_of_day, start_of_day
+from catalog.accounts.lookup import find_users_by_name
 from catalog.models import Project, Tier, User
 from releases.models import Approval, ChangeRequest, Contributor
-from releases.states import FINAL, ChangeRequestState
+from releases.states import FINAL_STATES, ChangeRequestState
 
-MOST_PROJECTS: Final = 500
+MAX_PROJECT_CHOICES: Final = 500
 """Limit for the project dropdown. The project in the URL is always included."""
-MOST_PEOPLE: Final = 20
+MAX_MATCHING_USERS: Final = 20
 """Limit for users who match one name."""
-ME: Final = "me"
+CURRENT_USER: Final = "me"
 """Stands for the current user, so one link shows each user their own changes."""
 
-_OPEN: Final = [state for state in ChangeRequestState if state not in FINAL]
+_OPEN_STATES: Final = [state for state in ChangeRequestState if state not in FINAL_STATES]
 
 
 class ChangesFilter(forms.Form):
@@ -50,19 +50,19 @@ class ChangesFilter(forms.Form):
 
     def __init__(self, data: Any, *, reader: User) -> None:
         super().__init__(data, auto_id="filter_%s")
-        self._reader = reader
+        self._viewer = reader
         field = self.fields["project"]
         if isinstance(field, forms.ChoiceField):
-            field.choices = [("", "Any"), *self._projects()]
+            field.choices = [("", "Any"), *self._get_project_choices()]
 
     def clean_person(self) -> Sequence[int] | None:
         """Return the IDs of the users who match the name, or None if the field is empty."""
         name: str = " ".join(self.cleaned_data["person"].replace("\x00", "").split())
         if not name:
             return None
-        if name.lower() == ME:
-            return [self._reader.pk]
-        user_ids = list(called(name).values_list("pk", flat=True)[:MOST_PEOPLE])
+        if name.lower() == CURRENT_USER:
+            return [self._viewer.pk]
+        user_ids = list(find_users_by_name(name).values_list("pk", flat=True)[:MAX_MATCHING_USERS])
         if not user_ids:
             raise forms.ValidationError("No user has this name. Enter a full name or username.")
         return user_ids
@@ -76,7 +76,7 @@ class ChangesFilter(forms.Form):
             self.add_error("until", "The end date must not be before the start date.")
         return data
 
-    def among(self, requests: "QuerySet[ChangeRequest]") -> "QuerySet[ChangeRequest]":
+    def filter_queryset(self, requests: "QuerySet[ChangeRequest]") -> "QuerySet[ChangeRequest]":
         """Apply the filters. Returns no rows if the form is invalid."""
         if not self.is_bound:
             return requests
@@ -87,24 +87,30 @@ class ChangesFilter(forms.Form):
             "project__slug": data["project"],
             "environment__tier": data["tier"],
             "environment__name__now_or_formerly": data["environment"],
-            "state__in": _OPEN if data["state"] == "open" else [*filter(None, [data["state"]])],
-            "requested_at__gte": begin_of(data["since"]) if data["since"] else None,
-            "requested_at__lt": end_of(data["until"]) if data["until"] else None,
+            "state__in": _OPEN_STATES
+            if data["state"] == "open"
+            else [*filter(None, [data["state"]])],
+            "requested_at__gte": start_of_day(data["since"]) if data["since"] else None,
+            "requested_at__lt": end_of_day(data["until"]) if data["until"] else None,
         }
         requests = requests.filter(**{name: value for name, value in columns.items() if value})
         user_ids = data["person"]
-        return requests if user_ids is None else requests.filter(_part(user_ids, data["part"]))
+        return (
+            requests
+            if user_ids is None
+            else requests.filter(_build_involvement_filter(user_ids, data["part"]))
+        )
 
-    def _projects(self) -> list[tuple[str, str]]:
-        visible = Project.objects.visible_to(self._reader).order_by("name", "slug")
-        choices = list(visible.values_list("slug", "name")[:MOST_PROJECTS])
+    def _get_project_choices(self) -> list[tuple[str, str]]:
+        visible = Project.objects.visible_to(self._viewer).order_by("name", "slug")
+        choices = list(visible.values_list("slug", "name")[:MAX_PROJECT_CHOICES])
         selected = str(self.data.get("project", "")) if self.is_bound else ""
-        if len(choices) == MOST_PROJECTS and selected not in dict(choices):
+        if len(choices) == MAX_PROJECT_CHOICES and selected not in dict(choices):
             choices += visible.filter(slug=selected).values_list("slug", "name")
         return choices
 
 
-def _part(user_ids: Sequence[int], involvement: str) -> Q:
+def _build_involvement_filter(user_ids: Sequence[int], involvement: str) -> Q:
     """Return the condition for requests in which the users were involved in the given way.
 
     Every requester is also a contributor, so that table's index serves both filters.

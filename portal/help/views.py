@@ -20,9 +20,9 @@ class HelpPage(Page):
         if new_name := MOVED_PAGES.get(kwargs.get("name", INDEX)):
             query = request.GET.urlencode()
             return redirect(page_url(new_name) + (f"?{query}" if query else ""), permanent=True)
-        return self.show()
+        return self.render_page()
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """Return the page, the navigation and any search results."""
         page = load_pages().get(self.kwargs.get("name", INDEX))
         if page is None:

@@ -5,11 +5,11 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from catalog.models import User
-from catalog.visibility import project_is_visible_sql
-from releases.rows import Listed
+from catalog.models.visibility import project_is_visible_sql
+from releases.changes.list_rows import RequestSummary
 
-REQUEST_ROW: Final = "components/request_row.html"
-MINE: Final = """mine AS (
+REQUEST_ROW_TEMPLATE: Final = "components/request_row.html"
+OWN_REQUESTS_CTE: Final = """mine AS (
     SELECT number, bool_or(signed) AS signed FROM (
         (SELECT change_request_id AS number, false AS signed FROM releases_contributor
          WHERE person_id = %(caller)s ORDER BY change_request_id DESC LIMIT 200)
@@ -26,7 +26,7 @@ would scan all users' approvals.
 """
 
 
-def may_deploy_in(environment: str) -> str:
+def can_deploy_sql(environment: str) -> str:
     """Return an SQL condition: the user can deploy to the environment in the given column."""
     return f"""(%(sees_everything)s OR EXISTS (
         SELECT FROM catalog_environmentuserobjectpermission held
@@ -38,7 +38,7 @@ def may_deploy_in(environment: str) -> str:
     ))"""  # noqa: S608 -- composed of constants
 
 
-class Section(ABC):
+class InboxSection(ABC):
     """A group of inbox items that concern the user for the same reason.
 
     The SQL of all sections is combined into one query. It can use ``%(caller)s``, the values from
@@ -64,26 +64,26 @@ class Section(ABC):
     position: int
     source: str
     order: str = "cr.number DESC"
-    about: str = "''"
-    most: int = 10
+    note_sql: str = "''"
+    page_size: int = 10
     has_pages: bool = True
-    waits: bool = False
+    needs_action: bool = False
     action_label: str = ""
-    row_template: str = REQUEST_ROW
+    row_template: str = REQUEST_ROW_TEMPLATE
 
-    def rows(self, ids: Sequence[int]) -> list[Any]:
+    def load_rows(self, ids: Sequence[int]) -> list[Any]:
         """Load the rows in one query. Only for sections that do not list change requests."""
         raise NotImplementedError
 
-    def parameters(self) -> Mapping[str, Any]:
+    def get_parameters(self) -> Mapping[str, Any]:
         """Return additional SQL parameters."""
         return {}
 
     @abstractmethod
-    def sentence(self, row: Listed, note: str, user: User) -> str:
+    def describe(self, row: RequestSummary, note: str, user: User) -> str:
         """Return the row's message: the required action or the request's status."""
 
     @property
-    def visible(self) -> str:
+    def from_clause(self) -> str:
         """The ``FROM`` clause, restricted to projects that the user can see."""
         return f"FROM {self.source} AND {project_is_visible_sql('cr.project_id')}"

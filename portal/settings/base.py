@@ -12,7 +12,7 @@ BASE_DIR = Path(__file__).resolve().parent.parent.parent
 ASSETS_DIR = BASE_DIR / "portal" if (BASE_DIR / "portal" / "templates").is_dir() else BASE_DIR
 
 SECRET_KEY = env_str("SECRET_KEY")
-# Encrypts the keys for personal data (docs/privacy.md). To rotate, list several keys separated by
+# Encrypts the keys for personal data (docs/administration/privacy.md). To rotate, list several keys separated by
 # whitespace: the first encrypts, and all can decrypt.
 PRIVACY_KEY = env_str("PRIVACY_KEY")
 DEBUG = False
@@ -45,9 +45,9 @@ INSTALLED_APPS = [
     "integrations",
     "integrations.notifications",
     "integrations.ci_identity",
-    "integrations.signals",
-    "integrations.deployment_gates",
-    "integrations.forges",
+    "integrations.alerts",
+    "integrations.ci_gates",
+    "integrations.git_providers",
     "integrations.tickets",
     "assurance",
     "portal",
@@ -55,26 +55,26 @@ INSTALLED_APPS = [
 
 # The number of reverse proxies in front of the web process. Only that many X-Forwarded-For entries
 # are trusted.
-TRUSTED_PROXIES = env_int("TRUSTED_PROXIES", default=0, least=0)
+TRUSTED_PROXIES = env_int("TRUSTED_PROXIES", default=0, minimum=0)
 
 MIDDLEWARE = [
-    "portal.middleware.ClientAddressMiddleware",
+    "portal.middleware.core.ClientAddressMiddleware",
     "django.middleware.security.SecurityMiddleware",
-    "portal.middleware.ContentPolicyMiddleware",
+    "portal.middleware.core.ContentPolicyMiddleware",
     "portal.api.middleware.ProblemMiddleware",
     "whitenoise.middleware.WhiteNoiseMiddleware",
-    "portal.middleware.SessionMiddleware",
+    "portal.middleware.core.SessionMiddleware",
     "django.middleware.common.CommonMiddleware",
     "django.middleware.csrf.CsrfViewMiddleware",
-    "portal.middleware.AuthenticationMiddleware",
+    "portal.middleware.core.AuthenticationMiddleware",
     "portal.time_zone.TimeZoneMiddleware",
-    "portal.signed_out.SignedOutMiddleware",
-    "portal.given_passwords.GivenPasswordMiddleware",
-    "portal.middleware.MessageMiddleware",
+    "portal.middleware.session_expiry.SessionExpiryMiddleware",
+    "portal.middleware.temporary_passwords.TemporaryPasswordMiddleware",
+    "portal.middleware.core.MessageMiddleware",
     "django.middleware.clickjacking.XFrameOptionsMiddleware",
-    "portal.request_log.RequestLogMiddleware",
-    "portal.middleware.BodySizeMiddleware",
-    "portal.middleware.OriginMiddleware",
+    "portal.middleware.request_log.RequestLogMiddleware",
+    "portal.middleware.core.BodySizeMiddleware",
+    "portal.middleware.core.OriginMiddleware",
     "django_htmx.middleware.HtmxMiddleware",
     "allauth.account.middleware.AccountMiddleware",
     "portal.api.idempotency.IdempotencyMiddleware",
@@ -94,7 +94,7 @@ TEMPLATES = [
                 "django.contrib.auth.context_processors.auth",
                 "django.contrib.messages.context_processors.messages",
                 "portal.context_processors.navigation",
-                "assurance.banner.log_alarms",
+                "assurance.integrity.banner.log_alarms",
             ],
         },
     },
@@ -138,7 +138,7 @@ CACHE_URL = env_str("CACHE_URL", default=REDIS_URL)
 CELERY_BROKER_URL = REDIS_URL
 CACHES = {
     "default": {
-        "BACKEND": "portal.cache.ForgivingRedisCache",
+        "BACKEND": "portal.runtime.cache.FaultTolerantRedisCache",
         "LOCATION": CACHE_URL,
         # RESP3 adds a handshake for a hosted Redis product, which sometimes fails on other servers.
         "OPTIONS": {"socket_timeout": 2, "socket_connect_timeout": 2, "protocol": 2},
@@ -165,13 +165,13 @@ GUARDIAN_MONKEY_PATCH_USER = False
 
 LOGIN_URL = "account_login"
 LOGIN_REDIRECT_URL = "/"
-ACCOUNT_ADAPTER = "portal.sign_in.ClosedAccountAdapter"
+ACCOUNT_ADAPTER = "portal.accounts.adapters.ClosedAccountAdapter"
 ACCOUNT_LOGIN_METHODS = {"username", "email"}
 ACCOUNT_SIGNUP_FIELDS = ["username*", "email*", "password1*", "password2*"]
 ACCOUNT_EMAIL_VERIFICATION = "none"
 ACCOUNT_LOGOUT_ON_GET = False
 ACCOUNT_RATE_LIMITS = {"login_failed": "10/m/ip,5/5m/key"}
-ACCOUNT_USER_DISPLAY = "catalog.people.display_name"
+ACCOUNT_USER_DISPLAY = "catalog.accounts.display.display_name"
 ACCOUNT_PREVENT_ENUMERATION = True
 
 SESSION_ENGINE = "django.contrib.sessions.backends.cached_db"
@@ -196,7 +196,7 @@ STORAGES: dict[str, Any] = {
     "default": {"BACKEND": "django.core.files.storage.InMemoryStorage"},
     "staticfiles": {"BACKEND": "whitenoise.storage.CompressedManifestStaticFilesStorage"},
     "evidence": {
-        "BACKEND": "releases.storage.DurableFileSystemStorage",
+        "BACKEND": "releases.evidence.storage.DurableFileSystemStorage",
         "OPTIONS": {
             "location": env_str("EVIDENCE_ROOT", default=str(BASE_DIR / ".gatehouse" / "evidence")),
             "file_permissions_mode": 0o440,
@@ -205,7 +205,7 @@ STORAGES: dict[str, Any] = {
 }
 PACKS_ROOT = env_str("PACKS_ROOT", default=str(BASE_DIR / ".gatehouse" / "packs"))
 STORAGES["packs"] = {
-    "BACKEND": "releases.storage.DurableFileSystemStorage",
+    "BACKEND": "releases.evidence.storage.DurableFileSystemStorage",
     "OPTIONS": {
         "location": PACKS_ROOT,
         "file_permissions_mode": 0o440,
@@ -228,11 +228,11 @@ REST_FRAMEWORK = {
     ],
     "DEFAULT_PERMISSION_CLASSES": [
         "rest_framework.permissions.IsAuthenticated",
-        "catalog.api.authentication.TokenScope",
+        "catalog.api.authentication.HasTokenScope",
     ],
     "DEFAULT_PARSER_CLASSES": ["portal.api.parsers.StrictJSONParser"],
     "DEFAULT_RENDERER_CLASSES": ["portal.api.renderers.OrjsonRenderer"],
-    "DEFAULT_METADATA_CLASS": "portal.api.metadata.Metadata",
+    "DEFAULT_METADATA_CLASS": "portal.api.metadata.MinimalMetadata",
     "DEFAULT_PAGINATION_CLASS": "portal.api.pagination.CursorPagination",
     "DEFAULT_FILTER_BACKENDS": ["django_filters.rest_framework.DjangoFilterBackend"],
     "DEFAULT_SCHEMA_CLASS": "drf_spectacular.openapi.AutoSchema",
@@ -260,7 +260,7 @@ SPECTACULAR_SETTINGS = {
     "SCHEMA_PATH_PREFIX": "/api/v1",
     "COMPONENT_SPLIT_REQUEST": True,
     "ENUM_GENERATE_CHOICE_DESCRIPTION": False,
-    "POSTPROCESSING_HOOKS": ["portal.api.openapi.complete"],
+    "POSTPROCESSING_HOOKS": ["portal.api.openapi.add_common_responses"],
     "PATH_CONVERTER_OVERRIDES": {
         "api_number": {"type": "string", "pattern": "^(CR-)?[0-9]{1,19}$"},
         "api_name": {"type": "string", "minLength": 1, "maxLength": 300},
@@ -283,13 +283,13 @@ CONTENT_SECURITY_POLICY = {
 
 # Functions that list the in-progress work started by an account or token.
 UNDER_WAY = [
-    "releases.under_way.change_requests_of",
-    "releases.under_way.signatures_of",
-    "models_registry.under_way.retraining_of",
-    "catalog.revoking.issued_by",
+    "releases.workflow.in_progress.find_active_change_requests",
+    "releases.workflow.in_progress.find_token_approvals",
+    "models_registry.retraining.in_progress.list_open_retraining",
+    "catalog.accounts.token_revocation.find_issued_tokens",
 ]
 
-# The transparency log (docs/witnesses.md). The signer and sequencer read these variables directly.
+# The transparency log (docs/administration/witnesses.md). The signer and sequencer read these variables directly.
 LOG_ROOT = Path(env_str("LOG_ROOT", default=str(BASE_DIR / ".gatehouse" / "log")))
 DATABASE_SIGNER_URL = env_str("DATABASE_SIGNER_URL", default="")
 # A tlog-policy file that lists the witnesses and their quorum. Empty disables witnessing.
@@ -320,19 +320,19 @@ CHECKPOINT_S3_CA_FILE = env_str("CHECKPOINT_S3_CA_FILE", default="")
 CHECKPOINT_S3_LOCK_MODE = env_choice(
     "CHECKPOINT_S3_LOCK_MODE", ("COMPLIANCE", "GOVERNANCE"), default="COMPLIANCE"
 )
-CHECKPOINT_S3_LOCK_DAYS = env_int("CHECKPOINT_S3_LOCK_DAYS", default=400, least=1)
+CHECKPOINT_S3_LOCK_DAYS = env_int("CHECKPOINT_S3_LOCK_DAYS", default=400, minimum=1)
 # The bearer token for /metrics. Clients on the same host need no token.
 METRICS_TOKEN = env_str("METRICS_TOKEN", default="")
-# A directory of additional control catalogs (docs/compliance.md).
+# A directory of additional control catalogs (docs/guides/compliance.md).
 CONTROLS_DIR = env_str("CONTROLS_DIR", default="")
 
 # A backup is overdue after this long without `manage.py note_backup`. 0 disables the check.
-BACKUP_MAX_AGE_HOURS = env_int("BACKUP_MAX_AGE_HOURS", default=26, least=0)
+BACKUP_MAX_AGE_HOURS = env_int("BACKUP_MAX_AGE_HOURS", default=26, minimum=0)
 # The working directory for building evidence packs. Packs can be large, and /tmp may be in memory.
 PACK_SCRATCH = env_str("PACK_SCRATCH", default=PACKS_ROOT)
 PACK_KEY_FILE = env_str("PACK_KEY_FILE", default=str(BASE_DIR / ".gatehouse" / "pack-key"))
 
-# MLflow (docs/models.md). The credentials directory contains tracking server credentials and
+# MLflow (docs/integrations/mlflow.md). The credentials directory contains tracking server credentials and
 # webhook secrets.
 MODEL_REGISTRY_CLIENT = "models_registry.clients.mlflow.connect"
 MLFLOW_TRACKING_URI = env_str("MLFLOW_TRACKING_URI", default="")  # For the demo only.
@@ -357,13 +357,13 @@ RETRAINING_SETTLE_SECONDS = env_int("RETRAINING_SETTLE_SECONDS", default=60)
 
 # Sections that other apps add to a model version's page: (version, caller) -> section or None.
 MODEL_VERSION_SECTIONS = [
-    "releases.bars_section.bars_section",
-    "models_registry.retraining_look.answered_by",
-    "releases.cards.section.card_section",
+    "releases.quarantine.section.bars_section",
+    "models_registry.retraining.display.get_retraining_section",
+    "releases.model_review.cards.section.card_section",
     "deployments.lineage.section.lineage_section",
-    "releases.comparing.section.comparison_section",
+    "releases.model_review.comparison.section.comparison_section",
 ]
-# The model card review interval in months, by risk tier (docs/models.md).
+# The model card review interval in months, by risk tier (docs/integrations/mlflow.md).
 MODEL_CARD_REVIEW_MONTHS = {"critical": 3, "high": 6, "medium": 12, "low": 24}
 
 CLUSTER_CLIENT = "deployments.clients.kubernetes.connect"
@@ -383,17 +383,17 @@ CARRY_OUT_STEADY_SECONDS = env_int("CARRY_OUT_STEADY_SECONDS", default=10)
 # A directory of signing secrets for webhook executors. Deployment targets refer to them by file
 # name.
 WEBHOOK_SECRETS_DIR = env_str("WEBHOOK_SECRETS_DIR", default="")
-# Audit log streaming (docs/siem.md): a directory of secrets and certificates for destinations. Only
+# Audit log streaming (docs/integrations/siem.md): a directory of secrets and certificates for destinations. Only
 # the streamer reads it, and only the streamer writes JSON Lines files to STREAMING_ROOT.
 STREAMING_SECRETS_DIR = env_str("STREAMING_SECRETS_DIR", default=WEBHOOK_SECRETS_DIR)
 # A directory of CI tokens and webhook secrets for retraining triggers.
 RETRAINING_SECRETS_DIR = env_str("RETRAINING_SECRETS_DIR", default=WEBHOOK_SECRETS_DIR)
-# A directory of chat webhook URLs and webhook signing secrets (docs/notifications.md).
+# A directory of chat webhook URLs and webhook signing secrets (docs/integrations/notifications.md).
 NOTIFICATION_SECRETS_DIR = env_str("NOTIFICATION_SECRETS_DIR", default=WEBHOOK_SECRETS_DIR)
-# A directory of secrets for verifying requests from CI systems (docs/gates.md). Read by the web
+# A directory of secrets for verifying requests from CI systems (docs/integrations/ci-gates.md). Read by the web
 # process.
 GATE_SECRETS_DIR = env_str("GATE_SECRETS_DIR", default=NOTIFICATION_SECRETS_DIR)
-# Who may bind a secret file that is unused and not named after a project (docs/secrets.md).
+# Who may bind a secret file that is unused and not named after a project (docs/administration/secrets.md).
 SECRETS_FIRST_USE = env_choice(
     "SECRETS_FIRST_USE", ("projects", "administrators"), default="projects"
 )
@@ -405,16 +405,16 @@ MAILBOX_ROOT = ""
 STREAMING_ROOT = env_str("STREAMING_ROOT", default=str(BASE_DIR / ".gatehouse" / "stream"))
 # Alert thresholds for a streaming destination: the delivery lag and the number of undelivered
 # events.
-STREAMING_ALARM_SECONDS = env_int("STREAMING_ALARM_SECONDS", default=900, least=1)
-STREAMING_ALARM_DEAD_LETTERS = env_int("STREAMING_ALARM_DEAD_LETTERS", default=10, least=0)
-STATEMENT_TARGET = "deployments.statement.target_of"
+STREAMING_ALARM_SECONDS = env_int("STREAMING_ALARM_SECONDS", default=900, minimum=1)
+STREAMING_ALARM_DEAD_LETTERS = env_int("STREAMING_ALARM_DEAD_LETTERS", default=10, minimum=0)
+STATEMENT_TARGET = "deployments.targets.approval_statement.get_statement_target"
 # The module that provides deployment state and history, for replaced versions, champions and soak
 # times.
-DEPLOYED = "deployments.present"
+DEPLOYED = "deployments.live_state.version_history"
 # The freezes, windows and policies that depend on an environment's settings.
 ENVIRONMENT_RULES = "releases.protection.rules"
 ACCESS_REMOVED_HANDLER = "integrations.notifications.pausing.pause_after_access_removed"
-TARGET_OBSTACLES = "deployments.obstacles.obstacles_of"
+TARGET_OBSTACLES = "deployments.targets.obstacles.find_target_obstacles"
 # Non-public hosts that Gatehouse may send requests to, such as internal webhook executors.
 OUTGOING_ALLOWED_HOSTS = env_list("OUTGOING_ALLOWED_HOSTS")
 # The demo's sandbox cluster, and the schema owner's database URL, used only by `migrate` and the
@@ -427,7 +427,7 @@ PUBLIC_URL = env_str("PUBLIC_URL", default="http://localhost:8000")
 SILENCED_SYSTEM_CHECKS = ["guardian.W001"]  # The anonymous user is disabled on purpose.
 
 LOGGING_CONFIG = None
-from portal.logging import configure_logging  # noqa: E402 -- independent of the settings above
+from portal.runtime.logging import configure_logging  # noqa: E402 -- independent of the settings above
 
 configure_logging(
     as_json=env_bool("LOG_JSON", default=False), level=env_str("LOG_LEVEL", default="INFO")

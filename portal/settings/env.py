@@ -32,15 +32,15 @@ def env_bool(name: str, *, default: bool) -> bool:
     return value == "True"
 
 
-def env_int(name: str, *, default: int, least: int | None = None) -> int:
+def env_int(name: str, *, default: int, minimum: int | None = None) -> int:
     """Return an integer, optionally enforcing a minimum."""
     value = os.environ.get(name, str(default))
     try:
         number = int(value)
     except ValueError as error:
         raise ImproperlyConfigured(f"{name} must be an integer, not {value!r}.") from error
-    if least is not None and number < least:
-        raise ImproperlyConfigured(f"{name} must be at least {least}, not {number}.")
+    if minimum is not None and number < minimum:
+        raise ImproperlyConfigured(f"{name} must be at least {minimum}, not {number}.")
     return number
 
 

@@ -4,11 +4,11 @@ from functools import cache
 
 from common.plugins import load_modules
 from portal.system import groups
-from portal.system.part import Group
+from portal.system.component import ComponentGroup
 
 
 @cache
-def known_groups() -> tuple[Group, ...]:
+def get_component_groups() -> tuple[ComponentGroup, ...]:
     """Return the groups in display order."""
     discovered = [module.GROUP for module in load_modules(groups)]
     return tuple(sorted(discovered, key=lambda group: group.position))

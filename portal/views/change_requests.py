@@ -11,19 +11,24 @@ from django.shortcuts import redirect, render
 from django.urls import reverse
 
 from audit.errors import NotRecordable
-from catalog.errors import Conflict, DomainError, InvalidInput, WrongMoment
-from catalog.models import Role, User, the_portal
+from catalog.errors import Conflict, DomainError, InvalidInput, InvalidState
+from catalog.models import Role, User, get_system_user
+from catalog.views.action_errors import ACTION_ERRORS, add_errors_to_form, get_error_status
 from catalog.views.page import Page, PageAction
-from catalog.views.refusals import REFUSALS, status_of, write_into
-from deployments.actions.attest import attest
-from deployments.forms import AttestForm
+from deployments.actions.submit_manual_result import submit_manual_result
+from deployments.forms import ReportResultForm
 from deployments.models import Deployment
-from portal.change_requests.context import changing, talk_form, version_of, whole
-from portal.change_requests.decision import Decision, begins
-from portal.change_requests.story import Story
+from portal.change_requests.context import (
+    build_comment_form,
+    build_live_context,
+    build_page_context,
+    compute_page_version,
+)
+from portal.change_requests.decision import DecisionPanel, describe_deployment_start
+from portal.change_requests.detail import ChangeRequestDetail
 from releases.actions.approve import approve
-from releases.actions.comment import comment
-from releases.actions.override import override
+from releases.actions.comment import add_comment
+from releases.actions.override import override_restrictions
 from releases.actions.reevaluate import reevaluate
 from releases.actions.reject import reject
 from releases.actions.review_emergency import review_emergency
@@ -32,9 +37,9 @@ from releases.errors import StaleStatement
 from releases.forms.calendar import OverrideForm
 from releases.forms.changes import DecisionForm, RejectForm, ReviewForm, WithdrawForm
 from releases.models import Approval, ApprovalDecision, ChangeRequest
-from releases.states import BEGUN, ChangeRequestState
+from releases.states import STARTED_STATES, ChangeRequestState
 
-STOP_POLLING: Final = 286
+HTMX_STOP_POLLING: Final = 286
 
 
 class ChangeRequestPage(Page):
@@ -47,52 +52,54 @@ class ChangeRequestPage(Page):
         """The change request number in the URL."""
         return int(self.kwargs["number"])
 
-    def story(self) -> Story:
+    def load_detail(self) -> ChangeRequestDetail:
         """Load the change request without caching. Raises 404 if the user cannot see it."""
-        detail = Story.of(self.number, self.caller)
+        detail = ChangeRequestDetail.load(self.number, self.caller)
         if detail is None:
             raise Http404("Change request not found.")
         return detail
 
-    def context(self) -> dict[str, Any]:
-        return whole(self.story())
+    def get_context(self) -> dict[str, Any]:
+        return build_page_context(self.load_detail())
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return reverse("portal:change-request", args=[self.number])
 
 
 class LiveChangeRequest(ChangeRequestPage):
     """``/change-requests/CR-12/live/``: the htmx polling endpoint."""
 
-    template_name = "portal/change_request/live.html"
+    template_name = "portal/change_request/poll_response.html"
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
         """Return 204 if nothing changed, and 286 to stop polling once the request has ended."""
-        detail = self.story()
-        is_deploying = detail.change_request.state in BEGUN
+        detail = self.load_detail()
+        is_deploying = detail.change_request.state in STARTED_STATES
         if (
-            request.GET.get("version") == version_of(detail)
-            and detail.is_under_way
+            request.GET.get("version") == compute_page_version(detail)
+            and detail.is_in_progress
             and not is_deploying
         ):
             return HttpResponse(status=HTTPStatus.NO_CONTENT)
-        has_ended = not detail.is_under_way
-        context = whole(detail) if has_ended else changing(detail)
-        decision: Decision = context["decision"]
+        has_ended = not detail.is_in_progress
+        context = build_page_context(detail) if has_ended else build_live_context(detail)
+        decision: DecisionPanel = context["decision"]
         rendered_state = request.GET.get("version", "").partition("-")[0]
-        context["draw_rulings"] = not is_deploying or rendered_state != detail.change_request.state
-        context["draw_changes"] = has_ended  # The current version is now the previous one.
-        context["draw_decision"] = request.GET.get("decision") != decision.key
-        status = STOP_POLLING if has_ended else HTTPStatus.OK
+        context["render_gates_and_approvals"] = (
+            not is_deploying or rendered_state != detail.change_request.state
+        )
+        context["render_diff"] = has_ended  # The current version is now the previous one.
+        context["render_decision"] = request.GET.get("decision") != decision.key
+        status = HTMX_STOP_POLLING if has_ended else HTTPStatus.OK
         return render(request, self.template_name, context, status=status)
 
 
-class Decide(PageAction, ChangeRequestPage):
+class DecisionView(PageAction, ChangeRequestPage):
     """Base view for approving and rejecting. Errors are shown with the request's current state."""
 
     decision: ClassVar[ApprovalDecision]
 
-    def form_of(self, request: HttpRequest) -> type[DecisionForm]:
+    def get_form_class(self, request: HttpRequest) -> type[DecisionForm]:
         """Return the class of the submitted form."""
         return DecisionForm
 
@@ -102,32 +109,32 @@ class Decide(PageAction, ChangeRequestPage):
 
     def post(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
         """Record the decision and redirect to the change request."""
-        self.story()  # Check visibility first.
-        form = self.form_of(request)(request.POST)
+        self.load_detail()  # Check visibility first.
+        form = self.get_form_class(request)(request.POST)
         if not form.is_valid():
-            return self.again(form, HTTPStatus.UNPROCESSABLE_ENTITY)
+            return self.render_with_errors(form, HTTPStatus.UNPROCESSABLE_ENTITY)
         digest, comment = form.cleaned_data["statement_digest"], form.cleaned_data["comment"]
         try:
             decided = self.decide(digest, comment)
         except InvalidInput as error:
-            return self.again(form, write_into(form, error))
-        except REFUSALS as error:
-            if isinstance(error, Conflict | WrongMoment) and self._was_done(digest):
-                return redirect(self.back())  # Duplicate submission.
+            return self.render_with_errors(form, add_errors_to_form(form, error))
+        except ACTION_ERRORS as error:
+            if isinstance(error, Conflict | InvalidState) and self._is_already_recorded(digest):
+                return redirect(self.get_success_url())  # Duplicate submission.
             if isinstance(error, StaleStatement):
-                reevaluate(self.number, why="an approval was attempted", by=the_portal())
-            return self.again(form, status_of(error), refusal=error)
-        messages.success(request, self.done(decided))
-        return redirect(self.back())
+                reevaluate(self.number, why="an approval was attempted", by=get_system_user())
+            return self.render_with_errors(form, get_error_status(error), refusal=error)
+        messages.success(request, self.get_success_message(decided))
+        return redirect(self.get_success_url())
 
-    def done(self, change_request: ChangeRequest) -> str:
+    def get_success_message(self, change_request: ChangeRequest) -> str:
         """Return the success message."""
         raise NotImplementedError
 
-    def again(self, form: DecisionForm, status: int, **overrides: Any) -> HttpResponse:
+    def render_with_errors(self, form: DecisionForm, status: int, **overrides: Any) -> HttpResponse:
         """Render the page with the user's input and the current statement digest."""
-        context = self.context()
-        decision: Decision = context["decision"]
+        context = self.get_context()
+        decision: DecisionPanel = context["decision"]
         form.data = {**self.request.POST.dict(), "statement_digest": decision.statement_digest}
         if isinstance(form, RejectForm):
             form.auto_id = "id_reject_%s"
@@ -138,7 +145,7 @@ class Decide(PageAction, ChangeRequestPage):
             self.request, self.template_name, {**context, **overrides, "poll": ""}, status=status
         )
 
-    def _was_done(self, digest: str) -> bool:
+    def _is_already_recorded(self, digest: str) -> bool:
         return Approval.objects.filter(
             change_request_id=self.number,
             person=self.caller,
@@ -148,7 +155,7 @@ class Decide(PageAction, ChangeRequestPage):
         ).exists()
 
 
-class Approve(Decide):
+class Approve(DecisionView):
     """``/change-requests/CR-12/approve/``."""
 
     decision = ApprovalDecision.APPROVED
@@ -158,19 +165,19 @@ class Approve(Decide):
             self.number, statement_digest=statement_digest, comment=comment, by=self.caller
         )
 
-    def done(self, change_request: ChangeRequest) -> str:
+    def get_success_message(self, change_request: ChangeRequest) -> str:
         """Report whether more approvals are required."""
         if change_request.state == ChangeRequestState.AWAITING_APPROVAL:
             return f"You approved {change_request.label}. More approvals are required."
-        return f"You approved {change_request.label}. All approval rules are met: {begins(change_request)}."
+        return f"You approved {change_request.label}. All approval rules are met: {describe_deployment_start(change_request)}."
 
 
-class Reject(Decide):
+class Reject(DecisionView):
     """``/change-requests/CR-12/reject/``."""
 
     decision = ApprovalDecision.REJECTED
 
-    def form_of(self, request: HttpRequest) -> type[DecisionForm]:
+    def get_form_class(self, request: HttpRequest) -> type[DecisionForm]:
         """Distinguish the reject-only form from the form with both buttons."""
         return RejectForm if "alone" in request.POST else DecisionForm
 
@@ -179,7 +186,7 @@ class Reject(Decide):
             self.number, statement_digest=statement_digest, comment=comment, by=self.caller
         )
 
-    def done(self, change_request: ChangeRequest) -> str:
+    def get_success_message(self, change_request: ChangeRequest) -> str:
         return f"You rejected {change_request.label}. It can be copied to a new request."
 
 
@@ -190,30 +197,30 @@ class Withdraw(PageAction, ChangeRequestPage):
     form_name = "withdraw_form"
 
     def post(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
-        self.story()  # Check visibility first.
+        self.load_detail()  # Check visibility first.
         return super().post(request, **kwargs)
 
-    def act(self, fields: dict[str, Any]) -> str:
+    def perform_action(self, fields: dict[str, Any]) -> str:
         withdrawn = withdraw(self.number, comment=fields["comment"], by=self.caller)
         return f"{withdrawn.label} was withdrawn."
 
 
-class Talk(PageAction, ChangeRequestPage):
+class AddComment(PageAction, ChangeRequestPage):
     """``/change-requests/CR-12/comment/``: comment, ask a question or request changes."""
 
-    form_name = "talk_form"
+    form_name = "comment_form"
 
-    def form(self, data: Any = None) -> forms.Form:
+    def get_form(self, data: Any = None) -> forms.Form:
         """Return the comment form. Raises 404 if the user cannot see the request."""
-        return talk_form(self.story(), data)
+        return build_comment_form(self.load_detail(), data)
 
-    def act(self, fields: dict[str, Any]) -> str:
+    def perform_action(self, fields: dict[str, Any]) -> str:
         kind, _, name = (fields.pop("whom") or "").partition(":")
         models = {"person": (User, "username"), "role": (Role, "slug")}
         if kind in models:
             model, key = models[kind]
             fields[kind] = model._default_manager.get(**{key: name})
-        comment(self.number, **fields, by=self.caller)
+        add_comment(self.number, **fields, by=self.caller)
         return "Comment added."
 
 
@@ -224,10 +231,10 @@ class ReviewEmergency(PageAction, ChangeRequestPage):
     form_name = "review_form"
 
     def post(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
-        self.story()  # Check visibility first.
+        self.load_detail()  # Check visibility first.
         return super().post(request, **kwargs)
 
-    def act(self, fields: dict[str, Any]) -> str:
+    def perform_action(self, fields: dict[str, Any]) -> str:
         review_emergency(self.number, **fields, by=self.caller)
         return "Review submitted."
 
@@ -239,38 +246,40 @@ class OverrideCalendar(PageAction, ChangeRequestPage):
     form_name = "override_form"
 
     def post(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
-        self.story()  # Check visibility first.
+        self.load_detail()  # Check visibility first.
         return super().post(request, **kwargs)
 
-    def act(self, fields: dict[str, Any]) -> str:
-        overridden = override(self.number, **fields, by=self.caller)
+    def perform_action(self, fields: dict[str, Any]) -> str:
+        overridden = override_restrictions(self.number, **fields, by=self.caller)
         return f"Restrictions overridden for {overridden.label}. Its approvers can see your reason."
 
-    def refused(self, error: DomainError | NotRecordable, form: forms.Form | None) -> HttpResponse:
+    def render_error(
+        self, error: DomainError | NotRecordable, form: forms.Form | None
+    ) -> HttpResponse:
         """Keep the reason, and bind the form to the restrictions that the page shows now."""
         data = self.request.POST.copy()
-        data["reviewed"] = json.dumps(self.story().change_request.held_by)
+        data["reviewed"] = json.dumps(self.load_detail().change_request.held_by)
         form = OverrideForm(data, auto_id="id_override_%s")
         form.full_clean()
-        return super().refused(error, form)
+        return super().render_error(error, form)
 
 
-class Attest(PageAction, ChangeRequestPage):
+class ReportResult(PageAction, ChangeRequestPage):
     """``/change-requests/CR-12/attest/``: report the result of a manual deployment or check."""
 
-    form_class: ClassVar[type[forms.Form] | None] = AttestForm
+    form_class: ClassVar[type[forms.Form] | None] = ReportResultForm
     form_name = "attest_form"
 
     def post(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
-        self.story()  # Check visibility first.
+        self.load_detail()  # Check visibility first.
         return super().post(request, **kwargs)
 
-    def act(self, fields: dict[str, Any]) -> str:
+    def perform_action(self, fields: dict[str, Any]) -> str:
         """Record the result for the latest deployment attempt."""
         deployment = (
             Deployment.objects.filter(change_request_id=self.number).order_by("-id").first()
         )
         if deployment is None:
-            raise WrongMoment("Cannot report a result because the deployment has not started.")
-        attest(deployment.pk, **fields, by=self.caller)
+            raise InvalidState("Cannot report a result because the deployment has not started.")
+        submit_manual_result(deployment.pk, **fields, by=self.caller)
         return "Result submitted."

@@ -10,13 +10,13 @@ from django.shortcuts import render
 from django.urls import reverse
 
 from catalog.models import Project
-from catalog.permissions import PortalPermission, allowed_portal
+from catalog.permissions import GlobalPermission, has_global_permission
 from catalog.views.page import Page
-from portal.inbox.inbox import Inbox, read_inbox
-from portal.inbox.leads import leads_for
-from releases.cards.overdue import CardNotice, notices_for
+from portal.inbox.query import Inbox, load_inbox
+from portal.inbox.quick_links import get_quick_links
+from releases.model_review.cards.owner_notices import CardNotice, get_card_notices
 
-LONGEST_PAGE: Final = 4
+MAX_PAGE_DIGITS: Final = 4
 
 
 class InboxPage(Page):
@@ -26,46 +26,46 @@ class InboxPage(Page):
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
         """Disable caching, so that the browser's Back button does not show completed tasks."""
-        response = self.show()
+        response = self.render_page()
         response["Cache-Control"] = "private, no-store"
         return response
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """Return the sections, or quick links if the inbox is empty."""
-        page = _page(self.request.GET.get("page", ""))
-        inbox = read_inbox(self.caller, page)
+        page = _parse_page(self.request.GET.get("page", ""))
+        inbox = load_inbox(self.caller, page)
         if page and not inbox.sections:
-            page, inbox = 0, read_inbox(self.caller, 0)
-        cards = tuple(notices_for(self.caller))
+            page, inbox = 0, load_inbox(self.caller, 0)
+        cards = tuple(get_card_notices(self.caller))
         return {
             "inbox": inbox,
-            "waits": any(section.section.waits for section in inbox.sections),
+            "waits": any(section.section.needs_action for section in inbox.sections),
             "page": page + 1,
             "newer_url": f"{reverse('portal:inbox')}?page={page}" if page else "",
             "older_url": f"{reverse('portal:inbox')}?page={page + 2}" if inbox.has_more else "",
             "cards": cards,
-            "version": _version(inbox, cards),
-            **self._beginning(inbox),
+            "version": _compute_version(inbox, cards),
+            **self._get_empty_state_context(inbox),
         }
 
-    def _beginning(self, inbox: Inbox) -> dict[str, Any]:
+    def _get_empty_state_context(self, inbox: Inbox) -> dict[str, Any]:
         if inbox.sections:
             return {"is_first_time": False}
         return {
             "is_first_time": not Project.objects.visible_to(self.caller).exists(),
-            "may_create": allowed_portal(self.caller, PortalPermission.ADD_PROJECT),
-            "leads": tuple(leads_for(self.caller)),
+            "may_create": has_global_permission(self.caller, GlobalPermission.ADD_PROJECT),
+            "leads": tuple(get_quick_links(self.caller)),
         }
 
 
-def _page(value: str) -> int:
+def _parse_page(value: str) -> int:
     """Parse the page parameter into a zero-based index."""
-    return max(0, int(value) - 1) if value.isdecimal() and len(value) <= LONGEST_PAGE else 0
+    return max(0, int(value) - 1) if value.isdecimal() and len(value) <= MAX_PAGE_DIGITS else 0
 
 
-def _version(inbox: Inbox, cards: Sequence[CardNotice]) -> str:
+def _compute_version(inbox: Inbox, cards: Sequence[CardNotice]) -> str:
     """Return a fingerprint that changes whenever the inbox content changes."""
-    content = [(section.section.name, section.requests) for section in inbox.sections]
+    content = [(section.section.name, section.rows) for section in inbox.sections]
     return f"{crc32(repr((content, inbox.has_more, cards)).encode()):08x}"
 
 
@@ -76,7 +76,7 @@ class LiveInbox(InboxPage):
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
         """Return 204 if nothing changed."""
-        context = self.context()
+        context = self.get_context()
         if request.GET.get("version") == context["version"]:
             return HttpResponse(status=HTTPStatus.NO_CONTENT)
         return render(request, self.template_name, context)

@@ -13,33 +13,38 @@ from django.utils import timezone
 from catalog.models import Environment, Project
 from catalog.permissions import Permission
 from catalog.views.projects import ProjectPage
-from deployments.barred import barred_in
-from deployments.executors.registry import executor_of
+from deployments.executors.registry import get_executor
+from deployments.live_state.deployed_versions import DeployedState, get_deployed_states
+from deployments.live_state.quarantined import get_quarantines_by_environment
 from deployments.models import Target
-from deployments.running import Now, what_runs
-from deployments.sight import Sight, sight_of, with_sight
-from deployments.status.observation import NOT_WATCHED
-from portal.change_requests.next_step import leads_on, next_environment
-from releases.bars import BarOn
-from releases.calendar.environment_calendar import calendars_of
+from deployments.observation.location import NOT_WATCHED
+from deployments.status.live_status import LiveStatus, get_live_status, with_live_status
+from portal.change_requests.next_step import get_next_environment, is_newer_release
+from releases.blockers import StartBlocker
+from releases.blockers.calendar import find_calendar_blockers
+from releases.calendar.environment_calendar import load_environment_calendars
+from releases.changes.list_rows import (
+    build_request_row,
+    get_avatar_kind,
+    get_change_request_url,
+    summarize_blockers,
+)
 from releases.models import ChangeKind, ChangeRequest, Release
-from releases.rows import address_of, held_up_by, kind_of, row_of
-from releases.start_holds import StartHold
-from releases.start_holds.calendar import of_calendar
-from releases.states import UNDER_WAY, ChangeRequestState
+from releases.quarantine.lookup import QuarantineMatch
+from releases.states import ACTIVE_STATES, ChangeRequestState
 
-RECENT: Final = 6
-MOST_UNDER_WAY: Final = 100
-WAITING_SHOWN: Final = 3
+MAX_RECENT: Final = 6
+MAX_IN_PROGRESS: Final = 100
+MAX_REQUESTS_PER_CARD: Final = 3
 """The limit for each environment card."""
 
 
-def _shown_requests(project: Project) -> list[ChangeRequest]:
+def _load_requests(project: Project) -> list[ChangeRequest]:
     """Return the latest requests, those in progress, and emergency changes awaiting review."""
     newest = ChangeRequest.objects.filter(project=project).order_by("-number").values("pk")
-    ids = newest[:RECENT].union(
-        newest.filter(state__in=UNDER_WAY)[:MOST_UNDER_WAY],
-        newest.filter(review__isnull=False, review__reviewed_at=None)[:RECENT],
+    ids = newest[:MAX_RECENT].union(
+        newest.filter(state__in=ACTIVE_STATES)[:MAX_IN_PROGRESS],
+        newest.filter(review__isnull=False, review__reviewed_at=None)[:MAX_RECENT],
         all=True,
     )
     requests = ChangeRequest.objects.filter(pk__in=ids).order_by("-number")
@@ -47,7 +52,7 @@ def _shown_requests(project: Project) -> list[ChangeRequest]:
 
 
 @dataclass(kw_only=True)
-class Card:
+class EnvironmentCard:
     """Context for ``components/environment_card.html``."""
 
     name: str
@@ -57,10 +62,10 @@ class Card:
     release: str = ""
     release_url: str = ""
     since: datetime | None = None
-    runs: list[dict[str, Any]] = field(default_factory=list)
+    artifacts: list[dict[str, Any]] = field(default_factory=list)
     notices: list[dict[str, str]] = field(default_factory=list)
-    waiting: list[dict[str, str]] = field(default_factory=list)
-    more: int = 0
+    open_requests: list[dict[str, str]] = field(default_factory=list)
+    hidden_count: int = 0
     more_url: str = ""
     action_url: str = ""
     action_label: str = ""
@@ -77,34 +82,37 @@ class OverviewPage(ProjectPage):
         """The breadcrumbs, without the project itself."""
         return super().crumbs[:-1]
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """Show the environments and recent activity."""
         environments = Environment.objects.filter(project=self.project).order_by("position")
-        all_environments = list(with_sight(environments.select_related("target")))
-        states = what_runs(
+        all_environments = list(with_live_status(environments.select_related("target")))
+        states = get_deployed_states(
             environment for environment in all_environments if environment.retired_at is None
         )
-        requests, quarantines = self._requests(all_environments), barred_in(states)
-        in_progress = _waiting(requests)
+        requests, quarantines = (
+            self._get_requests(all_environments),
+            get_quarantines_by_environment(states),
+        )
+        in_progress = _group_in_progress(requests)
         now = timezone.now()
-        calendars = calendars_of([environment for environment, _ in states], at=now)
+        calendars = load_environment_calendars([environment for environment, _ in states], at=now)
         releases = Release.objects.filter(project=self.project).select_related("sealed_by")
         return {
-            **super().context(),
+            **super().get_context(),
             "environments": [
-                with_holds(
-                    with_bars(
-                        seen(
-                            self._card(environment, states, state, in_progress),
-                            sight_of(environment),
+                add_restriction_notices(
+                    add_quarantine_notices(
+                        apply_live_state(
+                            self._build_card(environment, states, state, in_progress),
+                            get_live_status(environment),
                         ),
                         quarantines[environment.pk],
                     ),
-                    of_calendar(calendars[environment.pk], now),
+                    find_calendar_blockers(calendars[environment.pk], now),
                 )
                 for environment, state in states
             ],
-            "is_being_set_up": self.permissions.may(Permission.MANAGE_PROJECT)
+            "is_being_set_up": self.permissions.has(Permission.MANAGE_PROJECT)
             and self.project.archived_at is None
             and not any(state.release_id for _, state in states),
             "retired": [
@@ -112,69 +120,69 @@ class OverviewPage(ProjectPage):
                 for environment in all_environments
                 if environment.retired_at is not None
             ],
-            "emergencies": _emergencies(requests),
+            "emergencies": _build_emergency_notices(requests),
             "recent": [
-                row_of(request, ask=held_up_by(request), with_risk=False)
-                for request in requests[:RECENT]
+                build_request_row(request, ask=summarize_blockers(request), with_risk=False)
+                for request in requests[:MAX_RECENT]
             ],
             "releases": [
                 {
                     "release": release,
                     "by": release.sealed_by.display_name,
-                    "kind": kind_of(release.sealed_by),
+                    "kind": get_avatar_kind(release.sealed_by),
                 }
-                for release in releases.order_by("-id")[:RECENT]
+                for release in releases.order_by("-id")[:MAX_RECENT]
             ],
-            "may_audit": self.permissions.may(Permission.VIEW_AUDIT),
-            "may_manage": self.permissions.may(Permission.MANAGE_PROJECT),
-            "may_submit": self.permissions.anywhere(Permission.SUBMIT_CHANGE),
-            "may_seal": self.permissions.may(Permission.SEAL_RELEASE),
-            "may_register": self.permissions.may(Permission.REGISTER_ARTIFACT),
+            "may_audit": self.permissions.has(Permission.VIEW_AUDIT),
+            "may_manage": self.permissions.has(Permission.MANAGE_PROJECT),
+            "may_submit": self.permissions.has_in_any_environment(Permission.SUBMIT_CHANGE),
+            "may_seal": self.permissions.has(Permission.CREATE_RELEASE),
+            "may_register": self.permissions.has(Permission.REGISTER_ARTIFACT),
         }
 
-    def _requests(self, all_environments: Iterable[Environment]) -> list[ChangeRequest]:
+    def _get_requests(self, all_environments: Iterable[Environment]) -> list[ChangeRequest]:
         """Load the page's requests in one query, reusing the project and environment objects."""
-        requests = _shown_requests(self.project)
+        requests = _load_requests(self.project)
         environments = {environment.pk: environment for environment in all_environments}
         for request in requests:
             request.project = self.project
             request.environment = environments[request.environment_id]
         return requests
 
-    def _card(
+    def _build_card(
         self,
         environment: Environment,
-        states: Sequence[tuple[Environment, Now]],
-        state: Now,
+        states: Sequence[tuple[Environment, DeployedState]],
+        state: DeployedState,
         in_progress: dict[int, list[dict[str, str]]],
-    ) -> Card:
+    ) -> EnvironmentCard:
         slug = self.project.slug
         open_filter = {"project": slug, "environment": environment.name, "state": "open"}
-        card = Card(
+        card = EnvironmentCard(
             name=environment.name,
             tier=environment.get_tier_display(),
             url=reverse("deployments:environment", args=[slug, environment.name]),
-            verdict=verdict_of(state),
+            verdict=get_environment_status(state),
             release=state.release,
             release_url=reverse("releases:release", args=[slug, state.release])
             if state.release
             else "",
             since=state.since,
-            runs=runs_of(state),
-            notices=notices_of(environment, state),
-            waiting=in_progress[environment.pk][:WAITING_SHOWN],
-            more=max(0, len(in_progress[environment.pk]) - WAITING_SHOWN),
+            artifacts=build_artifact_rows(state),
+            notices=build_environment_notices(environment, state),
+            open_requests=in_progress[environment.pk][:MAX_REQUESTS_PER_CARD],
+            hidden_count=max(0, len(in_progress[environment.pk]) - MAX_REQUESTS_PER_CARD),
             more_url=f"{reverse('portal:changes')}?{urlencode(open_filter)}",
         )
-        self._offer(card, environment, states, state, in_progress)
+        self._add_action(card, environment, states, state, in_progress)
         return card
 
-    def _offer(
+    def _add_action(
         self,
-        card: Card,
+        card: EnvironmentCard,
         environment: Environment,
-        states: Sequence[tuple[Environment, Now]],
-        state: Now,
+        states: Sequence[tuple[Environment, DeployedState]],
+        state: DeployedState,
         in_progress: dict[int, list[dict[str, str]]],
     ) -> None:
         """Add the suggested action to the card, if the user can take it.
@@ -182,7 +190,7 @@ class OverviewPage(ProjectPage):
         If the live state is unknown, suggest redeploying instead of promoting.
         """
         path = [candidate for candidate, _ in states]
-        destination = environment if state.doubts else next_environment(path, environment)
+        destination = environment if state.doubts else get_next_environment(path, environment)
         if destination is None or state.release_id is None:
             return
         destination_release_id = next(
@@ -190,11 +198,11 @@ class OverviewPage(ProjectPage):
             for candidate, candidate_state in states
             if candidate == destination
         )
-        if not state.doubts and not leads_on(state.release_id, destination_release_id):
+        if not state.doubts and not is_newer_release(state.release_id, destination_release_id):
             return
         if any(request["release"] == state.release for request in in_progress[destination.pk]):
             return  # Already requested; the destination's card shows it.
-        if self.permissions.may(Permission.SUBMIT_CHANGE, destination.pk):
+        if self.permissions.has(Permission.SUBMIT_CHANGE, destination.pk):
             query = urlencode({"release": state.release_id, "environment": destination.pk})
             page = reverse("releases:new-change-request", args=[self.project.slug])
             card.action_url = f"{page}?{query}"
@@ -205,36 +213,36 @@ class OverviewPage(ProjectPage):
             )
 
 
-def _emergencies(requests: Sequence[ChangeRequest]) -> list[dict[str, str]]:
+def _build_emergency_notices(requests: Sequence[ChangeRequest]) -> list[dict[str, str]]:
     """Return notices for emergency changes that are in progress or awaiting review."""
     return [
         {
             "title": f"Emergency change in {request.environment.name}",
-            "text": _urgent(request),
-            "url": address_of(request.number),
+            "text": _describe_emergency(request),
+            "url": get_change_request_url(request.number),
             "label": request.label,
         }
         for request in requests
         if request.kind == ChangeKind.EMERGENCY
-        and (request.state in UNDER_WAY or _is_owed(request))
+        and (request.state in ACTIVE_STATES or _is_review_pending(request))
     ]
 
 
-def _is_owed(request: ChangeRequest) -> bool:
+def _is_review_pending(request: ChangeRequest) -> bool:
     """Return whether the post-incident review is still pending."""
     review = getattr(request, "review", None)
     return review is not None and review.reviewed_at is None
 
 
-def _waiting(requests: Sequence[ChangeRequest]) -> dict[int, list[dict[str, str]]]:
+def _group_in_progress(requests: Sequence[ChangeRequest]) -> dict[int, list[dict[str, str]]]:
     """Return the requests in progress, by environment ID."""
     in_progress: dict[int, list[dict[str, str]]] = defaultdict(list)
     for request in requests:
-        if request.state in UNDER_WAY:
+        if request.state in ACTIVE_STATES:
             in_progress[request.environment_id].append(
                 {
                     "label": f"{request.label} to {request.release.version}",
-                    "url": address_of(request.number),
+                    "url": get_change_request_url(request.number),
                     "state": request.state,
                     "release": request.release.version,
                 }
@@ -242,7 +250,7 @@ def _waiting(requests: Sequence[ChangeRequest]) -> dict[int, list[dict[str, str]
     return in_progress
 
 
-def _urgent(request: ChangeRequest) -> str:
+def _describe_emergency(request: ChangeRequest) -> str:
     subject = f"{request.release.version}{f' for {request.incident}' if request.incident else ''}"
     review = getattr(request, "review", None)
     if review is None:
@@ -254,7 +262,7 @@ def _urgent(request: ChangeRequest) -> str:
     return f"{subject} must be reviewed by {reviewer} by {review.due_at:%Y-%m-%d %H:%M} UTC{overdue_note}."
 
 
-def verdict_of(state: Now) -> str:
+def get_environment_status(state: DeployedState) -> str:
     """Return the environment's status key, based on how well its deployment was verified."""
     if state.doubts:
         return "in_doubt"
@@ -266,7 +274,7 @@ def verdict_of(state: Now) -> str:
     return "as_approved" if is_complete else "partly_verified"
 
 
-def runs_of(state: Now) -> list[dict[str, Any]]:
+def build_artifact_rows(state: DeployedState) -> list[dict[str, Any]]:
     """Return the deployed artifacts for the environment card."""
     return [
         {
@@ -281,11 +289,11 @@ def runs_of(state: Now) -> list[dict[str, Any]]:
     ]
 
 
-def seen(card: Card, observation: Sight | None) -> Card:
+def apply_live_state(card: EnvironmentCard, observation: LiveStatus | None) -> EnvironmentCard:
     """Update the card with the observed live state, which overrides the deployment record."""
-    observation = observation or Sight(NOT_WATCHED, ())
+    observation = observation or LiveStatus(NOT_WATCHED, ())
     drifted = set() if observation.why_not else {drift["artifact"] for drift in observation.astray}
-    for run in card.runs:
+    for run in card.artifacts:
         run["is_approved"] = (
             run["is_approved"] and not observation.why_not and run["name"] not in drifted
         )
@@ -309,7 +317,9 @@ def seen(card: Card, observation: Sight | None) -> Card:
     return card
 
 
-def with_bars(card: Card, quarantines: Sequence[BarOn]) -> Card:
+def add_quarantine_notices(
+    card: EnvironmentCard, quarantines: Sequence[QuarantineMatch]
+) -> EnvironmentCard:
     """Add quarantine warnings to the card and remove its promote action."""
     if quarantines:
         card.action_url = ""
@@ -320,16 +330,20 @@ def with_bars(card: Card, quarantines: Sequence[BarOn]) -> Card:
     return card
 
 
-def with_holds(card: Card, restrictions: Iterable[StartHold]) -> Card:
+def add_restriction_notices(
+    card: EnvironmentCard, restrictions: Iterable[StartBlocker]
+) -> EnvironmentCard:
     """Add the active deployment restrictions to the card."""
     card.notices += [
-        {"tone": "warn", "icon": "snowflake", "text": restriction.sentence}
+        {"tone": "warn", "icon": "snowflake", "text": restriction.message}
         for restriction in restrictions
     ]
     return card
 
 
-def notices_of(environment: Environment, state: Now) -> list[dict[str, str]]:
+def build_environment_notices(
+    environment: Environment, state: DeployedState
+) -> list[dict[str, str]]:
     """Return the warnings for an environment."""
     target: Target | None = getattr(environment, "target", None)
     if target is None:
@@ -341,7 +355,7 @@ def notices_of(environment: Environment, state: Now) -> list[dict[str, str]]:
         ]
     if state.doubts:
         return [{"tone": "bad", "text": unknown_state.sentence} for unknown_state in state.doubts]
-    executor = executor_of(target)
+    executor = get_executor(target)
     if state.release and not state.verified and not executor.compares_digests:
         text = f"Deployed {executor.adverb}. Digests were not verified."
         return [{"tone": "neutral", "text": text}]

@@ -11,41 +11,48 @@ from django.http import Http404, HttpRequest, HttpResponse
 from django.views.decorators.cache import never_cache
 from django.views.decorators.http import require_safe
 
-from assurance.metrics import CONTENT_TYPE, exposition, may_read
-from assurance.sample import Sample
-from catalog.permissions import administers
+from assurance.monitoring.metrics import CONTENT_TYPE, can_read_metrics, render_metrics
+from assurance.monitoring.sample import MetricSample
+from catalog.permissions import is_administrator
 from catalog.views.page import Page
-from portal.system.part import Group, How, Part
-from portal.system.registry import known_groups
+from portal.system.component import Component, ComponentGroup, ComponentStatus
+from portal.system.registry import get_component_groups
 
 log = structlog.get_logger(__name__)
 
-_TROUBLE: Final = {How.GOOD: 0, How.NOTICE: 0, How.UNKNOWN: 1, How.BAD: 2}
+_SEVERITY: Final = {
+    ComponentStatus.GOOD: 0,
+    ComponentStatus.NOTICE: 0,
+    ComponentStatus.UNKNOWN: 1,
+    ComponentStatus.BAD: 2,
+}
 
 
 @dataclass(frozen=True)
-class Seen:
+class GroupResult:
     """A group with its checked components, unhealthy ones first."""
 
-    group: Group
-    parts: list[Part]
+    group: ComponentGroup
+    components: list[Component]
 
 
 class SystemPage(Page):
     """``/system/``."""
 
-    template_name = "portal/system.html"
+    template_name = "portal/system_status.html"
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """Check all components, and list groups with problems first."""
-        if not administers(self.caller):
+        if not is_administrator(self.caller):
             raise Http404
-        results = [_look_at(group) for group in known_groups()]
+        results = [_check_group(group) for group in get_component_groups()]
         results.sort(
-            key=lambda result: not any(_TROUBLE[component.how] for component in result.parts)
+            key=lambda result: (
+                not any(_SEVERITY[component.status] for component in result.components)
+            )
         )
         problem_count = sum(
-            _TROUBLE[component.how] > 0 for result in results for component in result.parts
+            _SEVERITY[component.status] > 0 for result in results for component in result.components
         )
         return {"seen": results, "troubles": problem_count}
 
@@ -54,10 +61,10 @@ class SystemPage(Page):
 @never_cache
 def metrics(request: HttpRequest) -> HttpResponse:
     """``/metrics``: requires METRICS_TOKEN or a client on the same host. Others get 404."""
-    if not may_read(request):
+    if not can_read_metrics(request):
         raise Http404
     try:
-        return HttpResponse(exposition(_samples()), content_type=CONTENT_TYPE)
+        return HttpResponse(render_metrics(_collect_samples()), content_type=CONTENT_TYPE)
     except DatabaseError:
         return HttpResponse(
             "# The database is not responding.\n",
@@ -66,15 +73,15 @@ def metrics(request: HttpRequest) -> HttpResponse:
         )
 
 
-def _samples() -> Iterator[Sample]:
+def _collect_samples() -> Iterator[MetricSample]:
     """Yield a sample per component. Components with the same name report the worst status."""
-    for group in known_groups():
+    for group in get_component_groups():
         values: dict[str, int] = {}
-        for component in _look_at(group).parts:
-            values[component.name] = max(values.get(component.name, 0), _TROUBLE[component.how])
+        for component in _check_group(group).components:
+            values[component.name] = max(values.get(component.name, 0), _SEVERITY[component.status])
         for name, value in values.items():
             labels = {"group": group.title, "part": name}
-            yield Sample(
+            yield MetricSample(
                 "gatehouse_part_trouble",
                 "Component status: 0 healthy, 1 unknown, 2 failing.",
                 value,
@@ -82,12 +89,14 @@ def _samples() -> Iterator[Sample]:
             )
 
 
-def _look_at(group: Group) -> Seen:
+def _check_group(group: ComponentGroup) -> GroupResult:
     """Run a group's checks. An exception marks it as unknown without affecting other groups."""
     try:
-        components = list(group.parts())
+        components = list(group.check())
     except Exception as error:
         log.exception("part_not_seen", group=group.title)
         message = f"The status check failed with {type(error).__name__}. See the server log."
-        components = [Part(name=group.title, how=How.UNKNOWN, sentence=message)]
-    return Seen(group, sorted(components, key=lambda component: component.how == How.GOOD))
+        components = [Component(name=group.title, status=ComponentStatus.UNKNOWN, message=message)]
+    return GroupResult(
+        group, sorted(components, key=lambda component: component.status == ComponentStatus.GOOD)
+    )

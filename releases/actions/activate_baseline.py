@@ -5,16 +5,16 @@ from collections.abc import Collection, Sequence
 from django.db.models import Q
 from django.utils import timezone
 
-from audit.record import record
+from audit.recording.record import record
 from catalog.models import Project, User
-from catalog.permissions import PortalPermission, require_portal
-from catalog.protection.review import require_second_person, reviewed_action
+from catalog.permissions import GlobalPermission, require_global_permission
+from catalog.protection.review import require_second_approver, reviewed_action
 from catalog.protection.switch import apply_required_protection
 from releases.audit_events import ReleaseEvent
-from releases.baselines.proposal import build_proposal, describe_state
-from releases.errors import PolicyRefused
-from releases.marking import mark_for_evaluation
+from releases.changes.reevaluation import mark_for_evaluation
+from releases.errors import InvalidPolicy
 from releases.models import BaselinePolicy, Policy, PolicyVersion
+from releases.policy.baselines.proposal import build_proposal, describe_state
 from releases.protection.policy_strength import is_at_least_as_strict
 
 
@@ -39,9 +39,9 @@ def activate_baseline(
         ApprovalRequired: the change could weaken the active baseline and now awaits a second person.
     """
     Policy.objects.select_for_update(no_key=True).get(pk=policy_version.policy_id)
-    require_portal(PortalPermission.EDIT_POLICIES, by)
+    require_global_permission(GlobalPermission.EDIT_POLICIES, by)
     if policy_version.state != PolicyVersion.State.PUBLISHED:
-        raise PolicyRefused.of("version", f"{policy_version} is a draft. Publish it first.")
+        raise InvalidPolicy.for_field("version", f"{policy_version} is a draft. Publish it first.")
     proposal = build_proposal(
         policy_version,
         tiers=tiers,
@@ -87,10 +87,10 @@ def _review_if_weaker(current: BaselinePolicy, new: BaselinePolicy) -> None:
     weakened = current.selector.environments().in_use()
     if keeps_rules:
         weakened = weakened.exclude(pk__in=new.selector.environments())
-    require_second_person(
+    require_second_approver(
         summary=f"Change the baseline policy {current.policy_version.policy.name}",
         before=describe_state(current),
         after=describe_state(new),
-        permission=PortalPermission.EDIT_POLICIES,
+        permission=GlobalPermission.EDIT_POLICIES,
         environments=weakened,
     )

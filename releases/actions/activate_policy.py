@@ -3,19 +3,19 @@
 from django.db.models import Q
 from django.utils import timezone
 
-from audit.record import record
+from audit.recording.record import record
 from catalog.models import Environment, User
-from catalog.permissions import Permission, require
-from catalog.protection.review import require_second_person, reviewed_action
+from catalog.permissions import Permission, require_permission
+from catalog.protection.review import require_second_approver, reviewed_action
 from releases.audit_events import ReleaseEvent
-from releases.errors import PolicyRefused
+from releases.changes.reevaluation import mark_for_evaluation
+from releases.errors import InvalidPolicy
 from releases.gates.references import reads_environment_name
-from releases.gates.tokens import tokens_of
-from releases.marking import mark_for_evaluation
+from releases.gates.tokens import tokenize_expression
 from releases.models import PolicyActivation, PolicyVersion
-from releases.policy_document import Policy
+from releases.policy.document import Policy
+from releases.policy.summary import summarize_for_review
 from releases.protection.policy_strength import is_at_least_as_strict
-from releases.protection.policy_summary import summarize_for_review
 
 
 @reviewed_action("activate_policy")
@@ -34,13 +34,13 @@ def activate_policy(
         .select_related("project")
         .get(pk=environment.pk)
     )
-    require(Permission.ACTIVATE_POLICY, by, locked)
+    require_permission(Permission.ACTIVATE_POLICY, by, locked)
     if policy_version.state != PolicyVersion.State.PUBLISHED:
-        raise PolicyRefused.of("version", "Cannot activate a draft. Publish it first.")
+        raise InvalidPolicy.for_field("version", "Cannot activate a draft. Publish it first.")
     policy = Policy.from_document(policy_version.document)
-    _refuse_former_names(policy, locked)
+    _check_former_names(policy, locked)
     if set(locked.names) & set(policy.requires.verified_in):
-        raise PolicyRefused.of(
+        raise InvalidPolicy.for_field(
             "environment",
             f"Cannot activate {policy_version} in {locked.name}: it requires releases to be "
             f"verified in {locked.name} first, so nothing new could be deployed. Activate it in a "
@@ -50,7 +50,7 @@ def activate_policy(
     if current is not None and current.policy_version_id == policy_version.pk:
         return current
     if locked.protected:
-        _review(locked, current.policy_version if current else None, policy_version)
+        _review_if_weaker(locked, current.policy_version if current else None, policy_version)
     now = timezone.now()
     locked.policy_activations.filter(ended_at=None).update(ended_at=now)
     activation = PolicyActivation.objects.create(
@@ -68,10 +68,12 @@ def activate_policy(
     return activation
 
 
-def _review(environment: Environment, old: PolicyVersion | None, new: PolicyVersion) -> None:
+def _review_if_weaker(
+    environment: Environment, old: PolicyVersion | None, new: PolicyVersion
+) -> None:
     """A first policy also needs a review: until then, every change request is blocked."""
     if old is None or not is_at_least_as_strict(new.document, old.document):
-        require_second_person(
+        require_second_approver(
             summary=f"Activate the policy {new} in {environment}",
             before={"policy": str(old), **summarize_for_review(old.document)} if old else {},
             after={"policy": str(new), **summarize_for_review(new.document)},
@@ -81,17 +83,17 @@ def _review(environment: Environment, old: PolicyVersion | None, new: PolicyVers
         )
 
 
-def _refuse_former_names(policy: Policy, environment: Environment) -> None:
+def _check_former_names(policy: Policy, environment: Environment) -> None:
     """Reject a gate that tests for a former name of the environment; gates see only the current name."""
     for gate in policy.gates:
         texts = {
             token.text.strip("\"'")
-            for token in tokens_of(gate.expression)
+            for token in tokenize_expression(gate.expression)
             if token.kind == "string"
         }
         former = texts.intersection(environment.other_names)
         if former and environment.name not in texts and reads_environment_name(gate.expression):
-            raise PolicyRefused.of(
+            raise InvalidPolicy.for_field(
                 "environment",
                 f"The gate {gate.name} tests for the environment name {min(former)}, but this "
                 f"environment was renamed to {environment.name}. Add the new name to the gate, or "

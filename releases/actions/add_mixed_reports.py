@@ -10,22 +10,22 @@ from django.conf import settings
 from audit.errors import NotRecordable
 from catalog.errors import DomainError
 from catalog.models import ArtifactVersion, Project, User
-from catalog.permissions import Permission, require
+from catalog.permissions import Permission, require_permission
 from releases.actions.add_evidence import add_evidence
-from releases.custom_kinds import custom_kinds
+from releases.evidence.custom_kinds import get_custom_kinds
+from releases.evidence.multi_file import ReportFile
+from releases.evidence.unpacking import unpack_reports
 from releases.models import Evidence, Release
-from releases.opening import open_reports
-from releases.outcomes import EvidenceOutcome
-from releases.parsers.kind import Kind
-from releases.several_files import SentFile
+from report_formats.kind import Kind
+from report_formats.outcomes import EvidenceOutcome
 
-_Check: TypeAlias = tuple[str, str]
+_CheckKey: TypeAlias = tuple[str, str]
 """An evidence kind and the name found in the report."""
-_ANY: Final = ""
+_ANY_NAME: Final = ""
 
 
 @dataclass(frozen=True, slots=True)
-class Taken:
+class UploadResult:
     """The result for a group of files that were accepted or rejected together.
 
     Attributes:
@@ -39,8 +39,8 @@ class Taken:
 
 
 def add_mixed_reports(
-    about: ArtifactVersion | Release, files: Sequence[SentFile], *, by: User
-) -> list[Taken]:
+    about: ArtifactVersion | Release, files: Sequence[ReportFile], *, by: User
+) -> list[UploadResult]:
     """Add every valid report and return the result for each file.
 
     Files of one check become one report, so uploading that check again later replaces it.
@@ -49,45 +49,50 @@ def add_mixed_reports(
         NotPermitted: ``by`` may not add evidence here.
     """
     project = about.artifact.project if isinstance(about, ArtifactVersion) else about.project
-    require(Permission.ADD_EVIDENCE, by, project)
+    require_permission(Permission.ADD_EVIDENCE, by, project)
     rejected: dict[str, list[str]] = defaultdict(list)
-    checks: dict[_Check, list[SentFile]] = defaultdict(list)
-    extra_kinds = custom_kinds()
+    checks: dict[_CheckKey, list[ReportFile]] = defaultdict(list)
+    extra_kinds = get_custom_kinds()
     for file in files:
         try:
-            for check in _checks_in(file, project, extra_kinds):
+            for check in _detect_checks(file, project, extra_kinds):
                 checks[check].append(file)
         except DomainError as error:
-            rejected[error.sentence].append(file.name)
-    results: list[Taken] = []
+            rejected[error.message].append(file.name)
+    results: list[UploadResult] = []
     for (kind, _), (first, *others) in checks.items():
         try:
             evidence = add_evidence(
                 about, kind=kind, stream=first.stream, file_name=first.name, others=others, by=by
             )
         except (DomainError, NotRecordable) as error:
-            rejected[error.sentence] += [first.name, *(other.name for other in others)]
+            rejected[error.message] += [first.name, *(other.name for other in others)]
         else:
-            results.append(Taken([first.name, *(other.name for other in others)], evidence))
+            results.append(UploadResult([first.name, *(other.name for other in others)], evidence))
     results.sort(
         key=lambda result: (
             result.evidence is not None and result.evidence.outcome == EvidenceOutcome.PASS
         )
     )
-    return [*results, *(Taken(names, why_not=message) for message, names in rejected.items())]
+    return [
+        *results,
+        *(UploadResult(names, why_not=message) for message, names in rejected.items()),
+    ]
 
 
-def _checks_in(file: SentFile, project: Project, extra_kinds: Sequence[Kind]) -> Iterator[_Check]:
+def _detect_checks(
+    file: ReportFile, project: Project, extra_kinds: Sequence[Kind]
+) -> Iterator[_CheckKey]:
     """Yield the checks that a file reports on; usually one.
 
     Raises:
         DomainError: the file is not a recognized report.
     """
-    opened = open_reports(
+    opened = unpack_reports(
         [file], kind="", project=project, limit=settings.EVIDENCE_MAX_BYTES, made_here=extra_kinds
     )
     if opened.kind.comes_in_parts:
-        yield opened.kind.kind, _ANY
+        yield opened.kind.kind, _ANY_NAME
         return
     parsed = []
     for report in opened.files:

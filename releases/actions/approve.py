@@ -3,19 +3,23 @@
 from django.db import transaction
 from django.utils import timezone
 
-from audit.record import record
+from audit.recording.record import record
 from catalog.errors import DomainError
 from catalog.models import User
-from catalog.permissions import Permission, require
+from catalog.permissions import Permission, require_permission
 from releases.audit_events import ReleaseEvent
+from releases.changes.locking import lock_change_request
 from releases.errors import AlreadyDecided, IllegalTransition, NotAnApprover, SelfApproval
-from releases.evaluation import Evaluation, evaluate
-from releases.locking import lock_change_request
+from releases.evaluation.approval_progress import ALREADY_REPRESENTED, find_represented_users
+from releases.evaluation.evaluator import Evaluation, evaluate
 from releases.models import Approval, ApprovalDecision, ChangeRequest, Statement
-from releases.rule_progress import ALREADY_REPRESENTED, already_represented
-from releases.settling import settle
-from releases.signing import clean_comment, record_refusal, refuse_stale
 from releases.states import ChangeRequestState
+from releases.workflow.apply_evaluation import apply_evaluation
+from releases.workflow.decisions import (
+    check_statement_is_current,
+    clean_comment,
+    record_denied_decision,
+)
 
 
 def approve(number: int, *, statement_digest: str, comment: str = "", by: User) -> ChangeRequest:
@@ -38,24 +42,24 @@ def approve(number: int, *, statement_digest: str, comment: str = "", by: User) 
     try:
         return _approve(number, statement_digest=statement_digest, comment=comment, by=by)
     except DomainError as error:
-        record_refusal(number, error, by=by)
+        record_denied_decision(number, error, by=by)
         raise
 
 
 @transaction.atomic(durable=True)
 def _approve(number: int, *, statement_digest: str, comment: str, by: User) -> ChangeRequest:
     change_request = lock_change_request(number)
-    require(Permission.APPROVE_CHANGE, by, change_request.environment)
+    require_permission(Permission.APPROVE_CHANGE, by, change_request.environment)
     comment = clean_comment(comment)
     evaluation = evaluate(change_request, at=timezone.now())
-    ensure_may_sign(change_request, evaluation, by=by)
-    _refuse_twice(change_request, by=by)
-    if by.pk in already_represented(evaluation):
+    check_can_approve(change_request, evaluation, by=by)
+    _check_not_already_approved(change_request, by=by)
+    if by.pk in find_represented_users(evaluation):
         raise AlreadyDecided(
             f"You {ALREADY_REPRESENTED}. {change_request.label} needs another approver."
         )
-    refuse_stale(change_request, statement_digest, evaluation)
-    statement = _ensure_awaited(change_request)
+    check_statement_is_current(change_request, statement_digest, evaluation)
+    statement = _get_pending_statement(change_request)
     roles = list(evaluation.approvers.roles.get(by.pk, ())) if evaluation.approvers else []
     approval = Approval.objects.create(
         change_request=change_request,
@@ -79,12 +83,12 @@ def _approve(number: int, *, statement_digest: str, comment: str, by: User) -> C
     )
     # If the request still shows an earlier statement, it must be evaluated again.
     is_current = statement.digest == evaluation.digest
-    updated = evaluation.signed_with(approval) if is_current else None
-    settle(change_request, by=by, why="an approval was added", evaluation=updated)
+    updated = evaluation.with_approval(approval) if is_current else None
+    apply_evaluation(change_request, by=by, why="an approval was added", evaluation=updated)
     return change_request
 
 
-def ensure_may_sign(change_request: ChangeRequest, evaluation: Evaluation, *, by: User) -> None:
+def check_can_approve(change_request: ChangeRequest, evaluation: Evaluation, *, by: User) -> None:
     """Reject a user who matches no approval rule or is involved in the change."""
     if not by.is_person:
         raise NotAnApprover("Service accounts cannot approve change requests.")
@@ -105,12 +109,12 @@ def ensure_may_sign(change_request: ChangeRequest, evaluation: Evaluation, *, by
         )
 
 
-def _refuse_twice(change_request: ChangeRequest, *, by: User) -> None:
+def _check_not_already_approved(change_request: ChangeRequest, *, by: User) -> None:
     if change_request.approvals.filter(person=by, voided_at=None).exists():
         raise AlreadyDecided(f"You have already approved {change_request.label}.")
 
 
-def _ensure_awaited(change_request: ChangeRequest) -> Statement:
+def _get_pending_statement(change_request: ChangeRequest) -> Statement:
     statement = change_request.statement
     if change_request.state == ChangeRequestState.AWAITING_APPROVAL and statement is not None:
         return statement

@@ -3,14 +3,14 @@
 from django.db import transaction
 from django.utils import timezone
 
-from audit.personal import name_of
-from audit.record import record
-from catalog.errors import InvalidInput, WrongMoment
+from audit.recording.data_subjects import personal_name
+from audit.recording.record import record
+from catalog.db.validation import check_text
+from catalog.errors import InvalidInput, InvalidState
 from catalog.models import Membership, Role, User
-from catalog.permissions import Permission, allowed, require
-from catalog.validation import check_text
+from catalog.permissions import Permission, has_permission, require_permission
 from releases.audit_events import ReleaseEvent
-from releases.locking import lock_change_request
+from releases.changes.locking import lock_change_request
 from releases.models import ChangeRequest, Comment, CommentKind
 
 _EVENTS = {
@@ -21,7 +21,7 @@ _EVENTS = {
 
 
 @transaction.atomic(durable=True)
-def comment(
+def add_comment(
     number: int,
     *,
     text: str,
@@ -45,18 +45,20 @@ def comment(
         WrongMoment: changes are requested on a closed change request.
     """
     change_request = lock_change_request(number)
-    require(Permission.VIEW_PROJECT, by, change_request.project)
-    body = check_text("text", text, longest=4000).strip()
+    require_permission(Permission.VIEW_PROJECT, by, change_request.project)
+    body = check_text("text", text, max_length=4000).strip()
     if not body:
-        raise InvalidInput.of("text", "Enter a comment.")
+        raise InvalidInput.for_field("text", "Enter a comment.")
     if kind not in CommentKind.values:
-        raise InvalidInput.of("kind", f"The kind must be one of: {', '.join(CommentKind.values)}.")
-    _check_asked(change_request, kind, person, role)
+        raise InvalidInput.for_field(
+            "kind", f"The kind must be one of: {', '.join(CommentKind.values)}."
+        )
+    _check_recipient(change_request, kind, person, role)
     if kind == CommentKind.CHANGES_ASKED:
-        require(Permission.APPROVE_CHANGE, by, change_request.environment)
+        require_permission(Permission.APPROVE_CHANGE, by, change_request.environment)
         if change_request.is_final:
-            raise WrongMoment(f"Cannot request changes because {change_request.label} is closed.")
-    parent = _answered(change_request, answers)
+            raise InvalidState(f"Cannot request changes because {change_request.label} is closed.")
+    parent = _get_parent(change_request, answers)
     new_comment = Comment.objects.create(
         change_request=change_request,
         kind=kind,
@@ -66,7 +68,7 @@ def comment(
         role=role,
         answers=parent,
     )
-    recipient = {"whom": name_of(person)} if person else {}
+    recipient = {"whom": personal_name(person)} if person else {}
     record(
         _EVENTS[CommentKind(kind)],
         subject=change_request,
@@ -75,39 +77,41 @@ def comment(
         comment=new_comment.pk,
         **({"whom": f"everyone with the role {role.title}"} if role else {}),
     )
-    if parent is not None and parent.waits and _settles(parent, by):
+    if parent is not None and parent.is_unresolved and _is_resolved_by(parent, by):
         Comment.objects.filter(pk=parent.pk).update(settled_at=timezone.now())
     return new_comment
 
 
-def _check_asked(
+def _check_recipient(
     change_request: ChangeRequest, kind: str, person: User | None, role: Role | None
 ) -> None:
     if kind != CommentKind.QUESTION:
         if person or role:
-            raise InvalidInput.of("kind", "Only a question can have a recipient.")
+            raise InvalidInput.for_field("kind", "Only a question can have a recipient.")
         return
     if (person is None) == (role is None):
-        raise InvalidInput.of("person", "Select either one user or one role as the recipient.")
-    if person and not allowed(person, Permission.VIEW_PROJECT, change_request.project):
+        raise InvalidInput.for_field(
+            "person", "Select either one user or one role as the recipient."
+        )
+    if person and not has_permission(person, Permission.VIEW_PROJECT, change_request.project):
         name = person.username
-        raise InvalidInput.of(
+        raise InvalidInput.for_field(
             "person", f"{name} has no access to this project. Select another user."
         )
 
 
-def _answered(change_request: ChangeRequest, answers: int | None) -> Comment | None:
+def _get_parent(change_request: ChangeRequest, answers: int | None) -> Comment | None:
     if answers is None:
         return None
     parent = Comment.objects.filter(change_request=change_request, pk=answers).first()
     if parent is None:
-        raise InvalidInput.of(
+        raise InvalidInput.for_field(
             "answers", f"Comment {answers} does not exist on {change_request.label}."
         )
     return parent
 
 
-def _settles(parent: Comment, by: User) -> bool:
+def _is_resolved_by(parent: Comment, by: User) -> bool:
     if by.pk == parent.written_by_id:
         return True
     if parent.kind == CommentKind.CHANGES_ASKED:

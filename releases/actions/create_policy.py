@@ -2,10 +2,10 @@
 
 from django.db import transaction
 
-from audit.record import record
+from audit.recording.record import record
+from catalog.db.validation import check_fields, reject_duplicates
 from catalog.models import User
-from catalog.permissions import PortalPermission, require_portal
-from catalog.validation import check_fields, refusing_duplicates
+from catalog.permissions import GlobalPermission, require_global_permission
 from releases.audit_events import ReleaseEvent
 from releases.models import Policy
 
@@ -19,10 +19,10 @@ def create_policy(*, name: str, title: str = "", by: User) -> Policy:
         InvalidInput: the name is not a slug.
         AlreadyExists: the name is taken.
     """
-    require_portal(PortalPermission.EDIT_POLICIES, by)
+    require_global_permission(GlobalPermission.EDIT_POLICIES, by)
     policy = Policy(name=name, title=title or name, created_by=by)
     check_fields(policy, "name", "title")
-    with refusing_duplicates("name", f"A policy named {name} already exists."):
+    with reject_duplicates("name", f"A policy named {name} already exists."):
         policy.save(force_insert=True)
     record(ReleaseEvent.POLICY_CREATED, subject=policy, by=by)
     return policy

@@ -6,34 +6,45 @@ from typing import Any, BinaryIO
 from django.conf import settings
 from django.db import transaction
 
+from catalog.db.locking import lock_row
 from catalog.errors import InvalidInput
-from catalog.locking import locked
 from catalog.models import ArtifactVersion, RiskTier, User
-from catalog.permissions import Permission, require
+from catalog.permissions import Permission, require_permission
 from common.canonical import Json
 from releases.actions.add_evidence import MAX_FILE_NAME
-from releases.actions.save_card import card_of
-from releases.cards.content import OWNER, TIER, Content, cleaned
-from releases.cards.fields import BY_NAME
-from releases.cards.found import Found
-from releases.cards.read_card import LARGEST, VERSION, read_card
-from releases.cards.saving import Draft, check_draft, may_own, standing, write_revision
-from releases.entering import enter_evidence
-from releases.errors import EvidenceRefused
+from releases.actions.save_card import get_model_card
+from releases.evidence.recording import record_evidence
+from releases.evidence.storage import hash_stream, store_evidence_file
+from releases.model_review.cards.content import (
+    OWNER_TITLE,
+    RISK_TIER_TITLE,
+    CardContent,
+    clean_content,
+)
+from releases.model_review.cards.fields import CARD_FIELDS_BY_NAME
+from releases.model_review.cards.import_result import ParsedCard
+from releases.model_review.cards.read_card import MAX_CARD_BYTES, VERSION, read_card
+from releases.model_review.cards.revisions import (
+    CardDraft,
+    can_own_card,
+    check_draft,
+    get_current_revision,
+    write_revision,
+)
 from releases.models import CardRevision, CardSource, Evidence, ModelCard
-from releases.outcomes import EvidenceOutcome
-from releases.parsers.bounded_read import size_in_words
-from releases.parsers.port import Parsed
-from releases.storage import hash_of, keep
+from report_formats.errors import EvidenceRefused
+from report_formats.outcomes import EvidenceOutcome
+from report_formats.parsing.bounded_read import format_byte_size
+from report_formats.port import Parsed
 
 KIND = "model_card"
 
 
 @dataclass
-class Merged:
+class MergedCard:
     """The result of merging an imported document into a model card."""
 
-    content: Content
+    content: CardContent
     owner: User | None = None
     risk_tier: str = ""
     taken: list[str] = field(default_factory=list)
@@ -46,7 +57,7 @@ class Merged:
         return {"taken": self.taken, "replaced": self.replaced, "kept": self.kept}
 
 
-def import_card(
+def import_model_card(
     version: ArtifactVersion,
     stream: BinaryIO,
     *,
@@ -67,16 +78,16 @@ def import_card(
         EvidenceRejected: the format is not supported.
         InvalidInput: the document contains nothing new.
     """
-    require(Permission.EDIT_MODEL_CARD, by, version.artifact.project)
-    sha256, size = hash_of(stream)
-    if size > min(LARGEST, settings.EVIDENCE_MAX_BYTES):
+    require_permission(Permission.EDIT_MODEL_CARD, by, version.artifact.project)
+    sha256, size = hash_stream(stream)
+    if size > min(MAX_CARD_BYTES, settings.EVIDENCE_MAX_BYTES):
         message = (
-            f"The file is too large ({size_in_words(size)}). The limit for a model card is "
-            f"{size_in_words(LARGEST)}."
+            f"The file is too large ({format_byte_size(size)}). The limit for a model card is "
+            f"{format_byte_size(MAX_CARD_BYTES)}."
         )
-        raise EvidenceRefused.of("file", message)
+        raise EvidenceRefused.for_field("file", message)
     document = read_card(stream, digest=version.digest)
-    keep(stream, sha256)
+    store_evidence_file(stream, sha256)
     evidence = Evidence(
         project=version.artifact.project,
         artifact_version=version,
@@ -87,51 +98,59 @@ def import_card(
         parser_version=VERSION,
         added_by=by,
     )
-    return _save(version, document, evidence, replace=replace, by=by)
+    return _save_import(version, document, evidence, replace=replace, by=by)
 
 
 @transaction.atomic(durable=True)
-def _save(
-    version: ArtifactVersion, found: Found, evidence: Evidence, *, replace: bool, by: User
+def _save_import(
+    version: ArtifactVersion, found: ParsedCard, evidence: Evidence, *, replace: bool, by: User
 ) -> CardRevision:
     artifact = version.artifact
-    version = locked(version)
+    version = lock_row(version)
     version.artifact = artifact
     evidence.artifact_version = version
-    require(Permission.EDIT_MODEL_CARD, by, artifact.project)
-    card = card_of(version)
-    merged = _merged(card, version, found, replace=replace)
-    _refuse_nothing_new(merged, found)
-    draft = Draft(
-        content=cleaned(merged.content),
+    require_permission(Permission.EDIT_MODEL_CARD, by, artifact.project)
+    card = get_model_card(version)
+    merged = _merge_document(card, version, found, replace=replace)
+    _check_has_changes(merged, found)
+    draft = CardDraft(
+        content=clean_content(merged.content),
         owner=merged.owner,
         risk_tier=merged.risk_tier,
         source=CardSource(found.kind),
         evidence=evidence,
         taken=merged.report,
-        left_out=[{"path": skipped.path, "why": skipped.why} for skipped in found.left],
+        left_out=[{"path": skipped.path, "why": skipped.why} for skipped in found.skipped],
     )
     check_draft(draft, version)
-    enter_evidence(evidence, _parsed(found, merged), by=by)
+    record_evidence(evidence, _build_report(found, merged), by=by)
     return write_revision(card, version, draft, by=by)
 
 
-def _merged(
-    card: ModelCard | None, version: ArtifactVersion, document: Found, *, replace: bool
-) -> Merged:
-    current = standing(card)
-    merged = Merged(dict(current.content) if current else {})
+def _merge_document(
+    card: ModelCard | None, version: ArtifactVersion, document: ParsedCard, *, replace: bool
+) -> MergedCard:
+    current = get_current_revision(card)
+    merged = MergedCard(dict(current.content) if current else {})
     if current is not None:
         merged.owner, merged.risk_tier = current.owner, current.risk_tier
     for name, value in document.content.items():
-        if _settle(merged, BY_NAME[name].title, merged.content.get(name), value, replace=replace):
+        if _merge_field(
+            merged,
+            CARD_FIELDS_BY_NAME[name].title,
+            merged.content.get(name),
+            value,
+            replace=replace,
+        ):
             merged.content[name] = value
-    _take_tier(merged, document, replace=replace)
-    _take_owner(merged, version, document, replace=replace)
+    _merge_risk_tier(merged, document, replace=replace)
+    _merge_owner(merged, version, document, replace=replace)
     return merged
 
 
-def _settle(merged: Merged, title: str, current: Any, imported: Any, *, replace: bool) -> bool:
+def _merge_field(
+    merged: MergedCard, title: str, current: Any, imported: Any, *, replace: bool
+) -> bool:
     """Record whether a field is imported, replaced or kept, and return whether it changes."""
     if current == imported:
         return False
@@ -140,46 +159,48 @@ def _settle(merged: Merged, title: str, current: Any, imported: Any, *, replace:
     return bucket is not merged.kept
 
 
-def _take_tier(merged: Merged, document: Found, *, replace: bool) -> None:
+def _merge_risk_tier(merged: MergedCard, document: ParsedCard, *, replace: bool) -> None:
     if not document.risk_tier:
         return
     if document.risk_tier not in RiskTier.values:
-        document.leave("risk tier", f"{document.risk_tier[:40]!r} is not a valid risk tier.")
-    elif _settle(merged, TIER, merged.risk_tier, document.risk_tier, replace=replace):
+        document.skip("risk tier", f"{document.risk_tier[:40]!r} is not a valid risk tier.")
+    elif _merge_field(
+        merged, RISK_TIER_TITLE, merged.risk_tier, document.risk_tier, replace=replace
+    ):
         merged.risk_tier = document.risk_tier
 
 
-def _take_owner(
-    merged: Merged, version: ArtifactVersion, document: Found, *, replace: bool
+def _merge_owner(
+    merged: MergedCard, version: ArtifactVersion, document: ParsedCard, *, replace: bool
 ) -> None:
     if not document.owner:
         return
     account = User.objects.filter(username=document.owner).first()
-    if account is None or not may_own(account, version):
-        document.leave("owner", "No project member has this username.")
-    elif _settle(merged, OWNER, merged.owner, account, replace=replace):
+    if account is None or not can_own_card(account, version):
+        document.skip("owner", "No project member has this username.")
+    elif _merge_field(merged, OWNER_TITLE, merged.owner, account, replace=replace):
         merged.owner = account
 
 
-def _refuse_nothing_new(merged: Merged, document: Found) -> None:
+def _check_has_changes(merged: MergedCard, document: ParsedCard) -> None:
     if merged.taken or merged.replaced:
         return
     if merged.kept:
-        raise InvalidInput.of(
+        raise InvalidInput.for_field(
             "file",
             "Nothing was imported because the card already has other values for "
             f"{', '.join(merged.kept)}. Select the option to replace existing values.",
         )
-    raise InvalidInput.of(
+    raise InvalidInput.for_field(
         "file",
         f"Nothing was imported because the card already contains everything in this {document.title}.",
     )
 
 
-def _parsed(document: Found, merged: Merged) -> Parsed:
+def _build_report(document: ParsedCard, merged: MergedCard) -> Parsed:
     count = len(merged.taken) + len(merged.replaced)
     fields = "1 field" if count == 1 else f"{count} fields"
-    skipped_count = len(document.left)
+    skipped_count = len(document.skipped)
     skipped_items = (
         "nothing"
         if not skipped_count

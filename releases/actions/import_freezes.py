@@ -11,16 +11,16 @@ from django.db import transaction
 from django.db.models import Q
 from django.utils import timezone
 
-from audit.record import record
+from audit.recording.record import record
+from catalog.db.validation import collect_field_errors, raise_if_errors
 from catalog.models import User
-from catalog.validation import complaints_of, refuse
-from releases.actions.change_period import edit_period
-from releases.actions.set_period import enter_period
+from releases.actions.create_period import insert_period
+from releases.actions.update_period import apply_period_edit
 from releases.audit_events import ReleaseEvent
-from releases.calendar.from_ical import ImportedEvent, SkippedEvent, read_calendar
-from releases.calendar.periods import require_scope
-from releases.calendar.turns import write_calendar
-from releases.marking import mark_for_evaluation
+from releases.calendar.advisory_lock import lock_calendar_exclusive
+from releases.calendar.ical_import import ImportedEvent, SkippedEvent, read_calendar
+from releases.calendar.periods import require_calendar_permission
+from releases.changes.reevaluation import mark_for_evaluation
 from releases.models import Period, PeriodKind
 
 
@@ -50,28 +50,28 @@ def import_freezes(content: bytes, *, zone: str, by: User, **scope: Any) -> Impo
         NotPermitted: without permission to set a freeze in that scope.
         InvalidInput: the file is not a calendar, or an event repeats in a way that a freeze cannot.
     """
-    write_calendar()
-    require_scope([project.pk for project in scope.get("projects", ())], by)
-    refuse(complaints_of(Period(time_zone=zone), "time_zone"))
+    lock_calendar_exclusive()
+    require_calendar_permission([project.pk for project in scope.get("projects", ())], by)
+    raise_if_errors(collect_field_errors(Period(time_zone=zone), "time_zone"))
     calendar = read_calendar(content, zone=zone)
-    existing = _match(calendar.events, _imported_before(scope))
+    existing = _group_by_uid(calendar.events, _get_imported_freezes(scope))
     result = ImportResult(skipped=calendar.skipped)
     for_new = {**scope, "taken_with": uuid4()}
     for event in calendar.events:
-        for period, freeze in _pair(existing[event.uid], event):
+        for period, freeze in _pair_freezes(existing[event.uid], event):
             if period and freeze:
-                (result.updated if edit_period(period, freeze, by=by) else result.unchanged).append(
-                    period
-                )
+                (
+                    result.updated if apply_period_edit(period, freeze, by=by) else result.unchanged
+                ).append(period)
             elif freeze:
                 fields = {**freeze, **for_new, "import_uid": event.uid}
-                result.created.append(enter_period(PeriodKind.FREEZE, fields, by=by))
+                result.created.append(insert_period(PeriodKind.FREEZE, fields, by=by))
             elif period:
-                result.removed.append(_remove(period, by=by))
+                result.removed.append(_remove_freeze(period, by=by))
     return result
 
 
-def _imported_before(scope: Mapping[str, Any]) -> list[Period]:
+def _get_imported_freezes(scope: Mapping[str, Any]) -> list[Period]:
     return list(
         Period.objects.standing()
         .filter(
@@ -85,7 +85,9 @@ def _imported_before(scope: Mapping[str, Any]) -> list[Period]:
     )
 
 
-def _match(events: Sequence[ImportedEvent], periods: Sequence[Period]) -> dict[str, list[Period]]:
+def _group_by_uid(
+    events: Sequence[ImportedEvent], periods: Sequence[Period]
+) -> dict[str, list[Period]]:
     """Group the freezes by UID. A freeze imported without its UID is matched by name and start."""
     uids = {
         (freeze["name"], freeze["starts_at"]): event.uid
@@ -101,7 +103,7 @@ def _match(events: Sequence[ImportedEvent], periods: Sequence[Period]) -> dict[s
     return matched
 
 
-def _pair(
+def _pair_freezes(
     periods: Sequence[Period], event: ImportedEvent
 ) -> list[tuple[Period | None, dict[str, Any] | None]]:
     """Pair stored freezes with the event's: those with the same start first, then the others in order."""
@@ -117,10 +119,10 @@ def _pair(
     return [*pairs, *zip_longest(left if event.is_complete else (), moved)]
 
 
-def _remove(period: Period, *, by: User) -> Period:
+def _remove_freeze(period: Period, *, by: User) -> Period:
     reason = "The imported calendar no longer has this date."
     period.lifted_at, period.lifted_by, period.why_lifted = timezone.now(), by, reason
     period.save(update_fields=["lifted_at", "lifted_by", "why_lifted"])
     record(ReleaseEvent.PERIOD_LIFTED, subject=period, by=by, private={"reason": reason})
-    mark_for_evaluation(period.concerned)
+    mark_for_evaluation(period.affected_requests)
     return period

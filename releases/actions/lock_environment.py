@@ -6,15 +6,15 @@ from django.db import transaction
 from django.db.models import Q
 from django.utils import timezone
 
-from audit.record import record
+from audit.recording.record import record
+from catalog.db.locking import lock_row
+from catalog.db.validation import check_reason
 from catalog.errors import InvalidInput
-from catalog.locking import locked
 from catalog.models import Environment, User
-from catalog.permissions import Permission, require
-from catalog.validation import check_reason
+from catalog.permissions import Permission, require_permission
 from releases.audit_events import ReleaseEvent
+from releases.changes.reevaluation import mark_for_evaluation
 from releases.errors import AlreadyLocked
-from releases.marking import mark_for_evaluation
 from releases.models import Lock
 
 
@@ -29,18 +29,18 @@ def lock_environment(
         InvalidInput: the reason is missing, or the end is in the past.
         AlreadyLocked: the environment is already locked.
     """
-    environment = locked(
+    environment = lock_row(
         environment
     )  # starting a deployment locks this row too, so the two are serialized
-    require(Permission.DEPLOY, by, environment)
+    require_permission(Permission.DEPLOY, by, environment)
     clean_reason = check_reason(
         reason,
-        ask="Enter a reason. It is shown to everyone who tries to deploy to this environment.",
+        required_message="Enter a reason. It is shown to everyone who tries to deploy to this environment.",
     )
     now = timezone.now()
     if until is not None and until <= now:
-        raise InvalidInput.of("until", "The end time must be in the future.")
-    _make_room(environment, now)
+        raise InvalidInput.for_field("until", "The end time must be in the future.")
+    _close_expired_lock(environment, now)
     lock = Lock.objects.create(
         environment=environment, reason=clean_reason, until=until, locked_by=by, locked_at=now
     )
@@ -56,7 +56,7 @@ def lock_environment(
     return lock
 
 
-def _make_room(environment: Environment, now: datetime) -> None:
+def _close_expired_lock(environment: Environment, now: datetime) -> None:
     """Close an expired lock; raise if a lock is still active."""
     existing = Lock.objects.filter(environment=environment, unlocked_at=None).first()
     if existing is None:

@@ -5,26 +5,26 @@ from collections.abc import Collection
 from django.db import transaction
 from django.utils import timezone
 
-from audit.record import record
+from audit.recording.record import record
+from catalog.db.validation import check_reason
 from catalog.errors import NotPermitted
 from catalog.models import User
-from catalog.permissions import Permission, require
-from catalog.validation import check_reason
+from catalog.permissions import Permission, require_permission
+from releases.approvals.duties.involvement import recorded_involvement
 from releases.audit_events import ReleaseEvent
-from releases.calendar.environment_calendar import LOCK, Holding, calendar_for
-from releases.calendar.settable import set_by
+from releases.blockers.calendar import find_calendar_blockers
+from releases.calendar.environment_calendar import LOCK, ActiveRestriction, load_request_calendar
+from releases.calendar.permissions import get_calendar_access
+from releases.changes.locking import lock_change_request
 from releases.clearance.tracking import refresh_clearance
-from releases.duties.involvement import recorded_involvement
-from releases.errors import NothingHolds, SelfApproval, StaleStatement
-from releases.locking import lock_change_request
+from releases.errors import NothingToOverride, SelfApproval, StaleStatement
 from releases.models import ChangeRequest, Override, PeriodKind
-from releases.settling import settle
-from releases.start_holds.calendar import of_calendar
-from releases.states import CHECKED_AGAIN
+from releases.states import REEVALUATED_STATES
+from releases.workflow.apply_evaluation import apply_evaluation
 
 
 @transaction.atomic(durable=True)
-def override(
+def override_restrictions(
     number: int, *, reason: str, reviewed: Collection[str] | None = None, by: User
 ) -> ChangeRequest:
     """Override the restrictions that are active now, until each of them ends.
@@ -43,23 +43,24 @@ def override(
         NothingHolds: no restriction blocks the request.
     """
     change_request = lock_change_request(number)
-    require(Permission.MANAGE_CALENDAR, by, change_request.project)
+    require_permission(Permission.MANAGE_CALENDAR, by, change_request.project)
     clean_reason = check_reason(
-        reason, ask="Enter why the change cannot wait. The reason is shown to all approvers."
+        reason,
+        required_message="Enter why the change cannot wait. The reason is shown to all approvers.",
     )
     now = timezone.now()
-    calendar = calendar_for(change_request, at=now)
-    restrictions = [] if change_request.is_final else calendar.holding(now)
+    calendar = load_request_calendar(change_request, at=now)
+    restrictions = [] if change_request.is_final else calendar.get_restrictions(now)
     if not restrictions:
-        raise NothingHolds(
+        raise NothingToOverride(
             f"There is nothing to override: no freeze, change window or lock blocks {change_request.label}."
         )
-    if scope_error := set_by(by).why_not_through(calendar, restrictions):
+    if scope_error := get_calendar_access(by).get_override_denial(calendar, restrictions):
         raise NotPermitted(scope_error)
-    if own_change := why_not_own_override(change_request, by):
+    if own_change := get_self_override_error(change_request, by):
         raise SelfApproval(own_change)
     if reviewed is not None:
-        current = (hold.sentence for hold in of_calendar(calendar, now))
+        current = (hold.message for hold in find_calendar_blockers(calendar, now))
         if unseen := [message for message in current if message not in reviewed]:
             raise StaleStatement(
                 f"The restrictions changed since you reviewed them. {' '.join(unseen)} "
@@ -67,7 +68,7 @@ def override(
             )
     holds = [
         {
-            "what": restriction.what,
+            "what": restriction.kind,
             "id": restriction.pk,
             "until": restriction.until.isoformat() if restriction.until else None,
         }
@@ -81,17 +82,17 @@ def override(
         subject=change_request,
         by=by,
         private={"reason": clean_reason},
-        what=" and ".join(_in_words(restriction) for restriction in restrictions),
+        what=" and ".join(_describe_restriction(restriction) for restriction in restrictions),
         holds=holds,
     )
-    if change_request.state in CHECKED_AGAIN:
-        settle(change_request, by=by, why="a restriction was overridden")
+    if change_request.state in REEVALUATED_STATES:
+        apply_evaluation(change_request, by=by, why="a restriction was overridden")
     else:
         refresh_clearance(change_request)
     return change_request
 
 
-def why_not_own_override(change_request: ChangeRequest, user: User) -> str:
+def get_self_override_error(change_request: ChangeRequest, user: User) -> str:
     """Return why separation of duties forbids this user's override, or an empty string."""
     environment = change_request.environment
     if not environment.protected:
@@ -103,9 +104,9 @@ def why_not_own_override(change_request: ChangeRequest, user: User) -> str:
     )
 
 
-def _in_words(restriction: Holding) -> str:
-    if restriction.what == LOCK:
+def _describe_restriction(restriction: ActiveRestriction) -> str:
+    if restriction.kind == LOCK:
         return "the environment lock"
-    if restriction.what == PeriodKind.WINDOW:
+    if restriction.kind == PeriodKind.WINDOW:
         return "the closed change windows"
     return f"the freeze {restriction.entry.name}"

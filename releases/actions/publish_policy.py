@@ -3,14 +3,14 @@
 from django.db import transaction
 from django.utils import timezone
 
-from audit.record import record
+from audit.recording.record import record
 from catalog.errors import NotFound
 from catalog.models import Role, User
-from catalog.permissions import PortalPermission, require_portal
+from catalog.permissions import GlobalPermission, require_global_permission
 from releases.audit_events import ReleaseEvent
-from releases.errors import PolicyRefused
+from releases.errors import InvalidPolicy
 from releases.models import PolicyVersion
-from releases.policy_document import validate
+from releases.policy.document import validate
 
 
 @transaction.atomic(durable=True)
@@ -29,14 +29,14 @@ def publish_policy(version: PolicyVersion, *, by: User) -> PolicyVersion:
     )
     if locked is None:
         raise NotFound("The policy version does not exist.")
-    require_portal(PortalPermission.EDIT_POLICIES, by)
+    require_global_permission(GlobalPermission.EDIT_POLICIES, by)
     if locked.state == PolicyVersion.State.PUBLISHED:
         return locked
     problems = validate(
         locked.document, known_roles=set(Role.objects.values_list("slug", flat=True))
     )
     if problems:
-        raise PolicyRefused(f"The draft cannot be published: {problems[0].sentence}")
+        raise InvalidPolicy(f"The draft cannot be published: {problems[0].sentence}")
     locked.state = PolicyVersion.State.PUBLISHED
     locked.published_by = by
     locked.published_at = timezone.now()

@@ -8,15 +8,15 @@ from django.utils import timezone
 
 from catalog.models import User
 from releases.audit_events import ReleaseEvent
-from releases.baselines.effective import effective_policy
+from releases.changes.locking import lock_change_request
 from releases.clearance.tracking import refresh_clearance
-from releases.evaluation import Evaluation
-from releases.history.superseding import find_superseding
-from releases.locking import lock_change_request
+from releases.evaluation.evaluator import Evaluation
+from releases.history.superseding import find_superseding_request
 from releases.models import ChangeKind, ChangeRequest
-from releases.progress import move
-from releases.settling import settle
-from releases.states import CHECKED_AGAIN, OPEN, ChangeRequestState, Verb
+from releases.policy.baselines.effective import effective_policy
+from releases.states import OPEN_STATES, REEVALUATED_STATES, ChangeRequestState, Transition
+from releases.workflow.apply_evaluation import apply_evaluation
+from releases.workflow.transitions import apply_transition
 
 
 @transaction.atomic(durable=True)
@@ -26,21 +26,23 @@ def reevaluate(number: int, *, why: str = "one of its inputs changed", by: User)
     Never changes the state of a request that has started or ended. Idempotent.
     """
     change_request = lock_change_request(number)
-    if change_request.state not in OPEN:
+    if change_request.state not in OPEN_STATES:
         refresh_clearance(change_request)
         return change_request
     now = timezone.now()
     if change_request.expires_at and change_request.expires_at <= now:
-        move(change_request, Verb.EXPIRE, ReleaseEvent.EXPIRED, by=by)
+        apply_transition(change_request, Transition.EXPIRE, ReleaseEvent.EXPIRED, by=by)
         return change_request
-    if _missed_its_start(change_request, now, by=by) or _is_overtaken(change_request, by=by):
+    if _expire_if_start_missed(change_request, now, by=by) or _supersede_if_obsolete(
+        change_request, by=by
+    ):
         return change_request
-    if change_request.state in CHECKED_AGAIN:
-        settle(change_request, by=by, why=why)
+    if change_request.state in REEVALUATED_STATES:
+        apply_evaluation(change_request, by=by, why=why)
     return change_request
 
 
-def _missed_its_start(change_request: ChangeRequest, now: datetime, *, by: User) -> bool:
+def _expire_if_start_missed(change_request: ChangeRequest, now: datetime, *, by: User) -> bool:
     """Expire an approved request that missed its start by more than the policy's ``missed_start_hours``."""
     planned = change_request.held_until
     if change_request.state != ChangeRequestState.SCHEDULED or planned is None or planned >= now:
@@ -49,9 +51,9 @@ def _missed_its_start(change_request: ChangeRequest, now: datetime, *, by: User)
     hours = policy.missed_start_hours if policy else None
     if hours is None or now - planned <= timedelta(hours=hours):
         return False
-    move(
+    apply_transition(
         change_request,
-        Verb.EXPIRE,
+        Transition.EXPIRE,
         ReleaseEvent.START_MISSED,
         by=by,
         planned=f"{planned:%Y-%m-%d %H:%M} UTC",
@@ -60,16 +62,18 @@ def _missed_its_start(change_request: ChangeRequest, now: datetime, *, by: User)
     return True
 
 
-def _is_overtaken(change_request: ChangeRequest, *, by: User) -> bool:
+def _supersede_if_obsolete(change_request: ChangeRequest, *, by: User) -> bool:
     """Supersede an automatic rollback if another change has been deployed since."""
-    newer = find_superseding(change_request)
+    newer = find_superseding_request(change_request)
     if newer is None:
         return False
-    move(change_request, Verb.SUPERSEDE, ReleaseEvent.SUPERSEDED, by=by, by_request=newer)
+    apply_transition(
+        change_request, Transition.SUPERSEDE, ReleaseEvent.SUPERSEDED, by=by, by_request=newer
+    )
     return True
 
 
-def still_stands(
+def recheck_before_start(
     change_request: ChangeRequest, evaluation: Evaluation | None = None, *, by: User
 ) -> Evaluation | None:
     """Run the pre-deployment check on a queued, locked change request.
@@ -77,23 +81,32 @@ def still_stands(
     Returns None if the request is still approved for the current statement and may start. Otherwise
     returns the evaluation that moved it back or superseded it, and the caller must not deploy it.
     """
-    evaluation = settle(
+    evaluation = apply_evaluation(
         change_request, by=by, why="its deployment was about to start", evaluation=evaluation
     )
-    if _is_overtaken(change_request, by=by) or change_request.state != ChangeRequestState.QUEUED:
+    if (
+        _supersede_if_obsolete(change_request, by=by)
+        or change_request.state != ChangeRequestState.QUEUED
+    ):
         return evaluation
-    newer = _newer_with_all_of(change_request) if _gives_way(evaluation) else None
+    newer = _find_newer_superset(change_request) if _allows_superseding(evaluation) else None
     if newer is None:
         return None
-    move(change_request, Verb.SUPERSEDE, ReleaseEvent.SUPERSEDED, by=by, by_request=f"CR-{newer}")
+    apply_transition(
+        change_request,
+        Transition.SUPERSEDE,
+        ReleaseEvent.SUPERSEDED,
+        by=by,
+        by_request=f"CR-{newer}",
+    )
     return evaluation
 
 
-def _gives_way(evaluation: Evaluation) -> bool:
+def _allows_superseding(evaluation: Evaluation) -> bool:
     return evaluation.policy is not None and evaluation.policy.newer_supersedes
 
 
-def _newer_with_all_of(change_request: ChangeRequest) -> int | None:
+def _find_newer_superset(change_request: ChangeRequest) -> int | None:
     """Return a newer queued request that contains a version of every artifact in this one."""
     queued = ChangeRequest.objects.waiting_for_carry_out().filter(
         environment=change_request.environment_id, number__gt=change_request.number

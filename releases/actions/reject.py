@@ -5,15 +5,19 @@ from django.utils import timezone
 
 from catalog.errors import DomainError, InvalidInput
 from catalog.models import User
-from catalog.permissions import Permission, require
+from catalog.permissions import Permission, require_permission
 from releases.audit_events import ReleaseEvent
+from releases.changes.locking import lock_change_request
 from releases.errors import IllegalTransition, NotAnApprover
-from releases.evaluation import Evaluation, evaluate
-from releases.locking import lock_change_request
+from releases.evaluation.evaluator import Evaluation, evaluate
 from releases.models import Approval, ApprovalDecision, ChangeRequest
-from releases.progress import move
-from releases.signing import clean_comment, record_refusal, refuse_stale
-from releases.states import Verb
+from releases.states import Transition
+from releases.workflow.decisions import (
+    check_statement_is_current,
+    clean_comment,
+    record_denied_decision,
+)
+from releases.workflow.transitions import apply_transition
 
 
 def reject(number: int, *, statement_digest: str, comment: str, by: User) -> ChangeRequest:
@@ -28,21 +32,21 @@ def reject(number: int, *, statement_digest: str, comment: str, by: User) -> Cha
     try:
         return _reject(number, statement_digest=statement_digest, comment=comment, by=by)
     except DomainError as error:
-        record_refusal(number, error, by=by)
+        record_denied_decision(number, error, by=by)
         raise
 
 
 @transaction.atomic(durable=True)
 def _reject(number: int, *, statement_digest: str, comment: str, by: User) -> ChangeRequest:
     change_request = lock_change_request(number)
-    require(Permission.APPROVE_CHANGE, by, change_request.environment)
+    require_permission(Permission.APPROVE_CHANGE, by, change_request.environment)
     comment = clean_comment(comment)
     if not comment:
-        raise InvalidInput.of("comment", "Enter a reason for the rejection.")
-    change_request.next_state(Verb.REJECT)
+        raise InvalidInput.for_field("comment", "Enter a reason for the rejection.")
+    change_request.next_state(Transition.REJECT)
     evaluation = evaluate(change_request, at=timezone.now())
-    _ensure_may_decide(evaluation, by=by)
-    refuse_stale(change_request, statement_digest, evaluation)
+    _check_can_reject(evaluation, by=by)
+    check_statement_is_current(change_request, statement_digest, evaluation)
     if change_request.statement is None:
         raise IllegalTransition(
             f"{change_request.label} is still being checked. Try again in a moment."
@@ -60,9 +64,9 @@ def _reject(number: int, *, statement_digest: str, comment: str, by: User) -> Ch
         decision=ApprovalDecision.REJECTED,
         comment=comment,
     )
-    move(
+    apply_transition(
         change_request,
-        Verb.REJECT,
+        Transition.REJECT,
         ReleaseEvent.REJECTED,
         by=by,
         private={"comment": comment},
@@ -73,7 +77,7 @@ def _reject(number: int, *, statement_digest: str, comment: str, by: User) -> Ch
     return change_request
 
 
-def _ensure_may_decide(evaluation: Evaluation, *, by: User) -> None:
+def _check_can_reject(evaluation: Evaluation, *, by: User) -> None:
     """Any user named by an approval rule may reject, even their own change."""
     holders = evaluation.approvers.holders.values() if evaluation.approvers else ()
     if not by.is_person or not any(by.pk in user_ids for user_ids in holders):

@@ -3,15 +3,15 @@
 from django.db.models import Q
 from django.utils import timezone
 
-from audit.record import record
+from audit.recording.record import record
 from catalog.errors import NotFound
 from catalog.models import User
-from catalog.permissions import PortalPermission, require_portal
-from catalog.protection.review import require_second_person, reviewed_action
+from catalog.permissions import GlobalPermission, require_global_permission
+from catalog.protection.review import require_second_approver, reviewed_action
 from releases.audit_events import ReleaseEvent
-from releases.baselines.proposal import describe_state
-from releases.marking import mark_for_evaluation
+from releases.changes.reevaluation import mark_for_evaluation
 from releases.models import BaselinePolicy, Policy
+from releases.policy.baselines.proposal import describe_state
 
 
 @reviewed_action("remove_baseline")
@@ -24,16 +24,16 @@ def remove_baseline(policy: Policy, *, by: User) -> None:
         ApprovalRequired: the removal now awaits a second person.
     """
     Policy.objects.select_for_update(no_key=True).get(pk=policy.pk)
-    require_portal(PortalPermission.EDIT_POLICIES, by)
+    require_global_permission(GlobalPermission.EDIT_POLICIES, by)
     baseline = BaselinePolicy.objects.active().filter(policy=policy).first()
     if baseline is None:
         raise NotFound(f"The policy {policy.name} is not an active baseline.")
     environments = baseline.selector.environments()
-    require_second_person(
+    require_second_approver(
         summary=f"Remove the baseline policy {policy.name}",
         before=describe_state(baseline),
         after={},
-        permission=PortalPermission.EDIT_POLICIES,
+        permission=GlobalPermission.EDIT_POLICIES,
         environments=environments.in_use(),
     )
     baseline.ended_at, baseline.removed_by = timezone.now(), by

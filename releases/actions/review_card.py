@@ -6,30 +6,33 @@ from typing import Final
 from django.db import transaction
 from django.utils import timezone
 
-from audit.record import record
-from audit.times import in_utc
-from catalog.errors import InvalidInput, NotPermitted, WrongMoment
-from catalog.locking import locked
+from audit.entries.timestamps import format_utc
+from audit.recording.record import record
+from catalog.db.locking import lock_row
+from catalog.db.validation import check_text
+from catalog.errors import InvalidInput, InvalidState, NotPermitted
 from catalog.models import User
-from catalog.permissions import Permission, require
-from catalog.validation import check_text
-from releases.actions.save_card import card_of
+from catalog.permissions import Permission, require_permission
+from releases.actions.save_card import get_model_card
+from releases.approvals.duties.involvement import model_involvement
 from releases.audit_events import ReleaseEvent
-from releases.cards.reviewing import months_of, usual_next
-from releases.duties.involvement import model_involvement
-from releases.entering import with_version
-from releases.errors import CardChanged, OwnCard
-from releases.marking import mark_for_evaluation
+from releases.changes.reevaluation import mark_for_evaluation
+from releases.errors import CardChanged, SelfReview
+from releases.evidence.recording import requests_with_version
+from releases.model_review.cards.review_schedule import (
+    get_default_review_date,
+    get_review_interval_months,
+)
 from releases.models import CardReview, CardRevision, ModelCard
 
-LONGEST_TEXT: Final = 2000
-FURTHEST: Final = timedelta(days=10 * 366)
-_SLACK: Final = timedelta(days=1)
+MAX_TEXT_LENGTH: Final = 2000
+MAX_REVIEW_INTERVAL: Final = timedelta(days=10 * 366)
+_DATE_TOLERANCE: Final = timedelta(days=1)
 """A chosen date starts at midnight, so a difference of up to a day needs no reason."""
 
 
 @transaction.atomic(durable=True)
-def review_card(
+def review_model_card(
     card: ModelCard,
     *,
     revision: int,
@@ -55,21 +58,25 @@ def review_card(
         InvalidInput: the date is out of range, or a required reason or comment is missing.
     """
     version = card.artifact_version
-    artifact, version = version.artifact, locked(version)
+    artifact, version = version.artifact, lock_row(version)
     version.artifact = artifact
-    require(Permission.EDIT_MODEL_CARD, by, artifact.project)
-    current_card = card_of(version)
+    require_permission(Permission.EDIT_MODEL_CARD, by, artifact.project)
+    current_card = get_model_card(version)
     if current_card is None:
-        raise WrongMoment(f"{version} has no model card yet.")
+        raise InvalidState(f"{version} has no model card yet.")
     card = current_card
-    _refuse_who_may_not(card, by)
-    _refuse_what_is_not_ready(card, revision)
+    _check_reviewer(card, by)
+    _check_reviewable(card, revision)
     now = timezone.now()
-    reason = check_text("reason", reason, longest=LONGEST_TEXT).strip()
-    comment = check_text("comment", comment, longest=LONGEST_TEXT).strip()
+    reason = check_text("reason", reason, max_length=MAX_TEXT_LENGTH).strip()
+    comment = check_text("comment", comment, max_length=MAX_TEXT_LENGTH).strip()
     if send_back and not comment:
-        raise InvalidInput.of("comment", "Describe the changes you are requesting.")
-    due = card.next_review_at if send_back else _due(card, next_review_at, reason, now)
+        raise InvalidInput.for_field("comment", "Describe the changes you are requesting.")
+    due = (
+        card.next_review_at
+        if send_back
+        else _get_next_review_date(card, next_review_at, reason, now)
+    )
     current_revision = card.revisions.get(number=card.revision)
     review = CardReview.objects.create(
         revision=current_revision,
@@ -92,13 +99,13 @@ def review_card(
         revision=card.revision,
         digest=current_revision.digest,
         next_review=f"{due:%-d %B %Y}",
-        next_review_at=in_utc(due),
+        next_review_at=format_utc(due),
     )
-    mark_for_evaluation(with_version(version.pk))
+    mark_for_evaluation(requests_with_version(version.pk))
     return review
 
 
-def why_not_reviewer(card: ModelCard, account: User) -> str:
+def get_reviewer_conflict(card: ModelCard, account: User) -> str:
     """Return why the account may not review the card, or an empty string.
 
     Excluded are the authors of the current revision and of those since the last review, the people who
@@ -114,37 +121,39 @@ def why_not_reviewer(card: ModelCard, account: User) -> str:
     return f"You {reason}, so another user must review the card." if reason else ""
 
 
-def _refuse_who_may_not(card: ModelCard, by: User) -> None:
+def _check_reviewer(card: ModelCard, by: User) -> None:
     if not by.is_person:
         raise NotPermitted("Service accounts cannot review model cards.")
-    if reason := why_not_reviewer(card, by):
-        raise OwnCard(f"You cannot review your own card or model. {reason}")
+    if reason := get_reviewer_conflict(card, by):
+        raise SelfReview(f"You cannot review your own card or model. {reason}")
 
 
-def _refuse_what_is_not_ready(card: ModelCard, revision: int) -> None:
+def _check_reviewable(card: ModelCard, revision: int) -> None:
     if revision != card.revision:
         raise CardChanged(
             f"You reviewed revision {revision}, but the current revision is {card.revision}. Read "
             "the changes and review again."
         )
     if not card.is_complete:
-        raise WrongMoment(
+        raise InvalidState(
             "Cannot review an incomplete model card. The card's page lists the missing fields."
         )
 
 
-def _due(card: ModelCard, requested: datetime | None, reason: str, now: datetime) -> datetime:
-    default = usual_next(card.risk_tier, after=now)
+def _get_next_review_date(
+    card: ModelCard, requested: datetime | None, reason: str, now: datetime
+) -> datetime:
+    default = get_default_review_date(card.risk_tier, after=now)
     if requested is None:
         return default
-    if not now < requested < now + FURTHEST:
-        raise InvalidInput.of(
+    if not now < requested < now + MAX_REVIEW_INTERVAL:
+        raise InvalidInput.for_field(
             "next_review_at", "The next review must be in the future, and within ten years."
         )
-    if requested > default + _SLACK and not reason:
-        raise InvalidInput.of(
+    if requested > default + _DATE_TOLERANCE and not reason:
+        raise InvalidInput.for_field(
             "reason",
             f"Cards with risk tier {card.risk_tier} are reviewed every "
-            f"{months_of(card.risk_tier)} months. Enter a reason for a later date.",
+            f"{get_review_interval_months(card.risk_tier)} months. Enter a reason for a later date.",
         )
     return requested

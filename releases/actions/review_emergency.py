@@ -4,17 +4,17 @@ from django.db import transaction
 from django.db.models import Q
 from django.utils import timezone
 
-from audit.record import record
-from catalog.errors import InvalidInput, WrongMoment
+from audit.recording.record import record
+from catalog.db.validation import check_text
+from catalog.errors import InvalidInput, InvalidState
 from catalog.models import User
-from catalog.permissions import Permission, require
-from catalog.validation import check_text
+from catalog.permissions import Permission, require_permission
+from releases.approvals.emergency_reviews import review_involvement
 from releases.audit_events import ReleaseEvent
-from releases.locking import lock_change_request
-from releases.marking import mark_for_evaluation
+from releases.changes.locking import lock_change_request
+from releases.changes.reevaluation import mark_for_evaluation
 from releases.models import Review
 from releases.models.review import ReviewOutcome
-from releases.reviews import review_involvement
 
 
 @transaction.atomic(durable=True)
@@ -28,21 +28,21 @@ def review_emergency(number: int, *, outcome: str, notes: str, by: User) -> Revi
         WrongMoment: the request needs no review, or was already reviewed.
     """
     change_request = lock_change_request(number)
-    require(Permission.APPROVE_CHANGE, by, change_request.environment)
+    require_permission(Permission.APPROVE_CHANGE, by, change_request.environment)
     if outcome not in ReviewOutcome.values:
-        raise InvalidInput.of(
+        raise InvalidInput.for_field(
             "outcome", f"The outcome must be one of: {', '.join(ReviewOutcome.values)}."
         )
-    clean_notes = check_text("notes", notes, longest=4000).strip()
+    clean_notes = check_text("notes", notes, max_length=4000).strip()
     if not clean_notes:
-        raise InvalidInput.of("notes", "Describe what you reviewed and what you found.")
+        raise InvalidInput.for_field("notes", "Describe what you reviewed and what you found.")
     review = Review.objects.filter(change_request=change_request).first()
     if review is None:
-        raise WrongMoment(
+        raise InvalidState(
             f"{change_request.label} needs no review. Only emergency changes are reviewed, after they end."
         )
     if review.reviewed_at is not None:
-        raise WrongMoment(f"{change_request.label} has already been reviewed.")
+        raise InvalidState(f"{change_request.label} has already been reviewed.")
     review_involvement(change_request).require_uninvolved(by, "You cannot review your own change")
     review.change_request = change_request
     review.outcome, review.notes = outcome, clean_notes

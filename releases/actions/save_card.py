@@ -5,17 +5,23 @@ from typing import Any
 
 from django.db import transaction
 
-from catalog.locking import locked
+from catalog.db.locking import lock_row
 from catalog.models import ArtifactVersion, User
-from catalog.permissions import Permission, require
-from releases.cards.content import cleaned
-from releases.cards.saving import Draft, check_draft, is_same, standing, write_revision
+from catalog.permissions import Permission, require_permission
 from releases.errors import CardChanged
+from releases.model_review.cards.content import clean_content
+from releases.model_review.cards.revisions import (
+    CardDraft,
+    check_draft,
+    get_current_revision,
+    is_unchanged,
+    write_revision,
+)
 from releases.models import CardRevision, CardSource, ModelCard
 
 
 @transaction.atomic(durable=True)
-def save_card(
+def save_model_card(
     version: ArtifactVersion,
     content: Mapping[str, Any],
     *,
@@ -29,7 +35,7 @@ def save_card(
     """Save a revision, unless the content is unchanged.
 
     Args:
-        content: the complete card, as field → value; see ``releases.cards.fields``.
+        content: the complete card, as field → value; see ``releases.model_review.cards.fields``.
         expected: the number of the edited revision, 0 for a new card, or None to skip the check.
 
     Raises:
@@ -39,22 +45,22 @@ def save_card(
     """
     project = version.artifact.project
     artifact = version.artifact
-    version = locked(version)
+    version = lock_row(version)
     version.artifact = artifact
-    require(Permission.EDIT_MODEL_CARD, by, project)
-    draft = Draft(
-        content=cleaned(content), owner=owner, risk_tier=risk_tier, note=note, source=source
+    require_permission(Permission.EDIT_MODEL_CARD, by, project)
+    draft = CardDraft(
+        content=clean_content(content), owner=owner, risk_tier=risk_tier, note=note, source=source
     )
     check_draft(draft, version)
-    card = card_of(version)
-    refuse_stale(card, expected)
-    current = standing(card)
-    if current is not None and is_same(current, draft):
+    card = get_model_card(version)
+    check_revision_is_current(card, expected)
+    current = get_current_revision(card)
+    if current is not None and is_unchanged(current, draft):
         return current
     return write_revision(card, version, draft, by=by)
 
 
-def card_of(version: ArtifactVersion) -> ModelCard | None:
+def get_model_card(version: ArtifactVersion) -> ModelCard | None:
     """Return the card of a locked version whose artifact and project are loaded."""
     card = ModelCard.objects.filter(artifact_version=version).first()
     if card is not None:
@@ -62,7 +68,7 @@ def card_of(version: ArtifactVersion) -> ModelCard | None:
     return card
 
 
-def refuse_stale(card: ModelCard | None, expected: int | None) -> None:
+def check_revision_is_current(card: ModelCard | None, expected: int | None) -> None:
     """Prevent overwriting a revision that another user saved.
 
     Raises:

@@ -4,15 +4,15 @@ from typing import Any
 
 from django.db import transaction
 
-from audit.record import record
+from audit.recording.record import record
 from catalog.models import Role, User
-from catalog.permissions import PortalPermission, require_portal
-from common.canonical import NotCanonical, digest_of
+from catalog.permissions import GlobalPermission, require_global_permission
+from common.canonical import CanonicalizationError, canonical_digest
 from releases.audit_events import ReleaseEvent
-from releases.custom_kinds import every_kind
-from releases.errors import PolicyRefused
+from releases.errors import InvalidPolicy
+from releases.evidence.custom_kinds import get_all_kinds
 from releases.models import Policy, PolicyVersion
-from releases.policy_document import validate
+from releases.policy.document import validate
 
 
 @transaction.atomic(durable=True)
@@ -24,8 +24,8 @@ def save_policy_version(policy: Policy, *, document: Any, by: User) -> PolicyVer
         PolicyRefused: the document is invalid or can never be satisfied; one message per problem.
     """
     locked = Policy.objects.select_for_update().get(pk=policy.pk)
-    require_portal(PortalPermission.EDIT_POLICIES, by)
-    digest = _checked(document)
+    require_global_permission(GlobalPermission.EDIT_POLICIES, by)
+    digest = _validate_and_digest(document)
     newest = locked.versions.order_by("-number").first()
     if newest is not None and newest.state == PolicyVersion.State.DRAFT:
         version = newest
@@ -45,22 +45,22 @@ def save_policy_version(policy: Policy, *, document: Any, by: User) -> PolicyVer
     return version
 
 
-def problems_in(document: Any) -> list[str]:
+def find_policy_errors(document: Any) -> list[str]:
     """Return the document's validation errors, each prefixed with its JSON path."""
     roles = set(Role.objects.values_list("slug", flat=True))
-    kinds = {kind.kind for kind in every_kind()}
+    kinds = {kind.kind for kind in get_all_kinds()}
     problems = validate(document, known_roles=roles, known_evidence_kinds=kinds)
     return [f"{problem.path}: {problem.sentence}" for problem in problems]
 
 
-def _checked(document: Any) -> str:
-    if problems := problems_in(document):
-        raise PolicyRefused(
+def _validate_and_digest(document: Any) -> str:
+    if problems := find_policy_errors(document):
+        raise InvalidPolicy(
             f"The policy is invalid: {problems[0]}"
             + (f" (and {len(problems) - 1} more)" if len(problems) > 1 else ""),
             fields={"document": problems},
         )
     try:
-        return digest_of(document)
-    except NotCanonical as error:
-        raise PolicyRefused.of("document", f"{error.path}: {error.sentence}") from error
+        return canonical_digest(document)
+    except CanonicalizationError as error:
+        raise InvalidPolicy.for_field("document", f"{error.path}: {error.sentence}") from error

@@ -6,22 +6,22 @@ from typing import Any
 from django.db import transaction
 from django.utils import timezone
 
-from audit.record import record
+from audit.recording.record import record
+from catalog.db.validation import check_fields
 from catalog.errors import AlreadyExists, InvalidInput
 from catalog.models import Environment, User
-from catalog.permissions import Permission, require
-from catalog.validation import check_fields
+from catalog.permissions import Permission, require_permission
 from releases.audit_events import ReleaseEvent
-from releases.bars import refuse_barred
-from releases.baselines.effective import effective_policy
-from releases.calendar.environment_calendar import calendar_of
+from releases.calendar.environment_calendar import load_environment_calendar
 from releases.history import check_rollback
 from releases.models import ChangeKind, ChangeRequest, Release
-from releases.policy_document import Policy
-from releases.settling import settle
-from releases.states import UNDER_WAY, ChangeRequestState
+from releases.policy.baselines.effective import effective_policy
+from releases.policy.document import Policy
+from releases.quarantine.lookup import check_not_quarantined
+from releases.states import ACTIVE_STATES, ChangeRequestState
+from releases.workflow.apply_evaluation import apply_evaluation
 
-LATEST_START = timedelta(days=90)
+MAX_START_DELAY = timedelta(days=90)
 DEFAULT_TTL = timedelta(days=14)
 NEXT_WINDOW = "next_window"
 
@@ -70,19 +70,21 @@ def open_change_request(
         .select_related("project")
         .get(pk=environment.pk)
     )
-    require(Permission.SUBMIT_CHANGE, by, locked)
+    require_permission(Permission.SUBMIT_CHANGE, by, locked)
     if when == NEXT_WINDOW:
-        fields["not_before"] = _next_window(locked, fields.get("not_before"))
-    change_request = _filled_in(release, locked, fields)
+        fields["not_before"] = _get_next_window_start(locked, fields.get("not_before"))
+    change_request = _build_change_request(release, locked, fields)
     policy = effective_policy(locked).policy
-    _check(change_request, policy)
-    _refuse_second(release, locked, takes_back)
-    refuse_barred(release)
+    _validate_request(change_request, policy)
+    _check_no_duplicate(release, locked, takes_back)
+    check_not_quarantined(release)
     now = timezone.now()
     change_request.takes_back = takes_back
     change_request.requested_by = by
     change_request.state_since = now
-    change_request.expires_at = max(now, change_request.not_before or now) + _time_to_live(policy)
+    change_request.expires_at = max(now, change_request.not_before or now) + _get_request_ttl(
+        policy
+    )
     change_request.save(force_insert=True)
     record(
         ReleaseEvent.SUBMITTED,
@@ -96,24 +98,26 @@ def open_change_request(
         content_digest=release.content_digest,
         environment=locked.name,
     )
-    settle(change_request, by=by, why="it was submitted")
+    apply_evaluation(change_request, by=by, why="it was submitted")
     return change_request
 
 
-def _next_window(environment: Environment, not_before: datetime | None) -> datetime:
+def _get_next_window_start(environment: Environment, not_before: datetime | None) -> datetime:
     if not_before is not None:
-        raise InvalidInput.of(
+        raise InvalidInput.for_field(
             "when", "Specify either a start time or the next change window, not both."
         )
     now = timezone.now()
-    opens = calendar_of(environment, at=now).next_window(now)
+    opens = load_environment_calendar(environment, at=now).find_next_window(now)
     if opens is None:
-        raise InvalidInput.of("when", f"{environment.name} has no upcoming change window.")
+        raise InvalidInput.for_field("when", f"{environment.name} has no upcoming change window.")
     return opens
 
 
-def _filled_in(release: Release, environment: Environment, fields: dict[str, Any]) -> ChangeRequest:
-    unknown = fields.keys() - set(ChangeRequest.ASKED)
+def _build_change_request(
+    release: Release, environment: Environment, fields: dict[str, Any]
+) -> ChangeRequest:
+    unknown = fields.keys() - set(ChangeRequest.REQUESTER_FIELDS)
     if unknown:
         raise TypeError(f"Unknown change request fields: {', '.join(sorted(unknown))}.")
     return ChangeRequest(
@@ -127,20 +131,20 @@ def _filled_in(release: Release, environment: Environment, fields: dict[str, Any
     )
 
 
-def _check(change_request: ChangeRequest, policy: Policy | None) -> None:
+def _validate_request(change_request: ChangeRequest, policy: Policy | None) -> None:
     release, environment = change_request.release, change_request.environment
     if release.project_id != environment.project_id:
-        raise InvalidInput.of("release", "The release belongs to another project.")
-    check_fields(change_request, *ChangeRequest.ASKED)
+        raise InvalidInput.for_field("release", "The release belongs to another project.")
+    check_fields(change_request, *ChangeRequest.REQUESTER_FIELDS)
     now, not_before = timezone.now(), change_request.not_before
-    if not_before is not None and not now < not_before < now + LATEST_START:
-        raise InvalidInput.of(
+    if not_before is not None and not now < not_before < now + MAX_START_DELAY:
+        raise InvalidInput.for_field(
             "not_before",
-            f"The start time must be in the future and at most {LATEST_START.days} days from now.",
+            f"The start time must be in the future and at most {MAX_START_DELAY.days} days from now.",
         )
     is_emergency = change_request.kind == ChangeKind.EMERGENCY
     if is_emergency and policy and policy.emergency.needs_incident and not change_request.incident:
-        raise InvalidInput.of(
+        raise InvalidInput.for_field(
             "incident",
             f"The policy of {environment.name} requires an incident for emergency changes. Enter "
             "its ID or URL.",
@@ -148,14 +152,14 @@ def _check(change_request: ChangeRequest, policy: Policy | None) -> None:
     if change_request.kind == ChangeKind.ROLLBACK:
         versions = list(release.artifact_versions.select_related("artifact"))
         if problems := check_rollback(release, versions, environment):
-            raise InvalidInput.of("release", " ".join(problems))
+            raise InvalidInput.for_field("release", " ".join(problems))
 
 
-def _refuse_second(
+def _check_no_duplicate(
     release: Release, environment: Environment, takes_back: ChangeRequest | None
 ) -> None:
     duplicates = ChangeRequest.objects.filter(
-        release=release, environment=environment, state__in=UNDER_WAY
+        release=release, environment=environment, state__in=ACTIVE_STATES
     )
     other = duplicates.first() or (
         getattr(takes_back, "taken_back_by", None) if takes_back else None
@@ -168,6 +172,6 @@ def _refuse_second(
         )
 
 
-def _time_to_live(policy: Policy | None) -> timedelta:
+def _get_request_ttl(policy: Policy | None) -> timedelta:
     hours = policy.request_ttl_hours if policy else None
     return timedelta(hours=hours) if hours else DEFAULT_TTL

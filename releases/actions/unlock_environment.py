@@ -4,14 +4,14 @@ from django.db import transaction
 from django.db.models import Q
 from django.utils import timezone
 
-from audit.record import record
-from catalog.locking import locked
+from audit.recording.record import record
+from catalog.db.locking import lock_row
+from catalog.db.validation import check_text
 from catalog.models import Environment, User
-from catalog.permissions import Permission, require
-from catalog.validation import check_text
+from catalog.permissions import Permission, require_permission
 from releases.audit_events import ReleaseEvent
+from releases.changes.reevaluation import mark_for_evaluation
 from releases.errors import NotLocked
-from releases.marking import mark_for_evaluation
 from releases.models import Lock
 
 
@@ -23,9 +23,9 @@ def unlock_environment(environment: Environment, *, reason: str = "", by: User) 
         NotPermitted: without ``deploy_to_environment``.
         NotLocked: the environment is not locked.
     """
-    environment = locked(environment)
-    require(Permission.DEPLOY, by, environment)
-    clean_reason = check_text("reason", reason, longest=2000).strip()
+    environment = lock_row(environment)
+    require_permission(Permission.DEPLOY, by, environment)
+    clean_reason = check_text("reason", reason, max_length=2000).strip()
     now = timezone.now()
     lock = Lock.objects.standing(now).filter(environment=environment).first()
     if lock is None:

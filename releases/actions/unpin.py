@@ -4,21 +4,21 @@ from django.db import transaction
 from django.db.models import Q
 from django.utils import timezone
 
-from audit.record import record
-from catalog.errors import InvalidInput, WrongMoment
-from catalog.locking import locked
+from audit.recording.record import record
+from catalog.db.locking import lock_row
+from catalog.db.validation import check_text
+from catalog.errors import InvalidInput, InvalidState
 from catalog.models import Environment, User
-from catalog.permissions import Permission, require
-from catalog.validation import check_text
+from catalog.permissions import Permission, require_permission
 from releases.audit_events import ReleaseEvent
-from releases.marking import mark_for_evaluation
+from releases.changes.reevaluation import mark_for_evaluation
 from releases.models import Pin
 
-LONGEST_REASON = 2000
+MAX_REASON_LENGTH = 2000
 
 
 @transaction.atomic(durable=True)
-def unpin(environment: Environment, *, reason: str, by: User) -> Pin:
+def unpin_environment(environment: Environment, *, reason: str, by: User) -> Pin:
     """End the pin. Waiting change requests start once nothing else blocks them.
 
     Raises:
@@ -26,14 +26,14 @@ def unpin(environment: Environment, *, reason: str, by: User) -> Pin:
         WrongMoment: the environment is not pinned.
         InvalidInput: the reason is missing.
     """
-    environment = locked(environment)
-    require(Permission.DEPLOY, by, environment)
+    environment = lock_row(environment)
+    require_permission(Permission.DEPLOY, by, environment)
     pinned = Pin.objects.holding().filter(environment=environment).first()
     if pinned is None:
-        raise WrongMoment(f"{environment} is not pinned.")
-    reason = check_text("reason", reason, longest=LONGEST_REASON).strip()
+        raise InvalidState(f"{environment} is not pinned.")
+    reason = check_text("reason", reason, max_length=MAX_REASON_LENGTH).strip()
     if not reason:
-        raise InvalidInput.of("reason", "Enter a reason for unpinning the environment.")
+        raise InvalidInput.for_field("reason", "Enter a reason for unpinning the environment.")
     pinned.ended_at, pinned.ended_by = timezone.now(), by
     pinned.save(update_fields=["ended_at", "ended_by"])
     record(ReleaseEvent.UNPINNED, subject=environment, by=by, private={"reason": reason})

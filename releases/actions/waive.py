@@ -7,31 +7,30 @@ from django.db import transaction
 from django.db.models import Q
 from django.utils import timezone
 
-from audit.record import record
-from catalog.errors import InvalidInput, WrongMoment
+from audit.recording.record import record
+from catalog.db.validation import check_reason, check_text
+from catalog.errors import InvalidInput, InvalidState
 from catalog.models import User
-from catalog.permissions import Permission, require
-from catalog.validation import check_reason, check_text
+from catalog.permissions import Permission, require_permission
 from releases.audit_events import ReleaseEvent
-from releases.baselines.scope import require_permission_over_gate
+from releases.changes.locking import lock_change_request
+from releases.changes.reevaluation import mark_for_evaluation
 from releases.errors import SelfApproval
-from releases.evaluation import Evaluation, evaluate
-from releases.findings import GateFinding
-from releases.locking import lock_change_request
-from releases.marking import mark_for_evaluation
+from releases.evaluation.evaluator import Evaluation, evaluate
+from releases.evaluation.gate_results import GateFinding
+from releases.evaluation.waivers import NEVER_WAIVED, build_scope
 from releases.models import ChangeRequest, Waiver
-from releases.outcomes import GateVerdict
-from releases.settling import settle
-from releases.signing import refuse_stale
-from releases.states import CHECKED_AGAIN
-from releases.waiving import NEVER_WAIVED, build_scope
+from releases.policy.baselines.scope import require_permission_over_gate
+from releases.states import REEVALUATED_STATES, GateVerdict
+from releases.workflow.apply_evaluation import apply_evaluation
+from releases.workflow.decisions import check_statement_is_current
 
-LONGEST: Final = timedelta(days=366)
-LONGEST_TEXT: Final = 2000
+MAX_WAIVER_DURATION: Final = timedelta(days=366)
+MAX_TEXT_LENGTH: Final = 2000
 
 
 @transaction.atomic(durable=True)
-def waive(
+def waive_gate(
     number: int,
     *,
     gate: str,
@@ -61,33 +60,36 @@ def waive(
         WrongMoment: the request has started or ended.
     """
     change_request = lock_change_request(number)
-    require(Permission.WAIVE_GATE, by, change_request.environment)
+    require_permission(Permission.WAIVE_GATE, by, change_request.environment)
     clean_reason = check_reason(
-        reason, ask="Enter why the risk is acceptable. The reason is shown to approvers."
+        reason,
+        required_message="Enter why the risk is acceptable. The reason is shown to approvers.",
     )
-    control = check_text("compensating_control", compensating_control, longest=LONGEST_TEXT)
+    control = check_text("compensating_control", compensating_control, max_length=MAX_TEXT_LENGTH)
     now = timezone.now()
-    if not now < expires_at <= now + LONGEST:
-        raise InvalidInput.of("expires_at", "The expiry must be in the future and within one year.")
-    if change_request.state not in CHECKED_AGAIN:
-        raise WrongMoment(
+    if not now < expires_at <= now + MAX_WAIVER_DURATION:
+        raise InvalidInput.for_field(
+            "expires_at", "The expiry must be in the future and within one year."
+        )
+    if change_request.state not in REEVALUATED_STATES:
+        raise InvalidState(
             f"Cannot waive a gate on {change_request.label} because it has already started or "
             "ended. Waivers must be added before deployment starts."
         )
     evaluation = evaluate(change_request, at=now)
-    findings = _held_up_by(evaluation, gate, artifact_version)
+    findings = _get_blocking_findings(evaluation, gate, artifact_version)
     finding = findings[0]
     require_permission_over_gate(gate, by)
-    _refuse_own(evaluation, findings, by)
+    _check_not_involved(evaluation, findings, by)
     if statement_digest:
-        refuse_stale(change_request, statement_digest, evaluation)
+        check_statement_is_current(change_request, statement_digest, evaluation)
     waiver = Waiver.objects.create(
         change_request=change_request,
         environment=change_request.environment,
         artifact_version_id=artifact_version,
         gate=gate,
         outcome=finding.waived_outcome or finding.outcome.outcome,
-        found=" ".join(result.outcome.sentence for result in findings),
+        found=" ".join(result.outcome.message for result in findings),
         scope=build_scope(findings),
         reason=clean_reason,
         compensating_control=control.strip(),
@@ -104,15 +106,15 @@ def waive(
         found=str(waiver.outcome),
         about=str(finding.item.artifact_version) if finding.item and artifact_version else None,
         until=f"{expires_at:%Y-%m-%d %H:%M} UTC",
-        what=_what(waiver, finding),
+        what=_describe_scope(waiver, finding),
     )
-    settle(change_request, by=by, why=f"the gate {gate} was waived")
+    apply_evaluation(change_request, by=by, why=f"the gate {gate} was waived")
     if artifact_version is not None:
-        mark_for_evaluation(concerned_by(waiver) & ~Q(pk=change_request.pk))
+        mark_for_evaluation(requests_affected_by_waiver(waiver) & ~Q(pk=change_request.pk))
     return waiver
 
 
-def concerned_by(waiver: Waiver) -> Q:
+def requests_affected_by_waiver(waiver: Waiver) -> Q:
     """Return a filter for the change requests that the waiver can affect."""
     if waiver.artifact_version is None:
         return Q(pk=waiver.change_request_id)
@@ -122,21 +124,21 @@ def concerned_by(waiver: Waiver) -> Q:
     )
 
 
-def waivable(change_request: ChangeRequest) -> dict[str, str]:
+def get_waivable_gates(change_request: ChangeRequest) -> dict[str, str]:
     """Return the message of each gate that can be waived, as of the last evaluation."""
     messages: dict[str, str] = {}
     for result in change_request.gate_results.all():
-        blocks = (
-            not GateVerdict(result.outcome).lets_through or result.outcome == GateVerdict.WAIVED
-        )
+        blocks = not GateVerdict(result.outcome).is_passing or result.outcome == GateVerdict.WAIVED
         if blocks and result.name not in NEVER_WAIVED:
             messages[result.name] = f"{messages.get(result.name, '')} {result.detail}".strip()
     return messages
 
 
-def _held_up_by(evaluation: Evaluation, gate: str, version: int | None) -> list[GateFinding]:
+def _get_blocking_findings(
+    evaluation: Evaluation, gate: str, version: int | None
+) -> list[GateFinding]:
     if gate in NEVER_WAIVED:
-        raise InvalidInput.of(
+        raise InvalidInput.for_field(
             "gate",
             "This gate cannot be waived: separation of duties cannot be enforced while an author "
             "is unknown. Add the missing authors, or allow unknown authors in the policy.",
@@ -144,12 +146,12 @@ def _held_up_by(evaluation: Evaluation, gate: str, version: int | None) -> list[
     blocking = [
         gate
         for gate in evaluation.gates
-        if not gate.lets_through or gate.outcome.outcome == GateVerdict.WAIVED
+        if not gate.is_passing or gate.outcome.outcome == GateVerdict.WAIVED
     ]
     matches = [result for result in blocking if result.gate == gate]
     if not matches:
         names = ", ".join(dict.fromkeys(result.gate for result in blocking)) or "none"
-        raise InvalidInput.of(
+        raise InvalidInput.for_field(
             "gate", f"The gate {gate!r:.80} is not blocking this request. Blocking gates: {names}."
         )
     if version is None:
@@ -157,12 +159,12 @@ def _held_up_by(evaluation: Evaluation, gate: str, version: int | None) -> list[
     for result in matches:
         if result.item and result.item.artifact_version_id == version:
             return [result]
-    raise InvalidInput.of(
+    raise InvalidInput.for_field(
         "artifact_version", f"The gate {gate} does not block this artifact version."
     )
 
 
-def _refuse_own(evaluation: Evaluation, findings: list[GateFinding], by: User) -> None:
+def _check_not_involved(evaluation: Evaluation, findings: list[GateFinding], by: User) -> None:
     if any(by.pk in finding.uploaders for finding in findings):
         raise SelfApproval(
             "You cannot waive this gate because you uploaded a report that it reads. Ask another user."
@@ -170,7 +172,7 @@ def _refuse_own(evaluation: Evaluation, findings: list[GateFinding], by: User) -
     evaluation.involvement.require_uninvolved(by, "You cannot waive a gate on your own change")
 
 
-def _what(waiver: Waiver, finding: GateFinding) -> str:
+def _describe_scope(waiver: Waiver, finding: GateFinding) -> str:
     if waiver.artifact_version_id is None or finding.item is None:
         return "for this request"
     return f"for {finding.item.artifact_version} on {waiver.environment.name}"

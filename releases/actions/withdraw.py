@@ -3,13 +3,13 @@
 from django.db import transaction
 
 from catalog.models import User
-from catalog.permissions import Permission, require
+from catalog.permissions import Permission, require_permission
 from releases.audit_events import ReleaseEvent
-from releases.locking import lock_change_request
+from releases.changes.locking import lock_change_request
 from releases.models import ChangeRequest
-from releases.progress import move
-from releases.signing import clean_comment
-from releases.states import Verb
+from releases.states import Transition
+from releases.workflow.decisions import clean_comment
+from releases.workflow.transitions import apply_transition
 
 
 @transaction.atomic(durable=True)
@@ -22,11 +22,11 @@ def withdraw(number: int, *, comment: str = "", by: User) -> ChangeRequest:
     """
     change_request = lock_change_request(number)
     if change_request.requested_by_id != by.pk:
-        require(Permission.DEPLOY, by, change_request.environment)
+        require_permission(Permission.DEPLOY, by, change_request.environment)
     comment = clean_comment(comment)
-    move(
+    apply_transition(
         change_request,
-        Verb.WITHDRAW,
+        Transition.WITHDRAW,
         ReleaseEvent.WITHDRAWN,
         by=by,
         private={"comment": comment},

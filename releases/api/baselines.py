@@ -6,21 +6,26 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.describe import call
-from catalog.api.endpoint import Endpoint, one
-from catalog.api.strict import Choice, StrictSerializer, Text, Whole
+from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.openapi import api_operation
+from catalog.api.strict import (
+    StrictCharField,
+    StrictChoiceField,
+    StrictIntegerField,
+    StrictSerializer,
+)
 from catalog.errors import InvalidInput
 from catalog.models import Project, User
 from catalog.models import TokenScope as Scope
 from catalog.models.project import RiskTier, Tier
-from catalog.permissions import PortalPermission, require_portal
+from catalog.permissions import GlobalPermission, require_global_permission
 from releases.actions.activate_baseline import activate_baseline
 from releases.actions.remove_baseline import remove_baseline
 from releases.api.policies import find_version
-from releases.baselines.proposal import build_proposal
-from releases.baselines.replay import replay_baseline
-from releases.baselines.scope import BaselineVisibility
 from releases.models import BaselinePolicy
+from releases.policy.baselines.proposal import build_proposal
+from releases.policy.baselines.scope import BaselineVisibility
+from releases.simulation.baseline_replay import replay_baseline
 
 MAX_PROJECTS: Final = 1000
 _SCOPE_HELP: Final = "An empty list selects all. If omitted, an active baseline keeps its value."
@@ -48,13 +53,15 @@ class BaselineSerializer(serializers.Serializer[Any]):
 class BaselineSettingsSerializer(StrictSerializer):
     """A version of the policy and the environments it applies to."""
 
-    version = Whole(max_value=2**31 - 1)
-    tiers = serializers.ListField(child=Choice(Tier.choices), required=False, help_text=_SCOPE_HELP)
+    version = StrictIntegerField(max_value=2**31 - 1)
+    tiers = serializers.ListField(
+        child=StrictChoiceField(Tier.choices), required=False, help_text=_SCOPE_HELP
+    )
     risk_tiers = serializers.ListField(
-        child=Choice(RiskTier.choices), required=False, help_text=_SCOPE_HELP
+        child=StrictChoiceField(RiskTier.choices), required=False, help_text=_SCOPE_HELP
     )
     projects = serializers.ListField(
-        child=Text(max_length=63),
+        child=StrictCharField(max_length=63),
         max_length=MAX_PROJECTS,
         required=False,
         help_text=f"Project slugs. {_SCOPE_HELP}",
@@ -67,7 +74,7 @@ class BaselineSettingsSerializer(StrictSerializer):
 class NewBaselineSerializer(BaselineSettingsSerializer):
     """A baseline to activate."""
 
-    policy = Text(max_length=63)
+    policy = StrictCharField(max_length=63)
 
 
 class ReplayedRequestSerializer(serializers.Serializer[Any]):
@@ -104,11 +111,11 @@ class BaselinesView(Endpoint):
 
     queryset = BaselinePolicy.objects.none()
 
-    @call(
+    @api_operation(
         "policies",
         "List the active baseline policies",
         name="baseline_policies_list",
-        answer=BaselineSerializer(many=True),
+        response=BaselineSerializer(many=True),
     )
     def get(self, request: Request) -> Response:
         """Projects that you cannot see are counted, not named."""
@@ -118,19 +125,19 @@ class BaselinesView(Endpoint):
             BaselineSerializer([visibility.annotate(row) for row in rows], many=True).data
         )
 
-    @call(
+    @api_operation(
         "policies",
         "Activate a baseline policy, or roll out a new version of one",
         name="baseline_policies_activate",
         body=NewBaselineSerializer,
-        answer=BaselineSerializer,
+        response=BaselineSerializer,
         status=201,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request) -> Response:
         """Requires ``edit_policies``. Replaces the policy's active baseline, if it has one."""
-        require_portal(PortalPermission.EDIT_POLICIES, self.caller)
-        params = _resolve_projects(self.body(NewBaselineSerializer), self.caller)
+        require_global_permission(GlobalPermission.EDIT_POLICIES, self.caller)
+        params = _resolve_projects(self.validate_body(NewBaselineSerializer), self.caller)
         version = find_version(params.pop("policy"), params.pop("version"))
         baseline = activate_baseline(version, **params, by=self.caller)
         visible = BaselineVisibility(self.caller).annotate(baseline)
@@ -140,17 +147,17 @@ class BaselinesView(Endpoint):
 class BaselineView(Endpoint):
     """``baseline-policies/{name}/``, by the name of the policy."""
 
-    @call(
+    @api_operation(
         "policies",
         "Get a baseline policy",
         name="baseline_policies_read",
-        answer=BaselineSerializer,
+        response=BaselineSerializer,
     )
     def get(self, request: Request, name: str) -> Response:
         """Returns 404 if the policy is not an active baseline."""
-        return Response(BaselineSerializer(self._baseline(name)).data)
+        return Response(BaselineSerializer(self._get_baseline(name)).data)
 
-    @call(
+    @api_operation(
         "policies",
         "Remove a baseline policy",
         name="baseline_policies_remove",
@@ -159,31 +166,31 @@ class BaselineView(Endpoint):
     )
     def delete(self, request: Request, name: str) -> Response:
         """Requires ``edit_policies`` and always needs approval from a second person."""
-        require_portal(PortalPermission.EDIT_POLICIES, self.caller)
-        remove_baseline(self._baseline(name).policy, by=self.caller)
+        require_global_permission(GlobalPermission.EDIT_POLICIES, self.caller)
+        remove_baseline(self._get_baseline(name).policy, by=self.caller)
         return Response(status=204)
 
-    def _baseline(self, name: str) -> BaselinePolicy:
+    def _get_baseline(self, name: str) -> BaselinePolicy:
         visibility = BaselineVisibility(self.caller)
         rows = visibility.baselines().filter(policy__name=name)
-        return visibility.annotate(one(rows, f"no baseline policy {name}"))
+        return visibility.annotate(get_or_not_found(rows, f"no baseline policy {name}"))
 
 
 class BaselineReplayView(Endpoint):
     """``baseline-policies/{name}/replay/``."""
 
-    @call(
+    @api_operation(
         "policies",
         "Replay past change requests against a proposed baseline",
         name="baseline_policies_replay",
         body=BaselineSettingsSerializer,
-        answer=BaselineReplaySerializer,
+        response=BaselineReplaySerializer,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, name: str) -> Response:
         """Requires ``edit_policies``. Accepts drafts and changes nothing."""
-        require_portal(PortalPermission.EDIT_POLICIES, self.caller)
-        params = _resolve_projects(self.body(BaselineSettingsSerializer), self.caller)
+        require_global_permission(GlobalPermission.EDIT_POLICIES, self.caller)
+        params = _resolve_projects(self.validate_body(BaselineSettingsSerializer), self.caller)
         proposal = build_proposal(
             find_version(name, params.pop("version")), **params, by=self.caller
         )
@@ -196,7 +203,7 @@ def _resolve_projects(params: dict[str, Any], user: User) -> dict[str, Any]:
         return params
     projects = list(Project.objects.visible_to(user).filter(slug__in=params["projects"]))
     if missing := set(params["projects"]) - {project.slug for project in projects}:
-        raise InvalidInput.of(
+        raise InvalidInput.for_field(
             "projects", f"The project {min(missing)!r} does not exist, or you cannot see it."
         )
     return params | {"projects": projects}

@@ -12,19 +12,19 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.describe import call, query
 from catalog.api.endpoint import Endpoint
-from catalog.api.strict import Moment
+from catalog.api.openapi import api_operation, query_parameter
+from catalog.api.strict import StrictDateTimeField
 from catalog.models import TokenScope as Scope
 from releases.api.locks import LockSerializer
-from releases.calendar.agenda import Wanted, agenda_of
-from releases.calendar.ical import CONTENT_TYPE, calendar_file
+from releases.calendar.agenda import AgendaFilter, load_agenda
+from releases.calendar.ical_export import CONTENT_TYPE, export_ical
 from releases.models import PeriodKind
 from releases.states import ChangeRequestState
 
-LONGEST: Final = timedelta(days=100)
+MAX_RANGE: Final = timedelta(days=100)
 """The longest time range of one response."""
-MOST_CHANGES: Final = 500
+MAX_CHANGES_PER_DAY: Final = 500
 """The most changes per day in one response."""
 
 
@@ -74,40 +74,42 @@ class CalendarSerializer(serializers.Serializer[Any]):
         many=True, help_text="Every occurrence of a freeze or change window."
     )
     locks = CalendarLockSerializer(many=True)
-    changes = CalendarChangeSerializer(many=True, help_text=f"At most {MOST_CHANGES} per day.")
+    changes = CalendarChangeSerializer(
+        many=True, help_text=f"At most {MAX_CHANGES_PER_DAY} per day."
+    )
 
 
 class CalendarView(Endpoint):
     """``calendar/``."""
 
-    @call(
+    @api_operation(
         "calendar",
         "Get the calendar",
         name="calendar_read",
-        answer=CalendarSerializer,
+        response=CalendarSerializer,
         parameters=[
-            query("from", datetime, "The start of the range. Defaults to now."),
-            query(
+            query_parameter("from", datetime, "The start of the range. Defaults to now."),
+            query_parameter(
                 "to",
                 datetime,
-                f"The end of the range, at most {LONGEST.days} days after the start. Defaults to 31 days.",
+                f"The end of the range, at most {MAX_RANGE.days} days after the start. Defaults to 31 days.",
             ),
-            query("project", str, "Limit the results to the project with this slug."),
+            query_parameter("project", str, "Limit the results to the project with this slug."),
         ],
     )
     def get(self, request: Request) -> Response:
         """Returns the freezes, change windows, locks and changes of all projects that you can view."""
-        since, until = _between(request.query_params)
-        agenda_filter = Wanted(project=request.query_params.get("project", ""))
+        since, until = _parse_time_range(request.query_params)
+        agenda_filter = AgendaFilter(project=request.query_params.get("project", ""))
         if agenda_filter.project:
-            self.project(agenda_filter.project)
-        agenda = agenda_of(
+            self.get_project(agenda_filter.project)
+        agenda = load_agenda(
             self.caller,
             since=since,
             until=until,
-            wanted=agenda_filter,
+            agenda_filter=agenda_filter,
             zone="UTC",
-            most=MOST_CHANGES,
+            max_per_day=MAX_CHANGES_PER_DAY,
         )
         return Response(CalendarSerializer(agenda).data)
 
@@ -124,10 +126,10 @@ class CalendarFileView(Endpoint):
     )
     def get(self, request: Request) -> HttpResponse:
         """To subscribe from a calendar app, create a personal feed URL on the Calendar page."""
-        return HttpResponse(calendar_file(self.caller), content_type=CONTENT_TYPE)
+        return HttpResponse(export_ical(self.caller), content_type=CONTENT_TYPE)
 
 
-def _between(params: Mapping[str, str]) -> tuple[datetime, datetime]:
+def _parse_time_range(params: Mapping[str, str]) -> tuple[datetime, datetime]:
     """Parse the ``from`` and ``to`` parameters.
 
     Raises:
@@ -137,13 +139,13 @@ def _between(params: Mapping[str, str]) -> tuple[datetime, datetime]:
     for name in ("from", "to"):
         if params.get(name):
             try:
-                timestamps[name] = Moment().run_validation(params[name])
+                timestamps[name] = StrictDateTimeField().run_validation(params[name])
             except serializers.ValidationError as error:
                 raise serializers.ValidationError({name: error.detail}) from error
     since = timestamps.get("from") or timezone.now()
     until = timestamps.get("to") or since + timedelta(days=31)
-    if not timedelta() < until - since <= LONGEST:
+    if not timedelta() < until - since <= MAX_RANGE:
         raise serializers.ValidationError(
-            {"to": [f"Must be after `from` and at most {LONGEST.days} days later."]}
+            {"to": [f"Must be after `from` and at most {MAX_RANGE.days} days later."]}
         )
     return since, until

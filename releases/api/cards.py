@@ -12,21 +12,27 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.describe import call
-from catalog.api.endpoint import Endpoint, one
-from catalog.api.strict import Choice, Moment, StrictSerializer, Text, Whole
+from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.openapi import api_operation
+from catalog.api.strict import (
+    StrictCharField,
+    StrictChoiceField,
+    StrictDateTimeField,
+    StrictIntegerField,
+    StrictSerializer,
+)
 from catalog.errors import InvalidInput, NotFound
 from catalog.models import ArtifactVersion, RiskTier, User
 from catalog.models import TokenScope as Scope
-from releases.actions.import_card import import_card
-from releases.actions.review_card import LONGEST_TEXT, review_card
-from releases.actions.save_card import save_card
-from releases.api.uploads import ReportParser, stream_of
-from releases.cards.card_state import missing_in
-from releases.cards.files import cyclonedx_file, readme_file
-from releases.cards.saving import LONGEST_NOTE, standing
-from releases.errors import EvidenceRefused
+from releases.actions.import_card import import_model_card
+from releases.actions.review_card import MAX_TEXT_LENGTH, review_model_card
+from releases.actions.save_card import save_model_card
+from releases.api.uploads import ReportParser, get_single_upload
+from releases.model_review.cards.card_state import get_missing_revision_fields
+from releases.model_review.cards.downloads import build_cyclonedx_download, build_readme_download
+from releases.model_review.cards.revisions import MAX_NOTE_LENGTH, get_current_revision
 from releases.models import CardRevision, CardSource, ModelCard
+from report_formats.errors import EvidenceRefused
 
 _RELATED = ("artifact_version__artifact", "project", "owner")
 
@@ -67,7 +73,7 @@ class CardImportReportSerializer(serializers.Serializer[Any]):
 
 
 class CardRevisionSerializer(serializers.Serializer[Any]):
-    """A saved revision of a model card. See docs/models.md for the fields of ``content``."""
+    """A saved revision of a model card. See docs/integrations/mlflow.md for the fields of ``content``."""
 
     number = serializers.IntegerField()
     content = serializers.DictField()
@@ -95,10 +101,12 @@ class NewRevisionSerializer(StrictSerializer):
     """The complete new content of a card. Omitted fields are cleared."""
 
     content = serializers.DictField()
-    owner = Text(max_length=150, required=False, allow_blank=True, help_text="A username.")
-    risk_tier = Choice(RiskTier.choices, required=False, allow_blank=True)
-    note = Text(max_length=LONGEST_NOTE, required=False, allow_blank=True)
-    expected = Whole(
+    owner = StrictCharField(
+        max_length=150, required=False, allow_blank=True, help_text="A username."
+    )
+    risk_tier = StrictChoiceField(RiskTier.choices, required=False, allow_blank=True)
+    note = StrictCharField(max_length=MAX_NOTE_LENGTH, required=False, allow_blank=True)
+    expected = StrictIntegerField(
         min_value=0,
         required=False,
         help_text=(
@@ -131,10 +139,10 @@ class CardImportSerializer(StrictSerializer):
 class NewCardReviewSerializer(StrictSerializer):
     """Approve a revision or request changes."""
 
-    revision = Whole()
-    next_review_at = Moment(required=False)
-    reason = Text(max_length=LONGEST_TEXT, required=False, allow_blank=True)
-    comment = Text(max_length=LONGEST_TEXT, required=False, allow_blank=True)
+    revision = StrictIntegerField()
+    next_review_at = StrictDateTimeField(required=False)
+    reason = StrictCharField(max_length=MAX_TEXT_LENGTH, required=False, allow_blank=True)
+    comment = StrictCharField(max_length=MAX_TEXT_LENGTH, required=False, allow_blank=True)
     send_back = serializers.BooleanField(
         required=False, help_text="Request changes, which `comment` must describe."
     )
@@ -152,7 +160,7 @@ class CardReviewSerializer(serializers.Serializer[Any]):
     sent_back = serializers.BooleanField()
 
 
-class CardFilter(filters.FilterSet):
+class ModelCardFilter(filters.FilterSet):
     project = filters.CharFilter("project__slug")
     risk_tier = filters.ChoiceFilter(choices=RiskTier.choices)
     owner = filters.CharFilter("owner__username")
@@ -170,17 +178,17 @@ class CardFilter(filters.FilterSet):
         return rows.overdue() if value else rows.filter(next_review_at__gt=timezone.now())
 
 
-class CardsView(Endpoint):
+class ModelCardsView(Endpoint):
     """``model-cards/``."""
 
     queryset = ModelCard.objects.none()
-    filterset_class = CardFilter
+    filterset_class = ModelCardFilter
 
-    @call(
+    @api_operation(
         "model cards",
         "List model cards",
         name="model_cards_list",
-        answer=CardSummarySerializer(many=True),
+        response=CardSummarySerializer(many=True),
     )
     def get(self, request: Request) -> Response:
         """Covers the projects you can view, newest version first.
@@ -188,34 +196,36 @@ class CardsView(Endpoint):
         Use ``overdue=true`` for overdue reviews.
         """
         rows = ModelCard.objects.visible_to(self.caller).select_related(*_RELATED)
-        return self.listed(rows, CardSummarySerializer)
+        return self.list_response(rows, CardSummarySerializer)
 
 
-class _OfVersion(Endpoint):
+class _CardEndpoint(Endpoint):
     """Base class for the card endpoints under ``artifact-versions/{id}/``."""
 
     required_scope = Scope.ARTIFACTS
 
-    def version(self, pk: int) -> ArtifactVersion:
+    def get_version(self, pk: int) -> ArtifactVersion:
         visible = ArtifactVersion.objects.visible_to(self.caller)
-        return one(
+        return get_or_not_found(
             visible.filter(pk=pk).select_related("artifact__project"), f"no artifact version {pk}"
         )
 
-    def card(self, pk: int) -> ModelCard:
+    def get_card(self, pk: int) -> ModelCard:
         visible = ModelCard.objects.visible_to(self.caller).select_related(*_RELATED)
-        return one(visible.filter(artifact_version=pk), f"no model card for artifact version {pk}")
+        return get_or_not_found(
+            visible.filter(artifact_version=pk), f"no model card for artifact version {pk}"
+        )
 
-    def revision(self, pk: int) -> CardRevision:
-        revision = standing(self.card(pk))
+    def get_revision(self, pk: int) -> CardRevision:
+        revision = get_current_revision(self.get_card(pk))
         if revision is None:
             raise NotFound(
                 f"Artifact version {pk} has no model card, or you do not have permission to view it."
             )
         return revision
 
-    def answer(self, pk: int, status: int = 200) -> Response:
-        revision = self.revision(pk)
+    def respond_with_card(self, pk: int, status: int = 200) -> Response:
+        revision = self.get_revision(pk)
         card = revision.card
         data: dict[str, Any] = {
             name: getattr(card, name)
@@ -224,54 +234,56 @@ class _OfVersion(Endpoint):
                 "is_complete", "is_reviewed", "reviewed_at", "next_review_at",
             )
         }  # fmt: skip
-        data |= {"is_overdue": card.is_overdue(), "missing": missing_in(revision)}
+        data |= {"is_overdue": card.is_overdue(), "missing": get_missing_revision_fields(revision)}
         return Response(CardSerializer({**data, "standing": revision}).data, status=status)
 
-    def owner(self, fields: Mapping[str, Any]) -> User | None:
+    def get_owner(self, fields: Mapping[str, Any]) -> User | None:
         """Return the user named in the ``owner`` field."""
         name = fields.get("owner", "")
         user = User.objects.filter(username=name).first() if name else None
         if name and user is None:
-            raise InvalidInput.of("owner", f"User {name!r:.80} does not exist.")
+            raise InvalidInput.for_field("owner", f"User {name!r:.80} does not exist.")
         return user
 
 
-class CardView(_OfVersion):
+class ModelCardView(_CardEndpoint):
     """``artifact-versions/{id}/card/``."""
 
-    @call("model cards", "Get a model card", name="model_cards_read", answer=CardSerializer)
+    @api_operation(
+        "model cards", "Get a model card", name="model_cards_read", response=CardSerializer
+    )
     def get(self, request: Request, pk: int) -> Response:
         """Includes the current revision and the required fields that are missing."""
-        return self.answer(pk)
+        return self.respond_with_card(pk)
 
-    @call(
+    @api_operation(
         "model cards",
         "Save a model card",
         name="model_cards_save",
         body=NewRevisionSerializer,
-        answer=CardSerializer,
+        response=CardSerializer,
         scope=Scope.ARTIFACTS,
     )
     def put(self, request: Request, pk: int) -> Response:
         """Requires ``edit_model_card``. Creates a revision unless nothing changed."""
-        version = self.version(pk)
-        fields = self.body(NewRevisionSerializer)
-        owner = self.owner(fields)
-        save_card(version, by=self.caller, **{**fields, "owner": owner})
-        return self.answer(pk)
+        version = self.get_version(pk)
+        fields = self.validate_body(NewRevisionSerializer)
+        owner = self.get_owner(fields)
+        save_model_card(version, by=self.caller, **{**fields, "owner": owner})
+        return self.respond_with_card(pk)
 
 
-class CardImportView(_OfVersion):
+class CardImportView(_CardEndpoint):
     """``artifact-versions/{id}/card/import/``."""
 
     parser_classes = [*Endpoint.parser_classes, ReportParser]
 
-    @call(
+    @api_operation(
         "model cards",
         "Import a model card",
         name="model_cards_import",
         body=CardImportSerializer,
-        answer=CardSerializer,
+        response=CardSerializer,
         status=201,
         scope=Scope.ARTIFACTS,
     )
@@ -282,11 +294,11 @@ class CardImportView(_OfVersion):
         and unchanged fields and ``left_out`` lists unsupported content. The original document is
         stored as evidence.
         """
-        version = self.version(pk)
-        fields = self.body(CardImportSerializer)
-        stream, file_name = stream_of(fields)
+        version = self.get_version(pk)
+        fields = self.validate_body(CardImportSerializer)
+        stream, file_name = get_single_upload(fields)
         try:
-            import_card(
+            import_model_card(
                 version, stream, file_name=file_name, replace=fields["replace"], by=self.caller
             )
         except (EvidenceRefused, InvalidInput) as error:
@@ -295,18 +307,18 @@ class CardImportView(_OfVersion):
                     "file"
                 )  # report the error on the field that the client sent
             raise
-        return self.answer(pk, 201)
+        return self.respond_with_card(pk, 201)
 
 
-class CardReviewsView(_OfVersion):
+class CardReviewsView(_CardEndpoint):
     """``artifact-versions/{id}/card/reviews/``."""
 
-    @call(
+    @api_operation(
         "model cards",
         "Review a model card",
         name="model_cards_review",
         body=NewCardReviewSerializer,
-        answer=CardReviewSerializer,
+        response=CardReviewSerializer,
         status=201,
         scope=Scope.ARTIFACTS,
     )
@@ -315,29 +327,31 @@ class CardReviewsView(_OfVersion):
 
         Authors cannot review their own card. The risk tier sets the next date.
         """
-        card = self.card(pk)
-        review = review_card(card, **self.body(NewCardReviewSerializer), by=self.caller)
+        card = self.get_card(pk)
+        review = review_model_card(
+            card, **self.validate_body(NewCardReviewSerializer), by=self.caller
+        )
         return Response(CardReviewSerializer(review).data, status=201)
 
 
-class CardRevisionsView(_OfVersion):
+class CardRevisionsView(_CardEndpoint):
     """``artifact-versions/{id}/card/revisions/``."""
 
     queryset = CardRevision.objects.none()
 
-    @call(
+    @api_operation(
         "model cards",
         "List the revisions of a model card",
         name="model_cards_revisions",
-        answer=CardRevisionSerializer(many=True),
+        response=CardRevisionSerializer(many=True),
     )
     def get(self, request: Request, pk: int) -> Response:
         """Returns the revisions as they were saved, newest first."""
-        rows = self.card(pk).revisions.select_related("owner", "saved_by")
-        return self.listed(rows, CardRevisionSerializer)
+        rows = self.get_card(pk).revisions.select_related("owner", "saved_by")
+        return self.list_response(rows, CardRevisionSerializer)
 
 
-class CardCycloneDXView(_OfVersion):
+class CardCycloneDXView(_CardEndpoint):
     """``artifact-versions/{id}/card.cdx.json``."""
 
     @extend_schema(
@@ -353,10 +367,10 @@ class CardCycloneDXView(_OfVersion):
         The export of a revision is byte-identical until the next review, which increments
         ``version``.
         """
-        return cyclonedx_file(self.revision(pk))
+        return build_cyclonedx_download(self.get_revision(pk))
 
 
-class CardReadmeView(_OfVersion):
+class CardReadmeView(_CardEndpoint):
     """``artifact-versions/{id}/card.md``."""
 
     @extend_schema(
@@ -368,4 +382,4 @@ class CardReadmeView(_OfVersion):
     )
     def get(self, request: Request, pk: int) -> HttpResponse:
         """Returns front matter with ``model-index`` and the sections of the Hugging Face template."""
-        return readme_file(self.revision(pk))
+        return build_readme_download(self.get_revision(pk))

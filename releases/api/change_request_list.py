@@ -9,10 +9,10 @@ from django.db.models import QuerySet
 from django.http import QueryDict
 from django_filters import rest_framework as filters
 
-from catalog.api.listing import UTC, Fetch, Listing, checked
+from catalog.api.json_list import UTC_TIMESTAMP_SQL, JsonListQuery, PageFetcher, clean_filters
 from catalog.models import Project, User
-from catalog.models.project import is_called
-from catalog.visibility import visibility_parameters, visible_project_ids_sql
+from catalog.models.project import environment_name_matches_sql
+from catalog.models.visibility import visibility_parameters, visible_project_ids_sql
 from releases.models import ChangeKind, ChangeRequest
 from releases.states import ChangeRequestState
 
@@ -36,7 +36,7 @@ class ChangeRequestFilter(filters.FilterSet):
         return queryset.filter(pk__in=waiting) if value else queryset.exclude(pk__in=waiting)
 
 
-LISTING: Final = Listing(
+LISTING: Final = JsonListQuery(
     key="cr.number",
     source="releases_changerequest cr",
     document=f"""json_build_object(
@@ -49,10 +49,10 @@ LISTING: Final = Listing(
         ),
         'kind', cr.kind,
         'state', cr.state,
-        'state_since', {UTC.format("cr.state_since")},
+        'state_since', {UTC_TIMESTAMP_SQL.format("cr.state_since")},
         'requested_by', u.username,
-        'requested_at', {UTC.format("cr.requested_at")},
-        'deployed_at', {UTC.format("cr.deployed_at")},
+        'requested_at', {UTC_TIMESTAMP_SQL.format("cr.requested_at")},
+        'deployed_at', {UTC_TIMESTAMP_SQL.format("cr.deployed_at")},
         'statement_digest', s.digest
     )""",
     joins="""
@@ -67,7 +67,7 @@ LISTING: Final = Listing(
         "project": "cr.project_id = (SELECT id FROM catalog_project WHERE slug = %(project)s)",
         "environment": (
             "cr.environment_id IN (SELECT id FROM catalog_environment en "  # noqa: S608 -- constants
-            f"WHERE {is_called('en', '%(environment)s')})"
+            f"WHERE {environment_name_matches_sql('en', '%(environment)s')})"
         ),
         "kind": "cr.kind = %(kind)s",
         "release": "cr.release_id IN (SELECT id FROM releases_release WHERE version = %(release)s)",
@@ -82,7 +82,9 @@ LISTING: Final = Listing(
 )
 
 
-def change_requests(params: QueryDict, caller: User, of: Project | None = None) -> Fetch:
+def build_change_request_query(
+    params: QueryDict, caller: User, project: Project | None = None
+) -> PageFetcher:
     """Return a function that fetches the matching change requests.
 
     Args:
@@ -93,17 +95,20 @@ def change_requests(params: QueryDict, caller: User, of: Project | None = None) 
     Raises:
         ValidationError: A filter value is invalid.
     """
-    parameters: dict[str, Any] = {**checked(_form()(params)), **visibility_parameters(caller)}
-    conditions = _in_states(parameters.pop("state", []))
-    if of is not None:
-        parameters["of"] = of.pk
+    parameters: dict[str, Any] = {
+        **clean_filters(_get_filter_form()(params)),
+        **visibility_parameters(caller),
+    }
+    conditions = _build_state_conditions(parameters.pop("state", []))
+    if project is not None:
+        parameters["of"] = project.pk
     elif not parameters["sees_everything"]:
         # For a list, it is faster to look up the visible projects first.
         conditions.append(f"cr.project_id = ANY(ARRAY({visible_project_ids_sql()}))")
-    return LISTING.fetch(conditions, parameters)
+    return LISTING.build_fetcher(conditions, parameters)
 
 
-def _in_states(states: Iterable[str]) -> list[str]:
+def _build_state_conditions(states: Iterable[str]) -> list[str]:
     """Return the state condition with literal values instead of parameters.
 
     A prepared statement is planned without its parameters. PostgreSQL could then not recognize a
@@ -114,7 +119,7 @@ def _in_states(states: Iterable[str]) -> list[str]:
 
 
 @cache
-def _form() -> type[forms.Form]:
+def _get_filter_form() -> type[forms.Form]:
     """Return the filter form class, cached because building it takes longer than the query."""
     form: type[forms.Form] = ChangeRequestFilter(
         queryset=ChangeRequest.objects.none()

@@ -8,19 +8,21 @@ from django.http import HttpResponse, HttpResponseNotModified
 from rest_framework.exceptions import ValidationError
 from rest_framework.request import Request
 
-from catalog.api.authentication import ensure_still_good
-from catalog.api.describe import call, query
+from catalog.api.authentication import recheck_token
 from catalog.api.endpoint import Endpoint
+from catalog.api.openapi import api_operation, query_parameter
 from catalog.errors import InvalidInput, NotFound
 from catalog.models import Project
 from catalog.models import TokenScope as Scope
 from releases.actions.approve import approve
-from releases.actions.override import override
+from releases.actions.override import override_restrictions
 from releases.actions.reject import reject
 from releases.actions.review_emergency import review_emergency
 from releases.actions.submit import submit
 from releases.actions.withdraw import withdraw
-from releases.api.change_request_documents import (
+from releases.api.change_request_list import ChangeRequestFilter, build_change_request_query
+from releases.api.change_request_queries import fetch_change_request_json
+from releases.api.change_request_serializers import (
     ChangeRequestSerializer,
     ChangeRequestSummarySerializer,
     DecisionSerializer,
@@ -31,14 +33,12 @@ from releases.api.change_request_documents import (
     VerdictSerializer,
     WithdrawalSerializer,
 )
-from releases.api.change_request_list import ChangeRequestFilter, change_requests
-from releases.api.polled import document_of
-from releases.api.verdict import LONGEST_WAIT, target_answered, verdict_of
+from releases.api.verdict import MAX_WAIT_SECONDS, poll_verdict, wait_for_dry_run
 from releases.errors import IllegalTransition
 from releases.models import ChangeRequest, Release
 
-_SECONDS: Final = re.compile(r"[0-9]{1,4}(\.[0-9]{1,3})?")
-_ID: Final = re.compile(r"[0-9]{1,18}")
+_SECONDS_PATTERN: Final = re.compile(r"[0-9]{1,4}(\.[0-9]{1,3})?")
+_ID_PATTERN: Final = re.compile(r"[0-9]{1,18}")
 
 
 class ChangeRequestEndpoint(Endpoint):
@@ -50,7 +50,7 @@ class ChangeRequestEndpoint(Endpoint):
 
     def read(self, number: int, status: int = 200) -> HttpResponse:
         """Return the change request as a response."""
-        return self.written(document_of(number, caller=self.caller), status)
+        return self.raw_json_response(fetch_change_request_json(number, caller=self.caller), status)
 
     def ensure_visible(self, number: int) -> None:
         """Check that the caller can view the request before an action locks it.
@@ -67,37 +67,39 @@ class ChangeRequestEndpoint(Endpoint):
 class ChangeRequestsView(ChangeRequestEndpoint):
     """``change-requests/``."""
 
-    @call(
+    @api_operation(
         "change requests",
         "List change requests across projects",
         name="change_requests_list",
-        answer=ChangeRequestSummarySerializer(many=True),
+        response=ChangeRequestSummarySerializer(many=True),
     )
     def get(self, request: Request) -> HttpResponse:
         """Sorted newest first. The ``state`` parameter can be repeated."""
-        return self.fetched(change_requests(request.query_params, self.caller))
+        return self.raw_list_response(build_change_request_query(request.query_params, self.caller))
 
 
 class ProjectChangeRequestsView(ChangeRequestEndpoint):
     """``projects/{slug}/change-requests/``."""
 
-    @call(
+    @api_operation(
         "change requests",
         "List the change requests of a project",
         name="project_change_requests_list",
-        answer=ChangeRequestSummarySerializer(many=True),
+        response=ChangeRequestSummarySerializer(many=True),
     )
     def get(self, request: Request, slug: str) -> HttpResponse:
         """Sorted newest first. The ``state`` parameter can be repeated."""
-        project = self.project(slug)
-        return self.fetched(change_requests(request.query_params, self.caller, of=project))
+        project = self.get_project(slug)
+        return self.raw_list_response(
+            build_change_request_query(request.query_params, self.caller, project=project)
+        )
 
-    @call(
+    @api_operation(
         "change requests",
         "Submit a change request",
         name="change_requests_open",
         body=NewChangeRequestSerializer,
-        answer=ChangeRequestSerializer,
+        response=ChangeRequestSerializer,
         status=201,
         scope=Scope.CHANGES,
     )
@@ -106,14 +108,14 @@ class ProjectChangeRequestsView(ChangeRequestEndpoint):
 
         The ``Location`` header contains the verdict URL to poll.
         """
-        project = self.project(slug)
-        fields = self.body(NewChangeRequestSerializer)
-        release = release_named(project, fields.pop("release"))
+        project = self.get_project(slug)
+        fields = self.validate_body(NewChangeRequestSerializer)
+        release = get_release_by_reference(project, fields.pop("release"))
         environment = project.environments.filter(
             name__now_or_formerly=fields["environment"]
         ).first()
         if environment is None:
-            raise InvalidInput.of(
+            raise InvalidInput.for_field(
                 "environment", f"Project {slug} has no environment {fields['environment']!r:.80}."
             )
         fields["environment"] = environment
@@ -127,11 +129,11 @@ class ProjectChangeRequestsView(ChangeRequestEndpoint):
 class ChangeRequestView(ChangeRequestEndpoint):
     """``change-requests/{number}/``."""
 
-    @call(
+    @api_operation(
         "change requests",
         "Get a change request",
         name="change_requests_read",
-        answer=ChangeRequestSerializer,
+        response=ChangeRequestSerializer,
     )
     def get(self, request: Request, number: int) -> HttpResponse:
         """Accepts the number as ``12`` or ``CR-12``. Send the returned ``statement_digest`` to approve."""
@@ -143,12 +145,12 @@ class ApproveView(ChangeRequestEndpoint):
 
     required_scope = Scope.APPROVE
 
-    @call(
+    @api_operation(
         "change requests",
         "Approve a change request",
         name="change_requests_approve",
         body=DecisionSerializer,
-        answer=ChangeRequestSerializer,
+        response=ChangeRequestSerializer,
         scope=Scope.APPROVE,
     )
     def post(self, request: Request, number: int) -> HttpResponse:
@@ -157,11 +159,11 @@ class ApproveView(ChangeRequestEndpoint):
         If the statement digest is outdated, returns 409 with a description of what changed.
         """
         self.ensure_visible(number)
-        decision = self.body(DecisionSerializer)
+        decision = self.validate_body(DecisionSerializer)
         try:
             approve(number, **decision, by=self.caller)
         except IllegalTransition:
-            if not target_answered(number, caller=self.caller):
+            if not wait_for_dry_run(number, caller=self.caller):
                 raise
             approve(number, **decision, by=self.caller)
         return self.read(number)
@@ -172,36 +174,36 @@ class RejectView(ChangeRequestEndpoint):
 
     required_scope = Scope.APPROVE
 
-    @call(
+    @api_operation(
         "change requests",
         "Reject a change request",
         name="change_requests_reject",
         body=RejectionSerializer,
-        answer=ChangeRequestSerializer,
+        response=ChangeRequestSerializer,
         scope=Scope.APPROVE,
     )
     def post(self, request: Request, number: int) -> HttpResponse:
         """A single rejection is final. The comment must give the reason."""
         self.ensure_visible(number)
-        reject(number, **self.body(RejectionSerializer), by=self.caller)
+        reject(number, **self.validate_body(RejectionSerializer), by=self.caller)
         return self.read(number)
 
 
 class WithdrawView(ChangeRequestEndpoint):
     """``change-requests/{number}/withdraw/``."""
 
-    @call(
+    @api_operation(
         "change requests",
         "Withdraw a change request",
         name="change_requests_withdraw",
         body=WithdrawalSerializer,
-        answer=ChangeRequestSerializer,
+        response=ChangeRequestSerializer,
         scope=Scope.CHANGES,
     )
     def post(self, request: Request, number: int) -> HttpResponse:
         """Allowed for the requester and users who can stop deployments, until the deployment starts."""
         self.ensure_visible(number)
-        comment = self.body(WithdrawalSerializer).get("comment", "")
+        comment = self.validate_body(WithdrawalSerializer).get("comment", "")
         withdraw(number, comment=comment, by=self.caller)
         return self.read(number)
 
@@ -211,30 +213,30 @@ class ReviewView(ChangeRequestEndpoint):
 
     required_scope = Scope.APPROVE
 
-    @call(
+    @api_operation(
         "change requests",
         "Review an emergency change",
         name="change_requests_review",
         body=ReviewSerializer,
-        answer=ChangeRequestSerializer,
+        response=ChangeRequestSerializer,
         scope=Scope.APPROVE,
     )
     def post(self, request: Request, number: int) -> HttpResponse:
         """Available after the change ends, to the environment's approvers who were not involved in it."""
         self.ensure_visible(number)
-        review_emergency(number, **self.body(ReviewSerializer), by=self.caller)
+        review_emergency(number, **self.validate_body(ReviewSerializer), by=self.caller)
         return self.read(number)
 
 
 class OverrideView(ChangeRequestEndpoint):
     """``change-requests/{number}/override/``."""
 
-    @call(
+    @api_operation(
         "change requests",
         "Override freezes, change windows and locks",
         name="change_requests_override",
         body=OverrideSerializer,
-        answer=ChangeRequestSerializer,
+        response=ChangeRequestSerializer,
         scope=Scope.CHANGES,
     )
     def post(self, request: Request, number: int) -> HttpResponse:
@@ -243,20 +245,22 @@ class OverrideView(ChangeRequestEndpoint):
         Requires permission to manage those restrictions. The reason is shown to all approvers.
         """
         self.ensure_visible(number)
-        override(number, **self.body(OverrideSerializer), by=self.caller)
+        override_restrictions(number, **self.validate_body(OverrideSerializer), by=self.caller)
         return self.read(number)
 
 
 class VerdictView(ChangeRequestEndpoint):
     """``change-requests/{number}/verdict/``."""
 
-    @call(
+    @api_operation(
         "change requests",
         "Get the verdict",
         name="change_requests_verdict",
-        answer=VerdictSerializer,
+        response=VerdictSerializer,
         parameters=[
-            query("wait", float, f"Long polling timeout in seconds, at most {LONGEST_WAIT:g}.")
+            query_parameter(
+                "wait", float, f"Long polling timeout in seconds, at most {MAX_WAIT_SECONDS:g}."
+            )
         ],
     )
     def get(self, request: Request, number: int) -> HttpResponse:
@@ -266,14 +270,14 @@ class VerdictView(ChangeRequestEndpoint):
         ``If-None-Match``, an unchanged verdict returns 304. ``Retry-After`` is set if the server
         had no capacity for long polling.
         """
-        wait = _seconds(request.query_params.get("wait"))
+        wait = _parse_wait(request.query_params.get("wait"))
         known_etags = request.headers.get("If-None-Match", "")
-        verdict, could_wait = verdict_of(
+        verdict, could_wait = poll_verdict(
             number,
             caller=self.caller,
-            known=known_etags,
+            known_etags=known_etags,
             wait=wait,
-            look=partial(ensure_still_good, request),
+            check_access=partial(recheck_token, request),
         )
         headers = {"ETag": verdict.etag, "Cache-Control": "no-cache"}
         if not could_wait:
@@ -283,32 +287,34 @@ class VerdictView(ChangeRequestEndpoint):
         return HttpResponse(verdict.body, content_type="application/json", headers=headers)
 
 
-def _seconds(value: str | None) -> float:
+def _parse_wait(value: str | None) -> float:
     if value is None:
         return 0.0
-    if not _SECONDS.fullmatch(value):
-        raise ValidationError({"wait": [f"Enter a number of seconds from 0 to {LONGEST_WAIT:g}."]})
-    return min(float(value), LONGEST_WAIT)
+    if not _SECONDS_PATTERN.fullmatch(value):
+        raise ValidationError(
+            {"wait": [f"Enter a number of seconds from 0 to {MAX_WAIT_SECONDS:g}."]}
+        )
+    return min(float(value), MAX_WAIT_SECONDS)
 
 
-def release_named(project: Project, reference: int | str) -> Release:
+def get_release_by_reference(project: Project, reference: int | str) -> Release:
     """Return the project's release with the given ID or version."""
     key = {"pk": reference} if isinstance(reference, int) else {"version": reference}
     release = Release.objects.filter(project=project, **key).first()
     if release is None:
-        raise InvalidInput.of(
+        raise InvalidInput.for_field(
             "release", f"Project {project.slug} has no release {reference!r:.80}."
         )
-    if isinstance(reference, str) and _ID.fullmatch(reference):
-        _refuse_id_in_quotes(release)
+    if isinstance(reference, str) and _ID_PATTERN.fullmatch(reference):
+        _reject_ambiguous_version(release)
     return release
 
 
-def _refuse_id_in_quotes(release: Release) -> None:
+def _reject_ambiguous_version(release: Release) -> None:
     """Reject a version that is also the ID of another release in the project."""
     others = Release.objects.filter(project=release.project_id, pk=int(release.version))
     for other in others.exclude(pk=release.pk):
-        raise InvalidInput.of(
+        raise InvalidInput.for_field(
             "release",
             f"{release.version!r} is ambiguous: it is the version of one release and the ID of "
             f"another. Send the ID as a number without quotes: {release.pk} for version "

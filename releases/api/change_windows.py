@@ -3,7 +3,7 @@
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.describe import call
+from catalog.api.openapi import api_operation
 from catalog.models import TokenScope as Scope
 from releases.api.periods import (
     NewPeriodSerializer,
@@ -29,22 +29,22 @@ class ChangeWindowsView(PeriodEndpoint):
     response_serializer = ChangeWindowSerializer
     request_serializer = NewChangeWindowSerializer
 
-    @call(
+    @api_operation(
         "calendar",
         "List change windows",
         name="change_windows_list",
-        answer=ChangeWindowSerializer(many=True),
+        response=ChangeWindowSerializer(many=True),
     )
     def get(self, request: Request) -> Response:
         """Covers the projects you can view, newest first. Use ``standing=true`` to omit removed windows."""
-        return self.listed(self.visible(), self.response_serializer)
+        return self.list_response(self.get_visible_periods(), self.response_serializer)
 
-    @call(
+    @api_operation(
         "calendar",
         "Create a change window",
         name="change_windows_set",
         body=NewChangeWindowSerializer,
-        answer=ChangeWindowSerializer,
+        response=ChangeWindowSerializer,
         status=201,
         scope=Scope.CHANGES,
     )
@@ -53,7 +53,7 @@ class ChangeWindowsView(PeriodEndpoint):
 
         Requires the same permission as a freeze.
         """
-        return self.made()
+        return self.handle_create()
 
 
 class ChangeWindowView(PeriodEndpoint):
@@ -63,43 +63,43 @@ class ChangeWindowView(PeriodEndpoint):
     response_serializer = ChangeWindowSerializer
     request_serializer = NewChangeWindowSerializer
 
-    @call(
+    @api_operation(
         "calendar",
         "Get a change window",
         name="change_windows_read",
-        answer=ChangeWindowSerializer,
+        response=ChangeWindowSerializer,
     )
     def get(self, request: Request, pk: int) -> Response:
         """Returns the change window and its reason."""
-        return Response(self.response_serializer(self.found(pk)).data)
+        return Response(self.response_serializer(self.get_period(pk)).data)
 
-    @call(
+    @api_operation(
         "calendar",
         "Update a change window",
         name="change_windows_change",
         body=NewChangeWindowSerializer,
-        answer=ChangeWindowSerializer,
+        response=ChangeWindowSerializer,
         scope=Scope.CHANGES,
     )
     def patch(self, request: Request, pk: int) -> Response:
         """Omitted fields keep their values. Requires the same permission as creating the window."""
-        return self.changed(pk)
+        return self.handle_update(pk)
 
 
-class LiftChangeWindowView(PeriodEndpoint):
+class RemoveChangeWindowView(PeriodEndpoint):
     """``change-windows/{id}/lift/``."""
 
     kind = PeriodKind.WINDOW
     response_serializer = ChangeWindowSerializer
 
-    @call(
+    @api_operation(
         "calendar",
         "Remove a change window",
         name="change_windows_lift",
         body=RemovePeriodSerializer,
-        answer=ChangeWindowSerializer,
+        response=ChangeWindowSerializer,
         scope=Scope.CHANGES,
     )
     def post(self, request: Request, pk: int) -> Response:
         """Removal is permanent. An environment without change windows accepts changes at any time."""
-        return self.lifted(pk)
+        return self.handle_remove(pk)

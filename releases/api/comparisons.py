@@ -9,18 +9,18 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.describe import call, query
-from catalog.api.endpoint import Endpoint, one
+from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.openapi import api_operation, query_parameter
 from catalog.errors import InvalidInput
 from catalog.models import ArtifactVersion
-from releases.comparing.comparison import Change, Comparison, MetricLine
-from releases.comparing.known import Known
-from releases.comparing.pages import compared_in, is_compared
-from releases.gates.asks import Reproducibility
-from releases.gates.measures import Measure
-from releases.gates.reproducible import checklist
+from releases.gates.checks import ReproducibilityCheck
+from releases.gates.measurements import Measurement
+from releases.gates.reproducibility import run_checklist
+from releases.model_review.comparison.comparison import Comparison, MetricChange, MetricLine
+from releases.model_review.comparison.pages import compare_in_environment, is_comparable
+from releases.model_review.comparison.version_data import VersionData
 
-_CHANGES = ["added", "changed", "removed", "unchanged"]
+_CHANGE_TYPES = ["added", "changed", "removed", "unchanged"]
 
 
 @extend_schema_serializer(component_name="Side")
@@ -64,7 +64,7 @@ class MetricComparisonSerializer(serializers.Serializer[Any]):
     champion = MeasurementSerializer(allow_null=True)
     difference = serializers.FloatField(allow_null=True)
     relative = serializers.FloatField(allow_null=True)
-    change = serializers.ChoiceField([str(kind) for kind in Change])
+    change = serializers.ChoiceField([str(kind) for kind in MetricChange])
     on_other_data = serializers.BooleanField()
 
 
@@ -73,7 +73,7 @@ class ValueChangeSerializer(serializers.Serializer[Any]):
     """A training parameter or a property of the code."""
 
     name = serializers.CharField()
-    change = serializers.ChoiceField(_CHANGES)
+    change = serializers.ChoiceField(_CHANGE_TYPES)
     old = serializers.CharField()
     new = serializers.CharField()
 
@@ -87,7 +87,7 @@ class DatasetChangeSerializer(serializers.Serializer[Any]):
 
     name = serializers.CharField()
     context = serializers.CharField()  # type: ignore[assignment]  # shadows a base class attribute
-    change = serializers.ChoiceField([*_CHANGES, "unknown"])
+    change = serializers.ChoiceField([*_CHANGE_TYPES, "unknown"])
     sentence = serializers.CharField()
     old_said_by = serializers.CharField()
     new_said_by = serializers.CharField()
@@ -122,25 +122,25 @@ class ComparisonSerializer(serializers.Serializer[Any]):
     reproducibility = CheckSerializer(many=True)
 
 
-def comparison_document(comparison: Comparison, environment: str) -> dict[str, Any]:
+def serialize_comparison(comparison: Comparison, environment: str) -> dict[str, Any]:
     serving, challenger = comparison.serving, comparison.challenger
     champion = serving and {
-        **_side(serving.version),
+        **_serialize_version(serving.version),
         "release": serving.release,
         "change_request": serving.number,
         "since": serving.since,
     }
     document = {
         "environment": environment,
-        "challenger": _side(challenger.version),
+        "challenger": _serialize_version(challenger.version),
         "champion": champion,
         "is_same": comparison.is_same,
-        "metrics": [_metric(line) for line in comparison.metrics],
-        "slices": [_metric(line) for line in comparison.slices],
+        "metrics": [_serialize_metric(line) for line in comparison.metrics],
+        "slices": [_serialize_metric(line) for line in comparison.slices],
         "parameters": [asdict(line) for line in comparison.parameters],
         "datasets": [asdict(line) for line in comparison.data],
         "code": [asdict(line) for line in comparison.code],
-        "reproducibility": _checks(challenger),
+        "reproducibility": _serialize_checklist(challenger),
     }
     return dict(ComparisonSerializer(document).data)
 
@@ -148,13 +148,13 @@ def comparison_document(comparison: Comparison, environment: str) -> dict[str, A
 class VersionComparisonView(Endpoint):
     """``artifact-versions/{id}/comparison/``."""
 
-    @call(
+    @api_operation(
         "artifact versions",
         "Compare a model version with the deployed version",
         name="artifact_version_comparison",
-        answer=ComparisonSerializer,
+        response=ComparisonSerializer,
         parameters=[
-            query(
+            query_parameter(
                 "environment",
                 str,
                 "Defaults to the last environment in promotion order that runs a different version.",
@@ -164,19 +164,23 @@ class VersionComparisonView(Endpoint):
     def get(self, request: Request, pk: int) -> Response:
         """Returns both versions' metrics, slices, parameters, datasets and code. Only for models."""
         visible = ArtifactVersion.objects.visible_to(self.caller)
-        version = one(
+        version = get_or_not_found(
             visible.filter(pk=pk).select_related("artifact__project"), f"no artifact version {pk}"
         )
         environment_name = request.query_params.get("environment", "")
-        result = compared_in(version, environment_name) if is_compared(version) else None
+        result = (
+            compare_in_environment(version, environment_name) if is_comparable(version) else None
+        )
         if result is None or (
             environment_name and environment_name not in result.environment.names
         ):
-            raise InvalidInput.of("environment", self._why(version, environment_name))
-        return Response(comparison_document(result.comparison, result.environment.name))
+            raise InvalidInput.for_field(
+                "environment", self._describe_error(version, environment_name)
+            )
+        return Response(serialize_comparison(result.comparison, result.environment.name))
 
-    def _why(self, version: ArtifactVersion, environment_name: str) -> str:
-        if not is_compared(version):
+    def _describe_error(self, version: ArtifactVersion, environment_name: str) -> str:
+        if not is_comparable(version):
             return "This artifact is not a model. Only model versions can be compared."
         problem = (
             f"no environment {environment_name[:63]!r}" if environment_name else "no environments"
@@ -184,7 +188,7 @@ class VersionComparisonView(Endpoint):
         return f"The project has {problem}."
 
 
-def _side(version: ArtifactVersion) -> dict[str, Any]:
+def _serialize_version(version: ArtifactVersion) -> dict[str, Any]:
     return {
         "id": version.pk,
         "artifact": version.artifact.name,
@@ -193,37 +197,37 @@ def _side(version: ArtifactVersion) -> dict[str, Any]:
     }
 
 
-def _metric(line: MetricLine) -> dict[str, Any]:
+def _serialize_metric(line: MetricLine) -> dict[str, Any]:
     return {
         "metric": line.metric,
         "slice": line.slice,
         "greater_is_better": line.greater_is_better,
-        "challenger": _measure(line.challenger),
-        "champion": _measure(line.champion),
-        "difference": _float(line.difference),
-        "relative": _float(line.relative),
+        "challenger": _serialize_measure(line.challenger),
+        "champion": _serialize_measure(line.champion),
+        "difference": _to_float(line.difference),
+        "relative": _to_float(line.relative),
         "change": str(line.change),
         "on_other_data": line.on_other_data,
     }
 
 
-def _measure(measure: Measure | None) -> dict[str, Any] | None:
+def _serialize_measure(measure: Measurement | None) -> dict[str, Any] | None:
     if measure is None:
         return None
     return {
-        "value": _float(measure.value),
-        "said": measure.said,
+        "value": _to_float(measure.value),
+        "said": measure.raw_value,
         "source": measure.source,
         "n": measure.n,
         "dataset": measure.dataset,
     }
 
 
-def _checks(details: Known) -> list[dict[str, Any]]:
+def _serialize_checklist(details: VersionData) -> list[dict[str, Any]]:
     if details.record is None:
         return []
-    return [asdict(check) for check in checklist(details.provenance, Reproducibility())]
+    return [asdict(check) for check in run_checklist(details.provenance, ReproducibilityCheck())]
 
 
-def _float(value: Decimal | None) -> float | None:
+def _to_float(value: Decimal | None) -> float | None:
     return None if value is None else float(value)

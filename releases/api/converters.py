@@ -1,6 +1,6 @@
 """URL path converters for the API."""
 
-from catalog.api.strict import LARGEST_ID
+from catalog.api.strict import MAX_ID
 
 
 class ChangeRequestConverter:
@@ -15,7 +15,7 @@ class ChangeRequestConverter:
             ValueError: The number is too large. Django then returns 404.
         """
         number = int(value.rpartition("-")[2])
-        if number > LARGEST_ID:
+        if number > MAX_ID:
             raise ValueError(value)
         return number
 

@@ -10,19 +10,19 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.describe import call
-from catalog.api.endpoint import Endpoint, one
-from catalog.api.strict import Moment, StrictSerializer, Text
+from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.openapi import api_operation
+from catalog.api.strict import StrictCharField, StrictDateTimeField, StrictSerializer
 from catalog.models import ArtifactVersion
 from catalog.models import TokenScope as Scope
 from releases.actions.add_evidence import add_evidence
-from releases.api.uploads import ReportParser, files_of
-from releases.attachments import open_report
-from releases.errors import EvidenceRefused
+from releases.api.uploads import ReportParser, get_uploaded_files
+from releases.evidence.attachments import open_report
+from releases.evidence.replacement import MAX_CURRENT_REPORTS, Upload
 from releases.models import Evidence, Release
-from releases.models.evidence import LONGEST_NAME, MAX_PATH_LENGTH, EvidenceQuerySet
-from releases.outcomes import EvidenceOutcome
-from releases.replacing import MOST_COUNTING, Upload
+from releases.models.evidence import MAX_PATH_LENGTH, MAX_REPORT_NAME_LENGTH, EvidenceQuerySet
+from report_formats.errors import EvidenceRefused
+from report_formats.outcomes import EvidenceOutcome
 
 HASH_LIST = r"^[0-9a-f]{64}(\s+[0-9a-f]{64})*$"
 
@@ -102,12 +102,12 @@ class EvidenceSerializer(serializers.Serializer[Any]):
     )
 
 
-_CLIENT: Final = "gatehouse-cli"
-_FILE: Final = {"type": "string", "format": "binary"}
+_CLI_USER_AGENT: Final = "gatehouse-cli"
+_FILE_SCHEMA: Final = {"type": "string", "format": "binary"}
 
 
-@extend_schema_field({"oneOf": [_FILE, {"type": "array", "items": _FILE}]})
-class Files(serializers.ListField):
+@extend_schema_field({"oneOf": [_FILE_SCHEMA, {"type": "array", "items": _FILE_SCHEMA}]})
+class FileListField(serializers.ListField):
     """One or more files sent under the same field name."""
 
     child = serializers.FileField(allow_empty_file=True)
@@ -116,14 +116,14 @@ class Files(serializers.ListField):
 class NewEvidenceSerializer(StrictSerializer):
     """A report to upload: multipart with a ``file``, or JSON with a ``document``."""
 
-    kind = Text(
+    kind = StrictCharField(
         max_length=40,
         required=False,
         allow_blank=True,
         help_text="For example junit, coverage or sarif. Detected automatically if omitted.",
     )
-    name = Text(
-        max_length=LONGEST_NAME,
+    name = StrictCharField(
+        max_length=MAX_REPORT_NAME_LENGTH,
         required=False,
         allow_blank=True,
         help_text=(
@@ -132,19 +132,19 @@ class NewEvidenceSerializer(StrictSerializer):
             "report."
         ),
     )
-    file = Files(
+    file = FileListField(
         required=False,
         help_text="The report. Repeat this part to combine several files into one report.",
     )
     document = serializers.JSONField(required=False)
-    valid_until = Moment(required=False, allow_null=True)
+    valid_until = StrictDateTimeField(required=False, allow_null=True)
     sent_with = HashListField(
         HASH_LIST,
         required=False,
         error_messages={"invalid": "Send SHA-256 hashes in lowercase hex, separated by spaces."},
         help_text="SHA-256 of every file of the same job, separated by spaces. These are never replaced.",
     )
-    path = Text(
+    path = StrictCharField(
         max_length=MAX_PATH_LENGTH,
         required=False,
         allow_blank=True,
@@ -156,7 +156,7 @@ class NewEvidenceSerializer(StrictSerializer):
     replaces = serializers.ListField(
         child=serializers.IntegerField(),
         required=False,
-        max_length=MOST_COUNTING,
+        max_length=MAX_CURRENT_REPORTS,
         help_text="IDs of reports of the same kind to replace, regardless of their tool and subject.",
     )
 
@@ -183,7 +183,7 @@ class EvidenceFilter(filters.FilterSet):
         fields = ["kind", "name", "sha256"]
 
 
-class EvidenceOf(Endpoint):
+class EvidenceEndpoint(Endpoint):
     """Base class for endpoints that list and upload evidence."""
 
     queryset = Evidence.objects.none()
@@ -191,14 +191,16 @@ class EvidenceOf(Endpoint):
     parser_classes = [*Endpoint.parser_classes, ReportParser]
     required_scope = Scope.ARTIFACTS
 
-    def page(self, rows: EvidenceQuerySet) -> Response:
-        return self.listed(rows.with_replaced().select_related("added_by"), EvidenceSerializer)
+    def list_evidence(self, rows: EvidenceQuerySet) -> Response:
+        return self.list_response(
+            rows.with_replaced().select_related("added_by"), EvidenceSerializer
+        )
 
-    def add(self, subject: ArtifactVersion | Release) -> Response:
+    def upload_evidence(self, subject: ArtifactVersion | Release) -> Response:
         """Add the report in the request body."""
-        fields = self.body(NewEvidenceSerializer)
-        first, *others = files_of(fields)
-        is_cli = self.request.headers.get("User-Agent") == _CLIENT
+        fields = self.validate_body(NewEvidenceSerializer)
+        first, *others = get_uploaded_files(fields)
+        is_cli = self.request.headers.get("User-Agent") == _CLI_USER_AGENT
         upload = Upload(
             path=fields.get("path", ""),
             sent_with=frozenset(fields.get("sent_with", "").split()),
@@ -227,86 +229,88 @@ class EvidenceOf(Endpoint):
         return Response(EvidenceSerializer(added).data, status=201)
 
 
-class VersionEvidenceView(EvidenceOf):
+class VersionEvidenceView(EvidenceEndpoint):
     """``artifact-versions/{id}/evidence/``."""
 
-    @call(
+    @api_operation(
         "evidence",
         "List an artifact version's evidence",
         name="artifact_version_evidence_list",
-        answer=EvidenceSerializer(many=True),
+        response=EvidenceSerializer(many=True),
     )
     def get(self, request: Request, pk: int) -> Response:
         """Sorted newest first.
 
         Gates evaluate the latest report of each name, combining all names of a kind.
         """
-        return self.page(Evidence.objects.about_content([self._about(pk).pk]))
+        return self.list_evidence(Evidence.objects.about_content([self._get_version(pk).pk]))
 
-    @call(
+    @api_operation(
         "evidence",
         "Upload evidence for an artifact version",
         name="artifact_version_evidence_add",
         body=NewEvidenceSerializer,
-        answer=EvidenceSerializer,
+        response=EvidenceSerializer,
         status=201,
         scope=Scope.ARTIFACTS,
     )
     def post(self, request: Request, pk: int) -> Response:
         """Requires ``add_evidence`` in the project. Open change requests are re-evaluated automatically."""
-        return self.add(self._about(pk))
+        return self.upload_evidence(self._get_version(pk))
 
-    def _about(self, pk: int) -> ArtifactVersion:
+    def _get_version(self, pk: int) -> ArtifactVersion:
         visible = ArtifactVersion.objects.visible_to(self.caller).select_related(
             "artifact__project"
         )
-        return one(visible.filter(pk=pk), f"no artifact version {pk}")
+        return get_or_not_found(visible.filter(pk=pk), f"no artifact version {pk}")
 
 
-class ReleaseEvidenceView(EvidenceOf):
+class ReleaseEvidenceView(EvidenceEndpoint):
     """``releases/{id}/evidence/``."""
 
-    @call(
+    @api_operation(
         "evidence",
         "List a release's evidence",
         name="release_evidence_list",
-        answer=EvidenceSerializer(many=True),
+        response=EvidenceSerializer(many=True),
     )
     def get(self, request: Request, pk: int) -> Response:
         """Sorted newest first.
 
         Gates evaluate the latest report of each name, combining all names of a kind.
         """
-        return self.page(Evidence.objects.filter(release=self._about(pk)))
+        return self.list_evidence(Evidence.objects.filter(release=self._get_release(pk)))
 
-    @call(
+    @api_operation(
         "evidence",
         "Upload evidence for a release",
         name="release_evidence_add",
         body=NewEvidenceSerializer,
-        answer=EvidenceSerializer,
+        response=EvidenceSerializer,
         status=201,
         scope=Scope.ARTIFACTS,
     )
     def post(self, request: Request, pk: int) -> Response:
         """Requires ``add_evidence`` in the project. Open change requests are re-evaluated automatically."""
-        return self.add(self._about(pk))
+        return self.upload_evidence(self._get_release(pk))
 
-    def _about(self, pk: int) -> Release:
+    def _get_release(self, pk: int) -> Release:
         visible = Release.objects.visible_to(self.caller).select_related("project")
-        return one(visible.filter(pk=pk), f"no release {pk}")
+        return get_or_not_found(visible.filter(pk=pk), f"no release {pk}")
 
 
 class EvidenceView(Endpoint):
     """``evidence/{id}/``."""
 
-    @call("evidence", "Get a report", name="evidence_read", answer=EvidenceSerializer)
+    @api_operation("evidence", "Get a report", name="evidence_read", response=EvidenceSerializer)
     def get(self, request: Request, pk: int) -> Response:
         """Returns the report's metadata and parsed facts."""
         visible = (
             Evidence.objects.visible_to(self.caller).with_replaced().select_related("added_by")
         )
-        return Response(EvidenceSerializer(one(visible.filter(pk=pk), f"no evidence {pk}")).data)
+        return Response(
+            EvidenceSerializer(get_or_not_found(visible.filter(pk=pk), f"no evidence {pk}")).data
+        )
 
 
 class RawEvidenceView(Endpoint):
@@ -322,7 +326,7 @@ class RawEvidenceView(Endpoint):
     def get(self, request: Request, pk: int) -> HttpResponse | FileResponse:
         """Returns the original upload. The ETag is its SHA-256 hash."""
         visible = Evidence.objects.visible_to(self.caller)
-        evidence = one(visible.filter(pk=pk), f"no evidence {pk}")
+        evidence = get_or_not_found(visible.filter(pk=pk), f"no evidence {pk}")
         etag = f'"{evidence.sha256}"'
         if etag in request.headers.get("If-None-Match", ""):
             return HttpResponseNotModified(headers={"ETag": etag})

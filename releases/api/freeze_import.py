@@ -7,14 +7,14 @@ from rest_framework.parsers import MultiPartParser
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.describe import call
-from catalog.api.strict import Choice, StrictSerializer, Text
+from catalog.api.openapi import api_operation
+from catalog.api.strict import StrictCharField, StrictChoiceField, StrictSerializer
 from catalog.models import Tier
 from catalog.models import TokenScope as Scope
 from releases.actions.import_freezes import import_freezes
 from releases.api.periods import PeriodEndpoint
-from releases.calendar.from_ical import LARGEST
-from releases.calendar.periods import LET_THROUGH
+from releases.calendar.ical_import import MAX_CALENDAR_BYTES
+from releases.calendar.periods import EXEMPTABLE_KINDS
 from releases.models import PeriodKind
 
 
@@ -22,16 +22,22 @@ class FreezeImportSerializer(StrictSerializer):
     """A calendar: as multipart with a ``file``, or as JSON with its text in ``calendar``."""
 
     file = serializers.FileField(required=False)
-    calendar = Text(max_length=LARGEST, required=False)
-    time_zone = Text(
+    calendar = StrictCharField(max_length=MAX_CALENDAR_BYTES, required=False)
+    time_zone = StrictCharField(
         max_length=64,
         default="UTC",
         help_text="For all-day events and times without a zone, if the file has no X-WR-TIMEZONE.",
     )
-    projects = serializers.ListField(child=Text(max_length=63), required=False, max_length=500)
-    tiers = serializers.ListField(child=Choice(Tier.choices), required=False)
-    environments = serializers.ListField(child=Text(max_length=63), required=False, max_length=500)
-    allows = serializers.ListField(child=Choice(list(map(str, LET_THROUGH))), required=False)
+    projects = serializers.ListField(
+        child=StrictCharField(max_length=63), required=False, max_length=500
+    )
+    tiers = serializers.ListField(child=StrictChoiceField(Tier.choices), required=False)
+    environments = serializers.ListField(
+        child=StrictCharField(max_length=63), required=False, max_length=500
+    )
+    allows = serializers.ListField(
+        child=StrictChoiceField(list(map(str, EXEMPTABLE_KINDS))), required=False
+    )
 
     def validate(self, attrs: dict[str, Any]) -> dict[str, Any]:
         """Require exactly one of ``file`` and ``calendar``."""
@@ -75,18 +81,18 @@ class FreezeImportView(PeriodEndpoint):
     kind = PeriodKind.FREEZE
     parser_classes = [*PeriodEndpoint.parser_classes, MultiPartParser]
 
-    @call(
+    @api_operation(
         "calendar",
         "Import freezes from an iCalendar file",
         name="freezes_import",
         body=FreezeImportSerializer,
-        answer=FreezeImportResultSerializer,
+        response=FreezeImportResultSerializer,
         scope=Scope.CHANGES,
     )
     def post(self, request: Request) -> Response:
         """Events are matched by UID and scope. Requires the same permission as creating a freeze."""
-        fields = self._with_projects(self.body(FreezeImportSerializer))
+        fields = self._resolve_projects(self.validate_body(FreezeImportSerializer))
         file = fields.pop("file", None)
-        content = file.read(LARGEST + 1) if file else fields.pop("calendar").encode()
+        content = file.read(MAX_CALENDAR_BYTES + 1) if file else fields.pop("calendar").encode()
         result = import_freezes(content, zone=fields.pop("time_zone"), by=self.caller, **fields)
         return Response(FreezeImportResultSerializer(result).data)

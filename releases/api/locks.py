@@ -6,9 +6,9 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.describe import call
 from catalog.api.endpoint import Endpoint
-from catalog.api.strict import Moment, StrictSerializer, Text
+from catalog.api.openapi import api_operation
+from catalog.api.strict import StrictCharField, StrictDateTimeField, StrictSerializer
 from catalog.models import TokenScope as Scope
 from releases.actions.lock_environment import lock_environment
 from releases.actions.unlock_environment import unlock_environment
@@ -28,14 +28,14 @@ class LockSerializer(serializers.Serializer[Any]):
 class NewLockSerializer(StrictSerializer):
     """The reason for a lock and its optional end time."""
 
-    reason = Text(max_length=2000)
-    until = Moment(required=False, allow_null=True)
+    reason = StrictCharField(max_length=2000)
+    until = StrictDateTimeField(required=False, allow_null=True)
 
 
 class UnlockSerializer(StrictSerializer):
     """An optional reason for unlocking."""
 
-    reason = Text(max_length=2000, required=False, allow_blank=True)
+    reason = StrictCharField(max_length=2000, required=False, allow_blank=True)
 
 
 class LockView(Endpoint):
@@ -43,18 +43,20 @@ class LockView(Endpoint):
 
     required_scope = Scope.CHANGES
 
-    @call(
+    @api_operation(
         "environments",
         "Lock an environment",
         name="environments_lock",
         body=NewLockSerializer,
-        answer=LockSerializer,
+        response=LockSerializer,
         scope=Scope.CHANGES,
     )
     def post(self, request: Request, slug: str, name: str) -> Response:
         """No deployments start until the environment is unlocked. Requires ``deploy_to_environment``."""
-        environment = self.environment(slug, name)
-        lock = lock_environment(environment, **self.body(NewLockSerializer), by=self.caller)
+        environment = self.get_environment(slug, name)
+        lock = lock_environment(
+            environment, **self.validate_body(NewLockSerializer), by=self.caller
+        )
         return Response(LockSerializer(lock).data)
 
 
@@ -63,16 +65,18 @@ class UnlockView(Endpoint):
 
     required_scope = Scope.CHANGES
 
-    @call(
+    @api_operation(
         "environments",
         "Unlock an environment",
         name="environments_unlock",
         body=UnlockSerializer,
-        answer=LockSerializer,
+        response=LockSerializer,
         scope=Scope.CHANGES,
     )
     def post(self, request: Request, slug: str, name: str) -> Response:
         """Removes the lock, regardless of who created it, and returns the removed lock."""
-        environment = self.environment(slug, name)
-        lock = unlock_environment(environment, **self.body(UnlockSerializer), by=self.caller)
+        environment = self.get_environment(slug, name)
+        lock = unlock_environment(
+            environment, **self.validate_body(UnlockSerializer), by=self.caller
+        )
         return Response(LockSerializer(lock).data)

@@ -7,14 +7,19 @@ from drf_spectacular.utils import extend_schema_serializer
 from rest_framework import serializers
 from rest_framework.response import Response
 
-from catalog.api.endpoint import Endpoint, one
-from catalog.api.strict import Choice, Moment, StrictSerializer, Text
+from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.strict import (
+    StrictCharField,
+    StrictChoiceField,
+    StrictDateTimeField,
+    StrictSerializer,
+)
 from catalog.errors import InvalidInput
 from catalog.models import Project, Tier
 from catalog.models import TokenScope as Scope
-from releases.actions.change_period import change_period
-from releases.actions.lift_period import lift_period
-from releases.actions.set_period import set_period
+from releases.actions.create_period import create_period
+from releases.actions.remove_period import remove_period
+from releases.actions.update_period import update_period
 from releases.models import Period, PeriodKind
 
 
@@ -46,22 +51,26 @@ class PeriodSerializer(serializers.Serializer[Any]):
 class NewPeriodSerializer(StrictSerializer):
     """The fields shared by new freezes and change windows."""
 
-    name = Text(max_length=100)
-    reason = Text(max_length=2000)
-    starts_at = Moment()
-    ends_at = Moment(required=False, allow_null=True)
-    recurrence = Text(max_length=200, required=False, allow_blank=True)
-    time_zone = Text(max_length=64, required=False)
-    projects = serializers.ListField(child=Text(max_length=63), required=False, max_length=500)
-    tiers = serializers.ListField(child=Choice(Tier.choices), required=False)
-    environments = serializers.ListField(child=Text(max_length=63), required=False, max_length=500)
+    name = StrictCharField(max_length=100)
+    reason = StrictCharField(max_length=2000)
+    starts_at = StrictDateTimeField()
+    ends_at = StrictDateTimeField(required=False, allow_null=True)
+    recurrence = StrictCharField(max_length=200, required=False, allow_blank=True)
+    time_zone = StrictCharField(max_length=64, required=False)
+    projects = serializers.ListField(
+        child=StrictCharField(max_length=63), required=False, max_length=500
+    )
+    tiers = serializers.ListField(child=StrictChoiceField(Tier.choices), required=False)
+    environments = serializers.ListField(
+        child=StrictCharField(max_length=63), required=False, max_length=500
+    )
 
 
 @extend_schema_serializer(component_name="LiftPeriod")
 class RemovePeriodSerializer(StrictSerializer):
     """The reason for removing a freeze or change window."""
 
-    reason = Text(max_length=2000)
+    reason = StrictCharField(max_length=2000)
     together = serializers.BooleanField(
         required=False, help_text="Also remove the other freezes from the same calendar import."
     )
@@ -81,38 +90,44 @@ class PeriodEndpoint(Endpoint):
     response_serializer: ClassVar[type[PeriodSerializer]]
     request_serializer: ClassVar[type[NewPeriodSerializer]]
 
-    def visible(self) -> Any:
+    def get_visible_periods(self) -> Any:
         return Period.objects.as_seen_by(self.caller).filter(kind=self.kind)
 
-    def found(self, pk: int) -> Period:
-        period: Period = one(self.visible().filter(pk=pk), f"no {self.kind.label.lower()} {pk}")
+    def get_period(self, pk: int) -> Period:
+        period: Period = get_or_not_found(
+            self.get_visible_periods().filter(pk=pk), f"no {self.kind.label.lower()} {pk}"
+        )
         return period
 
-    def answer_with(self, period: Period, status: int = 200) -> Response:
-        return Response(self.response_serializer(self.found(period.pk)).data, status=status)
+    def respond_with_period(self, period: Period, status: int = 200) -> Response:
+        return Response(self.response_serializer(self.get_period(period.pk)).data, status=status)
 
-    def made(self) -> Response:
-        fields = self._with_projects(self.body(self.request_serializer))
-        return self.answer_with(set_period(self.kind, **fields, by=self.caller), status=201)
-
-    def changed(self, pk: int) -> Response:
-        period = self.found(pk)
-        fields = self._with_projects(self.body(self.request_serializer, partial=True))
-        return self.answer_with(change_period(period, **fields, by=self.caller))
-
-    def lifted(self, pk: int) -> Response:
-        return self.answer_with(
-            lift_period(self.found(pk), **self.body(RemovePeriodSerializer), by=self.caller)
+    def handle_create(self) -> Response:
+        fields = self._resolve_projects(self.validate_body(self.request_serializer))
+        return self.respond_with_period(
+            create_period(self.kind, **fields, by=self.caller), status=201
         )
 
-    def _with_projects(self, fields: dict[str, Any]) -> dict[str, Any]:
+    def handle_update(self, pk: int) -> Response:
+        period = self.get_period(pk)
+        fields = self._resolve_projects(self.validate_body(self.request_serializer, partial=True))
+        return self.respond_with_period(update_period(period, **fields, by=self.caller))
+
+    def handle_remove(self, pk: int) -> Response:
+        return self.respond_with_period(
+            remove_period(
+                self.get_period(pk), **self.validate_body(RemovePeriodSerializer), by=self.caller
+            )
+        )
+
+    def _resolve_projects(self, fields: dict[str, Any]) -> dict[str, Any]:
         if "projects" not in fields:
             return fields
         slugs = set(fields["projects"])
         projects = list(Project.objects.visible_to(self.caller).filter(slug__in=slugs))
         missing = sorted(slugs - {project.slug for project in projects})
         if missing:
-            raise InvalidInput.of(
+            raise InvalidInput.for_field(
                 "projects",
                 f"Project {missing[0]!r:.80} does not exist, or you do not have permission to view it.",
             )

@@ -9,9 +9,9 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.describe import call
-from catalog.api.endpoint import Endpoint, one
-from catalog.api.strict import StrictSerializer, Text, Whole
+from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.openapi import api_operation
+from catalog.api.strict import StrictCharField, StrictIntegerField, StrictSerializer
 from catalog.errors import InvalidInput, NotFound
 from catalog.models import TokenScope as Scope
 from releases.actions.activate_policy import activate_policy
@@ -65,16 +65,16 @@ class ActivationSerializer(serializers.Serializer[Any]):
 class NewPolicySerializer(StrictSerializer):
     """A policy to create, without versions."""
 
-    name = Text(max_length=63)
-    title = Text(max_length=100, required=False, allow_blank=True)
+    name = StrictCharField(max_length=63)
+    title = StrictCharField(max_length=100, required=False, allow_blank=True)
 
 
 @extend_schema_serializer(component_name="WantedPolicy")
 class PolicyReferenceSerializer(StrictSerializer):
     """A published policy version, identified by policy name and version number."""
 
-    policy = Text(max_length=63)
-    version = Whole(max_value=2**31 - 1)
+    policy = StrictCharField(max_length=63)
+    version = StrictIntegerField(max_value=2**31 - 1)
 
 
 class PolicyFilter(filters.FilterSet):
@@ -96,33 +96,35 @@ class PoliciesView(Endpoint):
     filterset_class = PolicyFilter
     required_scope = Scope.ADMIN
 
-    @call("policies", "List policies", name="policies_list", answer=PolicySerializer(many=True))
+    @api_operation(
+        "policies", "List policies", name="policies_list", response=PolicySerializer(many=True)
+    )
     def get(self, request: Request) -> Response:
         """Policies are shared by all projects and visible to every user."""
-        return self.listed(Policy.objects.select_related("created_by"), PolicySerializer)
+        return self.list_response(Policy.objects.select_related("created_by"), PolicySerializer)
 
-    @call(
+    @api_operation(
         "policies",
         "Create a policy",
         name="policies_create",
         body=NewPolicySerializer,
-        answer=PolicySerializer,
+        response=PolicySerializer,
         status=201,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request) -> Response:
         """Requires the global permission ``edit_policies``."""
-        policy = create_policy(**self.body(NewPolicySerializer), by=self.caller)
+        policy = create_policy(**self.validate_body(NewPolicySerializer), by=self.caller)
         return Response(PolicySerializer(policy).data, status=201)
 
 
 class PolicyView(Endpoint):
     """``policies/{name}/``."""
 
-    @call("policies", "Get a policy", name="policies_read", answer=PolicySerializer)
+    @api_operation("policies", "Get a policy", name="policies_read", response=PolicySerializer)
     def get(self, request: Request, name: str) -> Response:
         """Returns the policy's metadata. The documents belong to its versions."""
-        return Response(PolicySerializer(_policy(name)).data)
+        return Response(PolicySerializer(_get_policy(name)).data)
 
 
 class PolicyVersionsView(Endpoint):
@@ -132,23 +134,23 @@ class PolicyVersionsView(Endpoint):
     filterset_class = PolicyVersionFilter
     required_scope = Scope.ADMIN
 
-    @call(
+    @api_operation(
         "policies",
         "List the versions of a policy",
         name="policy_versions_list",
-        answer=PolicyVersionSummarySerializer(many=True),
+        response=PolicyVersionSummarySerializer(many=True),
     )
     def get(self, request: Request, name: str) -> Response:
         """Sorted newest first. Documents are omitted."""
-        rows = _policy(name).versions.select_related("policy", "created_by", "published_by")
-        return self.listed(rows.defer("document"), PolicyVersionSummarySerializer)
+        rows = _get_policy(name).versions.select_related("policy", "created_by", "published_by")
+        return self.list_response(rows.defer("document"), PolicyVersionSummarySerializer)
 
-    @call(
+    @api_operation(
         "policies",
         "Save a document as the draft of the next version",
         name="policy_versions_save",
         body=OpenApiTypes.OBJECT,
-        answer=PolicyVersionSerializer,
+        response=PolicyVersionSerializer,
         status=201,
         scope=Scope.ADMIN,
     )
@@ -157,23 +159,25 @@ class PolicyVersionsView(Endpoint):
 
         Send the document or ``{"document": …}``. Replaces any existing draft.
         """
-        policy = _policy(name)
-        version = save_policy_version(policy, document=_document(request.data), by=self.caller)
+        policy = _get_policy(name)
+        version = save_policy_version(
+            policy, document=_unwrap_document(request.data), by=self.caller
+        )
         return Response(PolicyVersionSerializer(version).data, status=201)
 
 
 class PolicyVersionView(Endpoint):
     """``policies/{name}/versions/{number}/``."""
 
-    @call(
+    @api_operation(
         "policies",
         "Get a policy version",
         name="policy_versions_read",
-        answer=PolicyVersionSerializer,
+        response=PolicyVersionSerializer,
     )
     def get(self, request: Request, name: str, number: int) -> Response:
         """Includes the policy document."""
-        return Response(PolicyVersionSerializer(_version(name, number)).data)
+        return Response(PolicyVersionSerializer(_get_version(name, number)).data)
 
 
 class PublishPolicyView(Endpoint):
@@ -181,16 +185,16 @@ class PublishPolicyView(Endpoint):
 
     required_scope = Scope.ADMIN
 
-    @call(
+    @api_operation(
         "policies",
         "Publish a policy version",
         name="policy_versions_publish",
-        answer=PolicyVersionSerializer,
+        response=PolicyVersionSerializer,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, name: str, number: int) -> Response:
         """Requires ``edit_policies``. Makes the version immutable but does not activate it."""
-        version = publish_policy(_version(name, number), by=self.caller)
+        version = publish_policy(_get_version(name, number), by=self.caller)
         return Response(PolicyVersionSerializer(version).data)
 
 
@@ -199,15 +203,15 @@ class EnvironmentPolicyView(Endpoint):
 
     required_scope = Scope.ADMIN
 
-    @call(
+    @api_operation(
         "policies",
         "Get an environment's active policy",
         name="environment_policy_read",
-        answer=ActivationSerializer,
+        response=ActivationSerializer,
     )
     def get(self, request: Request, slug: str, name: str) -> Response:
         """Returns 404 if no policy is active."""
-        environment = self.environment(slug, name)
+        environment = self.get_environment(slug, name)
         rows = PolicyActivation.objects.filter(environment=environment, ended_at=None)
         activation = rows.select_related(
             "environment", "policy_version__policy", "activated_by"
@@ -216,18 +220,18 @@ class EnvironmentPolicyView(Endpoint):
             raise NotFound(f"No policy is active in {slug}/{name}.")
         return Response(ActivationSerializer(activation).data)
 
-    @call(
+    @api_operation(
         "policies",
         "Activate a policy version in an environment",
         name="environment_policy_activate",
         body=PolicyReferenceSerializer,
-        answer=ActivationSerializer,
+        response=ActivationSerializer,
         scope=Scope.ADMIN,
     )
     def put(self, request: Request, slug: str, name: str) -> Response:
         """Requires ``activate_policy`` in the environment. Open change requests are re-evaluated."""
-        environment = self.environment(slug, name)
-        params = self.body(PolicyReferenceSerializer)
+        environment = self.get_environment(slug, name)
+        params = self.validate_body(PolicyReferenceSerializer)
         version = find_version(params["policy"], params["version"])
         return Response(
             ActivationSerializer(activate_policy(environment, version, by=self.caller)).data
@@ -244,22 +248,22 @@ def find_version(policy: str, number: int) -> PolicyVersion:
     version = versions.filter(number=number).select_related("policy").first()
     if version is None:
         field, value = ("version", number) if versions.exists() else ("policy", policy)
-        raise InvalidInput.of(field, f"The {field} {value!r:.80} does not exist.")
+        raise InvalidInput.for_field(field, f"The {field} {value!r:.80} does not exist.")
     return version
 
 
-def _policy(name: str) -> Policy:
+def _get_policy(name: str) -> Policy:
     rows = Policy.objects.filter(name=name).select_related("created_by")
-    return one(rows, f"no policy {name}")
+    return get_or_not_found(rows, f"no policy {name}")
 
 
-def _version(name: str, number: int) -> PolicyVersion:
+def _get_version(name: str, number: int) -> PolicyVersion:
     rows = PolicyVersion.objects.filter(policy__name=name, number=number)
     related = rows.select_related("policy", "created_by", "published_by")
-    return one(related, f"no version {number} of policy {name}")
+    return get_or_not_found(related, f"no version {number} of policy {name}")
 
 
-def _document(body: Any) -> Any:
+def _unwrap_document(body: Any) -> Any:
     """Return the policy document, unwrapping a ``{"document": …}`` body."""
     if isinstance(body, dict) and list(body) == ["document"]:
         return body["document"]

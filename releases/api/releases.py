@@ -7,13 +7,13 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.describe import call
-from catalog.api.endpoint import Endpoint, one
-from catalog.api.strict import StrictSerializer, Text, Whole
+from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.openapi import api_operation
+from catalog.api.strict import StrictCharField, StrictIntegerField, StrictSerializer
 from catalog.models import TokenScope as Scope
-from releases.actions.seal_release import MAX_ITEMS, seal_release
-from releases.bars import is_barred
+from releases.actions.create_release import MAX_ITEMS, create_release
 from releases.models import Release, ReleaseItem
+from releases.quarantine.lookup import is_quarantined_expression
 
 
 class ReleaseItemSerializer(serializers.Serializer[Any]):
@@ -59,9 +59,9 @@ class ReleaseSerializer(ReleaseSummarySerializer):
 class NewReleaseSerializer(StrictSerializer):
     """A release to create from the IDs of the project's artifact versions, at most one per artifact."""
 
-    version = Text(max_length=128)
-    artifact_versions = serializers.ListField(child=Whole(), max_length=MAX_ITEMS)
-    notes = Text(max_length=20000, required=False, allow_blank=True)
+    version = StrictCharField(max_length=128)
+    artifact_versions = serializers.ListField(child=StrictIntegerField(), max_length=MAX_ITEMS)
+    notes = StrictCharField(max_length=20000, required=False, allow_blank=True)
 
 
 class ReleaseFilter(filters.FilterSet):
@@ -77,48 +77,56 @@ class ReleasesView(Endpoint):
     filterset_class = ReleaseFilter
     required_scope = Scope.RELEASES
 
-    @call(
+    @api_operation(
         "releases",
         "List the releases of a project",
         name="releases_list",
-        answer=ReleaseSummarySerializer(many=True),
+        response=ReleaseSummarySerializer(many=True),
     )
     def get(self, request: Request, slug: str) -> Response:
         """Sorted newest first."""
-        rows = Release.objects.filter(project=self.project(slug))
-        rows = rows.select_related("project", "sealed_by").annotate(barred=is_barred())
-        return self.listed(rows, ReleaseSummarySerializer)
+        rows = Release.objects.filter(project=self.get_project(slug))
+        rows = rows.select_related("project", "sealed_by").annotate(
+            barred=is_quarantined_expression()
+        )
+        return self.list_response(rows, ReleaseSummarySerializer)
 
-    @call(
+    @api_operation(
         "releases",
         "Create a release",
         name="releases_seal",
         body=NewReleaseSerializer,
-        answer=ReleaseSerializer,
+        response=ReleaseSerializer,
         status=201,
-        also={200: "A release with this version and content already exists. Nothing changed."},
+        other_statuses={
+            200: "A release with this version and content already exists. Nothing changed."
+        },
         scope=Scope.RELEASES,
     )
     def post(self, request: Request, slug: str) -> Response:
-        """Requires ``seal_release`` in the project.
+        """Requires ``create_release`` in the project.
 
         Returns 409 if the version exists with different content.
         """
-        project = self.project(slug)
-        release = seal_release(project, **self.body(NewReleaseSerializer), by=self.caller)
-        return Response(_document(release.pk), status=201 if release.is_new else 200)
+        project = self.get_project(slug)
+        release = create_release(
+            project, **self.validate_body(NewReleaseSerializer), by=self.caller
+        )
+        return Response(_serialize_release(release.pk), status=201 if release.is_new else 200)
 
 
 class ReleaseView(Endpoint):
     """``releases/{id}/``."""
 
-    @call("releases", "Get a release", name="releases_read", answer=ReleaseSerializer)
+    @api_operation("releases", "Get a release", name="releases_read", response=ReleaseSerializer)
     def get(self, request: Request, pk: int) -> Response:
         """Includes the release's artifact versions."""
-        one(Release.objects.visible_to(self.caller).filter(pk=pk), f"no release {pk}")
-        return Response(_document(pk))
+        get_or_not_found(Release.objects.visible_to(self.caller).filter(pk=pk), f"no release {pk}")
+        return Response(_serialize_release(pk))
 
 
-def _document(pk: int) -> dict[str, Any]:
-    rows = Release.objects.select_related("project", "sealed_by").annotate(barred=is_barred())
+def _serialize_release(pk: int) -> dict[str, Any]:
+    rows = Release.objects.select_related("project", "sealed_by").annotate(
+        barred=is_quarantined_expression()
+    )
     return dict(ReleaseSerializer(rows.get(pk=pk)).data)

@@ -6,12 +6,12 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.describe import call
-from catalog.api.endpoint import Endpoint, one
-from catalog.api.strict import StrictSerializer, Text
+from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.openapi import api_operation
+from catalog.api.strict import StrictCharField, StrictSerializer
 from catalog.models import TokenScope as Scope
-from releases.actions.stop_trusting import stop_trusting
-from releases.actions.trust_signer import trust_signer
+from releases.actions.add_trusted_signer import add_trusted_signer
+from releases.actions.remove_trusted_signer import remove_trusted_signer
 from releases.models import TrustedSigner
 
 
@@ -39,21 +39,21 @@ class SignerSerializer(serializers.Serializer[Any]):
 class NewSignerSerializer(StrictSerializer):
     """A signer to trust. Send either `public_key`, or `issuer` and `identity`."""
 
-    name = Text(max_length=100)
-    public_key = Text(
+    name = StrictCharField(max_length=100)
+    public_key = StrictCharField(
         max_length=10_000,
         required=False,
         allow_blank=True,
         help_text="In PEM format, as in cosign.pub.",
     )
-    issuer = Text(max_length=300, required=False, allow_blank=True)
-    identity = Text(
+    issuer = StrictCharField(max_length=300, required=False, allow_blank=True)
+    identity = StrictCharField(
         max_length=500,
         required=False,
         allow_blank=True,
         help_text="The identity in the certificate. You can use `*` after the `@`.",
     )
-    repository = Text(
+    repository = StrictCharField(
         max_length=300,
         required=False,
         allow_blank=True,
@@ -69,36 +69,40 @@ class SignersView(Endpoint):
 
     queryset = TrustedSigner.objects.none()
 
-    @call(
+    @api_operation(
         "evidence",
         "List a project's trusted signers",
         name="trusted_signers_list",
-        answer=SignerSerializer(many=True),
+        response=SignerSerializer(many=True),
     )
     def get(self, request: Request, slug: str) -> Response:
         """Sorted newest first."""
-        trusted = TrustedSigner.objects.standing().filter(project=self.project(slug))
-        return self.listed(trusted.select_related("added_by").order_by("-id"), SignerSerializer)
+        trusted = TrustedSigner.objects.standing().filter(project=self.get_project(slug))
+        return self.list_response(
+            trusted.select_related("added_by").order_by("-id"), SignerSerializer
+        )
 
-    @call(
+    @api_operation(
         "evidence",
         "Add a trusted signer",
         name="trusted_signers_add",
         body=NewSignerSerializer,
-        answer=SignerSerializer,
+        response=SignerSerializer,
         status=201,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, slug: str) -> Response:
         """Requires ``manage_project``. Existing reports are not verified again."""
-        signer = trust_signer(self.project(slug), **self.body(NewSignerSerializer), by=self.caller)
+        signer = add_trusted_signer(
+            self.get_project(slug), **self.validate_body(NewSignerSerializer), by=self.caller
+        )
         return Response(SignerSerializer(signer).data, status=201)
 
 
 class SignerView(Endpoint):
     """``projects/{slug}/trusted-signers/{id}/``."""
 
-    @call(
+    @api_operation(
         "evidence",
         "Remove a trusted signer",
         name="trusted_signers_remove",
@@ -107,6 +111,8 @@ class SignerView(Endpoint):
     )
     def delete(self, request: Request, slug: str, pk: int) -> Response:
         """Requires ``manage_project``. Signatures that were already verified remain valid."""
-        trusted = TrustedSigner.objects.standing().filter(project=self.project(slug))
-        stop_trusting(one(trusted.filter(pk=pk), f"no trusted signer {pk}"), by=self.caller)
+        trusted = TrustedSigner.objects.standing().filter(project=self.get_project(slug))
+        remove_trusted_signer(
+            get_or_not_found(trusted.filter(pk=pk), f"no trusted signer {pk}"), by=self.caller
+        )
         return Response(status=204)

@@ -10,12 +10,12 @@ from django.core.exceptions import TooManyFilesSent
 from django.core.files.uploadedfile import UploadedFile
 from rest_framework.parsers import MultiPartParser
 
-from catalog.api.bodies import TooLarge
-from releases.errors import EvidenceRefused
-from releases.parsers.bounded_read import size_in_words
-from releases.several_files import SentFile
+from catalog.api.body_limits import RequestTooLarge
+from releases.evidence.multi_file import ReportFile
+from report_formats.errors import EvidenceRefused
+from report_formats.parsing.bounded_read import format_byte_size
 
-ROUND_THE_FILE: Final = 1024 * 1024
+MULTIPART_OVERHEAD_BYTES: Final = 1024 * 1024
 """Allowance for the other form fields and the multipart boundaries."""
 
 
@@ -35,32 +35,34 @@ class ReportParser(MultiPartParser):
         """
         request = (parser_context or {})["request"]
         length = int(request.META.get("CONTENT_LENGTH") or 0)
-        if length > settings.EVIDENCE_MAX_BYTES + ROUND_THE_FILE:
-            raise TooLarge(
-                f"file: The upload is {size_in_words(length)}, but evidence is limited to "
-                f"{size_in_words(settings.EVIDENCE_MAX_BYTES)}."
+        if length > settings.EVIDENCE_MAX_BYTES + MULTIPART_OVERHEAD_BYTES:
+            raise RequestTooLarge(
+                f"file: The upload is {format_byte_size(length)}, but evidence is limited to "
+                f"{format_byte_size(settings.EVIDENCE_MAX_BYTES)}."
             )
         try:
             return super().parse(stream, media_type, dict(parser_context or {}))
         except TooManyFilesSent:
             max_files = settings.DATA_UPLOAD_MAX_NUMBER_FILES
-            raise EvidenceRefused.of(
+            raise EvidenceRefused.for_field(
                 "file",
                 f"The upload has more than {max_files} files. Split it into several uploads with "
                 "different names.",
             ) from None
 
 
-def stream_of(fields: Mapping[str, Any]) -> tuple[BinaryIO, str]:
+def get_single_upload(fields: Mapping[str, Any]) -> tuple[BinaryIO, str]:
     """Return the stream and file name of a single-file upload."""
-    file = files_of({**fields, "file": [fields["file"]]} if "file" in fields else fields)[0]
+    file = get_uploaded_files({**fields, "file": [fields["file"]]} if "file" in fields else fields)[
+        0
+    ]
     return file.stream, file.name
 
 
-def files_of(fields: Mapping[str, Any]) -> list[SentFile]:
+def get_uploaded_files(fields: Mapping[str, Any]) -> list[ReportFile]:
     """Return the uploaded files, treating a JSON ``document`` as one file."""
     uploads: Sequence[UploadedFile[Any]] = fields.get("file", ())
     if uploads:
-        return [SentFile(cast("BinaryIO", upload.file), upload.name or "") for upload in uploads]
+        return [ReportFile(cast("BinaryIO", upload.file), upload.name or "") for upload in uploads]
     document = json.dumps(fields["document"], ensure_ascii=False, separators=(",", ":"))
-    return [SentFile(io.BytesIO(document.encode()))]
+    return [ReportFile(io.BytesIO(document.encode()))]

@@ -2,13 +2,6 @@
 
 from django.urls import URLPattern, URLResolver, path, register_converter
 
-from releases.api.bars import (
-    BarReleaseView,
-    BarsView,
-    BarVersionView,
-    BarView,
-    LiftBarView,
-)
 from releases.api.baselines import BaselineReplayView, BaselinesView, BaselineView
 from releases.api.calendar import CalendarFileView, CalendarView
 from releases.api.cards import (
@@ -17,8 +10,8 @@ from releases.api.cards import (
     CardReadmeView,
     CardReviewsView,
     CardRevisionsView,
-    CardsView,
-    CardView,
+    ModelCardsView,
+    ModelCardView,
 )
 from releases.api.change_requests import (
     ApproveView,
@@ -31,20 +24,20 @@ from releases.api.change_requests import (
     VerdictView,
     WithdrawView,
 )
-from releases.api.change_windows import ChangeWindowsView, ChangeWindowView, LiftChangeWindowView
-from releases.api.checks import CheckView
+from releases.api.change_windows import ChangeWindowsView, ChangeWindowView, RemoveChangeWindowView
 from releases.api.comments import CommentsView
 from releases.api.comparisons import VersionComparisonView
 from releases.api.converters import ChangeRequestConverter
+from releases.api.dry_runs import DryRunView
 from releases.api.evidence import (
     EvidenceView,
     RawEvidenceView,
     ReleaseEvidenceView,
     VersionEvidenceView,
 )
+from releases.api.evidence_kinds import EvidenceKindsView
 from releases.api.freeze_import import FreezeImportView
-from releases.api.freezes import FreezesView, FreezeView, LiftFreezeView
-from releases.api.kinds import KindsView
+from releases.api.freezes import FreezesView, FreezeView, RemoveFreezeView
 from releases.api.locks import LockView, UnlockView
 from releases.api.policies import (
     EnvironmentPolicyView,
@@ -54,14 +47,16 @@ from releases.api.policies import (
     PolicyView,
     PublishPolicyView,
 )
+from releases.api.quarantines import (
+    QuarantineReleaseView,
+    QuarantinesView,
+    QuarantineVersionView,
+    QuarantineView,
+    RemoveQuarantineView,
+)
 from releases.api.releases import ReleasesView, ReleaseView
 from releases.api.signers import SignersView, SignerView
-from releases.api.waivers import (
-    ChangeRequestWaiversView,
-    EndWaiverView,
-    WaiversView,
-    WaiverView,
-)
+from releases.api.waivers import ChangeRequestWaiversView, RevokeWaiverView, WaiversView, WaiverView
 
 register_converter(ChangeRequestConverter, "api_number")
 
@@ -74,25 +69,25 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path("change-requests/", ChangeRequestsView.as_view()),
     path(CHANGE_REQUEST, ChangeRequestView.as_view()),
     path(f"{CHANGE_REQUEST}verdict/", VerdictView.as_view()),
-    path("bars/", BarsView.as_view()),
-    path("bars/<int:pk>/", BarView.as_view()),
-    path("bars/<int:pk>/lift/", LiftBarView.as_view()),
+    path("bars/", QuarantinesView.as_view()),
+    path("bars/<int:pk>/", QuarantineView.as_view()),
+    path("bars/<int:pk>/lift/", RemoveQuarantineView.as_view()),
     path("calendar/", CalendarView.as_view()),
     path("calendar.ics", CalendarFileView.as_view()),
     path("freezes/", FreezesView.as_view()),
     path("freezes/import/", FreezeImportView.as_view()),
     path("freezes/<int:pk>/", FreezeView.as_view()),
-    path("freezes/<int:pk>/lift/", LiftFreezeView.as_view()),
+    path("freezes/<int:pk>/lift/", RemoveFreezeView.as_view()),
     path("change-windows/", ChangeWindowsView.as_view()),
     path("change-windows/<int:pk>/", ChangeWindowView.as_view()),
-    path("change-windows/<int:pk>/lift/", LiftChangeWindowView.as_view()),
+    path("change-windows/<int:pk>/lift/", RemoveChangeWindowView.as_view()),
     path("projects/<slug:slug>/environments/<slug:name>/lock/", LockView.as_view()),
     path("projects/<slug:slug>/environments/<slug:name>/unlock/", UnlockView.as_view()),
-    path("artifact-versions/<int:pk>/bar/", BarVersionView.as_view()),
-    path("releases/<int:pk>/bar/", BarReleaseView.as_view()),
+    path("artifact-versions/<int:pk>/bar/", QuarantineVersionView.as_view()),
+    path("releases/<int:pk>/bar/", QuarantineReleaseView.as_view()),
     path("artifact-versions/<int:pk>/evidence/", VersionEvidenceView.as_view()),
-    path("model-cards/", CardsView.as_view()),
-    path(f"{CARD}/", CardView.as_view()),
+    path("model-cards/", ModelCardsView.as_view()),
+    path(f"{CARD}/", ModelCardView.as_view()),
     path(f"{CARD}/import/", CardImportView.as_view()),
     path(f"{CARD}/reviews/", CardReviewsView.as_view()),
     path(f"{CARD}/revisions/", CardRevisionsView.as_view()),
@@ -102,7 +97,7 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path("projects/<slug:slug>/trusted-signers/", SignersView.as_view()),
     path("projects/<slug:slug>/trusted-signers/<int:pk>/", SignerView.as_view()),
     path("releases/<int:pk>/evidence/", ReleaseEvidenceView.as_view()),
-    path("evidence-kinds/", KindsView.as_view()),
+    path("evidence-kinds/", EvidenceKindsView.as_view()),
     path("evidence/<int:pk>/", EvidenceView.as_view()),
     path("evidence/<int:pk>/raw/", RawEvidenceView.as_view()),
     path("projects/<slug:slug>/releases/", ReleasesView.as_view()),
@@ -113,12 +108,12 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path(f"{CHANGE_REQUEST}override/", OverrideView.as_view()),
     path(f"{CHANGE_REQUEST}withdraw/", WithdrawView.as_view()),
     path(f"{CHANGE_REQUEST}comments/", CommentsView.as_view()),
-    path("projects/<slug:slug>/check/", CheckView.as_view()),
+    path("projects/<slug:slug>/check/", DryRunView.as_view()),
     path(f"{CHANGE_REQUEST}review/", ReviewView.as_view()),
     path(f"{CHANGE_REQUEST}waivers/", ChangeRequestWaiversView.as_view()),
     path("waivers/", WaiversView.as_view()),
     path("waivers/<int:pk>/", WaiverView.as_view()),
-    path("waivers/<int:pk>/end/", EndWaiverView.as_view()),
+    path("waivers/<int:pk>/end/", RevokeWaiverView.as_view()),
     path("baseline-policies/", BaselinesView.as_view()),
     path("baseline-policies/<slug:name>/", BaselineView.as_view()),
     path("baseline-policies/<slug:name>/replay/", BaselineReplayView.as_view()),

@@ -9,15 +9,15 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.describe import call
-from catalog.api.endpoint import Endpoint, one
-from catalog.api.strict import StrictSerializer, Text
+from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.openapi import api_operation
+from catalog.api.strict import StrictCharField, StrictSerializer
 from catalog.models import TokenScope as Scope
-from releases.actions.end_waiver import end_waiver
-from releases.actions.waive import waive
+from releases.actions.revoke_waiver import revoke_waiver
+from releases.actions.waive import waive_gate
 from releases.api.change_requests import ChangeRequestEndpoint
 from releases.models import Waiver
-from releases.outcomes import GateVerdict
+from releases.states import GateVerdict
 
 
 class WaiverSerializer(serializers.Serializer[Any]):
@@ -59,12 +59,12 @@ class WaiverSerializer(serializers.Serializer[Any]):
 class NewWaiverSerializer(StrictSerializer):
     """The gate to waive, the reason and the expiry time."""
 
-    gate = Text(max_length=100)
-    reason = Text(max_length=2000)
-    compensating_control = Text(max_length=2000, required=False, allow_blank=True)
+    gate = StrictCharField(max_length=100)
+    reason = StrictCharField(max_length=2000)
+    compensating_control = StrictCharField(max_length=2000, required=False, allow_blank=True)
     expires_at = serializers.DateTimeField()
     artifact_version = serializers.IntegerField(required=False, min_value=1, max_value=2**63 - 1)
-    statement_digest = Text(
+    statement_digest = StrictCharField(
         max_length=71,
         required=False,
         help_text="The statement that you reviewed. The call fails with 409 if it has changed.",
@@ -74,7 +74,7 @@ class NewWaiverSerializer(StrictSerializer):
 class EndWaiverSerializer(StrictSerializer):
     """The reason for revoking a waiver."""
 
-    reason = Text(max_length=2000)
+    reason = StrictCharField(max_length=2000)
 
 
 class WaiverFilter(filters.FilterSet):
@@ -96,40 +96,42 @@ class WaiversView(Endpoint):
     queryset = Waiver.objects.none()
     filterset_class = WaiverFilter
 
-    @call("waivers", "List waivers", name="waivers_list", answer=WaiverSerializer(many=True))
+    @api_operation(
+        "waivers", "List waivers", name="waivers_list", response=WaiverSerializer(many=True)
+    )
     def get(self, request: Request) -> Response:
         """Covers the projects you can view, newest first. Use ``standing=true`` for active waivers only."""
-        return self.listed(_visible(self), WaiverSerializer)
+        return self.list_response(_get_visible_waivers(self), WaiverSerializer)
 
 
 class WaiverView(Endpoint):
     """``waivers/{id}/``."""
 
-    @call("waivers", "Get a waiver", name="waivers_read", answer=WaiverSerializer)
+    @api_operation("waivers", "Get a waiver", name="waivers_read", response=WaiverSerializer)
     def get(self, request: Request, pk: int) -> Response:
         """Returns the waiver and its reason."""
-        waiver = one(_visible(self).filter(pk=pk), f"no waiver {pk}")
+        waiver = get_or_not_found(_get_visible_waivers(self).filter(pk=pk), f"no waiver {pk}")
         return Response(WaiverSerializer(waiver).data)
 
 
-class EndWaiverView(Endpoint):
+class RevokeWaiverView(Endpoint):
     """``waivers/{id}/end/``."""
 
     required_scope = Scope.APPROVE
 
-    @call(
+    @api_operation(
         "waivers",
         "Revoke a waiver",
         name="waivers_end",
         body=EndWaiverSerializer,
-        answer=WaiverSerializer,
+        response=WaiverSerializer,
         scope=Scope.APPROVE,
     )
     def post(self, request: Request, pk: int) -> Response:
         """Requires ``waive_gate`` in the environment. The gate blocks again immediately."""
-        waiver = one(_visible(self).filter(pk=pk), f"no waiver {pk}")
-        end_waiver(waiver, **self.body(EndWaiverSerializer), by=self.caller)
-        return Response(WaiverSerializer(_visible(self).get(pk=pk)).data)
+        waiver = get_or_not_found(_get_visible_waivers(self).filter(pk=pk), f"no waiver {pk}")
+        revoke_waiver(waiver, **self.validate_body(EndWaiverSerializer), by=self.caller)
+        return Response(WaiverSerializer(_get_visible_waivers(self).get(pk=pk)).data)
 
 
 class ChangeRequestWaiversView(ChangeRequestEndpoint):
@@ -137,12 +139,12 @@ class ChangeRequestWaiversView(ChangeRequestEndpoint):
 
     required_scope = Scope.APPROVE
 
-    @call(
+    @api_operation(
         "waivers",
         "Waive a gate on a change request",
         name="change_requests_waive",
         body=NewWaiverSerializer,
-        answer=WaiverSerializer,
+        response=WaiverSerializer,
         status=201,
         scope=Scope.APPROVE,
     )
@@ -153,10 +155,12 @@ class ChangeRequestWaiversView(ChangeRequestEndpoint):
         environment.
         """
         self.ensure_visible(number)
-        waiver = waive(number, **self.body(NewWaiverSerializer), by=self.caller)
-        return Response(WaiverSerializer(_visible(self).get(pk=waiver.pk)).data, status=201)
+        waiver = waive_gate(number, **self.validate_body(NewWaiverSerializer), by=self.caller)
+        return Response(
+            WaiverSerializer(_get_visible_waivers(self).get(pk=waiver.pk)).data, status=201
+        )
 
 
-def _visible(view: Endpoint) -> QuerySet[Waiver]:
+def _get_visible_waivers(view: Endpoint) -> QuerySet[Waiver]:
     waivers = Waiver.objects.visible_to(view.caller)
     return waivers.select_related("environment__project", "waived_by", "ended_by")

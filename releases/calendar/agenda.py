@@ -11,23 +11,23 @@ from django.db.models import Q, QuerySet
 from django.utils import timezone
 
 from catalog.models import Project, User
-from catalog.statement import rows_of
-from catalog.visibility import project_is_visible_sql, visibility_parameters
-from releases.calendar.recurrence import Span, series
+from catalog.models.visibility import project_is_visible_sql, visibility_parameters
+from common.db.raw_sql import fetch_rows
+from releases.changes.list_rows import get_change_request_url
 from releases.models import Lock, Period
-from releases.rows import address_of
-from releases.states import GRANTED, OPEN, ChangeRequestState
+from releases.recurrence.rules import Span, get_series
+from releases.states import APPROVED_STATES, OPEN_STATES, ChangeRequestState
 
-MOST_TIMES_OF_A_PERIOD: Final = 400
+MAX_OCCURRENCES_PER_PERIOD: Final = 400
 
-_ENDED_BADLY: Final = (
+_FAILED_STATES: Final = (
     ChangeRequestState.FAILED, ChangeRequestState.ERRORED, ChangeRequestState.ABORTED_BY_FREEZE,
 )  # fmt: skip
-_BEGUN: Final = (ChangeRequestState.DEPLOYING, ChangeRequestState.VERIFYING)
+_IN_PROGRESS_STATES: Final = (ChangeRequestState.DEPLOYING, ChangeRequestState.VERIFYING)
 
 # Started changes appear at the time they ran. Approved or scheduled changes appear at their planned
 # start. Each branch of the union uses its own index.
-_CHANGES: Final = f"""
+_CHANGES_SQL: Final = f"""
 WITH dated AS (
     SELECT cr.number, cr.deployed_at AS moment FROM releases_changerequest cr
     WHERE cr.deployed_at >= %(since)s AND cr.deployed_at < %(until)s
@@ -62,7 +62,7 @@ WHERE c.place <= %(most)s ORDER BY c.moment, c.number
 """  # noqa: S608 -- composed of constants
 
 
-class Change(NamedTuple):
+class CalendarChange(NamedTuple):
     """A change request in the calendar. ``day_total`` is the total number of changes on its day."""
 
     number: int
@@ -74,18 +74,18 @@ class Change(NamedTuple):
     environment: str
     tier: str
     release: str
-    that_day: int
+    day_total: int
 
     @property
     def url(self) -> str:
-        return address_of(self.number)
+        return get_change_request_url(self.number)
 
     @property
     def label(self) -> str:
         return f"CR-{self.number}"
 
 
-class Planned(NamedTuple):
+class PeriodOccurrence(NamedTuple):
     """One occurrence of a freeze or change window."""
 
     period: Period
@@ -93,14 +93,14 @@ class Planned(NamedTuple):
 
 
 @dataclass(frozen=True, kw_only=True)
-class Wanted:
+class AgendaFilter:
     """Limits the calendar to a project, a team's projects or an environment tier."""
 
     project: str = ""
     team: int | None = None
     tier: str = ""
 
-    def projects(self, user: User) -> list[int] | None:
+    def get_project_ids(self, user: User) -> list[int] | None:
         """Return the IDs of the matching projects, or None for all projects."""
         if not self.project and self.team is None:
             return None
@@ -108,7 +108,7 @@ class Wanted:
         if self.project:
             projects = projects.filter(slug=self.project)
         if self.team is not None:
-            projects = projects.of_team(self.team)
+            projects = projects.for_team(self.team)
         return sorted(set(projects.values_list("pk", flat=True)))
 
 
@@ -118,15 +118,21 @@ class Agenda:
 
     since: datetime
     until: datetime
-    standing: list[Period]
+    active_periods: list[Period]
     """All active and future freezes and change windows, regardless of the time range."""
-    periods: list[Planned]
+    periods: list[PeriodOccurrence]
     locks: list[Lock]
-    changes: list[Change]
+    changes: list[CalendarChange]
 
 
-def agenda_of(
-    user: User, *, since: datetime, until: datetime, wanted: Wanted, zone: str, most: int
+def load_agenda(
+    user: User,
+    *,
+    since: datetime,
+    until: datetime,
+    agenda_filter: AgendaFilter,
+    zone: str,
+    max_per_day: int,
 ) -> Agenda:
     """Return the entries that the user can view, in at most five queries.
 
@@ -134,20 +140,24 @@ def agenda_of(
         zone: The time zone used to group changes by day.
         max_per_day: The number of changes to return per day. ``day_total`` has the full count.
     """
-    projects, now = wanted.projects(user), timezone.now()
-    rows = _periods(user, min(since, now), projects, wanted.tier)
-    occurrences = [Planned(row, span) for row in rows for span in times_of(row, since, until)]
+    projects, now = agenda_filter.get_project_ids(user), timezone.now()
+    rows = _get_periods(user, min(since, now), projects, agenda_filter.tier)
+    occurrences = [
+        PeriodOccurrence(row, span) for row in rows for span in get_occurrences(row, since, until)
+    ]
     return Agenda(
         since,
         until,
         [row for row in rows if not row.lifted_at and (not row.over_at or row.over_at > now)],
         sorted(occurrences, key=lambda occurrence: (occurrence.span.starts, occurrence.period.pk)),
-        list(_locks(user, since, until, projects, wanted.tier)),
-        _changes(user, since, until, projects, wanted.tier, zone, most),
+        list(_get_locks(user, since, until, projects, agenda_filter.tier)),
+        _get_changes(user, since, until, projects, agenda_filter.tier, zone, max_per_day),
     )
 
 
-def _periods(user: User, since: datetime, projects: list[int] | None, tier: str) -> list[Period]:
+def _get_periods(
+    user: User, since: datetime, projects: list[int] | None, tier: str
+) -> list[Period]:
     rows = Period.objects.as_seen_by(user).filter(
         Q(over_at=None) | Q(over_at__gt=since), Q(lifted_at=None) | Q(lifted_at__gt=since)
     )
@@ -158,12 +168,12 @@ def _periods(user: User, since: datetime, projects: list[int] | None, tier: str)
     return list(rows.select_related(None).order_by("starts_at", "pk"))
 
 
-def times_of(period: Period, since: datetime, until: datetime) -> list[Span]:
+def get_occurrences(period: Period, since: datetime, until: datetime) -> list[Span]:
     """Return the occurrences that overlap the range. A removed period ends at its removal."""
     ends = period.ends_at
     if period.recurrence and ends is not None:
-        rule = series(period.recurrence, period.time_zone, period.starts_at, ends)
-        spans = rule.between(since, until)[:MOST_TIMES_OF_A_PERIOD]
+        rule = get_series(period.recurrence, period.time_zone, period.starts_at, ends)
+        spans = rule.between(since, until)[:MAX_OCCURRENCES_PER_PERIOD]
     else:
         spans = [Span(period.starts_at, ends)]
     removed_at = period.lifted_at
@@ -178,7 +188,7 @@ def times_of(period: Period, since: datetime, until: datetime) -> list[Span]:
     ]
 
 
-def _locks(
+def _get_locks(
     user: User, since: datetime, until: datetime, projects: list[int] | None, tier: str
 ) -> "QuerySet[Lock]":
     locks = Lock.objects.filter(
@@ -194,10 +204,10 @@ def _locks(
     return locks.select_related("environment__project", "locked_by").order_by("locked_at")
 
 
-def _changes(
+def _get_changes(
     user: User, since: datetime, until: datetime, projects: list[int] | None, tier: str, zone: str,
     max_per_day: int,
-) -> list[Change]:  # fmt: skip
+) -> list[CalendarChange]:  # fmt: skip
     params: dict[str, Any] = {
         **visibility_parameters(user),
         "since": since,
@@ -206,8 +216,8 @@ def _changes(
         "tier": tier,
         "zone": zone,
         "most": max_per_day,
-        "there": [str(state) for state in (*_ENDED_BADLY, *_BEGUN)],
-        "open": [str(state) for state in OPEN],
-        "granted": [str(state) for state in GRANTED],
+        "there": [str(state) for state in (*_FAILED_STATES, *_IN_PROGRESS_STATES)],
+        "open": [str(state) for state in OPEN_STATES],
+        "granted": [str(state) for state in APPROVED_STATES],
     }
-    return [Change._make(row) for row in rows_of(_CHANGES, params)]
+    return [CalendarChange._make(row) for row in fetch_rows(_CHANGES_SQL, params)]

@@ -17,28 +17,28 @@ from operator import attrgetter
 from typing import Final, NamedTuple
 
 from catalog.models import Environment
-from catalog.statement import rows_of
-from releases.calendar.recurrence import Span, series
-from releases.models import ChangeKind, ChangeRequest, PeriodKind, UnderWay
+from common.db.raw_sql import fetch_rows
+from releases.models import ChangeKind, ChangeRequest, InProgressAction, PeriodKind
+from releases.recurrence.rules import Span, get_series
 
 LOCK: Final = "lock"
 """The kind of a lock restriction. The other kinds are the values of ``PeriodKind``."""
 
-_PLANNED_ONLY: Final = frozenset({ChangeKind.PROMOTION})
+_KINDS_REQUIRING_WINDOW: Final = frozenset({ChangeKind.PROMOTION})
 """Change windows apply only to promotions. Rollbacks and emergency changes are exempt."""
 
-_MOST_TIMES: Final = 10_000
+_MAX_OCCURRENCES: Final = 10_000
 """The number of occurrences to examine when searching for the next opening."""
 
-_AHEAD: Final = timedelta(days=3)
+_PRELOAD_RANGE: Final = timedelta(days=3)
 """Freezes are preloaded this far ahead. Later ones are loaded on demand."""
 
-_ALWAYS: Final = datetime.max.replace(tzinfo=UTC)
-_BEGIN: Final = attrgetter("starts")
+_END_OF_TIME: Final = datetime.max.replace(tzinfo=UTC)
+_BY_START: Final = attrgetter("starts")
 
 # Past windows are loaded too, because an environment stays closed after its last window ends.
 # OFFSET 0 makes PostgreSQL filter during the scan instead of the join, which is twice as fast.
-_STANDING: Final = """
+_RESTRICTIONS_SQL: Final = """
 SELECT standing.*, e.id FROM catalog_environment e, LATERAL (
     SELECT p.kind, p.id, p.name, p.reason, p.starts_at, p.ends_at, p.recurrence, p.time_zone, p.under_way,
         CASE WHEN p.kind <> 'window' THEN '' ELSE p.project_ids::text || CASE
@@ -60,7 +60,7 @@ FROM releases_lock l JOIN catalog_user u ON u.id = l.locked_by_id
 WHERE l.environment_id = ANY(%(environments)s) AND l.unlocked_at IS NULL
     AND (l.until IS NULL OR l.until > %(at)s)
 """
-_LET_THROUGH: Final = """
+_OVERRIDES_SQL: Final = """
 SELECT hold ->> 'what', (hold ->> 'id')::bigint, (hold ->> 'until')::timestamptz
 FROM releases_override o, jsonb_array_elements(o.holds) hold
 WHERE o.change_request_id = %(change_request)s
@@ -79,7 +79,7 @@ ORDER BY o.id
 """
 
 
-class Entry(NamedTuple):
+class CalendarEntry(NamedTuple):
     """A freeze, change window or lock as loaded by the query. A lock's name is that of its creator."""
 
     kind: str
@@ -98,7 +98,7 @@ class Entry(NamedTuple):
     def at(self, timestamp: datetime) -> Span | None:
         """Return the occurrence that contains the timestamp."""
         if self.recurrence and self.ends_at:
-            return series(self.recurrence, self.time_zone, self.starts_at, self.ends_at).at(
+            return get_series(self.recurrence, self.time_zone, self.starts_at, self.ends_at).at(
                 timestamp
             )
         if self.starts_at <= timestamp and (self.ends_at is None or timestamp < self.ends_at):
@@ -108,7 +108,7 @@ class Entry(NamedTuple):
     def after(self, timestamp: datetime) -> Span | None:
         """Return the first occurrence that starts after the timestamp."""
         if self.recurrence and self.ends_at:
-            rule = series(self.recurrence, self.time_zone, self.starts_at, self.ends_at)
+            rule = get_series(self.recurrence, self.time_zone, self.starts_at, self.ends_at)
             return rule.after(timestamp)
         return Span(self.starts_at, self.ends_at) if self.starts_at > timestamp else None
 
@@ -124,7 +124,7 @@ class Entry(NamedTuple):
 
 
 @dataclass(frozen=True)
-class Holding:
+class ActiveRestriction:
     """A restriction that blocks deployments at a given time.
 
     Attributes:
@@ -133,202 +133,210 @@ class Holding:
         until: When the restriction ends, or None if it has no end.
     """
 
-    what: str
+    kind: str
     pk: int
     until: datetime | None
-    entry: Entry
+    entry: CalendarEntry
 
     @property
-    def puts_back(self) -> bool:
+    def requires_rollback(self) -> bool:
         """Whether deployments in progress are rolled back."""
-        return self.what == PeriodKind.FREEZE and self.entry.under_way == UnderWay.PUT_BACK
+        return self.kind == PeriodKind.FREEZE and self.entry.under_way == InProgressAction.PUT_BACK
 
 
 @dataclass(frozen=True)
-class Calendar:
+class EnvironmentCalendar:
     """The restrictions of one environment, for a specific change request or for any promotion."""
 
-    place: str
-    entries: tuple[Entry, ...]
+    environment_name: str
+    entries: tuple[CalendarEntry, ...]
     """Locks, windows, and the freezes that start by ``known_until`` and do not exempt ``kind``."""
     kind: str = ChangeKind.PROMOTION
     change_request: int | None = None
-    known_until: datetime = _ALWAYS
-    read_all: Callable[[], Iterable[Entry]] = tuple
+    known_until: datetime = _END_OF_TIME
+    read_all: Callable[[], Iterable[CalendarEntry]] = tuple
 
-    def holding(self, at: datetime) -> list[Holding]:
+    def get_restrictions(self, at: datetime) -> list[ActiveRestriction]:
         """Return the restrictions that apply at the given time. Empty if a deployment can start."""
         restrictions = [
-            Holding(entry.kind, entry.pk, span.ends, entry)
-            for entry in self._until(at)
+            ActiveRestriction(entry.kind, entry.pk, span.ends, entry)
+            for entry in self._get_entries_until(at)
             if entry.kind != PeriodKind.WINDOW and (span := entry.at(at))
         ]
-        restrictions += self._closed(at)
+        restrictions += self._get_closed_windows(at)
         return (
             [
                 restriction
                 for restriction in restrictions
-                if not self._is_let_through(restriction, at)
+                if not self._is_overridden(restriction, at)
             ]
             if restrictions
             else restrictions
         )
 
-    def opening(self, since: datetime) -> datetime | None:
+    def find_next_opening(self, since: datetime) -> datetime | None:
         """Return the earliest unrestricted time from ``since`` onward, or None if it is unknown."""
         timestamp = since
-        if not self.holding(timestamp):
+        if not self.get_restrictions(timestamp):
             return timestamp
-        blocked = merge(self._holds(since), *self._closed_times(since), key=_BEGIN)
+        blocked = merge(
+            self._iter_blocked_spans(since), *self._iter_closed_spans(since), key=_BY_START
+        )
         for number, span in enumerate(blocked):
             if span.starts > timestamp:
                 break
-            if span.ends is None or number >= _MOST_TIMES:
+            if span.ends is None or number >= _MAX_OCCURRENCES:
                 return None
             timestamp = max(timestamp, span.ends)
         return timestamp
 
-    def next_window(self, after: datetime) -> datetime | None:
+    def find_next_window(self, after: datetime) -> datetime | None:
         """Return the earliest unrestricted time from the start of the next change window."""
-        opens = _next_start(self.windows, after)
-        return self.opening(opens) if opens else None
+        opens = _find_next_start(self.windows, after)
+        return self.find_next_opening(opens) if opens else None
 
-    def coming(self, at: datetime, until: datetime) -> list[tuple[Entry, Span]]:
+    def get_upcoming_freezes(
+        self, at: datetime, until: datetime
+    ) -> list[tuple[CalendarEntry, Span]]:
         """Return the freezes that start before ``until``, earliest first."""
         freezes = [
             (entry, span)
-            for entry in self._until(until)
+            for entry in self._get_entries_until(until)
             if entry.kind == PeriodKind.FREEZE and (span := entry.after(at)) and span.starts < until
         ]
         return sorted(freezes, key=lambda freeze: freeze[1].starts)
 
     @property
-    def lock(self) -> Entry | None:
+    def lock(self) -> CalendarEntry | None:
         """The environment's lock, if any."""
         return next((entry for entry in self.entries if entry.kind == LOCK), None)
 
     @cached_property
-    def windows(self) -> list[Entry]:
+    def windows(self) -> list[CalendarEntry]:
         return [entry for entry in self.entries if entry.kind == PeriodKind.WINDOW]
 
     @cached_property
-    def window_scopes(self) -> Mapping[int, list[Entry]]:
+    def window_scopes(self) -> Mapping[int, list[CalendarEntry]]:
         """The change windows grouped by scope, keyed by the id of each group's oldest window."""
         scopes = defaultdict(list)
         for window in sorted(self.windows, key=attrgetter("pk")):
             scopes[window.scope].append(window)
         return {windows[0].pk: windows for windows in scopes.values()}
 
-    def _until(self, timestamp: datetime) -> Iterable[Entry]:
+    def _get_entries_until(self, timestamp: datetime) -> Iterable[CalendarEntry]:
         """Return all entries that can start by the given time."""
-        return self.entries if timestamp <= self.known_until else self._all
+        return self.entries if timestamp <= self.known_until else self._all_entries_cache
 
     @cached_property
-    def _all(self) -> tuple[Entry, ...]:
+    def _all_entries_cache(self) -> tuple[CalendarEntry, ...]:
         return tuple(self.read_all())
 
-    def _closed(self, at: datetime) -> list[Holding]:
+    def _get_closed_windows(self, at: datetime) -> list[ActiveRestriction]:
         if not self._needs_window:
             return []
         return [
-            Holding(PeriodKind.WINDOW, pk, _next_start(windows, at), windows[0])
+            ActiveRestriction(PeriodKind.WINDOW, pk, _find_next_start(windows, at), windows[0])
             for pk, windows in self.window_scopes.items()
             if not any(window.at(at) for window in windows)
         ]
 
     @property
     def _needs_window(self) -> bool:
-        return self.kind in _PLANNED_ONLY and bool(self.windows)
+        return self.kind in _KINDS_REQUIRING_WINDOW and bool(self.windows)
 
-    def _holds(self, since: datetime) -> Iterator[Span]:
+    def _iter_blocked_spans(self, since: datetime) -> Iterator[Span]:
         """Yield the spans of freezes and locks from ``since`` onward, in order, excluding overrides."""
         entries = (
-            (entry, self._overridden.get((entry.kind, entry.pk), since))
-            for entry in self._until(_ALWAYS)
+            (entry, self._override_ends.get((entry.kind, entry.pk), since))
+            for entry in self._get_entries_until(_END_OF_TIME)
             if entry.kind != PeriodKind.WINDOW
         )
         spans = [entry.since(max(since, until)) for entry, until in entries if until]
-        return merge(*spans, key=_BEGIN)
+        return merge(*spans, key=_BY_START)
 
-    def _closed_times(self, since: datetime) -> Iterator[Iterator[Span]]:
+    def _iter_closed_spans(self, since: datetime) -> Iterator[Iterator[Span]]:
         """Yield for each scope the times at which its windows are closed and not overridden."""
         for pk, windows in self.window_scopes.items() if self._needs_window else ():
             until = self._overridden_until(PeriodKind.WINDOW, pk, since)
             if until is not None:
-                yield _gaps(windows, max(since, until))
+                yield _iter_gaps(windows, max(since, until))
 
-    def _is_let_through(self, restriction: Holding, at: datetime) -> bool:
-        until = self._overridden_until(restriction.what, restriction.pk, at)
+    def _is_overridden(self, restriction: ActiveRestriction, at: datetime) -> bool:
+        until = self._overridden_until(restriction.kind, restriction.pk, at)
         return until is None or at < until
 
     def _overridden_until(self, kind: str, pk: int, default: datetime) -> datetime | None:
         # Overrides stored before windows had scopes use the id 0 for all windows.
-        return self._overridden.get((kind, pk), self._overridden.get((kind, 0), default))
+        return self._override_ends.get((kind, pk), self._override_ends.get((kind, 0), default))
 
     @cached_property
-    def _overridden(self) -> Mapping[tuple[str, int], datetime | None]:
+    def _override_ends(self) -> Mapping[tuple[str, int], datetime | None]:
         """The end time of each of the request's overrides. Loaded only if a restriction applies."""
         if self.change_request is None:
             return {}
-        rows = rows_of(_LET_THROUGH, {"change_request": self.change_request}, binary=True)
+        rows = fetch_rows(_OVERRIDES_SQL, {"change_request": self.change_request}, binary=True)
         return {(kind, pk): until for kind, pk, until in rows}
 
 
-def _next_start(windows: Iterable[Entry], after: datetime) -> datetime | None:
+def _find_next_start(windows: Iterable[CalendarEntry], after: datetime) -> datetime | None:
     upcoming = (window.after(after) for window in windows)
     return min((span.starts for span in upcoming if span), default=None)
 
 
-def _gaps(windows: Iterable[Entry], since: datetime) -> Iterator[Span]:
+def _iter_gaps(windows: Iterable[CalendarEntry], since: datetime) -> Iterator[Span]:
     """Yield the times between the windows, in order; an empty span where two windows touch or overlap."""
     closes = since
-    for span in merge(*(window.since(since) for window in windows), key=_BEGIN):
+    for span in merge(*(window.since(since) for window in windows), key=_BY_START):
         yield Span(closes, max(closes, span.starts))
-        closes = max(closes, span.ends or _ALWAYS)
+        closes = max(closes, span.ends or _END_OF_TIME)
     yield Span(closes, None)
 
 
-def calendar_of(environment: Environment, *, at: datetime) -> Calendar:
+def load_environment_calendar(environment: Environment, *, at: datetime) -> EnvironmentCalendar:
     """Load an environment's restrictions for promotions, in one query."""
-    return calendars_of([environment], at=at)[environment.pk]
+    return load_environment_calendars([environment], at=at)[environment.pk]
 
 
-def calendars_of(environments: Iterable[Environment], *, at: datetime) -> dict[int, Calendar]:
+def load_environment_calendars(
+    environments: Iterable[Environment], *, at: datetime
+) -> dict[int, EnvironmentCalendar]:
     """Load the restrictions for promotions by environment ID, in one query."""
-    return _calendars(environments, ChangeKind.PROMOTION, at)
+    return _load_calendars(environments, ChangeKind.PROMOTION, at)
 
 
-def calendar_for(change_request: ChangeRequest, *, at: datetime) -> Calendar:
+def load_request_calendar(change_request: ChangeRequest, *, at: datetime) -> EnvironmentCalendar:
     """Load the restrictions for a change request, considering its kind and its overrides."""
     environment = change_request.environment
-    calendar = _calendars([environment], change_request.kind, at)[environment.pk]
+    calendar = _load_calendars([environment], change_request.kind, at)[environment.pk]
     return replace(calendar, change_request=change_request.pk)
 
 
-def _calendars(environments: Iterable[Environment], kind: str, at: datetime) -> dict[int, Calendar]:
+def _load_calendars(
+    environments: Iterable[Environment], kind: str, at: datetime
+) -> dict[int, EnvironmentCalendar]:
     environments_by_id = {environment.pk: environment for environment in environments}
-    entries = _entries(environments_by_id, kind, at, at + _AHEAD)
+    entries = _load_entries(environments_by_id, kind, at, at + _PRELOAD_RANGE)
     return {
-        pk: Calendar(
+        pk: EnvironmentCalendar(
             environment.name,
             tuple(entries[pk]),
             kind=kind,
-            known_until=at + _AHEAD,
-            read_all=partial(_all_entries, pk, kind, at),
+            known_until=at + _PRELOAD_RANGE,
+            read_all=partial(_load_all_entries, pk, kind, at),
         )
         for pk, environment in environments_by_id.items()
     }
 
 
-def _all_entries(environment: int, kind: str, at: datetime) -> list[Entry]:
-    return _entries([environment], kind, at, _ALWAYS)[environment]
+def _load_all_entries(environment: int, kind: str, at: datetime) -> list[CalendarEntry]:
+    return _load_entries([environment], kind, at, _END_OF_TIME)[environment]
 
 
-def _entries(
+def _load_entries(
     environments: Iterable[int], kind: str, at: datetime, until: datetime
-) -> Mapping[int, list[Entry]]:
+) -> Mapping[int, list[CalendarEntry]]:
     params = {"environments": list(environments), "change": kind, "at": at, "until": until}
     entries = defaultdict(list)
-    for entry in map(Entry._make, rows_of(_STANDING, params, binary=True)):
+    for entry in map(CalendarEntry._make, fetch_rows(_RESTRICTIONS_SQL, params, binary=True)):
         entries[entry.environment].append(entry)
     return entries

@@ -6,17 +6,22 @@ from typing import Any, Final
 
 from django.utils import timezone
 
+from catalog.db.validation import check_fields, collect_field_errors, raise_if_errors
 from catalog.errors import InvalidInput
 from catalog.models import Environment, Project, User
-from catalog.permissions import Permission, PortalPermission, require, require_portal
-from catalog.validation import check_fields, complaints_of, refuse
-from releases.calendar.recurrence import checked_rule, end_of
+from catalog.permissions import (
+    GlobalPermission,
+    Permission,
+    require_global_permission,
+    require_permission,
+)
 from releases.models import ChangeKind, Period, PeriodKind
+from releases.recurrence.rules import get_series_end, normalize_rule
 
-LET_THROUGH: Final = (ChangeKind.ROLLBACK, ChangeKind.EMERGENCY)
+EXEMPTABLE_KINDS: Final = (ChangeKind.ROLLBACK, ChangeKind.EMERGENCY)
 """The change kinds that a freeze can exempt."""
 
-TOLD: Final = (
+AUDITED_PERIOD_FIELDS: Final = (
     "name", "starts_at", "ends_at", "recurrence", "time_zone", "projects", "tiers", "environments",
     "allows", "under_way",
 )  # fmt: skip
@@ -26,7 +31,7 @@ The reason is stored separately because it can contain personal data.
 """
 
 
-def require_scope(project_ids: Iterable[int], by: User) -> None:
+def require_calendar_permission(project_ids: Iterable[int], by: User) -> None:
     """Check that the user can manage the calendar of these projects, or of all if none are given.
 
     Raises:
@@ -34,12 +39,12 @@ def require_scope(project_ids: Iterable[int], by: User) -> None:
     """
     ids = list(project_ids)
     if not ids:
-        require_portal(PortalPermission.MANAGE_WHOLE_CALENDAR, by)
+        require_global_permission(GlobalPermission.MANAGE_GLOBAL_CALENDAR, by)
     for project in Project.objects.filter(pk__in=ids).order_by("pk"):
-        require(Permission.MANAGE_CALENDAR, by, project)
+        require_permission(Permission.MANAGE_CALENDAR, by, project)
 
 
-def fill_in(period: Period, values: Mapping[str, Any]) -> None:
+def apply_period_values(period: Period, values: Mapping[str, Any]) -> None:
     """Assign the values to the period and validate it.
 
     Args:
@@ -57,20 +62,22 @@ def fill_in(period: Period, values: Mapping[str, Any]) -> None:
             setattr(period, name, sorted(set(value)))
         else:
             setattr(period, name, value.strip() if isinstance(value, str) else value)
-    refuse(complaints_of(period, "name", "reason", "time_zone", "tiers", "under_way"))
+    raise_if_errors(
+        collect_field_errors(period, "name", "reason", "time_zone", "tiers", "under_way")
+    )
     _check_allows(period)
     _check_environments(period)
     if any(name in values for name in Period.TIMES):
         _check_times(period)
 
 
-def facts_of(period: Period) -> dict[str, Any]:
+def get_period_facts(period: Period) -> dict[str, Any]:
     """Return the period's fields for the audit log."""
     slugs = Project.objects.filter(pk__in=period.project_ids).order_by("slug")
     return {
         "name": period.name,
-        "starts_at": _moment(period.starts_at),
-        "ends_at": _moment(period.ends_at),
+        "starts_at": _format_timestamp(period.starts_at),
+        "ends_at": _format_timestamp(period.ends_at),
         "recurrence": period.recurrence,
         "time_zone": period.time_zone,
         "projects": list(slugs.values_list("slug", flat=True)) if period.project_ids else [],
@@ -81,7 +88,7 @@ def facts_of(period: Period) -> dict[str, Any]:
     }
 
 
-def times_in_words(period: Period) -> str:
+def describe_schedule(period: Period) -> str:
     """Describe the period's schedule as a sentence fragment."""
     starts = f"{period.starts_at:%Y-%m-%d %H:%M} UTC"
     if period.ends_at is None:
@@ -94,7 +101,7 @@ def times_in_words(period: Period) -> str:
     return f"from {starts} until {period.ends_at:%Y-%m-%d %H:%M} UTC{repetition}"
 
 
-def scope_in_words(facts: Mapping[str, Any]) -> str:
+def describe_period_scope(facts: Mapping[str, Any]) -> str:
     """Describe the scope, such as ``payments: production``."""
     projects = ", ".join(facts["projects"]) or "all projects"
     environments = " · ".join(
@@ -103,16 +110,16 @@ def scope_in_words(facts: Mapping[str, Any]) -> str:
     return f"{projects}: {environments}" if environments else projects
 
 
-def _moment(timestamp: datetime | None) -> str | None:
+def _format_timestamp(timestamp: datetime | None) -> str | None:
     return f"{timestamp:%Y-%m-%dT%H:%M:%SZ}" if timestamp else None
 
 
 def _check_allows(period: Period) -> None:
-    unknown = sorted(set(period.allows) - set(LET_THROUGH))
+    unknown = sorted(set(period.allows) - set(EXEMPTABLE_KINDS))
     if unknown or (period.allows and period.kind != PeriodKind.FREEZE):
-        raise InvalidInput.of(
+        raise InvalidInput.for_field(
             "allows",
-            f"Only freezes can have exemptions, and only for {' and '.join(LET_THROUGH)} changes.",
+            f"Only freezes can have exemptions, and only for {' and '.join(EXEMPTABLE_KINDS)} changes.",
         )
 
 
@@ -128,7 +135,7 @@ def _check_environments(period: Period) -> None:
         - {name for environment in environments for name in environment.names}
     )
     if missing:
-        raise InvalidInput.of(
+        raise InvalidInput.for_field(
             "environments", f"The selected projects have no environment named {missing[0]!r:.80}."
         )
 
@@ -140,16 +147,16 @@ def _check_times(period: Period) -> None:
     starts, ends = period.starts_at, period.ends_at
     if ends is None:
         if period.recurrence or period.kind != PeriodKind.FREEZE:
-            raise InvalidInput.of(
+            raise InvalidInput.for_field(
                 "ends_at", "Enter an end time. Only a one-time freeze can be open-ended."
             )
         period.over_at = None
         return
     if ends <= starts:
-        raise InvalidInput.of("ends_at", "The end must be after the start.")
+        raise InvalidInput.for_field("ends_at", "The end must be after the start.")
     period.over_at = ends
     if period.recurrence:
-        period.recurrence = checked_rule(period.recurrence, starts, period.time_zone)
-        period.over_at = end_of(period.recurrence, period.time_zone, starts, ends)
+        period.recurrence = normalize_rule(period.recurrence, starts, period.time_zone)
+        period.over_at = get_series_end(period.recurrence, period.time_zone, starts, ends)
     if period.over_at is not None and period.over_at <= timezone.now():
-        raise InvalidInput.of("ends_at", "The end is in the past. Enter a future time.")
+        raise InvalidInput.for_field("ends_at", "The end is in the past. Enter a future time.")

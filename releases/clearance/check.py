@@ -5,12 +5,12 @@ from dataclasses import dataclass
 
 from django.utils import timezone
 
-from releases.clearance.turn import describe_blocker, find_blocker
-from releases.evaluation import Evaluation, evaluate
-from releases.history.superseding import find_superseding
+from releases.changes.list_rows import join_with_and
+from releases.clearance.queue_order import describe_blocker, find_blocker
+from releases.evaluation.evaluator import Evaluation, evaluate
+from releases.history.superseding import find_superseding_request
 from releases.models import ChangeRequest
-from releases.rows import in_words
-from releases.states import BEGUN, FINAL, OPEN, ChangeRequestState
+from releases.states import FINAL_STATES, OPEN_STATES, STARTED_STATES, ChangeRequestState
 
 
 @dataclass(frozen=True)
@@ -47,23 +47,23 @@ def check_clearance(change_request: ChangeRequest, *, is_retry: bool = False) ->
     """
     state, label = ChangeRequestState(change_request.state), change_request.label
     now = timezone.now()
-    if state in FINAL and not (is_retry and _is_current(change_request)):
+    if state in FINAL_STATES and not (is_retry and _is_current(change_request)):
         ended = f"{label} is {state.label.lower()}. Submit a new change request."
         return Clearance((ended,), is_final=True)
-    if state in OPEN and change_request.expires_at and change_request.expires_at <= now:
+    if state in OPEN_STATES and change_request.expires_at and change_request.expires_at <= now:
         return Clearance((f"{label} has expired. Submit a new change request.",), is_final=True)
-    if state in OPEN and (newer := find_superseding(change_request)):
+    if state in OPEN_STATES and (newer := find_superseding_request(change_request)):
         return Clearance((f"{label} is superseded by {newer}.",), is_final=True)
 
     evaluation = evaluate(change_request, at=now)
     reasons = [*evaluation.blocking, *evaluation.start.reasons]
-    if state in BEGUN and not evaluation.quorum.met:
+    if state in STARTED_STATES and not evaluation.quorum.met:
         lost = (
             f"The approvals of {label} are no longer valid, and it cannot be approved again because its "
             "deployment has started. Mark the deployment as failed and submit a new change request."
         )
         return Clearance((*reasons, lost), is_final=True, evaluation=evaluation)
-    if state in OPEN:
+    if state in OPEN_STATES:
         reasons += _describe_missing_approvals(evaluation)
         if not reasons and state != ChangeRequestState.QUEUED:
             reasons.append(f"{label} is being evaluated.")
@@ -81,4 +81,4 @@ def _is_current(change_request: ChangeRequest) -> bool:
 def _describe_missing_approvals(evaluation: Evaluation) -> Iterator[str]:
     if not evaluation.quorum.met and not evaluation.blocking:
         missing = [rule.name for rule in evaluation.quorum.rules if rule.missing]
-        yield f"Approvals are missing for {in_words(missing)}."
+        yield f"Approvals are missing for {join_with_and(missing)}."

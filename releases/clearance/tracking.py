@@ -13,7 +13,7 @@ def store_clearance(change_request: ChangeRequest, clearance: Clearance) -> None
     """Store the result on a locked request, with the time at which to check again."""
     change_request.held_by = list(clearance.reasons)
     if evaluation := clearance.evaluation:
-        times = (evaluation.look_again_at, evaluation.start.look_again_at)
+        times = (evaluation.next_check_at, evaluation.start.next_check_at)
         change_request.check_again_at = min(time for time in times if time is not None)
     change_request.save(update_fields=["held_by", "check_again_at"])
 

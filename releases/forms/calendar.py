@@ -7,24 +7,24 @@ from typing import Any, Final
 from django import forms
 from django.utils import timezone
 
-from catalog.forms.belonging import belongs_to
+from catalog.forms.conditional_fields import show_field_when
+from catalog.forms.model_fields import build_form_fields
 from catalog.forms.moments import MomentField
-from catalog.forms.of_model import fields_of
 from catalog.models import Project, Tier
-from catalog.zones import names_to_choose
-from releases.models import ChangeKind, Lock, Period, PeriodKind, UnderWay
+from catalog.zones import get_selectable_zones
+from releases.models import ChangeKind, InProgressAction, Lock, Period, PeriodKind
 
-RULE: Final = "rule"
-_AS_THEY_ARE: Final = (
+CUSTOM_RULE: Final = "rule"
+_COPIED_FIELDS: Final = (
     "name", "reason", "starts_at", "ends_at", "tiers", "allows", "under_way", "time_zone",
 )  # fmt: skip
-REPEATS: Final = (
+REPEAT_CHOICES: Final = (
     ("", "Never"),
     ("FREQ=DAILY", "Every day"),
     ("FREQ=WEEKLY;BYDAY=MO,TU,WE,TH,FR", "Monday to Friday"),
     ("FREQ=WEEKLY", "Every week"),
     ("FREQ=MONTHLY", "Every month, on the same date"),
-    (RULE, "Custom rule"),
+    (CUSTOM_RULE, "Custom rule"),
 )
 
 
@@ -39,8 +39,10 @@ class CalendarFilter(forms.Form):
 
     def __init__(self, data: Any, *, projects: Iterable[Project], teams: Mapping[int, str]) -> None:
         super().__init__(data, auto_id="filter_%s")
-        _offer(self, "project", [("", "All projects"), *((p.slug, p.name) for p in projects)])
-        _offer(self, "team", [("", "All teams"), *sorted(teams.items(), key=lambda team: team[1])])
+        _set_choices(self, "project", [("", "All projects"), *((p.slug, p.name) for p in projects)])
+        _set_choices(
+            self, "team", [("", "All teams"), *sorted(teams.items(), key=lambda team: team[1])]
+        )
 
 
 class PeriodForm(forms.Form):
@@ -56,7 +58,7 @@ class PeriodForm(forms.Form):
         **options: Any,
     ) -> None:
         super().__init__(data, **options)
-        self.fields |= fields_of(Period, ("name", "reason"))
+        self.fields |= build_form_fields(Period, ("name", "reason"))
         is_freeze = kind == PeriodKind.FREEZE
         self.fields["starts_at"] = MomentField(
             label="Start", required=False, help_text="Leave empty to start immediately."
@@ -66,13 +68,14 @@ class PeriodForm(forms.Form):
             required=not is_freeze,
             help_text="Leave empty to keep the freeze until it is removed." if is_freeze else "",
         )
-        self.fields |= _scope(projects, everywhere=everywhere)
+        self.fields |= _build_scope_fields(projects, everywhere=everywhere)
         if is_freeze:
-            self.fields["allows"] = _exemptions()
+            self.fields["allows"] = _build_exemptions_field()
             self.fields["under_way"] = forms.ChoiceField(
-                label="Deployments in progress when the freeze starts", choices=UnderWay.choices
+                label="Deployments in progress when the freeze starts",
+                choices=InProgressAction.choices,
             )
-        self.fields["repeats"] = forms.ChoiceField(choices=REPEATS, required=False)
+        self.fields["repeats"] = forms.ChoiceField(choices=REPEAT_CHOICES, required=False)
         self.fields["recurrence"] = forms.CharField(
             label="Custom rule",
             max_length=200,
@@ -80,25 +83,27 @@ class PeriodForm(forms.Form):
             help_text="An RFC 5545 RRULE, such as FREQ=MONTHLY;BYDAY=-1FR for the last Friday of each month.",
         )
         self.fields["time_zone"] = forms.ChoiceField(
-            choices=[(name, name.replace("_", " ")) for name in names_to_choose()],
+            choices=[(name, name.replace("_", " ")) for name in get_selectable_zones()],
             help_text="The time zone in which the schedule repeats.",
         )
-        recurring_values = [value for value, _ in REPEATS if value]
-        belongs_to(self.fields["recurrence"], "repeats", [RULE], is_needed=True)
-        belongs_to(self.fields["time_zone"], "repeats", recurring_values)
+        recurring_values = [value for value, _ in REPEAT_CHOICES if value]
+        show_field_when(self.fields["recurrence"], "repeats", [CUSTOM_RULE], is_needed=True)
+        show_field_when(self.fields["time_zone"], "repeats", recurring_values)
 
     def clean(self) -> dict[str, Any]:
         """Merge ``repeats`` into ``recurrence``, which is what the action accepts."""
         fields = dict(super().clean() or {})
         repeats = fields.pop("repeats", "")
-        if repeats != RULE:  # the custom rule field is hidden in this case
+        if repeats != CUSTOM_RULE:  # the custom rule field is hidden in this case
             fields["recurrence"] = repeats
         elif not fields.get("recurrence") and "recurrence" not in self.errors:
             self.add_error("recurrence", "Enter a recurrence rule.")
         return fields
 
 
-def first_values(period: Period | None = None, *, on: date | None = None) -> dict[str, Any]:
+def get_initial_period_values(
+    period: Period | None = None, *, on: date | None = None
+) -> dict[str, Any]:
     """Return the form's initial values.
 
     A new period lasts one day and starts on the date ``on``, or now.
@@ -107,15 +112,15 @@ def first_values(period: Period | None = None, *, on: date | None = None) -> dic
         starts = timezone.make_aware(datetime.combine(on, time())) if on else timezone.now()
         zone = timezone.get_current_timezone_name()
         return {"starts_at": starts, "ends_at": starts + timedelta(days=1), "time_zone": zone}
-    standard_rules = {value for value, _ in REPEATS}
-    values = {name: getattr(period, name) for name in _AS_THEY_ARE}
+    standard_rules = {value for value, _ in REPEAT_CHOICES}
+    values = {name: getattr(period, name) for name in _COPIED_FIELDS}
     rule = period.recurrence
-    repeats = rule if rule in standard_rules else RULE
-    custom_rule = rule if repeats == RULE else ""
+    repeats = rule if rule in standard_rules else CUSTOM_RULE
+    custom_rule = rule if repeats == CUSTOM_RULE else ""
     return {**values, "projects": period.project_ids, "repeats": repeats, "recurrence": custom_rule}
 
 
-class LiftPeriodForm(forms.Form):
+class RemovePeriodForm(forms.Form):
     """Remove a freeze or change window."""
 
     reason = forms.CharField(
@@ -157,16 +162,16 @@ class LockForm(forms.Form):
 
     def __init__(self, *args: Any, **options: Any) -> None:
         super().__init__(*args, **options)
-        self.fields |= fields_of(Lock, ("reason", "until"))
+        self.fields |= build_form_fields(Lock, ("reason", "until"))
 
 
-def _offer(form: forms.Form, name: str, choices: list[tuple[Any, str]]) -> None:
+def _set_choices(form: forms.Form, name: str, choices: list[tuple[Any, str]]) -> None:
     field = form.fields[name]
     if isinstance(field, forms.ChoiceField):
         field.choices = choices
 
 
-class ImportForm(forms.Form):
+class FreezeImportForm(forms.Form):
     """Import freezes from an iCalendar file."""
 
     file = forms.FileField(
@@ -181,11 +186,11 @@ class ImportForm(forms.Form):
         self, data: Any = None, files: Any = None, *, projects: Iterable[Project], everywhere: bool
     ) -> None:
         super().__init__(data, files)
-        self.fields |= _scope(projects, everywhere=everywhere)
-        self.fields["allows"] = _exemptions()
+        self.fields |= _build_scope_fields(projects, everywhere=everywhere)
+        self.fields["allows"] = _build_exemptions_field()
 
 
-def _exemptions() -> forms.Field:
+def _build_exemptions_field() -> forms.Field:
     return forms.MultipleChoiceField(
         label="Exempt from the freeze",
         choices=[(ChangeKind.ROLLBACK, "Rollbacks"), (ChangeKind.EMERGENCY, "Emergency changes")],
@@ -195,7 +200,7 @@ def _exemptions() -> forms.Field:
     )
 
 
-def _scope(projects: Iterable[Project], *, everywhere: bool) -> dict[str, forms.Field]:
+def _build_scope_fields(projects: Iterable[Project], *, everywhere: bool) -> dict[str, forms.Field]:
     return {
         "projects": forms.ModelMultipleChoiceField(
             queryset=Project.objects.filter(pk__in=[project.pk for project in projects]),

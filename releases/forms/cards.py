@@ -6,26 +6,32 @@ from typing import Any, Final
 
 from django import forms
 
-from audit.days import DayField, end_of
+from audit.days import DayField, end_of_day
 from catalog.errors import InvalidInput
 from catalog.models import Project, RiskTier, UserKind
 from catalog.permissions import Permission
-from releases.actions.review_card import LONGEST_TEXT
-from releases.cards.content import cleaned_field
-from releases.cards.fields import FIELDS, GROUPS, MOST_ROWS, CardField, Shape
-from releases.cards.lines import read_typed, typed
-from releases.cards.saving import LONGEST_NOTE
-from releases.forms.holders import AccountField, holders_of, offer
-from releases.forms.rows import ADD, RowsField, RowsShown, shown
+from releases.actions.review_card import MAX_TEXT_LENGTH
+from releases.forms.table_field import ADD_ROW_BUTTON, TableContext, TableField, build_table_context
+from releases.forms.user_choices import UserChoiceField, get_users_with_permission, set_user_choices
+from releases.model_review.cards.content import clean_card_field
+from releases.model_review.cards.fields import (
+    CARD_FIELD_GROUPS,
+    CARD_FIELDS,
+    MAX_TABLE_ROWS,
+    CardField,
+    CardFieldType,
+)
+from releases.model_review.cards.form_values import from_form_value, to_form_value
+from releases.model_review.cards.revisions import MAX_NOTE_LENGTH
 
-_ROWS: Final = {Shape.TEXT: 4, Shape.POINTS: 4}
-_WHO: Final = ("owner", "risk_tier", "note")
+_TEXTAREA_ROWS: Final = {CardFieldType.TEXT: 4, CardFieldType.LIST: 4}
+_OWNERSHIP_FIELDS: Final = ("owner", "risk_tier", "note")
 
 
-class CardForm(forms.Form):
+class ModelCardForm(forms.Form):
     """Edit a model card. List fields take one item per line; table fields have one input per cell."""
 
-    owner = AccountField(
+    owner = UserChoiceField(
         required=False,
         help_text="The user who is responsible for the card and is notified when its review is overdue.",
     )
@@ -36,7 +42,7 @@ class CardForm(forms.Form):
     )
     note = forms.CharField(
         required=False,
-        max_length=LONGEST_NOTE,
+        max_length=MAX_NOTE_LENGTH,
         label="Revision note",
         help_text="Describe your changes. Shown in the revision history.",
     )
@@ -44,41 +50,41 @@ class CardForm(forms.Form):
 
     def __init__(self, project: Project, data: Any = None, **options: Any) -> None:
         super().__init__(data, **options)
-        for field in FIELDS:
-            self.fields[field.name] = _form_field(field)
-        users = holders_of(Permission.VIEW_PROJECT, project).filter(
+        for field in CARD_FIELDS:
+            self.fields[field.name] = _build_form_field(field)
+        users = get_users_with_permission(Permission.VIEW_PROJECT, project).filter(
             kind=UserKind.PERSON, is_active=True
         )
-        offer(self.fields["owner"], users.order_by("full_name"))
+        set_user_choices(self.fields["owner"], users.order_by("full_name"))
 
     @property
-    def groups(self) -> list[tuple[str, list[tuple[forms.BoundField, RowsShown | None]]]]:
+    def groups(self) -> list[tuple[str, list[tuple[forms.BoundField, TableContext | None]]]]:
         """The visible fields grouped by heading, each paired with its rows if it is a table field."""
-        groups = [*GROUPS, ("Ownership", _WHO)]
-        new = str(self.initial.get(ADD, ""))
+        groups = [*CARD_FIELD_GROUPS, ("Ownership", _OWNERSHIP_FIELDS)]
+        new = str(self.initial.get(ADD_ROW_BUTTON, ""))
         return [
-            (title, [(self[name], shown(self[name], new=new)) for name in names])
+            (title, [(self[name], build_table_context(self[name], new=new)) for name in names])
             for title, names in groups
         ]
 
     def clean(self) -> dict[str, Any]:
         """Parse and validate the content fields."""
-        for field in FIELDS:
+        for field in CARD_FIELDS:
             if field.name not in self.cleaned_data:
                 continue
             try:
-                value = read_typed(field, self.cleaned_data[field.name])
-                self.cleaned_data[field.name] = cleaned_field(field.name, value)
+                value = from_form_value(field, self.cleaned_data[field.name])
+                self.cleaned_data[field.name] = clean_card_field(field.name, value)
             except InvalidInput as error:
                 self.add_error(field.name, error.fields[field.name])
         return self.cleaned_data
 
 
-def typed_content(content: Mapping[str, Any]) -> dict[str, Any]:
+def content_to_form_values(content: Mapping[str, Any]) -> dict[str, Any]:
     """Convert card content to form values, adding a blank row to each table."""
-    values = {field.name: typed(field, content.get(field.name)) for field in FIELDS}
+    values = {field.name: to_form_value(field, content.get(field.name)) for field in CARD_FIELDS}
     return {
-        name: [*value, {}][:MOST_ROWS] if isinstance(value, list) else value
+        name: [*value, {}][:MAX_TABLE_ROWS] if isinstance(value, list) else value
         for name, value in values.items()
     }
 
@@ -109,14 +115,14 @@ class ReviewCardForm(forms.Form):
     )
     reason = forms.CharField(
         required=False,
-        max_length=LONGEST_TEXT,
+        max_length=MAX_TEXT_LENGTH,
         label="Reason for a later date",
         widget=forms.Textarea(attrs={"rows": 2}),
         help_text="Required if the date is later than the risk tier's review interval.",
     )
     comment = forms.CharField(
         required=False,
-        max_length=LONGEST_TEXT,
+        max_length=MAX_TEXT_LENGTH,
         widget=forms.Textarea(attrs={"rows": 2}),
         help_text="Required when you request changes.",
     )
@@ -126,13 +132,13 @@ class ReviewCardForm(forms.Form):
     def clean_next_review_at(self) -> datetime | None:
         """Return the last minute of the chosen day."""
         day: date | None = self.cleaned_data["next_review_at"]
-        return end_of(day) - timedelta(minutes=1) if day else None
+        return end_of_day(day) - timedelta(minutes=1) if day else None
 
 
 NO_CARD: Final = "none"
 
 
-class CardsFilter(forms.Form):
+class ModelCardFilterForm(forms.Form):
     """Filter the list of model cards."""
 
     state = forms.ChoiceField(
@@ -155,25 +161,29 @@ class CardsFilter(forms.Form):
         super().__init__(data, auto_id="filter_%s")
 
 
-def _form_field(field: CardField) -> forms.Field:
-    if field.shape == Shape.WORD:
-        choices = [(word, word.replace("-", " ").capitalize()) for word in field.words]
+def _build_form_field(field: CardField) -> forms.Field:
+    if field.field_type == CardFieldType.CHOICE:
+        choices = [(word, word.replace("-", " ").capitalize()) for word in field.choices]
         return forms.ChoiceField(
             choices=[("", "Not specified"), *choices],
             required=False,
             label=field.title,
             help_text=field.help,
         )
-    if field.shape == Shape.ROWS:
-        return RowsField(field, label=field.title, help_text=_help(field))
-    lines = _ROWS.get(field.shape)
+    if field.field_type == CardFieldType.TABLE:
+        return TableField(field, label=field.title, help_text=_build_help_text(field))
+    lines = _TEXTAREA_ROWS.get(field.field_type)
     widget = forms.Textarea(attrs={"rows": lines}) if lines else forms.TextInput()
     return forms.CharField(
-        required=False, label=field.title, widget=widget, help_text=_help(field), strip=False
+        required=False,
+        label=field.title,
+        widget=widget,
+        help_text=_build_help_text(field),
+        strip=False,
     )
 
 
-def _help(field: CardField) -> str:
-    format_hint = "Enter one item per line." if field.shape == Shape.POINTS else ""
-    required_hint = "Required for a complete card." if field.is_needed else ""
+def _build_help_text(field: CardField) -> str:
+    format_hint = "Enter one item per line." if field.field_type == CardFieldType.LIST else ""
+    required_hint = "Required for a complete card." if field.is_required else ""
     return " ".join(filter(None, (field.help, required_hint, format_hint)))

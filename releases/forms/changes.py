@@ -5,17 +5,17 @@ from typing import Any, Final
 
 from django import forms
 
-from catalog.forms.belonging import belongs_to
+from catalog.forms.conditional_fields import show_field_when
+from catalog.forms.model_fields import build_form_fields
 from catalog.forms.moments import MomentField
-from catalog.forms.of_model import fields_of
 from catalog.models import ArtifactVersion, Environment
-from releases.custom_kinds import every_kind
+from releases.evidence.custom_kinds import get_all_kinds
 from releases.models import ChangeKind, ChangeRequest, CommentKind, Release, ReviewOutcome
-from releases.models.evidence import LONGEST_NAME
+from releases.models.evidence import MAX_REPORT_NAME_LENGTH
 from releases.states import ChangeRequestState
 
-LONGEST_TEXT: Final = 4000
-LONGEST_NOTES: Final = 20000
+MAX_TEXT_LENGTH: Final = 4000
+MAX_NOTES_LENGTH: Final = 20000
 
 
 class NewReleaseForm(forms.Form):
@@ -30,7 +30,7 @@ class NewReleaseForm(forms.Form):
     )
     notes = forms.CharField(
         required=False,
-        max_length=LONGEST_NOTES,
+        max_length=MAX_NOTES_LENGTH,
         widget=forms.Textarea(attrs={"rows": 4}),
         help_text="Describe the changes for approvers.",
     )
@@ -59,51 +59,51 @@ class NewRequestForm(forms.Form):
         **options: Any,
     ) -> None:
         super().__init__(data, **options)
-        self.fields |= fields_of(ChangeRequest, ChangeRequest.ASKED)
-        belongs_to(self.fields["incident"], "kind", [ChangeKind.EMERGENCY])
+        self.fields |= build_form_fields(ChangeRequest, ChangeRequest.REQUESTER_FIELDS)
+        show_field_when(self.fields["incident"], "kind", [ChangeKind.EMERGENCY])
         self.fields["next_window"] = forms.BooleanField(
             required=False,
             label="Start in the next change window",
             help_text="Use this instead of entering a start time.",
         )
-        self._offer("release", [(release.pk, release.version) for release in releases])
-        self._offer(
+        self._set_choices("release", [(release.pk, release.version) for release in releases])
+        self._set_choices(
             "environment", [(environment.pk, environment.name) for environment in environments]
         )
 
-    def _offer(self, name: str, choices: list[tuple[int, str]]) -> None:
+    def _set_choices(self, name: str, choices: list[tuple[int, str]]) -> None:
         field = self.fields[name]
         if isinstance(field, forms.TypedChoiceField):
             field.choices = choices
 
 
-class FilesInput(forms.ClearableFileInput):
+class MultipleFileInput(forms.ClearableFileInput):
     """A file input that accepts multiple files."""
 
     allow_multiple_selected = True
 
 
-class FilesField(forms.FileField):
+class MultipleFileField(forms.FileField):
     """A file field that accepts one or more files."""
 
-    widget = FilesInput
+    widget = MultipleFileInput
 
     def clean(self, data: Any, initial: Any = None) -> Any:
         """Validate each file and return them as a list."""
         files = data if isinstance(data, list) else [data]
-        return [super(FilesField, self).clean(file, initial) for file in files or [None]]
+        return [super(MultipleFileField, self).clean(file, initial) for file in files or [None]]
 
 
 class EvidenceForm(forms.Form):
     kind = forms.ChoiceField(label="Evidence kind", required=False)
-    file = FilesField(
+    file = MultipleFileField(
         label="Report",
         max_length=255,
         help_text="Multiple files, such as one per test class, are combined into one report.",
     )
     name = forms.CharField(
         required=False,
-        max_length=LONGEST_NAME,
+        max_length=MAX_REPORT_NAME_LENGTH,
         help_text=(
             "The name of the check. Replaces an earlier report with the same name. Defaults to "
             "the name in the report."
@@ -121,14 +121,14 @@ class EvidenceForm(forms.Form):
         if isinstance(field, forms.ChoiceField):
             field.choices = [
                 ("", "Detect automatically"),
-                *((kind.kind, kind.hint) for kind in every_kind()),
+                *((kind.kind, kind.hint) for kind in get_all_kinds()),
             ]
 
 
 class MixedReportsForm(forms.Form):
     """Upload reports of mixed kinds, such as a pipeline's output folder."""
 
-    reports = FilesField(label="Files", allow_empty_file=True)
+    reports = MultipleFileField(label="Files", allow_empty_file=True)
 
 
 class MissingAuthorsForm(forms.Form):
@@ -136,7 +136,7 @@ class MissingAuthorsForm(forms.Form):
 
     authors = forms.CharField(
         required=False,
-        max_length=LONGEST_NOTES,
+        max_length=MAX_NOTES_LENGTH,
         widget=forms.Textarea(attrs={"rows": 3}),
         help_text=(
             "One author per line: Dana Doe <dana@example.com>, an email address, or a Git "
@@ -153,10 +153,10 @@ class MissingAuthorsForm(forms.Form):
     def clean_authors(self) -> list[dict[str, str]]:
         """Return the authors in the format that ``add_authors`` accepts."""
         lines = (line.strip() for line in self.cleaned_data["authors"].splitlines())
-        return [{_part_of(line): line} for line in lines if line]
+        return [{_get_author_key(line): line} for line in lines if line]
 
 
-def _part_of(line: str) -> str:
+def _get_author_key(line: str) -> str:
     return "email" if "@" in line else "login"
 
 
@@ -198,7 +198,7 @@ class DecisionForm(forms.Form):
     statement_digest = forms.CharField(max_length=71, widget=forms.HiddenInput)
     comment = forms.CharField(
         required=False,
-        max_length=LONGEST_TEXT,
+        max_length=MAX_TEXT_LENGTH,
         widget=forms.Textarea(attrs={"rows": 3}),
         help_text="Required to reject, optional to approve.",
     )
@@ -208,7 +208,7 @@ class RejectForm(DecisionForm):
     """Reject a change request. Shown to users who can reject but not approve."""
 
     comment = forms.CharField(
-        max_length=LONGEST_TEXT,
+        max_length=MAX_TEXT_LENGTH,
         label="Reason",
         widget=forms.Textarea(attrs={"rows": 3}),
         help_text="Explain what needs to change.",
@@ -218,7 +218,7 @@ class RejectForm(DecisionForm):
 class WithdrawForm(forms.Form):
     comment = forms.CharField(
         required=False,
-        max_length=LONGEST_TEXT,
+        max_length=MAX_TEXT_LENGTH,
         label="Reason",
         widget=forms.Textarea(attrs={"rows": 2}),
     )
@@ -229,7 +229,7 @@ class ReviewForm(forms.Form):
 
     outcome = forms.ChoiceField(choices=ReviewOutcome.choices)
     notes = forms.CharField(
-        max_length=LONGEST_TEXT,
+        max_length=MAX_TEXT_LENGTH,
         label="Review notes",
         widget=forms.Textarea(attrs={"rows": 3}),
         help_text="Was the emergency justified? Did the change fix the problem? What follow-up is needed?",
@@ -238,7 +238,7 @@ class ReviewForm(forms.Form):
 
 class CommentForm(forms.Form):
     text = forms.CharField(
-        max_length=LONGEST_TEXT,
+        max_length=MAX_TEXT_LENGTH,
         label="Comment",
         widget=forms.Textarea(attrs={"rows": 3}),
         help_text="Comments appear in the timeline and the audit log. They do not count as approvals.",
@@ -274,7 +274,7 @@ class CommentForm(forms.Form):
                 del self.fields[name]
 
 
-class CheckForm(forms.Form):
+class DryRunForm(forms.Form):
     """Parameters of a dry run, from a link or the new change request form."""
 
     release = forms.IntegerField(min_value=1)

@@ -13,26 +13,26 @@ from django.db.models import QuerySet
 from catalog.errors import InvalidInput
 from catalog.models import Environment, Role
 from catalog.permissions import Permission
-from releases.forms.policy_draft import SIGNED, rule_of
-from releases.forms.policy_times import TimesForm
+from releases.forms.policy_draft import APPROVAL_SCOPES, format_gate_condition
+from releases.forms.policy_time_limits import TimeLimitsForm
 from releases.models import PolicyVersion
-from releases.parsers.errors import EvidenceRejected
-from releases.parsers.known import kinds_to_send
-from releases.parsers.preset import Preset
-from releases.parsers.strict_json import read_json
-from releases.policy_document.in_words import laid_out
-from releases.policy_presets import known_presets
+from releases.policy.document.descriptions import order_policy_fields
+from releases.policy_presets import get_policy_presets
+from report_formats.discovery import get_uploadable_kinds
+from report_formats.errors import EvidenceRejected
+from report_formats.gate_presets import Preset
+from report_formats.parsing.strict_json import read_json
 
-LONGEST_DOCUMENT: Final = 200_000
+MAX_DOCUMENT_LENGTH: Final = 200_000
 """In characters. Enough for more than 50 gates with long descriptions."""
 
-MOST_SIGNERS: Final = 20
-STARTING_DOCUMENT: Final = Path(__file__).parent.parent / "starting_policy.json"
+MAX_REQUIRED_APPROVALS: Final = 20
+SAMPLE_POLICY_PATH: Final = Path(__file__).parent / "starting_policy.json"
 
 
-def pretty(document: Any) -> str:
+def format_policy_json(document: Any) -> str:
     """Format a policy document as JSON for editing."""
-    return json.dumps(laid_out(document), indent=2, ensure_ascii=False)
+    return json.dumps(order_policy_fields(document), indent=2, ensure_ascii=False)
 
 
 class NewPolicyForm(forms.Form):
@@ -49,7 +49,7 @@ class NewPolicyForm(forms.Form):
         required=False,
         choices=lambda: [
             ("", "Example with tests and two approver groups"),
-            *((name, preset["title"]) for name, preset in known_presets().items()),
+            *((name, preset["title"]) for name, preset in get_policy_presets().items()),
         ],
         help_text=(
             "The starting point for the first version, which you can edit before publishing. "
@@ -58,13 +58,13 @@ class NewPolicyForm(forms.Form):
     )
 
 
-class DocumentForm(forms.Form):
+class PolicyDocumentForm(forms.Form):
     """A policy document as JSON."""
 
     document = forms.CharField(
         label="Document",
         strip=False,
-        max_length=LONGEST_DOCUMENT,
+        max_length=MAX_DOCUMENT_LENGTH,
         widget=forms.Textarea(
             attrs={"rows": 32, "class": "gh-mono gh-editor", "spellcheck": "false", "wrap": "off"}
         ),
@@ -75,22 +75,24 @@ class DocumentForm(forms.Form):
         document = self.cleaned_data.get("document")
         if isinstance(document, dict):
             try:
-                self.cleaned_data["document"] = TimesForm(self.data).put_into(document)
+                self.cleaned_data["document"] = TimeLimitsForm(self.data).apply_to_document(
+                    document
+                )
             except InvalidInput as error:
-                raise forms.ValidationError(error.sentence) from None
+                raise forms.ValidationError(error.message) from None
 
     def clean_document(self) -> Any:
         """Parse the document. JSON errors include the line and column."""
         raw = self.cleaned_data["document"].encode(errors="replace")
         try:
-            return read_json(io.BytesIO(raw), limit=4 * LONGEST_DOCUMENT)
+            return read_json(io.BytesIO(raw), limit=4 * MAX_DOCUMENT_LENGTH)
         except EvidenceRejected as error:
             raise forms.ValidationError(
                 "$: " + str(error).replace("The report", "The document")
             ) from None
 
 
-def with_preset(document: Any, preset_key: str, data: Mapping[str, str]) -> tuple[Any, str]:
+def add_preset_gate(document: Any, preset_key: str, data: Mapping[str, str]) -> tuple[Any, str]:
     """Add a gate from a preset and return the new document and the gate's title.
 
     Args:
@@ -101,22 +103,24 @@ def with_preset(document: Any, preset_key: str, data: Mapping[str, str]) -> tupl
         InvalidInput: The preset does not exist or a number is invalid.
     """
     kind, _, name = preset_key.partition(":")
-    preset = next((candidate for candidate in presets_of(kind) if candidate.name == name), None)
+    preset = next(
+        (candidate for candidate in get_kind_presets(kind) if candidate.name == name), None
+    )
     if preset is None or not isinstance(document, dict):
         raise InvalidInput(
             "Cannot add the gate. Select an existing preset and make sure that the document is a JSON object."
         )
     values = {parameter: data.get(f"{preset_key}:{parameter}", "") for parameter in preset.asks}
     try:
-        gate = preset.gate(kind, values)
+        gate = preset.build_gate(kind, values)
     except ValueError as error:
         raise InvalidInput(str(error)) from None
-    gates = _listed(document, "gates")
-    gate["name"] = _free(preset.name, gates)
+    gates = _get_list(document, "gates")
+    gate["name"] = _make_unique_name(preset.name, gates)
     return {**document, "gates": [*gates, gate]}, str(gate["title"])
 
 
-def signing_roles() -> list[Role]:
+def get_approver_roles() -> list[Role]:
     """Return the roles that can approve changes."""
     return [
         role
@@ -125,7 +129,7 @@ def signing_roles() -> list[Role]:
     ]
 
 
-def with_signers(document: Any, data: Mapping[str, str]) -> tuple[Any, str]:
+def add_approval_rule(document: Any, data: Mapping[str, str]) -> tuple[Any, str]:
     """Add an approval rule and return the new document and a description of the rule.
 
     ``data`` contains ``signer`` (a role slug), ``signers`` (the number of approvals) and ``signed``
@@ -135,35 +139,43 @@ def with_signers(document: Any, data: Mapping[str, str]) -> tuple[Any, str]:
         InvalidInput: A value is invalid or the document is not an object.
     """
     role = next(
-        (candidate for candidate in signing_roles() if candidate.slug == data.get("signer")), None
+        (candidate for candidate in get_approver_roles() if candidate.slug == data.get("signer")),
+        None,
     )
     number, scope = data.get("signers", ""), data.get("signed", "")
-    is_number = number.isascii() and number.isdecimal() and 1 <= int(number[:3]) <= MOST_SIGNERS
-    if role is None or scope not in SIGNED or not is_number or not isinstance(document, dict):
+    is_number = (
+        number.isascii() and number.isdecimal() and 1 <= int(number[:3]) <= MAX_REQUIRED_APPROVALS
+    )
+    if (
+        role is None
+        or scope not in APPROVAL_SCOPES
+        or not is_number
+        or not isinstance(document, dict)
+    ):
         raise InvalidInput(
-            f"Cannot add the approval rule. Select a role, 1 to {MOST_SIGNERS} approvals and the "
+            f"Cannot add the approval rule. Select a role, 1 to {MAX_REQUIRED_APPROVALS} approvals and the "
             "changes it applies to, and make sure that the document is a JSON object."
         )
     section = document if scope == "approvals" else document.get(scope)
     section = section if isinstance(section, dict) else {}
-    rules = _listed(section, "approvals")
+    rules = _get_list(section, "approvals")
     rule = {
-        "name": _free(role.slug, rules),
+        "name": _make_unique_name(role.slug, rules),
         "title": role.title,
         "roles": [role.slug],
         "required": int(number),
     }
     changed = {**section, "approvals": [*rules, rule]}
     updated = changed if scope == "approvals" else {**document, scope: changed}
-    return updated, f"{role.title} approves {SIGNED[scope]}"
+    return updated, f"{role.title} approves {APPROVAL_SCOPES[scope]}"
 
 
-def _listed(document: Mapping[str, Any], name: str) -> list[Any]:
+def _get_list(document: Mapping[str, Any], name: str) -> list[Any]:
     value = document.get(name)
     return value if isinstance(value, list) else []
 
 
-def _free(name: str, others: Sequence[Any]) -> str:
+def _make_unique_name(name: str, others: Sequence[Any]) -> str:
     """Return the name, with a numeric suffix if it is already taken."""
     taken = {item.get("name") for item in others if isinstance(item, dict)}
     numbered = (f"{name}-{number}" for number in count(2))
@@ -174,12 +186,12 @@ def _free(name: str, others: Sequence[Any]) -> str:
     )
 
 
-def presets_of(kind: str) -> Sequence[Preset]:
+def get_kind_presets(kind: str) -> Sequence[Preset]:
     """Return the presets of an evidence kind, or none if the kind cannot be uploaded."""
-    return next((parser.presets for parser in kinds_to_send() if parser.kind == kind), ())
+    return next((parser.presets for parser in get_uploadable_kinds() if parser.kind == kind), ())
 
 
-def presets_to_pick() -> list[dict[str, Any]]:
+def get_preset_choices() -> list[dict[str, Any]]:
     """Return each evidence kind that has presets, with every preset's fields and resulting rule."""
     return [
         {
@@ -188,8 +200,8 @@ def presets_to_pick() -> list[dict[str, Any]]:
             "presets": [
                 {
                     "key": f"{kind.kind}:{preset.name}",
-                    "title": preset.in_words(),
-                    "rule": rule_of(preset.gate(kind.kind, {})),
+                    "title": preset.format_title(),
+                    "rule": format_gate_condition(preset.build_gate(kind.kind, {})),
                     "fields": [
                         {
                             "name": f"{kind.kind}:{preset.name}:{parameter}",
@@ -203,12 +215,12 @@ def presets_to_pick() -> list[dict[str, Any]]:
                 for preset in kind.presets
             ],
         }
-        for kind in kinds_to_send()
+        for kind in get_uploadable_kinds()
         if kind.presets
     ]
 
 
-class _NewestVersions(forms.ModelChoiceField):  # type: ignore[type-arg]  # not subscriptable at run time
+class _PolicyVersionField(forms.ModelChoiceField):  # type: ignore[type-arg]  # not subscriptable at run time
     def label_from_instance(self, obj: Any) -> str:
         return f"{obj.policy.title}, version {obj.number}"
 
@@ -216,7 +228,7 @@ class _NewestVersions(forms.ModelChoiceField):  # type: ignore[type-arg]  # not 
 class ChoosePolicyForm(forms.Form):
     """Select the policy to activate in an environment."""
 
-    policy_version = _NewestVersions(
+    policy_version = _PolicyVersionField(
         PolicyVersion.objects.none(),
         label="Policy",
         empty_label="Select a policy",
@@ -230,17 +242,17 @@ class ChoosePolicyForm(forms.Form):
             field.queryset = offered
 
 
-class _Places(forms.ModelChoiceField):  # type: ignore[type-arg]  # not subscriptable at run time
+class _EnvironmentField(forms.ModelChoiceField):  # type: ignore[type-arg]  # not subscriptable at run time
     """An environment choice field whose labels include the project."""
 
     def label_from_instance(self, environment: Any) -> str:
         return f"{environment.project.name}, {environment.name}"
 
 
-class PlaceForm(forms.Form):
+class PreviewEnvironmentForm(forms.Form):
     """Select the environment in which to preview a policy."""
 
-    environment = _Places(Environment.objects.none(), empty_label="Select an environment")
+    environment = _EnvironmentField(Environment.objects.none(), empty_label="Select an environment")
 
     def __init__(self, data: Any, *, visible: Any) -> None:
         super().__init__(data, auto_id="place_%s")
@@ -249,7 +261,7 @@ class PlaceForm(forms.Form):
             field.queryset = visible.select_related("project").order_by("project__slug", "position")
 
 
-class ActivateForm(forms.Form):
+class ActivatePolicyForm(forms.Form):
     """Select the environment in which to activate a policy version."""
 
     environment = forms.ModelChoiceField(
@@ -283,7 +295,7 @@ class ActivateForm(forms.Form):
             ]
 
 
-class CompareForm(forms.Form):
+class CompareVersionsForm(forms.Form):
     """The numbers of two policy versions to compare."""
 
     old = forms.IntegerField(min_value=1, max_value=2**31 - 1)

@@ -11,35 +11,35 @@ from django.utils import timezone
 
 from catalog.errors import InvalidInput
 from catalog.models import Environment
-from catalog.zones import in_words
-from releases.eligibility import Approvers, holders_at
+from catalog.zones import format_local_time
+from releases.approvals.eligibility import Approvers, find_rule_members
 from releases.gates import Gate
-from releases.policy_document import ApprovalRule, Policy
-from releases.policy_document.in_words import (
-    gates_in_words,
-    lifetimes_in_words,
-    requires_in_words,
-    who_signs,
+from releases.policy.document import ApprovalRule, Policy
+from releases.policy.document.descriptions import (
+    describe_approvers,
+    describe_gates,
+    describe_promotion_requirements,
+    describe_time_limits,
 )
-from releases.quorum import Rule, could_ever_be_met
+from releases.policy.quorum import Rule, check_feasibility
 
-_LISTS: Final = frozenset({"gates", "approvals"})
+_LIST_FIELDS: Final = frozenset({"gates", "approvals"})
 """Document fields that are lists of rules. Other fields keep their rules under ``approvals``."""
-_BEFORE: Final = "Prior verification in other environments"
+_PRIOR_VERIFICATION_TITLE: Final = "Prior verification in other environments"
 
-SIGNED: Final = {
+APPROVAL_SCOPES: Final = {
     "approvals": "all changes",
     "emergency": "emergency changes (instead of the default rules)",
     "rollback": "rollbacks (instead of the default rules)",
 }
 """The document fields that contain approval rules, and the changes that each applies to."""
 
-_QUESTIONS: Final = ("compare", "licenses", "fairness", "reproducibility")
+_CONDITION_FIELDS: Final = ("compare", "licenses", "fairness", "reproducibility")
 """Gate fields that can be used instead of an expression."""
 
 
 @dataclass(frozen=True)
-class Signers:
+class ApprovalRuleSummary:
     """An approval rule and the users who could satisfy it today.
 
     Attributes:
@@ -51,12 +51,12 @@ class Signers:
 
     key: str
     title: str
-    signed: str
-    sentence: str
-    people: Sequence[str]
+    scope: str
+    description: str
+    approvers: Sequence[str]
 
 
-def asked_in(document: Any, policy: Policy | None = None) -> dict[str, dict[str, str]]:
+def list_requirements(document: Any, policy: Policy | None = None) -> dict[str, dict[str, str]]:
     """Return the document's requirements, by the key that removes each one.
 
     Args:
@@ -66,49 +66,55 @@ def asked_in(document: Any, policy: Policy | None = None) -> dict[str, dict[str,
     if not isinstance(document, dict):
         return {}
     descriptions = (
-        [" ".join(summary.sentences) for summary in gates_in_words(policy)] if policy else []
+        [" ".join(summary.sentences) for summary in describe_gates(policy)] if policy else []
     )
     requirements = {
         f"gates:{index}": {
-            "title": _title_of(gate),
-            "rule": rule_of(gate),
+            "title": _get_rule_title(gate),
+            "rule": format_gate_condition(gate),
             "sentence": descriptions[index] if descriptions else "",
-            "ci_toggle": _ci_toggle(policy.gates[index]) if policy else "",
+            "ci_toggle": _get_ci_toggle_label(policy.gates[index]) if policy else "",
         }
-        for index, gate in enumerate(_rules_at(document, "gates"))
+        for index, gate in enumerate(_get_rule_list(document, "gates"))
         if isinstance(gate, dict)
     }
     if requires := document.get("requires"):
         requirements["requires"] = {
-            "title": _BEFORE,
+            "title": _PRIOR_VERIFICATION_TITLE,
             "rule": json.dumps(requires, ensure_ascii=False),
-            "sentence": " ".join(requires_in_words(policy)) if policy else "",
+            "sentence": " ".join(describe_promotion_requirements(policy)) if policy else "",
         }
     return requirements
 
 
-def signers_in(policy: Policy, environment: Environment | None) -> tuple[list[Signers], list[str]]:
+def summarize_approval_rules(
+    policy: Policy, environment: Environment | None
+) -> tuple[list[ApprovalRuleSummary], list[str]]:
     """Return the approval rules with their current approvers, and warnings about too few approvers."""
     now = timezone.now()
     summaries, warnings = [], []
-    for kind, rules in _rules_of(policy):
-        approvers = holders_at(environment, rules) if environment and rules else None
+    for kind, rules in _iter_approval_rules(policy):
+        approvers = find_rule_members(environment, rules) if environment and rules else None
         summaries += [
-            Signers(
+            ApprovalRuleSummary(
                 key=f"{kind}:{index}",
                 title=rule.title or rule.name,
-                signed=SIGNED[kind],
-                sentence=who_signs(rule),
-                people=_names(approvers, rule.name, now) if approvers else (),
+                scope=APPROVAL_SCOPES[kind],
+                description=describe_approvers(rule),
+                approvers=_format_approver_names(approvers, rule.name, now) if approvers else (),
             )
             for index, rule in enumerate(rules)
         ]
-        if approvers and (warning := could_ever_be_met(_present(approvers, rules, now)).sentence):
+        if approvers and (
+            warning := check_feasibility(_exclude_absent_users(approvers, rules, now)).message
+        ):
             warnings.append(warning)
     return summaries, warnings
 
 
-def _present(approvers: Approvers, rules: Sequence[ApprovalRule], now: datetime) -> list[Rule[int]]:
+def _exclude_absent_users(
+    approvers: Approvers, rules: Sequence[ApprovalRule], now: datetime
+) -> list[Rule[int]]:
     """Return the quorum rules without absent users."""
     away = {person for person in approvers.away if approvers.away_until(person, now)}
     return [replace(rule, eligible=rule.eligible - away) for rule in approvers.quorum_rules(rules)]
@@ -117,10 +123,10 @@ def _present(approvers: Approvers, rules: Sequence[ApprovalRule], now: datetime)
 def times_in(policy: Policy) -> list[str]:
     """Describe the policy's time limits."""
     hours = policy.emergency.review_within_hours
-    return [*lifetimes_in_words(policy), f"Emergency changes must be reviewed within {hours} h."]
+    return [*describe_time_limits(policy), f"Emergency changes must be reviewed within {hours} h."]
 
 
-def without(document: Any, key: str) -> tuple[Any, str]:
+def remove_requirement(document: Any, key: str) -> tuple[Any, str]:
     """Remove a requirement and return the new document and the requirement's title.
 
     Raises:
@@ -128,13 +134,13 @@ def without(document: Any, key: str) -> tuple[Any, str]:
     """
     updated = copy.deepcopy(document) if isinstance(document, dict) else {}
     if key == "requires" and updated.pop("requires", None):
-        return updated, _BEFORE
+        return updated, _PRIOR_VERIFICATION_TITLE
     field, _, index = key.partition(":")
-    rules = _rules_at(updated, field)
+    rules = _get_rule_list(updated, field)
     if index not in map(str, range(len(rules))):
         raise InvalidInput("The policy does not contain that rule. Reload the page and try again.")
     removed = rules.pop(int(index))
-    if not rules and field not in _LISTS:
+    if not rules and field not in _LIST_FIELDS:
         # An empty list would require no approval. Without the list, the default rules apply.
         del updated[field]["approvals"]
         if field == "rollback" and updated.pop(field):
@@ -142,7 +148,7 @@ def without(document: Any, key: str) -> tuple[Any, str]:
                 "Removing this rule would allow rollbacks without approval. If you intend that, "
                 "edit the JSON document below."
             )
-    return updated, _title_of(removed)
+    return updated, _get_rule_title(removed)
 
 
 def toggle_require_ci(document: Any, key: str) -> tuple[Any, str]:
@@ -152,57 +158,59 @@ def toggle_require_ci(document: Any, key: str) -> tuple[Any, str]:
         InvalidInput: the document has no such gate.
     """
     changed = copy.deepcopy(document) if isinstance(document, dict) else {}
-    gates = {f"gates:{index}": gate for index, gate in enumerate(_rules_at(changed, "gates"))}
+    gates = {f"gates:{index}": gate for index, gate in enumerate(_get_rule_list(changed, "gates"))}
     gate = gates.get(key)
     if not isinstance(gate, dict):
         raise InvalidInput("The document has no such gate.")
     if gate.pop("require_ci", False):
-        return changed, f"{_title_of(gate)}: manual evidence is accepted."
+        return changed, f"{_get_rule_title(gate)}: manual evidence is accepted."
     gate["require_ci"] = True
-    return changed, f"{_title_of(gate)}: evidence must come from CI."
+    return changed, f"{_get_rule_title(gate)}: evidence must come from CI."
 
 
-def _ci_toggle(gate: Gate) -> str:
+def _get_ci_toggle_label(gate: Gate) -> str:
     """Return the label of the button that switches ``require_ci``; empty if the gate reads no reports."""
     if not gate.reads_reports:
         return ""
     return "Accept manual evidence" if gate.require_ci else "Require evidence from CI"
 
 
-def rule_of(gate: Mapping[str, Any]) -> str:
+def format_gate_condition(gate: Mapping[str, Any]) -> str:
     """Return the gate's condition as it appears in the document."""
     if "expression" in gate:
         return str(gate["expression"])
-    condition = {name: gate[name] for name in _QUESTIONS if name in gate}
+    condition = {name: gate[name] for name in _CONDITION_FIELDS if name in gate}
     return json.dumps(condition, ensure_ascii=False)
 
 
-def _rules_at(document: Mapping[str, Any], field: str) -> list[Any]:
+def _get_rule_list(document: Mapping[str, Any], field: str) -> list[Any]:
     """Return the gates or the approval rules under a field. The list is not a copy."""
     value = document.get(field)
-    if field not in _LISTS and isinstance(value, dict):
+    if field not in _LIST_FIELDS and isinstance(value, dict):
         value = value.get("approvals")
     return value if isinstance(value, list) else []
 
 
-def _title_of(rule: Any) -> str:
+def _get_rule_title(rule: Any) -> str:
     return str(rule.get("title") or rule.get("name")) if isinstance(rule, dict) else str(rule)
 
 
-def _rules_of(policy: Policy) -> Iterator[tuple[str, Sequence[ApprovalRule]]]:
+def _iter_approval_rules(policy: Policy) -> Iterator[tuple[str, Sequence[ApprovalRule]]]:
     """Yield each ``APPROVAL_SCOPES`` key with its approval rules."""
     yield "approvals", policy.approvals
     yield "emergency", policy.emergency.approvals or ()
     yield "rollback", policy.rollback or ()
 
 
-def _names(approvers: Approvers, rule: str, now: datetime) -> list[str]:
+def _format_approver_names(approvers: Approvers, rule: str, now: datetime) -> list[str]:
     candidates = [
         (approvers.away_until(user_id, now), approvers.people[user_id])
         for user_id in approvers.holders[rule]
     ]
     return [
-        f"{person.display_name} (away until {in_words(until)})" if until else person.display_name
+        f"{person.display_name} (away until {format_local_time(until)})"
+        if until
+        else person.display_name
         for until, person in sorted(
             candidates, key=lambda candidate: (bool(candidate[0]), candidate[1].display_name)
         )

@@ -8,7 +8,7 @@ from django import forms
 from catalog.forms.moments import MomentField
 
 
-class WaiveForm(forms.Form):
+class WaiveGateForm(forms.Form):
     gate = forms.ChoiceField()
     reason = forms.CharField(
         max_length=2000,
@@ -55,7 +55,7 @@ class WaiveForm(forms.Form):
                 field.choices = choices
 
 
-class EndWaiverForm(forms.Form):
+class RevokeWaiverForm(forms.Form):
     reason = forms.CharField(
         max_length=2000,
         label="Reason",

@@ -4,7 +4,7 @@ This module guards against these pitfalls of the CEL library, each covered by a 
 - A runtime error is returned as a truthy *value* of type ERROR. Only the BOOL true passes.
 - Some errors (iteration budget, invalid Unicode) are raised instead.
 - NaN makes `!(x > 1)` true. Non-finite numbers are rejected, and no division produces one.
-- int and double do not mix; see `releases.gates.dialect`.
+- int and double do not mix; see `releases.gates.cel_environment`.
 """
 
 import math
@@ -17,37 +17,37 @@ from typing import Any, Final
 from cel_expr_python import cel
 
 from common.canonical import Json
-from releases.gates.dialect import NONZERO, VARIABLES, new_environment
-from releases.gates.references import members_read
-from releases.gates.tokens import operand_end, tokens_of
+from releases.gates.cel_environment import NONZERO, VARIABLES, build_cel_environment
+from releases.gates.references import get_referenced_fields
+from releases.gates.tokens import find_operand_end, tokenize_expression
 
 # In characters. Approvers cannot be expected to read longer rules.
-LONGEST_RULE: Final = 2000
-_DEEPEST_FACTS: Final = 32
+MAX_RULE_LENGTH: Final = 2000
+_MAX_FACTS_DEPTH: Final = 32
 _POSITION: Final = re.compile(r"ERROR: <input>:(?P<line>\d+):(?P<column>\d+): (?P<said>[^\n]*)")
 _CODE: Final = re.compile(r"^[A-Z_]+: | \[[A-Z_]+\]$")
 _ERRORS: Final = (RuntimeError, ValueError, TypeError, OverflowError)
 
 
-class DoesNotCompile(ValueError):
+class RuleCompileError(ValueError):
     """The expression is invalid. The message includes the position, if known."""
 
     def __init__(self, message: str, *, line: int | None = None, column: int | None = None) -> None:
         super().__init__(message)
-        self.sentence = message
+        self.message = message
         self.line = line
         self.column = column
 
 
-class CouldNotAnswer(Exception):
+class RuleEvaluationError(Exception):
     """The rule returned neither true nor false. Carries the CEL library's message."""
 
     def __init__(self, detail: str) -> None:
         super().__init__(detail)
-        self.said = detail
+        self.detail = detail
 
 
-class NotYesOrNo(CouldNotAnswer):
+class NonBooleanResult(RuleEvaluationError):
     """The rule returned a non-boolean value. The message is the name of its type."""
 
 
@@ -64,38 +64,38 @@ class Rule:
     program: Any
     reads: Mapping[str, frozenset[str] | None]
 
-    def holds(self, variables: Mapping[str, Json]) -> bool:
+    def evaluate(self, variables: Mapping[str, Json]) -> bool:
         """Evaluate the rule; raise RuleEvaluationError unless the result is a boolean."""
         try:
             data = {
-                name: _to_cel_only(members, variables[name])
+                name: _fields_to_cel(members, variables[name])
                 for name, members in self.reads.items()
                 if name in variables
             }
             value = self.program.eval(data=data)
         except _ERRORS as error:
-            raise CouldNotAnswer(_plain(str(error))) from error
+            raise RuleEvaluationError(_strip_error_codes(str(error))) from error
         kind, result = value.type(), value.value()
         if kind == cel.Type.BOOL:
             return result is True
         if kind == cel.Type.ERROR:
-            raise CouldNotAnswer(_plain(str(result)))
-        raise NotYesOrNo(kind.name().lower())
+            raise RuleEvaluationError(_strip_error_codes(str(result)))
+        raise NonBooleanResult(kind.name().lower())
 
 
 @lru_cache(maxsize=1024)
 def compile_rule(expression: str) -> Rule:
     """Compile `expression`; raise RuleCompileError if it is invalid or cannot return a boolean."""
-    if len(expression) > LONGEST_RULE:
-        raise DoesNotCompile(f"The expression is longer than {LONGEST_RULE} characters.")
-    if any(token.text == NONZERO for token in tokens_of(expression)):
-        raise DoesNotCompile(f"{NONZERO} is an internal function and cannot be used in rules.")
+    if len(expression) > MAX_RULE_LENGTH:
+        raise RuleCompileError(f"The expression is longer than {MAX_RULE_LENGTH} characters.")
+    if any(token.text == NONZERO for token in tokenize_expression(expression)):
+        raise RuleCompileError(f"{NONZERO} is an internal function and cannot be used in rules.")
     result = _compile(expression).return_type()
     if result not in (cel.Type.BOOL, cel.Type.DYN):
-        raise DoesNotCompile(
-            f"The expression returns {_kind(result)}, but a gate requires true or false."
+        raise RuleCompileError(
+            f"The expression returns {_describe_type(result)}, but a gate requires true or false."
         )
-    fields_by_variable = {name: members_read(expression, name) for name in VARIABLES}
+    fields_by_variable = {name: get_referenced_fields(expression, name) for name in VARIABLES}
     reads = {
         name: members for name, members in fields_by_variable.items() if members is None or members
     }
@@ -103,24 +103,24 @@ def compile_rule(expression: str) -> Rule:
 
 
 @cache
-def _environment() -> Any:
-    return new_environment()
+def _get_environment() -> Any:
+    return build_cel_environment()
 
 
 def _compile(expression: str) -> Any:
     try:
-        return _environment().compile(expression)
+        return _get_environment().compile(expression)
     except _ERRORS as error:
-        raise _does_not_compile(str(error)) from None
+        raise _build_compile_error(str(error)) from None
 
 
 def _guard_divisors(expression: str) -> str:
     """Wrap every divisor, so that a division by zero is an error and not NaN."""
-    tokens = tokens_of(expression)
+    tokens = tokenize_expression(expression)
     insertions: list[tuple[int, int, str]] = []
     for index, token in enumerate(tokens):
         if token.kind == "sign" and token.text in {"/", "%"}:
-            last = tokens[operand_end(tokens, index + 1) - 1]
+            last = tokens[find_operand_end(tokens, index + 1) - 1]
             insertions += [(token.end, 0, f" {NONZERO}("), (last.end, 1, ")")]
     guarded = expression
     for offset, _, text in sorted(insertions, reverse=True):
@@ -128,22 +128,22 @@ def _guard_divisors(expression: str) -> str:
     return guarded
 
 
-def _does_not_compile(message: str) -> DoesNotCompile:
+def _build_compile_error(message: str) -> RuleCompileError:
     match = _POSITION.search(message)
     if match is None:
         if "recursion limit" in message:
-            return DoesNotCompile("The expression is nested too deeply.")
-        return DoesNotCompile(f"The expression cannot be parsed: {_plain(message)}.")
+            return RuleCompileError("The expression is nested too deeply.")
+        return RuleCompileError(f"The expression cannot be parsed: {_strip_error_codes(message)}.")
     line, column = int(match["line"]), int(match["column"])
     detail = _CODE.sub("", match["said"]).replace(" (in container '')", "")
-    return DoesNotCompile(
-        f"The expression is invalid at line {line}, column {column}: {_readable(detail)}.",
+    return RuleCompileError(
+        f"The expression is invalid at line {line}, column {column}: {_simplify_message(detail)}.",
         line=line,
         column=column,
     )
 
 
-def _readable(detail: str) -> str:
+def _simplify_message(detail: str) -> str:
     if match := re.match(r"undeclared reference to '(.*)'", detail):
         root = match[1].partition(".")[0]
         return f"unknown variable {root} (available: {', '.join(VARIABLES)})"
@@ -159,24 +159,24 @@ def _hint(detail: str) -> str:
     return ""
 
 
-def _kind(result: Any) -> str:
+def _describe_type(result: Any) -> str:
     name = str(result.name()).lower()
     return {"int": "a number", "double": "a number", "string": "a string"}.get(name, f"a {name}")
 
 
-def _plain(message: str) -> str:
+def _strip_error_codes(message: str) -> str:
     first = message.splitlines()[0] if message else "no reason given"
     return _CODE.sub("", _CODE.sub("", first)).strip()
 
 
-def _to_cel_only(members: frozenset[str] | None, value: Json) -> Any:
+def _fields_to_cel(members: frozenset[str] | None, value: Json) -> Any:
     if members is None or not isinstance(value, dict):
         return _to_cel(value, 0)
     return {member: _to_cel(value[member], 1) for member in members if member in value}
 
 
 def _to_cel(value: Json, depth: int) -> Any:
-    if depth > _DEEPEST_FACTS:
+    if depth > _MAX_FACTS_DEPTH:
         raise ValueError("the facts are nested too deeply")
     if value is None or isinstance(value, (bool, str)):
         return value

@@ -7,25 +7,26 @@ from functools import lru_cache
 from typing import Final
 
 from common.canonical import Json
-from releases.gates import sentences
-from releases.gates.engine import CouldNotAnswer, DoesNotCompile, Rule, compile_rule
-from releases.gates.fair import judge_fairness
+from releases.gates import messages
+from releases.gates.engine import Rule, RuleCompileError, RuleEvaluationError, compile_rule
+from releases.gates.fairness import evaluate_fairness
 from releases.gates.gate import (
-    CardSeen,
-    Context,
-    EvidenceSeen,
     Gate,
+    GateContext,
+    GateItem,
+    GateModelCard,
     GateOutcome,
-    Item,
+    GateReport,
     OnInconclusive,
 )
-from releases.gates.licensed import judge_licenses
-from releases.gates.references import reads, references_of
-from releases.gates.tokens import conjuncts_of
+from releases.gates.licenses import evaluate_licenses
+from releases.gates.references import find_references, reads_variable
+from releases.gates.tokens import split_conjuncts
 from releases.gates.violations import UNLISTED, find_violations, merge_violations
-from releases.outcomes import EvidenceOutcome, GateVerdict
-from releases.parsers.known import kind_named
-from releases.parsers.port import Facts
+from releases.states import GateVerdict
+from report_formats.discovery import get_evidence_kind
+from report_formats.outcomes import EvidenceOutcome
+from report_formats.port import Facts
 
 # Verdicts in order of precedence. A warning does not block.
 _WORST_FIRST: Final = (
@@ -39,41 +40,47 @@ _WORST_FIRST: Final = (
 
 def evaluate_gate(
     gate: Gate,
-    item: Item,
-    evidence: EvidenceSeen | None,
-    context: Context,
+    item: GateItem,
+    evidence: GateReport | None,
+    context: GateContext,
     now: datetime,
-    card: CardSeen | None = None,
+    card: GateModelCard | None = None,
 ) -> GateOutcome:
     """Evaluate `gate` on `item`, given its newest report of the gate's kind and its model card, if any.
 
     Raises ValueError if the evidence is of another kind.
     """
     if gate.evidence is not None:
-        result = unfit(gate, gate.evidence, item, evidence, now)
+        result = check_report_usable(gate, gate.evidence, item, evidence, now)
         if result is not None:
             return result
     if gate.fairness is not None:
-        return judge_fairness(gate, gate.fairness, item, {} if evidence is None else evidence.facts)
+        return evaluate_fairness(
+            gate, gate.fairness, item, {} if evidence is None else evidence.facts
+        )
     if gate.licenses is not None:
-        return judge_licenses(gate, gate.licenses, item, {} if evidence is None else evidence.facts)
+        return evaluate_licenses(
+            gate, gate.licenses, item, {} if evidence is None else evidence.facts
+        )
     report = evidence if gate.evidence else None
-    names = _names_read(gate.expression)
-    facts, note = _facts_for(report, names)
-    variables = _variables(item, facts, context)
-    if not reads(gate.expression, "card"):
-        result = _ask(gate, item, variables)
-        return replace(result, sentence=f"{result.sentence} {note}") if note else result
+    names = _get_fact_names(gate.expression)
+    facts, note = _get_facts(report, names)
+    variables = _build_variables(item, facts, context)
+    if not reads_variable(gate.expression, "card"):
+        result = _evaluate_expression(gate, item, variables)
+        return replace(result, message=f"{result.message} {note}") if note else result
     if card is None:
         # Checked first, so that `card.risk_tier != "high"` cannot pass without a card.
-        return GateOutcome(GateVerdict.INCONCLUSIVE, *sentences.no_card(gate, item))
-    return _with_card(gate, card, _ask(gate, item, {**variables, "card": card.facts}))
+        return GateOutcome(GateVerdict.INCONCLUSIVE, *messages.describe_missing_card(gate, item))
+    return _add_card_problem(
+        gate, card, _evaluate_expression(gate, item, {**variables, "card": card.facts})
+    )
 
 
 def evaluate_for_items(
     gate: Gate,
-    items: Sequence[tuple[Item, EvidenceSeen | None]],
-    context: Context,
+    items: Sequence[tuple[GateItem, GateReport | None]],
+    context: GateContext,
     now: datetime,
 ) -> GateOutcome:
     """Evaluate `gate` on every item it applies to and return the worst result.
@@ -85,80 +92,84 @@ def evaluate_for_items(
     applicable = [(item, report) for item, report in items if gate.applies_to.includes(item)]
     if not applicable:
         return GateOutcome(GateVerdict.PASS, "This gate does not apply to any item in the release.")
-    return combine(evaluate_gate(gate, item, report, context, now) for item, report in applicable)
+    return combine_outcomes(
+        evaluate_gate(gate, item, report, context, now) for item, report in applicable
+    )
 
 
-def combine(outcomes: Iterable[GateOutcome]) -> GateOutcome:
+def combine_outcomes(outcomes: Iterable[GateOutcome]) -> GateOutcome:
     """Return the worst of one or more outcomes, with the messages of all that did not pass."""
     ordered = sorted(outcomes, key=lambda result: _WORST_FIRST.index(result.outcome))
     deciding = [result for result in ordered if result.outcome != GateVerdict.PASS] or ordered
     return GateOutcome(
         ordered[0].outcome,
-        " ".join(dict.fromkeys(result.sentence for result in deciding)),
+        " ".join(dict.fromkeys(result.message for result in deciding)),
         " ".join(dict.fromkeys(result.satisfied_by for result in deciding if result.satisfied_by)),
         merge_violations(result.violations for result in deciding),
     )
 
 
 @lru_cache(maxsize=1024)
-def _names_read(expression: str) -> frozenset[str]:
+def _get_fact_names(expression: str) -> frozenset[str]:
     """Return the names of the evidence facts that a rule reads."""
     return frozenset(
         str(reference.steps[0])
-        for reference in references_of(expression)
+        for reference in find_references(expression)
         if reference.root == "evidence" and reference.steps
     )
 
 
-def _facts_for(report: EvidenceSeen | None, names: frozenset[str]) -> tuple[Facts, str]:
+def _get_facts(report: GateReport | None, names: frozenset[str]) -> tuple[Facts, str]:
     """Return the facts for a rule that reads these names, and a note to add to its message."""
     if report is None:
         return {}, ""
-    kind = kind_named(report.kind)
+    kind = get_evidence_kind(report.kind)
     facts = kind.as_asked(report.facts, names)
     return {**facts, "signed_by": list(report.signed_by)}, kind.remark(report.facts, names)
 
 
-def _with_card(gate: Gate, card: CardSeen, result: GateOutcome) -> GateOutcome:
+def _add_card_problem(gate: Gate, card: GateModelCard, result: GateOutcome) -> GateOutcome:
     """Append the model card's problem to a result that did not pass."""
-    if result.outcome == GateVerdict.PASS or not card.sentence:
+    if result.outcome == GateVerdict.PASS or not card.message:
         return result
     remedy = gate.satisfied_by or card.remedy or result.satisfied_by
-    return replace(result, sentence=f"{result.sentence} {card.sentence}", satisfied_by=remedy)
+    return replace(result, message=f"{result.message} {card.message}", satisfied_by=remedy)
 
 
-def unfit(
-    gate: Gate, kind: str, item: Item, evidence: EvidenceSeen | None, now: datetime
+def check_report_usable(
+    gate: Gate, kind: str, item: GateItem, evidence: GateReport | None, now: datetime
 ) -> GateOutcome | None:
     """Return a blocking result if the report is missing, expired or unusable; otherwise None."""
-    problem = _why_unfit(gate, kind, item, evidence, now)
+    problem = _find_report_problem(gate, kind, item, evidence, now)
     if problem is None:
         return None
     verdict, sentence = problem
     # Nobody has assessed the content of an unusable report, so a waiver applies to this one only.
     details = {sentence: 1, UNLISTED: 1} if evidence else {}
-    return GateOutcome(verdict, sentence, sentences.upload(kind, item), details)
+    return GateOutcome(verdict, sentence, messages.suggest_upload(kind, item), details)
 
 
-def _why_unfit(
-    gate: Gate, kind: str, item: Item, evidence: EvidenceSeen | None, now: datetime
+def _find_report_problem(
+    gate: Gate, kind: str, item: GateItem, evidence: GateReport | None, now: datetime
 ) -> tuple[GateVerdict, str] | None:
     if evidence is None:
-        return GateVerdict.INCONCLUSIVE, sentences.missing(kind, item)
+        return GateVerdict.INCONCLUSIVE, messages.describe_missing_report(kind, item)
     if evidence.kind != kind:
         raise ValueError(f"Gate {gate.name} reads {kind}, not {evidence.kind}.")
     if evidence.valid_until is not None and evidence.valid_until <= now:
-        sentence = sentences.ran_out(kind, item, evidence.valid_until, evidence.name)
+        sentence = messages.describe_expired_report(kind, item, evidence.valid_until, evidence.name)
         return GateVerdict.INCONCLUSIVE, sentence
     hours = gate.max_age_hours
     if hours is not None and evidence.added_at + timedelta(hours=hours) <= now:
-        sentence = sentences.too_old(kind, item, evidence.added_at, hours, evidence.name)
+        sentence = messages.describe_stale_report(
+            kind, item, evidence.added_at, hours, evidence.name
+        )
         return GateVerdict.INCONCLUSIVE, sentence
-    return _says_nothing(gate, kind, item, evidence)
+    return _check_report_outcome(gate, kind, item, evidence)
 
 
-def _says_nothing(
-    gate: Gate, kind: str, item: Item, evidence: EvidenceSeen
+def _check_report_outcome(
+    gate: Gate, kind: str, item: GateItem, evidence: GateReport
 ) -> tuple[GateVerdict, str] | None:
     if evidence.outcome == EvidenceOutcome.ERROR:
         verdict, status = GateVerdict.ERROR, "reports an error"
@@ -169,12 +180,12 @@ def _says_nothing(
         verdict, status = GateVerdict.INCONCLUSIVE, "is inconclusive"
     else:
         return None
-    subject = sentences.the_report(kind, item, evidence.name)
+    subject = messages.describe_report(kind, item, evidence.name)
     summary = f" {evidence.summary}" if evidence.summary else ""
     return verdict, f"{subject} {status}.{summary}"
 
 
-def _variables(item: Item, facts: Facts, context: Context) -> dict[str, Json]:
+def _build_variables(item: GateItem, facts: Facts, context: GateContext) -> dict[str, Json]:
     return {
         "evidence": facts,
         "item": {
@@ -189,37 +200,39 @@ def _variables(item: Item, facts: Facts, context: Context) -> dict[str, Json]:
     }
 
 
-def _ask(gate: Gate, item: Item, variables: Mapping[str, Json]) -> GateOutcome:
+def _evaluate_expression(gate: Gate, item: GateItem, variables: Mapping[str, Json]) -> GateOutcome:
     try:
         rule = compile_rule(gate.expression)
-        if rule.holds(variables):
-            sentence = f"{item}: {sentences.seen(gate.expression, variables)}."
+        if rule.evaluate(variables):
+            sentence = f"{item}: {messages.describe_values(gate.expression, variables)}."
             return GateOutcome(GateVerdict.PASS, sentence)
-    except DoesNotCompile as error:
+    except RuleCompileError as error:
         verdict = GateVerdict.ERROR
-        sentence = f"The expression of the gate {gate.name} is invalid. {error.sentence}"
-    except CouldNotAnswer as error:
+        sentence = f"The expression of the gate {gate.name} is invalid. {error.message}"
+    except RuleEvaluationError as error:
         verdict = GateVerdict.ERROR
-        sentence = f"{item}: {sentences.could_not_answer(error, gate.expression, variables)}"
+        sentence = (
+            f"{item}: {messages.describe_evaluation_error(error, gate.expression, variables)}"
+        )
     else:
         failed = _failed_conditions(rule, variables)
         return GateOutcome(
-            gate.refusal,
-            f"{item}: {'; '.join(sentences.seen(part, variables) for part in failed)}.",
-            sentences.what_would_satisfy(gate, item),
+            gate.failure_verdict,
+            f"{item}: {'; '.join(messages.describe_values(part, variables) for part in failed)}.",
+            messages.suggest_fix(gate, item),
             find_violations(failed, variables, gate.evidence),
         )
-    return GateOutcome(verdict, sentence, sentences.what_would_satisfy(gate, item))
+    return GateOutcome(verdict, sentence, messages.suggest_fix(gate, item))
 
 
 def _failed_conditions(rule: Rule, variables: Mapping[str, Json]) -> list[str]:
     """Return the parts of the rule that are false, or the whole rule if no single part is."""
-    parts = conjuncts_of(rule.expression)
-    return [part for part in parts if _does_not_hold(part, variables)] or [rule.expression]
+    parts = split_conjuncts(rule.expression)
+    return [part for part in parts if _is_false(part, variables)] or [rule.expression]
 
 
-def _does_not_hold(part: str, variables: Mapping[str, Json]) -> bool:
+def _is_false(part: str, variables: Mapping[str, Json]) -> bool:
     try:
-        return not compile_rule(part).holds(variables)
-    except (DoesNotCompile, CouldNotAnswer):
+        return not compile_rule(part).evaluate(variables)
+    except (RuleCompileError, RuleEvaluationError):
         return False

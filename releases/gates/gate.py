@@ -7,8 +7,9 @@ from enum import StrEnum
 from fnmatch import fnmatchcase
 
 from common.canonical import Json
-from releases.gates.asks import Compare, Fairness, Licenses, Reproducibility
-from releases.outcomes import EvidenceOutcome, GateVerdict
+from releases.gates.checks import ComparisonCheck, FairnessCheck, LicenseCheck, ReproducibilityCheck
+from releases.states import GateVerdict
+from report_formats.outcomes import EvidenceOutcome
 
 
 class OnFail(StrEnum):
@@ -26,7 +27,7 @@ class OnInconclusive(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class Item:
+class GateItem:
     """One artifact version of the release, as `item` in expressions."""
 
     artifact: str
@@ -40,7 +41,7 @@ class Item:
 
 
 @dataclass(frozen=True, slots=True)
-class Context:
+class GateContext:
     """The source and destination of an item: `release` and `environment` in expressions."""
 
     project: str
@@ -50,7 +51,7 @@ class Context:
 
 
 @dataclass(frozen=True, slots=True)
-class EvidenceSeen:
+class GateReport:
     """A current report for an item; `facts` is `evidence` in expressions.
 
     Attributes:
@@ -72,11 +73,11 @@ class EvidenceSeen:
 
 
 @dataclass(frozen=True, slots=True)
-class CardSeen:
+class GateModelCard:
     """The model card of an item, with a message about any problem; `facts` is `card` in expressions."""
 
     facts: Mapping[str, Json]
-    sentence: str = ""
+    message: str = ""
     remedy: str = ""
 
 
@@ -87,7 +88,7 @@ class AppliesTo:
     kinds: tuple[str, ...] = ()
     artifacts: tuple[str, ...] = ()
 
-    def includes(self, item: Item) -> bool:
+    def includes(self, item: GateItem) -> bool:
         return self.covers(item.artifact, item.kind)
 
     def covers(self, artifact: str, kind: str) -> bool:
@@ -98,7 +99,7 @@ class AppliesTo:
 
 @dataclass(frozen=True, slots=True)
 class Gate:
-    """One gate of a policy: an `expression`, or one of the checks in `releases.gates.asks`.
+    """One gate of a policy: an `expression`, or one of the checks in `releases.gates.checks`.
 
     `evidence` is the kind of report it reads, if any. Findings suppressed by reports of the kind
     `excused_by` are ignored. With `require_ci`, a manually uploaded report blocks.
@@ -113,10 +114,10 @@ class Gate:
     satisfied_by: str | None = None
     max_age_hours: int | None = None
     on_inconclusive: OnInconclusive = OnInconclusive.BLOCK
-    compare: Compare | None = None
-    reproducibility: Reproducibility | None = None
-    fairness: Fairness | None = None
-    licenses: Licenses | None = None
+    compare: ComparisonCheck | None = None
+    reproducibility: ReproducibilityCheck | None = None
+    fairness: FairnessCheck | None = None
+    licenses: LicenseCheck | None = None
     excused_by: str | None = None
     require_ci: bool = False
 
@@ -126,7 +127,7 @@ class Gate:
         return bool(self.evidence or self.compare or self.reproducibility)
 
     @property
-    def refusal(self) -> GateVerdict:
+    def failure_verdict(self) -> GateVerdict:
         """The verdict when the rule fails."""
         return GateVerdict.WARN if self.on_fail is OnFail.WARN else GateVerdict.FAIL
 
@@ -136,7 +137,7 @@ class GateOutcome:
     """A gate's verdict and message; `satisfied_by` describes the fix and is empty on a pass."""
 
     outcome: GateVerdict
-    sentence: str
+    message: str
     satisfied_by: str = ""
     details: Mapping[str, float] = field(default_factory=dict, compare=False)
     """The violations, if the message alone does not identify them."""
@@ -146,4 +147,4 @@ class GateOutcome:
         """What a waiver has to cover; see `releases.gates.violations`."""
         if self.outcome in {GateVerdict.PASS, GateVerdict.WARN}:
             return {}
-        return self.details or {self.sentence: 1}
+        return self.details or {self.message: 1}

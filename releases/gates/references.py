@@ -7,10 +7,10 @@ from functools import cached_property, lru_cache
 from typing import Final, TypeAlias
 
 from common.canonical import Json
-from releases.gates.dialect import VARIABLES
-from releases.gates.tokens import Token, tokens_of
+from releases.gates.cel_environment import VARIABLES
+from releases.gates.tokens import Token, tokenize_expression
 
-Step: TypeAlias = str | int
+PathSegment: TypeAlias = str | int
 _MACROS: Final = frozenset({"all", "exists", "exists_one", "map", "filter"})
 
 
@@ -19,7 +19,7 @@ class Reference:
     """A root variable and the path below it."""
 
     root: str
-    steps: tuple[Step, ...]
+    steps: tuple[PathSegment, ...]
 
     def __str__(self) -> str:
         return self.name
@@ -28,7 +28,7 @@ class Reference:
     def name(self) -> str:
         """The name used in messages: `latency.p95` for evidence, `item.version` for other variables."""
         parts = [] if self.root == "evidence" and self.steps else [self.root]
-        text = ".".join([*parts, *(_shown(step) for step in self.steps)])
+        text = ".".join([*parts, *(_format_segment(step) for step in self.steps)])
         return text.replace(".[", "[")
 
     def find(self, variables: Mapping[str, Json]) -> Json:
@@ -45,19 +45,19 @@ class Reference:
 
 
 @lru_cache(maxsize=1024)
-def references_of(expression: str) -> tuple[Reference, ...]:
+def find_references(expression: str) -> tuple[Reference, ...]:
     """Return the distinct references in `expression`, in order of first use.
 
     Variables shadowed by a macro (`evidence.failures.all(item, …)`) are omitted.
     """
-    tokens = tokens_of(expression)
+    tokens = tokenize_expression(expression)
     shadowed = {
         tokens[i + 2].text
         for i in range(len(tokens) - 3)
         if tokens[i].text in _MACROS and tokens[i + 1].text == "(" and tokens[i + 3].text == ","
     }
     references = (
-        _reference(tokens, index)
+        _parse_reference(tokens, index)
         for index, token in enumerate(tokens)
         if token.kind == "name"
         and token.text in VARIABLES
@@ -68,15 +68,15 @@ def references_of(expression: str) -> tuple[Reference, ...]:
 
 
 @lru_cache(maxsize=1024)
-def reads(expression: str, root: str) -> bool:
+def reads_variable(expression: str, root: str) -> bool:
     """Return whether the expression references the variable."""
-    return any(reference.root == root for reference in references_of(expression))
+    return any(reference.root == root for reference in find_references(expression))
 
 
-def members_read(expression: str, root: str) -> frozenset[str] | None:
+def get_referenced_fields(expression: str, root: str) -> frozenset[str] | None:
     """Return the fields of a variable that the expression references; None if it may read any."""
     steps = [
-        reference.steps[:1] for reference in references_of(expression) if reference.root == root
+        reference.steps[:1] for reference in find_references(expression) if reference.root == root
     ]
     # No reference is found if a macro shadows the variable.
     if () in steps or (not steps and root in expression):
@@ -86,7 +86,7 @@ def members_read(expression: str, root: str) -> frozenset[str] | None:
 
 def reads_environment_name(expression: str) -> bool:
     """Return whether the result may depend on the environment's name."""
-    read = members_read(expression, "environment")
+    read = get_referenced_fields(expression, "environment")
     return read is None or "name" in read
 
 
@@ -99,27 +99,27 @@ def _is_field(tokens: Sequence[Token], index: int) -> bool:
     )
 
 
-def _reference(tokens: Sequence[Token], index: int) -> Reference:
-    steps: list[Step] = []
+def _parse_reference(tokens: Sequence[Token], index: int) -> Reference:
+    steps: list[PathSegment] = []
     at = index + 1
-    while (read := _step(tokens, at)) is not None:
+    while (read := _parse_segment(tokens, at)) is not None:
         step, at = read
         steps.append(step)
     return Reference(tokens[index].text, tuple(steps))
 
 
-def _step(tokens: Sequence[Token], at: int) -> tuple[Step, int] | None:
+def _parse_segment(tokens: Sequence[Token], at: int) -> tuple[PathSegment, int] | None:
     texts = [token.text for token in tokens[at : at + 3]]
     if len(texts) > 1 and texts[0] == "." and tokens[at + 1].kind in {"name", "quoted"}:
         # A name before a parenthesis is a function: `item.version.startsWith("1.")`.
         return None if texts[2:] == ["("] else (texts[1].strip("`"), at + 2)
     if len(texts) == 3 and texts[0] == "[" and texts[2] == "]":  # noqa: PLR2004 -- `[`, key, `]`
-        key = _literal(tokens[at + 1])
+        key = _parse_literal(tokens[at + 1])
         return None if key is None else (key, at + 3)
     return None
 
 
-def _literal(token: Token) -> Step | None:
+def _parse_literal(token: Token) -> PathSegment | None:
     if token.kind == "string":
         try:
             value = ast.literal_eval(token.text)
@@ -129,7 +129,7 @@ def _literal(token: Token) -> Step | None:
     return int(token.text) if token.kind == "number" and token.text.isdecimal() else None
 
 
-def _shown(step: Step) -> str:
+def _format_segment(step: PathSegment) -> str:
     if isinstance(step, int):
         return f"[{step}]"
     return step if step.isidentifier() else f'["{step}"]'

@@ -35,7 +35,7 @@ class Token:
     end: int
 
 
-def tokens_of(expression: str) -> tuple[Token, ...]:
+def tokenize_expression(expression: str) -> tuple[Token, ...]:
     """Return the tokens of `expression` without whitespace and comments."""
     return tuple(
         Token(str(match.lastgroup), match.group(), match.start(), match.end())
@@ -44,7 +44,7 @@ def tokens_of(expression: str) -> tuple[Token, ...]:
     )
 
 
-def closing(tokens: Sequence[Token], opening: int) -> int:
+def find_closing_bracket(tokens: Sequence[Token], opening: int) -> int:
     """Return the index of the bracket that closes the one at `opening`."""
     depth = 0
     for index in range(opening, len(tokens)):
@@ -57,9 +57,9 @@ def closing(tokens: Sequence[Token], opening: int) -> int:
     return len(tokens) - 1
 
 
-def conjuncts_of(expression: str) -> tuple[str, ...]:
+def split_conjuncts(expression: str) -> tuple[str, ...]:
     """Split `expression` at top-level `&&`. It stays whole if it has a top-level `||` or `?`."""
-    tokens = tokens_of(expression)
+    tokens = tokenize_expression(expression)
     cuts: list[Token] = []
     index = 0
     while index < len(tokens):
@@ -70,27 +70,27 @@ def conjuncts_of(expression: str) -> tuple[str, ...]:
             if token.text == "&&":
                 cuts.append(token)
             if token.text in _OPENING:
-                index = closing(tokens, index)
+                index = find_closing_bracket(tokens, index)
         index += 1
     starts = [0, *(cut.end for cut in cuts)]
     ends = [*(cut.start for cut in cuts), len(expression)]
     return tuple(expression[a:b].strip() for a, b in zip(starts, ends, strict=True))
 
 
-def operand_end(tokens: Sequence[Token], first: int) -> int:
+def find_operand_end(tokens: Sequence[Token], first: int) -> int:
     """Return the index after the divisor that begins at `first`: `-a.b[0].c(d)`, `(a - b)`."""
     index = first
     while index < len(tokens) and tokens[index].text in {"-", "!"}:
         index += 1
-    index = _after(tokens, index)
+    index = _skip_term(tokens, index)
     while index < len(tokens) and tokens[index].text in {".", "(", "[", "{"}:
-        index = index + 2 if tokens[index].text == "." else _after(tokens, index)
+        index = index + 2 if tokens[index].text == "." else _skip_term(tokens, index)
     return index
 
 
-def _after(tokens: Sequence[Token], index: int) -> int:
+def _skip_term(tokens: Sequence[Token], index: int) -> int:
     if index < len(tokens) and tokens[index].text in _OPENING:
-        return closing(tokens, index) + 1
+        return find_closing_bracket(tokens, index) + 1
     if index < len(tokens) and tokens[index].text == ".":
         # A leading dot names the root: `.evidence.tests`.
         return index + 2

@@ -15,11 +15,11 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Final, TypeAlias
 
 from common.canonical import Json
-from releases.gates.references import Reference, references_of
-from releases.parsers.kind import Flaw, Kind, as_list, as_mapping
-from releases.parsers.known import kind_named
-from releases.parsers.port import Facts
-from releases.parsers.severity import SEVERITIES
+from releases.gates.references import Reference, find_references
+from report_formats.discovery import get_evidence_kind
+from report_formats.facts.severity import SEVERITIES
+from report_formats.kind import Kind, ScanFinding, as_list, as_mapping
+from report_formats.port import Facts
 
 Violations: TypeAlias = Mapping[str, float]
 
@@ -42,11 +42,11 @@ def find_violations(
         kind: the kind of evidence in ``variables``, if the gate reads any.
     """
     violations = dict(_measure(condition, variables) for condition in conditions)
-    references = [reference for condition in conditions for reference in references_of(condition)]
+    references = [reference for condition in conditions for reference in find_references(condition)]
     facts_read = [reference for reference in references if reference.root == "evidence"]
     if kind and facts_read:
         facts = as_mapping(variables["evidence"])
-        names = _name_findings(kind_named(kind), facts, facts_read)
+        names = _name_findings(get_evidence_kind(kind), facts, facts_read)
         if not names and any(map(_EXPECTS_NONE.search, conditions)):
             names = [UNLISTED]  # a count alone cannot tell one problem from another
         violations.update(Counter(names))
@@ -78,8 +78,8 @@ def fingerprint(value: object) -> str:
 def _measure(condition: str, variables: Mapping[str, Json]) -> tuple[str, float]:
     """Return the distance from a simple threshold; any other condition is bound to its exact values."""
     # The number of days changes daily and does not mean that the card changed.
-    references = [ref for ref in references_of(condition) if ref != _DAYS_TO_REVIEW]
-    values = [_read(reference, variables) for reference in references]
+    references = [ref for ref in find_references(condition) if ref != _DAYS_TO_REVIEW]
+    values = [_get_value(reference, variables) for reference in references]
     threshold = _THRESHOLD.fullmatch(condition.strip("() "))
     match values:
         case [int() | float() as value] if threshold:
@@ -87,7 +87,7 @@ def _measure(condition: str, variables: Mapping[str, Json]) -> tuple[str, float]
     return f"failed condition {condition} (values {fingerprint(values)})", 1
 
 
-def _read(reference: Reference, variables: Mapping[str, Json]) -> Json:
+def _get_value(reference: Reference, variables: Mapping[str, Json]) -> Json:
     try:
         return reference.find(variables)
     except KeyError:
@@ -97,7 +97,7 @@ def _read(reference: Reference, variables: Mapping[str, Json]) -> Json:
 def _name_findings(kind: Kind, facts: Facts, read: Sequence[Reference]) -> list[str]:
     try:
         if kind.names_flaws:
-            return _name_flaws(kind.flaws(facts), facts, read)
+            return _name_vulnerabilities(kind.flaws(facts), facts, read)
         rows = kind.rows(facts)
     except KeyError:  # facts stored by an older parser
         return [UNLISTED]
@@ -106,7 +106,9 @@ def _name_findings(kind: Kind, facts: Facts, read: Sequence[Reference]) -> list[
     return [*names, UNLISTED] if len(rows) >= _MAX_ROWS else names
 
 
-def _name_flaws(flaws: Sequence[Flaw], facts: Facts, read: Sequence[Reference]) -> list[str]:
+def _name_vulnerabilities(
+    flaws: Sequence[ScanFinding], facts: Facts, read: Sequence[Reference]
+) -> list[str]:
     """Return the scanner's findings; only those of the counted severities if the rule counts by severity."""
     counters = {str(reference.steps[-1]) if reference.steps else "" for reference in read}
     counts_secrets = "secrets" in counters  # scanners report their number only

@@ -4,7 +4,13 @@ Rollbacks, standard changes and automatic reactions are classified here. Version
 the kind that a requester claims play no part.
 """
 
-from releases.history.outcomes import Outcome, Outcomes
-from releases.history.timeline import Deployed, Timeline, check_rollback
+from releases.history.outcomes import PastOutcome, VersionOutcomes
+from releases.history.timeline import DeployedChange, DeploymentHistory, check_rollback
 
-__all__ = ["Deployed", "Outcome", "Outcomes", "Timeline", "check_rollback"]
+__all__ = [
+    "DeployedChange",
+    "DeploymentHistory",
+    "PastOutcome",
+    "VersionOutcomes",
+    "check_rollback",
+]

@@ -12,7 +12,7 @@ from catalog.models import ArtifactVersion
 from releases.models import ChangeRequest
 from releases.states import ChangeRequestState
 
-ADVERSE: Final = (
+ADVERSE_STATES: Final = (
     ChangeRequestState.REJECTED,
     ChangeRequestState.ROLLED_BACK,
     ChangeRequestState.FAILED,
@@ -20,7 +20,7 @@ ADVERSE: Final = (
 )
 
 
-class Outcome(NamedTuple):
+class PastOutcome(NamedTuple):
     """The end of one change request that contained the digest."""
 
     number: int
@@ -30,17 +30,17 @@ class Outcome(NamedTuple):
     @property
     def is_adverse(self) -> bool:
         """Whether the request was rejected, rolled back or did not deploy successfully."""
-        return self.state in ADVERSE
+        return self.state in ADVERSE_STATES
 
 
-class Outcomes:
+class VersionOutcomes:
     """The past of some artifact versions, under any label and in any release. At most two lazy queries."""
 
     def __init__(self, environment_id: int, versions: Iterable[ArtifactVersion]) -> None:
         self._environment_id = environment_id
         self._digests = {version.digest for version in versions}
 
-    def of(self, version: ArtifactVersion, *, before: datetime | None = None) -> list[Outcome]:
+    def of(self, version: ArtifactVersion, *, before: datetime | None = None) -> list[PastOutcome]:
         """Return the outcomes for the version's digest, newest first."""
         outcomes = self._outcomes.get(version.digest, ())
         return [outcome for outcome in outcomes if before is None or outcome.at < before]
@@ -50,16 +50,16 @@ class Outcomes:
         return self._labels.get((version.artifact_id, version.digest), ())
 
     @cached_property
-    def _outcomes(self) -> Mapping[str, Sequence[Outcome]]:
+    def _outcomes(self) -> Mapping[str, Sequence[PastOutcome]]:
         digest = "release__artifact_versions__digest"
         rows = ChangeRequest.objects.filter(
             environment=self._environment_id,
-            state__in=[ChangeRequestState.DEPLOYED, *ADVERSE],
+            state__in=[ChangeRequestState.DEPLOYED, *ADVERSE_STATES],
             **{f"{digest}__in": self._digests},
         ).values_list(digest, "number", "state", Coalesce("deployed_at", "state_since"))
         outcomes = defaultdict(list)
         for key, number, state, at in rows.order_by("-number"):
-            outcomes[key].append(Outcome(number, state, at))
+            outcomes[key].append(PastOutcome(number, state, at))
         return outcomes
 
     @cached_property

@@ -27,7 +27,7 @@ _UNSUCCESSFUL = (
 
 
 @dataclass(frozen=True)
-class Deployed:
+class DeployedChange:
     """A change request that was deployed successfully."""
 
     number: int
@@ -44,15 +44,15 @@ class Deployed:
         return f"CR-{self.number}"
 
 
-class Timeline:
+class DeploymentHistory:
     """The deployment history of one environment."""
 
-    def __init__(self, deployments: Iterable[Deployed]) -> None:
+    def __init__(self, deployments: Iterable[DeployedChange]) -> None:
         """Replay the deployments, which are ordered oldest first."""
         self._deployments = list(deployments)
         self._stacks: dict[int, dict[str, None]] = defaultdict(dict)
-        self._last_change: dict[int, Deployed] = {}
-        self._ended_by: dict[tuple[int, str], Deployed] = {}
+        self._last_change: dict[int, DeployedChange] = {}
+        self._ended_by: dict[tuple[int, str], DeployedChange] = {}
         for deployment in self._deployments:
             for artifact_id, digest in deployment.digests.items():
                 self._apply(deployment, artifact_id, digest)
@@ -74,12 +74,14 @@ class Timeline:
             .order_by("deployed_at", "number")
         )
         return cls(
-            Deployed(number, kind, at, release, content, dict(zip(artifacts, digests, strict=True)))
+            DeployedChange(
+                number, kind, at, release, content, dict(zip(artifacts, digests, strict=True))
+            )
             for number, kind, at, release, content, artifacts, digests in rows
             if at is not None
         )
 
-    def _apply(self, deployment: Deployed, artifact_id: int, digest: str) -> None:
+    def _apply(self, deployment: DeployedChange, artifact_id: int, digest: str) -> None:
         stack, current = self._stacks[artifact_id], self.current_digest(artifact_id)
         if digest == current:
             return
@@ -94,13 +96,13 @@ class Timeline:
         """Return the deployed digest of an artifact, or None if it was never deployed."""
         return next(reversed(self._stacks[artifact_id]), None)
 
-    def last_change(self, artifact_ids: Iterable[int] | None = None) -> Deployed | None:
+    def last_change(self, artifact_ids: Iterable[int] | None = None) -> DeployedChange | None:
         """Return the latest deployment that changed the digest of any artifact, or of a given one."""
         ids = self._last_change if artifact_ids is None else artifact_ids
         changes = [self._last_change[pk] for pk in ids if pk in self._last_change]
         return max(changes, key=lambda change: (change.deployed_at, change.number), default=None)
 
-    def changed_by(self, deployment: Deployed) -> set[int]:
+    def changed_by(self, deployment: DeployedChange) -> set[int]:
         """Return the artifacts whose current digest was introduced by the deployment."""
         return {pk for pk, change in self._last_change.items() if change is deployment}
 
@@ -112,7 +114,7 @@ class Timeline:
         """Return whether a release with this content digest was deployed."""
         return any(deployment.content_digest == content_digest for deployment in self._deployments)
 
-    def undone(self, digests: Mapping[int, str]) -> dict[int, Deployed]:
+    def undone(self, digests: Mapping[int, str]) -> dict[int, DeployedChange]:
         """Return the digests that are not an earlier good state: artifact ID to the undoing deployment.
 
         A regular release can move one artifact forward and revert another, such as a values file. Rolling
@@ -131,7 +133,9 @@ class Timeline:
             if pk not in earlier and deployment.number not in reversed_too
         }
 
-    def rollback_targets(self, artifact_ids: Collection[int] | None = None) -> Iterator[Deployed]:
+    def rollback_targets(
+        self, artifact_ids: Collection[int] | None = None
+    ) -> Iterator[DeployedChange]:
         """Yield the earlier good states that change any artifact, or a given one, newest first."""
         relevant = self._last_change if artifact_ids is None else artifact_ids
         for deployment in reversed(self._deployments):
@@ -149,7 +153,7 @@ def check_rollback(
     something else may be running.
     """
     digests = {version.artifact_id: version.digest for version in versions}
-    timeline = Timeline.load(environment.pk, list(digests))
+    timeline = DeploymentHistory.load(environment.pk, list(digests))
     if not timeline.was_deployed(release.content_digest):
         rule = f"A rollback must target a release that was verified in {environment.name} before"
         return [f"{rule}, and {release.version} never was."]

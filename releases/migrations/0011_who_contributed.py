@@ -5,7 +5,7 @@ from django.conf import settings
 from django.db import migrations, models
 
 
-# Whoever still waits is looked at again within minutes, by releases/eligibility.py itself.
+# Whoever still waits is looked at again within minutes, by releases/approvals/eligibility.py itself.
 FILL = """
 INSERT INTO releases_contributor (change_request_id, person_id)
 SELECT number, requested_by_id FROM releases_changerequest

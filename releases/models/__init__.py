@@ -3,11 +3,11 @@
 from releases.models.baseline import BaselinePolicy
 from releases.models.calendar import (
     CalendarAddress,
+    InProgressAction,
     Lock,
     Override,
     Period,
     PeriodKind,
-    UnderWay,
 )
 from releases.models.card import CardReview, CardRevision, CardSource, ModelCard
 from releases.models.change_request import (
@@ -21,7 +21,7 @@ from releases.models.change_request import (
 from releases.models.comment import Comment, CommentKind
 from releases.models.contributor import Contributor
 from releases.models.custom_kind import CustomKind
-from releases.models.evidence import DATA_KINDS, Evidence, NamedBy, ReportRun
+from releases.models.evidence import DATA_KINDS, Evidence, ReportNameSource, ReportRun
 from releases.models.pin import Pin
 from releases.models.policy import Policy, PolicyActivation, PolicyVersion
 from releases.models.release import Release, ReleaseItem
@@ -46,9 +46,9 @@ __all__ = [
     "CustomKind",
     "Evidence",
     "GateResult",
+    "InProgressAction",
     "Lock",
     "ModelCard",
-    "NamedBy",
     "Override",
     "Period",
     "PeriodKind",
@@ -58,11 +58,11 @@ __all__ = [
     "PolicyVersion",
     "Release",
     "ReleaseItem",
+    "ReportNameSource",
     "ReportRun",
     "Review",
     "ReviewOutcome",
     "Statement",
     "TrustedSigner",
-    "UnderWay",
     "Waiver",
 ]

@@ -6,7 +6,7 @@ from django.db import models
 
 from catalog.models import Environment
 from catalog.models.project import RiskTier, Tier
-from releases.baselines.selector import Selector
+from releases.models.baseline_selector import Selector
 from releases.models.policy import Policy, PolicyVersion
 
 

@@ -10,10 +10,10 @@ from django.db import models
 from django.utils import timezone
 
 from catalog.models import Environment, Project, Tier
-from catalog.visibility import sees_all_projects
-from catalog.zones import LONGEST_NAME, check_zone
-from releases.calendar.in_words import rule_in_words
+from catalog.models.visibility import sees_all_projects
+from catalog.zones import MAX_ZONE_NAME_LENGTH, check_zone
 from releases.models.change_request import ChangeRequest
+from releases.recurrence.descriptions import describe_recurrence
 
 if TYPE_CHECKING:
     from catalog.models import User
@@ -26,7 +26,7 @@ class PeriodKind(models.TextChoices):
     WINDOW = "window", "Change window"
 
 
-class UnderWay(models.TextChoices):
+class InProgressAction(models.TextChoices):
     """What happens to a deployment in progress when a freeze starts."""
 
     FINISH = "finish", "Let it finish"
@@ -43,7 +43,7 @@ class PeriodQuerySet(models.QuerySet["Period"]):
         visible = list(Project.objects.visible_to(user).values_list("pk", flat=True))
         return self.filter(models.Q(project_ids=[]) | models.Q(project_ids__overlap=visible))
 
-    def as_seen_by(self, user: "User") -> "PeriodQuerySet":
+    def with_visible_scope(self, user: "User") -> "PeriodQuerySet":
         """Return the visible periods, annotated with ``projects`` (slugs) and ``project_names``."""
         is_selected = models.Func(
             models.F("pk"),
@@ -72,16 +72,16 @@ class PeriodQuerySet(models.QuerySet["Period"]):
             .select_related("created_by", "lifted_by")
         )
 
-    def standing(self) -> "PeriodQuerySet":
+    def active(self) -> "PeriodQuerySet":
         """Return the periods that have not been removed."""
         return self.filter(lifted_at=None)
 
-    def taken_beside(self, period: "Period") -> "PeriodQuerySet":
+    def from_same_import(self, period: "Period") -> "PeriodQuerySet":
         """Return the other current or future periods from the same import."""
         if period.taken_with is None:
             return self.none()
         not_over = models.Q(over_at=None) | models.Q(over_at__gt=timezone.now())
-        return self.standing().filter(not_over, taken_with=period.taken_with).exclude(pk=period.pk)
+        return self.active().filter(not_over, taken_with=period.taken_with).exclude(pk=period.pk)
 
 
 class Period(models.Model):
@@ -103,8 +103,10 @@ class Period(models.Model):
     ends_at = models.DateTimeField(null=True, blank=True)
     """The end of the first occurrence. A freeze without an end lasts until it is removed."""
     recurrence = models.CharField(max_length=200, blank=True)
-    """An RRULE of RFC 5545; see releases.calendar.recurrence."""
-    time_zone = models.CharField(max_length=LONGEST_NAME, default="UTC", validators=[check_zone])
+    """An RRULE of RFC 5545; see releases.recurrence.rules."""
+    time_zone = models.CharField(
+        max_length=MAX_ZONE_NAME_LENGTH, default="UTC", validators=[check_zone]
+    )
     over_at = models.DateTimeField(null=True, blank=True)
     """The end of the last occurrence; null if there is none."""
     project_ids = ArrayField(models.BigIntegerField(), default=list, blank=True)
@@ -113,7 +115,9 @@ class Period(models.Model):
     environment_names = ArrayField(models.CharField(max_length=63), default=list, blank=True)
     allows = ArrayField(models.CharField(max_length=10), default=list, blank=True)
     """The kinds of change that are exempt from a freeze."""
-    under_way = models.CharField(max_length=10, choices=UnderWay, default=UnderWay.FINISH)
+    under_way = models.CharField(
+        max_length=10, choices=InProgressAction, default=InProgressAction.FINISH
+    )
     taken_with = models.UUIDField(null=True, blank=True)
     """Identifies the import that created it."""
     import_uid = models.CharField(max_length=64, blank=True, default="", db_default="")
@@ -135,7 +139,7 @@ class Period(models.Model):
                 condition=models.Q(kind__in=PeriodKind.values), name="period_kind_is_known"
             ),
             models.CheckConstraint(
-                condition=models.Q(under_way__in=UnderWay.values),
+                condition=models.Q(under_way__in=InProgressAction.values),
                 name="what_is_under_way_has_a_known_result",
             ),
             models.CheckConstraint(
@@ -161,7 +165,9 @@ class Period(models.Model):
         """A description of the recurrence; empty if it does not recur."""
         if not self.recurrence:
             return ""
-        return rule_in_words(self.recurrence, self.starts_at.astimezone(ZoneInfo(self.time_zone)))
+        return describe_recurrence(
+            self.recurrence, self.starts_at.astimezone(ZoneInfo(self.time_zone))
+        )
 
     @property
     def visible_environments(self) -> list[str]:
@@ -175,7 +181,7 @@ class Period(models.Model):
         return [str(Tier(tier).label) for tier in self.tiers]
 
     @property
-    def concerned(self) -> models.Q:
+    def affected_requests(self) -> models.Q:
         """A filter for the change requests in its scope."""
         condition = models.Q()
         if self.project_ids:
@@ -205,7 +211,7 @@ class Period(models.Model):
 
 
 class LockQuerySet(models.QuerySet["Lock"]):
-    def standing(self, at: Any) -> "LockQuerySet":
+    def active(self, at: Any) -> "LockQuerySet":
         """Return the locks that are active at that time."""
         return self.filter(
             models.Q(until=None) | models.Q(until__gt=at), unlocked_at=None, locked_at__lte=at

@@ -37,7 +37,7 @@ class CardSource(models.TextChoices):
     CYCLONEDX = "cyclonedx", "CycloneDX"
 
 
-def serves(version: str, artifact: str) -> Exists:
+def is_deployed_expression(version: str, artifact: str) -> Exists:
     """Return a condition for versions that are deployed somewhere and have not been replaced there.
 
     Args:
@@ -59,7 +59,7 @@ class ModelCardQuerySet(models.QuerySet["ModelCard"]):
         """Return the cards in projects that the user can see."""
         return self.filter(project__in=Project.objects.visible_to(user))
 
-    def that_matter(self) -> "ModelCardQuerySet":
+    def requiring_review(self) -> "ModelCardQuerySet":
         """Return the cards of deployed versions and each model's newest card.
 
         The card of a version that was replaced everywhere needs no further review.
@@ -69,11 +69,11 @@ class ModelCardQuerySet(models.QuerySet["ModelCard"]):
             artifact_version__artifact=OuterRef(artifact),
             artifact_version__gt=OuterRef("artifact_version"),
         )
-        return self.filter(~Exists(newer) | serves("artifact_version", artifact))
+        return self.filter(~Exists(newer) | is_deployed_expression("artifact_version", artifact))
 
     def overdue(self, at: "datetime | None" = None) -> "ModelCardQuerySet":
         """Return the cards whose review is overdue at that time (default: now)."""
-        return self.that_matter().filter(next_review_at__lte=at or timezone.now())
+        return self.requiring_review().filter(next_review_at__lte=at or timezone.now())
 
 
 class ModelCard(models.Model):
@@ -146,7 +146,7 @@ class CardRevision(models.Model):
     card = models.ForeignKey(ModelCard, models.PROTECT, related_name="revisions")
     number = models.PositiveIntegerField()
     content = models.JSONField()
-    """As in ``releases.cards.fields``, without empty fields."""
+    """As in ``releases.model_review.cards.fields``, without empty fields."""
     owner = models.ForeignKey(
         settings.AUTH_USER_MODEL, models.PROTECT, null=True, blank=True, related_name="+"
     )
@@ -180,7 +180,7 @@ class CardRevision(models.Model):
     def __str__(self) -> str:
         return f"revision {self.number} of the {self.card}"
 
-    def digest_now(self) -> str:
+    def compute_digest(self) -> str:
         """Compute the digest from the row's current values."""
         document = {
             "schema": "gatehouse.card/v1",

@@ -13,8 +13,15 @@ from releases.errors import IllegalTransition
 from releases.models.evidence import Evidence
 from releases.models.policy import PolicyVersion
 from releases.models.release import Release, ReleaseItem
-from releases.outcomes import GateVerdict
-from releases.states import FINAL, OPEN, STUCK, TRANSITIONS, ChangeRequestState, Verb
+from releases.states import (
+    FINAL_STATES,
+    OPEN_STATES,
+    TRANSITIONS,
+    UNSUCCESSFUL_STATES,
+    ChangeRequestState,
+    GateVerdict,
+    Transition,
+)
 
 if TYPE_CHECKING:
     from catalog.models import User
@@ -44,7 +51,7 @@ class ChangeRequestQuerySet(models.QuerySet["ChangeRequest"]):
 
     def open(self) -> "ChangeRequestQuerySet":
         """Return the requests that have neither started nor ended."""
-        return self.filter(state__in=OPEN)
+        return self.filter(state__in=OPEN_STATES)
 
     def waiting_for(self, user: "User") -> "ChangeRequestQuerySet":
         """Return the requests that need this user's approval, for the inbox."""
@@ -52,7 +59,7 @@ class ChangeRequestQuerySet(models.QuerySet["ChangeRequest"]):
             state=ChangeRequestState.AWAITING_APPROVAL, waiting_for__contains=[user.pk]
         )
 
-    def waiting_for_carry_out(self) -> "ChangeRequestQuerySet":
+    def queued(self) -> "ChangeRequestQuerySet":
         """Return the queued requests: rollbacks and emergencies first, then the oldest."""
         rank = models.Func(
             "kind",
@@ -61,7 +68,7 @@ class ChangeRequestQuerySet(models.QuerySet["ChangeRequest"]):
         )
         return self.filter(state=ChangeRequestState.QUEUED).order_by(rank, "number")
 
-    def arrived_since(self, failed: "ChangeRequest") -> "ChangeRequestQuerySet":
+    def deployed_since(self, failed: "ChangeRequest") -> "ChangeRequestQuerySet":
         """Return the requests deployed to the same environment after this one failed."""
         return self.filter(environment=failed.environment_id, deployed_at__gt=failed.state_since)
 
@@ -77,7 +84,7 @@ class ChangeRequestQuerySet(models.QuerySet["ChangeRequest"]):
 class ChangeRequest(models.Model):
     """A request to deploy a release to an environment; the unit of approval and of audit sampling."""
 
-    ASKED: ClassVar = ("kind", "incident", "reason", "ticket", "not_before")
+    REQUESTER_FIELDS: ClassVar = ("kind", "incident", "reason", "ticket", "not_before")
     """The fields that the requester fills in.
 
     The form, API, action, statement and page are all derived from these fields. Text fields may
@@ -186,7 +193,7 @@ class ChangeRequest(models.Model):
             ),
             models.UniqueConstraint(
                 fields=["environment", "release"],
-                condition=models.Q(state__in=[*sorted(OPEN), "deploying", "verifying"]),
+                condition=models.Q(state__in=[*sorted(OPEN_STATES), "deploying", "verifying"]),
                 name="one_open_request_per_release_and_environment",
             ),
             models.UniqueConstraint(
@@ -219,7 +226,7 @@ class ChangeRequest(models.Model):
             ),
             models.Index(
                 fields=["requested_by", "-number"],
-                condition=models.Q(state__in=[*STUCK, ChangeRequestState.BLOCKED]),
+                condition=models.Q(state__in=[*UNSUCCESSFUL_STATES, ChangeRequestState.BLOCKED]),
                 name="stuck_requests_of_a_person",
             ),
             GinIndex(
@@ -233,10 +240,10 @@ class ChangeRequest(models.Model):
         return self.label
 
     @classmethod
-    def asked_fields(cls) -> "dict[str, models.Field[Any, Any]]":
+    def get_requester_fields(cls) -> "dict[str, models.Field[Any, Any]]":
         """Return the fields that the requester fills in, by name."""
         fields = {field.name: field for field in cls._meta.fields}
-        return {name: fields[name] for name in cls.ASKED}
+        return {name: fields[name] for name in cls.REQUESTER_FIELDS}
 
     @property
     def label(self) -> str:
@@ -251,9 +258,9 @@ class ChangeRequest(models.Model):
     @property
     def is_final(self) -> bool:
         """Whether the request has ended."""
-        return self.state in FINAL
+        return self.state in FINAL_STATES
 
-    def next_state(self, transition: Verb) -> ChangeRequestState:
+    def next_state(self, transition: Transition) -> ChangeRequestState:
         """Return the state that the transition leads to.
 
         Raises:

@@ -57,6 +57,6 @@ class Comment(models.Model):
         return f"{self.get_kind_display().lower()} on {self.change_request}"
 
     @property
-    def waits(self) -> bool:
+    def is_unresolved(self) -> bool:
         """Whether this is an unresolved question or request for changes."""
         return self.kind != CommentKind.COMMENT and self.settled_at is None

@@ -9,7 +9,7 @@ from releases.models.change_request import ChangeRequest
 class Contributor(models.Model):
     """A requester, release creator, commit author, model trainer or evidence uploader.
 
-    Contributors may not approve the request (``releases.duties.involvement``) and are notified
+    Contributors may not approve the request (``releases.approvals.duties.involvement``) and are notified
     about it.
     """
 

@@ -13,7 +13,7 @@ from django.utils import timezone
 
 from catalog.models import ArtifactVersion, Project
 from releases.models.release import Release
-from releases.outcomes import EvidenceOutcome
+from report_formats.outcomes import EvidenceOutcome
 
 if TYPE_CHECKING:
     from datetime import datetime
@@ -21,12 +21,12 @@ if TYPE_CHECKING:
     from catalog.models import User
 
 
-LONGEST_NAME: Final = 200
+MAX_REPORT_NAME_LENGTH: Final = 200
 DATA_KINDS: Final = ("datasets", "dvc")
 """The evidence kinds that identify datasets."""
 MAX_PATH_LENGTH: Final = 500
 
-_LABELS: Final = (
+_LABELS_SQL: Final = (
     "ARRAY(SELECT label.id FROM catalog_artifactversion version JOIN catalog_artifactversion label"
     " ON label.digest = version.digest AND label.artifact_id = version.artifact_id WHERE version.id = "
 )
@@ -35,7 +35,7 @@ _IDS: Final = ArrayField(models.BigIntegerField())
 
 def labels_sql(version_id: str) -> str:
     """Return SQL for the array of the versions that share their reports with the one in this column."""
-    return f"{_LABELS}{version_id})"
+    return f"{_LABELS_SQL}{version_id})"
 
 
 def is_about_content(versions: Iterable[int]) -> models.Func:
@@ -44,7 +44,7 @@ def is_about_content(versions: Iterable[int]) -> models.Func:
         models.F("artifact_version"),
         models.Value(list(versions), _IDS),
         template="%(expressions)s)))",
-        arg_joiner=f" = ANY ({_LABELS}ANY (",
+        arg_joiner=f" = ANY ({_LABELS_SQL}ANY (",
         output_field=models.BooleanField(),
     )
 
@@ -76,12 +76,12 @@ class EvidenceQuerySet(models.QuerySet["Evidence"]):
         described = ArraySubquery(replaced.values(json=JSONObject(**fields)))
         return self.annotate(replaces=described)
 
-    def counting(self) -> "EvidenceQuerySet":
+    def current(self) -> "EvidenceQuerySet":
         """Return the reports that have not been replaced, oldest first. Gates read these."""
         return self.filter(replaced_by=None).order_by("id")
 
 
-class NamedBy(models.TextChoices):
+class ReportNameSource(models.TextChoices):
     """The source of a report's name."""
 
     SENDER = "sender", "the uploader"
@@ -99,9 +99,9 @@ class Evidence(models.Model):
         Release, models.PROTECT, null=True, blank=True, related_name="evidence"
     )
     kind = models.CharField(max_length=40)
-    name = models.CharField(max_length=LONGEST_NAME, blank=True)
+    name = models.CharField(max_length=MAX_REPORT_NAME_LENGTH, blank=True)
     """The job, suite or tool that produced the report. Only the newest report of each name counts."""
-    named_by = models.CharField(max_length=6, choices=NamedBy, blank=True)
+    named_by = models.CharField(max_length=6, choices=ReportNameSource, blank=True)
     """Empty for reports stored before reports had names."""
     file_name = models.CharField(max_length=255, blank=True)
     sha256 = models.CharField(max_length=64)

@@ -6,13 +6,13 @@ from django.conf import settings
 from django.db import models
 
 from catalog.models import DIGEST, Environment
-from catalog.models.project import SLUG
+from catalog.models.project import SLUG_VALIDATOR
 
 
 class Policy(models.Model):
     """A named series of policy versions, shared by all projects."""
 
-    name = models.CharField(max_length=63, unique=True, validators=[SLUG])
+    name = models.CharField(max_length=63, unique=True, validators=[SLUG_VALIDATOR])
     title = models.CharField(max_length=100)
     created_by = models.ForeignKey(settings.AUTH_USER_MODEL, models.PROTECT, related_name="+")
     created_at = models.DateTimeField(auto_now_add=True)
@@ -40,7 +40,7 @@ class Policy(models.Model):
 
 
 class PolicyVersionQuerySet(models.QuerySet["PolicyVersion"]):
-    def offered(self) -> "PolicyVersionQuerySet":
+    def latest_published(self) -> "PolicyVersionQuerySet":
         """Return the versions that can be activated: the newest published one of each policy."""
         published = self.filter(state=PolicyVersion.State.PUBLISHED)
         newest = published.order_by("policy_id", "-number").distinct("policy_id")

@@ -23,7 +23,7 @@ class WaiverQuerySet(models.QuerySet["Waiver"]):
             return self
         return self.filter(in_visible_project(user, "environment__project"))
 
-    def standing(self, at: "datetime | None" = None) -> "WaiverQuerySet":
+    def active(self, at: "datetime | None" = None) -> "WaiverQuerySet":
         """Return the waivers that are active at that time (default: now)."""
         return self.filter(ended_at=None, expires_at__gt=at or timezone.now())
 

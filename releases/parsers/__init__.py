@@ -1,7 +1,9 @@
-"""Evidence parsers. Each one turns an uploaded report into facts and an outcome."""
+"""Drop-in folder for custom parsers: name the file after its kind.
 
-from releases.parsers.errors import EvidenceRejected as EvidenceRejected
-from releases.parsers.port import Parsed as Parsed
-from releases.parsers.port import Parser as Parser
-from releases.parsers.registry import BrokenRegistry as BrokenRegistry
-from releases.parsers.registry import ParserRegistry as ParserRegistry
+The built-in parsers are in ``report_formats``.
+"""
+
+from report_formats.errors import EvidenceRejected
+from report_formats.port import Parsed, Parser
+
+__all__ = ["EvidenceRejected", "Parsed", "Parser"]

@@ -1,19 +1,5 @@
-"""The exception that parsers raise for an invalid report."""
+"""Documented import path for custom parsers; see ``report_formats.errors``."""
 
-from releases.errors import EvidenceRefused
+from report_formats.errors import EvidenceRejected
 
-
-class EvidenceRejected(EvidenceRefused):
-    """The file is not a valid report of its kind. The message describes the problem.
-
-    Unlike an inconclusive report, a rejected report is not stored.
-    """
-
-    def __init__(
-        self,
-        sentence: str,
-        *,
-        fields: dict[str, list[str]] | None = None,
-        extra: dict[str, object] | None = None,
-    ) -> None:
-        super().__init__(sentence, fields=fields or {"file": [sentence]}, extra=extra)
+__all__ = ["EvidenceRejected"]

@@ -14,7 +14,7 @@ from releases.models import PolicyVersion
 
 
 @cache
-def known_presets() -> Mapping[str, Mapping[str, Any]]:
+def get_policy_presets() -> Mapping[str, Mapping[str, Any]]:
     """Return the title and document of each preset, by name."""
     files = sorted(Path(__file__).parent.glob("*.json"))
     presets = [json.loads(file.read_text(encoding="utf-8")) | {"name": file.stem} for file in files]
@@ -23,7 +23,7 @@ def known_presets() -> Mapping[str, Mapping[str, Any]]:
     }
 
 
-def policy_from(name: str, *, by: User) -> PolicyVersion:
+def get_or_create_preset_policy(name: str, *, by: User) -> PolicyVersion:
     """Return the preset's published policy, creating it if it does not exist.
 
     Raises:
@@ -32,6 +32,6 @@ def policy_from(name: str, *, by: User) -> PolicyVersion:
     existing = PolicyVersion.objects.offered().filter(policy__name=name).first()
     if existing is not None:
         return existing
-    preset = known_presets()[name]
+    preset = get_policy_presets()[name]
     policy = create_policy(name=name, title=preset["title"], by=by)
     return publish_policy(save_policy_version(policy, document=preset["document"], by=by), by=by)

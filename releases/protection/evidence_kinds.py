@@ -4,11 +4,11 @@ from collections.abc import Mapping
 from typing import Any
 
 from catalog.models import Environment
-from catalog.permissions import PortalPermission
-from catalog.protection.review import require_second_person
-from releases.baselines.effective import effective_policies
+from catalog.permissions import GlobalPermission
+from catalog.protection.review import require_second_approver
 from releases.models import BaselinePolicy
-from releases.policy_document import Policy
+from releases.policy.baselines.effective import effective_policies
+from releases.policy.document import Policy
 
 
 def review_evidence_kind(name: str, before: Mapping[str, Any], after: Mapping[str, Any]) -> None:
@@ -25,11 +25,11 @@ def review_evidence_kind(name: str, before: Mapping[str, Any], after: Mapping[st
         for baseline in BaselinePolicy.objects.active()
     )
     if before != after and (affected or in_baseline):
-        require_second_person(
+        require_second_approver(
             summary=f"Redefine the evidence kind {name}",
             before=before,
             after=after,
-            permission=PortalPermission.EDIT_POLICIES,
+            permission=GlobalPermission.EDIT_POLICIES,
             environments=affected,
         )
 

@@ -8,17 +8,17 @@ from django.db.models import Q
 from django.utils import timezone
 
 from catalog.models import Environment, Project
-from catalog.permissions import Permission, PortalPermission
-from catalog.protection.rules import Rule
-from releases.baselines.effective import effective_policies
-from releases.baselines.scope import baselines_for
-from releases.calendar.environment_calendar import calendar_of
-from releases.gates.references import members_read
+from catalog.permissions import GlobalPermission, Permission
+from catalog.protection.rules import ScopedRule
+from releases.calendar.environment_calendar import load_environment_calendar
+from releases.gates.references import get_referenced_fields
 from releases.models import Period, PeriodKind
-from releases.policy_document import Policy
+from releases.policy.baselines.effective import effective_policies
+from releases.policy.baselines.scope import get_applicable_baselines
+from releases.policy.document import Policy
 
 
-def find_rules(environment: Environment) -> list[Rule]:
+def find_rules(environment: Environment) -> list[ScopedRule]:
     """Return the rules that apply to the saved environment."""
     return [*_calendar_rules(environment), *_policy_rules(environment)]
 
@@ -32,18 +32,20 @@ def filter_by_approver_group(
         environment
         for environment in environments
         if (policy := policies[environment.pk].policy)
-        and any(role in rule.roles or team in rule.teams for rule in policy.every_rule)
+        and any(role in rule.roles or team in rule.teams for rule in policy.all_approval_rules)
     ]
 
 
-def find_prerequisite_rules(environment: Environment, names: AbstractSet[str]) -> Iterator[Rule]:
+def find_prerequisite_rules(
+    environment: Environment, names: AbstractSet[str]
+) -> Iterator[ScopedRule]:
     """Yield the rules that require releases for the environment to be verified under one of the names."""
     for rule, policy in _policies(environment):
         if not names.isdisjoint(policy.requires.verified_in):
             yield replace(rule, title=f"the promotion order of {environment} in {rule.title}")
 
 
-def _calendar_rules(environment: Environment) -> Iterator[Rule]:
+def _calendar_rules(environment: Environment) -> Iterator[ScopedRule]:
     """Include future freezes, and past windows, which keep an environment closed."""
     periods = list(
         Period.objects.standing().filter(
@@ -53,48 +55,48 @@ def _calendar_rules(environment: Environment) -> Iterator[Rule]:
             Q(environment_names=[]) | Q(environment_names__overlap=environment.names),
         )
     )
-    scopes = calendar_of(environment, at=timezone.now()).window_scopes.values()
+    scopes = load_environment_calendar(environment, at=timezone.now()).window_scopes.values()
     alternatives = {
         window.pk: frozenset(other.pk for other in scope) for scope in scopes for window in scope
     }
     for period in periods:
-        yield Rule(
+        yield ScopedRule(
             # Gaining an alternative window widens a window just as losing it does.
             key=("period", period.pk, alternatives.get(period.pk)),
             title=f"the {period}",
             permission=(
                 Permission.MANAGE_CALENDAR
                 if period.project_ids
-                else PortalPermission.MANAGE_WHOLE_CALENDAR
+                else GlobalPermission.MANAGE_GLOBAL_CALENDAR
             ),
             held_on=list(Project.objects.filter(pk__in=period.project_ids)),
         )
 
 
-def _policies(environment: Environment) -> Iterator[tuple[Rule, Policy]]:
+def _policies(environment: Environment) -> Iterator[tuple[ScopedRule, Policy]]:
     """Yield the environment's own policy and each baseline, as a rule and as a parsed document."""
     active = environment.policy_activations.filter(ended_at=None)
     if activation := active.select_related("policy_version__policy").first():
         version = activation.policy_version
-        rule = Rule(
+        rule = ScopedRule(
             key=("policy", version.pk),
             title=f"the policy {version}",
             permission=Permission.ACTIVATE_POLICY,
             held_on=[environment],
         )
         yield rule, Policy.from_document(version.document)
-    for baseline in baselines_for(environment):
-        rule = Rule(
+    for baseline in get_applicable_baselines(environment):
+        rule = ScopedRule(
             key=("baseline", baseline.pk),
             title=f"the baseline policy {baseline}",
-            permission=PortalPermission.EDIT_POLICIES,
+            permission=GlobalPermission.EDIT_POLICIES,
             is_baseline=True,
             requires_protection=baseline.require_protection,
         )
         yield rule, Policy.from_document(baseline.policy_version.document)
 
 
-def _policy_rules(environment: Environment) -> Iterator[Rule]:
+def _policy_rules(environment: Environment) -> Iterator[ScopedRule]:
     """Yield each policy, and each of its conditions that depends on an editable input."""
     for rule, policy in _policies(environment):
         yield rule
@@ -110,7 +112,7 @@ def _policy_rules(environment: Environment) -> Iterator[Rule]:
 
 def _gate_inputs(expression: str, environment: Environment) -> tuple[str, ...]:
     """Return the values of the environment that the expression can read."""
-    read = members_read(expression, "environment")
+    read = get_referenced_fields(expression, "environment")
     return tuple(
         getattr(environment, name) for name in ("name", "tier") if read is None or name in read
     )

@@ -10,34 +10,34 @@ from django.shortcuts import get_object_or_404
 from django.urls import reverse
 from django.utils.functional import cached_property
 
+from catalog.access.project_permissions import get_project_permissions
 from catalog.actions.add_authors import add_authors
 from catalog.models import ArtifactVersion, Bar
 from catalog.permissions import Permission
-from catalog.project_permissions import permissions_in
 from catalog.views.page import Page, PageAction
-from catalog.views.paging import slice_of
+from catalog.views.pagination import paginate
 from catalog.views.projects import ProjectPage
 from releases.actions.add_evidence import add_evidence
 from releases.actions.add_mixed_reports import add_mixed_reports
-from releases.attachments import open_report
-from releases.bars import bars_on_version
-from releases.cards.section import summary_of
-from releases.comparing.pages import compared_in, is_compared
-from releases.entering import concerned
+from releases.changes.list_rows import get_avatar_kind
+from releases.evidence.attachments import open_report
+from releases.evidence.display import build_evidence_context, describe_replaced, get_kind_title
+from releases.evidence.multi_file import ReportFile
+from releases.evidence.recording import requests_affected_by_evidence
 from releases.forms.changes import (
     ArtifactFilter,
     EvidenceForm,
     MissingAuthorsForm,
     MixedReportsForm,
 )
+from releases.model_review.cards.section import get_card_summary
+from releases.model_review.comparison.pages import compare_in_environment, is_comparable
 from releases.models import ChangeRequest, Evidence, Release
-from releases.reports import describe_replaced, name_of, reports_about
-from releases.rows import kind_of
-from releases.several_files import SentFile
-from releases.views.releases import ReleasePage, names_where_it_runs
+from releases.quarantine.lookup import find_version_quarantines
+from releases.views.releases import ReleasePage, deployed_environments_subquery
 
 PAGE_SIZE = 25
-MOST_RELEASES = 20
+MAX_RELEASES = 20
 
 
 class ArtifactsPage(ProjectPage):
@@ -46,7 +46,7 @@ class ArtifactsPage(ProjectPage):
     template_name = "releases/artifacts.html"
     tab = "releases:artifacts"
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         filter_form = ArtifactFilter(self.request.GET or None)
         versions = ArtifactVersion.objects.filter(artifact__project=self.project)
         if filter_form.is_bound and filter_form.is_valid() and filter_form.cleaned_data["q"]:
@@ -54,14 +54,14 @@ class ArtifactsPage(ProjectPage):
         annotated = versions.select_related("artifact", "registered_by").annotate(
             reports=Count("evidence", distinct=True),
             barred=Exists(
-                Bar.objects.standing().on([OuterRef("digest")], self.project.pk)  # type: ignore[list-item]  # a reference
+                Bar.objects.standing().for_digests([OuterRef("digest")], self.project.pk)  # type: ignore[list-item]  # a reference
             ),
         )
         return {
-            **super().context(),
-            "shown": slice_of(annotated, self.request, descending=True, size=PAGE_SIZE),
+            **super().get_context(),
+            "shown": paginate(annotated, self.request, descending=True, size=PAGE_SIZE),
             "filter": filter_form,
-            "may_seal": self.permissions.may(Permission.SEAL_RELEASE),
+            "may_seal": self.permissions.has(Permission.CREATE_RELEASE),
         }
 
 
@@ -78,28 +78,32 @@ class ArtifactVersionPage(Page):
             visible.select_related("artifact__project", "registered_by"), pk=self.kwargs["pk"]
         )
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """Show the version with its evidence and releases."""
-        version, quarantines = self.version, bars_on_version(self.version)
+        version, quarantines = self.version, find_version_quarantines(self.version)
         project = version.artifact.project
-        permissions = permissions_in(project, self.caller)
-        releases = version.releases.annotate(runs_in=names_where_it_runs(project)).order_by("-id")
+        permissions = get_project_permissions(project, self.caller)
+        releases = version.releases.annotate(
+            runs_in=deployed_environments_subquery(project)
+        ).order_by("-id")
         artifacts = reverse("releases:artifacts", args=[project.slug])
         environment_name = self.request.GET.get("against", "")
         return {
             "version": version,
             "barred": quarantines,
-            "may_bar": not quarantines and permissions.may(Permission.BAR_CONTENT),
-            "against": compared_in(version, environment_name) if is_compared(version) else None,
-            "model_card": summary_of(version, self.caller),
+            "may_bar": not quarantines and permissions.has(Permission.QUARANTINE_CONTENT),
+            "against": compare_in_environment(version, environment_name)
+            if is_comparable(version)
+            else None,
+            "model_card": get_card_summary(version, self.caller),
             "artifact": version.artifact,
             "project": project,
-            "registered_by_kind": kind_of(version.registered_by),
-            **reports_about(Evidence.objects.about_content([version.pk])),
-            "releases": releases[:MOST_RELEASES],
-            "may_add_evidence": permissions.may(Permission.ADD_EVIDENCE),
-            "may_seal": permissions.may(Permission.SEAL_RELEASE),
-            "may_name_authors": permissions.may(Permission.REGISTER_ARTIFACT),
+            "registered_by_kind": get_avatar_kind(version.registered_by),
+            **build_evidence_context(Evidence.objects.about_content([version.pk])),
+            "releases": releases[:MAX_RELEASES],
+            "may_add_evidence": permissions.has(Permission.ADD_EVIDENCE),
+            "may_seal": permissions.has(Permission.CREATE_RELEASE),
+            "may_name_authors": permissions.has(Permission.REGISTER_ARTIFACT),
             "authors_form": MissingAuthorsForm(),
             "evidence_form": EvidenceForm(),
             "mixed_form": MixedReportsForm(),
@@ -117,11 +121,11 @@ class AddAuthors(PageAction, ArtifactVersionPage):
     form_class = MissingAuthorsForm
     form_name = "authors_form"
 
-    def act(self, fields: dict[str, Any]) -> str:
+    def perform_action(self, fields: dict[str, Any]) -> str:
         add_authors(self.version, **fields, by=self.caller)
         return f"Authors added to {self.version}. Neither you nor its authors can approve this version."
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return reverse("releases:artifact-version", args=[self.version.pk])
 
 
@@ -130,20 +134,20 @@ class _AddEvidence(PageAction):
 
     form_name = "evidence_form"
 
-    def form(self, data: Any = None) -> EvidenceForm:
+    def get_form(self, data: Any = None) -> EvidenceForm:
         return EvidenceForm(data, self.request.FILES if data is not None else None)
 
-    def about(self) -> ArtifactVersion | Release:
+    def get_subject(self) -> ArtifactVersion | Release:
         """Return the artifact version or release to attach evidence to."""
         raise NotImplementedError
 
-    def act(self, fields: dict[str, Any]) -> str:
+    def perform_action(self, fields: dict[str, Any]) -> str:
         uploads: list[UploadedFile[Any]] = fields["file"]
         first, *others = [
-            SentFile(cast("BinaryIO", upload.file), upload.name or "") for upload in uploads
+            ReportFile(cast("BinaryIO", upload.file), upload.name or "") for upload in uploads
         ]
         evidence = add_evidence(
-            self.about(),
+            self.get_subject(),
             kind=fields["kind"],
             stream=first.stream,
             file_name=first.name,
@@ -152,7 +156,7 @@ class _AddEvidence(PageAction):
             valid_until=fields["valid_until"],
             by=self.caller,
         )
-        return f"{name_of(evidence.kind)}: {evidence.summary} {describe_replaced(evidence)}".strip()
+        return f"{get_kind_title(evidence.kind)}: {evidence.summary} {describe_replaced(evidence)}".strip()
 
 
 class _AddMixedReports(PageAction):
@@ -160,24 +164,24 @@ class _AddMixedReports(PageAction):
 
     form_name = "mixed_form"
 
-    def form(self, data: Any = None) -> MixedReportsForm:
+    def get_form(self, data: Any = None) -> MixedReportsForm:
         return MixedReportsForm(data, self.request.FILES if data is not None else None)
 
-    def about(self) -> ArtifactVersion | Release:
+    def get_subject(self) -> ArtifactVersion | Release:
         """Return the artifact version or release to attach evidence to."""
         raise NotImplementedError
 
-    def act(self, fields: dict[str, Any]) -> HttpResponse:
+    def perform_action(self, fields: dict[str, Any]) -> HttpResponse:
         """Add the readable reports and show the result for each file."""
         uploads: list[UploadedFile[Any]] = fields["reports"]
-        files = [SentFile(cast("BinaryIO", upload.file), upload.name or "") for upload in uploads]
-        subject = self.about()
+        files = [ReportFile(cast("BinaryIO", upload.file), upload.name or "") for upload in uploads]
+        subject = self.get_subject()
         results = add_mixed_reports(subject, files, by=self.caller)
-        return self.show(
+        return self.render_page(
             taken=[
                 {
                     "names": result.names,
-                    "kind": name_of(result.evidence.kind) if result.evidence else "",
+                    "kind": get_kind_title(result.evidence.kind) if result.evidence else "",
                     "evidence": result.evidence,
                     "replaced": describe_replaced(result.evidence) if result.evidence else "",
                     "why_not": result.why_not,
@@ -185,7 +189,7 @@ class _AddMixedReports(PageAction):
                 for result in results
             ],
             checked_again=ChangeRequest.objects.open()
-            .filter(concerned(subject))
+            .filter(requests_affected_by_evidence(subject))
             .select_related("environment")
             .order_by("number")
             if any(result.evidence for result in results)
@@ -196,44 +200,44 @@ class _AddMixedReports(PageAction):
 class AddMixedReportsToVersion(_AddMixedReports, ArtifactVersionPage):
     """``/artifact-versions/<id>/reports/``."""
 
-    def about(self) -> ArtifactVersion:
+    def get_subject(self) -> ArtifactVersion:
         return self.version
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return reverse("releases:artifact-version", args=[self.version.pk])
 
 
 class AddMixedReportsToRelease(_AddMixedReports, ReleasePage):
     """``/projects/<slug>/releases/<version>/reports/``."""
 
-    def about(self) -> Release:
+    def get_subject(self) -> Release:
         return self.release
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return reverse("releases:release", args=[self.project.slug, self.release.version])
 
 
 class AddEvidenceToVersion(_AddEvidence, ArtifactVersionPage):
     """``/artifact-versions/<id>/evidence/``."""
 
-    def about(self) -> ArtifactVersion:
+    def get_subject(self) -> ArtifactVersion:
         return self.version
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return reverse("releases:artifact-version", args=[self.version.pk])
 
 
 class AddEvidenceToRelease(_AddEvidence, ReleasePage):
     """``/projects/<slug>/releases/<version>/evidence/``."""
 
-    def about(self) -> Release:
+    def get_subject(self) -> Release:
         return self.release
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return reverse("releases:release", args=[self.project.slug, self.release.version])
 
 
-class RawEvidence(Page):
+class DownloadEvidence(Page):
     """``/evidence/<id>/raw/``: download the original report. It is never displayed inline."""
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:

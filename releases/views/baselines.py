@@ -9,18 +9,18 @@ from django.urls import reverse
 from django.utils.functional import cached_property
 
 from catalog.errors import InvalidInput
-from catalog.permissions import PortalPermission, allowed_portal, require_portal
+from catalog.permissions import GlobalPermission, has_global_permission, require_global_permission
+from catalog.views.action_errors import ACTION_ERRORS, add_errors_to_form
 from catalog.views.page import Page, PageAction
-from catalog.views.refusals import REFUSALS, write_into
 from releases.actions.activate_baseline import activate_baseline
 from releases.actions.remove_baseline import remove_baseline
-from releases.baselines.proposal import build_proposal
-from releases.baselines.replay import replay_baseline
-from releases.baselines.scope import BaselineVisibility
 from releases.forms.baselines import BaselineForm
 from releases.models import BaselinePolicy, Policy, PolicyVersion
-from releases.replaying import WINDOW
-from releases.views.replays import outcome_lists
+from releases.policy.baselines.proposal import build_proposal
+from releases.policy.baselines.scope import BaselineVisibility
+from releases.simulation.baseline_replay import replay_baseline
+from releases.simulation.policy_replay import REPLAY_WINDOW
+from releases.views.replays import group_replay_outcomes
 
 
 class BaselinesPage(Page):
@@ -28,7 +28,7 @@ class BaselinesPage(Page):
 
     template_name = "releases/baselines/list.html"
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """List the active baselines and their scopes."""
         visibility = BaselineVisibility(self.caller)
         newest = dict(PolicyVersion.objects.offered().values_list("policy", "number"))
@@ -37,17 +37,17 @@ class BaselinesPage(Page):
             "rows": [
                 (visibility.annotate(row), newest[row.policy_id]) for row in visibility.baselines()
             ],
-            "may_edit": allowed_portal(self.caller, PortalPermission.EDIT_POLICIES),
+            "may_edit": has_global_permission(self.caller, GlobalPermission.EDIT_POLICIES),
         }
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return reverse("releases:baselines")
 
 
 class RemoveBaseline(PageAction, BaselinesPage):
     """``/baseline-policies/<name>/remove/``."""
 
-    def act(self, fields: dict[str, Any]) -> str:
+    def perform_action(self, fields: dict[str, Any]) -> str:
         """Propose the removal."""
         policy = get_object_or_404(Policy, name=self.kwargs["name"])
         remove_baseline(policy, by=self.caller)
@@ -66,48 +66,50 @@ class EditBaseline(PageAction):
     @cached_property
     def settings_form(self) -> BaselineForm:
         """The form, bound to the query string once it has been submitted."""
-        require_portal(PortalPermission.EDIT_POLICIES, self.caller)
+        require_global_permission(GlobalPermission.EDIT_POLICIES, self.caller)
         if "policy_version" in self.request.GET:
             return BaselineForm(self.request.GET, user=self.caller)
-        return BaselineForm(user=self.caller, initial=self._initial())
+        return BaselineForm(user=self.caller, initial=self._get_initial())
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
         """Show the form, and the replay if the form is valid."""
         form = self.settings_form
         if not form.is_valid():
-            return self.show(HTTPStatus.UNPROCESSABLE_ENTITY if form.is_bound else HTTPStatus.OK)
+            return self.render_page(
+                HTTPStatus.UNPROCESSABLE_ENTITY if form.is_bound else HTTPStatus.OK
+            )
         try:
-            proposal = build_proposal(**self._arguments(), by=self.caller)
-        except REFUSALS as error:
-            return self.show(write_into(form, error))
+            proposal = build_proposal(**self._get_action_arguments(), by=self.caller)
+        except ACTION_ERRORS as error:
+            return self.render_page(add_errors_to_form(form, error))
         report = replay_baseline(proposal.proposed, by=self.caller)
-        return self.show(
+        return self.render_page(
             proposal=proposal,
             report=report,
-            days=WINDOW.days,
-            results=[(*row, outcome_lists(row.replay)) for row in report.results],
+            days=REPLAY_WINDOW.days,
+            results=[(*row, group_replay_outcomes(row.replay)) for row in report.results],
         )
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         return {
             "crumbs": [
                 ("Policies", reverse("releases:policies")),
-                ("Baseline policies", self.back()),
+                ("Baseline policies", self.get_success_url()),
             ],
             "form": self.settings_form,
         }
 
-    def act(self, fields: dict[str, Any]) -> str:
+    def perform_action(self, fields: dict[str, Any]) -> str:
         """Activate the baseline that the query string describes."""
         if not self.settings_form.is_valid():
             raise InvalidInput("Correct the form and replay it before you activate the baseline.")
-        baseline = activate_baseline(**self._arguments(), by=self.caller)
+        baseline = activate_baseline(**self._get_action_arguments(), by=self.caller)
         return f"{baseline} is the active baseline for {baseline.selector.describe()}."
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return reverse("releases:baselines")
 
-    def _initial(self) -> dict[str, Any]:
+    def _get_initial(self) -> dict[str, Any]:
         name = self.request.GET.get("policy", "").replace("\0", "")
         initial = {
             "policy_version": PolicyVersion.objects.offered().filter(policy__name=name).first()
@@ -122,7 +124,7 @@ class EditBaseline(PageAction):
             "require_protection": current.require_protection,
         }
 
-    def _arguments(self) -> dict[str, Any]:
+    def _get_action_arguments(self) -> dict[str, Any]:
         arguments = dict(self.settings_form.cleaned_data)
         arguments["projects"] = list(arguments["projects"])
         policy = arguments["policy_version"].policy_id

@@ -16,18 +16,24 @@ from django.utils.html import format_html
 
 from catalog.models import Project, Team
 from catalog.views.page import Page
-from releases.calendar.agenda import Agenda, Change, Planned, Wanted, agenda_of
-from releases.calendar.recurrence import Span
-from releases.calendar.settable import Settable, set_by
+from releases.calendar.agenda import (
+    Agenda,
+    AgendaFilter,
+    CalendarChange,
+    PeriodOccurrence,
+    load_agenda,
+)
+from releases.calendar.permissions import CalendarAccess, get_calendar_access
 from releases.forms.calendar import CalendarFilter
 from releases.models import Lock, Period, PeriodKind
+from releases.recurrence.rules import Span
 
-MOST: Final = {"month": 3, "week": 12, "day": 300}
+MAX_CHANGES_PER_DAY: Final = {"month": 3, "week": 12, "day": 300}
 """Changes shown per day, by view."""
-MOST_PERIODS: Final = {"month": 6, "week": 20, "day": 300}
+MAX_PERIODS_PER_DAY: Final = {"month": 6, "week": 20, "day": 300}
 """Freezes and change windows shown per day, by view."""
-MOST_STANDING: Final = 50
-_A_WEEK: Final = timedelta(days=7)
+MAX_ACTIVE_PERIODS: Final = 50
+_ONE_WEEK: Final = timedelta(days=7)
 
 
 class PeriodOnDay(NamedTuple):
@@ -39,7 +45,7 @@ class PeriodOnDay(NamedTuple):
 
 
 @dataclass
-class Day:
+class CalendarDay:
     """One day in the calendar grid."""
 
     date: date
@@ -49,36 +55,36 @@ class Day:
     """Whether the day belongs to the previous or next month."""
     periods: list[PeriodOnDay] = field(default_factory=list)
     locks: list[Lock] = field(default_factory=list)
-    changes: list[Change] = field(default_factory=list)
-    left_out: Counter[int] = field(default_factory=Counter)
+    changes: list[CalendarChange] = field(default_factory=list)
+    hidden_occurrences: Counter[int] = field(default_factory=Counter)
     """The number of hidden occurrences, by period ID."""
 
-    def hold(self, occurrence: Planned, view: str) -> None:
+    def add_occurrence(self, occurrence: PeriodOccurrence, view: str) -> None:
         """Add an occurrence, or count it as hidden if the day is full.
 
         The month view merges a period's occurrences on the same day into one line.
         """
         period = occurrence.period
         if view == "month":
-            if period.pk in self.left_out:
+            if period.pk in self.hidden_occurrences:
                 return
             for index, existing in enumerate(self.periods):
                 if existing.period.pk == period.pk:
                     hours = format_html(
-                        "{} and {}", existing.hours, _hours(occurrence.span, self.date)
+                        "{} and {}", existing.hours, _format_hours(occurrence.span, self.date)
                     )
                     self.periods[index] = PeriodOnDay(period, hours)
                     return
-        if len(self.periods) < MOST_PERIODS[view]:
-            self.periods.append(PeriodOnDay(period, _hours(occurrence.span, self.date)))
+        if len(self.periods) < MAX_PERIODS_PER_DAY[view]:
+            self.periods.append(PeriodOnDay(period, _format_hours(occurrence.span, self.date)))
         else:
-            self.left_out[period.pk] += 1
+            self.hidden_occurrences[period.pk] += 1
 
     @property
-    def more(self) -> int:
+    def hidden_count(self) -> int:
         """The number of hidden changes and occurrences."""
-        changes = self.changes[0].that_day - len(self.changes) if self.changes else 0
-        return changes + self.left_out.total()
+        changes = self.changes[0].day_total - len(self.changes) if self.changes else 0
+        return changes + self.hidden_occurrences.total()
 
     @property
     def is_empty(self) -> bool:
@@ -90,51 +96,53 @@ class CalendarPage(Page):
 
     template_name = "releases/calendar/calendar.html"
 
-    def context(self) -> dict[str, Any]:
-        view, on = self._asked()
-        access = set_by(self.caller)
-        projects = _with_teams(Project.objects.visible_to(self.caller), access)
+    def get_context(self) -> dict[str, Any]:
+        view, on = self._parse_view_and_date()
+        access = get_calendar_access(self.caller)
+        projects = _annotate_projects(Project.objects.visible_to(self.caller), access)
         teams = {team["id"]: team["name"] for project in projects for team in project.in_teams}
         filter_form = CalendarFilter(self.request.GET or None, projects=projects, teams=teams)
         fields = filter_form.cleaned_data if filter_form.is_bound and filter_form.is_valid() else {}
-        agenda_filter = Wanted(
+        agenda_filter = AgendaFilter(
             project=fields.get("project", ""), team=fields.get("team"), tier=fields.get("tier", "")
         )
-        first, last = _range(view, on)
-        agenda = agenda_of(
-            self.caller, since=_midnight(first), until=_midnight(last), wanted=agenda_filter,
-            zone=timezone.get_current_timezone_name(), most=MOST[view],
+        first, last = _get_date_range(view, on)
+        agenda = load_agenda(
+            self.caller, since=_midnight(first), until=_midnight(last), agenda_filter=agenda_filter,
+            zone=timezone.get_current_timezone_name(), max_per_day=MAX_CHANGES_PER_DAY[view],
         )  # fmt: skip
-        before, after = _beside(view, on)
+        before, after = _get_adjacent_dates(view, on)
         return {
             "view": view,
             "on": on,
-            "title": _title(view, on),
-            "days": self._days(agenda, first, last, view, on),
+            "title": _format_title(view, on),
+            "days": self._build_days(agenda, first, last, view, on),
             "views": [
                 {
                     "label": view_name.capitalize(),
-                    "url": self._url(view_name, on),
+                    "url": self._build_url(view_name, on),
                     "is_current": view_name == view,
                 }
-                for view_name in MOST
+                for view_name in MAX_CHANGES_PER_DAY
             ],
-            "before_url": self._url(view, before),
-            "after_url": self._url(view, after),
-            "today_url": self._url(view, timezone.localdate()),
+            "before_url": self._build_url(view, before),
+            "after_url": self._build_url(view, after),
+            "today_url": self._build_url(view, timezone.localdate()),
             "filter": filter_form,
             "reset_url": self.request.path,
-            "may_set": any(project.may_set for project in projects) or access.everywhere,
-            "standing": agenda.standing[:MOST_STANDING],
+            "may_set": any(project.may_set for project in projects) or access.can_manage_all,
+            "standing": agenda.active_periods[:MAX_ACTIVE_PERIODS],
             "zone": timezone.get_current_timezone_name().replace("_", " "),
             "query": f"?on={on.isoformat()}" if view == "day" else "",
         }
 
-    def _asked(self) -> tuple[str, date]:
+    def _parse_view_and_date(self) -> tuple[str, date]:
         view = self.request.GET.get("view", "month")
-        return view if view in MOST else "month", day_asked(self.request) or timezone.localdate()
+        return view if view in MAX_CHANGES_PER_DAY else "month", get_requested_date(
+            self.request
+        ) or timezone.localdate()
 
-    def _url(self, view: str, on: date) -> str:
+    def _build_url(self, view: str, on: date) -> str:
         filters = {
             name: self.request.GET[name]
             for name in ("project", "team", "tier")
@@ -142,30 +150,32 @@ class CalendarPage(Page):
         }
         return f"{self.request.path}?{urlencode({'view': view, 'on': on.isoformat(), **filters})}"
 
-    def _days(self, agenda: Agenda, first: date, last: date, view: str, on: date) -> list[Day]:
+    def _build_days(
+        self, agenda: Agenda, first: date, last: date, view: str, on: date
+    ) -> list[CalendarDay]:
         today, zone = timezone.localdate(), timezone.get_current_timezone()
         days = {
-            day: Day(
+            day: CalendarDay(
                 day,
-                self._url("day", day),
+                self._build_url("day", day),
                 is_today=day == today,
                 is_outside=view == "month" and day.month != on.month,
             )
-            for day in _dates(first, last)
+            for day in _iter_dates(first, last)
         }
         for occurrence in sorted(agenda.periods, key=_freezes_first):
-            for day in _covered(occurrence.span, first, last, zone):
-                days[day].hold(occurrence, view)
+            for day in _get_overlapping_days(occurrence.span, first, last, zone):
+                days[day].add_occurrence(occurrence, view)
         for lock in agenda.locks:
             ends = min(filter(None, (lock.until, lock.unlocked_at)), default=None)
-            for day in _covered(Span(lock.locked_at, ends), first, last, zone):
+            for day in _get_overlapping_days(Span(lock.locked_at, ends), first, last, zone):
                 days[day].locks.append(lock)
         for change in agenda.changes:
             days[timezone.localdate(change.moment)].changes.append(change)
         return list(days.values())
 
 
-def day_asked(request: HttpRequest) -> date | None:
+def get_requested_date(request: HttpRequest) -> date | None:
     """Return the date in ``?on=``, or None if it is invalid or out of range."""
     try:
         on = date.fromisoformat(request.GET.get("on", ""))
@@ -175,7 +185,7 @@ def day_asked(request: HttpRequest) -> date | None:
     return on if date(2000, 1, 1) <= on < date(2200, 1, 1) else None
 
 
-def _with_teams(projects: "QuerySet[Project]", access: "Settable") -> list[Any]:
+def _annotate_projects(projects: "QuerySet[Project]", access: "CalendarAccess") -> list[Any]:
     """Return the projects annotated with their teams and calendar permission, in one query."""
     teams = Team.objects.filter(memberships__project=OuterRef("pk"), memberships__ended_at=None)
     choices = teams.order_by().distinct().values(choice=JSONObject(id="pk", name="name"))
@@ -187,7 +197,7 @@ def _with_teams(projects: "QuerySet[Project]", access: "Settable") -> list[Any]:
     )
 
 
-def _range(view: str, on: date) -> tuple[date, date]:
+def _get_date_range(view: str, on: date) -> tuple[date, date]:
     """Return the first day shown and the day after the last. Weeks start on Monday."""
     if view == "day":
         return on, on + timedelta(days=1)
@@ -197,10 +207,10 @@ def _range(view: str, on: date) -> tuple[date, date]:
     return first, end + timedelta(days=-end.weekday() % 7)
 
 
-def _beside(view: str, on: date) -> tuple[date, date]:
+def _get_adjacent_dates(view: str, on: date) -> tuple[date, date]:
     if view == "month":
         return (on.replace(day=1) - timedelta(days=1)).replace(day=1), _next_month(on)
-    step = _A_WEEK if view == "week" else timedelta(days=1)
+    step = _ONE_WEEK if view == "week" else timedelta(days=1)
     return on - step, on + step
 
 
@@ -208,7 +218,7 @@ def _next_month(on: date) -> date:
     return (on.replace(day=1) + timedelta(days=31)).replace(day=1)
 
 
-def _title(view: str, on: date) -> str:
+def _format_title(view: str, on: date) -> str:
     if view == "month":
         return f"{on:%B %Y}"
     if view == "week":
@@ -221,17 +231,17 @@ def _midnight(day: date) -> datetime:
     return timezone.make_aware(datetime.combine(day, time()))
 
 
-def _dates(first: date, last: date) -> Iterator[date]:
+def _iter_dates(first: date, last: date) -> Iterator[date]:
     while first < last:
         yield first
         first += timedelta(days=1)
 
 
-def _freezes_first(occurrence: Planned) -> bool:
+def _freezes_first(occurrence: PeriodOccurrence) -> bool:
     return occurrence.period.kind != PeriodKind.FREEZE
 
 
-def _hours(span: Span, day: date) -> str:
+def _format_hours(span: Span, day: date) -> str:
     """Format the part of the span that falls on the day. Empty for the whole day.
 
     The page shows the time zone once at the top. Screen readers announce it with each time.
@@ -248,11 +258,11 @@ def _hours(span: Span, day: date) -> str:
     return format_html('{}<span class="visually-hidden"> {}</span>', hours, zone)
 
 
-def _covered(span: Span, first: date, last: date, zone: tzinfo) -> Iterator[date]:
+def _get_overlapping_days(span: Span, first: date, last: date, zone: tzinfo) -> Iterator[date]:
     """Yield the days that overlap the span."""
     starts = max(span.starts.astimezone(zone).date(), first)
     if span.ends is None:
         ends = last
     else:
         ends = (span.ends - timedelta(microseconds=1)).astimezone(zone).date() + timedelta(days=1)
-    return _dates(starts, min(ends, last))
+    return _iter_dates(starts, min(ends, last))

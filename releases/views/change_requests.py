@@ -12,24 +12,24 @@ from django.utils.functional import cached_property
 
 from catalog.errors import InvalidInput
 from catalog.models import Environment
-from catalog.permissions import Permission, require
+from catalog.permissions import Permission, require_permission
 from catalog.views.page import FormPage, Page
-from catalog.views.paging import Slice, slice_of
+from catalog.views.pagination import KeysetPage, paginate
 from catalog.views.projects import ProjectPage
-from releases import rows
 from releases.actions.submit import NEXT_WINDOW, submit
-from releases.calendar.environment_calendar import calendars_of
+from releases.blockers.calendar import find_calendar_blockers
+from releases.calendar.environment_calendar import load_environment_calendars
+from releases.changes import list_rows
+from releases.changes.list_rows import build_request_row, summarize_blockers
 from releases.forms.changes import NewRequestForm, RequestFilter
 from releases.models import ChangeRequest, Release
-from releases.rows import held_up_by, row_of
-from releases.start_holds.calendar import of_calendar
-from releases.states import UNDER_WAY
+from releases.states import ACTIVE_STATES
 
 PAGE_SIZE = 25
-MOST_RELEASES = 50
+MAX_RELEASES = 50
 """Releases listed in the form. Older releases are submitted from their own page."""
 
-LONGEST_KEY = 18
+MAX_ID_DIGITS = 18
 """The maximum number of digits in a primary key."""
 
 
@@ -39,45 +39,48 @@ class ChangeRequestsPage(ProjectPage):
     template_name = "releases/change_requests.html"
     tab = "releases:change-requests"
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         environments = list(self.project.environments.order_by("position"))
         filter_form = RequestFilter(self.request.GET or None, environments=environments)
         requests = ChangeRequest.objects.filter(project=self.project)
         return {
-            **super().context(),
-            **listed(self, requests, filter_form),
-            "may_submit": self.permissions.anywhere(Permission.SUBMIT_CHANGE),
+            **super().get_context(),
+            **build_request_list_context(self, requests, filter_form),
+            "may_submit": self.permissions.has_in_any_environment(Permission.SUBMIT_CHANGE),
         }
 
 
-def listed(
+def build_request_list_context(
     page: Page, requests: "QuerySet[ChangeRequest]", filter_form: RequestFilter
 ) -> dict[str, Any]:
     """Return the template context for one page of a filtered change request list."""
-    result_page: Slice[Any] = slice_of(
-        _matching(requests, filter_form),
+    result_page: KeysetPage[Any] = paginate(
+        _filter_requests(requests, filter_form),
         page.request,
         key="number",
         descending=True,
         size=PAGE_SIZE,
-        read=rows.listed,
+        load_rows=list_rows.load_request_summaries,
     )
     return {
         "shown": result_page,
-        "requests": [row_of(row, ask=held_up_by(row), with_risk=False) for row in result_page.rows],
+        "requests": [
+            build_request_row(row, ask=summarize_blockers(row), with_risk=False)
+            for row in result_page.rows
+        ],
         "filter": filter_form,
         "reset_url": page.request.path,
     }
 
 
-def _matching(
+def _filter_requests(
     requests: "QuerySet[ChangeRequest]", filter_form: RequestFilter
 ) -> "QuerySet[ChangeRequest]":
     if not filter_form.is_bound or not filter_form.is_valid():
         return requests
     state, environment = filter_form.cleaned_data["state"], filter_form.cleaned_data["environment"]
     if state == "open":
-        requests = requests.filter(state__in=UNDER_WAY)
+        requests = requests.filter(state__in=ACTIVE_STATES)
     elif state:
         requests = requests.filter(state=state)
     return (
@@ -97,26 +100,26 @@ class NewChangeRequest(FormPage, ProjectPage):
         allowed = [
             environment
             for environment in path
-            if self.permissions.may(Permission.SUBMIT_CHANGE, environment.pk)
+            if self.permissions.has(Permission.SUBMIT_CHANGE, environment.pk)
         ]
         if path and not allowed:
-            require(Permission.SUBMIT_CHANGE, self.caller, path[0])
+            require_permission(Permission.SUBMIT_CHANGE, self.caller, path[0])
         return allowed
 
     @cached_property
     def releases(self) -> list[Release]:
         """The latest releases, plus the one named in the request."""
-        newest = list(self.project.releases.order_by("-id")[:MOST_RELEASES])
-        release_id = _key(self._wish.get("release") or self.request.POST.get("release"))
+        newest = list(self.project.releases.order_by("-id")[:MAX_RELEASES])
+        release_id = _parse_id(self._initial.get("release") or self.request.POST.get("release"))
         if release_id is not None and release_id not in {release.pk for release in newest}:
             newest += self.project.releases.filter(pk=release_id)
         return newest
 
     @cached_property
-    def _wish(self) -> dict[str, Any]:
+    def _initial(self) -> dict[str, Any]:
         """The form's initial values from the query string."""
         params = self.request.GET
-        previous_number = _key(params.get("again"))
+        previous_number = _parse_id(params.get("again"))
         if previous_number is not None:
             previous = ChangeRequest.objects.filter(
                 project=self.project, number=previous_number
@@ -125,35 +128,37 @@ class NewChangeRequest(FormPage, ProjectPage):
                 return {
                     "release": previous.release_id,
                     "environment": previous.environment_id,
-                    **_asked_again(previous),
+                    **_get_resubmit_values(previous),
                 }
-        names = ("release", "environment", *ChangeRequest.ASKED)
+        names = ("release", "environment", *ChangeRequest.REQUESTER_FIELDS)
         return {name: params[name] for name in names if params.get(name)}
 
-    def form(self, data: Any = None) -> NewRequestForm:
+    def get_form(self, data: Any = None) -> NewRequestForm:
         return NewRequestForm(
-            data, releases=self.releases, environments=self.environments, initial=self._wish
+            data, releases=self.releases, environments=self.environments, initial=self._initial
         )
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """Show the form, or the prerequisites that are missing."""
         return {
-            **super().context(),
+            **super().get_context(),
             "releases": self.releases,
             "environments": self.environments,
-            "holds": self._holds(),
+            "holds": self._describe_restrictions(),
             "cancel_url": reverse("portal:project", args=[self.project.slug]),
         }
 
-    def _holds(self) -> list[str]:
+    def _describe_restrictions(self) -> list[str]:
         """Describe the restrictions that would block a promotion now, in one query."""
         now = timezone.now()
-        calendars = calendars_of(self.environments, at=now).values()
+        calendars = load_environment_calendars(self.environments, at=now).values()
         return [
-            blocker.sentence for calendar in calendars for blocker in of_calendar(calendar, now)
+            blocker.message
+            for calendar in calendars
+            for blocker in find_calendar_blockers(calendar, now)
         ]
 
-    def act(self, fields: dict[str, Any]) -> HttpResponse:
+    def perform_action(self, fields: dict[str, Any]) -> HttpResponse:
         """Submit the change request and redirect to it."""
         release = next(
             (release for release in self.releases if release.pk == fields["release"]), None
@@ -175,18 +180,18 @@ class NewChangeRequest(FormPage, ProjectPage):
             environment,
             when=NEXT_WINDOW if fields["next_window"] else "",
             by=self.caller,
-            **{name: fields[name] for name in ChangeRequest.ASKED},
+            **{name: fields[name] for name in ChangeRequest.REQUESTER_FIELDS},
         )
         return redirect("portal:change-request", change_request.number)
 
 
-def _asked_again(previous: ChangeRequest) -> dict[str, Any]:
+def _get_resubmit_values(previous: ChangeRequest) -> dict[str, Any]:
     """Return the values to reuse from an earlier request, omitting times because they are outdated."""
-    values = {name: getattr(previous, name) for name in ChangeRequest.ASKED}
+    values = {name: getattr(previous, name) for name in ChangeRequest.REQUESTER_FIELDS}
     return {name: value for name, value in values.items() if not isinstance(value, datetime)}
 
 
-def _key(value: object) -> int | None:
+def _parse_id(value: object) -> int | None:
     """Parse a primary key from a link or form. Returns None if it is invalid."""
     text = str(value or "")
-    return int(text) if text.isdecimal() and len(text) <= LONGEST_KEY else None
+    return int(text) if text.isdecimal() and len(text) <= MAX_ID_DIGITS else None

@@ -11,19 +11,19 @@ from django.utils.functional import cached_property
 
 from catalog.errors import NotPermitted
 from catalog.views.page import FormPage, Page, PageAction
-from releases.actions.change_period import change_period
-from releases.actions.lift_period import lift_period
-from releases.actions.set_period import set_period
-from releases.calendar.agenda import times_of
-from releases.calendar.settable import Settable, set_by
-from releases.forms.calendar import LiftPeriodForm, PeriodForm, first_values
+from releases.actions.create_period import create_period
+from releases.actions.remove_period import remove_period
+from releases.actions.update_period import update_period
+from releases.calendar.agenda import get_occurrences
+from releases.calendar.permissions import CalendarAccess, get_calendar_access
+from releases.changes.list_rows import LIST_RELATED_FIELDS, build_request_row, summarize_blockers
+from releases.forms.calendar import PeriodForm, RemovePeriodForm, get_initial_period_values
 from releases.models import ChangeRequest, Period, PeriodKind
-from releases.rows import SHOWN_WITH, held_up_by, row_of
 from releases.states import ChangeRequestState
-from releases.views.calendar import day_asked
+from releases.views.calendar import get_requested_date
 
-COMING: Final = 5
-WAITING: Final = 20
+MAX_UPCOMING_OCCURRENCES: Final = 5
+MAX_WAITING_REQUESTS: Final = 20
 
 
 class NewPeriod(FormPage):
@@ -33,45 +33,45 @@ class NewPeriod(FormPage):
     kind: ClassVar[PeriodKind]
 
     @cached_property
-    def settable(self) -> Settable:
+    def calendar_access(self) -> CalendarAccess:
         """The user's calendar permissions. Raises if the user cannot manage any calendar."""
-        access = set_by(self.caller)
-        access.require_anything()
+        access = get_calendar_access(self.caller)
+        access.require_any()
         return access
 
-    def form(self, data: Any = None) -> PeriodForm:
+    def get_form(self, data: Any = None) -> PeriodForm:
         return PeriodForm(
             data,
             kind=self.kind,
-            projects=self.settable.projects,
-            everywhere=self.settable.everywhere,
-            initial=self.first_values(),
+            projects=self.calendar_access.projects,
+            everywhere=self.calendar_access.can_manage_all,
+            initial=self.get_initial(),
         )
 
-    def first_values(self) -> dict[str, Any]:
+    def get_initial(self) -> dict[str, Any]:
         slug = self.request.GET.get("project")
-        projects = self.settable.projects.filter(slug=slug) if slug else ()
+        projects = self.calendar_access.projects.filter(slug=slug) if slug else ()
         return {
-            **first_values(on=day_asked(self.request)),
+            **get_initial_period_values(on=get_requested_date(self.request)),
             "projects": [project.pk for project in projects],
             **({"tiers": tiers} if (tiers := self.request.GET.getlist("tier")) else {}),
         }
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """Check the permission before showing the form."""
-        _ = self.settable
+        _ = self.calendar_access
         return {
             "crumbs": [("Calendar", reverse("releases:calendar"))],
-            **_WORDS[self.kind],
+            **_FORM_TEXT[self.kind],
             "cancel_url": reverse("releases:calendar"),
         }
 
-    def act(self, fields: dict[str, Any]) -> str | HttpResponse:
+    def perform_action(self, fields: dict[str, Any]) -> str | HttpResponse:
         """Create the period and redirect to it."""
-        return redirect("releases:period", set_period(self.kind, **fields, by=self.caller).pk)
+        return redirect("releases:period", create_period(self.kind, **fields, by=self.caller).pk)
 
 
-_WORDS: Final = {
+_FORM_TEXT: Final = {
     PeriodKind.FREEZE: {
         "title": "New freeze",
         "lead": "No deployments start during a freeze. Waiting changes continue automatically when it ends.",
@@ -104,7 +104,7 @@ class NewWindow(NewPeriod):
 class PeriodPage(Page):
     """``/calendar/<id>/``."""
 
-    template_name = "releases/calendar/period.html"
+    template_name = "releases/calendar/restriction.html"
 
     @cached_property
     def period(self) -> Period:
@@ -113,15 +113,15 @@ class PeriodPage(Page):
             raise Http404("Freeze or change window not found.")
         return period
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return reverse("releases:period", args=[self.period.pk])
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """Show the period, its upcoming occurrences and the requests that it blocks."""
         period, now = self.period, timezone.now()
-        can_edit = period.lifted_at is None and set_by(self.caller).may(period)
+        can_edit = period.lifted_at is None and get_calendar_access(self.caller).can_manage(period)
         waiting = ChangeRequest.objects.visible_to(self.caller).filter(
-            period.concerned, state=ChangeRequestState.SCHEDULED
+            period.affected_requests, state=ChangeRequestState.SCHEDULED
         )
         if period.over_at and period.kind == PeriodKind.FREEZE:
             # Requests scheduled after a freeze do not wait for it. They do wait for a new change
@@ -130,67 +130,72 @@ class PeriodPage(Page):
         return {
             "crumbs": [("Calendar", reverse("releases:calendar"))],
             "period": period,
-            "coming": times_of(period, now, now + timedelta(days=400))[:COMING],
+            "coming": get_occurrences(period, now, now + timedelta(days=400))[
+                :MAX_UPCOMING_OCCURRENCES
+            ],
             "waiting": [
-                row_of(change_request, ask=held_up_by(change_request))
-                for change_request in waiting.select_related(*SHOWN_WITH).order_by("-number")[
-                    :WAITING
-                ]
+                build_request_row(change_request, ask=summarize_blockers(change_request))
+                for change_request in waiting.select_related(*LIST_RELATED_FIELDS).order_by(
+                    "-number"
+                )[:MAX_WAITING_REQUESTS]
             ],
             "may_change": can_edit,
-            "form": self.lift_form() if can_edit else None,
+            "form": self.get_removal_form() if can_edit else None,
         }
 
-    def lift_form(self, data: Any = None) -> LiftPeriodForm:
+    def get_removal_form(self, data: Any = None) -> RemovePeriodForm:
         """Return the removal form, which can also remove freezes from the same import."""
-        return LiftPeriodForm(data, others=Period.objects.taken_beside(self.period).count())
+        return RemovePeriodForm(data, others=Period.objects.taken_beside(self.period).count())
 
 
-class ChangePeriod(FormPage, PeriodPage):
+class EditPeriod(FormPage, PeriodPage):
     """``/calendar/<id>/edit/``."""
 
     template_name = "catalog/project_form.html"
 
-    def form(self, data: Any = None) -> PeriodForm:
-        access = set_by(self.caller)
+    def get_form(self, data: Any = None) -> PeriodForm:
+        access = get_calendar_access(self.caller)
         return PeriodForm(
-            data, kind=self.period.kind, projects=access.projects, everywhere=access.everywhere,
-            initial=first_values(self.period),
+            data, kind=self.period.kind, projects=access.projects, everywhere=access.can_manage_all,
+            initial=get_initial_period_values(self.period),
         )  # fmt: skip
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """Check the permission before showing the form."""
-        if not set_by(self.caller).may(self.period):
+        if not get_calendar_access(self.caller).can_manage(self.period):
             raise NotPermitted(
                 "You do not have permission to edit this freeze or change window. You must be "
                 "able to manage the calendar of every project that it applies to."
             )
         return {
-            "crumbs": [("Calendar", reverse("releases:calendar")), (str(self.period), self.back())],
+            "crumbs": [
+                ("Calendar", reverse("releases:calendar")),
+                (str(self.period), self.get_success_url()),
+            ],
             "title": f"Edit {self.period}",
             "lead": "The previous values remain in the audit log.",
             "submit_label": "Save",
-            "cancel_url": self.back(),
+            "cancel_url": self.get_success_url(),
         }
 
-    def act(self, fields: dict[str, Any]) -> str:
+    def perform_action(self, fields: dict[str, Any]) -> str:
         if fields["starts_at"] is None:
             del fields["starts_at"]
-        change_period(self.period, **fields, by=self.caller)
+        update_period(self.period, **fields, by=self.caller)
         return "Changes saved."
 
 
-class LiftPeriod(PageAction, PeriodPage):
+class RemovePeriod(PageAction, PeriodPage):
     """``/calendar/<id>/lift/``."""
 
-    def form(self, data: Any = None) -> LiftPeriodForm:
-        return self.lift_form(data)
+    def get_form(self, data: Any = None) -> RemovePeriodForm:
+        return self.get_removal_form(data)
 
     def post(self, request: Any, **kwargs: Any) -> HttpResponse:
         _ = self.period  # raise 404 before validating the form
         return super().post(request, **kwargs)
 
-    def act(self, fields: dict[str, Any]) -> str:
-        lift_period(self.period, **fields, by=self.caller)
+    def perform_action(self, fields: dict[str, Any]) -> str:
+        remove_period(self.period, **fields, by=self.caller)
         subject = "Imported freezes" if fields.get("together") else self.period.get_kind_display()
         return f"{subject} removed. Waiting changes can now continue."

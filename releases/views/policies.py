@@ -14,43 +14,43 @@ from django.utils.functional import cached_property
 
 from catalog.models import Environment
 from catalog.permissions import (
+    GlobalPermission,
     Permission,
-    PortalPermission,
-    administers,
-    allowed_portal,
     check_in_use,
-    environment_ids_with,
-    require,
+    get_permitted_environment_ids,
+    has_global_permission,
+    is_administrator,
+    require_permission,
 )
 from catalog.views.page import FormPage, Page, PageAction
-from catalog.views.paging import slice_of
-from catalog.views.projects import EnvironmentPart
+from catalog.views.pagination import paginate
+from catalog.views.projects import BaseEnvironmentPage
 from releases.actions.activate_policy import activate_policy
 from releases.actions.publish_policy import publish_policy
-from releases.baselines.scope import BaselineVisibility
 from releases.forms.policies import (
-    ActivateForm,
+    ActivatePolicyForm,
     ChoosePolicyForm,
-    CompareForm,
-    pretty,
+    CompareVersionsForm,
+    format_policy_json,
 )
 from releases.models import Policy, PolicyActivation, PolicyVersion
-from releases.policy_document import Policy as Document
-from releases.policy_document.difference import difference
-from releases.policy_document.in_words import (
-    duties_in_words,
-    emergencies_in_words,
-    gates_in_words,
-    requires_in_words,
-    rollbacks_in_words,
-    rules_in_words,
-    standard_in_words,
+from releases.policy.baselines.scope import BaselineVisibility
+from releases.policy.document import Policy as Document
+from releases.policy.document.descriptions import (
+    describe_approval_rules,
+    describe_emergency_rules,
+    describe_gates,
+    describe_promotion_requirements,
+    describe_rollback_rules,
+    describe_separation_of_duties,
+    describe_standard_changes,
 )
+from releases.policy.document.difference import diff_policies
 
-MOST_PLACES = 200
+MAX_ENVIRONMENTS = 200
 """The maximum number of environments listed per policy."""
 
-VERSIONS_BESIDE = 20
+VERSIONS_PAGE_SIZE = 20
 
 
 class PoliciesPage(Page):
@@ -58,10 +58,10 @@ class PoliciesPage(Page):
 
     template_name = "releases/policies/policies.html"
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """List the policies with their latest version and the environments where they are active."""
         newest = PolicyVersion.objects.filter(policy=OuterRef("pk")).order_by("-number")[:1]
-        policies = slice_of(
+        policies = paginate(
             Policy.objects.annotate(
                 newest=Subquery(newest.values("number")),
                 newest_state=Subquery(newest.values("state")),
@@ -69,7 +69,7 @@ class PoliciesPage(Page):
             self.request,
             key="name",
         )
-        activations_by_policy = self._places(policies.rows)
+        activations_by_policy = self._group_activations(policies.rows)
         baselines = {row.policy_id: row for row in BaselineVisibility(self.caller).baselines()}
         return {
             "policies": policies,
@@ -77,13 +77,13 @@ class PoliciesPage(Page):
                 (policy, activations_by_policy[policy.pk], baselines.get(policy.pk))
                 for policy in policies.rows
             ],
-            "may_edit": allowed_portal(self.caller, PortalPermission.EDIT_POLICIES),
+            "may_edit": has_global_permission(self.caller, GlobalPermission.EDIT_POLICIES),
         }
 
-    def _places(self, policies: Sequence[Policy]) -> dict[int, list[PolicyActivation]]:
-        activations = activations_seen(self).filter(policy_version__policy__in=policies)
+    def _group_activations(self, policies: Sequence[Policy]) -> dict[int, list[PolicyActivation]]:
+        activations = get_visible_activations(self).filter(policy_version__policy__in=policies)
         activations_by_policy: dict[int, list[PolicyActivation]] = defaultdict(list)
-        for activation in activations[: MOST_PLACES * len(policies)]:
+        for activation in activations[: MAX_ENVIRONMENTS * len(policies)]:
             activations_by_policy[activation.policy_version.policy_id].append(activation)
         return activations_by_policy
 
@@ -108,51 +108,53 @@ class PolicyPage(Page):
         return versions.select_related("policy", "created_by", "published_by")
 
     def may_edit(self) -> bool:
-        return allowed_portal(self.caller, PortalPermission.EDIT_POLICIES)
+        return has_global_permission(self.caller, GlobalPermission.EDIT_POLICIES)
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return reverse("releases:policy", args=[self.policy.name])
 
-    def offered(self) -> QuerySet[Environment]:
+    def get_activatable_environments(self) -> QuerySet[Environment]:
         """Return the environments in which the user can activate policies."""
-        if administers(self.caller):
+        if is_administrator(self.caller):
             return Environment.objects.in_use()
-        permitted = environment_ids_with(self.caller, Permission.ACTIVATE_POLICY)
+        permitted = get_permitted_environment_ids(self.caller, Permission.ACTIVATE_POLICY)
         return Environment.objects.filter(pk__in=permitted)
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """Show one version as a summary and as JSON, with the available actions."""
         version = self.version
         published = version is not None and version.state == PolicyVersion.State.PUBLISHED
-        activations = activations_seen(self).filter(policy_version__policy=self.policy)
+        activations = get_visible_activations(self).filter(policy_version__policy=self.policy)
         return {
             "crumbs": [("Policies", reverse("releases:policies"))],
             "policy": self.policy,
             "version": version,
             "is_draft": version is not None and not published,
-            "reading": reading_of(version) if version else None,
-            "versions": slice_of(
+            "reading": summarize_policy_version(version) if version else None,
+            "versions": paginate(
                 self.versions.defer("document"),
                 self.request,
                 key="number",
                 descending=True,
-                size=VERSIONS_BESIDE,
+                size=VERSIONS_PAGE_SIZE,
             ),
-            "in_force": activations[:MOST_PLACES],
+            "in_force": activations[:MAX_ENVIRONMENTS],
             "baseline": BaselineVisibility(self.caller)
             .baselines()
             .filter(policy=self.policy)
             .first(),
             "may_edit": self.may_edit(),
             "activate_form": self.activate_form()
-            if published and self.offered().exists()
+            if published and self.get_activatable_environments().exists()
             else None,
         }
 
-    def activate_form(self, data: Any = None) -> ActivateForm:
+    def activate_form(self, data: Any = None) -> ActivatePolicyForm:
         """Return the form that activates the version."""
         visible = Environment.objects.visible_to(self.caller)
-        return ActivateForm(data, visible=visible, offered=self.offered())
+        return ActivatePolicyForm(
+            data, visible=visible, offered=self.get_activatable_environments()
+        )
 
 
 class PolicyVersionPage(PolicyPage):
@@ -162,14 +164,14 @@ class PolicyVersionPage(PolicyPage):
     def version(self) -> PolicyVersion:
         return get_object_or_404(self.versions, number=self.kwargs["number"])
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return reverse("releases:policy-version", args=[self.policy.name, self.version.number])
 
 
 class PublishPolicy(PageAction, PolicyVersionPage):
     """``/policies/<name>/versions/<number>/publish/``."""
 
-    def act(self, fields: dict[str, Any]) -> str:
+    def perform_action(self, fields: dict[str, Any]) -> str:
         self.version = publish_policy(self.version, by=self.caller)
         return (
             f"{self.version} is published and can no longer be edited. Activate it in an "
@@ -180,35 +182,35 @@ class PublishPolicy(PageAction, PolicyVersionPage):
 class ActivatePolicy(PageAction, PolicyVersionPage):
     """``/policies/<name>/versions/<number>/activate/``."""
 
-    form_class = ActivateForm
+    form_class = ActivatePolicyForm
     form_name = "activate_form"
 
-    def form(self, data: Any = None) -> forms.Form:
+    def get_form(self, data: Any = None) -> forms.Form:
         return self.activate_form(data)
 
-    def act(self, fields: dict[str, Any]) -> str:
+    def perform_action(self, fields: dict[str, Any]) -> str:
         environment: Environment = fields["environment"]
         activate_policy(environment, self.version, by=self.caller)
         return f"{self.version} is now active in {environment.project.name} {environment.name}."
 
 
-class ChoosePolicy(FormPage, EnvironmentPart):
+class ChoosePolicy(FormPage, BaseEnvironmentPage):
     """``/projects/<slug>/environments/<name>/policy/``."""
 
     template_name = "catalog/project_form.html"
 
-    def form(self, data: Any = None) -> forms.Form:
+    def get_form(self, data: Any = None) -> forms.Form:
         """List the latest published version of each policy."""
         offered = PolicyVersion.objects.offered().order_by("policy__title")
         return ChoosePolicyForm(data, offered=offered)
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """Check the permission before showing the form."""
         check_in_use(self.environment)
-        if not self.permissions.may(Permission.ACTIVATE_POLICY, self.environment.pk):
-            require(Permission.ACTIVATE_POLICY, self.caller, self.environment)
+        if not self.permissions.has(Permission.ACTIVATE_POLICY, self.environment.pk):
+            require_permission(Permission.ACTIVATE_POLICY, self.caller, self.environment)
         return {
-            **super().context(),
+            **super().get_context(),
             "title": f"Policy for {self.environment.name}",
             "lead": (
                 "The policy defines the environment's gates and required approvals. Open change "
@@ -218,12 +220,12 @@ class ChoosePolicy(FormPage, EnvironmentPart):
             "cancel_url": self.environment_url,
         }
 
-    def act(self, fields: dict[str, Any]) -> str:
+    def perform_action(self, fields: dict[str, Any]) -> str:
         version: PolicyVersion = fields["policy_version"]
         activate_policy(self.environment, version, by=self.caller)
         return f"{version.policy.title}, version {version.number}, is now active."
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return self.environment_url
 
 
@@ -232,9 +234,9 @@ class ComparePolicyPage(PolicyPage):
 
     template_name = "releases/policies/policy_compare.html"
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """Show the changes as a summary and as a line diff."""
-        form = CompareForm(self.request.GET)
+        form = CompareVersionsForm(self.request.GET)
         if not form.is_valid():
             raise Http404
         numbers = form.cleaned_data
@@ -244,7 +246,7 @@ class ComparePolicyPage(PolicyPage):
         old, new = versions.get(numbers["old"]), versions.get(numbers["new"])
         if old is None or new is None:
             raise Http404
-        changes = difference(
+        changes = diff_policies(
             Document.from_document(old.document), Document.from_document(new.document)
         )
         return {
@@ -257,11 +259,11 @@ class ComparePolicyPage(PolicyPage):
             "new": new,
             "changes": [change for change in changes if change.change != "unchanged"],
             "unchanged": [change for change in changes if change.change == "unchanged"],
-            "lines": _lines(old, new),
+            "lines": _format_diff(old, new),
         }
 
 
-def activations_seen(page: Page) -> QuerySet[PolicyActivation]:
+def get_visible_activations(page: Page) -> QuerySet[PolicyActivation]:
     """Return the current activations in the environments that the user can view."""
     return (
         PolicyActivation.objects.filter(ended_at=None)
@@ -272,27 +274,27 @@ def activations_seen(page: Page) -> QuerySet[PolicyActivation]:
     )
 
 
-def reading_of(version: PolicyVersion) -> dict[str, Any]:
+def summarize_policy_version(version: PolicyVersion) -> dict[str, Any]:
     """Return the version's document as descriptions and as JSON."""
     policy = Document.from_document(version.document)
     return {
         "description": policy.description,
-        "gates": gates_in_words(policy),
-        "rules": rules_in_words(policy),
-        "requires": requires_in_words(policy),
-        "duties": duties_in_words(policy),
-        "standard": standard_in_words(policy),
-        "emergencies": emergencies_in_words(policy),
-        "rollbacks": rollbacks_in_words(policy) if policy.rollback is not None else [],
-        "json": pretty(version.document),
+        "gates": describe_gates(policy),
+        "rules": describe_approval_rules(policy),
+        "requires": describe_promotion_requirements(policy),
+        "duties": describe_separation_of_duties(policy),
+        "standard": describe_standard_changes(policy),
+        "emergencies": describe_emergency_rules(policy),
+        "rollbacks": describe_rollback_rules(policy) if policy.rollback is not None else [],
+        "json": format_policy_json(version.document),
     }
 
 
-def _lines(old: PolicyVersion, new: PolicyVersion) -> str:
+def _format_diff(old: PolicyVersion, new: PolicyVersion) -> str:
     return "\n".join(
         difflib.unified_diff(
-            pretty(old.document).splitlines(),
-            pretty(new.document).splitlines(),
+            format_policy_json(old.document).splitlines(),
+            format_policy_json(new.document).splitlines(),
             str(old),
             str(new),
             lineterm="",

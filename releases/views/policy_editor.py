@@ -13,39 +13,36 @@ from django.utils import timezone
 
 from catalog.errors import InvalidInput
 from catalog.models import Environment
-from catalog.permissions import (
-    PortalPermission,
-    require_portal,
-)
+from catalog.permissions import GlobalPermission, require_global_permission
 from catalog.views.page import FormPage
 from releases.actions.create_policy import create_policy
-from releases.actions.save_policy_version import problems_in, save_policy_version
-from releases.calendar.environment_calendar import calendar_of
-from releases.custom_kinds import every_kind
+from releases.actions.save_policy_version import find_policy_errors, save_policy_version
+from releases.calendar.environment_calendar import load_environment_calendar
+from releases.evidence.custom_kinds import get_all_kinds
 from releases.forms.policies import (
-    STARTING_DOCUMENT,
-    DocumentForm,
+    SAMPLE_POLICY_PATH,
     NewPolicyForm,
-    PlaceForm,
-    presets_to_pick,
-    pretty,
-    signing_roles,
-    with_preset,
-    with_signers,
+    PolicyDocumentForm,
+    PreviewEnvironmentForm,
+    add_approval_rule,
+    add_preset_gate,
+    format_policy_json,
+    get_approver_roles,
+    get_preset_choices,
 )
 from releases.forms.policy_draft import (
-    SIGNED,
-    asked_in,
-    signers_in,
+    APPROVAL_SCOPES,
+    list_requirements,
+    remove_requirement,
+    summarize_approval_rules,
     times_in,
     toggle_require_ci,
-    without,
 )
-from releases.forms.policy_times import TimesForm
+from releases.forms.policy_time_limits import TimeLimitsForm
 from releases.models import PolicyVersion
-from releases.policy_document import Policy as Document
-from releases.policy_presets import known_presets
-from releases.views.policies import PolicyPage, activations_seen
+from releases.policy.document import Policy as Document
+from releases.policy_presets import get_policy_presets
+from releases.views.policies import PolicyPage, get_visible_activations
 
 
 class NewPolicyPage(FormPage):
@@ -54,17 +51,17 @@ class NewPolicyPage(FormPage):
     template_name = "releases/policies/policy_new.html"
     form_class = NewPolicyForm
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """Check the permission before showing the form."""
-        require_portal(PortalPermission.EDIT_POLICIES, self.caller)
+        require_global_permission(GlobalPermission.EDIT_POLICIES, self.caller)
         return {"crumbs": [("Policies", reverse("releases:policies"))]}
 
-    def act(self, fields: dict[str, Any]) -> str | HttpResponse:
+    def perform_action(self, fields: dict[str, Any]) -> str | HttpResponse:
         self.begins_with = fields.pop("begins_with")
         self.created = create_policy(**fields, by=self.caller)
         return f"{self.created.title} created. Write its first version below."
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         """Redirect to the editor for the first version."""
         page = reverse("releases:edit-policy", args=[self.created.name])
         query = urlencode({"begins_with": self.begins_with})
@@ -75,22 +72,22 @@ class EditPolicyPage(FormPage, PolicyPage):
     """``/policies/<name>/edit/``: the draft of the next version."""
 
     template_name = "releases/policies/policy_edit.html"
-    form_class = DocumentForm
+    form_class = PolicyDocumentForm
 
-    def form(self, data: Any = None) -> forms.Form:
+    def get_form(self, data: Any = None) -> forms.Form:
         """Prefill the form with the latest version, a template or the sample policy."""
-        preset = known_presets().get(self.request.GET.get("begins_with", ""))
+        preset = get_policy_presets().get(self.request.GET.get("begins_with", ""))
         if self.version is None and preset:
-            document = pretty(preset["document"])
+            document = format_policy_json(preset["document"])
         elif self.version is None:
-            document = STARTING_DOCUMENT.read_text("utf-8")
+            document = SAMPLE_POLICY_PATH.read_text("utf-8")
         else:
-            document = pretty(self.version.document)
-        return DocumentForm(data, initial={"document": document})
+            document = format_policy_json(self.version.document)
+        return PolicyDocumentForm(data, initial={"document": document})
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """Check the permission before showing the form."""
-        require_portal(PortalPermission.EDIT_POLICIES, self.caller)
+        require_global_permission(GlobalPermission.EDIT_POLICIES, self.caller)
         newest = self.version
         is_draft = newest is not None and newest.state == PolicyVersion.State.DRAFT
         return {
@@ -100,12 +97,12 @@ class EditPolicyPage(FormPage, PolicyPage):
             ],
             "policy": self.policy,
             "is_draft": is_draft,
-            "kinds": presets_to_pick(),
-            "signing_roles": signing_roles(),
-            "signed": SIGNED.items(),
+            "kinds": get_preset_choices(),
+            "signing_roles": get_approver_roles(),
+            "signed": APPROVAL_SCOPES.items(),
             "facts": [
                 {"kind": kind.kind, "title": kind.title, "facts": kind.facts.items()}
-                for kind in every_kind()
+                for kind in get_all_kinds()
                 if kind.facts
             ],
             "number": 1 if newest is None else newest.number + (not is_draft),
@@ -116,57 +113,63 @@ class EditPolicyPage(FormPage, PolicyPage):
         data = request.POST
         if not {"add", "remove", "toggle_ci", "check"} & data.keys():
             return super().post(request, **kwargs)
-        form = self.form(request.POST)
+        form = self.get_form(request.POST)
         if "check" in data:
-            return self.show(form=form, is_checked=True)
+            return self.render_page(form=form, is_checked=True)
         if not form.is_valid():
-            return self.show(HTTPStatus.UNPROCESSABLE_ENTITY, form=form)
+            return self.render_page(HTTPStatus.UNPROCESSABLE_ENTITY, form=form)
         document = form.cleaned_data["document"]
         try:
             if "add" in data:
                 if data["add"] == "signers":
-                    document, description = with_signers(document, data.dict())
+                    document, description = add_approval_rule(document, data.dict())
                 else:
-                    document, description = with_preset(document, data["add"], data.dict())
+                    document, description = add_preset_gate(document, data["add"], data.dict())
                 message = f"Rule added: {description}. Not saved yet."
             elif "toggle_ci" in data:
                 document, description = toggle_require_ci(document, data["toggle_ci"])
                 message = f"{description} Not saved yet."
             else:
-                document, description = without(document, data["remove"])
+                document, description = remove_requirement(document, data["remove"])
                 message = f"Rule removed: {description}. Not saved yet."
         except InvalidInput as error:
-            form.add_error(None, error.sentence)
-            return self.show(HTTPStatus.UNPROCESSABLE_ENTITY, form=form)
+            form.add_error(None, error.message)
+            return self.render_page(HTTPStatus.UNPROCESSABLE_ENTITY, form=form)
         messages.success(request, message)
-        updated_form = DocumentForm(initial={"document": pretty(document)})
-        return self.show(form=updated_form, picked_from=data.get("add", "").partition(":")[0])
+        updated_form = PolicyDocumentForm(initial={"document": format_policy_json(document)})
+        return self.render_page(
+            form=updated_form, picked_from=data.get("add", "").partition(":")[0]
+        )
 
-    def show(self, status: int = HTTPStatus.OK, **instead: Any) -> HttpResponse:
+    def render_page(self, status: int = HTTPStatus.OK, **instead: Any) -> HttpResponse:
         """Show the document's requirements and possible approvers, or its validation errors."""
         form = instead.get("form")
         if form is None:
-            return super().show(status, **instead)
-        document = _document_in(form)
-        errors = form.errors.get("document") or (problems_in(document) if document else [])
+            return super().render_page(status, **instead)
+        document = _parse_document(form)
+        errors = form.errors.get("document") or (find_policy_errors(document) if document else [])
         policy = None if errors or not document else Document.from_document(document)
-        preview_form = self.place()
+        preview_form = self.get_preview_form()
         environment = preview_form.cleaned_data["environment"] if preview_form.is_valid() else None
-        approval_rules, warnings = signers_in(policy, environment) if policy else ([], [])
+        approval_rules, warnings = (
+            summarize_approval_rules(policy, environment) if policy else ([], [])
+        )
         draft = {
-            "problems": [_problem(message) for message in errors],
-            "asked": asked_in(document, policy),
+            "problems": [_split_error(message) for message in errors],
+            "asked": list_requirements(document, policy),
             "signers": approval_rules,
             "short": warnings,
             "place": preview_form,
             "where": environment,
-            "times_form": TimesForm(form.data if form.is_bound else None, document=document),
+            "times_form": TimeLimitsForm(form.data if form.is_bound else None, document=document),
             "times": times_in(policy) if policy else [],
-            "windows": calendar_of(environment, at=timezone.now()).windows if environment else [],
+            "windows": load_environment_calendar(environment, at=timezone.now()).windows
+            if environment
+            else [],
         }
-        return super().show(status, **{**draft, **instead})
+        return super().render_page(status, **{**draft, **instead})
 
-    def place(self) -> PlaceForm:
+    def get_preview_form(self) -> PreviewEnvironmentForm:
         """Return the form that selects the preview environment.
 
         Defaults to an environment where the policy is active.
@@ -174,28 +177,30 @@ class EditPolicyPage(FormPage, PolicyPage):
         visible = Environment.objects.visible_to(self.caller)
         environment_id = self.request.POST.get("environment")
         if environment_id is None:
-            activation = activations_seen(self).filter(policy_version__policy=self.policy).last()
+            activation = (
+                get_visible_activations(self).filter(policy_version__policy=self.policy).last()
+            )
             default_id = (
                 activation.environment_id
                 if activation
                 else visible.values_list("pk", flat=True).last()
             )
             environment_id = str(default_id or "")
-        form = PlaceForm({"environment": environment_id}, visible=visible)
+        form = PreviewEnvironmentForm({"environment": environment_id}, visible=visible)
         form.fields["environment"].widget.attrs["form"] = (
             "policy"  # rendered outside the form element
         )
         return form
 
-    def act(self, fields: dict[str, Any]) -> str:
+    def perform_action(self, fields: dict[str, Any]) -> str:
         self.saved = save_policy_version(self.policy, document=fields["document"], by=self.caller)
         return f"{self.saved} saved as a draft. Review it, then publish it."
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return reverse("releases:policy", args=[self.policy.name])
 
 
-def _document_in(form: forms.Form) -> Any:
+def _parse_document(form: forms.Form) -> Any:
     """Return the document in the form, or None if it is not valid JSON."""
     if form.is_bound and form.is_valid():
         return form.cleaned_data["document"]
@@ -205,7 +210,7 @@ def _document_in(form: forms.Form) -> Any:
         return None
 
 
-def _problem(message: str) -> tuple[str, str]:
+def _split_error(message: str) -> tuple[str, str]:
     """Split a validation error into its JSON path and message. The path may be empty."""
     path, _, detail = message.partition(": ")
     return (path, detail) if path.startswith("$") and detail else ("", message)

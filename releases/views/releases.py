@@ -12,19 +12,28 @@ from django.utils.functional import cached_property
 from catalog.models import ArtifactVersion, Project
 from catalog.permissions import Permission
 from catalog.views.page import FormPage
-from catalog.views.paging import slice_of
-from catalog.views.projects import Crumbs, ProjectPage
-from releases.actions.seal_release import seal_release
-from releases.bars import bars_on, is_barred, standing
-from releases.bundles import bundle_words
+from catalog.views.pagination import paginate
+from catalog.views.projects import Breadcrumbs, ProjectPage
+from releases.actions.create_release import create_release
+from releases.changes.list_rows import (
+    LIST_RELATED_FIELDS,
+    build_request_row,
+    get_avatar_kind,
+    summarize_blockers,
+)
+from releases.contents.bundles import describe_bundle
+from releases.evidence.display import build_evidence_context
 from releases.forms.changes import EvidenceForm, MixedReportsForm, NewReleaseForm
 from releases.models import ChangeRequest, Release
-from releases.reports import reports_about
-from releases.rows import SHOWN_WITH, held_up_by, kind_of, row_of
+from releases.quarantine.lookup import (
+    active_quarantines,
+    find_release_quarantines,
+    is_quarantined_expression,
+)
 
 PAGE_SIZE = 25
-MOST_VERSIONS = 100
-MOST_REQUESTS = 20
+MAX_VERSIONS = 100
+MAX_REQUESTS = 20
 
 
 class ReleasesPage(ProjectPage):
@@ -33,35 +42,35 @@ class ReleasesPage(ProjectPage):
     template_name = "releases/releases.html"
     tab = "releases:releases"
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """List the releases, newest first, with the environments where each is deployed."""
-        page = slice_of(
+        page = paginate(
             self.project.releases.select_related("sealed_by").annotate(
-                count=Count("items"), barred=is_barred()
+                count=Count("items"), barred=is_quarantined_expression()
             ),
             self.request,
             descending=True,
             size=PAGE_SIZE,
         )
-        environments = where_they_run(self.project.pk)
+        environments = get_environments_by_release(self.project.pk)
         rows = [
             {
                 "release": release,
                 "sealed_by": release.sealed_by.display_name,
-                "kind": kind_of(release.sealed_by),
+                "kind": get_avatar_kind(release.sealed_by),
                 "runs_in": environments.get(release.pk, []),
             }
             for release in page.rows
         ]
         return {
-            **super().context(),
+            **super().get_context(),
             "shown": page,
             "rows": rows,
-            "may_seal": self.permissions.may(Permission.SEAL_RELEASE),
+            "may_seal": self.permissions.has(Permission.CREATE_RELEASE),
         }
 
 
-def where_they_run(project_id: int) -> dict[int, list[str]]:
+def get_environments_by_release(project_id: int) -> dict[int, list[str]]:
     """Map release IDs to the environments where they are the latest deployment, in one query."""
     running = ChangeRequest.objects.running().filter(environment__project_id=project_id)
     environments: dict[int, list[str]] = {}
@@ -70,7 +79,7 @@ def where_they_run(project_id: int) -> dict[int, list[str]]:
     return environments
 
 
-def names_where_it_runs(project: Project) -> ArraySubquery:
+def deployed_environments_subquery(project: Project) -> ArraySubquery:
     """Return a release annotation that lists the environments where it is the latest deployment."""
     newest = ChangeRequest.objects.running().filter(environment__project=project)
     running = ChangeRequest.objects.filter(pk__in=newest.values("pk"), release=OuterRef("pk"))
@@ -86,46 +95,48 @@ class ReleasePage(ProjectPage):
     @cached_property
     def release(self) -> Release:
         releases = self.project.releases.select_related("sealed_by").annotate(
-            runs_in=names_where_it_runs(self.project)
+            runs_in=deployed_environments_subquery(self.project)
         )
         release = get_object_or_404(releases, version=self.kwargs["version"])
         release.project = self.project
         return release
 
     @property
-    def crumbs(self) -> Crumbs:
+    def crumbs(self) -> Breadcrumbs:
         releases = reverse("releases:releases", args=[self.project.slug])
         return [*super().crumbs, ("Releases", releases)]
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """Show the release's contents, environments and change requests."""
         release = self.release
-        requests = release.change_requests.select_related(*SHOWN_WITH).order_by("-number")[
-            :MOST_REQUESTS
+        requests = release.change_requests.select_related(*LIST_RELATED_FIELDS).order_by("-number")[
+            :MAX_REQUESTS
         ]
-        versions = [item.artifact_version for item in _items(release)]
-        quarantines = standing(bars_on(release, versions))
+        versions = [item.artifact_version for item in _get_items(release)]
+        quarantines = active_quarantines(find_release_quarantines(release, versions))
         return {
-            **super().context(),
+            **super().get_context(),
             "release": release,
-            "sealed_by_kind": kind_of(release.sealed_by),
+            "sealed_by_kind": get_avatar_kind(release.sealed_by),
             "items": versions,
-            "bundle": bundle_words(versions),
+            "bundle": describe_bundle(versions),
             "runs_in": release.runs_in,  # type: ignore[attr-defined]  # annotated
             "requests": [
-                row_of(request, ask=held_up_by(request), with_risk=False) for request in requests
+                build_request_row(request, ask=summarize_blockers(request), with_risk=False)
+                for request in requests
             ],
-            **reports_about(release.evidence.all()),
+            **build_evidence_context(release.evidence.all()),
             "barred": quarantines,
-            "may_bar": not quarantines and self.permissions.may(Permission.BAR_CONTENT),
-            "may_submit": not quarantines and self.permissions.anywhere(Permission.SUBMIT_CHANGE),
-            "may_add_evidence": self.permissions.may(Permission.ADD_EVIDENCE),
+            "may_bar": not quarantines and self.permissions.has(Permission.QUARANTINE_CONTENT),
+            "may_submit": not quarantines
+            and self.permissions.has_in_any_environment(Permission.SUBMIT_CHANGE),
+            "may_add_evidence": self.permissions.has(Permission.ADD_EVIDENCE),
             "evidence_form": EvidenceForm(),
             "mixed_form": MixedReportsForm(),
         }
 
 
-def _items(release: Release) -> "QuerySet[Any]":
+def _get_items(release: Release) -> "QuerySet[Any]":
     return release.items.select_related("artifact_version__artifact").order_by(
         "artifact_version__artifact__name"
     )
@@ -146,7 +157,7 @@ class NewRelease(FormPage, ProjectPage):
             int(pk) for pk in requested if pk.isascii() and pk.isdigit() and len(pk) < len("9" * 19)
         ]
         project_versions = ArtifactVersion.objects.filter(artifact__project=self.project)
-        newest = project_versions.order_by("-id").values("pk")[:MOST_VERSIONS]
+        newest = project_versions.order_by("-id").values("pk")[:MAX_VERSIONS]
         latest_per_artifact = (
             project_versions.order_by().values("artifact").annotate(last=Max("pk")).values("last")
         )
@@ -155,20 +166,20 @@ class NewRelease(FormPage, ProjectPage):
         )
         return list(versions.select_related("artifact").order_by("artifact__name", "-id"))
 
-    def form(self, data: Any = None) -> NewReleaseForm:
+    def get_form(self, data: Any = None) -> NewReleaseForm:
         selected = self.request.GET.getlist("versions")
         return NewReleaseForm(data, versions=self.versions, initial={"artifact_versions": selected})
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """Show the form, or the prerequisites that are missing."""
-        self.require(Permission.SEAL_RELEASE)
+        self.require_permission(Permission.CREATE_RELEASE)
         return {
-            **super().context(),
+            **super().get_context(),
             "versions": self.versions,
             "cancel_url": reverse("releases:releases", args=[self.project.slug]),
         }
 
-    def act(self, fields: dict[str, Any]) -> HttpResponse:
+    def perform_action(self, fields: dict[str, Any]) -> HttpResponse:
         """Create the release and redirect to it."""
-        release = seal_release(self.project, **fields, by=self.caller)
+        release = create_release(self.project, **fields, by=self.caller)
         return redirect("releases:release", self.project.slug, release.version)

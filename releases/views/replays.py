@@ -6,13 +6,13 @@ from typing import Any
 from django.urls import reverse
 
 from catalog.models import Environment
-from releases.forms.policies import PlaceForm
-from releases.policy_document import Policy as Document
-from releases.policy_document.in_words import who_signs
-from releases.replaying import WINDOW, replay
-from releases.views.policies import PolicyVersionPage, activations_seen
+from releases.forms.policies import PreviewEnvironmentForm
+from releases.policy.document import Policy as Document
+from releases.policy.document.descriptions import describe_approvers
+from releases.simulation.policy_replay import REPLAY_WINDOW, replay_policy
+from releases.views.policies import PolicyVersionPage, get_visible_activations
 
-MOST_SHOWN = 50
+MAX_CASES_SHOWN = 50
 
 
 class ReplayPage(PolicyVersionPage):
@@ -23,14 +23,16 @@ class ReplayPage(PolicyVersionPage):
 
     template_name = "releases/policies/replay.html"
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """Re-evaluate the requests of an environment that the user can view."""
         visible = Environment.objects.visible_to(self.caller)
         environment_id: Any = self.request.GET.get("environment")
         if environment_id is None:
-            activation = activations_seen(self).filter(policy_version__policy=self.policy).first()
+            activation = (
+                get_visible_activations(self).filter(policy_version__policy=self.policy).first()
+            )
             environment_id = activation.environment_id if activation else None
-        form = PlaceForm(
+        form = PreviewEnvironmentForm(
             {"environment": environment_id} if environment_id else None, visible=visible
         )
         environment = (
@@ -38,36 +40,36 @@ class ReplayPage(PolicyVersionPage):
         )
         started = perf_counter()
         result = (
-            replay(Document.from_document(self.version.document), environment)
+            replay_policy(Document.from_document(self.version.document), environment)
             if environment
             else None
         )
         return {
             "crumbs": [
                 ("Policies", reverse("releases:policies")),
-                (f"{self.policy.title} v{self.version.number}", self.back()),
+                (f"{self.policy.title} v{self.version.number}", self.get_success_url()),
             ],
-            "back_url": self.back(),
+            "back_url": self.get_success_url(),
             "policy": self.policy,
             "version": self.version,
             "filter": form,
             "environment": environment,
             "found": result,
-            "days": WINDOW.days,
+            "days": REPLAY_WINDOW.days,
             "seconds": perf_counter() - started,
             "rules": [
                 (
                     rule_result.rule.title or rule_result.rule.name,
-                    who_signs(rule_result.rule),
+                    describe_approvers(rule_result.rule),
                     rule_result,
                 )
                 for rule_result in (result.rules.values() if result else ())
             ],
-            "parts": outcome_lists(result) if result else [],
+            "parts": group_replay_outcomes(result) if result else [],
         }
 
 
-def outcome_lists(result: Any) -> list[dict[str, Any]]:
+def group_replay_outcomes(result: Any) -> list[dict[str, Any]]:
     """Group the requests whose outcome would have been different."""
     groups = (
         (
@@ -101,8 +103,8 @@ def outcome_lists(result: Any) -> list[dict[str, Any]]:
             "title": title,
             "text": text,
             "count": len(cases),
-            "cases": cases[:MOST_SHOWN],
-            "more": max(0, len(cases) - MOST_SHOWN),
+            "cases": cases[:MAX_CASES_SHOWN],
+            "more": max(0, len(cases) - MAX_CASES_SHOWN),
         }
         for tone, title, text, cases in groups
     ]

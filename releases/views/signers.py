@@ -8,8 +8,8 @@ from django.urls import reverse
 from catalog.permissions import Permission
 from catalog.views.page import PageAction
 from catalog.views.projects import ProjectPage
-from releases.actions.stop_trusting import stop_trusting
-from releases.actions.trust_signer import trust_signer
+from releases.actions.add_trusted_signer import add_trusted_signer
+from releases.actions.remove_trusted_signer import remove_trusted_signer
 from releases.forms.signers import SignerForm
 from releases.models import TrustedSigner
 
@@ -20,34 +20,36 @@ class SignersPage(ProjectPage):
     template_name = "releases/signers.html"
     tab = "releases:artifacts"
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return reverse("releases:signers", args=[self.project.slug])
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         trusted = TrustedSigner.objects.standing().filter(project=self.project)
-        may_manage = self.permissions.may(Permission.MANAGE_PROJECT)
+        may_manage = self.permissions.has(Permission.MANAGE_PROJECT)
         return {
-            **super().context(),
+            **super().get_context(),
             "signers": trusted.select_related("added_by"),
             "may_manage": may_manage,
             "form": SignerForm() if may_manage else None,
         }
 
 
-class TrustSigner(PageAction, SignersPage):
+class AddTrustedSigner(PageAction, SignersPage):
     """``/projects/<slug>/trusted-signers/add/``."""
 
     form_class = SignerForm
 
-    def act(self, fields: dict[str, Any]) -> str:
-        signer = trust_signer(self.project, **fields, by=self.caller)
+    def perform_action(self, fields: dict[str, Any]) -> str:
+        signer = add_trusted_signer(self.project, **fields, by=self.caller)
         return f"{signer.name} is now a trusted signer."
 
 
-class StopTrusting(PageAction, SignersPage):
+class RemoveTrustedSigner(PageAction, SignersPage):
     """``/projects/<slug>/trusted-signers/<pk>/remove/``."""
 
-    def act(self, fields: dict[str, Any]) -> str:
+    def perform_action(self, fields: dict[str, Any]) -> str:
         trusted = TrustedSigner.objects.filter(project=self.project)
-        signer = stop_trusting(get_object_or_404(trusted, pk=self.kwargs["pk"]), by=self.caller)
+        signer = remove_trusted_signer(
+            get_object_or_404(trusted, pk=self.kwargs["pk"]), by=self.caller
+        )
         return f"New signatures from {signer.name} are no longer trusted."

@@ -11,15 +11,15 @@ from django.utils.text import Truncator
 
 from audit.errors import NotRecordable
 from catalog.errors import DomainError
-from catalog.models import the_portal
-from catalog.permissions import Permission, allowed, require
+from catalog.models import get_system_user
+from catalog.permissions import Permission, has_permission, require_permission
 from catalog.views.page import FormPage, Page, PageAction
-from catalog.views.paging import slice_of
-from releases.actions.end_waiver import end_waiver
+from catalog.views.pagination import paginate
 from releases.actions.reevaluate import reevaluate
-from releases.actions.waive import waivable, waive
+from releases.actions.revoke_waiver import revoke_waiver
+from releases.actions.waive import get_waivable_gates, waive_gate
 from releases.errors import StaleStatement
-from releases.forms.waivers import EndWaiverForm, WaiveForm
+from releases.forms.waivers import RevokeWaiverForm, WaiveGateForm
 from releases.models import ChangeRequest, Waiver
 from releases.models.waiver import WaiverQuerySet
 
@@ -31,12 +31,12 @@ class WaiversPage(Page):
 
     template_name = "releases/waivers.html"
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         only_active = self.request.GET.get("standing") == "1"
-        waivers = _visible(self)
+        waivers = _get_visible_waivers(self)
         if only_active:
-            waivers = waivers.standing()
-        result_page = slice_of(waivers, self.request, descending=True, size=PAGE_SIZE)
+            waivers = waivers.active()
+        result_page = paginate(waivers, self.request, descending=True, size=PAGE_SIZE)
         return {"shown": result_page, "only_standing": only_active}
 
 
@@ -48,29 +48,29 @@ class WaiverPage(Page):
     @cached_property
     def waiver(self) -> Waiver:
         """The waiver in the URL. Raises 404 if the user cannot view it."""
-        return get_object_or_404(_visible(self), pk=self.kwargs["pk"])
+        return get_object_or_404(_get_visible_waivers(self), pk=self.kwargs["pk"])
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return reverse("releases:waiver", args=[self.kwargs["pk"]])
 
-    def context(self) -> dict[str, Any]:
-        waiver = get_object_or_404(_visible(self), pk=self.waiver.pk)
-        can_revoke = allowed(self.caller, Permission.WAIVE_GATE, waiver.environment)
+    def get_context(self) -> dict[str, Any]:
+        waiver = get_object_or_404(_get_visible_waivers(self), pk=self.waiver.pk)
+        can_revoke = has_permission(self.caller, Permission.WAIVE_GATE, waiver.environment)
         return {
             "waiver": waiver,
             "crumbs": [("Waivers", reverse("releases:waivers"))],
-            "form": EndWaiverForm() if waiver.is_standing and can_revoke else None,
+            "form": RevokeWaiverForm() if waiver.is_standing and can_revoke else None,
         }
 
 
-class EndWaiver(PageAction, WaiverPage):
+class RevokeWaiver(PageAction, WaiverPage):
     """``/waivers/<id>/end/``."""
 
-    def form(self, data: Any = None) -> forms.Form:
-        return EndWaiverForm(data)
+    def get_form(self, data: Any = None) -> forms.Form:
+        return RevokeWaiverForm(data)
 
-    def act(self, fields: dict[str, Any]) -> str:
-        end_waiver(self.waiver, **fields, by=self.caller)
+    def perform_action(self, fields: dict[str, Any]) -> str:
+        revoke_waiver(self.waiver, **fields, by=self.caller)
         return "Waiver revoked."
 
 
@@ -88,15 +88,15 @@ class WaiveGate(FormPage):
             pk=self.kwargs["number"],
         )
 
-    def form(self, data: Any = None) -> forms.Form:
+    def get_form(self, data: Any = None) -> forms.Form:
         """Return the form, listing the gates that block the request."""
         request = self.change_request
         versions = request.release.artifact_versions.select_related("artifact")
-        return WaiveForm(
+        return WaiveGateForm(
             data,
             gates=[
                 (name, f"{name}: {Truncator(message).chars(200)}")
-                for name, message in waivable(request).items()
+                for name, message in get_waivable_gates(request).items()
             ],
             versions=[
                 (version.pk, f"{version}, in every request for this environment")
@@ -106,39 +106,44 @@ class WaiveGate(FormPage):
             statement_digest=request.statement.digest if request.statement else "",
         )
 
-    def refused(self, error: DomainError | NotRecordable, form: forms.Form | None) -> HttpResponse:
+    def render_error(
+        self, error: DomainError | NotRecordable, form: forms.Form | None
+    ) -> HttpResponse:
         """Keep the user's input, and show the current gate results if they have changed."""
         if isinstance(error, StaleStatement):
-            reevaluate(self.change_request.number, by=the_portal())
+            reevaluate(self.change_request.number, by=get_system_user())
             self.change_request.refresh_from_db()
             data = self.request.POST.copy()
             data["statement_digest"] = str(error.extra["statement_digest"])
-            form = self.form(data)
+            form = self.get_form(data)
             form.full_clean()
-        return super().refused(error, form)
+        return super().render_error(error, form)
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """Check the permission before showing the form."""
         request = self.change_request
-        require(Permission.WAIVE_GATE, self.caller, request.environment)
+        require_permission(Permission.WAIVE_GATE, self.caller, request.environment)
         return {
             "title": f"Waive a gate on {request.label}",
             "lead": "The waiver covers the gate's current findings until it expires. New or worse findings "
             "block again. Approvers see the waiver and approve it with the change.",
             "submit_label": "Waive gate",
-            "cancel_url": self.back(),
-            "crumbs": [("Change requests", "/change-requests/"), (request.label, self.back())],
+            "cancel_url": self.get_success_url(),
+            "crumbs": [
+                ("Change requests", "/change-requests/"),
+                (request.label, self.get_success_url()),
+            ],
         }
 
-    def act(self, fields: dict[str, Any]) -> str:
-        waiver = waive(self.change_request.number, **fields, by=self.caller)
+    def perform_action(self, fields: dict[str, Any]) -> str:
+        waiver = waive_gate(self.change_request.number, **fields, by=self.caller)
         return f"Gate {waiver.gate} waived."
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return reverse("portal:change-request", args=[self.kwargs["number"]])
 
 
-def _visible(page: Page) -> WaiverQuerySet:
+def _get_visible_waivers(page: Page) -> WaiverQuerySet:
     return Waiver.objects.visible_to(page.caller).select_related(
         "environment__project",
         "artifact_version__artifact",

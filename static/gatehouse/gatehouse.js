@@ -190,7 +190,7 @@
     }
   }
 
-  // ── Conditional fields, shown depending on another field (catalog/forms/belonging.py) ──
+  // ── Conditional fields, shown depending on another field (catalog/forms/conditional_fields.py) ──
 
   function wireBelonging(scope) {
     for (const control of scope.querySelectorAll("[data-for]")) {

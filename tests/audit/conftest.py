@@ -6,9 +6,9 @@ import psycopg
 import pytest
 from django.db import connections
 
-from audit.names import EventName
+from audit.recording.event_types import EventName
 from audit.tlog.merkle import Frontier
-from tests.support.unguarded import unguarded
+from tests.support.trigger_bypass import unguarded
 
 
 class Happened(EventName):
@@ -38,11 +38,11 @@ class Somebody:
 @pytest.fixture
 def event_names(monkeypatch):
     """Let the sentences of these tests' events be known."""
-    from audit import sentences  # noqa: PLC0415 -- needs Django
+    from audit.reading import descriptions  # noqa: PLC0415 -- needs Django
 
-    known = dict(sentences.sentence_templates())
+    known = dict(descriptions.get_description_templates())
     known.update({str(member): member.sentence for member in Happened})
-    monkeypatch.setattr(sentences, "sentence_templates", lambda: known)
+    monkeypatch.setattr(descriptions, "get_description_templates", lambda: known)
 
 
 @contextmanager
@@ -66,7 +66,7 @@ def connected_as(user):
 @pytest.fixture
 def signing(tmp_path, transactional_db):
     """A signer in a directory of the test."""
-    from tests.support.log import Signing  # noqa: PLC0415 -- needs Django
+    from tests.support.audit_log import Signing  # noqa: PLC0415 -- needs Django
 
     return Signing(tmp_path)
 
@@ -74,7 +74,7 @@ def signing(tmp_path, transactional_db):
 @pytest.fixture
 def superuser_does(transactional_db):
     """What a superuser can do, past every trigger."""
-    from tests.support.log import url  # noqa: PLC0415 -- needs Django
+    from tests.support.audit_log import url  # noqa: PLC0415 -- needs Django
 
     def run(*statements):
         tables = "audit_event", "audit_leaf", "audit_tree", "audit_checkpoint", "audit_stream"
@@ -98,7 +98,7 @@ GROWN = "UPDATE audit_tree SET size = {}, frontier = '{}'::bytea[], root = '\\x{
 @pytest.fixture
 def signed(signing):
     """Twenty entries, signed and published."""
-    from tests.support.log import sequence, write  # noqa: PLC0415 -- needs Django
+    from tests.support.audit_log import sequence, write  # noqa: PLC0415 -- needs Django
 
     write(times=20)
     sequence()
@@ -110,7 +110,7 @@ def signed(signing):
 def restored(signed, superuser_does):
     """The database as it was at some smaller size, checkpoints and all."""
 
-    from tests.support.log import rows  # noqa: PLC0415 -- needs Django
+    from tests.support.audit_log import rows  # noqa: PLC0415 -- needs Django
 
     def to(size):
         leaves = rows("SELECT leaf_hash FROM audit_leaf WHERE idx < %s ORDER BY idx", size)

@@ -7,7 +7,7 @@ from django.db import DatabaseError, connection, transaction
 from django.db.utils import InternalError, NotSupportedError, ProgrammingError
 
 from audit.models import Event
-from audit.record import record
+from audit.recording.record import record
 from tests.audit.conftest import Happened, Somebody, Thing, connected_as
 
 BODY = '{"actor":{"id":"usr_1"},"type":"t"}'

@@ -31,11 +31,11 @@ def oskar(make, project):
 def events(db):
     """The sentences recorded since the fixture was asked for."""
     from audit.models import Event  # noqa: PLC0415 -- needs Django
-    from audit.sentences import with_sentences  # noqa: PLC0415 -- needs Django
+    from audit.reading.descriptions import attach_descriptions  # noqa: PLC0415 -- needs Django
 
     newest = Event.objects.order_by("-pk").values_list("pk", flat=True).first() or 0
     return lambda: [
-        e.sentence for e in with_sentences(Event.objects.filter(pk__gt=newest).in_log_order())
+        e.sentence for e in attach_descriptions(Event.objects.filter(pk__gt=newest).in_log_order())
     ]
 
 

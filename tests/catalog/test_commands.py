@@ -9,8 +9,8 @@ from django.core.management import CommandError, call_command
 from django.utils import timezone
 
 from audit.models import Event
+from catalog.accounts.tokens import TOKEN_PATTERN, hash_token
 from catalog.models import ApiToken, TokenScope, User
-from catalog.tokens import TOKEN, digest_of
 
 
 def issue_token(*arguments):
@@ -24,9 +24,9 @@ def test_the_token_and_nothing_else_is_printed(make, events):
     tom = make.person("tom")
     told = issue_token("tom")
     assert told.endswith("\n")
-    assert TOKEN.fullmatch(told.strip())
+    assert TOKEN_PATTERN.fullmatch(told.strip())
     token = ApiToken.objects.get()
-    assert (token.user, token.digest) == (tom, digest_of(told.strip()))
+    assert (token.user, token.digest) == (tom, hash_token(told.strip()))
     assert token.scopes == TokenScope.values
     assert abs(token.expires_at - timezone.now() - timedelta(days=90)) < timedelta(minutes=1)
     assert events()[-1].startswith("Gatehouse issued the token")

@@ -3,14 +3,14 @@
 import pytest
 
 from audit.models import Event
-from catalog.actions.change_environment import change_environment
-from catalog.actions.change_project import change_project
 from catalog.actions.create_environment import create_environment
 from catalog.actions.create_project import create_project
-from catalog.actions.set_portal_permissions import set_portal_permissions
+from catalog.actions.set_global_permissions import set_global_permissions
+from catalog.actions.update_environment import update_environment
+from catalog.actions.update_project import update_project
 from catalog.errors import AlreadyExists, InvalidInput, NotPermitted
-from catalog.models import Membership, Project, the_portal
-from catalog.permissions import Permission, allowed
+from catalog.models import Membership, Project, get_system_user
+from catalog.permissions import Permission, has_permission
 
 GOOD = {"slug": "ledger", "name": "Ledger", "risk_tier": "low"}
 
@@ -18,15 +18,15 @@ GOOD = {"slug": "ledger", "name": "Ledger", "risk_tier": "low"}
 @pytest.fixture
 def priya(make, admin):
     """Somebody who may add projects and is no superuser."""
-    return set_portal_permissions(make.person("priya"), permissions=["add_project"], by=admin)
+    return set_global_permissions(make.person("priya"), permissions=["add_project"], by=admin)
 
 
 def test_whoever_creates_a_project_administers_it_and_signs_nothing_in_it(priya, events):
     project = create_project(**GOOD, by=priya)
     create_environment(project, name="staging", tier="staging", by=priya)
     assert Membership.objects.get(project=project).role.slug == "project-admin"
-    assert allowed(priya, Permission.MANAGE_MEMBERS, project)
-    assert not allowed(priya, Permission.APPROVE_CHANGE, project.environments.get())
+    assert has_permission(priya, Permission.MANAGE_MEMBERS, project)
+    assert not has_permission(priya, Permission.APPROVE_CHANGE, project.environments.get())
     assert events() == [
         "Priya Raman created the project ledger (low risk).",
         "Priya Raman added the environment ledger/staging (staging) at position 1.",
@@ -34,7 +34,7 @@ def test_whoever_creates_a_project_administers_it_and_signs_nothing_in_it(priya,
 
 
 def test_the_portal_may_create_one_and_is_no_member(db):
-    project = create_project(**GOOD, by=the_portal())
+    project = create_project(**GOOD, by=get_system_user())
     assert not project.memberships.exists()
 
 
@@ -49,7 +49,7 @@ def test_a_slug_is_taken_once(priya):
     with pytest.raises(AlreadyExists) as refused:
         create_project(**GOOD, by=priya)
     assert list(refused.value.fields) == ["slug"]
-    assert "choose another slug" in refused.value.sentence
+    assert "choose another slug" in refused.value.message
 
 
 WRONG = [
@@ -100,7 +100,7 @@ def test_of_two_who_take_the_same_slug_at_once_one_gets_it(make, at_once):
 
 
 def test_a_change_says_what_changed(project, oskar, events):
-    changed = change_project(project, name="Payments API", risk_tier="critical", by=oskar)
+    changed = update_project(project, name="Payments API", risk_tier="critical", by=oskar)
     assert (changed.name, changed.risk_tier) == ("Payments API", "critical")
     assert events() == [
         (
@@ -111,14 +111,14 @@ def test_a_change_says_what_changed(project, oskar, events):
 
 
 def test_a_change_that_changes_nothing_leaves_no_event(project, oskar, events):
-    change_project(project, name=project.name, by=oskar)
-    change_project(project, by=oskar)
+    update_project(project, name=project.name, by=oskar)
+    update_project(project, by=oskar)
     assert events() == []
 
 
 def test_a_change_that_does_not_fit_changes_nothing(project, oskar, events):
     with pytest.raises(InvalidInput):
-        change_project(project, name="Fine", risk_tier="x", by=oskar)
+        update_project(project, name="Fine", risk_tier="x", by=oskar)
     assert Project.objects.get().name == "Payments"
     assert events() == []
 
@@ -127,11 +127,11 @@ def test_without_manage_project_nobody_changes_it(make, project):
     tom = make.member("tom", project)
     staging = project.environments.first()
     with pytest.raises(NotPermitted, match="change settings"):
-        change_project(project, name="Mine", by=tom)
+        update_project(project, name="Mine", by=tom)
     with pytest.raises(NotPermitted):
         create_environment(project, name="mine", tier="testing", by=tom)
     with pytest.raises(NotPermitted):
-        change_environment(staging, tier="development", by=tom)
+        update_environment(staging, tier="development", by=tom)
 
 
 def test_an_environment_comes_last_unless_told_otherwise(project, oskar):
@@ -177,13 +177,13 @@ def order(project):
 )
 def test_an_environment_moves_as_in_a_list(path, admin, moved, to, result):
     environment = path.environments.get(name=moved)
-    assert change_environment(environment, position=to, by=admin).position == to
+    assert update_environment(environment, position=to, by=admin).position == to
     assert order(path) == result
     assert path.environments.get(name=moved).position == to
 
 
 def test_a_move_is_told_with_the_path_that_came_of_it(path, admin, events):
-    change_environment(path.environments.get(name="a"), position=3, tier="staging", by=admin)
+    update_environment(path.environments.get(name="a"), position=3, tier="staging", by=admin)
     assert events() == [
         "Admin changed the environment path/a: tier from testing to staging, position from 1 to 3."
     ]
@@ -192,10 +192,10 @@ def test_a_move_is_told_with_the_path_that_came_of_it(path, admin, events):
 
 def test_an_environment_that_does_not_change_leaves_no_event(path, admin, events):
     environment = path.environments.get(name="a")
-    change_environment(environment, position=1, tier="testing", by=admin)
+    update_environment(environment, position=1, tier="testing", by=admin)
     with pytest.raises(InvalidInput):
-        change_environment(environment, position=5000, by=admin)
+        update_environment(environment, position=5000, by=admin)
     with pytest.raises(InvalidInput):
-        change_environment(environment, position=40000, by=admin)
+        update_environment(environment, position=40000, by=admin)
     assert events() == []
     assert order(path) == "abcd"

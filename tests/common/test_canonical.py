@@ -12,18 +12,18 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from common.canonical import (
-    DEEPEST,
-    LARGEST_INTEGER,
-    NotCanonical,
+    MAX_DEPTH,
+    MAX_SAFE_INTEGER,
+    CanonicalizationError,
     canonical_bytes,
+    canonical_digest,
     canonical_event_bytes,
-    digest_of,
 )
 
 documents = st.recursive(
     st.none()
     | st.booleans()
-    | st.integers(-LARGEST_INTEGER, LARGEST_INTEGER)
+    | st.integers(-MAX_SAFE_INTEGER, MAX_SAFE_INTEGER)
     | st.text(st.characters(exclude_categories=["Cs"])),
     lambda inner: (
         st.lists(inner) | st.dictionaries(st.text(st.characters(max_codepoint=127)), inner)
@@ -58,7 +58,7 @@ def test_an_event_may_contain_tuples_uuids_and_enums():
 
 def test_nul_is_rejected_only_in_events():
     assert canonical_bytes(["\x00"]) == rb'["\u0000"]'
-    with pytest.raises(NotCanonical, match=r"\$\[0\]: contains a NUL"):
+    with pytest.raises(CanonicalizationError, match=r"\$\[0\]: contains a NUL"):
         canonical_event_bytes(["\x00"])
 
 
@@ -67,7 +67,7 @@ def test_an_event_may_be_nested_more_deeply_than_a_document():
     assert canonical_event_bytes(json.loads(deep)) == deep
     endless = []
     endless.append(endless)
-    with pytest.raises(NotCanonical, match="nested"):
+    with pytest.raises(CanonicalizationError, match="nested"):
         canonical_event_bytes(endless)
 
 
@@ -81,14 +81,14 @@ def test_reading_and_writing_again_gives_the_same_bytes(document):
 def test_the_order_of_names_does_not_matter(document, random):
     names = list(document)
     random.shuffle(names)
-    assert digest_of({name: document[name] for name in names}) == digest_of(document)
+    assert canonical_digest({name: document[name] for name in names}) == canonical_digest(document)
 
 
 def test_the_digest_is_a_known_one():
     assert canonical_bytes({"b": [1, None, True], "a": "é\n\x7f"}) == (
         '{"a":"é\\n\x7f","b":[1,null,true]}'.encode()
     )
-    assert digest_of({}) == (
+    assert canonical_digest({}) == (
         "sha256:44136fa355b3678a1146ad16f7e8649e94fb4fc21fe77e8310c060f61caaff8a"
     )
 
@@ -99,8 +99,8 @@ def test_the_digest_is_a_known_one():
         (1.5, "$"),
         ({"a": [1, 2.0]}, "$.a[1]"),
         ({"a": {"b": float("nan")}}, "$.a.b"),
-        (LARGEST_INTEGER + 1, "$"),
-        ([-LARGEST_INTEGER - 1], "$[0]"),
+        (MAX_SAFE_INTEGER + 1, "$"),
+        ([-MAX_SAFE_INTEGER - 1], "$[0]"),
         ({"é": 1}, "$"),
         ({"a": {1: 2}}, "$.a"),
         ({"a": "\ud800"}, "$.a"),
@@ -113,7 +113,7 @@ def test_the_digest_is_a_known_one():
     ],
 )
 def test_what_two_readers_could_read_differently_is_refused_with_its_path(value, path):
-    with pytest.raises(NotCanonical) as refused:
+    with pytest.raises(CanonicalizationError) as refused:
         canonical_bytes(value)
     assert refused.value.path == path
     assert str(refused.value).startswith(f"{path}: ")
@@ -121,19 +121,19 @@ def test_what_two_readers_could_read_differently_is_refused_with_its_path(value,
 
 
 def test_the_largest_integers_are_kept():
-    assert canonical_bytes([LARGEST_INTEGER, -LARGEST_INTEGER]) == (
+    assert canonical_bytes([MAX_SAFE_INTEGER, -MAX_SAFE_INTEGER]) == (
         b"[9007199254740991,-9007199254740991]"
     )
 
 
 def test_a_document_has_a_limited_depth():
     document = []
-    for _ in range(DEEPEST):
+    for _ in range(MAX_DEPTH):
         document = [document]
     assert canonical_bytes(document)
-    with pytest.raises(NotCanonical, match="nested"):
+    with pytest.raises(CanonicalizationError, match="nested"):
         canonical_bytes([document])
     endless = []
     endless.append(endless)
-    with pytest.raises(NotCanonical, match="nested"):
+    with pytest.raises(CanonicalizationError, match="nested"):
         canonical_bytes(endless)

@@ -5,10 +5,10 @@ from datetime import timedelta
 import pytest
 from django.utils import timezone
 
-from common.leases import Lease, LeaseLost, unique_holder, unleased
+from common.leases import Lease, LeaseLost, build_unleased_filter, generate_holder_name
 from deployments.models import Watcher
-from integrations.calling import Away
-from integrations.forges.models import Repository
+from integrations.git_providers.models import Repository
+from integrations.outbound.client import TransientError
 from tests import factories
 
 pytestmark = pytest.mark.django_db
@@ -24,14 +24,14 @@ def acquire(request):
     def acquire(duration=MINUTE):
         lease = Lease(Watcher.objects.get(), duration, holder_field=request.param)
         assert lease.is_free
-        lease.acquire(unique_holder("worker"))
+        lease.acquire(generate_holder_name("worker"))
         return lease
 
     return acquire
 
 
 def is_available():
-    return Watcher.objects.filter(unleased(timezone.now())).exists()
+    return Watcher.objects.filter(build_unleased_filter(timezone.now())).exists()
 
 
 def test_the_holder_renews_locks_and_releases(acquire):
@@ -67,20 +67,20 @@ def test_a_late_worker_cannot_touch_its_successors_lease(acquire):
     )
 
 
-@pytest.mark.parametrize("error", [None, Away("Timed out.")])
+@pytest.mark.parametrize("error", [None, TransientError("Timed out.")])
 def test_a_late_worker_does_not_release_its_successors_lane(error):
     repository = Repository.objects.create(
         project=factories.project(), address="https://git.example/a", created_by=factories.admin()
     )
-    late = Repository.take(repository.pk)
+    late = Repository.acquire_lease(repository.pk)
     Repository.objects.update(lease_until=timezone.now())
-    successor = Repository.take(repository.pk)
+    successor = Repository.acquire_lease(repository.pk)
 
-    late.give_back(error)
+    late.release_lease(error)
 
-    assert Repository.take(repository.pk) is None
+    assert Repository.acquire_lease(repository.pk) is None
     repository.refresh_from_db()
     assert repository.lease_until == successor.lease_until
     assert (repository.failures, repository.not_before) == (0, None)
-    successor.give_back()
-    assert Repository.take(repository.pk) is not None
+    successor.release_lease()
+    assert Repository.acquire_lease(repository.pk) is not None

@@ -6,7 +6,7 @@ from importlib import import_module
 import pytest
 
 from common.plugins import load_app_modules, load_modules, load_subpackage_modules
-from releases.parsers import known
+from report_formats import discovery
 
 
 @pytest.fixture
@@ -57,15 +57,15 @@ def test_apps_without_the_module_are_skipped():
 
 
 def test_a_parser_dropped_into_the_documented_folder_is_discovered(tmp_path, monkeypatch):
-    package = import_module(known.DROP_IN_PACKAGE)
+    package = import_module(discovery.DROP_IN_PACKAGE)
     assert package.__name__.split(".") == ["releases", "parsers"]
     (tmp_path / "acme.py").write_text(
         f"from {package.__name__}.kind import Kind\nclass Acme(Kind):\n    kind = 'acme'\n"
     )
     monkeypatch.setattr(package, "__path__", [*package.__path__, str(tmp_path)])
-    known._built_in.cache_clear()
+    discovery._discover_parser_paths.cache_clear()
     try:
-        assert known.parser_paths()["acme"] == f"{package.__name__}.acme.Acme"
+        assert discovery.get_parser_paths()["acme"] == f"{package.__name__}.acme.Acme"
     finally:
-        known._built_in.cache_clear()
+        discovery._discover_parser_paths.cache_clear()
         sys.modules.pop(f"{package.__name__}.acme", None)

@@ -4,7 +4,7 @@ import time
 
 import pytest
 
-from common.rate_limits import rate_limit_wait
+from common.rate_limits import get_rate_limit_delay
 
 
 @pytest.mark.parametrize(
@@ -19,12 +19,12 @@ from common.rate_limits import rate_limit_wait
     ],
 )
 def test_wait(status, headers, body, retry_after, expected):
-    assert rate_limit_wait(status, headers, body, retry_after=retry_after) == expected
+    assert get_rate_limit_delay(status, headers, body, retry_after=retry_after) == expected
 
 
 @pytest.mark.parametrize("prefix", ["x-ratelimit", "ratelimit"])
 def test_an_exhausted_limit_lasts_until_its_reset(prefix):
     reset = int(time.time()) + 1800
     headers = {f"{prefix}-remaining": "0", f"{prefix}-reset": str(reset)}
-    wait = rate_limit_wait(429, headers, b"", retry_after=None)
+    wait = get_rate_limit_delay(429, headers, b"", retry_after=None)
     assert reset - time.time() <= wait <= 1800

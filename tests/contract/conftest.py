@@ -7,9 +7,9 @@ import uuid
 import pytest
 from kubernetes import client, config, dynamic
 
+from deployments.clients.api_resources import API_RESOURCES
 from deployments.clients.cluster import Workload
 from deployments.clients.kubernetes import KubernetesCluster
-from deployments.clients.places import PLACES
 from tests.contract import support
 from tests.contract.support import Contract
 from tests.support.cluster import SandboxProcess
@@ -62,7 +62,7 @@ def charted(contract, namespace):
     """Make a workload that belongs to somebody's chart."""
 
     def make(kind):
-        kinds = contract.kind(kind.value, PLACES[kind].api_version)
+        kinds = contract.kind(kind.value, API_RESOURCES[kind].api_version)
         kinds.create(body=support.charted(kind), namespace=namespace, field_manager="helm")
         return Workload(namespace, "api", kind)
 

@@ -9,8 +9,8 @@ from dataclasses import dataclass
 import pytest
 from kubernetes.dynamic.exceptions import DynamicApiError
 
+from deployments.clients.api_resources import API_RESOURCES
 from deployments.clients.cluster import WorkloadKind
-from deployments.clients.places import PLACES
 
 PAUSE = "registry.k8s.io/pause"
 BEFORE = os.environ.get(
@@ -85,7 +85,7 @@ def charted(kind, image=BEFORE):
     if kind is WorkloadKind.STATEFUL_SET:
         spec |= {"replicas": 2, "serviceName": "api"}
     return {
-        "apiVersion": PLACES[kind].api_version,
+        "apiVersion": API_RESOURCES[kind].api_version,
         "kind": kind.value,
         "metadata": {"name": "api"},
         "spec": spec,

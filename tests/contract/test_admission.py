@@ -4,7 +4,7 @@ from datetime import timedelta
 
 import pytest
 
-from deployments.clients.cluster import ClusterRefused, Workload
+from deployments.clients.cluster import ClusterRejected, Workload
 from tests.contract.support import BEFORE, eventually
 
 ENFORCED = {"pod-security.kubernetes.io/enforce": "restricted"}
@@ -69,7 +69,7 @@ def test_a_quota_fails_a_rollout_after_some_patience(contract, cluster, workload
 
 def test_a_namespace_that_is_not_there_is_named(cluster):
     nowhere = Workload("gatehouse-contract-nowhere", "api")
-    with pytest.raises(ClusterRefused, match="has no namespace gatehouse-contract-nowhere"):
+    with pytest.raises(ClusterRejected, match="has no namespace gatehouse-contract-nowhere"):
         cluster.apply(nowhere, {"main": BEFORE}, template={}, dry_run=True)
 
 
@@ -77,7 +77,7 @@ def test_a_node_says_that_a_container_was_started_for_what_its_pod_asks(cluster,
     cluster.apply(workload, {"main": BEFORE}, template={})
     eventually(lambda: cluster.rollout(workload).done, seconds=120)
     (container,) = cluster.running_digests(workload).containers
-    assert container.started_as_told
+    assert container.started_after_update
     assert container.runs(BEFORE.partition("@")[2])
 
 

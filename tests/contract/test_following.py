@@ -4,9 +4,9 @@ import threading
 
 import pytest
 
-from deployments.clients.cluster import NotAllowed
-from deployments.clients.watching import POD, Forgotten
-from deployments.observation.seen import pod_of, workload_of
+from deployments.clients.cluster import ClusterAccessDenied
+from deployments.clients.watching import POD, WatchExpired
+from deployments.observation.objects import parse_pod, parse_workload
 from tests.contract.support import AFTER, changed, deployment, eventually
 
 
@@ -21,7 +21,7 @@ def test_what_is_listed_and_what_is_told_later_is_everything(contract, cluster, 
     contract.deployments.create(body=deployment("after", replicas=0), namespace=namespace)
     contract.deployments.delete(name="before", namespace=namespace)
     specified = list(cluster.changes("Deployment", namespace, since, seconds=2))
-    seen = [(name_of(each.live), each.is_gone) for each in specified if each.live]
+    seen = [(name_of(each.live), each.is_deleted) for each in specified if each.live]
     assert seen.index(("after", False)) < seen.index(("before", True))
     assert int(specified[-1].revision) > int(since)
 
@@ -42,7 +42,9 @@ def test_a_change_is_told_at_once_and_says_who_made_it(contract, cluster, namesp
         ),
     ).start()
     for change in cluster.changes("Deployment", namespace, since, seconds=10):
-        (specified,) = workload_of("Deployment", change.live).specified if change.live else (None,)
+        (specified,) = (
+            parse_workload("Deployment", change.live).specified if change.live else (None,)
+        )
         if specified and specified.image == AFTER:
             break
     assert specified.by == "kubectl-set"
@@ -52,7 +54,7 @@ def test_a_pod_says_whose_it_is_and_what_it_runs(contract, cluster, namespace):
     contract.deployments.create(body=changed(deployment("api")), namespace=namespace)
 
     def images():
-        pods, _ = cluster.listed(POD, namespace, pod_of)
+        pods, _ = cluster.listed(POD, namespace, parse_pod)
         return [image for pod in pods for image in pod.images if image.digest]
 
     (image,) = eventually(images)
@@ -61,7 +63,7 @@ def test_a_pod_says_whose_it_is_and_what_it_runs(contract, cluster, namespace):
 
 def test_what_is_too_old_is_forgotten(contract, cluster, namespace):
     contract.forget()
-    with pytest.raises(Forgotten):
+    with pytest.raises(WatchExpired):
         list(cluster.changes("Rollout", namespace, "1", seconds=1))
 
 
@@ -73,5 +75,5 @@ def test_a_watch_that_may_not_be_is_refused(contract, cluster, namespace):
         "POST", "/sandbox/v1/faults", header_params={"Content-Type": "application/json"}, body=fault
     )
     contract.api.call_api(*request, _request_timeout=(3, 5)).read()
-    with pytest.raises(NotAllowed):
+    with pytest.raises(ClusterAccessDenied):
         list(cluster.changes(POD, namespace, "1", seconds=1))

@@ -12,18 +12,13 @@ import pytest
 from kubernetes.dynamic.exceptions import ResourceNotFoundError
 
 from deployments.clients.cluster import (
-    ClusterRefused,
+    ClusterRejected,
     RolloutPhase,
     Workload,
     WorkloadKind,
     WorkloadMissing,
 )
-from deployments.clients.serving import (
-    ANNOTATION_MODEL_DIGEST,
-    Predictor,
-    Serving,
-    ServingMode,
-)
+from deployments.clients.serving import ANNOTATION_MODEL_DIGEST, Predictor, ServingMode, ServingSpec
 from tests.contract.support import eventually
 
 EXAMPLES = "gs://kfserving-examples/models/sklearn/1.0"
@@ -80,23 +75,23 @@ def mode(request):
 @pytest.fixture
 def made(cluster, service, mode):
     """A service of ours whose first model is loaded."""
-    cluster.serve(service, Serving(predictor(BEFORE), mode))
+    cluster.serve(service, ServingSpec(predictor(BEFORE), mode))
     status = follow(cluster, service, predictor(BEFORE))
     assert status.done, status
     return service
 
 
 def addresses(cluster, service):
-    return {each.storage_uri for each in cluster.served(service).pods if not each.terminating}
+    return {each.storage_uri for each in cluster.get_backends(service).pods if not each.terminating}
 
 
 @pytest.mark.parametrize("mode", ServingMode)
 def test_what_is_sent_fits_the_published_definition(cluster, defined, mode):
     challenger = predictor(AFTER, "b", "b" if mode is ServingMode.STANDARD else "")
     for wanted in (
-        Serving(predictor(BEFORE), mode),
-        Serving(predictor(BEFORE), mode, challenger, 20),
-        Serving(predictor(BEFORE), mode, stopped=True),
+        ServingSpec(predictor(BEFORE), mode),
+        ServingSpec(predictor(BEFORE), mode, challenger, 20),
+        ServingSpec(predictor(BEFORE), mode, stopped=True),
     ):
         assert cluster.serve(defined, wanted, dry_run=True).mode is mode
 
@@ -110,10 +105,10 @@ def test_a_service_that_is_not_there_is_said_to_be_so(cluster, service):
 def test_a_service_is_created_and_says_what_it_serves(cluster, made, mode):
     state = cluster.serving(made)
     assert state.mode is mode
-    assert state.is_ours
+    assert state.is_managed
     assert state.predictor.storage_uri == BEFORE
     assert state.predictor.digest == f"sha256:{'a' * 64}"
-    served = cluster.served(made)
+    served = cluster.get_backends(made)
     assert {each.storage_uri for each in served.pods} == {BEFORE}
     assert {each.digest for each in served.pods} == {f"sha256:{'a' * 64}"}
     assert served.elsewhere == ()
@@ -122,13 +117,13 @@ def test_a_service_is_created_and_says_what_it_serves(cluster, made, mode):
 def test_the_same_apply_again_changes_nothing(contract, cluster, made, mode):
     kind = contract.kind("InferenceService", "serving.kserve.io/v1beta1")
     first = kind.get(name=made.name, namespace=made.namespace).metadata.generation
-    cluster.serve(made, Serving(predictor(BEFORE), mode))
+    cluster.serve(made, ServingSpec(predictor(BEFORE), mode))
     assert kind.get(name=made.name, namespace=made.namespace).metadata.generation == first
 
 
 def test_an_update_is_not_done_while_the_model_before_still_serves(cluster, made, mode):
     wanted = predictor(AFTER, "b")
-    cluster.serve(made, Serving(wanted, mode))
+    cluster.serve(made, ServingSpec(wanted, mode))
     assert not cluster.serving_rollout(made, wanted).done
     assert follow(cluster, made, wanted).done
     eventually(lambda: addresses(cluster, made) == {AFTER}, seconds=PATIENCE)
@@ -137,17 +132,17 @@ def test_an_update_is_not_done_while_the_model_before_still_serves(cluster, made
 def test_a_challenger_gets_its_part_and_then_all(cluster, made, mode):
     challenger = predictor(AFTER, "b", "b" if mode is ServingMode.STANDARD else "")
     for percent in (0, 20):
-        cluster.serve(made, Serving(predictor(BEFORE), mode, challenger, percent))
+        cluster.serve(made, ServingSpec(predictor(BEFORE), mode, challenger, percent))
         status = follow(cluster, made, challenger, beside=True)
         assert status.done, status
         part = percent if mode in SPLITS else 0
         eventually(lambda part=part: cluster.traffic(made, challenger) == part, seconds=PATIENCE)
     assert cluster.serving(made).canaries == 1
-    assert cluster.served(made).elsewhere
-    cluster.serve(made, Serving(challenger, mode))
+    assert cluster.get_backends(made).elsewhere
+    cluster.serve(made, ServingSpec(challenger, mode))
     assert follow(cluster, made, challenger).done
     eventually(
-        lambda: addresses(cluster, made) == {AFTER} and cluster.served(made).elsewhere == (),
+        lambda: addresses(cluster, made) == {AFTER} and cluster.get_backends(made).elsewhere == (),
         seconds=PATIENCE,
     )
     assert cluster.serving(made).canaries == 0
@@ -155,15 +150,15 @@ def test_a_challenger_gets_its_part_and_then_all(cluster, made, mode):
 
 def test_a_challenger_is_taken_away_again(cluster, made, mode):
     challenger = predictor(AFTER, "b", "b" if mode is ServingMode.STANDARD else "")
-    cluster.serve(made, Serving(predictor(BEFORE), mode, challenger, 20))
+    cluster.serve(made, ServingSpec(predictor(BEFORE), mode, challenger, 20))
     assert follow(cluster, made, challenger, beside=True).done
     if mode is ServingMode.KNATIVE:
-        cluster.serve(made, Serving(challenger, mode, predictor(BEFORE), 0))
+        cluster.serve(made, ServingSpec(challenger, mode, predictor(BEFORE), 0))
         assert follow(cluster, made, predictor(BEFORE), beside=True).done
-    cluster.serve(made, Serving(predictor(BEFORE), mode))
+    cluster.serve(made, ServingSpec(predictor(BEFORE), mode))
     assert follow(cluster, made, predictor(BEFORE)).done
     eventually(
-        lambda: addresses(cluster, made) == {BEFORE} and cluster.served(made).elsewhere == (),
+        lambda: addresses(cluster, made) == {BEFORE} and cluster.get_backends(made).elsewhere == (),
         seconds=PATIENCE,
     )
 
@@ -172,19 +167,19 @@ def test_a_model_that_is_not_there_fails_with_the_clusters_words_and_the_old_one
     cluster, made, mode
 ):
     wanted = predictor(MISSING, "c")
-    cluster.serve(made, Serving(wanted, mode))
+    cluster.serve(made, ServingSpec(wanted, mode))
     status = follow(cluster, made, wanted, patience=AT_ONCE)
     assert status.failed
     assert status.reason
-    ready = {each.storage_uri for each in cluster.served(made).pods if each.ready}
+    ready = {each.storage_uri for each in cluster.get_backends(made).pods if each.ready}
     assert ready == {BEFORE}
 
 
 def test_a_format_that_no_runtime_knows_fails_and_says_so(cluster, service):
     wanted = Predictor(BEFORE, "no-such-format")
     try:
-        cluster.serve(service, Serving(wanted))
-    except ClusterRefused:
+        cluster.serve(service, ServingSpec(wanted))
+    except ClusterRejected:
         return
     status = follow(cluster, service, wanted, patience=AT_ONCE)
     assert status.failed
@@ -192,20 +187,20 @@ def test_a_format_that_no_runtime_knows_fails_and_says_so(cluster, service):
 
 
 def test_a_dry_run_changes_nothing(cluster, made, mode):
-    cluster.serve(made, Serving(predictor(AFTER, "b"), mode), dry_run=True)
+    cluster.serve(made, ServingSpec(predictor(AFTER, "b"), mode), dry_run=True)
     assert cluster.serving(made).predictor.storage_uri == BEFORE
 
 
 def test_the_mode_cannot_change(cluster, made, mode):
     other = next(each for each in ServingMode if each is not mode)
-    with pytest.raises(ClusterRefused, match="deploymentMode"):
-        cluster.serve(made, Serving(predictor(BEFORE), other), dry_run=True)
+    with pytest.raises(ClusterRejected, match="deploymentMode"):
+        cluster.serve(made, ServingSpec(predictor(BEFORE), other), dry_run=True)
 
 
 def test_an_address_without_a_loader_fails_and_says_so(cluster, service):
     """The webhook lets it pass, and the controller says so in an event."""
     wanted = predictor("ftp://models/fraud")
-    cluster.serve(service, Serving(wanted))
+    cluster.serve(service, ServingSpec(wanted))
     status = follow(cluster, service, wanted, patience=AT_ONCE)
     assert status.failed
     assert "not supported" in status.reason
@@ -214,7 +209,7 @@ def test_an_address_without_a_loader_fails_and_says_so(cluster, service):
 def test_a_challenger_may_want_more_pods_than_the_predictor_has(cluster, made, mode):
     name = "b" if mode is ServingMode.STANDARD else ""
     challenger = replace(predictor(AFTER, "b", name), replicas=2)
-    cluster.serve(made, Serving(predictor(BEFORE), mode, challenger, 0))
+    cluster.serve(made, ServingSpec(predictor(BEFORE), mode, challenger, 0))
     assert follow(cluster, made, challenger, beside=True).done
     assert cluster.serving(made).predictor.replicas == (1 if name else 2)
 
@@ -255,15 +250,15 @@ def test_somebody_elses_model_is_not_taken_without_force(contract, cluster, serv
     kind.server_side_apply(
         body=body, name=service.name, namespace=service.namespace, field_manager="helm"
     )
-    with pytest.raises(ClusterRefused, match="belongs to 'helm'"):
-        cluster.serve(service, Serving(predictor(AFTER)), dry_run=True)
-    cluster.serve(service, Serving(predictor(AFTER)), force=True)
+    with pytest.raises(ClusterRejected, match="belongs to 'helm'"):
+        cluster.serve(service, ServingSpec(predictor(AFTER)), dry_run=True)
+    cluster.serve(service, ServingSpec(predictor(AFTER)), force=True)
     assert cluster.serving(service).predictor.storage_uri == AFTER
 
 
 def test_a_stopped_service_has_no_pods_and_comes_back(cluster, made, mode):
-    cluster.serve(made, Serving(predictor(BEFORE), mode, stopped=True))
+    cluster.serve(made, ServingSpec(predictor(BEFORE), mode, stopped=True))
     eventually(lambda: not addresses(cluster, made), seconds=PATIENCE)
     assert cluster.serving(made).stopped
-    cluster.serve(made, Serving(predictor(BEFORE), mode))
+    cluster.serve(made, ServingSpec(predictor(BEFORE), mode))
     assert follow(cluster, made, predictor(BEFORE)).done

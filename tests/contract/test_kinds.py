@@ -5,10 +5,10 @@ from datetime import timedelta
 
 import pytest
 
+from deployments.clients.api_resources import API_RESOURCES
 from deployments.clients.cluster import ClusterUnavailable, WorkloadKind
-from deployments.clients.places import PLACES
 from deployments.clients.watching import POD
-from deployments.observation.seen import pod_of, workload_of
+from deployments.observation.objects import parse_pod, parse_workload
 from tests.contract import support
 from tests.contract.support import AFTER, BEFORE, MISSING, eventually
 
@@ -19,10 +19,10 @@ SETS = (WorkloadKind.STATEFUL_SET, WorkloadKind.DAEMON_SET)
 def test_only_the_image_of_a_container_is_taken_over(contract, cluster, charted, kind):
     workload = charted(kind)
     assert cluster.apply(workload, {"main": AFTER}, force=True).images == {"main": AFTER}
-    live = contract.kind(kind.value, PLACES[kind].api_version).get(
+    live = contract.kind(kind.value, API_RESOURCES[kind].api_version).get(
         name="api", namespace=workload.namespace
     )
-    seen = workload_of(kind.value, live.to_dict())
+    seen = parse_workload(kind.value, live.to_dict())
     assert [(each.image, each.by) for each in seen.specified] == [(AFTER, "")]
     pod = live.spec.jobTemplate.spec if kind is WorkloadKind.CRON_JOB else live.spec
     (container,) = pod.template.spec.containers
@@ -38,7 +38,7 @@ def test_a_rollout_is_done_when_every_pod_is_new(cluster, charted, kind):
     running = cluster.running_digests(workload)
     assert {each.runs(AFTER.partition("@")[2]) for each in running.new} == {True}
     assert [each for each in running.old if not each.terminating] == []
-    pods, _ = cluster.listed(POD, workload.namespace, pod_of)
+    pods, _ = cluster.listed(POD, workload.namespace, parse_pod)
     assert {pod.owner for pod in pods} == {(kind.value, "api")}
 
 
@@ -84,7 +84,7 @@ def test_the_pods_of_a_job_belong_to_it_and_run_nothing_when_it_is_done(
     contract.kind("Job", "batch/v1").create(body=job, namespace=namespace)
 
     def pods():
-        return cluster.listed(POD, namespace, pod_of)[0]
+        return cluster.listed(POD, namespace, parse_pod)[0]
 
     (pod,) = eventually(lambda: [each for each in pods() if each.images])
     assert pod.owner == ("Job", "report")

@@ -8,9 +8,15 @@ import pytest
 import yaml
 from kubernetes import client
 
-from deployments.clients.cluster import AT_ONCE, NotAllowed, StuckPod, Workload, WorkloadKind
+from deployments.clients.cluster import (
+    NO_STABILITY_PERIOD,
+    ClusterAccessDenied,
+    StuckPod,
+    Workload,
+    WorkloadKind,
+)
 from deployments.clients.kubernetes import KubernetesCluster
-from deployments.clients.serving import Predictor, Serving
+from deployments.clients.serving import Predictor, ServingSpec
 from deployments.clients.watching import POD
 from tests.contract.support import AFTER, BEFORE, MISSING, eventually
 
@@ -100,7 +106,7 @@ def test_the_documented_role_is_enough_and_no_more_than_needed(restricted, chart
     cluster = restricted
     assert cluster.check(namespace).may_apply
     cluster.require_namespace(namespace)
-    cluster.require_sight(namespace)
+    cluster.require_read_access(namespace)
     assert cluster.pod_security(namespace) == ""
 
     made = Workload(namespace, "made")
@@ -117,13 +123,13 @@ def test_the_documented_role_is_enough_and_no_more_than_needed(restricted, chart
     list(cluster.changes(POD, namespace, since, seconds=1))
     eventually(lambda: cluster.rollout(made).done, seconds=120)
     cluster.apply(made, {"main": MISSING})
-    eventually(lambda: cluster.rollout(made, patience=AT_ONCE).failed, seconds=60)
+    eventually(lambda: cluster.rollout(made, patience=NO_STABILITY_PERIOD).failed, seconds=60)
     cluster.apply(made, {"main": BEFORE})  # a rollback is an apply
     cluster.delete_pod(namespace, StuckPod("gone-0", "no-such-uid"))
 
     served = Workload(namespace, "served", WorkloadKind.INFERENCE_SERVICE)
     predictor = Predictor("gs://models/fraud", "sklearn", replicas=1)
-    cluster.serve(served, Serving(predictor))
+    cluster.serve(served, ServingSpec(predictor))
     _, since = cluster.listed(served.kind.value, namespace, dict)
     list(cluster.changes(served.kind.value, namespace, since, seconds=1))
     cluster.serving_rollout(served, predictor)
@@ -133,9 +139,9 @@ def test_the_documented_role_is_enough_and_no_more_than_needed(restricted, chart
 
 def test_the_documented_role_opens_nothing_else(restricted, namespace):
     for resource in ("secrets", "configmaps"):
-        with pytest.raises(NotAllowed):
+        with pytest.raises(ClusterAccessDenied):
             restricted._ask("GET", f"/api/v1/namespaces/{namespace}/{resource}", about=resource)
-    with pytest.raises(NotAllowed):
+    with pytest.raises(ClusterAccessDenied):
         restricted.listed(POD, "kube-system", dict)
-    with pytest.raises(NotAllowed):
+    with pytest.raises(ClusterAccessDenied):
         list(restricted.changes(POD, "kube-system", "1", seconds=1))

@@ -7,7 +7,7 @@ import pytest
 
 from deployments.clients.cluster import (
     ANNOTATION_CHANGE_REQUEST,
-    ClusterRefused,
+    ClusterRejected,
     FieldConflict,
     RolloutPhase,
     Workload,
@@ -76,7 +76,7 @@ def test_the_present_state_is_read(cluster, made):
 
 
 def test_somebody_elses_image_is_not_taken_without_force(cluster, made):
-    with pytest.raises(ClusterRefused, match="belongs to 'helm'") as refusal:
+    with pytest.raises(ClusterRejected, match="belongs to 'helm'") as refusal:
         cluster.apply(made, {"main": AFTER})
     field = '.spec.template.spec.containers[name="main"].image'
     assert refusal.value.conflicts == (FieldConflict("helm", field),)
@@ -140,7 +140,7 @@ def test_others_go_on_managing_what_is_theirs(contract, cluster, made):
 def test_a_dry_run_says_what_would_be_and_changes_nothing(cluster, made):
     assert take_over(cluster, made, dry_run=True).images == {"main": AFTER}
     assert cluster.current(made).images == {"main": BEFORE}
-    with pytest.raises(ClusterRefused, match="belongs to 'helm'"):
+    with pytest.raises(ClusterRejected, match="belongs to 'helm'"):
         cluster.apply(made, {"main": AFTER}, dry_run=True)
 
 
@@ -213,12 +213,12 @@ def test_a_missing_workload_is_created_from_a_template(contract, cluster, worklo
 
 
 def test_a_container_that_is_not_there_is_refused_by_name(cluster, made):
-    with pytest.raises(ClusterRefused, match="no container 'mian'; it has main"):
+    with pytest.raises(ClusterRejected, match="no container 'mian'; it has main"):
         cluster.apply(made, {"mian": AFTER}, force=True)
 
 
 def test_an_invalid_template_is_refused_with_the_clusters_words(cluster, workload):
-    with pytest.raises(ClusterRefused, match="is invalid") as refusal:
+    with pytest.raises(ClusterRejected, match="is invalid") as refusal:
         cluster.apply(workload, {"Bad_Name": BEFORE}, template={})
     assert refusal.value.status == 422
 

@@ -15,7 +15,7 @@ def shared_ground(transactional_db, kept_ground):
 @pytest.fixture
 def api(sandbox_cluster):
     """The sandbox cluster past the portal, with the project's namespace."""
-    from tests.deployments.ground import Api  # noqa: PLC0415 -- needs Django
+    from tests.deployments.scenario import Api  # noqa: PLC0415 -- needs Django
 
     api = Api(sandbox_cluster.url)
     api.namespace()

@@ -9,7 +9,7 @@ LAST_WORDS = 8_000
 
 @pytest.fixture(scope="session")
 def _house():
-    from tests.support.house import House  # noqa: PLC0415 -- needs Django
+    from tests.support.full_stack import House  # noqa: PLC0415 -- needs Django
 
     house = House.at_a_new_place()
     try:
@@ -22,7 +22,7 @@ def _house():
 
 @pytest.fixture(scope="session")
 def _firm(_house, django_db_blocker):
-    from tests.faults.housed import HousedFirm  # noqa: PLC0415 -- needs Django
+    from tests.faults.company_setup import HousedFirm  # noqa: PLC0415 -- needs Django
 
     firm = HousedFirm(_house.url, _house.cluster)
     with django_db_blocker.unblock(), _house.here():
@@ -47,7 +47,7 @@ def pytest_runtest_makereport(item, call):
 
 @pytest.fixture
 def house(_house):
-    """The portal in processes of its own, whole again after each test; see `tests.support.house`."""
+    """The portal in processes of its own, whole again after each test; see `tests.support.full_stack`."""
     yield _house
     for name in EVERYTHING:
         _house.thaw(name)

@@ -8,8 +8,8 @@ from functools import partial
 import pytest
 
 from tests import factories
-from tests.journeys.caller import Caller
-from tests.releases.scene import junit
+from tests.e2e.api_client import Caller
+from tests.releases.scenario import junit
 
 pytestmark = pytest.mark.slow
 

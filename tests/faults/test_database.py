@@ -125,7 +125,7 @@ def test_a_row_that_somebody_holds_for_too_long_is_503_and_not_a_hang():
     """A forgotten psql session must not hold the portal's threads for ever."""
     from django.db import connection  # noqa: PLC0415 -- needs Django
 
-    from tests.support.api_world import ApiWorld  # noqa: PLC0415 -- needs Django
+    from tests.support.api_scenario import ApiWorld  # noqa: PLC0415 -- needs Django
     from tests.support.database import name, server  # noqa: PLC0415 -- needs Django
 
     world = ApiWorld()

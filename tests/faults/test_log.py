@@ -13,9 +13,9 @@ import time
 import psycopg
 import pytest
 
-from tests.audit.signer.test_torture import Reader
-from tests.support.house import CHECKOUT, DATABASE, House
-from tests.support.log import BODY, Signing
+from tests.audit.signer.test_crash_recovery import Reader
+from tests.support.audit_log import BODY, Signing
+from tests.support.full_stack import CHECKOUT, DATABASE, House
 from tests.support.wait import wait_for
 
 KILLS = int(os.environ.get("GATEHOUSE_TORTURE", "6"))

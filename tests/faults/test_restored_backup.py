@@ -10,18 +10,18 @@ from django.utils import timezone
 from psycopg import sql
 
 from audit.models import Event
-from audit.restored import RestoredFromBackup, refuse_after_a_restore
-from catalog.errors import NotPermitted, WrongMoment
-from deployments.actions.attest import attest
-from deployments.actions.claim import claim
-from deployments.actions.confirm_what_runs import confirm_what_runs
+from audit.status.restore_detection import RestoredFromBackup, check_not_restored
+from catalog.errors import InvalidState, NotPermitted
+from deployments.actions.claim import claim_deployment
+from deployments.actions.confirm_live_state import confirm_live_state
+from deployments.actions.submit_manual_result import submit_manual_result
 from deployments.models import Deployment
 from releases.actions.reevaluate import reevaluate
 from releases.models import ChangeRequest
 from tests import factories
-from tests.deployments.ground import Ground, abandon, run
+from tests.deployments.scenario import Ground, abandon, run
+from tests.support.audit_log import Signing, sequence
 from tests.support.database import name, server
-from tests.support.log import Signing, sequence
 
 pytestmark = [pytest.mark.django_db(transaction=True), pytest.mark.slow]
 BACKUP = "test_backup"
@@ -61,7 +61,7 @@ class Portal:
         """A change that was carried out."""
         change_request = self.ground.request(**more)
         deployment = run(change_request)
-        attest(deployment.pk, result="succeeded", by=factories.admin())
+        submit_manual_result(deployment.pk, result="succeeded", by=factories.admin())
         change_request.refresh_from_db()
         return change_request
 
@@ -86,7 +86,7 @@ class Portal:
         copied(BACKUP, name())
         with server().superuser() as superuser:
             superuser.execute(f"DROP DATABASE {BACKUP}")
-        refuse_after_a_restore.is_well_until = float("-inf")
+        check_not_restored.cached_until = float("-inf")
 
     def recover(self, way="--reimport"):
         out, usual = StringIO(), connection.settings_dict["USER"]
@@ -102,7 +102,7 @@ class Portal:
 
 def looked_again(change_request):
     """As the next sweep does; returns how it stands then."""
-    refuse_after_a_restore.is_well_until = float("-inf")
+    check_not_restored.cached_until = float("-inf")
     return reevaluate(change_request.number, by=factories.admin())
 
 
@@ -126,7 +126,7 @@ def test_every_number_moves_past_those_that_the_log_tells_of(portal, way):
     new = portal.ground.asked()
     assert (new.number, new.release_id) == (lost.number + 1, lost.release_id + 1)
     assert Event.objects.filter(stream=new.audit_stream).earliest("pk").type == "releases.submitted"
-    confirm_what_runs(by=factories.admin())
+    confirm_live_state(by=factories.admin())
     assert run(portal.ground.request()).pk > lost_deployment.pk
 
 
@@ -140,33 +140,33 @@ def test_what_was_scheduled_never_replaces_newer_work(portal, monkeypatch):
     monkeypatch.setattr(timezone, "now", lambda: its_hour)
     assert [looked_again(each).state for each in (older, elsewhere)] == ["scheduled"] * 2
     assert "until somebody has confirmed" in looked_again(older).held_by[0]
-    confirm_what_runs(by=factories.admin())
+    confirm_live_state(by=factories.admin())
     assert [looked_again(each).state for each in (older, elsewhere)] == ["withdrawn", "queued"]
 
 
 def test_what_a_backup_was_in_the_middle_of_is_not_taken_up(portal):
     begun = portal.ground.request()
-    work = claim(begun.number, worker="celery@one")
+    work = claim_deployment(begun.number, worker="celery@one")
     portal.backup()
     portal.deployed(environment=portal.ground.production)
     portal.restore()
     portal.recover()
     abandon(work.deployment)
     assert run(begun).lease_holder == work.deployment.lease_holder
-    confirm_what_runs(by=factories.admin())
+    confirm_live_state(by=factories.admin())
     begun.refresh_from_db()
     assert (begun.state, run(begun).state) == ("errored", "errored")
 
 
 def test_only_administrators_confirm_what_runs_and_once(portal):
-    with pytest.raises(WrongMoment, match="No restore waits"):
-        confirm_what_runs(by=factories.admin())
+    with pytest.raises(InvalidState, match="No restore waits"):
+        confirm_live_state(by=factories.admin())
     portal.backup()
     portal.deployed()
     portal.restore()
     portal.recover()
     with pytest.raises(NotPermitted, match="administrators of the portal"):
-        confirm_what_runs(by=factories.person("oskar"))
+        confirm_live_state(by=factories.person("oskar"))
     out = StringIO()
     call_command("confirm_what_runs", stdout=out)
     assert "payments/staging runs 2026." in out.getvalue()

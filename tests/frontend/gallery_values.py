@@ -7,7 +7,7 @@ from typing import Any
 
 from django import forms
 
-from catalog.templatetags.looks import LOOKS
+from catalog.templatetags.status_styles import STATUS_STYLES
 
 NOW = datetime.now(UTC) - timedelta(hours=3)
 DIGEST = "sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08"
@@ -19,7 +19,7 @@ approvals:
   - rule: Security
     required: 1
 """
-STATES = list(LOOKS)
+STATES = list(STATUS_STYLES)
 
 
 class Decision(forms.Form):
@@ -58,7 +58,7 @@ def decision() -> Thing:
         approve_url="/approve/",
         reject_url="/reject/",
         statement_digest=DIGEST,
-        signs_for=["Security"],
+        approver_groups=["Security"],
     )
 
 
@@ -178,10 +178,10 @@ def change_request() -> dict[str, Any]:
                     Thing(
                         name="Jonas Falk",
                         decision="approved",
-                        when=NOW,
+                        created_at=NOW,
                         comment="Read the diff of the acquirer client; retry budget is right.",
                     ),
-                    Thing(name="Priya Raman", decision="approved", when=NOW),
+                    Thing(name="Priya Raman", decision="approved", created_at=NOW),
                 ],
             ),
             Thing(
@@ -194,8 +194,8 @@ def change_request() -> dict[str, Any]:
                     Thing(
                         name="Tom Berger",
                         decision="approved",
-                        when=NOW,
-                        voided_because="The scan report changed after this signature.",
+                        created_at=NOW,
+                        invalidation_reason="The scan report changed after this signature.",
                     ),
                 ],
                 excluded=[
@@ -324,7 +324,7 @@ def project() -> dict[str, Any]:
         release_url="/",
         since=NOW - timedelta(days=4),
         notices=[],
-        waiting=[],
+        open_requests=[],
         action_url="",
         action_label="",
     )
@@ -342,7 +342,7 @@ def project() -> dict[str, Any]:
                 tier="Development",
                 release="4.13.0",
                 verdict="as_approved",
-                runs=[
+                artifacts=[
                     run(name="payments-api", version="4.13.0"),
                     run(name="payments-worker", version="4.13.0"),
                 ],
@@ -354,7 +354,7 @@ def project() -> dict[str, Any]:
                 tier="Staging",
                 release="4.12.0",
                 verdict="astray",
-                runs=[
+                artifacts=[
                     run(name="payments-api", version="4.12.0"),
                     run(name="payments-worker", version="unknown", digest=OTHER, is_approved=False),
                 ],
@@ -372,7 +372,7 @@ def project() -> dict[str, Any]:
                 tier="Production",
                 release="4.11.2",
                 verdict="as_approved",
-                runs=[run(name="payments-api", version="4.11.2")],
+                artifacts=[run(name="payments-api", version="4.11.2")],
                 notices=[
                     Thing(
                         tone="warn",
@@ -381,7 +381,7 @@ def project() -> dict[str, Any]:
                         icon="snowflake",
                     )
                 ],
-                waiting=[Thing(label="CR-12 to 4.12.0", url="/", state="awaiting_approval")],
+                open_requests=[Thing(label="CR-12 to 4.12.0", url="/", state="awaiting_approval")],
             ),
             card(
                 name="disaster-recovery",
@@ -390,7 +390,7 @@ def project() -> dict[str, Any]:
                 release_url="",
                 since=None,
                 verdict="empty",
-                runs=[],
+                artifacts=[],
             ),
         ],
         "releases": [
@@ -469,7 +469,7 @@ def navigation() -> Thing:
             Thing(label=label, icon=icon, url="/", is_current=not position, is_inbox=not position)
             for position, (label, icon) in enumerate(places)
         ],
-        waiting=2,
+        pending_count=2,
         search_url="/search/",
         search_term="",
         account=Thing(

@@ -3,7 +3,7 @@ from datetime import datetime, timedelta
 import pytest
 from playwright.sync_api import expect
 
-from catalog.zones import zone_named
+from catalog.zones import find_zone
 from tests.frontend.gallery import PAGES, THEMES, WIDTHS
 
 RUN_AXE = "async () => (await axe.run(document, {resultTypes: ['violations']})).violations"
@@ -62,7 +62,7 @@ def test_the_browser_says_where_it_is(browser, address):
     context = browser.new_context(timezone_id="Asia/Kolkata")
     context.new_page().goto(f"{address}/project/")
     [said] = [each for each in context.cookies() if each["name"] == "time_zone"]
-    assert zone_named(said["value"]).utcoffset(datetime(2026, 1, 1)) == timedelta(hours=5.5)  # noqa: DTZ001
+    assert find_zone(said["value"]).utcoffset(datetime(2026, 1, 1)) == timedelta(hours=5.5)  # noqa: DTZ001
     context.close()
 
 

@@ -3,7 +3,7 @@ from pathlib import Path
 
 import pytest
 
-from catalog.templatetags.looks import LOOKS, UNKNOWN_ICON
+from catalog.templatetags.status_styles import DEFAULT_ICON, STATUS_STYLES
 from tests.frontend.vendor_files import VENDOR
 
 TEMPLATES = Path(__file__).resolve().parents[2] / "templates"
@@ -31,8 +31,8 @@ def test_every_icon_a_template_draws_is_in_the_sprite(path):
 
 
 def test_every_state_has_an_icon_of_the_sprite_and_words():
-    assert {look.icon for look in LOOKS.values()} | {UNKNOWN_ICON} <= SYMBOLS
-    assert all(look.label for look in LOOKS.values())
+    assert {look.icon for look in STATUS_STYLES.values()} | {DEFAULT_ICON} <= SYMBOLS
+    assert all(look.label for look in STATUS_STYLES.values())
 
 
 @pytest.mark.parametrize(
@@ -49,5 +49,5 @@ def test_states_that_differ_in_meaning_differ_without_colour():
         ("fail", "error"),
         ("approved", "deployed"),
     ):
-        assert LOOKS[one].icon != LOOKS[other].icon
-        assert LOOKS[one].label != LOOKS[other].label
+        assert STATUS_STYLES[one].icon != STATUS_STYLES[other].icon
+        assert STATUS_STYLES[one].label != STATUS_STYLES[other].label

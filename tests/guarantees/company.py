@@ -3,13 +3,13 @@
 from catalog.actions.add_identity import add_identity
 from catalog.actions.create_role import create_role
 from catalog.actions.create_team import create_team
-from catalog.actions.deactivate_person import deactivate_person
-from catalog.actions.give_membership import give_membership
-from catalog.actions.set_portal_permissions import set_portal_permissions
+from catalog.actions.deactivate_user import deactivate_user
+from catalog.actions.grant_membership import grant_membership
+from catalog.actions.set_global_permissions import set_global_permissions
 from catalog.models import Role
-from catalog.permissions import PortalPermission
+from catalog.permissions import GlobalPermission
 from deployments.actions.set_target import TargetSpec, set_target
-from integrations.signals.actions.create_source import create_source
+from integrations.alerts.actions.create_source import create_alert_source
 from releases.actions.activate_policy import activate_policy
 from releases.actions.create_policy import create_policy
 from releases.actions.publish_policy import publish_policy
@@ -68,19 +68,19 @@ class Company:
         self.users[CI] = factories.service_account(self.project, CI).user
         for name, roles in ROLES.items():
             for role in Role.objects.filter(slug__in=roles):
-                give_membership(self.project, role=role, user=self.users[name], by=admin)
+                grant_membership(self.project, role=role, user=self.users[name], by=admin)
         portal_permissions = {
-            COMPANY_CALENDAR_MANAGER: PortalPermission.MANAGE_WHOLE_CALENDAR,
-            "selin": PortalPermission.MANAGE_PEOPLE,
-            **dict.fromkeys(POLICY_EDITORS, PortalPermission.EDIT_POLICIES),
+            COMPANY_CALENDAR_MANAGER: GlobalPermission.MANAGE_GLOBAL_CALENDAR,
+            "selin": GlobalPermission.MANAGE_USERS,
+            **dict.fromkeys(POLICY_EDITORS, GlobalPermission.EDIT_POLICIES),
         }
         for name, permission in portal_permissions.items():
-            set_portal_permissions(self.users[name], permissions=[permission.value], by=admin)
+            set_global_permissions(self.users[name], permissions=[permission.value], by=admin)
         self._add_indirect_approvers()
         self.versions = {policy: _publish(policy) for policy in [*POLICIES.values(), BASELINE]}
         activate_policy(self.environment, self.versions[POLICIES["no-approvers"]], by=admin)
         set_target(self.environment, TargetSpec(executor="manual"), by=admin)
-        self.alert_source, _ = create_source(
+        self.alert_source, _ = create_alert_source(
             name="monitor", kind="alertmanager", project=self.project, reaction="rollback", by=admin
         )
 
@@ -88,11 +88,11 @@ class Company:
         """Add what an edit could turn into an approver: a team, a role, a deactivated account."""
         admin, security = factories.admin(), Role.objects.get(slug="security")
         self.security_team = create_team(slug="security", name="Security", by=admin)
-        give_membership(self.project, role=security, team=self.security_team, by=admin)
+        grant_membership(self.project, role=security, team=self.security_team, by=admin)
         create_role(slug="observer", title="Observer", permissions=["view_project"], by=admin)
         factories.member("vera", self.project, "observer")
         self.former_approver = factories.member("felix", self.project, "security")
-        deactivate_person(self.former_approver, by=admin)
+        deactivate_user(self.former_approver, by=admin)
         fields = {"kind": "email", "value": "sam@example.org"}
         self.second_identity = add_identity(self.users["sam"], **fields, by=admin)
 

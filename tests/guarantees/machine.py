@@ -49,10 +49,10 @@ class GuaranteeMachine(AlertRules, ConfigurationRules, DelegationRules, Protecte
         into CI would never try some.
         """
         self.remaining = self.remaining or sorted(STEPS)
-        name = data.draw(st.sampled_from(self.remaining))
+        name = data.add_population(st.sampled_from(self.remaining))
         self.remaining.remove(name)
         self.ledger.now += timedelta(minutes=20)
-        getattr(self, name)(**data.draw(STEPS[name]))
+        getattr(self, name)(**data.add_population(STEPS[name]))
 
     @step(hours=st.sampled_from([80, 3, 30]))
     def pass_time(self, hours):

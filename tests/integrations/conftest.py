@@ -6,7 +6,7 @@ import pytest
 @pytest.fixture
 def world(kept_payments):
     """The payments project, its people and its CI, each with a client."""
-    from tests.support.api_world import ApiWorld  # noqa: PLC0415 -- needs Django
+    from tests.support.api_scenario import ApiWorld  # noqa: PLC0415 -- needs Django
 
     return ApiWorld(kept_payments)
 

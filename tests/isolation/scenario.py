@@ -12,42 +12,41 @@ import pytest
 from django.db import transaction
 from django.utils import timezone
 
-from assurance.access.access import access_in
-from assurance.access.actions.decide import Wish, decide_access
+from assurance.access.actions.decide import DecisionInput, decide_access
 from assurance.access.actions.open_review import open_access_review
-from assurance.saved_views.changes import save_view
-from audit.record import record
+from assurance.access.project_access import get_project_access
+from assurance.saved_views.actions import save_view
+from audit.recording.record import record
 from catalog.actions.add_identity import add_identity
 from catalog.actions.add_team_member import add_team_member
-from catalog.actions.announce_absence import announce_absence
-from catalog.actions.change_environment import change_environment
+from catalog.actions.assign_delegate import assign_delegate
+from catalog.actions.create_absence import create_absence
 from catalog.actions.create_environment import create_environment
 from catalog.actions.create_project import create_project
 from catalog.actions.create_team import create_team
-from catalog.actions.give_membership import give_membership
-from catalog.actions.name_deputy import name_deputy
-from catalog.models import Membership, Role, Team, the_portal
+from catalog.actions.grant_membership import grant_membership
+from catalog.actions.update_environment import update_environment
+from catalog.models import Membership, Role, Team, get_system_user
 from catalog.protection.errors import ApprovalRequired
 from deployments.actions.add_binding import BindingSpec, add_binding
 from deployments.actions.create_cluster import create_cluster
 from deployments.actions.set_target import TargetSpec, set_target
 from deployments.audit_events import DeploymentEvent
+from deployments.live_state.rollback import roll_back
 from deployments.models import DeploymentStep, Snapshot, TargetTest
-from deployments.rolling_back import roll_back
-from integrations.ci_identity.actions.trust import trust
-from integrations.deployment_gates.actions.connect import connect
-from integrations.deployment_gates.models import GateRequest
-from integrations.forges.actions.name_repository import name_repository
-from integrations.forges.models import Comparison
+from integrations.alerts.actions.create_source import create_alert_source
+from integrations.alerts.actions.receive_alerts import receive_alerts
+from integrations.alerts.models import SignalSource
+from integrations.ci_gates.actions.connect import connect_ci_system
+from integrations.ci_gates.models import GateRequest
+from integrations.ci_identity.actions.create_trust import create_trust
+from integrations.git_providers.actions.add_repository import add_repository
+from integrations.git_providers.models import Comparison
 from integrations.notifications.actions.subscribe import subscribe
-from integrations.signals.actions.create_source import create_source
-from integrations.signals.actions.take_signals import take_signals
-from integrations.signals.models import SignalSource
 from integrations.tickets.models import DecidingSystem, Ticket
 from models_registry.actions.create_registry import RegistrySpec, create_registry
 from models_registry.actions.request_retraining import request_retraining
 from models_registry.actions.set_trigger import TriggerSpec, create_trigger
-from models_registry.findings import find
 from models_registry.models import (
     AliasOrder,
     EnvironmentAlias,
@@ -58,27 +57,28 @@ from models_registry.models import (
     Sync,
     WebhookDelivery,
 )
+from models_registry.sync.findings import open_model_finding
 from releases.actions.activate_baseline import activate_baseline
 from releases.actions.activate_policy import activate_policy
 from releases.actions.add_evidence import add_evidence
+from releases.actions.add_quarantine import add_quarantine
+from releases.actions.add_trusted_signer import add_trusted_signer
 from releases.actions.approve import approve
-from releases.actions.bar import bar
-from releases.actions.comment import comment
+from releases.actions.comment import add_comment
+from releases.actions.create_period import create_period
+from releases.actions.create_release import create_release
 from releases.actions.lock_environment import lock_environment
-from releases.actions.override import override
-from releases.actions.review_card import review_card
-from releases.actions.save_card import card_of, save_card
-from releases.actions.seal_release import seal_release
-from releases.actions.set_period import set_period
-from releases.actions.trust_signer import trust_signer
-from releases.actions.waive import waive
+from releases.actions.override import override_restrictions
+from releases.actions.review_card import review_model_card
+from releases.actions.save_card import get_model_card, save_model_card
+from releases.actions.waive import waive_gate
 from releases.models import PolicyVersion, Review
 from tests import factories
-from tests.models_registry.lab import model_of
-from tests.pages.world import FAILED, PASSED, World
-from tests.releases.cards_scene import CONTENT
-from tests.releases.test_data_changes import ONE, lock
-from tests.support.issuer import Signer
+from tests.models_registry.scenario import model_of
+from tests.portal.pages.sample_project import FAILED, PASSED, World
+from tests.releases.model_card_scenario import CONTENT
+from tests.releases.model_review.test_data_changes import ONE, lock
+from tests.support.oidc_issuer import Signer
 
 MARKER = "xyzzy"
 HIDDEN = f"{MARKER}-project"
@@ -145,7 +145,7 @@ def seal(world, label, report=PASSED, **fields):
     version = factories.version(world.project, ARTIFACT, label, commits=commits, **fields)
     stream = io.BytesIO(report.replace(b'classname="t"', f'classname="{MARKER}"'.encode()))
     add_evidence(version, kind="junit", stream=stream, file_name=f"{MARKER}.xml", by=world.priya)
-    return seal_release(
+    return create_release(
         world.project,
         version=label,
         notes=TEXT,
@@ -162,16 +162,18 @@ def plant_changes(world):
     Review.objects.update(notes=TEXT)
     roll_back(world.staging, reason=TEXT, by=admin)
     request = world.request(seal(world, f"1.2.0-{MARKER}", FAILED), reason=TEXT)
-    waive(request.number, gate="tests", reason=TEXT, expires_at=in_days(9), by=world.rashid)
-    comment(request.number, text=TEXT, kind="question", person=world.tom, by=world.sofia)
+    waive_gate(request.number, gate="tests", reason=TEXT, expires_at=in_days(9), by=world.rashid)
+    add_comment(request.number, text=TEXT, kind="question", person=world.tom, by=world.sofia)
     request.refresh_from_db()
     approve(request.number, statement_digest=request.statement.digest, comment=TEXT, by=world.tom)
     lock_environment(world.staging, reason=TEXT, by=admin)
-    override(request.number, reason=TEXT, by=admin)
-    bar(factories.version(world.project, ARTIFACT, f"0.1.0-{MARKER}"), reason=TEXT, by=admin)
+    override_restrictions(request.number, reason=TEXT, by=admin)
+    add_quarantine(
+        factories.version(world.project, ARTIFACT, f"0.1.0-{MARKER}"), reason=TEXT, by=admin
+    )
     for kind in ("freeze", "window"):
         times = {"starts_at": in_days(2), "ends_at": in_days(3)}
-        set_period(kind, name=MARKER, reason=TEXT, projects=[world.project], **times, by=admin)
+        create_period(kind, name=MARKER, reason=TEXT, projects=[world.project], **times, by=admin)
     with transaction.atomic():
         finding = Finding.objects.create(
             project=world.project,
@@ -182,7 +184,7 @@ def plant_changes(world):
             facts={"artifact": ARTIFACT, "digest": SHARED_DIGEST, "image": MARKER},
         )
         facts = {"what": TEXT, "severity": "high", "finding": finding.pk}
-        record(DeploymentEvent.FOUND, subject=world.staging, by=the_portal(), **facts)
+        record(DeploymentEvent.FINDING_OPENED, subject=world.staging, by=get_system_user(), **facts)
     # Workers write these from what a cluster reports.
     Snapshot.objects.create(environment=world.staging, images=[], is_known=False, why_not=TEXT)
     DeploymentStep.objects.update(sentence=TEXT)
@@ -196,14 +198,16 @@ def plant_models(world):
     model = model_of(project, MODEL)
     version = factories.version(project, MODEL, "1", kind="model")
     add_evidence(version, kind="dvc", stream=io.BytesIO(lock(ONE)), file_name="dvc.lock", by=admin)
-    save_card(version, {**CONTENT, "overview": TEXT}, owner=world.tom, risk_tier="high", by=admin)
-    review_card(card_of(version), revision=1, comment=TEXT, by=world.rashid)
+    save_model_card(
+        version, {**CONTENT, "overview": TEXT}, owner=world.tom, risk_tier="high", by=admin
+    )
+    review_model_card(get_model_card(version), revision=1, comment=TEXT, by=world.rashid)
     create_trigger(
         project, model, TriggerSpec(kind="webhook", address=URL, secret=HIDDEN), by=admin
     )
     request_retraining(model, reason=TEXT, by=admin)
     with transaction.atomic():
-        find(model, FindingKind.MODEL_DELETED, TEXT, by=admin)
+        open_model_finding(model, FindingKind.MODEL_DELETED, TEXT, by=admin)
     # Workers write these from what MLflow reports.
     imported = ModelVersion.objects.create(
         model=model,
@@ -238,7 +242,7 @@ def plant_settings(world):
         "sub": f"system:serviceaccount:{MARKER}:ci",
         "kubernetes.io/serviceaccount/uid": str(uuid4()),
     }
-    trust(
+    create_trust(
         machine,
         kind="kubernetes",
         issuer=URL,
@@ -246,20 +250,22 @@ def plant_settings(world):
         keys={"keys": [Signer(curve=True).public]},
         by=admin,
     )
-    trust_signer(project, name=MARKER, issuer=URL, identity=MARKER, by=admin)
+    add_trusted_signer(project, name=MARKER, issuer=URL, identity=MARKER, by=admin)
     review = open_access_review(project, owner=admin, by=admin)
-    right = next(right for right in access_in(project).rights if right.account == world.tom)
-    decide_access(review, {right.key: Wish("keep", TEXT)}, by=admin)
+    right = next(
+        right for right in get_project_access(project).rights if right.account == world.tom
+    )
+    decide_access(review, {right.key: DecisionInput("keep", TEXT)}, by=admin)
     save_view(MARKER, f"project={HIDDEN}", share_with=HIDDEN, by=admin)
 
 
 def plant_integrations(world):
     admin, project = factories.admin(), world.project
     request = project.change_requests.earliest("number")
-    gate = connect(
+    gate = connect_ci_system(
         project, system="terraform", url=URL, environment=STAGING, secret=f"{HIDDEN}.ci", by=admin
     )
-    repository = name_repository(project, address=f"https://github.com/acme/{MARKER}", by=admin)
+    repository = add_repository(project, address=f"https://github.com/acme/{MARKER}", by=admin)
     subscription = subscribe(
         channel="email",
         address=f"{MARKER}@example.com",
@@ -267,8 +273,8 @@ def plant_integrations(world):
         project=project,
         by=admin,
     )
-    create_source(name=SOURCE, kind="alertmanager", project=project, by=admin)
-    create_source(name="prometheus", kind="alertmanager", by=admin)
+    create_alert_source(name=SOURCE, kind="alertmanager", project=project, by=admin)
+    create_alert_source(name="prometheus", kind="alertmanager", by=admin)
     for source in SignalSource.objects.all():
         labels = {
             "gatehouse_project": HIDDEN,
@@ -276,7 +282,7 @@ def plant_integrations(world):
             "alertname": MARKER,
         }
         alerts = [{"fingerprint": "1", "labels": labels}]
-        take_signals(source, {"version": "4", "alerts": alerts})
+        receive_alerts(source, {"version": "4", "alerts": alerts})
     # The notifier writes these from what other systems report.
     GateRequest.objects.create(
         connection=gate,
@@ -297,7 +303,7 @@ def share(hidden, neighbour):
     team = create_team(slug="platform", name="Platform", by=admin)
     add_team_member(team, hidden.tom, by=admin)
     for project in projects:
-        give_membership(project, role=Role.objects.get(slug="viewer"), team=team, by=admin)
+        grant_membership(project, role=Role.objects.get(slug="viewer"), team=team, by=admin)
     factories.service_account(neighbour.project, "lending-ci")
     model = factories.version(neighbour.project, "scorer", "1", kind="model")
     add_evidence(model, kind="dvc", stream=io.BytesIO(lock(ONE)), file_name="dvc.lock", by=admin)
@@ -305,11 +311,13 @@ def share(hidden, neighbour):
     neighbour.deployed(neighbour.request(release))
     neighbour.request(release, neighbour.production)
     version = hidden.project.artifacts.get(name=ARTIFACT).versions.get(digest=SHARED_DIGEST)
-    bar(version, reason="It has a backdoor.", everywhere=True, by=admin)
+    add_quarantine(version, reason="It has a backdoor.", everywhere=True, by=admin)
     for kind in ("freeze", "window"):
         times = {"starts_at": in_days(0), "ends_at": in_days(1)}
-        set_period(kind, name="Year end", reason="Closing.", projects=projects, **times, by=admin)
-    set_period(
+        create_period(
+            kind, name="Year end", reason="Closing.", projects=projects, **times, by=admin
+        )
+    create_period(
         "freeze",
         name="Migration",
         reason="New network.",
@@ -318,9 +326,9 @@ def share(hidden, neighbour):
         **times,
         by=admin,
     )
-    absence = announce_absence(hidden.sofia, starts_at=in_days(0), ends_at=in_days(1), by=admin)
+    absence = create_absence(hidden.sofia, starts_at=in_days(0), ends_at=in_days(1), by=admin)
     membership = Membership.objects.get(project=hidden.project, user=hidden.sofia)
-    name_deputy(absence, membership, person=factories.person("dana"), by=admin)
+    assign_delegate(absence, membership, person=factories.person("dana"), by=admin)
 
 
 def plant_controls(hidden, neighbour):
@@ -332,9 +340,9 @@ def plant_controls(hidden, neighbour):
     version = PolicyVersion.objects.get(policy__name="baseline")
     activate_baseline(version, projects=[hidden.project, neighbour.project], by=admin)
     for world in (hidden, neighbour):
-        change_environment(world.production, protected=True, by=admin)
+        update_environment(world.production, protected=True, by=admin)
     with pytest.raises(ApprovalRequired):
-        change_environment(hidden.production, protected=False, by=hidden.oskar)
+        update_environment(hidden.production, protected=False, by=hidden.oskar)
     with pytest.raises(ApprovalRequired):
         add_team_member(team, hidden.priya, by=admin)
     with pytest.raises(ApprovalRequired):

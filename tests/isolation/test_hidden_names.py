@@ -5,16 +5,16 @@ from datetime import timedelta
 import pytest
 from django.utils import timezone
 
-from catalog.actions.announce_absence import announce_absence
+from catalog.actions.assign_delegate import assign_delegate
+from catalog.actions.create_absence import create_absence
 from catalog.actions.create_environment import create_environment
-from catalog.actions.name_deputy import name_deputy
-from catalog.actions.set_portal_permissions import set_portal_permissions
+from catalog.actions.set_global_permissions import set_global_permissions
 from catalog.models import Membership
-from releases.actions.bar import bar
-from releases.actions.set_period import set_period
-from releases.bars import bars_on_version
+from releases.actions.add_quarantine import add_quarantine
+from releases.actions.create_period import create_period
+from releases.quarantine.lookup import find_version_quarantines
 from tests import factories
-from tests.support.callers import client_of
+from tests.support.api_clients import client_of
 
 
 def until_tomorrow():
@@ -23,7 +23,9 @@ def until_tomorrow():
 
 @pytest.fixture
 def quarantine(world):
-    return bar(world.version(), reason="It has a backdoor.", everywhere=True, by=factories.admin())
+    return add_quarantine(
+        world.version(), reason="It has a backdoor.", everywhere=True, by=factories.admin()
+    )
 
 
 def test_a_global_quarantine_hides_its_project_and_label(world, lena, quarantine):
@@ -41,17 +43,17 @@ def test_a_global_quarantine_hides_its_project_and_label(world, lena, quarantine
 
 def test_a_blocked_project_is_not_shown_the_foreign_label(lending, quarantine):
     version = factories.version(lending, "base", digest=quarantine.digest)
-    (match,) = bars_on_version(version)
+    (match,) = find_version_quarantines(version)
     assert match.sentence == "base 1.0.0 is barred: It has a backdoor."
 
 
 def test_absences_list_only_delegates_in_visible_projects(world, lending, lena):
     admin = factories.admin()
     factories.member("sofia", lending)
-    absence = announce_absence(world.sofia, **until_tomorrow(), by=admin)
+    absence = create_absence(world.sofia, **until_tomorrow(), by=admin)
     for membership in Membership.objects.filter(user=world.sofia):
-        name_deputy(absence, membership, person=world.olga, by=admin)
-    set_portal_permissions(lena, permissions=["manage_people"], by=admin)
+        assign_delegate(absence, membership, person=world.olga, by=admin)
+    set_global_permissions(lena, permissions=["manage_people"], by=admin)
     api = client_of(lena)
     (listed,) = api.get("/api/v1/absences/").json()["results"]
     ended = api.post(f"/api/v1/absences/{absence.pk}/end/").json()
@@ -63,7 +65,7 @@ def test_absences_list_only_delegates_in_visible_projects(world, lending, lena):
 
 def test_a_shared_freeze_masks_environments_of_hidden_projects(world, lending, lena):
     create_environment(world.project, name="acquisition", tier="testing", by=factories.admin())
-    freeze = set_period(
+    freeze = create_period(
         "freeze",
         name="Migration",
         reason="New network.",
@@ -78,7 +80,7 @@ def test_a_shared_freeze_masks_environments_of_hidden_projects(world, lending, l
 
 def test_lifting_a_shared_freeze_does_not_name_the_other_project(world, lending, lena):
     factories.member("lena", lending, "release-manager")
-    freeze = set_period(
+    freeze = create_period(
         "freeze",
         name="Year end",
         reason="Closing.",

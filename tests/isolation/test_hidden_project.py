@@ -16,19 +16,19 @@ from psycopg import sql
 
 from audit.models import Event
 from catalog.models import ConfigChange, Identity, Project, User
-from integrations.deployment_gates.models import GateConnection
+from integrations.ci_gates.models import GateConnection
 from integrations.notifications.actions.subscribe import subscribe
 from integrations.notifications.models import Delivery
-from integrations.notifications.registry import known_kinds
+from integrations.notifications.registry import get_notification_types
 from models_registry.models import Registry
-from releases.actions.make_calendar_address import make_calendar_address
+from releases.actions.calendar_feed import create_calendar_feed
 from releases.models import ChangeRequest, ModelCard, Period
 from tests import factories
-from tests.audit.packs.ledger import Ledger, zip_of
+from tests.assurance.packs.pack_builder import Ledger, zip_of
+from tests.integrations.notifications.helpers import read, send
 from tests.isolation import scenario
 from tests.isolation.crawler import Visitor, all_routes, find_marker
 from tests.isolation.scenario import HIDDEN, MARKER, NEIGHBOUR, Scenario
-from tests.notifications.telling import read, send
 
 LINKS_ONLY = "links other objects, whose markers show if it leaks"
 MODELS_WITHOUT_MARKER = {
@@ -214,12 +214,12 @@ def test_outsiders_never_see_a_marker(settings, tmp_path, server, caplog):
     projects.populate()
     olga, lena = factories.person("olga"), factories.person("lena")
     for user in (olga, lena):
-        subscribe(channel="email", events=list(known_kinds()), by=user)
+        subscribe(channel="email", events=list(get_notification_types()), by=user)
     subscribe(
         channel="webhook",
         address=server.url,
         secret="token",
-        events=list(known_kinds()),
+        events=list(get_notification_types()),
         project=projects.neighbour.project,
         by=lena,
     )
@@ -229,7 +229,7 @@ def test_outsiders_never_see_a_marker(settings, tmp_path, server, caplog):
     ledger = Ledger(settings.LOG_ROOT)
     ledger.pack(factories.admin(), project=HIDDEN)
     pack = ledger.pack(lena, project=NEIGHBOUR, control="soc2/CC8.1")
-    values = parameter_values([make_calendar_address(by=user) for user in (olga, lena)])
+    values = parameter_values([create_calendar_feed(by=user) for user in (olga, lena)])
 
     problems = [
         *check_models(),

@@ -9,30 +9,33 @@ from django.db import transaction
 from django.utils import timezone
 
 from audit.models import Event
-from audit.record import record
+from audit.recording.record import record
 from catalog.actions.add_team_member import add_team_member
 from catalog.actions.create_team import create_team
-from catalog.actions.deactivate_person import deactivate_person
+from catalog.actions.deactivate_user import deactivate_user
 from catalog.actions.end_membership import end_membership
 from catalog.actions.expire_memberships import expire_memberships
-from catalog.actions.give_membership import give_membership
+from catalog.actions.grant_membership import grant_membership
 from catalog.actions.remove_team_member import remove_team_member
-from catalog.models import Membership, ProjectUserObjectPermission, Role, User, the_portal
+from catalog.models import Membership, ProjectUserObjectPermission, Role, User, get_system_user
 from deployments.audit_events import DeploymentEvent
-from integrations.notifications.actions.change import change_subscription
 from integrations.notifications.actions.subscribe import subscribe
+from integrations.notifications.actions.update_subscription import update_subscription
 from integrations.notifications.models import Delivery, Subscription
-from integrations.tickets.errand import ERRAND
 from integrations.tickets.models import DecidingSystem
+from integrations.tickets.notifier_job import JOB
 from tests import factories
-from tests.notifications.telling import mails, read, read_and_send, send
-from tests.support.callers import client_of
+from tests.integrations.notifications.helpers import mails, read, read_and_send, send
+from tests.support.api_clients import client_of
 
 
 def record_finding(environment):
     with transaction.atomic():
         record(
-            DeploymentEvent.FOUND, subject=environment, by=the_portal(), what="An image differs."
+            DeploymentEvent.FINDING_OPENED,
+            subject=environment,
+            by=get_system_user(),
+            what="An image differs.",
         )
 
 
@@ -83,13 +86,13 @@ def test_removing_a_member_pauses_the_addresses_they_added(world, route):
     team = create_team(slug="leads", name="Leads", by=admin)
     add_team_member(team, user, by=admin)
     holder = {"team": team} if route == "team" else {"user": user}
-    give_membership(world.project, role=Role.objects.get(slug="project-admin"), by=admin, **holder)
+    grant_membership(world.project, role=Role.objects.get(slug="project-admin"), by=admin, **holder)
     subscription, unaffected = add_list(world, user), add_list(world, world.oskar)
     {
         "ended": lambda: remove(user),
         "expired": lambda: (let_expire(user), expire_memberships()),
         "team": lambda: remove_team_member(team, user, by=admin),
-        "deactivated": lambda: deactivate_person(user, by=admin),
+        "deactivated": lambda: deactivate_user(user, by=admin),
     }[route]()
     assert list(Subscription.objects.exclude(paused_at=None)) == [subscription]
     assert Event.objects.get(type="notifications.paused").stream == subscription.audit_stream
@@ -118,14 +121,14 @@ def test_demoting_an_administrator_pauses_organization_wide_subscriptions(world)
 def test_deactivating_an_administrator_pauses_their_subscriptions(world):
     User.objects.filter(pk=world.olga.pk).update(is_superuser=True)
     add_list(world, world.olga)
-    deactivate_person(world.olga, by=factories.admin())
+    deactivate_user(world.olga, by=factories.admin())
     assert Subscription.objects.get().paused_at
 
 
 def test_the_pause_follows_whoever_changed_the_address(world):
     lena = factories.member("lena", world.project, "project-admin")
     subscription = add_list(world, world.oskar)
-    change_subscription(subscription.pk, {"address": "lena@private.example.com"}, by=lena)
+    update_subscription(subscription.pk, {"address": "lena@private.example.com"}, by=lena)
     Subscription.objects.update(destination_set_by=None)  # as the previous version stored it
     migration = import_module("integrations.notifications.migrations.0005_who_set_destinations")
     migration.find_who_set_destinations(apps, None)
@@ -174,8 +177,8 @@ def test_a_paused_ticket_gate_is_not_called_and_still_blocks(world, secrets, ser
     )
     remove(world.oskar)
     request = world.signed(world.request())
-    ERRAND.look()
-    ERRAND.run(DecidingSystem.objects.get().pk, worker="test")
+    JOB.discover_work()
+    JOB.run(DecidingSystem.objects.get().pk, worker="test")
     assert server.calls == []
     assert "confirms the subscription" in DecidingSystem.objects.get().trouble
     assert request.state != "queued"

@@ -8,51 +8,51 @@ from django.db import transaction
 
 from assurance.destinations.actions.create import create_destination
 from audit.models import Event
-from audit.streaming.wanted import Wanted
-from audit.webhooks import SecretUnreadable
+from audit.streaming.spec import DestinationSpec
 from catalog.errors import InvalidInput
 from catalog.secrets.actions import create_binding, revoke_binding
 from catalog.secrets.models import SecretBinding, SecretSource
 from catalog.secrets.reference import SecretRef, find_owner
 from catalog.secrets.store import read_secret
+from common.http.webhook_signing import SecretUnreadable
 from deployments.actions.create_cluster import create_cluster
 from deployments.actions.set_target import TargetSpec, set_target
-from deployments.executors.kubernetes.clusters import cluster_of
+from deployments.executors.kubernetes.clusters import get_cluster_client
 from deployments.executors.port import DefiniteNo
-from deployments.executors.webhook.calling import secret_of
-from deployments.secrets import filter_by_credentials
-from integrations.calling import Away
-from integrations.deployment_gates.actions.connect import connect
-from integrations.deployment_gates.calls import signature_of
-from integrations.deployment_gates.errors import CallRefused
-from integrations.deployment_gates.secrets import load_credentials
-from integrations.forges.actions.name_repository import name_repository
-from integrations.forges.looking import calls_to
-from integrations.notifications.actions.ask_for_test import ask_for_test
-from integrations.notifications.actions.change import change_subscription
+from deployments.executors.secrets import filter_by_credentials
+from deployments.executors.webhook.delivery import get_signing_key
+from integrations.ci_gates.actions.connect import connect_ci_system
+from integrations.ci_gates.errors import WebhookRejected
+from integrations.ci_gates.secrets import load_credentials
+from integrations.ci_gates.webhook_verification import compute_signature
+from integrations.git_providers.actions.add_repository import add_repository
+from integrations.git_providers.sync import build_repository_client
+from integrations.notifications.actions.queue_test_message import queue_test_message
 from integrations.notifications.actions.subscribe import subscribe
+from integrations.notifications.actions.update_subscription import update_subscription
 from integrations.notifications.models import Subscription
-from integrations.notifications.registry import known_channels
+from integrations.notifications.registry import get_channels
+from integrations.outbound.client import TransientError
 from models_registry.actions.change_registry import change_registry
 from models_registry.actions.create_registry import RegistrySpec, create_registry
 from models_registry.actions.set_trigger import TriggerSpec, change_trigger, create_trigger
-from models_registry.clients.port import RegistryRefused
-from models_registry.work import connect as connect_registry
+from models_registry.clients.base import RegistryRejected
+from models_registry.workers.registry_sync import connect as connect_registry
 from tests import factories
-from tests.notifications.telling import send
-from tests.support.callers import client_of
+from tests.integrations.notifications.helpers import send
+from tests.support.api_clients import client_of
 
 pytestmark = pytest.mark.usefixtures("secrets")
 
 GITHUB = "https://api.github.com/repos/acme/payments"
 OTHER = "https://other.example.com/repos/acme/lending"
-CHANNELS = [name for name, channel in known_channels().items() if "secret" in channel.needs]
+CHANNELS = [name for name, channel in get_channels().items() if "secret" in channel.required_fields]
 
 
 def add_subscription(project, by, secret="token", address=GITHUB, channel="github"):
     takes_address = "address" in (
-        *known_channels()[channel].needs,
-        *known_channels()[channel].takes,
+        *get_channels()[channel].required_fields,
+        *get_channels()[channel].optional_fields,
     )
     return subscribe(
         channel=channel,
@@ -98,13 +98,13 @@ def test_every_channel_checks_the_binding_when_sending(world, secrets, server, c
     subscription = add_subscription(
         world.project, world.oskar, channel=channel, address=f"{server.url}/repos/a/b"
     )
-    ask_for_test(subscription.pk, by=world.oskar)
+    queue_test_message(subscription.pk, by=world.oskar)
     send()
     assert len(server.calls) == 1
     revoke_all()
     subscription = Subscription.objects.filter(pk=subscription.pk)
     subscription.update(ended_at=None)  # Slack reads the server's 404 as a deleted channel
-    ask_for_test(subscription.get().pk, by=world.oskar)
+    queue_test_message(subscription.get().pk, by=world.oskar)
     send()
     assert len(server.calls) == 1
     assert "revoked binding" in subscription.get().trouble
@@ -113,13 +113,13 @@ def test_every_channel_checks_the_binding_when_sending(world, secrets, server, c
 @pytest.mark.parametrize(
     "configure",
     [
-        lambda project, by: name_repository(
+        lambda project, by: add_repository(
             project, address="https://github.com/acme/payments", secret="token", by=by
         ),
-        lambda project, by: connect(
+        lambda project, by: connect_ci_system(
             project, system="pipeline", url=OTHER, credentials="token", by=by
         ),
-        lambda project, by: connect(
+        lambda project, by: connect_ci_system(
             project, system="terraform", url=OTHER, environment="staging", secret="token", by=by
         ),
     ],
@@ -134,8 +134,8 @@ def test_other_features_reject_another_projects_secret(world, lending, lena, con
 def test_a_project_admin_cannot_redirect_their_own_secret(world):
     subscription = add_subscription(world.project, world.oskar)
     with pytest.raises(InvalidInput, match=r"not bound to other\.example\.com"):
-        change_subscription(subscription.pk, {"address": OTHER}, by=world.oskar)
-    change_subscription(subscription.pk, {"address": f"{GITHUB}-2"}, by=world.oskar)
+        update_subscription(subscription.pk, {"address": OTHER}, by=world.oskar)
+    update_subscription(subscription.pk, {"address": f"{GITHUB}-2"}, by=world.oskar)
 
 
 def test_registry_and_trigger_tokens_cannot_be_redirected(world):
@@ -158,7 +158,7 @@ def test_a_chat_url_cannot_be_reused_as_a_token(world):
 
 def test_one_name_in_two_directories_is_two_secrets(world, settings, tmp_path):
     settings.GATE_SECRETS_DIR = str(tmp_path / "gates")
-    connect(
+    connect_ci_system(
         world.project,
         system="terraform",
         url=OTHER,
@@ -230,7 +230,7 @@ def test_a_revoked_secret_does_not_become_unused(world, lending, lena):
 
 
 def test_secrets_of_the_audit_stream_are_not_available_to_projects(world):
-    wanted = Wanted(name="siem", kind="webhook", url=OTHER, signing_secret="token")
+    wanted = DestinationSpec(name="siem", kind="webhook", url=OTHER, signing_secret="token")
     create_destination(wanted, by=factories.admin())
     with pytest.raises(InvalidInput, match="not bound to this project"):
         add_subscription(world.project, world.oskar)
@@ -257,10 +257,10 @@ def features(world):
         tracking_url=OTHER, credentials="payments.token", webhook_secret="payments"
     )
     return {
-        "repository": name_repository(
+        "repository": add_repository(
             project, address="https://github.com/a/b", secret="token", by=by
         ),
-        "gate": connect(
+        "gate": connect_ci_system(
             project,
             system="github",
             url=OTHER,
@@ -276,11 +276,11 @@ def features(world):
 
 def test_every_feature_checks_the_binding_at_the_time_of_use(features):
     uses = [
-        (Away, lambda: calls_to(features["repository"])),
-        (Away, lambda: load_credentials(features["gate"])),
-        (CallRefused, lambda: signature_of(features["gate"], b"{}", "sha256")),
-        (DefiniteNo, lambda: secret_of(features["target"])),
-        (RegistryRefused, lambda: connect_registry(features["registry"])),
+        (TransientError, lambda: build_repository_client(features["repository"])),
+        (TransientError, lambda: load_credentials(features["gate"])),
+        (WebhookRejected, lambda: compute_signature(features["gate"], b"{}", "sha256")),
+        (DefiniteNo, lambda: get_signing_key(features["target"])),
+        (RegistryRejected, lambda: connect_registry(features["registry"])),
     ]
     assert all(use() for _, use in uses)
     revoke_all()
@@ -319,7 +319,7 @@ def test_cluster_credentials_are_shared_until_an_administrator_narrows_them(worl
     ours = select(world.staging, "payments", world.oskar)
     assert filter_by_credentials([ours, theirs]) == [ours]
     with pytest.raises(DefiniteNo, match="revoked binding"):
-        cluster_of(theirs)
+        get_cluster_client(theirs)
     with pytest.raises(InvalidInput, match="revoked binding"):
         select(lending.environments.last(), "lending", lena)
 

@@ -9,7 +9,7 @@ from catalog.actions.issue_token import issue_token
 from catalog.actions.set_password import set_password
 from catalog.errors import NotPermitted
 from tests import factories
-from tests.support.callers import client_of
+from tests.support.api_clients import client_of
 
 TEMPORARY = "a-temporary-password"
 

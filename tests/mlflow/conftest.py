@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from devkit.launcher.mlflow import MlflowServer, new_webhook_key
+from devkit.launcher.mlflow import MlflowServer, generate_webhook_key
 from devkit.launcher.ports import free_port
-from tests.support.mlflow_standin import StandIn
+from tests.support.fake_mlflow import StandIn
 from tests.support.mlflow_writer import Writer
 
 PYTHON = os.environ.get("MLFLOW_PYTHON", "")
@@ -22,10 +22,14 @@ def real_mlflow(tmp_path_factory):
     if not PYTHON:
         pytest.skip("Needs a real MLflow server:  make test-mlflow")
     home = tmp_path_factory.mktemp("mlflow")
-    server = MlflowServer(Path(PYTHON), home, free_port(), new_webhook_key())
+    server = MlflowServer(Path(PYTHON), home, free_port(), generate_webhook_key())
     with (home / "log").open("wb") as log:
         process = subprocess.Popen(
-            server.command(), env=server.inherits(os.environ), stdout=log, stderr=log, cwd=home
+            server.command(),
+            env=server.build_client_environment(os.environ),
+            stdout=log,
+            stderr=log,
+            cwd=home,
         )
     deadline = time.monotonic() + START_SECONDS
     while not server.is_ready():

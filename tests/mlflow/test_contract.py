@@ -8,8 +8,8 @@ import uuid
 import httpx
 import pytest
 
-from models_registry.clients.paging import token_of
-from models_registry.clients.port import RegistryError, RegistryRefused, StoredVersion
+from models_registry.clients.base import RegistryError, RegistryRejected, VersionLocation
+from models_registry.clients.paging import build_page_token
 
 DATASET = {
     "tags": [{"key": "mlflow.data.context", "value": "training"}],
@@ -79,8 +79,8 @@ def test_a_page_token_says_how_many_rows_come_before_and_nothing_else(anna, name
         anna.version(name)
     asked = {"filter": f'name="{name}"', "max_results": 2}
     first = anna.call("GET", "model-versions/search", **asked)
-    assert first["next_page_token"] == token_of(2)
-    beyond = anna.call("GET", "model-versions/search", **asked, page_token=token_of(100))
+    assert first["next_page_token"] == build_page_token(2)
+    beyond = anna.call("GET", "model-versions/search", **asked, page_token=build_page_token(100))
     assert beyond == {}
 
 
@@ -234,7 +234,7 @@ def put(anna, place, content):
 
 
 def stored(registry, name, number=1, **known):
-    return StoredVersion(name, number, registry.download_uri(name, number), **known)
+    return VersionLocation(name, number, registry.download_uri(name, number), **known)
 
 
 @pytest.mark.parametrize("known", ["by its path", "by its run", "by its logged model"])
@@ -242,7 +242,7 @@ def test_files_are_listed_with_their_folders_and_read_as_they_are(
     anna, registry, name, known, monkeypatch
 ):
     if known != "by its path":
-        monkeypatch.setattr("models_registry.clients.files.is_kept", lambda uri: False)
+        monkeypatch.setattr("models_registry.clients.files.is_hosted_by_mlflow", lambda uri: False)
     run_id, content = anna.run(finished=False), bytes(range(256)) * 5000
     if known == "by its logged model":
         model_id = anna.logged_model(run_id)
@@ -279,7 +279,7 @@ def test_an_alias_is_set_and_moved(anna, registry, name):
 def test_an_alias_of_a_version_that_is_gone_is_refused(anna, registry, name):
     anna.version(name)
     anna.delete_version(name, 1)
-    with pytest.raises(RegistryRefused, match="has no version 1"):
+    with pytest.raises(RegistryRejected, match="has no version 1"):
         registry.set_alias(name, "champion", 1)
 
 

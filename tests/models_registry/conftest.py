@@ -1,6 +1,6 @@
 import pytest
 
-from tests.support.mlflow_standin import StandIn
+from tests.support.fake_mlflow import StandIn
 from tests.support.mlflow_writer import Writer
 
 
@@ -31,7 +31,7 @@ def secrets(settings, tmp_path):
 @pytest.fixture
 def lab(kept_credit, standin):
     """A staffed project with a registry at the stand-in."""
-    from tests.models_registry.lab import Lab  # noqa: PLC0415 -- needs Django
+    from tests.models_registry.scenario import Lab  # noqa: PLC0415 -- needs Django
 
     return Lab.make(standin.url, kept_credit)
 
@@ -49,8 +49,8 @@ def tokens(settings, tmp_path):
 def make_bench(db, tokens):
     """A function that gives a model of the project "credit" and a tool of that kind."""
     from tests import factories  # noqa: PLC0415 -- needs Django
-    from tests.models_registry.bench import Bench  # noqa: PLC0415 -- needs Django
-    from tests.models_registry.lab import model_of  # noqa: PLC0415 -- needs Django
+    from tests.models_registry.retraining_scenario import Bench  # noqa: PLC0415 -- needs Django
+    from tests.models_registry.scenario import model_of  # noqa: PLC0415 -- needs Django
 
     def small_model():
         project = factories.project("credit", environments=[])

@@ -6,16 +6,16 @@ import pytest
 from django.db import connection, transaction
 
 from audit.models import Event
-from audit.privacy.disclosures import disclosed
+from audit.privacy.disclosures import get_disclosed_values
 from catalog import erasure as of_the_catalog
 from catalog.actions.add_identity import add_identity
 from catalog.models import ArtifactVersion, User
 from models_registry import erasure
 from models_registry.models import ModelVersion
-from releases.authorship import authors_of
+from releases.contents.authorship import match_authors
 from tests import factories
-from tests.models_registry.lab import trained
-from tests.support.removal import say_pruned
+from tests.models_registry.scenario import trained
+from tests.support.erasure_events import say_pruned
 
 pytestmark = pytest.mark.django_db
 
@@ -41,7 +41,7 @@ def test_who_trained_and_registered_a_model_is_erased_and_stays_its_author(lab, 
     lab.sync()
     assert rows_that_say("anna")
     told = Event.objects.get(type="models_registry.version_taken_in").pk
-    assert disclosed([told])[told]["trained_by"] == "anna"
+    assert get_disclosed_values([told])[told]["trained_by"] == "anna"
     before = ModelVersion.objects.get()
 
     with transaction.atomic():
@@ -52,11 +52,11 @@ def test_who_trained_and_registered_a_model_is_erased_and_stays_its_author(lab, 
     assert erased.counts["models"] == 1
     assert [each.field for each in erased.taken] == ["trained_by"]
     assert rows_that_say("anna") == []
-    assert "trained_by" not in disclosed([told])[told]
+    assert "trained_by" not in get_disclosed_values([told])[told]
     version = ModelVersion.objects.get()
     assert version.trained_by == tom.pseudonym
     assert version.run_tags["team"] == "risk"
     assert version.snapshot_digest == before.snapshot_digest
     assert "anna" not in json.dumps(ArtifactVersion.objects.get().authors)
     versions = ArtifactVersion.objects.select_related("artifact")
-    assert authors_of(versions).known == {tom.pk: "trained or registered credit-risk 1"}
+    assert match_authors(versions).known == {tom.pk: "trained or registered credit-risk 1"}

@@ -1,11 +1,11 @@
 """Messages stored in the wording of an older release do not affect approvals, waivers or notifications."""
 
 from audit.models import Event
+from releases.approvals.statement import describe_statement_changes
 from releases.models import ChangeRequest, Waiver
-from releases.statement import what_changed
-from tests.releases.duties.helpers import refresh, waive_as
-from tests.releases.scene import junit
-from tests.releases.test_comparison import asked, model, serve
+from tests.releases.approvals.duties.helpers import refresh, waive_as
+from tests.releases.model_review.test_comparison import asked, model, serve
+from tests.releases.scenario import junit
 
 
 def blocked_request(scene):
@@ -54,4 +54,4 @@ def test_old_comparison_waiver_covers_a_rerun_only_with_the_same_result(scene):
 def test_reworded_standard_change_reason_is_not_reported_as_a_change():
     before = {"kind": "promotion", "standard": {"result": False, "against": ["It touches api."]}}
     after = {"kind": "emergency", "standard": {"result": False, "against": ["It changes api."]}}
-    assert what_changed(before, after) == ["the kind of change"]
+    assert describe_statement_changes(before, after) == ["the kind of change"]

@@ -16,8 +16,8 @@ from django.db import connection
 from psycopg import sql
 
 from devkit.launcher.postgres import PostgresServer
-from tests.support import migrated
-from tests.support.migrated import TEMPLATE
+from tests.support import migration_cache
+from tests.support.migration_cache import TEMPLATE
 
 TRIES = 5
 
@@ -71,7 +71,7 @@ def _create_template() -> None:
         superuser.execute(_SNAPSHOT)
     with server().superuser() as superuser:
         superuser.execute(f"ALTER DATABASE {unfinished} RENAME TO {TEMPLATE}")
-    migrated.keep(server())
+    migration_cache.keep(server())
 
 
 @cache

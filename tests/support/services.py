@@ -11,7 +11,7 @@ from devkit.launcher.ports import free_port
 from devkit.launcher.postgres import PostgresServer
 from devkit.launcher.unprivileged import postgres_identity
 from devkit.launcher.valkey import ValkeyServer
-from tests.support import migrated
+from tests.support import migration_cache
 
 # Ends the servers when the write end of its standard input closes: also when pytest is killed.
 _WATCH = "cat >/dev/null; kill -QUIT {postgres}; kill -KILL {valkey}; sleep 0.2; rm -rf {places}"
@@ -35,8 +35,8 @@ class Services:
             durable=False,
         )
         valkey = ValkeyServer(home / "valkey", free_port(), "only-for-tests", durable=False)
-        migrated.lay_out(postgres)
-        postgres.initialise()
+        migration_cache.lay_out(postgres)
+        postgres.initialize()
         valkey.configure()
         with (home / "postgres.log").open("wb") as log:
             server = subprocess.Popen(postgres.command(), stderr=log, start_new_session=True)

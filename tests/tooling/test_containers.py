@@ -238,7 +238,7 @@ def test_the_secrets_script_writes_every_secret_once_and_keeps_it(tmp_path):
     assert written.keys() == COMPOSE["secrets"].keys()
     assert all(len(text) >= 40 for text in written.values())
     assert written["app_password"] in written["database_url"]
-    assert SigningKey.of(written["signer_key"].strip()).name == "localhost/gatehouse"
+    assert SigningKey.parse(written["signer_key"].strip()).name == "localhost/gatehouse"
     subprocess.run(["sh", str(script)], check=True, capture_output=True)
     assert {path.name: path.read_text() for path in (tmp_path / "secrets").iterdir()} == written
     assert (tmp_path / "secrets").stat().st_mode & 0o077 == 0
@@ -252,7 +252,7 @@ def test_the_log_s_key_is_made_for_the_host_in_the_env_file_and_for_no_other(tmp
     bare = {"PATH": os.environ["PATH"]}
     subprocess.run(["sh", str(script)], check=True, capture_output=True, env=bare)
     key = (tmp_path / "secrets" / "signer_key").read_text()
-    assert SigningKey.of(key.strip()).name == "gatehouse.example.com/gatehouse"
+    assert SigningKey.parse(key.strip()).name == "gatehouse.example.com/gatehouse"
     (tmp_path / ".env").unlink()
     again = subprocess.run(["sh", str(script)], check=False, capture_output=True, env=bare)
     assert again.returncode == 1
@@ -272,7 +272,7 @@ def test_a_setting_that_makes_no_sense_is_refused_at_start(monkeypatch):
         env.env_choice("SOME_MODE", ("ALWAYS", "NEVER"), default="NEVER")
     monkeypatch.setenv("SOME_DAYS", "0")
     with pytest.raises(ImproperlyConfigured, match="must be at least 1, not 0"):
-        env.env_int("SOME_DAYS", default=7, least=1)
+        env.env_int("SOME_DAYS", default=7, minimum=1)
 
 
 def test_the_credentials_of_the_bucket_are_the_workers():

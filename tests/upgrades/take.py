@@ -21,7 +21,7 @@ from typing import Any
 import psycopg
 
 from devkit.launcher.binaries import postgres_binary
-from tests.journeys.caller import Caller
+from tests.e2e.api_client import Caller
 from tests.upgrades.released import CLIENT, DATABASE, FILES, GUIDE, HERE, SCHEMA
 
 KEPT = (

@@ -10,8 +10,8 @@ from pathlib import Path
 import httpx
 import pytest
 
+from tests.support.ci_guide import THE_WAY, Guide, run
 from tests.support.cluster import SandboxProcess
-from tests.support.guide import THE_WAY, Guide, run
 from tests.upgrades.offers import Offers
 from tests.upgrades.released import CLIENT, GUIDE, HERE, RELEASED, SCHEMA, WITH_CLIENT
 
@@ -34,8 +34,8 @@ def test_whatever_the_api_offered_it_still_offers(version):
 def test_a_pipeline_written_for_a_released_version_still_gets_its_verdict(
     version, live_server, tmp_path
 ):
-    from tests.support.api_world import JUNIT, ApiWorld  # noqa: PLC0415 -- needs Django
-    from tests.support.callers import token_for  # noqa: PLC0415 -- needs Django
+    from tests.support.api_clients import token_for  # noqa: PLC0415 -- needs Django
+    from tests.support.api_scenario import JUNIT, ApiWorld  # noqa: PLC0415 -- needs Django
 
     world = ApiWorld()
     world.policy()
@@ -66,8 +66,8 @@ def test_a_pipeline_written_for_a_released_version_still_gets_its_verdict(
 def test_a_released_cli_runs_the_commands_of_its_guide(version, live_server, tmp_path):
     from releases.models import ChangeRequest  # noqa: PLC0415 -- needs Django
     from tests.integrations.cli.test_client import git  # noqa: PLC0415 -- needs Django
-    from tests.support.api_world import JUNIT, ApiWorld  # noqa: PLC0415 -- needs Django
-    from tests.support.callers import token_for  # noqa: PLC0415 -- needs Django
+    from tests.support.api_clients import token_for  # noqa: PLC0415 -- needs Django
+    from tests.support.api_scenario import JUNIT, ApiWorld  # noqa: PLC0415 -- needs Django
 
     world = ApiWorld()
     world.policy()

@@ -13,16 +13,16 @@ from django.test import Client
 from django.urls import Resolver404, resolve
 from django.utils import timezone
 
-from assurance.actions.verify_log import verify_and_tell
-from assurance.packs.build import build
+from assurance.actions.verify_log import run_log_verification
+from assurance.packs.build import build_evidence_pack
 from assurance.packs.models import Pack
 from assurance.packs.request import request_pack
-from assurance.packs.scope import Mode, Scope
+from assurance.packs.scope import PackMode, PackScope
 from assurance.saved_views.models import SavedView
-from audit.completeness.verification import verify_log
-from audit.doctor.examine import examine
+from audit.doctor.checks import run_doctor_checks
+from audit.integrity.verification import verify_log
 from audit.models import Event
-from audit.sequencer.batch import take_batch
+from audit.sequencer.batch import sequence_batch
 from audit.signer.database import connect
 from audit.signer.keys import KeyFile
 from audit.signer.signing import Signer
@@ -31,11 +31,11 @@ from catalog.models import User
 from devkit.foreground import deploy_and_wait
 from releases.actions.reevaluate import reevaluate
 from releases.actions.review_emergency import review_emergency
-from releases.actions.unpin import unpin
-from releases.evaluation import evaluate
+from releases.actions.unpin import unpin_environment
+from releases.evaluation.evaluator import evaluate
+from releases.evidence.storage import open_evidence_file
 from releases.models import ChangeRequest, Evidence, GateResult, Review
-from releases.storage import open_bytes
-from tests.support.callers import client_of
+from tests.support.api_clients import client_of
 from tests.support.cluster import SandboxProcess
 from tests.support.database import server
 
@@ -91,9 +91,13 @@ def test_the_previous_release_can_read_and_insert_on_the_new_schema(stored, migr
 
 def test_doctor_nightly_comparison_and_verification_find_nothing(upgraded):
     # The tests' server forgets when the machine falls, and the doctor says so.
-    bad = [finding for finding in examine() if not finding.ok and finding.name != "durability"]
+    bad = [
+        finding
+        for finding in run_doctor_checks()
+        if not finding.ok and finding.name != "durability"
+    ]
     assert bad == []
-    run = verify_and_tell()
+    run = run_log_verification()
     assert (run.ok, run.findings) == (True, [])
     assert run.checkpoints > 1
 
@@ -107,7 +111,7 @@ def seal(upgraded, settings, tmp_path):
 
     def seal():
         with connect(server().url("gatehouse_sequencer", upgraded.database)) as sequencer:
-            assert take_batch(sequencer, 100)
+            assert sequence_batch(sequencer, 100)
         with connect(django_settings.DATABASE_SIGNER_URL) as connection:
             assert signer.step(connection)
 
@@ -116,7 +120,7 @@ def seal(upgraded, settings, tmp_path):
 
 def test_the_log_goes_on_with_its_own_keys_and_memory(seal):
     before = verify_log().size
-    verify_and_tell()
+    run_log_verification()
     seal()
     after = verify_log()
     assert (after.findings, after.size > before) == ([], True)
@@ -188,7 +192,9 @@ def test_what_was_signed_and_scheduled_begins_at_its_hour(upgraded, cluster, mon
         for number in Review.objects.values_list("change_request", flat=True):
             reviewer = User.objects.get(username="rashid")
             review_emergency(number, outcome="accepted", notes="As planned.", by=reviewer)
-        unpin(request.environment, reason="Fixed.", by=User.objects.get(username="priya"))
+        unpin_environment(
+            request.environment, reason="Fixed.", by=User.objects.get(username="priya")
+        )
     now = timezone.now
     offset = request.not_before + timedelta(minutes=1) - now()
     monkeypatch.setattr(timezone, "now", lambda: now() + offset)
@@ -202,7 +208,7 @@ def test_evidence_has_its_bytes(upgraded):
     digests = set(Evidence.objects.values_list("sha256", flat=True))
     assert digests
     for sha256 in digests:
-        with open_bytes(sha256) as kept:
+        with open_evidence_file(sha256) as kept:
             assert kept.read(1)
 
 
@@ -221,9 +227,9 @@ def test_an_old_pack_verifies_with_todays_verifier(upgraded, capsys):
 def test_a_new_pack_over_everything_verifies(seal, settings, capsys):
     """Whatever happened there: rollbacks, emergencies, models, signatures that fell away."""
     settings.WITNESS_POLICY_FILE = ""
-    pack = request_pack(Scope(mode=Mode.FULL), by=User.objects.get(username="admin"))
+    pack = request_pack(PackScope(mode=PackMode.FULL), by=User.objects.get(username="admin"))
     seal()
-    built = build(pack.pk, worker="worker")
+    built = build_evidence_pack(pack.pk, worker="worker")
     assert built.state == "ready", built.reason
     path = storages["packs"].path(built.stored_name)
     status = verifier.main([path, "--jobs", "1"])

@@ -8,14 +8,14 @@ from django.utils import timezone
 
 from assurance.access.models import AccessReview, AccessReviewState
 from assurance.audit_events import AccessEvent
-from audit.record import record
-from audit.times import in_utc
+from audit.entries.timestamps import format_utc
+from audit.recording.record import record
+from catalog.db.locking import lock_row
 from catalog.errors import AlreadyExists, InvalidInput
-from catalog.locking import locked
 from catalog.models import Project, User
-from catalog.permissions import Permission, allowed, require
+from catalog.permissions import Permission, has_permission, require_permission
 
-USUAL: Final = timedelta(days=14)
+DEFAULT_REVIEW_DURATION: Final = timedelta(days=14)
 
 
 @transaction.atomic(durable=True)
@@ -29,15 +29,15 @@ def open_access_review(
         InvalidInput: The owner cannot manage members, or the due date is not in the future.
         AlreadyExists: The project already has an open review.
     """
-    owner = locked(owner)
-    project = locked(project)
-    require(Permission.MANAGE_MEMBERS, by, project)
+    owner = lock_row(owner)
+    project = lock_row(project)
+    require_permission(Permission.MANAGE_MEMBERS, by, project)
     now = timezone.now()
-    due_at = due_at or now + USUAL
+    due_at = due_at or now + DEFAULT_REVIEW_DURATION
     if due_at <= now:
-        raise InvalidInput.of("due_at", "The due date must be in the future.")
-    if not owner.is_person or not allowed(owner, Permission.MANAGE_MEMBERS, project):
-        raise InvalidInput.of(
+        raise InvalidInput.for_field("due_at", "The due date must be in the future.")
+    if not owner.is_person or not has_permission(owner, Permission.MANAGE_MEMBERS, project):
+        raise InvalidInput.for_field(
             "owner",
             f"{owner.username} cannot manage members of {project.slug}, so they cannot own this "
             "review. Choose a project administrator.",
@@ -55,6 +55,6 @@ def open_access_review(
         by=by,
         private={"owner": owner.display_name},
         account=owner.pseudonym,
-        until=in_utc(due_at),
+        until=format_utc(due_at),
     )
     return review

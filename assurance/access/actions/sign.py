@@ -3,16 +3,16 @@
 from django.db import transaction
 from django.utils import timezone
 
-from assurance.access.access import Reviewed, reviewed
 from assurance.access.models import AccessReview, AccessReviewState
+from assurance.access.project_access import ReviewProgress, get_review_progress
 from assurance.audit_events import AccessEvent
-from audit.record import record
-from catalog.errors import NotPermitted, WrongMoment
-from catalog.locking import locked
+from audit.recording.record import record
+from catalog.db.locking import lock_row
+from catalog.errors import InvalidState, NotPermitted
 from catalog.models import User
-from catalog.permissions import Permission, require
+from catalog.permissions import Permission, require_permission
 from releases.errors import AccessChanged
-from releases.signing import clean_comment
+from releases.workflow.decisions import clean_comment
 
 
 @transaction.atomic(durable=True)
@@ -29,15 +29,15 @@ def sign_access_review(
         WrongMoment: The review is signed, or has undecided grants or pending revocations.
         AccessChanged: Access has changed since the owner loaded the review.
     """
-    project = locked(review.project)
-    review = locked(review)
+    project = lock_row(review.project)
+    review = lock_row(review)
     comment = clean_comment(comment)
     if review.owner_id != by.pk:
         raise NotPermitted(f"Only the owner of {review}, {review.owner.display_name}, can sign it.")
-    require(Permission.MANAGE_MEMBERS, by, project)
+    require_permission(Permission.MANAGE_MEMBERS, by, project)
     if review.state != AccessReviewState.OPEN:
-        raise WrongMoment(f"Cannot sign {review} because it is already signed.")
-    progress = reviewed(review)
+        raise InvalidState(f"Cannot sign {review} because it is already signed.")
+    progress = get_review_progress(review)
     _ensure_complete(progress)
     if progress.digest != digest:
         raise AccessChanged(
@@ -63,17 +63,17 @@ def sign_access_review(
     return review
 
 
-def _ensure_complete(progress: Reviewed) -> None:
+def _ensure_complete(progress: ReviewProgress) -> None:
     if undecided := progress.undecided:
         first = undecided[0]
-        raise WrongMoment(
+        raise InvalidState(
             f"{len(undecided)} of {len(progress.access.rights)} access grants have no decision, "
             f"including {first.title} for {first.account.display_name}. Decide on all grants "
             "before signing."
         )
     if pending := progress.to_revoke:
         first = pending[0]
-        raise WrongMoment(
+        raise InvalidState(
             f"{first.title} for {first.account.display_name} is marked for revocation but is "
             "still active. Remove the access or change the decision before signing."
         )

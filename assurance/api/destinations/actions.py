@@ -5,15 +5,21 @@ from rest_framework.generics import GenericAPIView
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from assurance.api.destinations.rules import TO_CHANGE, asked_for, changeable, done, shown
-from assurance.api.destinations.shapes import (
+from assurance.api.destinations.helpers import (
+    ADMIN_SCOPE,
+    get_editable_destination,
+    run_streaming_action,
+    serialize_destinations,
+    validate_payload,
+)
+from assurance.api.destinations.serializers import (
     DestinationSerializer,
     PauseSerializer,
     ReplaySerializer,
 )
-from assurance.destinations.actions.ask_for_test import ask_for_test
 from assurance.destinations.actions.pause import pause_destination
 from assurance.destinations.actions.replay import replay_destination
+from assurance.destinations.actions.request_test import request_test_event
 from assurance.destinations.actions.resume import resume_destination
 from audit.streaming.models import Destination
 
@@ -29,14 +35,20 @@ class DestinationPauseView(GenericAPIView[Destination]):
         operation_id="audit_destinations_pause",
         request=PauseSerializer,
         responses={200: DestinationSerializer},
-        extensions=TO_CHANGE,
+        extensions=ADMIN_SCOPE,
     )
     def post(self, request: Request, pk: int) -> Response:
         """Events recorded while the destination is paused are sent when it resumes."""
-        destination = changeable(request, pk)
-        reason = asked_for(PauseSerializer, request)["why"]
+        destination = get_editable_destination(request, pk)
+        reason = validate_payload(PauseSerializer, request)["why"]
         return Response(
-            shown([done(lambda: pause_destination(destination.pk, why=reason, by=request.user))])[0]
+            serialize_destinations(
+                [
+                    run_streaming_action(
+                        lambda: pause_destination(destination.pk, why=reason, by=request.user)
+                    )
+                ]
+            )[0]
         )
 
 
@@ -51,13 +63,15 @@ class DestinationResumeView(GenericAPIView[Destination]):
         operation_id="audit_destinations_resume",
         request=None,
         responses={200: DestinationSerializer},
-        extensions=TO_CHANGE,
+        extensions=ADMIN_SCOPE,
     )
     def post(self, request: Request, pk: int) -> Response:
         """Streaming continues immediately from where it stopped."""
-        destination = changeable(request, pk)
+        destination = get_editable_destination(request, pk)
         return Response(
-            shown([done(lambda: resume_destination(destination.pk, by=request.user))])[0]
+            serialize_destinations(
+                [run_streaming_action(lambda: resume_destination(destination.pk, by=request.user))]
+            )[0]
         )
 
 
@@ -72,16 +86,16 @@ class DestinationReplayView(GenericAPIView[Destination]):
         operation_id="audit_destinations_replay",
         request=ReplaySerializer,
         responses={202: DestinationSerializer},
-        extensions=TO_CHANGE,
+        extensions=ADMIN_SCOPE,
     )
     def post(self, request: Request, pk: int) -> Response:
         """Starts at an entry that was already sent. Replayed records keep their original IDs."""
-        destination = changeable(request, pk)
-        index = asked_for(ReplaySerializer, request)["from_index"]
-        replayed = done(
+        destination = get_editable_destination(request, pk)
+        index = validate_payload(ReplaySerializer, request)["from_index"]
+        replayed = run_streaming_action(
             lambda: replay_destination(destination.pk, from_index=index, by=request.user)
         )
-        return Response(shown([replayed])[0], status=202)
+        return Response(serialize_destinations([replayed])[0], status=202)
 
 
 class DestinationTestView(GenericAPIView[Destination]):
@@ -95,10 +109,10 @@ class DestinationTestView(GenericAPIView[Destination]):
         operation_id="audit_destinations_test",
         request=None,
         responses={202: DestinationSerializer},
-        extensions=TO_CHANGE,
+        extensions=ADMIN_SCOPE,
     )
     def post(self, request: Request, pk: int) -> Response:
         """The event is sent in the background. The destination's ``test`` field shows the result."""
-        destination = changeable(request, pk)
-        tested = done(lambda: ask_for_test(destination.pk, by=request.user))
-        return Response(shown([tested])[0], status=202)
+        destination = get_editable_destination(request, pk)
+        tested = run_streaming_action(lambda: request_test_event(destination.pk, by=request.user))
+        return Response(serialize_destinations([tested])[0], status=202)

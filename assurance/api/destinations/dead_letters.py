@@ -5,16 +5,22 @@ from rest_framework.generics import GenericAPIView
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from assurance.api.destinations.rules import TO_CHANGE, asked_for, changeable, done, visible
-from assurance.api.destinations.shapes import (
+from assurance.api.destinations.helpers import (
+    ADMIN_SCOPE,
+    get_editable_destination,
+    get_visible_destination,
+    run_streaming_action,
+    validate_payload,
+)
+from assurance.api.destinations.serializers import (
     DeadLetterSerializer,
     DismissedSerializer,
     DismissSerializer,
     SendAgainSerializer,
     SentAgainSerializer,
 )
-from assurance.destinations.actions.dismiss import dismiss_letters
-from assurance.destinations.actions.send_again import send_again
+from assurance.destinations.actions.dismiss import dismiss_dead_letters
+from assurance.destinations.actions.retry import retry_dead_letters
 from audit.streaming.models import DeadLetter
 
 
@@ -32,12 +38,12 @@ class DeadLettersView(GenericAPIView[DeadLetter]):
     )
     def get(self, request: Request, pk: int) -> Response:
         """Newest first. Excludes events that were later delivered or dismissed."""
-        dead_letters = visible(request, pk).dead_letters.open().order_by("-pk")
+        dead_letters = get_visible_destination(request, pk).dead_letters.open().order_by("-pk")
         rows = self.paginate_queryset(dead_letters) or []
         return self.get_paginated_response(DeadLetterSerializer(rows, many=True).data)
 
 
-class SendAgainView(GenericAPIView[DeadLetter]):
+class RetryDeadLettersView(GenericAPIView[DeadLetter]):
     """``audit/destinations/{id}/dead-letters/send-again/``."""
 
     queryset = DeadLetter.objects.none()
@@ -48,17 +54,19 @@ class SendAgainView(GenericAPIView[DeadLetter]):
         operation_id="audit_dead_letters_send_again",
         request=SendAgainSerializer,
         responses={202: SentAgainSerializer},
-        extensions=TO_CHANGE,
+        extensions=ADMIN_SCOPE,
     )
     def post(self, request: Request, pk: int) -> Response:
         """Events that are rejected again remain undelivered."""
-        destination = changeable(request, pk)
-        indexes = asked_for(SendAgainSerializer, request).get("indexes")
-        count = done(lambda: send_again(destination.pk, indexes=indexes, by=request.user))
+        destination = get_editable_destination(request, pk)
+        indexes = validate_payload(SendAgainSerializer, request).get("indexes")
+        count = run_streaming_action(
+            lambda: retry_dead_letters(destination.pk, indexes=indexes, by=request.user)
+        )
         return Response(SentAgainSerializer({"count": count}).data, status=202)
 
 
-class DismissView(GenericAPIView[DeadLetter]):
+class DismissDeadLettersView(GenericAPIView[DeadLetter]):
     """``audit/destinations/{id}/dead-letters/dismiss/``."""
 
     queryset = DeadLetter.objects.none()
@@ -69,14 +77,14 @@ class DismissView(GenericAPIView[DeadLetter]):
         operation_id="audit_dead_letters_dismiss",
         request=DismissSerializer,
         responses={200: DismissedSerializer},
-        extensions=TO_CHANGE,
+        extensions=ADMIN_SCOPE,
     )
     def post(self, request: Request, pk: int) -> Response:
         """The events stay in the audit log and can be replayed. The dismissal and reason are audited."""
-        destination = changeable(request, pk)
-        payload = asked_for(DismissSerializer, request)
-        count = done(
-            lambda: dismiss_letters(
+        destination = get_editable_destination(request, pk)
+        payload = validate_payload(DismissSerializer, request)
+        count = run_streaming_action(
+            lambda: dismiss_dead_letters(
                 destination.pk, indexes=payload.get("indexes"), why=payload["why"], by=request.user
             )
         )

@@ -16,12 +16,12 @@ SOURCES: Final[Sequence[CheckSource]] = (
 
 
 @cache
-def all_checks() -> Mapping[str, Check]:
+def get_all_checks() -> Mapping[str, Check]:
     """Return all checks by name."""
     return {check.name: check for source in SOURCES for check in source.checks}
 
 
-def shared_parts(checks: Sequence[Check]) -> list[str]:
+def get_shared_ctes(checks: Sequence[Check]) -> list[str]:
     """Return the common table expressions that the checks need."""
     needed = {part for check in checks for part in check.needs}
     return [
@@ -32,9 +32,9 @@ def shared_parts(checks: Sequence[Check]) -> list[str]:
     ]
 
 
-def rows_of(check: Check) -> str:
+def build_check_rows_sql(check: Check) -> str:
     """Return standalone SQL that lists all of the check's records in time order."""
-    parts = shared_parts([check])
+    parts = get_shared_ctes([check])
     with_clause = f"WITH {', '.join(parts)}\n" if parts else ""
     return (
         f'{with_clause}SELECT {", ".join(COLUMNS)} FROM ({check.sql}) c ORDER BY at, id COLLATE "C"'

@@ -4,12 +4,12 @@ from typing import Final
 
 from assurance.controls.check import Check, CheckSource
 from assurance.controls.checks.log import IN_PERIOD, IN_PROJECTS
-from assurance.in_environment import IN_ENVIRONMENT
+from assurance.rules.environment_filter import IN_ENVIRONMENT
 
-_TOKEN_DAYS: Final = 366
+_MAX_TOKEN_DAYS: Final = 366
 """Tokens with a longer lifetime are exceptions."""
 
-_ROLES: Final = f"""
+_ROLES_SQL: Final = f"""
 SELECT m.*, p.slug AS project, r.slug AS role, coalesce(u.pseudonym, 'team ' || t.slug) AS member
 FROM catalog_membership m
     JOIN catalog_project p ON p.id = m.project_id
@@ -20,18 +20,18 @@ WHERE {IN_PROJECTS.format("p.slug")}
 """
 
 # A project's creator becomes its first administrator without a separate event.
-_FIRST: Final = """
+_IS_CREATOR_ROLE_SQL: Final = """
 EXISTS (SELECT FROM audit_event e WHERE e.stream = 'project/' || r.project_id
     AND e.type = 'catalog.project_created' AND e.facts #>> '{data,first_role}' IS NOT NULL)
 AND r.id = (SELECT min(m.id) FROM catalog_membership m WHERE m.project_id = r.project_id)
 """
 
-_RECORDED: Final = f"""
+_ROLES_RECORDED_SQL: Final = f"""
 SELECT 'project' AS about, r.project AS id, r.role || ' of ' || r.member || ' in ' || r.project AS label,
     r.created_at AS at,
     EXISTS (SELECT FROM audit_event e WHERE e.stream = 'project/' || r.project_id
         AND e.type = 'catalog.membership_given' AND e.facts #>> '{{data,membership}}' = r.id::text)
-    OR ({_FIRST}) AS holds,
+    OR ({_IS_CREATOR_ROLE_SQL}) AS holds,
     'The audit log has no event for this role assignment.' AS why, 1::bigint AS cases
 FROM roles r WHERE {IN_PERIOD.format("r.created_at")}
 UNION ALL
@@ -43,15 +43,15 @@ SELECT 'project', r.project, r.role || ' of ' || r.member || ' in ' || r.project
 FROM roles r WHERE r.ended_at IS NOT NULL AND {IN_PERIOD.format("r.ended_at")}
 """
 
-_SELF_GIVEN: Final = f"""
+_SELF_ASSIGNED_SQL: Final = f"""
 SELECT 'project' AS about, r.project AS id, r.role || ' of ' || r.member || ' in ' || r.project AS label,
     r.created_at AS at,
     r.user_id IS DISTINCT FROM r.created_by_id AS holds,
     'The user assigned this role to themselves.' AS why, 1::bigint AS cases
-FROM roles r WHERE {IN_PERIOD.format("r.created_at")} AND NOT ({_FIRST})
+FROM roles r WHERE {IN_PERIOD.format("r.created_at")} AND NOT ({_IS_CREATOR_ROLE_SQL})
 """
 
-_LEAVERS: Final = f"""
+_DEACTIVATED_ACCOUNTS_SQL: Final = f"""
 SELECT 'account' AS about, u.pseudonym AS id, u.pseudonym AS label, NULL::timestamptz AS at,
     NOT EXISTS (SELECT FROM catalog_projectuserobjectpermission g
             JOIN catalog_project p ON p.id = g.content_object_id
@@ -67,7 +67,7 @@ WHERE NOT u.is_active AND u.kind <> 'system' AND EXISTS (SELECT FROM roles r
     WHERE coalesce(r.user_id, tm.user_id) = u.id)
 """
 
-_RAN_OUT: Final = f"""
+_EXPIRED_ROLES_SQL: Final = f"""
 SELECT 'project' AS about, r.project AS id, r.role || ' of ' || r.member || ' in ' || r.project AS label,
     r.expires_at AS at,
     r.ended_at IS NOT NULL OR r.expires_at > clock_timestamp() - interval '1 day' AS holds,
@@ -75,7 +75,7 @@ SELECT 'project' AS about, r.project AS id, r.role || ' of ' || r.member || ' in
 FROM roles r WHERE r.expires_at <= clock_timestamp() AND {IN_PERIOD.format("r.expires_at")}
 """
 
-_MACHINES: Final = f"""
+_SERVICE_ACCOUNTS_SQL: Final = f"""
 SELECT 'project' AS about, p.slug AS id, u.username AS label, s.created_at AS at,
     NOT EXISTS (SELECT FROM catalog_environmentuserobjectpermission g
         JOIN auth_permission verb ON verb.id = g.permission_id
@@ -87,9 +87,9 @@ FROM catalog_serviceaccount s
 WHERE u.is_active AND {IN_PROJECTS.format("p.slug")}
 """
 
-_TOKENS: Final = f"""
+_TOKEN_LIFETIME_SQL: Final = f"""
 SELECT 'account' AS about, u.pseudonym AS id, 'Token ' || t.prefix || '…' AS label, t.created_at AS at,
-    t.expires_at <= t.created_at + interval '{_TOKEN_DAYS} days' AS holds,
+    t.expires_at <= t.created_at + interval '{_MAX_TOKEN_DAYS} days' AS holds,
     'The token is valid for more than a year.' AS why, 1::bigint AS cases
 FROM catalog_apitoken t
     JOIN catalog_user u ON u.id = t.user_id
@@ -99,7 +99,7 @@ WHERE (t.revoked_at IS NULL OR {IN_PERIOD.format("t.revoked_at")})
         WHERE coalesce(r.user_id, tm.user_id) = u.id)
 """
 
-_SEPARATE: Final = f"""
+_PRODUCTION_SEPARATE_SQL: Final = f"""
 SELECT 'environment' AS about, p.slug || '/' || en.name AS id, p.slug || '/' || en.name AS label,
     en.created_at AS at,
     EXISTS (SELECT FROM catalog_environment other WHERE other.project_id = en.project_id
@@ -112,14 +112,14 @@ WHERE en.tier = 'production' AND {IN_PROJECTS.format("p.slug")}
 """
 
 SOURCE: Final = CheckSource(
-    shared={"roles": _ROLES},
+    shared={"roles": _ROLES_SQL},
     checks=(
         Check(
             name="roles-recorded",
             title="Every role assignment and removal is in the audit log with its actor",
             cases="role assignments and removals",
             source=("catalog_membership", "audit_event"),
-            sql=_RECORDED,
+            sql=_ROLES_RECORDED_SQL,
             needs=("roles",),
         ),
         Check(
@@ -127,7 +127,7 @@ SOURCE: Final = CheckSource(
             title="No user assigned a role to themselves",
             cases="role assignments",
             source=("catalog_membership",),
-            sql=_SELF_GIVEN,
+            sql=_SELF_ASSIGNED_SQL,
             needs=("roles",),
         ),
         Check(
@@ -135,7 +135,7 @@ SOURCE: Final = CheckSource(
             title="Deactivated accounts have no permissions",
             cases="deactivated accounts",
             source=("catalog_user", "catalog_membership"),
-            sql=_LEAVERS,
+            sql=_DEACTIVATED_ACCOUNTS_SQL,
             needs=("roles",),
         ),
         Check(
@@ -143,7 +143,7 @@ SOURCE: Final = CheckSource(
             title="Temporary roles ended when they expired",
             cases="expired roles",
             source=("catalog_membership",),
-            sql=_RAN_OUT,
+            sql=_EXPIRED_ROLES_SQL,
             needs=("roles",),
         ),
         Check(
@@ -151,14 +151,14 @@ SOURCE: Final = CheckSource(
             title="No service account can approve changes",
             cases="service accounts",
             source=("catalog_serviceaccount", "catalog_environmentuserobjectpermission"),
-            sql=_MACHINES,
+            sql=_SERVICE_ACCOUNTS_SQL,
         ),
         Check(
             name="tokens-run-out",
             title="API tokens expire within a year",
             cases="tokens",
             source=("catalog_apitoken",),
-            sql=_TOKENS,
+            sql=_TOKEN_LIFETIME_SQL,
             needs=("roles",),
         ),
         Check(
@@ -166,7 +166,7 @@ SOURCE: Final = CheckSource(
             title="Production follows another environment in the promotion order",
             cases="production environments",
             source=("catalog_environment",),
-            sql=_SEPARATE,
+            sql=_PRODUCTION_SEPARATE_SQL,
         ),
     ),
 )

@@ -8,15 +8,20 @@ from typing import Final
 
 from assurance.controls.check import Check, CheckSource
 from assurance.controls.checks.log import IN_PERIOD, IN_PROJECTS
-from assurance.in_environment import IN_ENVIRONMENT
-from assurance.rules import approved_first, emergency_reviewed, own_change, production_approved
-from deployments.status.verification import MODEL_VERIFICATION_SQL
-from releases.findings import KNOWN_AUTHORS
+from assurance.rules import (
+    approved_first,
+    emergency_reviewed,
+    no_self_approval,
+    production_approved,
+)
+from assurance.rules.environment_filter import IN_ENVIRONMENT
+from deployments.live_state.verification import MODEL_VERIFICATION_SQL
+from releases.evaluation.gate_results import KNOWN_AUTHORS_GATE
 from releases.models.evidence import labels_sql
-from releases.outcomes import GateVerdict
+from releases.states import GateVerdict
 
 # Editing the tier before or after a deployment must not take it out of the production checks.
-_CARRIED: Final = f"""
+_DEPLOYMENTS_SQL: Final = f"""
 SELECT d.id AS deployment, d.state, d.started_at, d.finished_at, cr.number,
     'change-request/' || cr.number AS stream, cr.kind, cr.release_id, cr.requested_by_id,
     cr.policy_version_id, cr.statement_id, r.sealed_by_id, en.id AS environment_id,
@@ -33,35 +38,37 @@ WHERE {IN_PERIOD.format("d.started_at")} AND {IN_PROJECTS.format("p.slug")}
     AND {IN_ENVIRONMENT}
 """
 
-_CHANGES: Final = """
+_CHANGES_SQL: Final = """
 SELECT DISTINCT ON (number) *, 'change-request'::text AS about, number::text AS key,
     'CR-' || number AS label, started_at AS at
 FROM carried ORDER BY number, started_at
 """
 
-_STANDING: Final = f"""
+_VALID_APPROVALS_SQL: Final = f"""
 SELECT c.number, c.requested_by_id, c.sealed_by_id, c.label, c.at, a.person_id, a.given_at, a.roles
 FROM changes c JOIN releases_approval a ON a.change_request_id = c.number
-WHERE {own_change.COUNTS.format("a")}
+WHERE {no_self_approval.VALID_APPROVAL_SQL.format("a")}
 """
 
-_SIGNED_FIRST: Final = """
+_APPROVED_FIRST_SQL: Final = """
 SELECT 'change-request' AS about, s.number::text AS id, s.label, s.at, max(s.given_at) <= s.at AS holds,
     'An approval was given after deployment started.' AS why, 1::bigint AS cases
 FROM standing s GROUP BY s.number, s.label, s.at
 """
 
-_LETS_THROUGH: Final = ", ".join(f"'{verdict}'" for verdict in GateVerdict if verdict.lets_through)
+_PASSING_OUTCOMES: Final = ", ".join(
+    f"'{verdict}'" for verdict in GateVerdict if verdict.is_passing
+)
 
-_GATES: Final = f"""
-SELECT c.about, c.key AS id, c.label, c.at, bool_and(g.outcome IN ({_LETS_THROUGH})) AS holds,
+_GATES_PASSED_SQL: Final = f"""
+SELECT c.about, c.key AS id, c.label, c.at, bool_and(g.outcome IN ({_PASSING_OUTCOMES})) AS holds,
     'A gate did not pass: ' || coalesce(min(g.name)
-        FILTER (WHERE g.outcome NOT IN ({_LETS_THROUGH})), '') AS why, 1::bigint AS cases
+        FILTER (WHERE g.outcome NOT IN ({_PASSING_OUTCOMES})), '') AS why, 1::bigint AS cases
 FROM changes c JOIN releases_gateresult g ON g.change_request_id = c.number
 GROUP BY c.about, c.key, c.label, c.at
 """
 
-_EVIDENCE: Final = f"""
+_HAS_EVIDENCE_SQL: Final = f"""
 SELECT c.about, c.key AS id, c.label, c.at, bool_and(e.found) AS holds,
     'No evidence was uploaded for ' || coalesce(min(a.name) FILTER (WHERE NOT e.found), '') AS why,
     1::bigint AS cases
@@ -73,18 +80,18 @@ FROM changes c
         WHERE (r.artifact_version_id = ANY ({labels_sql("v.id")}) OR r.release_id = c.release_id)
             AND r.added_at <= c.at)) e (found)
 WHERE c.tier = 'production' OR EXISTS (
-    SELECT FROM releases_gateresult g WHERE g.change_request_id = c.number AND g.name <> '{KNOWN_AUTHORS}')
+    SELECT FROM releases_gateresult g WHERE g.change_request_id = c.number AND g.name <> '{KNOWN_AUTHORS_GATE}')
 GROUP BY c.about, c.key, c.label, c.at
 """
 
-_BOUND: Final = """
+_HAS_STATEMENT_SQL: Final = """
 SELECT c.about, c.key AS id, c.label, c.at,
     c.policy_version_id IS NOT NULL AND c.statement_id IS NOT NULL AS holds,
     'The change has no policy version or no approval statement.' AS why, 1::bigint AS cases
 FROM changes c
 """
 
-_TRIED: Final = """
+_TESTED_EARLIER_SQL: Final = """
 SELECT c.about, c.key AS id, c.label, c.at,
     EXISTS (SELECT FROM deployments_deployment d
         JOIN releases_changerequest cr ON cr.number = d.change_request_id
@@ -95,7 +102,7 @@ SELECT c.about, c.key AS id, c.label, c.at,
 FROM changes c WHERE c.tier = 'production' AND c.kind = 'promotion'
 """
 
-_ENDED: Final = """
+_OUTCOME_RECORDED_SQL: Final = """
 SELECT 'change-request' AS about, c.number::text AS id, 'CR-' || c.number AS label, c.started_at AS at,
     EXISTS (SELECT FROM audit_event e WHERE e.stream = c.stream
         AND e.type IN (
@@ -105,7 +112,7 @@ SELECT 'change-request' AS about, c.number::text AS id, 'CR-' || c.number AS lab
 FROM carried c WHERE c.state IN ('succeeded', 'failed', 'errored')
 """
 
-_COMPARED: Final = f"""
+_DIGESTS_VERIFIED_SQL: Final = f"""
 SELECT 'change-request' AS about, c.number::text AS id, 'CR-' || c.number AS label, c.started_at AS at,
     bool_or(s.state = 'done') AND NOT EXISTS (
         SELECT FROM deployments_deployment d
@@ -122,7 +129,7 @@ WHERE c.state = 'succeeded'
 GROUP BY c.deployment, c.number, c.started_at
 """
 
-_MODELS: Final = """
+_MODELS_SQL: Final = """
 SELECT c.about, c.key, c.label, c.at, c.number, c.release_id, v.id AS version_id,
     a.name || ' ' || v.version AS model
 FROM changes c
@@ -132,14 +139,14 @@ FROM changes c
 WHERE a.kind = 'model' AND c.tier = 'production'
 """
 
-_VALIDATED: Final = """
+_MODEL_VALIDATED_SQL: Final = """
 SELECT m.about, m.key AS id, m.label, m.at,
     EXISTS (SELECT FROM standing s WHERE s.number = m.number AND 'validator' = ANY(s.roles)) AS holds,
     'No validator approved ' || m.model || '.' AS why, 1::bigint AS cases
 FROM models m
 """
 
-_MEASURED: Final = f"""
+_MODEL_METRICS_SQL: Final = f"""
 SELECT m.about, m.key AS id, m.label, m.at,
     EXISTS (SELECT FROM releases_evidence e
         WHERE e.artifact_version_id = ANY ({labels_sql("m.version_id")})
@@ -148,7 +155,7 @@ SELECT m.about, m.key AS id, m.label, m.at,
 FROM models m
 """
 
-_CARDED: Final = """
+_MODEL_CARD_SQL: Final = """
 SELECT m.about, m.key AS id, m.label, m.at,
     EXISTS (SELECT FROM releases_cardreview r
         JOIN releases_cardrevision v ON v.id = r.revision_id AND v.is_complete
@@ -160,7 +167,7 @@ SELECT m.about, m.key AS id, m.label, m.at,
 FROM models m
 """
 
-_DATA_NAMED: Final = f"""
+_TRAINING_DATA_SQL: Final = f"""
 SELECT m.about, m.key AS id, m.label, m.at,
     EXISTS (SELECT FROM models_registry_modelversion v WHERE v.artifact_version_id = m.version_id
         AND jsonb_array_length(v.datasets) > 0)
@@ -176,10 +183,10 @@ _TABLES: Final = ("deployments_deployment", "releases_changerequest")
 
 SOURCE: Final = CheckSource(
     shared={
-        "carried": _CARRIED,
-        "changes": _CHANGES,
-        "standing": _STANDING,
-        "models": _MODELS,
+        "carried": _DEPLOYMENTS_SQL,
+        "changes": _CHANGES_SQL,
+        "standing": _VALID_APPROVALS_SQL,
+        "models": _MODELS_SQL,
         **production_approved.SHARED,
     },
     checks=(
@@ -191,17 +198,17 @@ SOURCE: Final = CheckSource(
             title="Every valid approval was given before deployment started",
             cases="deployed changes",
             source=(*_TABLES, "releases_approval"),
-            sql=_SIGNED_FIRST,
+            sql=_APPROVED_FIRST_SQL,
             needs=("carried", "changes", "standing"),
         ),
-        own_change.OF_REQUESTERS,
-        own_change.OF_MAKERS,
+        no_self_approval.REQUESTER_CHECK,
+        no_self_approval.CONTRIBUTOR_CHECK,
         Check(
             name="gates-let-through",
             title="Every policy gate passed or was waived",
             cases="deployed changes",
             source=(*_TABLES, "releases_gateresult"),
-            sql=_GATES,
+            sql=_GATES_PASSED_SQL,
             needs=("carried", "changes"),
         ),
         Check(
@@ -209,7 +216,7 @@ SOURCE: Final = CheckSource(
             title="Every artifact in the release had evidence before deployment",
             cases="deployed changes",
             source=(*_TABLES, "releases_evidence"),
-            sql=_EVIDENCE,
+            sql=_HAS_EVIDENCE_SQL,
             needs=("carried", "changes"),
         ),
         Check(
@@ -217,7 +224,7 @@ SOURCE: Final = CheckSource(
             title="Every change references its policy version and approval statement",
             cases="deployed changes",
             source=(*_TABLES, "releases_statement"),
-            sql=_BOUND,
+            sql=_HAS_STATEMENT_SQL,
             needs=("carried", "changes"),
         ),
         Check(
@@ -225,7 +232,7 @@ SOURCE: Final = CheckSource(
             title="Releases were deployed to an earlier environment before production",
             cases="promotions to production",
             source=_TABLES,
-            sql=_TRIED,
+            sql=_TESTED_EARLIER_SQL,
             needs=("carried", "changes"),
         ),
         Check(
@@ -233,7 +240,7 @@ SOURCE: Final = CheckSource(
             title="The outcome of every deployment is in the audit log",
             cases="finished deployments",
             source=(*_TABLES, "audit_event"),
-            sql=_ENDED,
+            sql=_OUTCOME_RECORDED_SQL,
             needs=("carried",),
         ),
         Check(
@@ -241,7 +248,7 @@ SOURCE: Final = CheckSource(
             title="Deployed digests were verified against the approved release",
             cases="cluster deployments",
             source=("deployments_deployment", "deployments_deploymentstep"),
-            sql=_COMPARED,
+            sql=_DIGESTS_VERIFIED_SQL,
             needs=("carried",),
         ),
         emergency_reviewed.CHECK,
@@ -250,7 +257,7 @@ SOURCE: Final = CheckSource(
             title="A validator approved every model before production",
             cases="models deployed to production",
             source=(*_TABLES, "releases_approval"),
-            sql=_VALIDATED,
+            sql=_MODEL_VALIDATED_SQL,
             needs=("carried", "changes", "standing", "models"),
         ),
         Check(
@@ -258,7 +265,7 @@ SOURCE: Final = CheckSource(
             title="Every production model had evaluation metrics",
             cases="models deployed to production",
             source=(*_TABLES, "releases_evidence"),
-            sql=_MEASURED,
+            sql=_MODEL_METRICS_SQL,
             needs=("carried", "changes", "models"),
         ),
         Check(
@@ -266,7 +273,7 @@ SOURCE: Final = CheckSource(
             title="Every production model had documented training data",
             cases="models deployed to production",
             source=(*_TABLES, "models_registry_modelversion", "releases_evidence"),
-            sql=_DATA_NAMED,
+            sql=_TRAINING_DATA_SQL,
             needs=("carried", "changes", "models"),
         ),
         Check(
@@ -274,7 +281,7 @@ SOURCE: Final = CheckSource(
             title="Every production model had a complete, independently reviewed model card",
             cases="models deployed to production",
             source=(*_TABLES, "releases_modelcard", "releases_cardrevision", "releases_cardreview"),
-            sql=_CARDED,
+            sql=_MODEL_CARD_SQL,
             needs=("carried", "changes", "models"),
         ),
     ),

@@ -13,7 +13,7 @@ IN_PERIOD: Final = (
 IN_PROJECTS: Final = "(%(projects)s::text[] IS NULL OR {0} = ANY(%(projects)s::text[]))"
 """SQL condition for the projects. Format it with a slug column."""
 
-_SEALED: Final = f"""
+_SEALED_SQL: Final = f"""
 SELECT 'log' AS about, '' AS id, 'Sealed entries' AS label, NULL::timestamptz AS at,
     true AS holds, '' AS why,
     (SELECT count(*) FROM audit_event e
@@ -34,14 +34,14 @@ FROM audit_refusedentry r JOIN audit_event e ON e.id = r.event_id
 WHERE {IN_PROJECTS.format("e.project")} AND {IN_PERIOD.format("e.recorded_at")}
 """
 
-_DAYS: Final = f"""
+_DAYS_SQL: Final = f"""
 SELECT d.day FROM generate_series(
     (SELECT date_trunc('day', min(signed_at), 'UTC') + interval '1 day' FROM audit_checkpoint),
     date_trunc('day', clock_timestamp(), 'UTC') - interval '1 day', interval '1 day'
 ) d (day) WHERE {IN_PERIOD.format("d.day")}
 """
 
-_VERIFIED: Final = """
+_VERIFIED_SQL: Final = """
 SELECT 'log' AS about, '' AS id, to_char(d.day AT TIME ZONE 'UTC', 'YYYY-MM-DD') AS label, d.day AS at,
     r.good IS NOT NULL AND r.good AS holds,
     CASE WHEN r.good IS NULL THEN 'The log was not verified on that day.'
@@ -57,7 +57,7 @@ FROM audit_verificationrun v
 WHERE v.finished_at >= date_trunc('day', clock_timestamp(), 'UTC')
 """
 
-_WITNESSED: Final = """
+_WITNESSED_SQL: Final = """
 SELECT 'log' AS about, '' AS id, to_char(d.day AT TIME ZONE 'UTC', 'YYYY-MM-DD') AS label, d.day AS at,
     c.size <= coalesce((SELECT max(w.size) FROM audit_quorum q
         JOIN audit_checkpoint w ON w.id = q.checkpoint_id WHERE w.origin = c.origin), 0) AS holds,
@@ -70,13 +70,13 @@ FROM days d
 WHERE EXISTS (SELECT FROM audit_quorum)
 """
 
-_ALARMS: Final = f"""
+_ALERTS_SQL: Final = f"""
 SELECT 'log' AS about, '' AS id, a.sentence AS label, a.raised_at AS at, a.lifted_at IS NOT NULL AS holds,
     'The alert is open. See the Log integrity page.' AS why, 1::bigint AS cases
 FROM audit_alarm a WHERE {IN_PERIOD.format("a.raised_at")}
 """
 
-_REFUSALS: Final = f"""
+_DENIALS_SQL: Final = f"""
 SELECT 'event' AS about, e.id::text AS id, e.type AS label, e.recorded_at AS at,
     e.actor <> '' AND e.facts ? 'source' AS holds,
     'The event has no actor or no source.' AS why, 1::bigint AS cases
@@ -86,47 +86,47 @@ WHERE e.facts ->> 'outcome' IN ('failure', 'denied', 'error')
 """
 
 SOURCE: Final = CheckSource(
-    shared={"days": _DAYS},
+    shared={"days": _DAYS_SQL},
     checks=(
         Check(
             name="log-sealed",
             title="Every audit event is sealed in the Merkle tree",
             cases="entries",
             source=("audit_event", "audit_pending", "audit_refusedentry"),
-            sql=_SEALED,
+            sql=_SEALED_SQL,
         ),
         Check(
             name="log-verified",
             title="The whole audit log passed verification every day",
             cases="days",
             source=("audit_verificationrun", "audit_checkpoint"),
-            sql=_VERIFIED,
+            sql=_VERIFIED_SQL,
             needs=("days",),
-            of_portal=True,
+            is_global=True,
         ),
         Check(
             name="log-witnessed",
             title="Checkpoints are cosigned by independent witnesses",
             cases="days",
             source=("audit_checkpoint", "audit_quorum"),
-            sql=_WITNESSED,
+            sql=_WITNESSED_SQL,
             needs=("days",),
-            of_portal=True,
+            is_global=True,
         ),
         Check(
             name="alarms-answered",
             title="Audit log alerts were resolved",
             cases="alerts",
             source=("audit_alarm",),
-            sql=_ALARMS,
-            of_portal=True,
+            sql=_ALERTS_SQL,
+            is_global=True,
         ),
         Check(
             name="refusals-recorded",
             title="Denied and failed actions are recorded with their actor and source",
             cases="denied and failed actions",
             source=("audit_event",),
-            sql=_REFUSALS,
+            sql=_DENIALS_SQL,
         ),
     ),
 )

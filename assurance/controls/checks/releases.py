@@ -5,13 +5,13 @@ from typing import Final
 
 from assurance.controls.check import Check, CheckSource
 from assurance.controls.checks.log import IN_PERIOD, IN_PROJECTS
-from assurance.in_environment import IN_ENVIRONMENT
-from releases.policy_presets import known_presets
+from assurance.rules.environment_filter import IN_ENVIRONMENT
+from releases.policy_presets import get_policy_presets
 
 REVIEWED_WITHIN_DAYS: Final = 92
 """One quarter. A project is an exception if it has gone longer without an access review."""
 
-_ACTIVATIONS: Final = f"""
+_ACTIVATIONS_SQL: Final = f"""
 SELECT a.id, a.activated_at, a.activated_by_id, p.slug || '/' || en.name AS place,
     'environment/' || en.id AS stream, pol.name || ' v' || pv.number AS policy,
     pv.created_by_id, pv.published_by_id, pv.digest, pv.document
@@ -24,7 +24,7 @@ WHERE {IN_PERIOD.format("a.activated_at")} AND {IN_PROJECTS.format("p.slug")}
     AND {IN_ENVIRONMENT}
 """
 
-_RECORDED: Final = """
+_ACTIVATION_RECORDED_SQL: Final = """
 SELECT 'environment' AS about, a.place AS id, a.policy || ' in ' || a.place AS label, a.activated_at AS at,
     EXISTS (SELECT FROM audit_event e WHERE e.stream = a.stream AND e.type = 'releases.policy_activated'
         AND e.facts #>> '{data,policy}' = a.policy AND e.facts #>> '{data,digest}' = a.digest) AS holds,
@@ -35,7 +35,7 @@ FROM activations a
 # Nobody in the organization wrote a preset. The setup wizard adds the promotion order as `requires`, which
 # no preset has and which can only tighten it. Hex keeps quotes and percent signs out of the SQL.
 _PRESETS: Final = (
-    json.dumps([preset["document"] for preset in known_presets().values()]).encode().hex()
+    json.dumps([preset["document"] for preset in get_policy_presets().values()]).encode().hex()
 )
 
 # Titles and descriptions decide nothing, and differ in presets that an earlier release installed.
@@ -43,7 +43,7 @@ _WITHOUT_WORDING: Final = (
     """regexp_replace(({})::text, '"(title|description)": "[^"]*"', '', 'g')"""
 )
 
-_BY_OTHERS: Final = f"""
+_ACTIVATED_BY_OTHERS_SQL: Final = f"""
 SELECT 'environment' AS about, a.place AS id, a.policy || ' in ' || a.place AS label, a.activated_at AS at,
     a.activated_by_id <> a.created_by_id OR {_WITHOUT_WORDING.format("a.document - 'requires'")} IN (
         SELECT {_WITHOUT_WORDING.format("preset")}
@@ -52,7 +52,7 @@ SELECT 'environment' AS about, a.place AS id, a.policy || ' in ' || a.place AS l
 FROM activations a
 """
 
-_GOVERNED: Final = f"""
+_HAS_POLICY_SQL: Final = f"""
 SELECT 'environment' AS about, p.slug || '/' || en.name AS id, p.slug || '/' || en.name AS label,
     en.created_at AS at,
     EXISTS (SELECT FROM releases_policyactivation a
@@ -62,7 +62,7 @@ FROM catalog_environment en JOIN catalog_project p ON p.id = en.project_id
 WHERE {IN_PROJECTS.format("p.slug")} AND {IN_ENVIRONMENT}
 """
 
-_UNPROTECTED: Final = f"""
+_UNPROTECTED_SQL: Final = f"""
 SELECT 'environment' AS about, p.slug || '/' || en.name AS id, p.slug || '/' || en.name AS label,
     en.created_at AS at, true AS holds,
     'Not protected now: one person can change its policy, target or approvers.' AS why, 0::bigint AS cases
@@ -71,7 +71,7 @@ WHERE en.tier = 'production' AND NOT en.protected AND en.retired_at IS NULL AND 
     AND {IN_PROJECTS.format("p.slug")} AND {IN_ENVIRONMENT}
 """
 
-_SIGNATURES: Final = f"""
+_APPROVALS_SQL: Final = f"""
 SELECT a.id, a.change_request_id AS number, a.given_at, a.person_name, a.decision, u.pseudonym, u.kind,
     st.digest, 'change-request/' || a.change_request_id AS stream
 FROM releases_approval a
@@ -84,7 +84,7 @@ WHERE {IN_PERIOD.format("a.given_at")} AND {IN_PROJECTS.format("p.slug")}
     AND {IN_ENVIRONMENT}
 """
 
-_MANIFEST: Final = """
+_APPROVAL_RECORDED_SQL: Final = """
 SELECT 'change-request' AS about, s.number::text AS id, 'CR-' || s.number AS label, s.given_at AS at,
     s.person_name <> '' AND EXISTS (SELECT FROM audit_event e
         WHERE e.stream = s.stream AND e.type IN ('releases.approved', 'releases.rejected')
@@ -95,14 +95,14 @@ SELECT 'change-request' AS about, s.number::text AS id, 'CR-' || s.number AS lab
 FROM signatures s
 """
 
-_BY_PEOPLE: Final = """
+_HUMAN_APPROVER_SQL: Final = """
 SELECT 'change-request' AS about, s.number::text AS id, 'CR-' || s.number AS label, s.given_at AS at,
     s.kind = 'person' AS holds, 'The approval was not given by a human user.' AS why,
     1::bigint AS cases
 FROM signatures s
 """
 
-_REASONS: Final = f"""
+_HAS_REASON_SQL: Final = f"""
 SELECT 'change-request' AS about, cr.number::text AS id, 'CR-' || cr.number AS label,
     cr.requested_at AS at, btrim(cr.reason) <> '' AS holds,
     'The change request has no reason.' AS why, 1::bigint AS cases
@@ -113,7 +113,7 @@ WHERE {IN_PERIOD.format("cr.requested_at")} AND {IN_PROJECTS.format("p.slug")}
     AND {IN_ENVIRONMENT}
 """
 
-_REVIEWED: Final = f"""
+_ACCESS_REVIEWED_SQL: Final = f"""
 SELECT 'project' AS about, p.slug AS id, p.slug AS label, p.created_at AS at,
     p.created_at > least(coalesce(%(until)s::timestamptz, 'infinity'), clock_timestamp())
         - interval '{REVIEWED_WITHIN_DAYS} days'
@@ -128,14 +128,14 @@ FROM catalog_project p WHERE {IN_PROJECTS.format("p.slug")}
 """
 
 SOURCE: Final = CheckSource(
-    shared={"activations": _ACTIVATIONS, "signatures": _SIGNATURES},
+    shared={"activations": _ACTIVATIONS_SQL, "signatures": _APPROVALS_SQL},
     checks=(
         Check(
             name="policies-activated-by-event",
             title="Every policy activation is in the audit log with its version and digest",
             cases="policy activations",
             source=("releases_policyactivation", "releases_policyversion", "audit_event"),
-            sql=_RECORDED,
+            sql=_ACTIVATION_RECORDED_SQL,
             needs=("activations",),
         ),
         Check(
@@ -143,7 +143,7 @@ SOURCE: Final = CheckSource(
             title="No user activated a policy version that they wrote",
             cases="policy activations",
             source=("releases_policyactivation", "releases_policyversion"),
-            sql=_BY_OTHERS,
+            sql=_ACTIVATED_BY_OTHERS_SQL,
             needs=("activations",),
         ),
         Check(
@@ -151,14 +151,14 @@ SOURCE: Final = CheckSource(
             title="Every environment has an active policy",
             cases="environments",
             source=("catalog_environment", "releases_policyactivation"),
-            sql=_GOVERNED,
+            sql=_HAS_POLICY_SQL,
         ),
         Check(
             name="unprotected-production",
             title="Production environments that are not protected",
             cases="unprotected production environments",
             source=("catalog_environment",),
-            sql=_UNPROTECTED,
+            sql=_UNPROTECTED_SQL,
             informational=True,
         ),
         Check(
@@ -166,7 +166,7 @@ SOURCE: Final = CheckSource(
             title="Every approval is in the audit log with its name, time, meaning and approval statement",
             cases="approvals",
             source=("releases_approval", "releases_statement", "audit_event"),
-            sql=_MANIFEST,
+            sql=_APPROVAL_RECORDED_SQL,
             needs=("signatures",),
         ),
         Check(
@@ -174,7 +174,7 @@ SOURCE: Final = CheckSource(
             title="All approvals were given by human users",
             cases="approvals",
             source=("releases_approval", "catalog_user"),
-            sql=_BY_PEOPLE,
+            sql=_HUMAN_APPROVER_SQL,
             needs=("signatures",),
         ),
         Check(
@@ -182,14 +182,14 @@ SOURCE: Final = CheckSource(
             title="Access was reviewed and signed off in the last quarter",
             cases="projects",
             source=("catalog_project", "audit_event"),
-            sql=_REVIEWED,
+            sql=_ACCESS_REVIEWED_SQL,
         ),
         Check(
             name="reasons-given",
             title="Every change request has a reason",
             cases="change requests",
             source=("releases_changerequest",),
-            sql=_REASONS,
+            sql=_HAS_REASON_SQL,
         ),
     ),
 )

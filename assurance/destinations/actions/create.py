@@ -4,19 +4,19 @@ from typing import Any
 
 from django.db import IntegrityError, transaction
 
-from assurance.destinations.actions.naming import facts_of, refuse_taken
-from assurance.destinations.rule import ensure_may_stream
+from assurance.destinations.actions.config import check_destination_unique, get_audited_config
+from assurance.destinations.permissions import require_destination_manager
 from audit.audit_events import StreamEvent
-from audit.record import record
-from audit.streaming.batches import present_log
-from audit.streaming.errors import StreamingRefused, StreamingWrongMoment
+from audit.recording.record import record
+from audit.streaming.batches import get_signed_log
+from audit.streaming.errors import StreamingError, StreamingInvalidState
 from audit.streaming.models import Destination
-from audit.streaming.streamer import MOST_DESTINATIONS
-from audit.streaming.wanted import Wanted
+from audit.streaming.spec import DestinationSpec
+from audit.streaming.streamer import MAX_DESTINATIONS
 
 
 @transaction.atomic(durable=True)
-def create_destination(wanted: Wanted, *, from_now: bool = False, by: Any) -> Destination:
+def create_destination(wanted: DestinationSpec, *, from_now: bool = False, by: Any) -> Destination:
     """Create a destination. Streaming starts within a second.
 
     Args:
@@ -27,14 +27,14 @@ def create_destination(wanted: Wanted, *, from_now: bool = False, by: Any) -> De
         StreamingRefused: The configuration is invalid or the name is taken.
         StreamingWrongMoment: The destination limit is reached.
     """
-    ensure_may_stream(by)
-    validated = wanted.checked()
-    if Destination.objects.count() >= MOST_DESTINATIONS:
-        raise StreamingWrongMoment(
-            f"The limit of {MOST_DESTINATIONS} destinations is reached. Remove one first."
+    require_destination_manager(by)
+    validated = wanted.validated()
+    if Destination.objects.count() >= MAX_DESTINATIONS:
+        raise StreamingInvalidState(
+            f"The limit of {MAX_DESTINATIONS} destinations is reached. Remove one first."
         )
-    refuse_taken(validated)
-    origin, signed = present_log()
+    check_destination_unique(validated)
+    origin, signed = get_signed_log()
     try:
         with transaction.atomic():
             destination = Destination.objects.create(
@@ -44,7 +44,7 @@ def create_destination(wanted: Wanted, *, from_now: bool = False, by: Any) -> De
                 next_index=signed if from_now else 0,
             )
     except IntegrityError as error:
-        raise StreamingRefused(
+        raise StreamingError(
             "A destination with this name already exists.", field="name"
         ) from error
     record(
@@ -53,6 +53,6 @@ def create_destination(wanted: Wanted, *, from_now: bool = False, by: Any) -> De
         by=by,
         place=destination.place,
         from_index=destination.next_index,
-        set_up=facts_of(destination),
+        set_up=get_audited_config(destination),
     )
     return destination

@@ -7,16 +7,18 @@ from django.db import transaction
 from django.utils import timezone
 
 from assurance.destinations.actions.locking import lock_destination
-from assurance.destinations.actions.pause import LONGEST_REASON
-from assurance.destinations.actions.send_again import MOST_NAMED
-from assurance.destinations.rule import ensure_may_stream
+from assurance.destinations.actions.pause import MAX_REASON_LENGTH
+from assurance.destinations.actions.retry import MAX_INDEXES
+from assurance.destinations.permissions import require_destination_manager
 from audit.audit_events import StreamEvent
-from audit.record import record
-from audit.streaming.errors import StreamingRefused, StreamingWrongMoment
+from audit.recording.record import record
+from audit.streaming.errors import StreamingError, StreamingInvalidState
 
 
 @transaction.atomic(durable=True)
-def dismiss_letters(pk: int, *, indexes: Collection[int] | None = None, why: str, by: Any) -> int:
+def dismiss_dead_letters(
+    pk: int, *, indexes: Collection[int] | None = None, why: str, by: Any
+) -> int:
     """Dismiss undelivered events and return their number.
 
     They no longer trigger the alert, and they remain in the audit log.
@@ -33,16 +35,16 @@ def dismiss_letters(pk: int, *, indexes: Collection[int] | None = None, why: str
             destination was deleted.
     """
     destination = lock_destination(pk)
-    ensure_may_stream(by)
+    require_destination_manager(by)
     reason = why.strip()
-    if not 0 < len(reason) <= LONGEST_REASON:
-        raise StreamingRefused(f"Enter a reason of 1 to {LONGEST_REASON} characters.", field="why")
+    if not 0 < len(reason) <= MAX_REASON_LENGTH:
+        raise StreamingError(f"Enter a reason of 1 to {MAX_REASON_LENGTH} characters.", field="why")
     dead_letters = destination.dead_letters.open().filter(again_at=None)
     if indexes is not None:
         dead_letters = dead_letters.filter(index__in=indexes)
     selected = list(dead_letters.order_by("index").values_list("index", flat=True))
     if not selected or (indexes is not None and set(selected) != set(indexes)):
-        raise StreamingWrongMoment(
+        raise StreamingInvalidState(
             "Some of these events are no longer undelivered or are queued for retry. Reload the list."
         )
     dead_letters.update(dismissed_at=timezone.now())
@@ -55,6 +57,6 @@ def dismiss_letters(pk: int, *, indexes: Collection[int] | None = None, why: str
         count=len(selected),
         first=selected[0],
         last=selected[-1],
-        indexes=selected[:MOST_NAMED],
+        indexes=selected[:MAX_INDEXES],
     )
     return len(selected)

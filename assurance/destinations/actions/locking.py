@@ -1,6 +1,6 @@
 """Row locking for destinations."""
 
-from audit.streaming.errors import StreamingWrongMoment
+from audit.streaming.errors import StreamingInvalidState
 from audit.streaming.models import Destination
 
 
@@ -12,5 +12,5 @@ def lock_destination(pk: int) -> Destination:
     """
     destination = Destination.objects.select_for_update().filter(pk=pk).first()
     if destination is None:
-        raise StreamingWrongMoment("This destination was removed.")
+        raise StreamingInvalidState("This destination was removed.")
     return destination

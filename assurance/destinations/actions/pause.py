@@ -5,13 +5,13 @@ from typing import Any
 from django.db import transaction
 
 from assurance.destinations.actions.locking import lock_destination
-from assurance.destinations.rule import ensure_may_stream
+from assurance.destinations.permissions import require_destination_manager
 from audit.audit_events import StreamEvent
-from audit.record import record
-from audit.streaming.errors import StreamingRefused, StreamingWrongMoment
+from audit.recording.record import record
+from audit.streaming.errors import StreamingError, StreamingInvalidState
 from audit.streaming.models import Destination
 
-LONGEST_REASON = 500
+MAX_REASON_LENGTH = 500
 
 
 @transaction.atomic(durable=True)
@@ -24,12 +24,12 @@ def pause_destination(pk: int, *, why: str, by: Any) -> Destination:
         StreamingWrongMoment: The destination is already paused or was deleted.
     """
     destination = lock_destination(pk)
-    ensure_may_stream(by)
+    require_destination_manager(by)
     reason = why.strip()
-    if not 0 < len(reason) <= LONGEST_REASON:
-        raise StreamingRefused(f"Enter a reason of 1 to {LONGEST_REASON} characters.", field="why")
+    if not 0 < len(reason) <= MAX_REASON_LENGTH:
+        raise StreamingError(f"Enter a reason of 1 to {MAX_REASON_LENGTH} characters.", field="why")
     if destination.is_paused:
-        raise StreamingWrongMoment(f"The {destination} is already paused.")
+        raise StreamingInvalidState(f"The {destination} is already paused.")
     destination.is_paused, destination.paused_because = True, reason
     destination.save(update_fields=["is_paused", "paused_because"])
     record(

@@ -4,11 +4,11 @@ from typing import Any
 
 from django.db import transaction
 
+from assurance.destinations.actions.config import get_audited_config
 from assurance.destinations.actions.locking import lock_destination
-from assurance.destinations.actions.naming import facts_of
-from assurance.destinations.rule import ensure_may_stream
+from assurance.destinations.permissions import require_destination_manager
 from audit.audit_events import StreamEvent
-from audit.record import record
+from audit.recording.record import record
 
 
 @transaction.atomic(durable=True)
@@ -20,7 +20,7 @@ def remove_destination(pk: int, *, by: Any) -> None:
         StreamingWrongMoment: The destination was already deleted.
     """
     destination = lock_destination(pk)
-    ensure_may_stream(by)
+    require_destination_manager(by)
     record(
         StreamEvent.REMOVED,
         subject=destination,
@@ -28,6 +28,6 @@ def remove_destination(pk: int, *, by: Any) -> None:
         sent=destination.delivered,
         next_index=destination.next_index,
         dead_letters=destination.dead_letters.open().count(),
-        set_up=facts_of(destination),
+        set_up=get_audited_config(destination),
     )
     destination.delete()

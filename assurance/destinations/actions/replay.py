@@ -5,11 +5,11 @@ from typing import Any
 from django.db import transaction
 
 from assurance.destinations.actions.locking import lock_destination
-from assurance.destinations.rule import ensure_may_stream
+from assurance.destinations.permissions import require_destination_manager
 from audit.audit_events import StreamEvent
-from audit.record import record
-from audit.streaming.batches import present_log
-from audit.streaming.errors import StreamingRefused, StreamingWrongMoment
+from audit.recording.record import record
+from audit.streaming.batches import get_signed_log
+from audit.streaming.errors import StreamingError, StreamingInvalidState
 from audit.streaming.models import Destination
 
 
@@ -25,16 +25,16 @@ def replay_destination(pk: int, *, from_index: int, by: Any) -> Destination:
         StreamingWrongMoment: The destination has not started the current log or was deleted.
     """
     destination = lock_destination(pk)
-    ensure_may_stream(by)
-    origin, _ = present_log()
+    require_destination_manager(by)
+    origin, _ = get_signed_log()
     if destination.origin != origin:
-        raise StreamingWrongMoment(
+        raise StreamingInvalidState(
             f"The {destination} has not started streaming the current log, {origin}. It will "
             "receive that log from the first entry."
         )
     reached = destination.next_index
     if not 0 <= from_index < reached:
-        raise StreamingRefused(_why_not(reached), field="from_index")
+        raise StreamingError(_format_range_error(reached), field="from_index")
     destination.next_index, destination.sending_until = from_index, None
     destination.tries = destination.refused_in_row = destination.failures = 0
     destination.not_before, destination.trouble = None, ""
@@ -55,7 +55,7 @@ def replay_destination(pk: int, *, from_index: int, by: Any) -> Destination:
     return destination
 
 
-def _why_not(reached: int) -> str:
+def _format_range_error(reached: int) -> str:
     if not reached:
         return "Cannot replay because nothing has been sent to this destination yet."
     return f"Enter an index from 0 to {reached - 1}. Later entries are sent automatically."

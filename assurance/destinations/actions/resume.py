@@ -5,10 +5,10 @@ from typing import Any
 from django.db import transaction
 
 from assurance.destinations.actions.locking import lock_destination
-from assurance.destinations.rule import ensure_may_stream
+from assurance.destinations.permissions import require_destination_manager
 from audit.audit_events import StreamEvent
-from audit.record import record
-from audit.streaming.errors import StreamingWrongMoment
+from audit.recording.record import record
+from audit.streaming.errors import StreamingInvalidState
 from audit.streaming.models import Destination
 
 
@@ -21,9 +21,9 @@ def resume_destination(pk: int, *, by: Any) -> Destination:
         StreamingWrongMoment: The destination is not paused or was deleted.
     """
     destination = lock_destination(pk)
-    ensure_may_stream(by)
+    require_destination_manager(by)
     if not destination.is_paused:
-        raise StreamingWrongMoment(f"The {destination} is not paused.")
+        raise StreamingInvalidState(f"The {destination} is not paused.")
     destination.is_paused, destination.paused_because = False, ""
     destination.failures, destination.refused_in_row, destination.not_before = 0, 0, None
     destination.save(

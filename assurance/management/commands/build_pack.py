@@ -10,16 +10,16 @@ from typing import Any, Final
 from django.contrib.auth import get_user_model
 from django.core.management.base import BaseCommand, CommandError
 
-from assurance.packs.build import build
-from assurance.packs.download import download
-from assurance.packs.errors import PackRefused
+from assurance.packs.build import build_evidence_pack
+from assurance.packs.download import download_pack
+from assurance.packs.errors import PackRequestError
 from assurance.packs.models import Pack, PackState
 from assurance.packs.request import request_pack
-from assurance.packs.scope import USUAL_SAMPLES, Mode, Scope
-from audit.origin import Origin, coming_from
-from audit.the_log import the_watcher
+from assurance.packs.scope import DEFAULT_SAMPLE_SIZE, PackMode, PackScope
+from audit.recording.log_subject import get_system_actor
+from audit.recording.origin import Origin, use_origin
 
-_PATIENCE: Final = 60.0
+_CHECKPOINT_TIMEOUT_SECONDS: Final = 60.0
 """Seconds to wait for a signed checkpoint that covers the request."""
 
 
@@ -34,12 +34,18 @@ class Command(BaseCommand):
         )
         parser.add_argument("--project", help="limit to this project slug")
         parser.add_argument("--environment", help="limit to this environment")
-        parser.add_argument("--change-request", type=_number, action="append", metavar="CR-12")
         parser.add_argument(
-            "--since", type=_moment, help="start of the period, inclusive (UTC), such as 2026-01-01"
+            "--change-request", type=_parse_change_number, action="append", metavar="CR-12"
         )
         parser.add_argument(
-            "--until", type=_moment, help="end of the period, exclusive (UTC), such as 2026-04-01"
+            "--since",
+            type=_parse_time,
+            help="start of the period, inclusive (UTC), such as 2026-01-01",
+        )
+        parser.add_argument(
+            "--until",
+            type=_parse_time,
+            help="end of the period, exclusive (UTC), such as 2026-04-01",
         )
         parser.add_argument(
             "--control", help="include this control's check results, such as soc2/CC8.1"
@@ -48,23 +54,23 @@ class Command(BaseCommand):
             "--full", action="store_true", help="include every entry of the audit log"
         )
         parser.add_argument(
-            "--samples", type=int, default=USUAL_SAMPLES, help="number of changes to sample"
+            "--samples", type=int, default=DEFAULT_SAMPLE_SIZE, help="number of changes to sample"
         )
-        parser.add_argument("--sample", type=_number, action="append", metavar="CR-12")
+        parser.add_argument("--sample", type=_parse_change_number, action="append", metavar="CR-12")
         parser.add_argument("--purpose", default="")
         parser.add_argument("--as", dest="username", help="run as this user")
 
     def handle(self, *args: Any, **options: Any) -> None:
-        by = self._account(options["username"])
-        with coming_from(Origin("command")):
+        by = self._get_user(options["username"])
+        with use_origin(Origin("command")):
             try:
-                pack = self._built(request_pack(_scope(options), by=by))
-            except PackRefused as error:
+                pack = self._build_or_wait(request_pack(_build_scope(options), by=by))
+            except PackRequestError as error:
                 raise CommandError(error.sentence) from error
             if pack.state != PackState.READY:
                 raise CommandError(pack.reason)
             try:
-                with download(pack, by=by) as stream, options["output"].open("wb") as out:
+                with download_pack(pack, by=by) as stream, options["output"].open("wb") as out:
                     shutil.copyfileobj(stream, out, 1 << 20)
             except OSError as error:
                 raise CommandError(
@@ -74,19 +80,19 @@ class Command(BaseCommand):
         self.stdout.write(f"{pack.sha256}  {options['output']}")
 
     @staticmethod
-    def _account(username: str | None) -> Any:
+    def _get_user(username: str | None) -> Any:
         if username is None:
-            return the_watcher()
+            return get_system_actor()
         account = get_user_model().objects.filter(username=username).first()
         if account is None:
             raise CommandError(f"User {username!r:.80} does not exist.")
         return account
 
-    def _built(self, pack: Pack) -> Pack:
+    def _build_or_wait(self, pack: Pack) -> Pack:
         """Build the pack in this process, or wait if a worker claimed it first."""
-        deadline = time.monotonic() + _PATIENCE
+        deadline = time.monotonic() + _CHECKPOINT_TIMEOUT_SECONDS
         while not pack.is_finished:
-            build(pack.pk, worker="build_pack")
+            build_evidence_pack(pack.pk, worker="build_pack")
             pack.refresh_from_db()
             if pack.state == PackState.WAITING and time.monotonic() > deadline:
                 raise CommandError(
@@ -97,26 +103,26 @@ class Command(BaseCommand):
         return pack
 
 
-def _scope(options: dict[str, Any]) -> Scope:
+def _build_scope(options: dict[str, Any]) -> PackScope:
     selected, sampled = options["change_request"], options["sample"]
-    return Scope(
+    return PackScope(
         project=options["project"],
         environment=options["environment"],
         change_requests=tuple(selected) if selected else None,
         since=options["since"],
         until=options["until"],
         control=options["control"],
-        mode=Mode.FULL if options["full"] else Mode.PART,
+        mode=PackMode.FULL if options["full"] else PackMode.PART,
         samples=options["samples"],
         sampled=tuple(sampled) if sampled else None,
         purpose=options["purpose"],
     )
 
 
-def _number(text: str) -> int:
+def _parse_change_number(text: str) -> int:
     return int(text.upper().removeprefix("CR-"))
 
 
-def _moment(text: str) -> datetime:
+def _parse_time(text: str) -> datetime:
     parsed = datetime.fromisoformat(text)
     return parsed if parsed.tzinfo else parsed.replace(tzinfo=UTC)

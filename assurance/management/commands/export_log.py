@@ -10,10 +10,10 @@ from typing import Any
 from django.contrib.auth import get_user_model
 from django.core.management.base import BaseCommand, CommandError
 
-from assurance.exports.whole_log import Format, Wanted, export
+from assurance.exports.whole_log import BulkExportFormat, BulkExportOptions, export_audit_log
 from assurance.packs.errors import PackNotAllowed
-from audit.origin import Origin, coming_from
-from audit.the_log import the_watcher
+from audit.recording.log_subject import get_system_actor
+from audit.recording.origin import Origin, use_origin
 
 
 class Command(BaseCommand):
@@ -25,14 +25,20 @@ class Command(BaseCommand):
 
     def add_arguments(self, parser: ArgumentParser) -> None:
         parser.add_argument("--output", required=True, help="output file, or - for standard output")
-        parser.add_argument("--format", choices=list(Format), default=Format.JSON_LINES)
+        parser.add_argument(
+            "--format", choices=list(BulkExportFormat), default=BulkExportFormat.JSON_LINES
+        )
         parser.add_argument("--project", help="limit to this project slug")
         parser.add_argument("--type", help="limit to this event type, such as releases.approved")
         parser.add_argument(
-            "--since", type=_moment, help="start of the period, inclusive (UTC), such as 2026-01-01"
+            "--since",
+            type=_parse_time,
+            help="start of the period, inclusive (UTC), such as 2026-01-01",
         )
         parser.add_argument(
-            "--until", type=_moment, help="end of the period, exclusive (UTC), such as 2026-04-01"
+            "--until",
+            type=_parse_time,
+            help="end of the period, exclusive (UTC), such as 2026-04-01",
         )
         parser.add_argument(
             "--after", type=int, default=-1, help="export only entries after this leaf index"
@@ -41,16 +47,16 @@ class Command(BaseCommand):
 
     def handle(self, *args: Any, **options: Any) -> None:
         names = ("project", "type", "since", "until", "after")
-        export_options = Wanted(
-            format=Format(options["format"]), **{name: options[name] for name in names}
+        export_options = BulkExportOptions(
+            format=BulkExportFormat(options["format"]), **{name: options[name] for name in names}
         )
-        with coming_from(Origin("command")):
+        with use_origin(Origin("command")):
             try:
-                stream = export(export_options, by=self._account(options["username"]))
+                stream = export_audit_log(export_options, by=self._get_user(options["username"]))
             except PackNotAllowed as error:
                 raise CommandError(error.sentence) from error
         try:
-            with _opened(options["output"]) as out:
+            with _open_output(options["output"]) as out:
                 for chunk in stream:
                     out.write(chunk)
         except OSError as error:
@@ -58,19 +64,19 @@ class Command(BaseCommand):
         self.stderr.write(f"{stream.digest.hexdigest()}  {options['output']} ({stream.size} bytes)")
 
     @staticmethod
-    def _account(username: str | None) -> Any:
+    def _get_user(username: str | None) -> Any:
         if username is None:
-            return the_watcher()
+            return get_system_actor()
         account = get_user_model().objects.filter(username=username).first()
         if account is None:
             raise CommandError(f"User {username!r:.80} does not exist.")
         return account
 
 
-def _opened(output: str) -> Any:
+def _open_output(output: str) -> Any:
     return nullcontext(sys.stdout.buffer) if output == "-" else Path(output).open("wb")
 
 
-def _moment(text: str) -> datetime:
+def _parse_time(text: str) -> datetime:
     parsed = datetime.fromisoformat(text)
     return parsed if parsed.tzinfo else parsed.replace(tzinfo=UTC)

@@ -7,8 +7,8 @@ from django.contrib.auth import get_user_model
 from django.core.management.base import BaseCommand, CommandError
 
 from assurance.destinations.actions.replay import replay_destination
-from audit.origin import Origin, coming_from
-from audit.streaming.errors import StreamingRefused
+from audit.recording.origin import Origin, use_origin
+from audit.streaming.errors import StreamingError
 from audit.streaming.models import Destination
 
 
@@ -37,10 +37,10 @@ class Command(BaseCommand):
         if destination is None:
             raise CommandError(f"Destination {options['name']} does not exist.")
         try:
-            with coming_from(Origin("command")):
+            with use_origin(Origin("command")):
                 replay_destination(destination.pk, from_index=options["index"], by=by)
-        except StreamingRefused as error:
-            raise CommandError(error.sentence) from error
+        except StreamingError as error:
+            raise CommandError(error.message) from error
         self.stdout.write(
             f"Replaying the audit log to {destination} from entry {options['index']}."
         )

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from typing import Any, Final
 
-from assurance.packs.formats.identity import same_uuid
+from assurance.packs.formats.identifiers import derive_uuid
 from assurance.packs.recorded_change import RecordedChange
 from assurance.rules import approved_first
 
@@ -16,7 +16,9 @@ _CLAIMS: Final = (
 )
 
 
-def declarations(changes: Sequence[RecordedChange], *, seed: str, at: str) -> dict[str, Any]:
+def build_cyclonedx_declarations(
+    changes: Sequence[RecordedChange], *, seed: str, at: str
+) -> dict[str, Any]:
     """Build the CycloneDX document.
 
     Args:
@@ -26,20 +28,22 @@ def declarations(changes: Sequence[RecordedChange], *, seed: str, at: str) -> di
     """
     claims, evidence, conformances = [], [], []
     for change in changes:
-        evidence.append(_evidence(change))
+        evidence.append(_build_evidence(change))
         for name, predicate in _CLAIMS:
-            holds = change.approved_first if name == _CLAIMS[0][0] else change.nobody_own
+            holds = (
+                change.approved_first if name == _CLAIMS[0][0] else change.independently_approved
+            )
             if holds is None:
                 continue
             reference = f"claim-{change.label}-{name}"
-            claims.append(_claim(reference, change, predicate, holds=holds))
-            conformances.append(_mark(reference, change, holds=holds))
+            claims.append(_build_claim(reference, change, predicate, holds=holds))
+            conformances.append(_build_conformance(reference, change, holds=holds))
     return {
         "bomFormat": "CycloneDX",
         "specVersion": "1.6",
-        "serialNumber": f"urn:uuid:{same_uuid(seed, 'cyclonedx')}",
+        "serialNumber": f"urn:uuid:{derive_uuid(seed, 'cyclonedx')}",
         "version": 1,
-        "metadata": {"timestamp": f"{at[:19]}Z", "component": _portal()},
+        "metadata": {"timestamp": f"{at[:19]}Z", "component": _build_tool_component()},
         "declarations": {
             "assessors": [
                 {"bom-ref": "gatehouse", "thirdParty": False, "organization": {"name": "Gatehouse"}}
@@ -54,17 +58,17 @@ def declarations(changes: Sequence[RecordedChange], *, seed: str, at: str) -> di
             ],
             "claims": claims,
             "evidence": evidence,
-            "targets": {"components": [_release(change) for change in changes]},
+            "targets": {"components": [_build_release_component(change) for change in changes]},
         },
-        "definitions": {"standards": [_standard()]},
+        "definitions": {"standards": [_build_standard()]},
     }  # fmt: skip
 
 
-def _portal() -> dict[str, Any]:
+def _build_tool_component() -> dict[str, Any]:
     return {"type": "application", "bom-ref": "portal", "name": "Gatehouse"}
 
 
-def _release(change: RecordedChange) -> dict[str, Any]:
+def _build_release_component(change: RecordedChange) -> dict[str, Any]:
     return {
         "type": "application",
         "bom-ref": f"release-{change.label}",
@@ -74,7 +78,7 @@ def _release(change: RecordedChange) -> dict[str, Any]:
     }
 
 
-def _evidence(change: RecordedChange) -> dict[str, Any]:
+def _build_evidence(change: RecordedChange) -> dict[str, Any]:
     return {
         "bom-ref": f"evidence-{change.label}",
         "propertyName": "audit entries",
@@ -89,7 +93,7 @@ def _evidence(change: RecordedChange) -> dict[str, Any]:
     }
 
 
-def _claim(
+def _build_claim(
     reference: str, change: RecordedChange, predicate: str, *, holds: bool
 ) -> dict[str, Any]:
     claim = {"bom-ref": reference, "target": f"release-{change.label}", "predicate": predicate}
@@ -97,14 +101,16 @@ def _claim(
     return {**claim, "evidence" if holds else "counterEvidence": [evidence_ref]}
 
 
-def _mark(reference: str, change: RecordedChange, *, holds: bool) -> tuple[str, dict[str, Any]]:
+def _build_conformance(
+    reference: str, change: RecordedChange, *, holds: bool
+) -> tuple[str, dict[str, Any]]:
     rationale = (
         f"The audit events of {change.label} {'support' if holds else 'contradict'} this claim."
     )
     return reference, {"score": 1 if holds else 0, "rationale": rationale}
 
 
-def _standard() -> dict[str, Any]:
+def _build_standard() -> dict[str, Any]:
     return {
         "bom-ref": "standard",
         "name": "Gatehouse change management",

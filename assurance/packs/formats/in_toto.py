@@ -10,16 +10,18 @@ from typing import Any, Final
 import orjson
 
 from assurance.packs.signing_key import PackKey
-from audit.parts import part_of
-from audit.sealed_entry import Sealed
+from audit.entries.sealed_entry import SealedEntry
+from audit.parts import get_facts_section
 
-STATEMENT: Final = "https://in-toto.io/Statement/v1"
-PREDICATE: Final = "urn:gatehouse:predicate:approval:v1"
-PAYLOAD: Final = "application/vnd.in-toto+json"
+STATEMENT_TYPE: Final = "https://in-toto.io/Statement/v1"
+PREDICATE_TYPE: Final = "urn:gatehouse:predicate:approval:v1"
+PAYLOAD_TYPE: Final = "application/vnd.in-toto+json"
 _DECISIONS: Final = {"releases.approved": "approved", "releases.rejected": "rejected"}
 
 
-def statement_of(sealed: Sealed, subject: tuple[str, str], origin: str) -> dict[str, Any]:
+def build_approval_attestation(
+    sealed: SealedEntry, subject: tuple[str, str], origin: str
+) -> dict[str, Any]:
     """Build the in-toto statement for an approval or rejection.
 
     Args:
@@ -31,9 +33,9 @@ def statement_of(sealed: Sealed, subject: tuple[str, str], origin: str) -> dict[
     data = body.get("data") or {}
     name, digest = subject
     return {
-        "_type": STATEMENT,
+        "_type": STATEMENT_TYPE,
         "subject": [{"name": name, "digest": {"sha256": digest.removeprefix("sha256:")}}],
-        "predicateType": PREDICATE,
+        "predicateType": PREDICATE_TYPE,
         "predicate": {
             "changeRequest": body["object"]["label"],
             "decision": _DECISIONS[body["type"]],
@@ -52,19 +54,24 @@ def statement_of(sealed: Sealed, subject: tuple[str, str], origin: str) -> dict[
     }
 
 
-def is_signature(sealed: Sealed) -> bool:
+def is_approval_entry(sealed: SealedEntry) -> bool:
     """Return whether the entry is an approval or rejection of a labeled change request."""
-    label = part_of(sealed.body, "object").get("label")
+    label = get_facts_section(sealed.body, "object").get("label")
     return sealed.body["type"] in _DECISIONS and isinstance(label, str)
 
 
-def envelope(statement: dict[str, Any], key: PackKey) -> bytes:
+def build_dsse_envelope(statement: dict[str, Any], key: PackKey) -> bytes:
     """Return the statement in a DSSE envelope, as one line."""
     payload = orjson.dumps(statement, option=orjson.OPT_SORT_KEYS)
-    signed = b"DSSEv1 %d %b %d %b" % (len(PAYLOAD), PAYLOAD.encode(), len(payload), payload)
+    signed = b"DSSEv1 %d %b %d %b" % (
+        len(PAYLOAD_TYPE),
+        PAYLOAD_TYPE.encode(),
+        len(payload),
+        payload,
+    )
     document = {
         "payload": base64.b64encode(payload).decode(),
-        "payloadType": PAYLOAD,
+        "payloadType": PAYLOAD_TYPE,
         "signatures": [
             {"keyid": key.fingerprint, "sig": base64.b64encode(key.sign(signed)).decode()}
         ],

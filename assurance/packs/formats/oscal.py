@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
-from assurance.packs.formats.identity import same_uuid
+from assurance.packs.formats.identifiers import derive_uuid
 
 VERSION: Final = "1.2.1"
 _NO_PLAN: Final = (
@@ -17,7 +17,7 @@ _NO_PLAN: Final = (
 
 
 @dataclass(frozen=True)
-class Finding:
+class OscalFinding:
     """One reconciliation result. ``control`` is a NIST SP 800-53 control ID."""
 
     check: str
@@ -31,7 +31,7 @@ class Finding:
 
 
 @dataclass(frozen=True)
-class Results:
+class OscalInputs:
     """The inputs of the OSCAL document.
 
     Attributes:
@@ -45,14 +45,14 @@ class Results:
     at: str
     since: str
     title: str
-    findings: Sequence[Finding]
+    findings: Sequence[OscalFinding]
     files: Sequence[tuple[str, str]]
 
 
-def assessment_results(results: Results) -> dict[str, Any]:
+def build_assessment_results(results: OscalInputs) -> dict[str, Any]:
 
     def make_uuid(name: str) -> str:
-        return same_uuid(results.seed, f"oscal {name}")
+        return derive_uuid(results.seed, f"oscal {name}")
 
     controls = sorted({finding.control for finding in results.findings})
     return {
@@ -78,25 +78,28 @@ def assessment_results(results: Results) -> dict[str, Any]:
                         ]
                     },
                     "observations": [
-                        _observation(finding, make_uuid(f"observation {n}"), results.at)
+                        _build_observation(finding, make_uuid(f"observation {n}"), results.at)
                         for n, finding in enumerate(results.findings)
                     ],
                     "findings": [
-                        _finding(control, results.findings, make_uuid) for control in controls
+                        _build_finding(control, results.findings, make_uuid) for control in controls
                     ],
                 }
             ],
             "back-matter": {
                 "resources": [
                     {"uuid": make_uuid("plan"), "title": "No plan", "description": _NO_PLAN},
-                    *(_resource(path, digest, make_uuid(path)) for path, digest in results.files),
+                    *(
+                        _build_resource(path, digest, make_uuid(path))
+                        for path, digest in results.files
+                    ),
                 ]
             },
         }
     }
 
 
-def _observation(finding: Finding, identifier: str, at: str) -> dict[str, Any]:
+def _build_observation(finding: OscalFinding, identifier: str, at: str) -> dict[str, Any]:
     return {
         "uuid": identifier,
         "title": finding.check,
@@ -106,7 +109,9 @@ def _observation(finding: Finding, identifier: str, at: str) -> dict[str, Any]:
     }
 
 
-def _finding(control: str, findings: Sequence[Finding], make_uuid: Any) -> dict[str, Any]:
+def _build_finding(
+    control: str, findings: Sequence[OscalFinding], make_uuid: Any
+) -> dict[str, Any]:
     related = [(n, finding) for n, finding in enumerate(findings) if finding.control == control]
     holds = all(finding.holds for _, finding in related)
     return {
@@ -131,7 +136,7 @@ def _finding(control: str, findings: Sequence[Finding], make_uuid: Any) -> dict[
     }
 
 
-def _resource(path: str, digest: str, identifier: str) -> dict[str, Any]:
+def _build_resource(path: str, digest: str, identifier: str) -> dict[str, Any]:
     return {
         "uuid": identifier,
         "title": path,

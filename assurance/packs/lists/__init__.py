@@ -15,6 +15,6 @@ SOURCES: Final[Sequence[PopulationSource]] = (
 )
 
 
-def meanings() -> dict[str, str]:
+def get_column_descriptions() -> dict[str, str]:
     """Return the column descriptions of all lists, by column name."""
     return {name: meaning for source in SOURCES for name, meaning in source.columns.items()}

@@ -3,7 +3,7 @@
 from typing import Final
 
 from assurance.packs.population import Population, PopulationSource, Reconciliation
-from audit.the_log import PORTAL_USERNAME
+from audit.recording.log_subject import SYSTEM_USERNAME
 
 _MEMBERSHIPS: Final = f"""
 SELECT m.id AS membership, p.slug AS project, coalesce(u.pseudonym, 'team/' || t.slug) AS member,
@@ -18,7 +18,7 @@ FROM catalog_membership m
     JOIN catalog_role r ON r.id = m.role_id
     JOIN catalog_user g ON g.id = CASE
         WHEN EXISTS (SELECT FROM catalog_deputy WHERE membership_id = m.id)
-        THEN (SELECT id FROM catalog_user WHERE username = '{PORTAL_USERNAME}') ELSE m.created_by_id
+        THEN (SELECT id FROM catalog_user WHERE username = '{SYSTEM_USERNAME}') ELSE m.created_by_id
     END
     LEFT JOIN catalog_user u ON u.id = m.user_id
     LEFT JOIN catalog_team t ON t.id = m.team_id

@@ -2,40 +2,40 @@
 
 from typing import Final
 
-from assurance.packs.lists.log import SEALED
-from assurance.packs.lists.releases import CHOSEN
+from assurance.packs.lists.log import SEALED_INDEX_SQL
+from assurance.packs.lists.releases import CHANGES_IN_SCOPE_CTE
 from assurance.packs.population import Population, PopulationSource, Reconciliation
 from assurance.rules import approved_first
-from deployments.executors.registry import known_executors
-from releases.states import OPEN
+from deployments.executors.registry import get_executors
+from releases.states import OPEN_STATES
 
 _STARTED: Final = f"""
 started AS (
-    SELECT e.uid, e.facts #>> '{{object,id}}' AS deployment, {SEALED} AS idx,
-        {approved_first.HOLDS.format("e")} AS approved
+    SELECT e.uid, e.facts #>> '{{object,id}}' AS deployment, {SEALED_INDEX_SQL} AS idx,
+        {approved_first.RULES_MET_SQL.format("e")} AS approved
     FROM chosen c JOIN audit_event e ON e.stream = c.stream LEFT JOIN audit_leaf l ON l.event_id = e.id
-    WHERE e.type = '{approved_first.BEGAN}'
+    WHERE e.type = '{approved_first.DEPLOYMENT_STARTED_EVENT}'
 )
 """
 
-_GRANTED: Final = f"""
+_APPROVED_UNDEPLOYED: Final = f"""
 granted AS (
     SELECT c.number, max(e.recorded_at) AS rules_met_at
     FROM chosen c JOIN audit_event e ON e.stream = c.stream
-    WHERE e.type = '{approved_first.MET}' AND NOT EXISTS (
+    WHERE e.type = '{approved_first.RULES_MET_EVENT}' AND NOT EXISTS (
         SELECT FROM deployments_deployment d WHERE d.change_request_id = c.number)
     GROUP BY c.number
 )
 """
-_STILL_OPEN: Final = ", ".join(f"'{state}'" for state in sorted(OPEN))
-_ENDED_UNDONE: Final = "'rejected', 'expired', 'withdrawn', 'superseded'"
+_STILL_OPEN: Final = ", ".join(f"'{state}'" for state in sorted(OPEN_STATES))
+_CLOSED_STATES: Final = "'rejected', 'expired', 'withdrawn', 'superseded'"
 
 # Show the actual environment if it differs from that of the change request.
-_WHERE: Final = "CASE WHEN en.id = c.environment_id THEN c.environment ELSE en.name END"
+_ENVIRONMENT_NAME: Final = "CASE WHEN en.id = c.environment_id THEN c.environment ELSE en.name END"
 
 _DEPLOYMENTS: Final = f"""
-WITH {CHOSEN}, {_STARTED}
-SELECT d.id AS deployment, 'CR-' || c.number AS change_request, c.project, {_WHERE} AS environment,
+WITH {CHANGES_IN_SCOPE_CTE}, {_STARTED}
+SELECT d.id AS deployment, 'CR-' || c.number AS change_request, c.project, {_ENVIRONMENT_NAME} AS environment,
     t.executor, d.state, d.started_at, d.finished_at, d.reason,
     coalesce(s.approved, false) AS approved_before, s.uid AS event, s.idx AS leaf_index
 FROM chosen c
@@ -47,8 +47,8 @@ ORDER BY d.id
 """
 
 _WITHOUT_APPROVAL: Final = f"""
-WITH {CHOSEN}, {_STARTED}
-SELECT d.id AS deployment, 'CR-' || c.number AS change_request, c.project, {_WHERE} AS environment, cr.kind,
+WITH {CHANGES_IN_SCOPE_CTE}, {_STARTED}
+SELECT d.id AS deployment, 'CR-' || c.number AS change_request, c.project, {_ENVIRONMENT_NAME} AS environment, cr.kind,
     d.state, d.started_at, s.uid AS event, s.idx AS leaf_index
 FROM chosen c
     JOIN releases_changerequest cr ON cr.number = c.number
@@ -60,7 +60,7 @@ ORDER BY d.id
 """
 
 _WITHOUT_DEPLOYMENT: Final = f"""
-WITH {CHOSEN}, {_GRANTED}
+WITH {CHANGES_IN_SCOPE_CTE}, {_APPROVED_UNDEPLOYED}
 SELECT 'CR-' || c.number AS change_request, c.project, c.environment, cr.kind,
     r.version AS release, g.rules_met_at, cr.state, cr.state_since, cr.not_before, cr.expires_at,
     cr.state IN ({_STILL_OPEN}) AS may_still_be_deployed
@@ -74,7 +74,7 @@ ORDER BY c.number
 _COLUMNS: Final = {
     "approved_before": "Y if all approval rules were met when the deployment started",
     "deployment": "ID of the deployment",
-    "executor": f"Current executor of the environment: {', '.join(known_executors())}",
+    "executor": f"Current executor of the environment: {', '.join(get_executors())}",
     "finished_at": "Time the deployment finished (UTC)",
     "may_still_be_deployed": "Y if the change can still be deployed, N if it is closed",
     "not_before": "Earliest permitted deployment time (UTC)",
@@ -109,15 +109,15 @@ SOURCE: Final = PopulationSource(
     reconciliations=(
         Reconciliation(
             check="Deployments of the listed change requests: audit log vs. database",
-            expected=f"""WITH {CHOSEN} SELECT count(*) FROM chosen c
+            expected=f"""WITH {CHANGES_IN_SCOPE_CTE} SELECT count(*) FROM chosen c
                 JOIN audit_event e ON e.stream = c.stream WHERE e.type = 'deployments.started'""",
-            actual=f"""WITH {CHOSEN} SELECT count(*) FROM chosen c
+            actual=f"""WITH {CHANGES_IN_SCOPE_CTE} SELECT count(*) FROM chosen c
                 JOIN deployments_deployment d ON d.change_request_id = c.number""",
         ),
         Reconciliation(
             check="Deployments started before all approval rules were met: none expected",
             expected="SELECT 0",
-            actual=f"""WITH {CHOSEN}, {_STARTED}
+            actual=f"""WITH {CHANGES_IN_SCOPE_CTE}, {_STARTED}
                 SELECT count(*) FROM chosen c
                 JOIN deployments_deployment d ON d.change_request_id = c.number
                 LEFT JOIN started s ON s.deployment = d.id::text
@@ -125,9 +125,9 @@ SOURCE: Final = PopulationSource(
         ),
         Reconciliation(
             check="Deployed change requests: total vs. those with a successful deployment",
-            expected=f"""WITH {CHOSEN} SELECT count(*) FROM chosen c
+            expected=f"""WITH {CHANGES_IN_SCOPE_CTE} SELECT count(*) FROM chosen c
                 JOIN releases_changerequest cr ON cr.number = c.number WHERE cr.deployed_at IS NOT NULL""",
-            actual=f"""WITH {CHOSEN} SELECT count(*) FROM chosen c
+            actual=f"""WITH {CHANGES_IN_SCOPE_CTE} SELECT count(*) FROM chosen c
                 JOIN releases_changerequest cr ON cr.number = c.number
                 WHERE cr.deployed_at IS NOT NULL AND EXISTS (SELECT FROM deployments_deployment d
                     WHERE d.change_request_id = c.number AND d.state = 'succeeded')""",
@@ -137,10 +137,10 @@ SOURCE: Final = PopulationSource(
                 "Approved changes without a deployment: total vs. those still open or closed "
                 "without deploying"
             ),
-            expected=f"""WITH {CHOSEN}, {_GRANTED} SELECT count(*) FROM granted""",
-            actual=f"""WITH {CHOSEN}, {_GRANTED} SELECT count(*) FROM granted g
+            expected=f"""WITH {CHANGES_IN_SCOPE_CTE}, {_APPROVED_UNDEPLOYED} SELECT count(*) FROM granted""",
+            actual=f"""WITH {CHANGES_IN_SCOPE_CTE}, {_APPROVED_UNDEPLOYED} SELECT count(*) FROM granted g
                 JOIN releases_changerequest cr ON cr.number = g.number
-                WHERE cr.state IN ({_STILL_OPEN}, {_ENDED_UNDONE})""",
+                WHERE cr.state IN ({_STILL_OPEN}, {_CLOSED_STATES})""",
         ),
     ),
 )

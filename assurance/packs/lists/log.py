@@ -4,25 +4,25 @@ from typing import Final
 
 from assurance.packs.population import Population, PopulationSource, Reconciliation
 
-PERIOD: Final = """
+IN_PERIOD_SQL: Final = """
     e.recorded_at >= coalesce(%(since)s::timestamptz, '-infinity')
     AND e.recorded_at < coalesce(%(until)s::timestamptz, 'infinity')
 """
 """SQL condition that limits the event ``e`` to the period."""
 
-SEALED: Final = "CASE WHEN l.idx < %(size)s THEN l.idx END"
+SEALED_INDEX_SQL: Final = "CASE WHEN l.idx < %(size)s THEN l.idx END"
 """SQL for the index of the leaf ``l``, or NULL if the pack's checkpoint does not cover it."""
 
-_REFUSED: Final = f"""
+_FAILED_OR_DENIED: Final = f"""
 SELECT e.recorded_at AS at, e.type, e.facts ->> 'outcome' AS outcome, e.actor,
     e.project, e.stream, e.stream_seq AS number, e.facts #>> '{{data,why}}' AS why,
-    e.uid AS event, {SEALED} AS leaf_index
+    e.uid AS event, {SEALED_INDEX_SQL} AS leaf_index
 FROM audit_event e LEFT JOIN audit_leaf l ON l.event_id = e.id
 WHERE e.facts ->> 'outcome' IN ('failure', 'denied', 'error')
     AND (%(project)s::text IS NULL OR e.project = %(project)s)
     AND (%(numbers)s::bigint[] IS NULL
         OR e.stream IN (SELECT 'change-request/' || n FROM unnest(%(numbers)s::bigint[]) n))
-    AND {PERIOD}
+    AND {IN_PERIOD_SQL}
 ORDER BY e.id
 """
 
@@ -63,7 +63,7 @@ SOURCE: Final = PopulationSource(
             name="failed_or_denied",
             title="Failed, denied and errored actions",
             source=("audit_event",),
-            sql=_REFUSED,
+            sql=_FAILED_OR_DENIED,
         ),
     ),
     reconciliations=(

@@ -2,9 +2,9 @@
 
 from typing import Final
 
-from assurance.in_environment import IN_ENVIRONMENT
-from assurance.packs.lists.log import SEALED
+from assurance.packs.lists.log import SEALED_INDEX_SQL
 from assurance.packs.population import Population, PopulationSource, Reconciliation
+from assurance.rules.environment_filter import IN_ENVIRONMENT
 
 _IN_PROJECT: Final = "(%(project)s::text IS NULL OR {} = %(project)s)"
 
@@ -13,7 +13,7 @@ SELECT f.id AS finding, p.slug AS project, m.name AS model, v.number AS model_ve
     CASE WHEN e.facts #>> '{{data,environment}}' = ANY(en.former_names)
         THEN e.facts #>> '{{data,environment}}' ELSE en.name END AS environment,
     f.kind, f.sentence, f.state, f.found_at, f.settled_at,
-    u.pseudonym AS settled_by, e.uid AS event, {SEALED} AS leaf_index
+    u.pseudonym AS settled_by, e.uid AS event, {SEALED_INDEX_SQL} AS leaf_index
 FROM models_registry_finding f
     JOIN models_registry_registeredmodel m ON m.id = f.model_id
     JOIN models_registry_registry r ON r.id = m.registry_id

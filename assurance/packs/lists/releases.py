@@ -6,14 +6,14 @@ it is listed in every period.
 
 from typing import Final
 
-from assurance.in_environment import IN_ENVIRONMENT
-from assurance.packs.lists.log import SEALED
+from assurance.packs.lists.log import SEALED_INDEX_SQL
 from assurance.packs.population import Population, PopulationSource, Reconciliation
-from assurance.rules import approved_first, own_change
+from assurance.rules import approved_first, no_self_approval
+from assurance.rules.environment_filter import IN_ENVIRONMENT
 from releases.models.evidence import labels_sql
 
 # A change keeps the environment name that its approvers saw.
-CHOSEN: Final = f"""
+CHANGES_IN_SCOPE_CTE: Final = f"""
 chosen AS MATERIALIZED (
     SELECT cr.number, 'change-request/' || cr.number AS stream, cr.environment_id, cr.release_id,
         p.slug AS project, coalesce((
@@ -42,23 +42,23 @@ chosen AS MATERIALIZED (
 )
 """
 
-NAME: Final = (
+DISPLAY_NAME_SQL: Final = (
     "coalesce(nullif({0}.full_name, ''), nullif(trim({0}.first_name || ' ' || {0}.last_name), ''),"
     " {0}.username)"
 )
 """SQL equivalent of ``User.display_name``. Format it with the table alias."""
 
 _CHANGE_REQUESTS: Final = f"""
-WITH {CHOSEN},
+WITH {CHANGES_IN_SCOPE_CTE},
 told AS (
     SELECT e.stream, count(*) AS events,
         count(*) FILTER (WHERE l.idx IS NULL OR l.idx >= %(size)s) AS unsealed,
         min(l.idx) FILTER (WHERE l.idx < %(size)s) AS first_leaf,
         max(l.idx) FILTER (WHERE l.idx < %(size)s) AS last_leaf,
-        max(e.recorded_at) FILTER (WHERE e.type = '{approved_first.MET}') AS rules_met_at,
+        max(e.recorded_at) FILTER (WHERE e.type = '{approved_first.RULES_MET_EVENT}') AS rules_met_at,
         min(e.recorded_at) FILTER (WHERE e.type = 'releases.deploying') AS deploying_at,
-        bool_and({approved_first.HOLDS.format("e")})
-            FILTER (WHERE e.type = '{approved_first.BEGAN}') AS approved_first
+        bool_and({approved_first.RULES_MET_SQL.format("e")})
+            FILTER (WHERE e.type = '{approved_first.DEPLOYMENT_STARTED_EVENT}') AS approved_first
     FROM chosen c JOIN audit_event e ON e.stream = c.stream LEFT JOIN audit_leaf l ON l.event_id = e.id
     GROUP BY e.stream
 ),
@@ -78,7 +78,7 @@ signed AS (
         min(a.given_at) AS first_at, max(a.given_at) AS last_at
     FROM chosen c JOIN releases_approval a ON a.change_request_id = c.number
         JOIN catalog_user u ON u.id = a.person_id
-    WHERE {own_change.COUNTS.format("a")}
+    WHERE {no_self_approval.VALID_APPROVAL_SQL.format("a")}
     GROUP BY a.change_request_id
 ),
 waived AS (
@@ -89,7 +89,7 @@ waived AS (
 )
 SELECT 'CR-' || c.number AS change_request, c.project, c.environment, en.tier,
     p.risk_tier, cr.kind, r.version AS release, r.content_digest, cr.state,
-    asker.pseudonym AS requested_by, {NAME.format("asker")} AS requested_by_name, cr.requested_at,
+    asker.pseudonym AS requested_by, {DISPLAY_NAME_SQL.format("asker")} AS requested_by_name, cr.requested_at,
     sealer.pseudonym AS sealed_by, pol.name AS policy, pv.number AS policy_version,
     pv.digest AS policy_digest, st.digest AS statement_digest,
     (SELECT coalesce(sum((rule ->> 'required')::int), 0)
@@ -124,9 +124,9 @@ ORDER BY c.number
 """
 
 _APPROVALS: Final = f"""
-WITH {CHOSEN},
+WITH {CHANGES_IN_SCOPE_CTE},
 recorded AS (
-    SELECT e.id, e.uid, e.facts #>> '{{data,approval}}' AS approval, {SEALED} AS idx,
+    SELECT e.id, e.uid, e.facts #>> '{{data,approval}}' AS approval, {SEALED_INDEX_SQL} AS idx,
         e.leaf_hash
     FROM chosen c JOIN audit_event e ON e.stream = c.stream LEFT JOIN audit_leaf l ON l.event_id = e.id
     WHERE e.type IN ('releases.approved', 'releases.rejected')
@@ -145,12 +145,12 @@ ORDER BY a.id
 """
 
 _RELEASES: Final = f"""
-WITH {CHOSEN},
+WITH {CHANGES_IN_SCOPE_CTE},
 used AS (SELECT DISTINCT release_id FROM chosen)
 SELECT p.slug AS project, r.version AS release, r.content_digest, u.pseudonym AS sealed_by,
-    {NAME.format("u")} AS sealed_by_name, r.sealed_at,
+    {DISPLAY_NAME_SQL.format("u")} AS sealed_by_name, r.sealed_at,
     (SELECT count(*) FROM releases_releaseitem i WHERE i.release_id = r.id) AS items,
-    e.uid AS event, {SEALED} AS leaf_index
+    e.uid AS event, {SEALED_INDEX_SQL} AS leaf_index
 FROM used
     JOIN releases_release r ON r.id = used.release_id
     JOIN catalog_project p ON p.id = r.project_id
@@ -161,14 +161,14 @@ ORDER BY r.id
 """
 
 _VERSIONS: Final = f"""
-WITH {CHOSEN},
+WITH {CHANGES_IN_SCOPE_CTE},
 used AS (
     SELECT DISTINCT i.artifact_version_id FROM chosen c
         JOIN releases_releaseitem i ON i.release_id = c.release_id
 )
 SELECT p.slug AS project, a.name AS artifact, a.kind, v.version, v.digest, v.uri, v.repository,
     v.commit, v.build_url, jsonb_array_length(v.authors) AS authors, u.pseudonym AS registered_by,
-    v.registered_at, e.uid AS event, {SEALED} AS leaf_index
+    v.registered_at, e.uid AS event, {SEALED_INDEX_SQL} AS leaf_index
 FROM used
     JOIN catalog_artifactversion v ON v.id = used.artifact_version_id
     JOIN catalog_artifact a ON a.id = v.artifact_id
@@ -181,7 +181,7 @@ ORDER BY v.id
 """
 
 _EVIDENCE: Final = f"""
-WITH {CHOSEN},
+WITH {CHANGES_IN_SCOPE_CTE},
 about AS (
     SELECT DISTINCT release_id, NULL::bigint AS version_id FROM chosen
     UNION
@@ -191,7 +191,7 @@ about AS (
 SELECT v.id AS evidence, p.slug AS project, v.kind, v.sha256, v.size, v.outcome, v.summary,
     coalesce('release/' || v.release_id, 'artifact-version/' || v.artifact_version_id) AS about,
     v.parser_version, u.pseudonym AS added_by, v.added_at, v.valid_until,
-    e.uid AS event, {SEALED} AS leaf_index
+    e.uid AS event, {SEALED_INDEX_SQL} AS leaf_index
 FROM about
     JOIN releases_evidence v
         ON v.release_id = about.release_id OR v.artifact_version_id = about.version_id
@@ -205,7 +205,7 @@ ORDER BY v.id
 """
 
 _WAIVERS: Final = f"""
-WITH {CHOSEN},
+WITH {CHANGES_IN_SCOPE_CTE},
 used AS (
     SELECT w.id FROM chosen c JOIN releases_waiver w ON w.change_request_id = c.number
     UNION
@@ -229,7 +229,7 @@ SELECT v.id AS access_review, p.slug AS project, u.pseudonym AS owner, v.state, 
     v.signed_at, v.digest, jsonb_array_length(v.document -> 'rights') AS kept,
     jsonb_array_length(v.document -> 'revoked') AS revoked,
     jsonb_array_length(v.document -> 'combinations') AS combinations,
-    e.uid AS event, {SEALED} AS leaf_index
+    e.uid AS event, {SEALED_INDEX_SQL} AS leaf_index
 FROM releases_accessreview v
     JOIN catalog_project p ON p.id = v.project_id
     JOIN catalog_user u ON u.id = v.owner_id
@@ -243,7 +243,7 @@ ORDER BY v.id
 """
 
 _STREAMS: Final = f"""
-WITH {CHOSEN}
+WITH {CHANGES_IN_SCOPE_CTE}
 SELECT number, stream, true FROM chosen
 UNION ALL SELECT number, 'release/' || release_id, true FROM chosen
 UNION ALL SELECT c.number, 'artifact-version/' || i.artifact_version_id, true
@@ -421,10 +421,10 @@ SOURCE: Final = PopulationSource(
         ),
         Reconciliation(
             check="Approvals and rejections of the listed change requests: audit log vs. database",
-            expected=f"""WITH {CHOSEN} SELECT count(*) FROM chosen c
+            expected=f"""WITH {CHANGES_IN_SCOPE_CTE} SELECT count(*) FROM chosen c
                 JOIN audit_event e ON e.stream = c.stream
                 WHERE e.type IN ('releases.approved', 'releases.rejected')""",
-            actual=f"""WITH {CHOSEN} SELECT count(*) FROM chosen c
+            actual=f"""WITH {CHANGES_IN_SCOPE_CTE} SELECT count(*) FROM chosen c
                 JOIN releases_approval a ON a.change_request_id = c.number""",
         ),
         Reconciliation(
@@ -444,12 +444,12 @@ SOURCE: Final = PopulationSource(
         Reconciliation(
             check="Approvals by the requester or release creator: none expected",
             expected="SELECT 0",
-            actual=f"""WITH {CHOSEN} SELECT count(*) FROM chosen c
+            actual=f"""WITH {CHANGES_IN_SCOPE_CTE} SELECT count(*) FROM chosen c
                 JOIN releases_changerequest cr ON cr.number = c.number
                 JOIN releases_release r ON r.id = cr.release_id
                 JOIN releases_approval a ON a.change_request_id = c.number
-                WHERE {own_change.COUNTS.format("a")}
-                    AND {own_change.SIGNED_OWN.format(signature="a", change="cr", release="r")}""",
+                WHERE {no_self_approval.VALID_APPROVAL_SQL.format("a")}
+                    AND {no_self_approval.SELF_APPROVAL_SQL.format(signature="a", change="cr", release="r")}""",
         ),
     ),
     streams=_STREAMS,

@@ -8,11 +8,11 @@ from django.core.management.base import BaseCommand, CommandError
 
 from audit.actions.announce_key import announce_key
 from audit.errors import NotRecordable
-from audit.origin import Origin, coming_from
+from audit.recording.origin import Origin, use_origin
 
 
 class Command(BaseCommand):
-    """The first step of a key rotation. See docs/audit-log.md for the rest."""
+    """The first step of a key rotation. See docs/internals/audit-log.md for the rest."""
 
     help = "Announce a new signing key in the audit log."
 
@@ -27,10 +27,10 @@ class Command(BaseCommand):
         if by is None:
             raise CommandError(f"User {options['by']} does not exist.")
         try:
-            with coming_from(Origin("command")):
+            with use_origin(Origin("command")):
                 receipt = announce_key(options["vkey"], by=by)
         except NotRecordable as error:
-            raise CommandError(error.sentence) from error
+            raise CommandError(error.message) from error
         self.stdout.write(
             f"Announced as event {receipt.uid}. Now add the new key to the signer's key file."
         )

@@ -6,7 +6,7 @@ from typing import Any
 
 from django.core.management.base import BaseCommand
 
-from audit.doctor.examine import examine
+from audit.doctor.checks import run_doctor_checks
 
 
 class Command(BaseCommand):
@@ -18,7 +18,7 @@ class Command(BaseCommand):
         parser.add_argument("--json", action="store_true", help="print the results as JSON")
 
     def handle(self, *args: Any, **options: Any) -> None:
-        findings = examine()
+        findings = run_doctor_checks()
         ok = all(finding.ok for finding in findings)
         if options["json"]:
             checks = [finding.as_dict() for finding in findings]

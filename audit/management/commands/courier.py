@@ -9,9 +9,9 @@ from typing import Any
 from django.conf import settings
 from django.core.management.base import BaseCommand, CommandError
 
-from audit.witness.cosigning import Cosigning
+from audit.witness.cosigning import CosignatureCollector
 from audit.witness.courier import Courier
-from audit.witness.trust import NoPolicy, witness_policy
+from audit.witness.trust import InvalidWitnessPolicy, load_witness_policy
 
 
 class Command(BaseCommand):
@@ -29,13 +29,13 @@ class Command(BaseCommand):
                 "Set DATABASE_SIGNER_URL. The signer role is required to store cosignatures."
             )
         try:
-            policy = witness_policy()
-        except NoPolicy as error:
+            policy = load_witness_policy()
+        except InvalidWitnessPolicy as error:
             raise CommandError(str(error)) from error
-        cosigning = Cosigning(policy, settings.DATABASE_SIGNER_URL) if policy else None
+        cosigning = CosignatureCollector(policy, settings.DATABASE_SIGNER_URL) if policy else None
         courier = Courier(cosigning)
         if options["once"]:
-            courier.round()
+            courier.run_once()
             return
         for number in (signal.SIGTERM, signal.SIGINT):
             signal.signal(number, lambda *_: courier.stopping.set())

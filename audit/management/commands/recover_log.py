@@ -6,19 +6,19 @@ from typing import Any
 from django.contrib.auth import get_user_model
 from django.core.management.base import BaseCommand, CommandError
 
-from audit.environment import NotSet
+from audit.config.environment import MissingVariable
 from audit.models import Halt, Tree
-from audit.origin import Origin, coming_from
-from audit.record import Actor
+from audit.recording.log_subject import get_system_actor
+from audit.recording.origin import Origin, use_origin
+from audit.recording.record import Actor
 from audit.recovery.errors import CannotRecover
-from audit.recovery.published import Published, published_by
-from audit.recovery.reimport import reimport
-from audit.recovery.reopen import reopen
-from audit.signer.__main__ import configured
-from audit.signer.errors import NotSigned
+from audit.recovery.published import PublishedLog, load_published_log
+from audit.recovery.reimport import reimport_entries
+from audit.recovery.reopen import open_new_log
+from audit.signer.__main__ import load_signer
+from audit.signer.errors import SignerError
 from audit.signer.signing import Signer
 from audit.signer.state import locked_state
-from audit.the_log import the_watcher
 
 
 class Command(BaseCommand):
@@ -52,16 +52,16 @@ class Command(BaseCommand):
 
     def handle(self, *args: Any, **options: Any) -> None:
         try:
-            signer = configured()
-            with locked_state(signer.state_file), coming_from(Origin("command")):
+            signer = load_signer()
+            with locked_state(signer.state_file), use_origin(Origin("command")):
                 self._recover(signer, options)
-        except (NotSet, CannotRecover, NotSigned) as error:
+        except (MissingVariable, CannotRecover, SignerError) as error:
             raise CommandError(str(error)) from error
 
     def _recover(self, signer: Signer, options: dict[str, Any]) -> None:
-        published = published_by(signer)
+        published = load_published_log(signer)
         if options["reimport"]:
-            result = reimport(published, by=_actor(options["by"]))
+            result = reimport_entries(published, by=_get_actor(options["by"]))
             self.stdout.write(
                 f"{result.kept} leaves matched the signed log, {result.imported} entries were "
                 f"imported and {result.requeued} were queued again. The sequencers resume "
@@ -69,7 +69,7 @@ class Command(BaseCommand):
             )
         elif options["open_new"]:
             name = signer.key_file.name
-            origin = reopen(published, name, signer.state_file, by=_actor(options["by"]))
+            origin = open_new_log(published, name, signer.state_file, by=_get_actor(options["by"]))
             self.stdout.write(
                 f"Opened {origin}. Its first entry contains the last checkpoint of "
                 f"{published.state.origin}, whose files are retained. Give the new verifier key "
@@ -78,7 +78,7 @@ class Command(BaseCommand):
         else:
             self._compare(published)
 
-    def _compare(self, published: Published) -> None:
+    def _compare(self, published: PublishedLog) -> None:
         tree = Tree.objects.get()
         self.stdout.write(f"signed:   {published.size} entries of {published.state.origin}")
         self.stdout.write(f"database: {tree.size} entries of {tree.origin or 'no log yet'}")
@@ -90,9 +90,9 @@ class Command(BaseCommand):
             self.stdout.write("To import the lost entries, run: manage.py recover_log --reimport")
 
 
-def _actor(username: str | None) -> Actor:
+def _get_actor(username: str | None) -> Actor:
     if username is None:
-        return the_watcher()
+        return get_system_actor()
     user = get_user_model().objects.filter(username=username).first()
     if user is None:
         raise CannotRecover(f"User {username} does not exist.")

@@ -6,14 +6,14 @@ from typing import Any
 from django.contrib.auth import get_user_model
 from django.core.management.base import BaseCommand, CommandError
 
-from audit.actions.settle_refused import settle_refused
-from audit.completeness.refused import in_words, refused_entries
+from audit.actions.resolve_rejected import resolve_rejected_entries
 from audit.errors import NotRecordable
-from audit.origin import Origin, coming_from
+from audit.integrity.rejected import describe_rejection, get_unreviewed_rejections
+from audit.recording.origin import Origin, use_origin
 
 
 class Command(BaseCommand):
-    """See docs/audit-log.md for how to investigate rejected entries."""
+    """See docs/internals/audit-log.md for how to investigate rejected entries."""
 
     help = "List the entries that the audit log rejected, or mark them as reviewed."
 
@@ -27,9 +27,9 @@ class Command(BaseCommand):
 
     def handle(self, *args: Any, **options: Any) -> None:
         if options["settle"] is None:
-            rejections = refused_entries()
+            rejections = get_unreviewed_rejections()
             for rejection in rejections:
-                self.stdout.write(in_words(rejection))
+                self.stdout.write(describe_rejection(rejection))
             self.stdout.write(f"{len(rejections)} rejected entries need review.")
             return
         by = get_user_model().objects.filter(username=options["by"]).first()
@@ -38,10 +38,10 @@ class Command(BaseCommand):
                 f"User {options['by']} does not exist. Pass an existing user with --by USERNAME."
             )
         try:
-            with coming_from(Origin("command")):
-                receipts = settle_refused(options["settle"], by=by)
+            with use_origin(Origin("command")):
+                receipts = resolve_rejected_entries(options["settle"], by=by)
         except NotRecordable as error:
-            raise CommandError(error.sentence) from error
+            raise CommandError(error.message) from error
         events = ", ".join(str(receipt.uid) for receipt in receipts)
         self.stdout.write(
             f"Recorded as event {events}. The alert will be resolved within a minute."

@@ -4,7 +4,7 @@ from typing import Any
 
 from django.core.management.base import BaseCommand
 
-from audit.privacy.rewrapping import rewrap
+from audit.privacy.rewrapping import rewrap_subject_keys
 
 
 class Command(BaseCommand):
@@ -13,5 +13,5 @@ class Command(BaseCommand):
     def handle(self, *args: Any, **options: Any) -> None:
         """Re-encrypt the keys that use an older secret. Safe to run again after an interruption."""
         self.stdout.write(
-            f"Re-encrypted {rewrap()} keys. The old secret is now needed only for backups."
+            f"Re-encrypted {rewrap_subject_keys()} keys. The old secret is now needed only for backups."
         )

@@ -6,8 +6,8 @@ from typing import Any
 
 from django.core.management.base import BaseCommand, CommandError
 
-from audit.environment import log_origin
-from audit.tlog.errors import Malformed
+from audit.config.environment import get_log_origin
+from audit.tlog.errors import MalformedDocument
 from audit.tlog.keys import SignatureType, SigningKey
 
 
@@ -33,10 +33,10 @@ class Command(BaseCommand):
         try:
             if options["public"]:
                 for line in sys.stdin.read().split():
-                    self.stdout.write(str(SigningKey.of(line).verifier))
+                    self.stdout.write(str(SigningKey.parse(line).verifier))
             else:
                 self.stdout.write(
-                    SigningKey.generate(options["name"] or log_origin(), kind).written
+                    SigningKey.generate(options["name"] or get_log_origin(), kind).encoded
                 )
-        except Malformed as error:
+        except MalformedDocument as error:
             raise CommandError(str(error)) from error

@@ -13,35 +13,35 @@ from pathlib import Path
 
 from django.conf import settings
 
-from audit.streaming.batches import enclosed_record
-from audit.streaming.errors import NotDelivered
+from audit.streaming.batches import get_checkpoint_records
+from audit.streaming.errors import TransientDeliveryError
 from audit.streaming.models import Destination
 from audit.streaming.records import Batch
 
 
-class JsonLines:
+class JsonLinesTransport:
     """Appends each batch followed by the latest checkpoint."""
 
-    most_records = 500
-    most_bytes = 2 * 1024 * 1024
+    max_records = 500
+    max_bytes = 2 * 1024 * 1024
 
     def send(self, destination: Destination, batch: Batch) -> None:
-        records = [*batch.records, *enclosed_record(batch, destination.format)]
+        records = [*batch.records, *get_checkpoint_records(batch, destination.format)]
         lines = b"".join(record.line + b"\n" for record in records)
         path = Path(settings.STREAMING_ROOT) / destination.file_name
         try:
             path.parent.mkdir(mode=0o750, parents=True, exist_ok=True)
-            with _opened(path) as descriptor:
+            with _open_locked(path) as descriptor:
                 _append(descriptor, lines)
             _sync_directory(path.parent)
         except OSError as error:
-            raise NotDelivered(
+            raise TransientDeliveryError(
                 f"Cannot write {destination.file_name}: {error.strerror or error}."
             ) from error
 
 
 @contextmanager
-def _opened(path: Path) -> Iterator[int]:
+def _open_locked(path: Path) -> Iterator[int]:
     # O_NOFOLLOW prevents redirection through a symlink. O_NONBLOCK prevents blocking on a FIFO.
     flags = os.O_RDWR | os.O_APPEND | os.O_CREAT | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC
     descriptor = os.open(path, flags, 0o640)

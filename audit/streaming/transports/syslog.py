@@ -15,94 +15,103 @@ from urllib.parse import urlsplit
 
 from django.conf import settings
 
-from audit.outgoing import CONNECT_SECONDS, READ_SECONDS, OutgoingError, resolve
-from audit.streaming.batches import enclosed_record
-from audit.streaming.errors import NotDelivered
+from audit.streaming.batches import get_checkpoint_records
+from audit.streaming.errors import TransientDeliveryError
 from audit.streaming.models import Destination
 from audit.streaming.records import Batch, Record
-from audit.webhooks import SecretUnreadable, secret_file
+from common.http.guard import (
+    CONNECT_TIMEOUT_SECONDS,
+    READ_TIMEOUT_SECONDS,
+    OutgoingError,
+    resolve_host,
+)
+from common.http.webhook_signing import SecretUnreadable, get_secret_path
 
-USUAL_PORT: Final = 6514
-ACCEPTS_WITHIN: Final = 1.0
+DEFAULT_SYSLOG_PORT: Final = 6514
+ACCEPT_TIMEOUT_SECONDS: Final = 1.0
 _LOG_AUDIT: Final = 13  # facility "log audit"
 _SEVERITY: Final = {"success": 6, "failure": 4, "denied": 4, "error": 3}
 _NOT_PRINTABLE: Final = re.compile(r"[^\x21-\x7e]")
-_LONGEST_ID: Final = 32
-_LARGEST_SEQUENCE: Final = 2**31 - 1
+_MAX_MESSAGE_ID_LENGTH: Final = 32
+_MAX_SEQUENCE_ID: Final = 2**31 - 1
 
 
-class SyslogOverTls:
+class SyslogTransport:
     """Sends each batch over a new connection, followed by the latest checkpoint."""
 
-    most_records = 500
-    most_bytes = 1024 * 1024
+    max_records = 500
+    max_bytes = 1024 * 1024
 
     def send(self, destination: Destination, batch: Batch) -> None:
-        records = [*batch.records, *enclosed_record(batch, destination.format)]
-        frames = b"".join(frame(record) for record in records)
+        records = [*batch.records, *get_checkpoint_records(batch, destination.format)]
+        frames = b"".join(build_frame(record) for record in records)
         endpoint = f"{destination.host}:{destination.port}"
         try:
-            context = _context(destination)
-            port = destination.port or USUAL_PORT
-            address = resolve(destination.host, port)[0]
-            with closing(socket.create_connection((address, port), timeout=CONNECT_SECONDS)) as tcp:
-                tcp.settimeout(READ_SECONDS)
+            context = _build_ssl_context(destination)
+            port = destination.port or DEFAULT_SYSLOG_PORT
+            address = resolve_host(destination.host, port)[0]
+            with closing(
+                socket.create_connection((address, port), timeout=CONNECT_TIMEOUT_SECONDS)
+            ) as tcp:
+                tcp.settimeout(READ_TIMEOUT_SECONDS)
                 with context.wrap_socket(tcp, server_hostname=destination.host) as tls:
                     _await_acceptance(tls)
                     tls.sendall(frames)
-                    _end(tls)
+                    _shut_down(tls)
         except OutgoingError as error:
-            raise NotDelivered(error.sentence) from error
+            raise TransientDeliveryError(error.message) from error
         except SecretUnreadable as error:
-            raise NotDelivered(
+            raise TransientDeliveryError(
                 f"{error} An operator must mount certificates as files in STREAMING_SECRETS_DIR."
             ) from error
         except ssl.SSLCertVerificationError as error:
-            raise NotDelivered(
+            raise TransientDeliveryError(
                 f"The certificate of {endpoint} is not trusted: {error.verify_message}."
             ) from error
         except (OSError, ValueError) as error:
-            raise NotDelivered(f"Cannot send records to {endpoint}: {_said(error)}.") from error
+            raise TransientDeliveryError(
+                f"Cannot send records to {endpoint}: {_describe_error(error)}."
+            ) from error
 
 
-def frame(record: Record) -> bytes:
+def build_frame(record: Record) -> bytes:
     """Return a message framed as ``<octets> <message>`` (RFC 5425, 4.3)."""
-    message = _message(record)
+    message = _build_message(record)
     return str(len(message)).encode() + b" " + message
 
 
-def _message(record: Record) -> bytes:
+def _build_message(record: Record) -> bytes:
     """Return the RFC 5424 message: the header followed by the record, without a byte order mark."""
     priority = _LOG_AUDIT * 8 + _SEVERITY.get(record.outcome, 5)
     host = _NOT_PRINTABLE.sub("", urlsplit(settings.PUBLIC_URL).hostname or "-")[:255]
-    message_id = _NOT_PRINTABLE.sub("", record.kind)[:_LONGEST_ID] or "-"
+    message_id = _NOT_PRINTABLE.sub("", record.kind)[:_MAX_MESSAGE_ID_LENGTH] or "-"
     sequence = "-"
     if record.index is not None:
         # "meta" is an IANA-registered ID. Its counter starts at 1 and wraps around.
-        sequence = f'[meta sequenceId="{record.index % _LARGEST_SEQUENCE + 1}"]'
+        sequence = f'[meta sequenceId="{record.index % _MAX_SEQUENCE_ID + 1}"]'
     header = f"<{priority}>1 {record.at} {host} gatehouse - {message_id} {sequence} "
     return header.encode() + record.line
 
 
-def _context(destination: Destination) -> ssl.SSLContext:
+def _build_ssl_context(destination: Destination) -> ssl.SSLContext:
     directory = settings.STREAMING_SECRETS_DIR
     context = ssl.create_default_context(
-        cafile=_path(directory, destination.ca_file) if destination.ca_file else None
+        cafile=_get_secret_path(directory, destination.ca_file) if destination.ca_file else None
     )
     context.minimum_version = ssl.TLSVersion.TLSv1_2
     if destination.certificate_file:
         key = destination.key_file
         # An empty password keeps an encrypted key from prompting on the terminal.
         context.load_cert_chain(
-            _path(directory, destination.certificate_file),
-            _path(directory, key) if key else None,
+            _get_secret_path(directory, destination.certificate_file),
+            _get_secret_path(directory, key) if key else None,
             password="",
         )
     return context
 
 
-def _path(directory: str, name: str) -> Path:
-    path = secret_file(directory, name)
+def _get_secret_path(directory: str, name: str) -> Path:
+    path = get_secret_path(directory, name)
     if not path.is_file():
         raise SecretUnreadable(f"Cannot read the file {name}.")
     return path
@@ -121,7 +130,7 @@ def _await_acceptance(tls: ssl.SSLSocket) -> None:
         return
     with selectors.DefaultSelector() as selector:
         selector.register(tls, selectors.EVENT_READ)
-        if not selector.select(ACCEPTS_WITHIN):
+        if not selector.select(ACCEPT_TIMEOUT_SECONDS):
             return
     tls.settimeout(0)
     try:
@@ -130,10 +139,10 @@ def _await_acceptance(tls: ssl.SSLSocket) -> None:
     except ssl.SSLWantReadError:
         return
     finally:
-        tls.settimeout(READ_SECONDS)
+        tls.settimeout(READ_TIMEOUT_SECONDS)
 
 
-def _end(tls: ssl.SSLSocket) -> None:
+def _shut_down(tls: ssl.SSLSocket) -> None:
     """Send close_notify and wait for the receiver to close the connection.
 
     Raises:
@@ -148,7 +157,7 @@ def _end(tls: ssl.SSLSocket) -> None:
             raise
 
 
-def _said(error: Exception) -> str:
+def _describe_error(error: Exception) -> str:
     if isinstance(error, TimeoutError):
         return "the connection timed out"
     if isinstance(error, ssl.SSLError) and error.reason:

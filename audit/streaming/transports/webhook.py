@@ -7,20 +7,25 @@ import orjson
 from django.conf import settings
 from django.utils import timezone
 
-from audit.outgoing import Answer, OutgoingError, post
-from audit.streaming.batches import enclosed_record
-from audit.streaming.errors import NotDelivered, RecordsRefused
+from audit.streaming.batches import get_checkpoint_records
+from audit.streaming.errors import RecordsRejected, TransientDeliveryError
 from audit.streaming.models import BodyLayout, Destination
 from audit.streaming.records import Batch
-from audit.webhooks import SecretUnreadable, read_secret, signature, signing_secret
+from common.http.guard import OutgoingError, OutgoingResponse, post
+from common.http.webhook_signing import (
+    SecretUnreadable,
+    read_secret,
+    read_signing_secret,
+    sign_webhook,
+)
 
-LONGEST_WAIT: Final = 3600.0
+MAX_RETRY_AFTER_SECONDS: Final = 3600.0
 """Longer Retry-After values are capped at this limit."""
-_SHOWN: Final = 200
-_REMOVED: Final = "[removed]"
+_MAX_EXCERPT_LENGTH: Final = 200
+_REDACTED: Final = "[removed]"
 # These statuses mean that the records are invalid. Others (401, 404, 410 and so on) indicate a
 # wrong URL or credentials, so nothing is discarded and delivery is retried until that is fixed.
-_BLAMES_RECORDS: Final = frozenset(
+_REJECTION_STATUSES: Final = frozenset(
     {
         HTTPStatus.BAD_REQUEST,
         HTTPStatus.REQUEST_ENTITY_TOO_LARGE,
@@ -29,24 +34,24 @@ _BLAMES_RECORDS: Final = frozenset(
 )
 
 
-class Webhook:
+class WebhookTransport:
     """Posts each batch with an ID that stays the same on retries."""
 
-    most_records = 100
-    most_bytes = 256 * 1024
+    max_records = 100
+    max_bytes = 256 * 1024
 
     def send(self, destination: Destination, batch: Batch) -> None:
-        body = _body(destination, batch)
+        body = _build_body(destination, batch)
         try:
             secrets = _Secrets(destination)
             response = post(destination.url, body, secrets.headers(destination, batch.id, body))
         except SecretUnreadable as error:
-            raise NotDelivered(
+            raise TransientDeliveryError(
                 f"{error} An operator must mount secrets as files in STREAMING_SECRETS_DIR."
             ) from error
         except OutgoingError as error:
-            raise NotDelivered(error.sentence) from error
-        _judge(response, secrets)
+            raise TransientDeliveryError(error.message) from error
+        _check_response(response, secrets)
 
 
 class _Secrets:
@@ -54,7 +59,7 @@ class _Secrets:
 
     def __init__(self, destination: Destination) -> None:
         directory = settings.STREAMING_SECRETS_DIR
-        self._signing = signing_secret(directory, destination.signing_secret)
+        self._signing = read_signing_secret(directory, destination.signing_secret)
         name = destination.authorization_secret
         self._authorization = read_secret(directory, name) if name else ""
         if not (self._authorization.isascii() and self._authorization.isprintable()):
@@ -70,22 +75,22 @@ class _Secrets:
             "user-agent": "Gatehouse",
             "webhook-id": message_id,
             "webhook-timestamp": timestamp,
-            "webhook-signature": signature(self._signing, message_id, timestamp, body),
+            "webhook-signature": sign_webhook(self._signing, message_id, timestamp, body),
         }
         if self._authorization:
             headers["authorization"] = self._authorization
         return headers
 
-    def removed_from(self, text: str) -> str:
+    def redact(self, text: str) -> str:
         """Redact the authorization secret, in case the receiver echoes it."""
         for secret in (self._authorization, self._authorization.rpartition(" ")[2]):
-            text = text.replace(secret, _REMOVED) if secret else text
+            text = text.replace(secret, _REDACTED) if secret else text
         return text
 
 
-def _body(destination: Destination, batch: Batch) -> bytes:
+def _build_body(destination: Destination, batch: Batch) -> bytes:
     if destination.layout == BodyLayout.LINES:
-        records = [*batch.records, *enclosed_record(batch, destination.format)]
+        records = [*batch.records, *get_checkpoint_records(batch, destination.format)]
         return b"".join(record.line + b"\n" for record in records)
     head = {"type": "audit.entries", "destination": destination.name, "origin": batch.origin}
     records_part = b",".join(record.line for record in batch.records)
@@ -100,16 +105,18 @@ def _body(destination: Destination, batch: Batch) -> bytes:
     )
 
 
-def _judge(response: Answer, secrets: _Secrets) -> None:
+def _check_response(response: OutgoingResponse, secrets: _Secrets) -> None:
     if HTTPStatus.OK <= response.status < HTTPStatus.MULTIPLE_CHOICES:
         return
-    excerpt = secrets.removed_from("".join(c for c in response.text if c.isprintable()))[
-        :_SHOWN
+    excerpt = secrets.redact("".join(c for c in response.text if c.isprintable()))[
+        :_MAX_EXCERPT_LENGTH
     ].strip()
     message = f"The destination returned HTTP {response.status}" + (
         f": {excerpt}" if excerpt else "."
     )
-    if response.status in _BLAMES_RECORDS:
-        raise RecordsRefused(message)
-    wait = response.wait
-    raise NotDelivered(message, wait=None if wait is None else min(wait, LONGEST_WAIT))
+    if response.status in _REJECTION_STATUSES:
+        raise RecordsRejected(message)
+    wait = response.retry_after_seconds
+    raise TransientDeliveryError(
+        message, wait=None if wait is None else min(wait, MAX_RETRY_AFTER_SECONDS)
+    )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from audit.verify.src.errors import Absent, Refused
+from audit.verify.src.errors import CheckFailed, MissingInput
 from audit.verify.src.notes import ED25519, Checkpoint, Key, Note
 from audit.verify.src.report import Report
 from audit.verify.src.tree import Tree
@@ -12,7 +12,7 @@ from audit.verify.src.witness_policy import Policy
 
 
 @dataclass
-class Trust:
+class TrustRoots:
     """Trust roots supplied by the user. Missing ones are taken from the input being verified.
 
     Attributes:
@@ -30,18 +30,18 @@ def check_checkpoint(
     report: Report, raw: bytes, keys: list[Key], policy: Policy | None, *, pinned: bool
 ) -> Checkpoint:
     """Verify a checkpoint's signatures and, given a policy, its cosignatures."""
-    note = Note.of(raw)
-    checkpoint = Checkpoint.of_text(note.text)
+    note = Note.parse(raw)
+    checkpoint = Checkpoint.from_text(note.text)
     witnesses = list(policy.witnesses.values()) if policy else []
     signed = note.signed_by([*keys, *witnesses])
     logs = [key for key, _ in signed if key in keys]
     if not logs:
         names = ", ".join(map(str, keys)) or "none was given"
-        raise Refused(f"The checkpoint is not signed by a trusted key ({names}).")
+        raise CheckFailed(f"The checkpoint is not signed by a trusted key ({names}).")
     # A cosigning key has its own name, and its signature already covers the log's origin.
     for key in logs:
         if key.type == ED25519 and key.name != checkpoint.origin:
-            raise Refused(
+            raise CheckFailed(
                 f"The checkpoint belongs to the log {checkpoint.origin} but is signed by {key}."
             )
     summary = f"{checkpoint.origin} had {checkpoint.size} entries with the root hash {checkpoint.root.hex()}"
@@ -73,7 +73,7 @@ def _check_witnesses(
             "witnesses", f"The witness quorum {policy.quorum} cosigned this checkpoint: {names}."
         )
     else:
-        raise Refused(
+        raise CheckFailed(
             f"The witness quorum {policy.quorum} is not met. Cosigned by {names or 'no witness'}."
         )
 
@@ -82,22 +82,22 @@ def check_earlier(
     report: Report, raw: bytes, keys: list[Key], current: Checkpoint, tree: Tree, *, whole: bool
 ) -> None:
     """Check that the tree extends an earlier checkpoint. A pack may predate that checkpoint."""
-    note = Note.of(raw)
-    earlier = Checkpoint.of_text(note.text)
+    note = Note.parse(raw)
+    earlier = Checkpoint.from_text(note.text)
     if not note.signed_by(keys):
-        raise Refused("The earlier checkpoint is not signed by a trusted key.")
+        raise CheckFailed("The earlier checkpoint is not signed by a trusted key.")
     if earlier.origin != current.origin:
-        raise Refused(f"The earlier checkpoint belongs to a different log, {earlier.origin}.")
+        raise CheckFailed(f"The earlier checkpoint belongs to a different log, {earlier.origin}.")
     if earlier.size > current.size:
         if whole:
-            raise Refused(f"The log shrank from {earlier.size} to {current.size} entries.")
-        raise Absent(
+            raise CheckFailed(f"The log shrank from {earlier.size} to {current.size} entries.")
+        raise MissingInput(
             f"Your checkpoint ({earlier.size} entries) is newer than the pack ({current.size} "
             "entries). To check consistency, verify a copy of the log and pass the pack's "
             "log/checkpoint with --earlier."
         )
     if tree.root_at(earlier.size) != earlier.root:
-        raise Refused(
+        raise CheckFailed(
             f"The first {earlier.size} entries do not match the earlier checkpoint. The log was "
             "rewritten or forked."
         )

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 
-class Refused(Exception):
+class CheckFailed(Exception):
     """A check failed: the input contradicts itself, its signature or its format."""
 
 
-class Absent(Exception):
+class MissingInput(Exception):
     """A check could not run because a required input is missing."""

@@ -8,21 +8,21 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import IO, Any
 
-from audit.verify.src.entries import _TAIL, entry_of
-from audit.verify.src.errors import Refused
+from audit.verify.src.entries import _TAIL, parse_entry
+from audit.verify.src.errors import CheckFailed
 from audit.verify.src.merkle import leaf_hash
-from audit.verify.src.rows import rows_of_entry
-from audit.verify.src.rules import BEGAN, REVIEWED, RULES_MET, RULES_NOT_MET
+from audit.verify.src.rows import derive_rows
+from audit.verify.src.rules import DEPLOYMENT_STARTED, REVIEWED, RULES_MET, RULES_NOT_MET
 
 _LINE_END = re.compile(rb',"index":(0|[1-9][0-9]{0,18}),"leaf_hash":"([0-9a-f]{64})"\}')
-_READ_WHOLE = frozenset(
+_REPLAYED_TYPES = frozenset(
     {
         "catalog.artifact_version_registered",
         "catalog.environment_changed",
         "catalog.environment_created",
         "deployments.errored",
         "deployments.failed",
-        BEGAN,
+        DEPLOYMENT_STARTED,
         "deployments.succeeded",
         RULES_MET,
         "releases.approvals_voided",
@@ -61,33 +61,33 @@ class Event:
     """Why the entry differs from the recorded one. If set, its contents are ignored."""
 
     @classmethod
-    def of_flawed(cls, line: bytes, flaw: str) -> Event:
+    def from_invalid_line(cls, line: bytes, flaw: str) -> Event:
         """Return a placeholder for a modified entry, so that it causes no follow-up errors."""
         at = line.rfind(b',"index":')
         end = _LINE_END.fullmatch(line, at) if at > 0 else None
         tail = _TAIL.search(line, 0, at) if end else None
         if end is None or tail is None:
-            raise Refused(flaw)
+            raise CheckFailed(flaw)
         uid, stream = tail[1].decode(), json.loads(b'"' + tail[2] + b'"')
         return cls(
             int(end[1]), b"", uid, "", stream, int(tail[3]), "", None, (None, None), flaw=flaw
         )
 
     @classmethod
-    def of_line(cls, line: bytes) -> Event:
+    def from_line(cls, line: bytes) -> Event:
         """Parse a line of events.jsonl: ``{"entry":…,"index":…,"leaf_hash":…}``."""
         at = line.rfind(b',"index":')
         end = _LINE_END.fullmatch(line, at) if at > 0 else None
         if end is None or not line.startswith(b'{"entry":'):
-            raise Refused(f"Invalid line in events.jsonl: {line[:60]!r}…")
+            raise CheckFailed(f"Invalid line in events.jsonl: {line[:60]!r}…")
         raw = line[9:at]
         leaf = leaf_hash(raw)
         if leaf.hex().encode() != end[2]:
-            raise Refused(f"Entry {end[1].decode()} does not match its leaf hash.")
-        return cls.of_entry(int(end[1]), leaf, entry_of(raw))
+            raise CheckFailed(f"Entry {end[1].decode()} does not match its leaf hash.")
+        return cls.from_entry(int(end[1]), leaf, parse_entry(raw))
 
     @classmethod
-    def of_entry(cls, index: int, leaf: bytes, entry: dict[str, Any]) -> Event:
+    def from_entry(cls, index: int, leaf: bytes, entry: dict[str, Any]) -> Event:
         """Extract the relevant parts of an entry."""
         body, data = entry["body"], entry["body"].get("data") or {}
         kind = body.get("type")
@@ -99,30 +99,30 @@ class Event:
             entry["s"],
             entry["seq"],
             kind,
-            body if kind in _READ_WHOLE else None,
+            body if kind in _REPLAYED_TYPES else None,
             (data.get("before"), data.get("after")),
-            tuple(rows_of_entry(index, leaf, entry)),
+            tuple(derive_rows(index, leaf, entry)),
         )
 
 
-def events_of_block(block: bytes) -> list[Event] | str:
+def parse_event_block(block: bytes) -> list[Event] | str:
     """Parse a block of lines. Return an error message if a line's index is unreadable."""
     try:
-        return [_event_of(line) for line in block.split(b"\n") if line]
-    except Refused as error:
+        return [_parse_event_line(line) for line in block.split(b"\n") if line]
+    except CheckFailed as error:
         return str(error)
 
 
-def _event_of(line: bytes) -> Event:
+def _parse_event_line(line: bytes) -> Event:
     try:
-        return Event.of_line(line)
-    except Refused as error:
-        return Event.of_flawed(line, str(error))
+        return Event.from_line(line)
+    except CheckFailed as error:
+        return Event.from_invalid_line(line, str(error))
     except (AttributeError, TypeError, KeyError, RecursionError) as error:
-        return Event.of_flawed(line, f"An entry has an invalid structure: {error!r:.120}.")
+        return Event.from_invalid_line(line, f"An entry has an invalid structure: {error!r:.120}.")
 
 
-def blocks_of(stream: IO[bytes]) -> Iterator[bytes]:
+def iter_line_blocks(stream: IO[bytes]) -> Iterator[bytes]:
     """Yield a file in blocks of complete lines."""
     rest = b""
     while True:
@@ -133,6 +133,6 @@ def blocks_of(stream: IO[bytes]) -> Iterator[bytes]:
         if separator:
             yield block
         elif len(rest) > 1 << 21:
-            raise Refused("A line exceeds the maximum entry size.")
+            raise CheckFailed("A line exceeds the maximum entry size.")
     if rest:
-        raise Refused("The last line is truncated.")
+        raise CheckFailed("The last line is truncated.")

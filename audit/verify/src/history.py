@@ -9,13 +9,21 @@ from typing import Any
 
 from audit.verify.src.events import Event
 from audit.verify.src.report import Report
-from audit.verify.src.rules import BEGAN, EMERGENCY, OVER, REVIEWED, RULES, RULES_MET, RULES_NOT_MET
+from audit.verify.src.rules import (
+    DEPLOYMENT_STARTED,
+    EMERGENCY,
+    FINAL_STATES,
+    REVIEWED,
+    RULES,
+    RULES_MET,
+    RULES_NOT_MET,
+)
 
 _REQUIRED = re.compile(r"([0-9]+) of [a-z0-9]")
 """Matches the counts in "1 of engineering, 2 of security"."""
 
 
-def _yes(condition: object) -> str:
+def _format_yes_no(condition: object) -> str:
     return "Y" if condition else "N"
 
 
@@ -53,7 +61,7 @@ class Change:
     @property
     def is_over(self) -> bool:
         """Whether approvals and deployments are final. A rollback or review may still follow."""
-        return self.state in OVER and self.deployments.keys() <= self.endings.keys()
+        return self.state in FINAL_STATES and self.deployments.keys() <= self.endings.keys()
 
     @property
     def data(self) -> dict[str, Any]:
@@ -61,7 +69,7 @@ class Change:
         data: dict[str, Any] = self.body.get("data") or {}
         return data
 
-    def is_void(self, approval: str) -> bool:
+    def is_invalidated(self, approval: str) -> bool:
         """Return whether an approval, identified by its ID in the CSV file, was invalidated."""
         approved = {
             str(key) for key, (_, decision) in self.signed.items() if decision == "approved"
@@ -69,53 +77,53 @@ class Change:
         return approval in approved and approval not in map(str, self.approvals)
 
 
-class Story:
+class HistoryReplay:
     """Replays events in log order and reports rule violations."""
 
     def __init__(self, report: Report) -> None:
         self._report = report
         self.changes: dict[int, Change] = {}
         self.streams: dict[str, int] = {}
-        self.cut: set[str] = set()
-        self._sealers: dict[Any, Any] = {}
+        self.truncated_streams: set[str] = set()
+        self._release_creators: dict[Any, Any] = {}
         self._models: dict[Any, Any] = {}
         self._contents: dict[Any, list[Any]] = {}
-        self._places: dict[Any, dict[str, Any]] = defaultdict(dict)
+        self._environments: dict[Any, dict[str, Any]] = defaultdict(dict)
         self.flawed: set[str] = set()
-        self._unsealed = 0
+        self._unknown_creator_count = 0
         self.period = ("", "~")
-        self._then = {
-            "catalog.artifact_version_registered": self._registered,
-            "catalog.environment_changed": self._place_changed,
-            "catalog.environment_created": self._place_created,
-            "deployments.errored": self._ended,
-            "deployments.failed": self._ended,
-            BEGAN: self._started,
-            "deployments.succeeded": self._ended,
-            RULES_MET: self._all_rules_met,
-            "releases.approvals_voided": self._voided,
-            "releases.approved": self._signed,
-            "releases.awaiting_approval": self._asked,
-            RULES_NOT_MET: self._checking,
-            "releases.deployed": self._deployed,
-            "releases.deploying": self._deploying,
-            "releases.policy_activated": self._activated,
-            "releases.rejected": self._signed,
-            REVIEWED: self._reviewed,
-            "releases.sealed": self._sealed,
+        self._handlers = {
+            "catalog.artifact_version_registered": self._on_version_registered,
+            "catalog.environment_changed": self._on_environment_changed,
+            "catalog.environment_created": self._on_environment_created,
+            "deployments.errored": self._on_deployment_ended,
+            "deployments.failed": self._on_deployment_ended,
+            DEPLOYMENT_STARTED: self._on_deployment_started,
+            "deployments.succeeded": self._on_deployment_ended,
+            RULES_MET: self._on_all_rules_met,
+            "releases.approvals_voided": self._on_approvals_invalidated,
+            "releases.approved": self._on_decision,
+            "releases.awaiting_approval": self._on_awaiting_approval,
+            RULES_NOT_MET: self._on_checking,
+            "releases.deployed": self._on_deployed,
+            "releases.deploying": self._on_deploying,
+            "releases.policy_activated": self._on_policy_activated,
+            "releases.rejected": self._on_decision,
+            REVIEWED: self._on_reviewed,
+            "releases.sealed": self._on_release_created,
         }
 
-    def tell(self, event: Event) -> None:
+    def replay(self, event: Event) -> None:
         """Process the next event."""
-        self._count(event)
+        self._check_sequence(event)
         if event.flaw:
             self.flawed.add(event.stream)
         if event.stream in self.flawed:
             return  # an incomplete history would cause false errors
-        change = self._change_of(event)
+        change = self._get_change(event)
         if change is not None:
-            self._step(change, event)
-        handler = self._then.get(event.type)
+            self._apply_transition(change, event)
+        handler = self._handlers.get(event.type)
         if handler is None or event.body is None:
             return
         try:
@@ -123,35 +131,37 @@ class Story:
         except (AttributeError, LookupError, TypeError) as error:
             # An event inserted directly into the database can have any structure and must not stop
             # the replay.
-            self._wrong(
+            self._report_error(
                 "events",
                 f"Entry {event.index} ({event.type}) has an unexpected structure: {error!r:.80}.",
             )
 
-    def _count(self, event: Event) -> None:
+    def _check_sequence(self, event: Event) -> None:
         last = self.streams.get(event.stream)
         if last is None and event.seq != 1:
-            self.cut.add(event.stream)
+            self.truncated_streams.add(event.stream)
             if event.stream.startswith("change-request/"):
-                self._wrong("streams", f"{event.stream} starts at event {event.seq} instead of 1.")
+                self._report_error(
+                    "streams", f"{event.stream} starts at event {event.seq} instead of 1."
+                )
         elif last is not None and event.seq != last + 1:
-            self._wrong("streams", f"{event.stream} jumps from event {last} to {event.seq}.")
+            self._report_error("streams", f"{event.stream} jumps from event {last} to {event.seq}.")
         self.streams[event.stream] = event.seq
 
-    def _change_of(self, event: Event) -> Change | None:
+    def _get_change(self, event: Event) -> Change | None:
         kind, _, key = event.stream.partition("/")
         if kind != "change-request" or not key.isascii() or not key.isdigit():
             return None
         number = int(key)
         if event.type == "releases.submitted" and event.body is not None:
             if number in self.changes:
-                self._wrong("streams", f"CR-{number} was submitted twice.")
+                self._report_error("streams", f"CR-{number} was submitted twice.")
                 return None
             change = self.changes[number] = Change(number, event.index, event.at, event.body)
             return change
         return self.changes.get(number)
 
-    def _step(self, change: Change, event: Event) -> None:
+    def _apply_transition(self, change: Change, event: Event) -> None:
         change.events += 1
         change.last = event.index
         change.active = change.active or self.period[0] <= event.at < self.period[1]
@@ -164,26 +174,32 @@ class Story:
         if after is None:
             return
         if change.state is not None and before != change.state:
-            self._wrong(
+            self._report_error(
                 "life cycle",
                 f"CR-{change.number} was in state {change.state}, but its next transition starts "
                 f"from {before}.",
             )
         change.state = after
 
-    def _wrong(self, check: str, message: str) -> None:
-        self._report.wrong(check, message)
+    def _report_error(self, check: str, message: str) -> None:
+        self._report.fail(check, message)
 
-    def _registered(self, _c: Any, _e: Event, body: dict[str, Any], data: dict[str, Any]) -> None:
+    def _on_version_registered(
+        self, _c: Any, _e: Event, body: dict[str, Any], data: dict[str, Any]
+    ) -> None:
         if data.get("kind") == "model":
             self._models[data.get("digest")] = body["actor"]["id"]
 
-    def _sealed(self, _c: Any, _e: Event, body: dict[str, Any], data: dict[str, Any]) -> None:
+    def _on_release_created(
+        self, _c: Any, _e: Event, body: dict[str, Any], data: dict[str, Any]
+    ) -> None:
         label = body["object"]["label"]
-        self._sealers[label] = body["actor"]["id"]
+        self._release_creators[label] = body["actor"]["id"]
         self._contents[label] = data.get("digests") or []
 
-    def _signed(self, change: Change | None, e: Event, body: dict[str, Any], data: Any) -> None:
+    def _on_decision(
+        self, change: Change | None, e: Event, body: dict[str, Any], data: Any
+    ) -> None:
         if change is None:
             return
         actor = body["actor"]["id"]
@@ -196,54 +212,60 @@ class Story:
         if decision == "approved":
             change.approvals[data.get("approval")] = (actor, data.get("statement_digest"), e.at)
 
-    def _voided(self, change: Change | None, _e: Event, _b: Any, data: dict[str, Any]) -> None:
+    def _on_approvals_invalidated(
+        self, change: Change | None, _e: Event, _b: Any, data: dict[str, Any]
+    ) -> None:
         if change is not None:
             for approval in data.get("approvals") or []:
                 change.approvals.pop(approval, None)
 
-    def _checking(self, change: Change | None, _e: Event, _b: Any, data: dict[str, Any]) -> None:
+    def _on_checking(self, change: Change | None, _e: Event, _b: Any, data: dict[str, Any]) -> None:
         if change is not None:
             change.granted, change.required = False, None
             change.statement = data.get(
                 "statement_digest"
             )  # older entries do not include the new digest
 
-    def _asked(self, change: Change | None, _e: Event, _b: Any, data: dict[str, Any]) -> None:
+    def _on_awaiting_approval(
+        self, change: Change | None, _e: Event, _b: Any, data: dict[str, Any]
+    ) -> None:
         if change is not None:
             change.required = sum(map(int, _REQUIRED.findall(data["rules"])))
 
-    def _deploying(self, change: Change | None, event: Event, *_: Any) -> None:
+    def _on_deploying(self, change: Change | None, event: Event, *_: Any) -> None:
         if change is not None:
             change.began_at = change.began_at or event.at
 
-    def _deployed(self, change: Change | None, event: Event, *_: Any) -> None:
+    def _on_deployed(self, change: Change | None, event: Event, *_: Any) -> None:
         if change is not None:
             change.deployed_at = event.at
 
-    def _ended(self, change: Change | None, event: Event, body: dict[str, Any], _d: Any) -> None:
+    def _on_deployment_ended(
+        self, change: Change | None, event: Event, body: dict[str, Any], _d: Any
+    ) -> None:
         if change is not None:
             change.endings[body["object"]["id"]] = (event.type.rpartition(".")[2], event.at)
 
-    def _place_created(self, _c: Any, _e: Event, body: dict[str, Any], data: Any) -> None:
-        self._places[body["object"]["label"]]["tier"] = data["tier"]
+    def _on_environment_created(self, _c: Any, _e: Event, body: dict[str, Any], data: Any) -> None:
+        self._environments[body["object"]["label"]]["tier"] = data["tier"]
 
-    def _place_changed(self, _c: Any, _e: Event, body: dict[str, Any], data: Any) -> None:
+    def _on_environment_changed(self, _c: Any, _e: Event, body: dict[str, Any], data: Any) -> None:
         environment = body["object"]["label"]
         if "name" in data["changed"]:
             project = environment.rpartition("/")[0]
-            self._places[environment] = self._places.pop(
+            self._environments[environment] = self._environments.pop(
                 f"{project}/{data['changed']['name'][0]}", {}
             )
             for former in data.get("former_names", ()):
-                self._places[f"{project}/{former}"] = self._places[environment]
+                self._environments[f"{project}/{former}"] = self._environments[environment]
         if "tier" in data["changed"]:
-            self._places[environment]["tier"] = data["changed"]["tier"][1]
+            self._environments[environment]["tier"] = data["changed"]["tier"][1]
 
-    def _activated(self, _c: Any, _e: Event, body: dict[str, Any], data: Any) -> None:
-        policies = self._places[body["object"]["label"]].setdefault("policies", set())
+    def _on_policy_activated(self, _c: Any, _e: Event, body: dict[str, Any], data: Any) -> None:
+        policies = self._environments[body["object"]["label"]].setdefault("policies", set())
         policies.add((data["policy"], data["digest"]))
 
-    def _all_rules_met(self, change: Change | None, event: Event, _b: Any, data: Any) -> None:
+    def _on_all_rules_met(self, change: Change | None, event: Event, _b: Any, data: Any) -> None:
         if change is None:
             return
         change.granted, change.met_at = True, event.at
@@ -252,52 +274,54 @@ class Story:
             approval = item.get("approval")
             actor, statement, _ = change.approvals.get(approval, (None, None, ""))
             if actor is None or statement != data.get("statement_digest"):
-                self._wrong(
+                self._report_error(
                     "approvals",
                     f"CR-{change.number} counted approval {approval}, which was not valid at that "
                     "point or covers a different approval statement.",
                 )
                 continue
             change.counted.add(actor)
-            self._refuse_own(change, actor)
+            self._check_separation_of_duties(change, actor)
 
-    def _refuse_own(self, change: Change, actor: Any) -> None:
+    def _check_separation_of_duties(self, change: Change, actor: Any) -> None:
         label = f"{change.body.get('project')} {change.data.get('release')}"
-        if label not in self._sealers:
-            self._unsealed += 1
+        if label not in self._release_creators:
+            self._unknown_creator_count += 1
         models = {self._models.get(digest) for digest in self._contents.get(label, [])}
         for action, actors in (
             ("requested", {change.requester}),
-            ("created the release of", {self._sealers.get(label)}),
+            ("created the release of", {self._release_creators.get(label)}),
             ("registered a model in", models),
         ):
             if actor in actors:
-                self._wrong(
+                self._report_error(
                     "separation of duties",
                     f"{actor} {action} CR-{change.number} and also approved it.",
                 )
 
-    def _started(self, change: Change | None, _e: Event, body: dict[str, Any], _d: Any) -> None:
+    def _on_deployment_started(
+        self, change: Change | None, _e: Event, body: dict[str, Any], _d: Any
+    ) -> None:
         if change is None:
             return
         change.deployments[body["object"]["id"]] = change.granted
         if not change.granted:
-            self._wrong(
+            self._report_error(
                 "approval before deployment",
                 f"CR-{change.number} was deployed before every approval rule was met.",
             )
 
-    def _reviewed(self, change: Change | None, *_: Any) -> None:
+    def _on_reviewed(self, change: Change | None, *_: Any) -> None:
         if change is not None:
             change.reviewed = True
 
-    def cells_of(self, change: Change) -> dict[str, Any]:
+    def get_expected_cells(self, change: Change) -> dict[str, Any]:
         """Return the expected CSV values for a change request, with None for unknown values."""
         label = f"{change.body.get('project')} {change.data.get('release')}"
-        environment = self._places.get(
+        environment = self._environments.get(
             f"{change.body.get('project')}/{change.data.get('environment')}", {}
         )
-        creator = self._sealers.get(label)
+        creator = self._release_creators.get(label)
         approvers = {approver for approver, *_ in change.approvals.values()}
         times = [at for *_, at in change.approvals.values()]
         begun = change.deployments.values()
@@ -316,8 +340,10 @@ class Story:
             "approvals_required": change.required,
             "approvals_given": len(change.approvals),
             "approved_by": " ".join(sorted(map(str, approvers))),
-            "approver_is_requester": _yes(change.requester in approvers) if approvers else "",
-            "approver_is_sealer": (_yes(creator in approvers) if approvers else "")
+            "approver_is_requester": _format_yes_no(change.requester in approvers)
+            if approvers
+            else "",
+            "approver_is_sealer": (_format_yes_no(creator in approvers) if approvers else "")
             if creator
             else None,
             "first_approved_at": min(times, default=""),
@@ -325,12 +351,12 @@ class Story:
             "rules_met_at": change.met_at,
             "deployment_started_at": change.began_at,
             "deployed_at": change.deployed_at,
-            "approval_before_deployment": _yes(all(begun)) if begun else "",
+            "approval_before_deployment": _format_yes_no(all(begun)) if begun else "",
             "first_leaf": change.index,
             "last_leaf": change.last,
         }
 
-    def is_in(self, change: Change, scope: dict[str, Any]) -> bool:
+    def is_in_scope(self, change: Change, scope: dict[str, Any]) -> bool:
         """Return whether a change request is in the pack's scope, allowing for renamed environments."""
         project, numbers = change.body.get("project"), scope.get("change_requests")
         scope_environment, change_environment = (
@@ -338,8 +364,8 @@ class Story:
             change.data.get("environment"),
         )
         is_same = (
-            self._places[f"{project}/{scope_environment}"]
-            is self._places[f"{project}/{change_environment}"]
+            self._environments[f"{project}/{scope_environment}"]
+            is self._environments[f"{project}/{change_environment}"]
         )
         return (
             scope.get("project") in (None, project)
@@ -347,10 +373,12 @@ class Story:
             and (numbers is None or change.number in numbers)
         )
 
-    def policies_of(self, change: Change) -> set[tuple[Any, Any]]:
+    def get_policies(self, change: Change) -> set[tuple[Any, Any]]:
         """Return every policy ever active in the change's environment, with its digest."""
         environment = f"{change.body.get('project')}/{change.data.get('environment')}"
-        policies: set[tuple[Any, Any]] = self._places.get(environment, {}).get("policies", set())
+        policies: set[tuple[Any, Any]] = self._environments.get(environment, {}).get(
+            "policies", set()
+        )
         return policies
 
     def conclude(self) -> None:
@@ -358,18 +386,18 @@ class Story:
         report = self._report
         approved = sum(1 for change in self.changes.values() if change.counted)
         deployed = sum(1 for change in self.changes.values() if change.deployments)
-        if not report.is_wrong("streams"):
+        if not report.has_failed("streams"):
             report.ok("streams", f"{len(self.streams)} streams are numbered without gaps.")
-        if not report.is_wrong("life cycle"):
+        if not report.has_failed("life cycle"):
             report.ok("life cycle", "All state transitions of change requests are consistent.")
-        if not (report.is_wrong("separation of duties") or report.is_wrong("approvals")):
+        if not (report.has_failed("separation of duties") or report.has_failed("approvals")):
             report.ok(
                 "separation of duties",
                 f"{RULES['separation of duties']}: {approved} of {len(self.changes)} changes "
                 "counted approvals. All were valid, and no approver registered a model in the "
                 "release.",
             )
-        if not report.is_wrong("approval before deployment"):
+        if not report.has_failed("approval before deployment"):
             report.ok(
                 "approval before deployment",
                 f"{RULES['approval before deployment']}: {deployed} changes, checked in log order.",
@@ -392,15 +420,15 @@ class Story:
             )
         elif emergencies:
             report.ok("emergency changes", f"{RULES['emergency changes']}: {len(emergencies)}.")
-        if self._unsealed:
+        if self._unknown_creator_count:
             report.limit(
                 "separation of duties",
-                f"For {self._unsealed} approvals, the event that created the release is not in the pack.",
+                f"For {self._unknown_creator_count} approvals, the event that created the release is not in the pack.",
             )
-        if self.cut:
+        if self.truncated_streams:
             report.limit(
                 "streams",
-                f"{len(self.cut)} streams start before the pack's period. Their earlier events "
+                f"{len(self.truncated_streams)} streams start before the pack's period. Their earlier events "
                 "are not included.",
             )
         report.limit(

@@ -18,7 +18,7 @@ this as a limit. --strict treats every limit as a check that could not run.
 Requires Python 3.9 or newer and the `cryptography` package. Get this file from a trusted source, not
 from the pack being verified. It is a single file so that it is easy to review. Formats: RFC 6962
 trees; C2SP signed-note, tlog-checkpoint, tlog-cosignature, tlog-tiles, tlog-proof, tlog-policy; OpenSSH
-signatures (PROTOCOL.sshsig); RFC 3161 time stamps; docs/evidence-packs.md for the pack.
+signatures (PROTOCOL.sshsig); RFC 3161 time stamps; docs/guides/evidence-packs.md for the pack.
 """
 
 from __future__ import annotations
@@ -31,64 +31,64 @@ import zipfile
 from collections.abc import Sequence
 from pathlib import Path
 
-from audit.verify.src.checkpoints import Trust
-from audit.verify.src.errors import Absent, Refused
-from audit.verify.src.log import _small_file, verify_log, verify_proof
+from audit.verify.src.checkpoints import TrustRoots
+from audit.verify.src.errors import CheckFailed, MissingInput
+from audit.verify.src.log import _read_small_file, verify_log, verify_proof
 from audit.verify.src.notes import Key
-from audit.verify.src.pack import Pack
+from audit.verify.src.pack import PackVerifier
 from audit.verify.src.pack_files import MANIFEST
-from audit.verify.src.receipt import Receipt
-from audit.verify.src.report import NOT_CHECKED, VERIFIED, WRONG, Check, Report
-from audit.verify.src.sources import close_sources, source_at
+from audit.verify.src.receipt import ReceiptVerifier
+from audit.verify.src.report import FAILED, NOT_CHECKED, VERIFIED, Check, Report
+from audit.verify.src.sources import close_sources, open_source
 from audit.verify.src.witness_policy import Policy
 from audit.verify.src.workers import Workers
 
 _MARKS = {"ok": "ok   ", "wrong": "WRONG", "unchecked": "?    ", "limit": "limit"}
 _CONCLUSIONS = {
     VERIFIED: "VERIFIED, within the limits that are named above.",
-    WRONG: "SOMETHING IS WRONG. Do not rely on this.",
+    FAILED: "SOMETHING IS WRONG. Do not rely on this.",
     NOT_CHECKED: "NOT VERIFIED: something could not be checked.",
 }
 
 
-def verify(path: str, trust: Trust, *, entry: str | None = None, jobs: int = 1) -> Report:
+def verify(path: str, trust: TrustRoots, *, entry: str | None = None, jobs: int = 1) -> Report:
     """Verify a pack, receipt, log directory or proof."""
     report, workers = Report(), Workers(jobs)
     try:
         with Check(report, "contents"):
-            _verify_what_it_is(report, path, trust, entry, workers)
+            _verify_by_type(report, path, trust, entry, workers)
     finally:
         workers.close()
         close_sources()
     return report
 
 
-def _verify_what_it_is(
-    report: Report, path: str, trust: Trust, entry: str | None, workers: Workers
+def _verify_by_type(
+    report: Report, path: str, trust: TrustRoots, entry: str | None, workers: Workers
 ) -> None:
     target = Path(path)
     if not target.exists():
-        raise Absent(f"{path} does not exist.")
+        raise MissingInput(f"{path} does not exist.")
     if target.is_dir() and not (target / MANIFEST).exists() and (target / "checkpoint").exists():
         verify_log(report, path, trust, workers)
     elif target.is_dir() or zipfile.is_zipfile(path):
-        kind = Receipt if source_at(path).has("receipt.json") else Pack
+        kind = ReceiptVerifier if open_source(path).has("receipt.json") else PackVerifier
         kind(report, path, trust, workers).verify()
-    elif _small_file(path).startswith(b"c2sp.org/tlog-proof@"):
+    elif _read_small_file(path).startswith(b"c2sp.org/tlog-proof@"):
         verify_proof(report, path, entry, trust)
     else:
-        raise Absent(f"{path} is not an evidence pack, a log directory or a proof.")
+        raise MissingInput(f"{path} is not an evidence pack, a log directory or a proof.")
 
 
-def _keys_given(texts: list[str]) -> list[Key]:
+def _load_keys(texts: list[str]) -> list[Key]:
     keys = []
     for text in texts:
-        contents = _small_file(text).decode() if Path(text).is_file() else text
-        keys += [Key.of(line) for line in contents.splitlines() if line.strip()]
+        contents = _read_small_file(text).decode() if Path(text).is_file() else text
+        keys += [Key.parse(line) for line in contents.splitlines() if line.strip()]
     return keys
 
 
-def _arguments(argv: Sequence[str] | None) -> argparse.Namespace:
+def _parse_arguments(argv: Sequence[str] | None) -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         prog="gatehouse_verify.py",
         description=__doc__,
@@ -113,14 +113,14 @@ def _arguments(argv: Sequence[str] | None) -> argparse.Namespace:
     return parser.parse_args(argv)
 
 
-def _trust(options: argparse.Namespace) -> Trust:
+def _load_trust_roots(options: argparse.Namespace) -> TrustRoots:
     def content(path: str | None) -> bytes | None:
-        return None if path is None else _small_file(path)
+        return None if path is None else _read_small_file(path)
 
     policy = content(options.policy)
-    return Trust(
-        _keys_given(options.log_key),
-        None if policy is None else Policy.of(policy),
+    return TrustRoots(
+        _load_keys(options.log_key),
+        None if policy is None else Policy.parse(policy),
         content(options.signers),
         content(options.earlier),
         options.forms,
@@ -129,10 +129,10 @@ def _trust(options: argparse.Namespace) -> Trust:
 
 def main(argv: Sequence[str] | None = None) -> int:
     """Run the command; return its exit status."""
-    options = _arguments(argv)
+    options = _parse_arguments(argv)
     try:
-        trust = _trust(options)
-    except (Refused, OSError, ValueError) as error:
+        trust = _load_trust_roots(options)
+    except (CheckFailed, OSError, ValueError) as error:
         sys.stderr.write(f"gatehouse_verify: cannot load the given keys or files: {error}\n")
         return NOT_CHECKED
     report = verify(options.path, trust, entry=options.entry, jobs=max(1, options.jobs))
@@ -146,7 +146,7 @@ def main(argv: Sequence[str] | None = None) -> int:
         _write(json.dumps(document, indent=2, ensure_ascii=True))
         return status
     lines = [
-        _printable(f"{_MARKS[kind]}  {check}: {message}")
+        _escape_unprintable(f"{_MARKS[kind]}  {check}: {message}")
         for kind, check, message in report.all_findings()
     ]
     _write("\n".join([*lines, _CONCLUSIONS[status]]))
@@ -163,7 +163,7 @@ def _write(text: str) -> None:
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
 
 
-def _printable(text: str) -> str:
+def _escape_unprintable(text: str) -> str:
     """Escape terminal control characters."""
     return "".join(
         character if character.isprintable() else repr(character)[1:-1] for character in text

@@ -5,10 +5,10 @@ from __future__ import annotations
 import hashlib
 from collections.abc import Iterable, Sequence
 
-from audit.verify.src.errors import Refused
+from audit.verify.src.errors import CheckFailed
 
-HASH = 32
-WIDTH = 256
+HASH_SIZE = 32
+TILE_WIDTH = 256
 EMPTY_ROOT = hashlib.sha256(b"").digest()
 
 
@@ -22,16 +22,16 @@ def node_hash(left: bytes, right: bytes) -> bytes:
     return hashlib.sha256(b"\x01" + left + right).digest()
 
 
-def root_of_inclusion(index: int, size: int, leaf: bytes, path: Sequence[bytes]) -> bytes:
+def compute_inclusion_root(index: int, size: int, leaf: bytes, path: Sequence[bytes]) -> bytes:
     """Compute the root hash from an inclusion proof (RFC 9162, section 2.1.3.2)."""
     if not 0 <= index < size:
-        raise Refused(f"A tree of size {size} has no leaf {index}.")
-    if any(len(sibling) != HASH for sibling in path):
-        raise Refused(f"Each hash in the proof must have {HASH} bytes.")
+        raise CheckFailed(f"A tree of size {size} has no leaf {index}.")
+    if any(len(sibling) != HASH_SIZE for sibling in path):
+        raise CheckFailed(f"Each hash in the proof must have {HASH_SIZE} bytes.")
     position, last, node = index, size - 1, leaf
     for sibling in path:
         if last == 0:
-            raise Refused("The proof is too long.")
+            raise CheckFailed("The proof is too long.")
         if position & 1 or position == last:
             node = node_hash(sibling, node)
             while position and not position & 1:
@@ -40,16 +40,16 @@ def root_of_inclusion(index: int, size: int, leaf: bytes, path: Sequence[bytes])
             node = node_hash(node, sibling)
         position, last = position >> 1, last >> 1
     if last != 0:
-        raise Refused("The proof is too short.")
+        raise CheckFailed("The proof is too short.")
     return node
 
 
-def root_of_perfect(data: bytes) -> bytes:
+def compute_tile_root(data: bytes) -> bytes:
     """Return the root over 256 hashes."""
     sha256 = hashlib.sha256
     nodes = [
-        sha256(b"\x01" + data[offset : offset + 2 * HASH]).digest()
-        for offset in range(0, len(data), 2 * HASH)
+        sha256(b"\x01" + data[offset : offset + 2 * HASH_SIZE]).digest()
+        for offset in range(0, len(data), 2 * HASH_SIZE)
     ]
     while len(nodes) > 1:
         pairs = iter(nodes)
@@ -57,7 +57,7 @@ def root_of_perfect(data: bytes) -> bytes:
     return nodes[0]
 
 
-def frontier_of(hashes: Iterable[bytes]) -> list[bytes]:
+def compute_frontier(hashes: Iterable[bytes]) -> list[bytes]:
     """Return the roots of the maximal perfect subtrees over up to 255 hashes, left to right."""
     stack: list[bytes] = []
     for size, node in enumerate(hashes):
@@ -69,7 +69,7 @@ def frontier_of(hashes: Iterable[bytes]) -> list[bytes]:
     return stack
 
 
-def fold(nodes: Sequence[bytes]) -> bytes:
+def fold_subtrees(nodes: Sequence[bytes]) -> bytes:
     """Combine perfect subtrees of decreasing size into their root hash."""
     if not nodes:
         return EMPTY_ROOT
@@ -79,17 +79,17 @@ def fold(nodes: Sequence[bytes]) -> bytes:
     return root
 
 
-def tile_path(level: int | str, index: int, width: int = WIDTH) -> str:
+def tile_path(level: int | str, index: int, width: int = TILE_WIDTH) -> str:
     """Return a tile's path relative to the log's prefix."""
     groups = [f"{index % 1000:03d}"]
     rest = index // 1000
     while rest:
         groups.insert(0, f"x{rest % 1000:03d}")
         rest //= 1000
-    return f"tile/{level}/{'/'.join(groups)}" + ("" if width == WIDTH else f".p/{width}")
+    return f"tile/{level}/{'/'.join(groups)}" + ("" if width == TILE_WIDTH else f".p/{width}")
 
 
-def entries_of(bundle: bytes) -> list[bytes]:
+def decode_bundle(bundle: bytes) -> list[bytes]:
     """Return the entries of a bundle."""
     entries, offset, end = [], 0, len(bundle)
     while offset + 2 <= end:
@@ -97,5 +97,5 @@ def entries_of(bundle: bytes) -> list[bytes]:
         entries.append(bundle[offset + 2 : stop])
         offset = stop
     if offset != end:
-        raise Refused("An entry bundle is truncated.")
+        raise CheckFailed("An entry bundle is truncated.")
     return entries

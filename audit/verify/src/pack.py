@@ -11,7 +11,7 @@ from audit.verify.src.pack_timestamps import TimestampChecks
 from audit.verify.src.report import Check
 
 
-class Pack(
+class PackVerifier(
     LogChecks, TimestampChecks, EventChecks, PopulationChecks, CompletenessChecks, SampleChecks
 ):
     """Verifies an evidence pack, from its manifest down to its samples."""
@@ -19,22 +19,22 @@ class Pack(
     def verify(self) -> None:
         """Run all checks, continuing after failures."""
         for name, check in (
-            ("manifest", self._manifest),
-            ("manifest signature", self._signature),
-            ("scope", self._scope),
-            ("checkpoint", self._checkpoint),
-            ("openssl files", self._openssl_files),
-            ("tiles", self._tiles),
-            ("earlier checkpoint", self._earlier),
-            ("time stamps", self._stamps),
-            ("events", self._events),
-            ("change requests", self._changes),
-            ("approvals", self._approvals),
-            ("deployments", self._deployments),
-            ("lists", self._lists),
-            ("statement of completeness", self._statement),
-            ("whole log", self._whole_log),
-            ("samples", self._samples),
+            ("manifest", self._check_manifest),
+            ("manifest signature", self._check_signature),
+            ("scope", self._check_scope),
+            ("checkpoint", self._check_checkpoint),
+            ("openssl files", self._check_openssl_files),
+            ("tiles", self._check_tiles),
+            ("earlier checkpoint", self._check_earlier),
+            ("time stamps", self._check_timestamps),
+            ("events", self._check_events),
+            ("change requests", self._check_changes),
+            ("approvals", self._check_approvals),
+            ("deployments", self._check_deployments),
+            ("lists", self._check_lists),
+            ("statement of completeness", self._check_statement),
+            ("whole log", self._check_full_log),
+            ("samples", self._check_samples),
         ):
             with Check(self.report, name):
                 check()

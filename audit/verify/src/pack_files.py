@@ -10,14 +10,14 @@ from contextlib import closing
 from functools import partial
 from typing import Any
 
-from audit.verify.src.checkpoints import Trust
-from audit.verify.src.errors import Absent, Refused
-from audit.verify.src.history import Story
-from audit.verify.src.limits import _NAME, SMALL
+from audit.verify.src.checkpoints import TrustRoots
+from audit.verify.src.errors import CheckFailed, MissingInput
+from audit.verify.src.history import HistoryReplay
+from audit.verify.src.limits import _FILE_NAME_PATTERN, MAX_READ_BYTES
 from audit.verify.src.notes import Checkpoint, Key
-from audit.verify.src.parsing import json_of
+from audit.verify.src.parsing import parse_json
 from audit.verify.src.report import Report
-from audit.verify.src.sources import Source, hashes_of, read, source_at
+from audit.verify.src.sources import Source, hash_files, open_source, read_file
 from audit.verify.src.sshsig import verify_sshsig
 from audit.verify.src.tree import Tree
 from audit.verify.src.witness_policy import Policy
@@ -27,7 +27,7 @@ NAMESPACE = "gatehouse-pack"
 MANIFEST = "MANIFEST.sha256"
 SIGNATURE = "MANIFEST.sha256.sig"
 EVENTS = "formats/events.jsonl"
-STAMPED = "log/previous-checkpoints/"
+TIMESTAMPED_DIR = "log/previous-checkpoints/"
 CHANGES = "population/change_requests.csv"
 APPROVALS = "population/approvals.csv"
 _MANIFEST_LINE = re.compile(r"([0-9a-f]{64})  (\S+)")
@@ -36,11 +36,11 @@ _MANIFEST_LINE = re.compile(r"([0-9a-f]{64})  (\S+)")
 class PackFiles:
     """The files of a pack, and the state that all pack checks share."""
 
-    def __init__(self, report: Report, path: str, trust: Trust, workers: Workers) -> None:
+    def __init__(self, report: Report, path: str, trust: TrustRoots, workers: Workers) -> None:
         self.report, self.path, self.trust, self.workers = report, path, trust, workers
-        self.source: Source = source_at(path)
+        self.source: Source = open_source(path)
         self.keys: list[Key] = []
-        self.own: list[Key] = []
+        self.pack_keys: list[Key] = []
         self.policy: Policy | None = None
         self.checkpoint: Checkpoint | None = None
         self.notes: set[bytes] = set()
@@ -48,55 +48,55 @@ class PackFiles:
         self.stamps: dict[int, tuple[str, str]] = {}
         self.tree: Tree | None = None
         self.scope: dict[str, Any] = {}
-        self.story = Story(report)
+        self.history = HistoryReplay(report)
         self.lines: dict[str, int] = {}
         self.cells: dict[tuple[str, str], str] = {}
         self.flawed: set[str] = set()
-        self.moving: set[str] = set()
-        self.words: dict[str, list[str]] = {}
+        self.changed_after_checkpoint: set[str] = set()
+        self.unverified_columns: dict[str, list[str]] = {}
 
-    def _manifest(self) -> None:
-        manifest = self._listed()
+    def _check_manifest(self) -> None:
+        manifest = self._read_manifest()
         present = set(self.source.names()) - {MANIFEST, SIGNATURE}
         for name in sorted(present - manifest.keys()):
-            self.report.wrong("manifest", f"{name!r:.200} is in the pack but not in the manifest.")
+            self.report.fail("manifest", f"{name!r:.200} is in the pack but not in the manifest.")
         for name in sorted(manifest.keys() - present):
-            self.report.wrong("manifest", f"{name} is in the manifest but not in the pack.")
-        groups = list(self._groups(sorted(present & manifest.keys())))
-        for hashes in self.workers.map(partial(hashes_of, self.path), groups):
+            self.report.fail("manifest", f"{name} is in the manifest but not in the pack.")
+        groups = list(self._group_by_size(sorted(present & manifest.keys())))
+        for hashes in self.workers.map(partial(hash_files, self.path), groups):
             for name, digest in hashes:
                 if digest != manifest[name]:
-                    self.report.wrong("manifest", f"{name} does not match the manifest: {digest}.")
-        if not self.report.is_wrong("manifest"):
+                    self.report.fail("manifest", f"{name} does not match the manifest: {digest}.")
+        if not self.report.has_failed("manifest"):
             self.report.ok(
                 "manifest", f"{len(manifest)} files match their SHA-256 hashes in the manifest."
             )
 
-    def _listed(self) -> dict[str, str]:
+    def _read_manifest(self) -> dict[str, str]:
         manifest: dict[str, str] = {}
-        for line in read(self.source, MANIFEST, 64 * SMALL).decode().splitlines():
+        for line in read_file(self.source, MANIFEST, 64 * MAX_READ_BYTES).decode().splitlines():
             match = _MANIFEST_LINE.fullmatch(line)
-            if match is None or not _NAME.fullmatch(match[2]) or match[2] in manifest:
-                raise Refused(f"{MANIFEST} has an invalid or duplicate line: {line!r:.120}.")
+            if match is None or not _FILE_NAME_PATTERN.fullmatch(match[2]) or match[2] in manifest:
+                raise CheckFailed(f"{MANIFEST} has an invalid or duplicate line: {line!r:.120}.")
             manifest[match[2]] = match[1]
         return manifest
 
-    def _groups(self, names: list[str]) -> Iterator[list[str]]:
+    def _group_by_size(self, names: list[str]) -> Iterator[list[str]]:
         group: list[str] = []
         size = 0
         for name in names:
             group.append(name)
             size += self.source.size(name) + 4096
-            if size > SMALL:
+            if size > MAX_READ_BYTES:
                 yield group
                 group, size = [], 0
         if group:
             yield group
 
-    def _signature(self) -> None:
-        armored = read(self.source, SIGNATURE)
+    def _check_signature(self) -> None:
+        armored = read_file(self.source, SIGNATURE)
         pinned = self.trust.signers is not None
-        signers = self.trust.signers or read(self.source, "allowed_signers")
+        signers = self.trust.signers or read_file(self.source, "allowed_signers")
         with closing(self.source.open(MANIFEST)) as stream:
             principal, key = verify_sshsig(armored, signers, stream, NAMESPACE)
         fingerprint = base64.b64encode(hashlib.sha256(key).digest()).decode().rstrip("=")
@@ -110,12 +110,12 @@ class PackFiles:
                 "operator's published key, or pass --signers.",
             )
 
-    def _scope(self) -> None:
-        scope = json_of(read(self.source, "scope.json"))
+    def _check_scope(self) -> None:
+        scope = parse_json(read_file(self.source, "scope.json"))
         if not isinstance(scope, dict) or scope.get("scope") != "gatehouse.pack-scope/v1":
-            raise Refused("scope.json has an unsupported version.")
+            raise CheckFailed("scope.json has an unsupported version.")
         self.scope = scope
-        self.story.period = self._period()
+        self.history.period = self._period()
         parts = [
             f"{name.replace('_', ' ')} {scope[name]}"
             for name in ("project", "environment", "change_requests", "since", "until")
@@ -128,10 +128,10 @@ class PackFiles:
 
     def _signed_checkpoint(self) -> Checkpoint:
         if self.checkpoint is None:
-            raise Absent("There is no validly signed checkpoint.")
+            raise MissingInput("There is no validly signed checkpoint.")
         return self.checkpoint
 
     def _verified_tree(self) -> Tree:
         if self.tree is None:
-            raise Absent("The tiles do not match a signed root.")
+            raise MissingInput("The tiles do not match a signed root.")
         return self.tree

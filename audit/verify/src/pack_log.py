@@ -6,30 +6,32 @@ from typing import Any
 
 from audit.verify.src.checkpoints import check_checkpoint, check_earlier
 from audit.verify.src.crypto import Ed25519PublicKey, load_pem_public_key
-from audit.verify.src.errors import Absent, Refused
-from audit.verify.src.log import say_of_forms
+from audit.verify.src.errors import CheckFailed, MissingInput
+from audit.verify.src.log import report_canonical_check
 from audit.verify.src.notes import Key, Note
 from audit.verify.src.pack_files import PackFiles
-from audit.verify.src.sources import read
-from audit.verify.src.tiles import Tiles, Wanted
-from audit.verify.src.tree import rebuild
+from audit.verify.src.sources import read_file
+from audit.verify.src.tiles import ScanOptions, Tiles
+from audit.verify.src.tree import rebuild_tree
 from audit.verify.src.witness_policy import Policy
 
 
 class LogChecks(PackFiles):
     """Checks that the tiles match a trusted checkpoint."""
 
-    def _checkpoint(self) -> None:
+    def _check_checkpoint(self) -> None:
         pack_keys = [
-            Key.of(line) for line in read(self.source, "log.vkey").decode().split("\n") if line
+            Key.parse(line)
+            for line in read_file(self.source, "log.vkey").decode().split("\n")
+            if line
         ]
-        self.own = pack_keys
+        self.pack_keys = pack_keys
         policy = self.trust.policy
         if policy is None and self.source.has("policy.tlog"):
-            policy = Policy.of(read(self.source, "policy.tlog"))
+            policy = Policy.parse(read_file(self.source, "policy.tlog"))
         trusted_keys = self.trust.log_keys or (self.trust.policy.logs if self.trust.policy else [])
         self.keys = trusted_keys or pack_keys
-        raw = read(self.source, "log/checkpoint")
+        raw = read_file(self.source, "log/checkpoint")
         self.checkpoint = check_checkpoint(
             self.report, raw, self.keys, policy, pinned=bool(trusted_keys)
         )
@@ -43,43 +45,43 @@ class LogChecks(PackFiles):
                 "--policy.",
             )
 
-    def _openssl_files(self) -> None:
+    def _check_openssl_files(self) -> None:
         """Check the copies of the key and signature that are provided for OpenSSL."""
-        note = Note.of(read(self.source, "log/checkpoint"))
-        if read(self.source, "log/checkpoint.body") != note.text.encode():
-            raise Refused("log/checkpoint.body is not the text of the checkpoint.")
-        signature = read(self.source, "log/checkpoint.sig")
+        note = Note.parse(read_file(self.source, "log/checkpoint"))
+        if read_file(self.source, "log/checkpoint.body") != note.text.encode():
+            raise CheckFailed("log/checkpoint.body is not the text of the checkpoint.")
+        signature = read_file(self.source, "log/checkpoint.sig")
         if signature not in [payload for _, _, payload in note.signatures]:
-            raise Refused("log/checkpoint.sig is not one of the checkpoint's signatures.")
+            raise CheckFailed("log/checkpoint.sig is not one of the checkpoint's signatures.")
         if Ed25519PublicKey is None:
-            raise Absent("Checking log.pem requires the `cryptography` package.")
-        pem: Any = load_pem_public_key(read(self.source, "log.pem"))
+            raise MissingInput("Checking log.pem requires the `cryptography` package.")
+        pem: Any = load_pem_public_key(read_file(self.source, "log.pem"))
         if pem.public_bytes_raw() not in [key.public for key in self.keys]:
-            raise Refused("log.pem is not the key that signed the checkpoint.")
+            raise CheckFailed("log.pem is not the key that signed the checkpoint.")
         self.report.ok(
             "openssl files", "log.pem, checkpoint.body and checkpoint.sig match the checkpoint."
         )
 
-    def _tiles(self) -> None:
+    def _check_tiles(self) -> None:
         checkpoint = self._signed_checkpoint()
         tiles = Tiles(self.path, "log/", checkpoint.size)
         full = self.scope.get("mode") == "full"
         since, until = self._period()
         period = (since.encode(), until.encode()) if full else None
-        options = Wanted(full, full and self.trust.forms, period)
-        tree = rebuild(self.report, "tiles", self.workers, tiles, options, whole=full)
+        options = ScanOptions(full, full and self.trust.forms, period)
+        tree = rebuild_tree(self.report, "tiles", self.workers, tiles, options, whole=full)
         if tree.root != checkpoint.root:
-            raise Refused(
+            raise CheckFailed(
                 f"The tiles have the root hash {tree.root.hex()}, which is not the signed root."
             )
         self.tree = tree
-        if not self.report.is_wrong("tiles"):
+        if not self.report.has_failed("tiles"):
             entries = f" and {tree.entries} entries" if full else ""
             self.report.ok("tiles", f"{tree.tiles_seen} tiles{entries} match the signed root.")
             if full:
-                say_of_forms(self.report, forms=self.trust.forms)
+                report_canonical_check(self.report, forms=self.trust.forms)
 
-    def _earlier(self) -> None:
+    def _check_earlier(self) -> None:
         if self.trust.earlier is not None:
             checkpoint = self._signed_checkpoint()
             check_earlier(

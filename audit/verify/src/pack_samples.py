@@ -9,35 +9,35 @@ from contextlib import closing
 from typing import Any
 
 from audit.verify.src.checkpoints import check_checkpoint
-from audit.verify.src.entries import entry_of
-from audit.verify.src.errors import Refused
-from audit.verify.src.events import Event, blocks_of
-from audit.verify.src.log import proof_of
-from audit.verify.src.merkle import leaf_hash, root_of_inclusion
+from audit.verify.src.entries import parse_entry
+from audit.verify.src.errors import CheckFailed
+from audit.verify.src.events import Event, iter_line_blocks
+from audit.verify.src.log import parse_proof
+from audit.verify.src.merkle import compute_inclusion_root, leaf_hash
 from audit.verify.src.notes import Checkpoint, Note
 from audit.verify.src.pack_files import CHANGES, PackFiles
-from audit.verify.src.parsing import json_of, number_of, of_base64
+from audit.verify.src.parsing import decode_base64, parse_decimal, parse_json
 from audit.verify.src.report import Check, Report
-from audit.verify.src.rows import rows_of
-from audit.verify.src.sources import hashes_of, read
+from audit.verify.src.rows import read_csv_rows
+from audit.verify.src.sources import hash_files, read_file
 
 
 class SampleChecks(PackFiles):
     """Checks the selection, proofs, disclosures and attachments of the samples."""
 
-    def _samples(self) -> None:
+    def _check_samples(self) -> None:
         samples: dict[str, list[str]] = defaultdict(list)
         for name in self.source.names():
             if name.startswith("samples/"):
                 samples[name.split("/")[1]].append(name)
         with Check(self.report, "samples"):
-            self._are_those_wanted(set(samples))
+            self._check_selection(set(samples))
         totals: Counter[str] = Counter()
         for label in sorted(samples):
             with Check(self.report, f"sample {label}"):
-                totals += self._sample(label, sorted(samples[label]))
-        wrong = [label for label in samples if self.report.is_wrong(f"sample {label}")]
-        if samples and not wrong and not self.report.is_wrong("samples"):
+                totals += self._check_sample(label, sorted(samples[label]))
+        wrong = [label for label in samples if self.report.has_failed(f"sample {label}")]
+        if samples and not wrong and not self.report.has_failed("samples"):
             self.report.ok(
                 "samples",
                 f"{len(samples)} samples: {totals['proofs']} inclusion proofs match the "
@@ -49,40 +49,40 @@ class SampleChecks(PackFiles):
                 "samples", f"{totals['erased']} names and texts were erased or withheld."
             )
 
-    def _are_those_wanted(self, present: set[str]) -> None:
+    def _check_selection(self, present: set[str]) -> None:
         """Repeat the sample selection: the named changes, or those with the lowest hash of root and label."""
         selection = self.scope["samples"]
         if "named" in selection:
             expected = {f"CR-{number}" for number in selection["named"]}
         else:
             root = self._signed_checkpoint().root
-            rows = rows_of(self.source, CHANGES)
+            rows = read_csv_rows(self.source, CHANGES)
             labels = [row["change_request"] for row in rows if row["first_leaf"]]
             labels.sort(key=lambda label: hashlib.sha256(root + label.encode()).digest())
             expected = set(labels[: selection["drawn"]])
         if present != expected:
             difference = ", ".join(sorted(present ^ expected)[:5])
-            raise Refused(f"The samples differ from the expected selection: {difference}.")
+            raise CheckFailed(f"The samples differ from the expected selection: {difference}.")
 
-    def _sample(self, label: str, names: list[str]) -> Counter[str]:
-        entries = self._proved(label, names)
-        self._same_events(label, entries)
-        number = number_of(label.removeprefix("CR-"))
-        change = self.story.changes.get(number)
+    def _check_sample(self, label: str, names: list[str]) -> Counter[str]:
+        entries = self._load_proven_entries(label, names)
+        self._compare_events(label, entries)
+        number = parse_decimal(label.removeprefix("CR-"))
+        change = self.history.changes.get(number)
         own = [entry for entry in entries.values() if entry["s"] == f"change-request/{number}"]
-        if f"change-request/{number}" not in self.story.flawed and (
+        if f"change-request/{number}" not in self.history.flawed and (
             change is None or len(own) != change.events
         ):
-            self.report.wrong(
+            self.report.fail(
                 f"sample {label}",
                 f"The sample has only {len(own)} of the change request's entries.",
             )
         counts = Counter(proofs=len(entries))
-        counts += self._disclosed(label, entries)
-        counts += self._attached(label, names, entries)
+        counts += self._check_disclosures(label, entries)
+        counts += self._check_attachments(label, names, entries)
         return counts
 
-    def _proved(self, label: str, names: list[str]) -> dict[str, dict[str, Any]]:
+    def _load_proven_entries(self, label: str, names: list[str]) -> dict[str, dict[str, Any]]:
         """Verify a sample's inclusion proofs and return its entries by ID."""
         base = f"samples/{label}/"
         entries = {}
@@ -93,55 +93,64 @@ class SampleChecks(PackFiles):
             uid = name[len(base) + len("entries/") :].removesuffix(".json")
             proof = f"{base}proofs/{uid}.tlog-proof"
             proofs.discard(proof)
-            raw = read(self.source, name)
-            self._prove(read(self.source, proof), raw)
-            entry = entries[uid] = entry_of(raw)
+            raw = read_file(self.source, name)
+            self._check_proof(read_file(self.source, proof), raw)
+            entry = entries[uid] = parse_entry(raw)
             if entry["id"] != uid:
-                raise Refused(f"{name} contains the entry {entry['id']!r:.60}.")
+                raise CheckFailed(f"{name} contains the entry {entry['id']!r:.60}.")
         if proofs:
-            raise Refused(f"{min(proofs)} has no entry.")
+            raise CheckFailed(f"{min(proofs)} has no entry.")
         return entries
 
-    def _prove(self, proof: bytes, entry: bytes) -> None:
-        index, path, note = proof_of(proof)
+    def _check_proof(self, proof: bytes, entry: bytes) -> None:
+        index, path, note = parse_proof(proof)
         checkpoint = self._signed_checkpoint()
         # A different checkpoint could belong to a hidden fork signed with the same key.
-        if Checkpoint.of_text(Note.of(note).text) != checkpoint:
-            raise Refused(f"The proof for entry {index} uses a different checkpoint than the pack.")
-        self._holds_alone(index, note)
-        if root_of_inclusion(index, checkpoint.size, leaf_hash(entry), path) != checkpoint.root:
-            raise Refused(f"The proof for entry {index} does not match the root hash.")
+        if Checkpoint.from_text(Note.parse(note).text) != checkpoint:
+            raise CheckFailed(
+                f"The proof for entry {index} uses a different checkpoint than the pack."
+            )
+        self._check_proof_signatures(index, note)
+        if (
+            compute_inclusion_root(index, checkpoint.size, leaf_hash(entry), path)
+            != checkpoint.root
+        ):
+            raise CheckFailed(f"The proof for entry {index} does not match the root hash.")
 
-    def _holds_alone(self, index: int, note: bytes) -> None:
+    def _check_proof_signatures(self, index: int, note: bytes) -> None:
         """Check the proof's own signatures, because it may be shared without the pack."""
         if note in self.notes:
             return
         try:
             check_checkpoint(Report(), note, self.keys, self.policy, pinned=True)
-        except Refused as error:
-            raise Refused(f"The proof for entry {index} is not valid on its own: {error}") from None
+        except CheckFailed as error:
+            raise CheckFailed(
+                f"The proof for entry {index} is not valid on its own: {error}"
+            ) from None
         self.notes.add(note)
 
-    def _same_events(self, label: str, entries: dict[str, dict[str, Any]]) -> None:
+    def _compare_events(self, label: str, entries: dict[str, dict[str, Any]]) -> None:
         with closing(self.source.open(f"samples/{label}/events.jsonl")) as stream:
-            lines = [line for block in blocks_of(stream) for line in block.split(b"\n")]
-        uids = [Event.of_line(line).uid for line in lines]
+            lines = [line for block in iter_line_blocks(stream) for line in block.split(b"\n")]
+        uids = [Event.from_line(line).uid for line in lines]
         if sorted(uids) != sorted(entries):
-            raise Refused("The sample's events.jsonl does not match its entries folder.")
-        listed = [row["event"] for row in rows_of(self.source, f"samples/{label}/timeline.csv")]
+            raise CheckFailed("The sample's events.jsonl does not match its entries folder.")
+        listed = [
+            row["event"] for row in read_csv_rows(self.source, f"samples/{label}/timeline.csv")
+        ]
         if listed != uids:
-            raise Refused("The sample's timeline does not match its entries.")
+            raise CheckFailed("The sample's timeline does not match its entries.")
 
-    def _disclosed(self, label: str, entries: dict[str, dict[str, Any]]) -> Counter[str]:
-        disclosures = json_of(read(self.source, f"samples/{label}/disclosures.json"))
+    def _check_disclosures(self, label: str, entries: dict[str, dict[str, Any]]) -> Counter[str]:
+        disclosures = parse_json(read_file(self.source, f"samples/{label}/disclosures.json"))
         counts: Counter[str] = Counter()
         for uid, values in disclosures.items():
             commitments = entries[uid]["body"].get("private", {}) if uid in entries else {}
             for name, (salt, value) in values.items():
-                salted = of_base64(salt) + name.encode() + b"\x00" + value.encode()
+                salted = decode_base64(salt) + name.encode() + b"\x00" + value.encode()
                 digest = base64.urlsafe_b64encode(hashlib.sha256(salted).digest())
                 if digest.decode().rstrip("=") != commitments.get(name):
-                    raise Refused(
+                    raise CheckFailed(
                         f"{name!r:.60} of the event {uid:.60} does not match its commitment."
                     )
                 counts["disclosures"] += 1
@@ -150,7 +159,7 @@ class SampleChecks(PackFiles):
             counts["erased"] += len(missing)
         return counts
 
-    def _attached(
+    def _check_attachments(
         self, label: str, names: list[str], entries: dict[str, dict[str, Any]]
     ) -> Counter[str]:
         stated = [
@@ -164,8 +173,10 @@ class SampleChecks(PackFiles):
             if name.startswith(base):
                 digest = name[len(base) :]
                 if digest not in stated:
-                    raise Refused(f"No entry in the sample refers to the attachment {digest:.80}.")
-                if hashes_of(self.path, [name])[0][1] != digest:
-                    raise Refused(f"The attachment {digest:.80} does not match its hash.")
+                    raise CheckFailed(
+                        f"No entry in the sample refers to the attachment {digest:.80}."
+                    )
+                if hash_files(self.path, [name])[0][1] != digest:
+                    raise CheckFailed(f"The attachment {digest:.80} does not match its hash.")
                 counts["attachments"] += 1
         return counts

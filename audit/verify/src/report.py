@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections import Counter
 from dataclasses import dataclass, field
 
-from audit.verify.src.errors import Absent, Refused
+from audit.verify.src.errors import CheckFailed, MissingInput
 
-VERIFIED, WRONG, NOT_CHECKED = 0, 1, 2
+VERIFIED, FAILED, NOT_CHECKED = 0, 1, 2
 
-SAID_PER_CHECK = 10
+MAX_FAILURES_PER_CHECK = 10
 
 
 @dataclass
@@ -17,16 +17,16 @@ class Report:
     """Collects findings: passed, failed and skipped checks, and limits."""
 
     findings: list[tuple[str, str, str]] = field(default_factory=list)
-    _said: Counter[str] = field(default_factory=Counter)
+    _failure_counts: Counter[str] = field(default_factory=Counter)
 
     def ok(self, check: str, message: str) -> None:
         """Record a passed check."""
         self.findings.append(("ok", check, message))
 
-    def wrong(self, check: str, message: str) -> None:
+    def fail(self, check: str, message: str) -> None:
         """Record a failure. After the first ten per check, failures are only counted."""
-        self._said[check] += 1
-        if self._said[check] <= SAID_PER_CHECK:
+        self._failure_counts[check] += 1
+        if self._failure_counts[check] <= MAX_FAILURES_PER_CHECK:
             self.findings.append(("wrong", check, message))
 
     def unchecked(self, check: str, message: str) -> None:
@@ -37,16 +37,16 @@ class Report:
         """Record something that a passing result does not prove."""
         self.findings.append(("limit", check, message))
 
-    def is_wrong(self, check: str) -> bool:
+    def has_failed(self, check: str) -> bool:
         """Return whether a check has failed."""
-        return self._said[check] > 0
+        return self._failure_counts[check] > 0
 
     def all_findings(self) -> list[tuple[str, str, str]]:
         """Return the findings, followed by the number of omitted failures per check."""
         summaries = [
-            ("wrong", check, f"… and {count - SAID_PER_CHECK} more of this kind.")
-            for check, count in self._said.items()
-            if count > SAID_PER_CHECK
+            ("wrong", check, f"… and {count - MAX_FAILURES_PER_CHECK} more of this kind.")
+            for check, count in self._failure_counts.items()
+            if count > MAX_FAILURES_PER_CHECK
         ]
         return self.findings + summaries
 
@@ -54,7 +54,7 @@ class Report:
         """Return the exit status."""
         kinds = {kind for kind, _, _ in self.findings}
         if "wrong" in kinds:
-            return WRONG
+            return FAILED
         if "unchecked" in kinds or not kinds or (strict and "limit" in kinds):
             return NOT_CHECKED
         return VERIFIED
@@ -71,15 +71,15 @@ class Check:
 
     def __exit__(self, _kind: object, error: BaseException | None, _trace: object) -> bool:
         """Record any exception as a finding."""
-        if isinstance(error, Absent):
+        if isinstance(error, MissingInput):
             self._report.unchecked(self._name, str(error))
-        elif isinstance(error, Refused):
-            self._report.wrong(self._name, str(error))
+        elif isinstance(error, CheckFailed):
+            self._report.fail(self._name, str(error))
         elif isinstance(error, (OSError, MemoryError)):
             self._report.unchecked(self._name, f"Cannot read the input: {error!r}.")
         elif isinstance(error, Exception):
             # Any parser error or unexpected document structure.
-            self._report.wrong(self._name, f"The input is malformed: {error!r:.200}.")
+            self._report.fail(self._name, f"The input is malformed: {error!r:.200}.")
         else:
             return False
         return True

@@ -10,12 +10,12 @@ from contextlib import suppress
 from datetime import datetime, timedelta
 from typing import Any
 
-from audit.verify.src.errors import Refused
+from audit.verify.src.errors import CheckFailed
 from audit.verify.src.sources import Source
 
 _GUARDED = re.compile("'+(?:[ \u00a0\t\r\n]*[=+\\-@\uff1d\uff0b\uff0d\uff20]|[\t\r\n])")
 
-_SIGNATURE = {
+_APPROVAL_COLUMNS = {
     "approval": "data.approval",
     "change_request": "object.label",
     "person": "actor.id",
@@ -69,11 +69,11 @@ ROWS: dict[Any, tuple[str, dict[str, str]]] = {
     ),
     "releases.approved": (
         "approvals",
-        {**_SIGNATURE, "decision": "=approved", "meaning": "=approval"},
+        {**_APPROVAL_COLUMNS, "decision": "=approved", "meaning": "=approval"},
     ),
     "releases.rejected": (
         "approvals",
-        {**_SIGNATURE, "decision": "=rejected", "meaning": "=rejection"},
+        {**_APPROVAL_COLUMNS, "decision": "=rejected", "meaning": "=rejection"},
     ),
     "deployments.started": (
         "deployments",
@@ -124,7 +124,7 @@ Prefixes: ``@`` is an envelope field, ``#`` a list's length, ``=`` a constant an
 key with two names stands for two cells joined by a space.
 """
 
-ROW_OF_FAILURE = {
+FAILURE_COLUMNS = {
     "at": "@at",
     "type": "type",
     "outcome": "outcome",
@@ -137,18 +137,18 @@ ROW_OF_FAILURE = {
 """The columns for failed or denied events of any type."""
 
 COLUMNS = {
-    "failed_or_denied": tuple(ROW_OF_FAILURE),
+    "failed_or_denied": tuple(FAILURE_COLUMNS),
     **{name: tuple(columns) for name, columns in ROWS.values()},
 }
 """The columns of each population file that derive from an entry, in addition to ``leaf_index``."""
 
-_APART = "\x1f"
-_ANY = "\x00"
+_CELL_SEPARATOR = "\x1f"
+_WILDCARD = "\x00"
 """Matches any cell. Used when an entry has an unexpected structure."""
-_BAD = frozenset({"failure", "denied", "error"})
+_FAILURE_OUTCOMES = frozenset({"failure", "denied", "error"})
 
 
-def rows_of_entry(index: int, leaf: bytes, entry: dict[str, Any]) -> Iterator[tuple[str, str, str]]:
+def derive_rows(index: int, leaf: bytes, entry: dict[str, Any]) -> Iterator[tuple[str, str, str]]:
     """Yield the population file, row key and expected cells of each row that an entry implies."""
     body = entry["body"]
     envelope = {"at": entry["at"], "s": entry["s"], "seq": entry["seq"], "leaf": leaf.hex()}
@@ -156,12 +156,14 @@ def rows_of_entry(index: int, leaf: bytes, entry: dict[str, Any]) -> Iterator[tu
     if name:
         key = _cell(envelope, body, "data.membership") if name == "memberships" else entry["id"]
         yield name, key, _cells(index, envelope, body, paths)
-    if body.get("outcome") in _BAD:
-        yield "failed_or_denied", entry["id"], _cells(index, envelope, body, ROW_OF_FAILURE)
+    if body.get("outcome") in _FAILURE_OUTCOMES:
+        yield "failed_or_denied", entry["id"], _cells(index, envelope, body, FAILURE_COLUMNS)
 
 
 def _cells(index: int, envelope: dict[str, Any], body: Any, paths: dict[str, str]) -> str:
-    return _APART.join([str(index), *(_cell(envelope, body, path) for path in paths.values())])
+    return _CELL_SEPARATOR.join(
+        [str(index), *(_cell(envelope, body, path) for path in paths.values())]
+    )
 
 
 def _cell(envelope: dict[str, Any], body: Any, path: str) -> str:
@@ -173,44 +175,44 @@ def _cell(envelope: dict[str, Any], body: Any, path: str) -> str:
     value = body
     for key in path.lstrip("#?").split("."):
         if not isinstance(value, dict):
-            return _ANY
+            return _WILDCARD
         value = value.get(key)
     if isinstance(value, list):
         return str(len(value)) if path[0] == "#" else " ".join(map(str, value))
     if value is None:
-        return _ANY if path[0] == "?" else ""
-    return str(value) if type(value) in (str, int) else _ANY
+        return _WILDCARD if path[0] == "?" else ""
+    return str(value) if type(value) in (str, int) else _WILDCARD
 
 
-_CLOCKS = timedelta(minutes=5)
+_CLOCK_TOLERANCE = timedelta(minutes=5)
 """Rows use the application's clock, while entries use the database's."""
 
 
-def is_same(column: str, cell: str, expected: str) -> bool:
+def cell_matches(column: str, cell: str, expected: str) -> bool:
     """Return whether a cell matches the expected value."""
-    if expected in (cell, _ANY):
+    if expected in (cell, _WILDCARD):
         return True
     if not column.endswith("_at") or not cell or not expected:
         return False
     with suppress(ValueError):
-        return abs(_time_of(cell) - _time_of(expected)) <= _CLOCKS
+        return abs(_parse_time(cell) - _parse_time(expected)) <= _CLOCK_TOLERANCE
     return False
 
 
-def _time_of(text: str) -> datetime:
+def _parse_time(text: str) -> datetime:
     return datetime.strptime(text[:19], "%Y-%m-%dT%H:%M:%S")  # noqa: DTZ007 -- both are UTC
 
 
-def rows_of(source: Source, name: str) -> Iterator[dict[str, str]]:
+def read_csv_rows(source: Source, name: str) -> Iterator[dict[str, str]]:
     """Yield the rows of a CSV file (RFC 4180), removing the formula injection guard."""
     stream = io.BufferedReader(source.open(name))
     with io.TextIOWrapper(stream, encoding="utf-8", newline="") as text:
         rows = csv.reader(text, strict=True)
         header = next(rows, None)
         if not header or len(set(header)) != len(header):
-            raise Refused(f"{name} has no header or has a duplicate column.")
+            raise CheckFailed(f"{name} has no header or has a duplicate column.")
         for row in rows:
             if len(row) != len(header):
-                raise Refused(f"{name} has a row of {len(row)} cells, not {len(header)}.")
+                raise CheckFailed(f"{name} has a row of {len(row)} cells, not {len(header)}.")
             cells = (cell[1:] if _GUARDED.match(cell) else cell for cell in row)
             yield dict(zip(header, cells))

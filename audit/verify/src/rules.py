@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-RULES_MET, RULES_NOT_MET, BEGAN = (
+RULES_MET, RULES_NOT_MET, DEPLOYMENT_STARTED = (
     "releases.all_rules_met",
     "releases.checking",
     "deployments.started",
@@ -16,11 +16,11 @@ RULES = {
 }
 """The rules for every change request, matching Gatehouse's built-in controls."""
 
-OPEN = frozenset(
+OPEN_STATES = frozenset(
     {"submitted", "checking", "blocked", "awaiting_approval", "approved", "scheduled", "queued"}
 )
 """States of a change request before deployment starts."""
-OVER = frozenset(
+FINAL_STATES = frozenset(
     {
         *("deployed", "failed", "errored", "aborted_by_freeze", "rolled_back"),
         *("rejected", "expired", "withdrawn", "superseded"),

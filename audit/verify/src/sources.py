@@ -14,11 +14,17 @@ from functools import partial
 from pathlib import Path
 from typing import IO, Any
 
-from audit.verify.src.errors import Absent, Refused
-from audit.verify.src.limits import _NAME, MOST_BYTES, MOST_FILES, MOST_INFLATED, SMALL
+from audit.verify.src.errors import CheckFailed, MissingInput
+from audit.verify.src.limits import (
+    _FILE_NAME_PATTERN,
+    MAX_COMPRESSION_RATIO,
+    MAX_FILES,
+    MAX_READ_BYTES,
+    MAX_TOTAL_BYTES,
+)
 
 
-class Folder:
+class FolderSource:
     """The files in a directory. Rejects links and devices and opens nothing outside it."""
 
     def __init__(self, path: str) -> None:
@@ -27,16 +33,16 @@ class Folder:
         for base, folders, files in os.walk(path, followlinks=False):
             for name in [*folders, *files]:
                 full_path = os.path.join(base, name)  # noqa: PTH118 -- faster for millions of files
-                self._note(full_path, os.lstat(full_path))
+                self._add_file(full_path, os.lstat(full_path))
 
-    def _note(self, full_path: str, file_stat: os.stat_result) -> None:
+    def _add_file(self, full_path: str, file_stat: os.stat_result) -> None:
         if stat.S_ISDIR(file_stat.st_mode):
             return
         name = os.path.relpath(full_path, self.path).replace(os.sep, "/")
         if not stat.S_ISREG(file_stat.st_mode):
-            raise Refused(f"{name!r:.120} is a link or device instead of a regular file.")
-        if len(self._sizes) >= MOST_FILES:
-            raise Refused(f"There are more than {MOST_FILES} files.")
+            raise CheckFailed(f"{name!r:.120} is a link or device instead of a regular file.")
+        if len(self._sizes) >= MAX_FILES:
+            raise CheckFailed(f"There are more than {MAX_FILES} files.")
         self._sizes[name] = file_stat.st_size
 
     def names(self) -> Iterable[str]:
@@ -54,7 +60,7 @@ class Folder:
     def open(self, name: str) -> IO[bytes]:
         """Open a file for reading."""
         if name not in self._sizes:
-            raise Absent(f"{name} is missing.")
+            raise MissingInput(f"{name} is missing.")
         full_path = os.path.join(self.path, *name.split("/"))  # noqa: PTH118 -- a string compared as it is
         return os.fdopen(os.open(full_path, os.O_RDONLY | getattr(os, "O_NOFOLLOW", 0)), "rb")
 
@@ -62,7 +68,7 @@ class Folder:
         """Do nothing. A folder has no open resources."""
 
 
-class Zip:
+class ZipSource:
     """The members of a ZIP archive. Unsafe archives are rejected before anything is extracted."""
 
     def __init__(self, path: str) -> None:
@@ -70,41 +76,44 @@ class Zip:
         try:
             self._zip = zipfile.ZipFile(path)
         except (zipfile.BadZipFile, ValueError, EOFError, NotImplementedError) as error:
-            raise Refused(f"Cannot read the ZIP archive: {error}.") from error
+            raise CheckFailed(f"Cannot read the ZIP archive: {error}.") from error
         self._members: dict[str, zipfile.ZipInfo] = {}
         try:
-            self._refuse_bombs(Path(path).stat().st_size)
+            self._reject_bombs(Path(path).stat().st_size)
             for member in self._zip.infolist():
-                self._take(member)
-        except Refused:
+                self._add_member(member)
+        except CheckFailed:
             self._zip.close()
             raise
 
-    def _refuse_bombs(self, archive_size: int) -> None:
+    def _reject_bombs(self, archive_size: int) -> None:
         members = self._zip.infolist()
-        if len(members) > MOST_FILES:
-            raise Refused(f"The ZIP has more than {MOST_FILES} members.")
+        if len(members) > MAX_FILES:
+            raise CheckFailed(f"The ZIP has more than {MAX_FILES} members.")
         packed = sum(member.compress_size for member in members)
         unpacked = sum(member.file_size for member in members)
         if packed > archive_size:
-            raise Refused("The members of the ZIP overlap.")
-        if unpacked > MOST_BYTES or unpacked > MOST_INFLATED * archive_size + SMALL:
-            raise Refused(
+            raise CheckFailed("The members of the ZIP overlap.")
+        if (
+            unpacked > MAX_TOTAL_BYTES
+            or unpacked > MAX_COMPRESSION_RATIO * archive_size + MAX_READ_BYTES
+        ):
+            raise CheckFailed(
                 f"The ZIP of {archive_size} bytes would expand to {unpacked} bytes. It looks like "
                 "a ZIP bomb and was not opened."
             )
 
-    def _take(self, member: zipfile.ZipInfo) -> None:
+    def _add_member(self, member: zipfile.ZipInfo) -> None:
         name = member.orig_filename
-        if name != member.filename or not _NAME.fullmatch(name):
-            raise Refused(f"The ZIP has a member with the invalid name {name!r:.120}.")
+        if name != member.filename or not _FILE_NAME_PATTERN.fullmatch(name):
+            raise CheckFailed(f"The ZIP has a member with the invalid name {name!r:.120}.")
         if name in self._members:
-            raise Refused(f"The ZIP has two members with the name {name}.")
+            raise CheckFailed(f"The ZIP has two members with the name {name}.")
         if member.flag_bits & 1 or member.compress_type not in {0, 8}:
-            raise Refused(f"{name} is encrypted or uses an unsupported compression method.")
+            raise CheckFailed(f"{name} is encrypted or uses an unsupported compression method.")
         kind = stat.S_IFMT(member.external_attr >> 16)
         if kind not in {0, stat.S_IFREG}:
-            raise Refused(f"{name} is a link or device instead of a regular file.")
+            raise CheckFailed(f"{name} is a link or device instead of a regular file.")
         self._members[name] = member
 
     def names(self) -> Iterable[str]:
@@ -122,23 +131,23 @@ class Zip:
     def open(self, name: str) -> IO[bytes]:
         """Open a member for reading."""
         if name not in self._members:
-            raise Absent(f"{name} is missing.")
-        return _Unpacking(self._zip, self._members[name])  # type: ignore[return-value]  # the part of a stream that is used
+            raise MissingInput(f"{name} is missing.")
+        return _ZipMemberReader(self._zip, self._members[name])  # type: ignore[return-value]  # the part of a stream that is used
 
     def close(self) -> None:
         """Close the archive."""
         self._zip.close()
 
 
-class _Unpacking(io.RawIOBase):
+class _ZipMemberReader(io.RawIOBase):
     """Reads a ZIP member and reports corruption as a failed check."""
 
     def __init__(self, archive: zipfile.ZipFile, member: zipfile.ZipInfo) -> None:
         super().__init__()
         self._name = member.filename
-        self._inner = self._refusing(lambda: archive.open(member))
+        self._inner = self._call_checked(lambda: archive.open(member))
 
-    def _refusing(self, operation: Callable[[], Any]) -> Any:
+    def _call_checked(self, operation: Callable[[], Any]) -> Any:
         try:
             return operation()
         except (
@@ -148,18 +157,18 @@ class _Unpacking(io.RawIOBase):
             NotImplementedError,
             RuntimeError,
         ) as error:
-            raise Refused(f"{self._name} cannot be unpacked: {error}.") from error
+            raise CheckFailed(f"{self._name} cannot be unpacked: {error}.") from error
 
     def readable(self) -> bool:
         return True
 
     def readinto(self, buffer: Any) -> int:
-        data = self._refusing(lambda: self._inner.read(len(buffer)))
+        data = self._call_checked(lambda: self._inner.read(len(buffer)))
         buffer[: len(data)] = data
         return len(data)
 
     def read(self, size: int = -1) -> bytes:
-        return self._refusing(lambda: self._inner.read(size))  # type: ignore[no-any-return]  # the part of a stream that is used
+        return self._call_checked(lambda: self._inner.read(size))  # type: ignore[no-any-return]  # the part of a stream that is used
 
     def close(self) -> None:
         if not self.closed and hasattr(self, "_inner"):
@@ -174,11 +183,11 @@ Source = Any
 _opened: dict[tuple[str, int], Source] = {}
 
 
-def source_at(path: str) -> Source:
+def open_source(path: str) -> Source:
     """Open a folder or ZIP archive, once per process because file positions cannot be shared."""
     key = (path, os.getpid())
     if key not in _opened:
-        _opened[key] = Folder(path) if Path(path).is_dir() else Zip(path)
+        _opened[key] = FolderSource(path) if Path(path).is_dir() else ZipSource(path)
     return _opened[key]
 
 
@@ -189,7 +198,7 @@ def close_sources() -> None:
     _opened.clear()
 
 
-def read(source: Source, name: str, limit: int = SMALL) -> bytes:
+def read_file(source: Source, name: str, limit: int = MAX_READ_BYTES) -> bytes:
     """Return a file's contents.
 
     Raises:
@@ -199,13 +208,13 @@ def read(source: Source, name: str, limit: int = SMALL) -> bytes:
     with closing(source.open(name)) as stream:
         data: bytes = stream.read(limit + 1)
     if len(data) > limit:
-        raise Refused(f"{name} is larger than {limit} bytes.")
+        raise CheckFailed(f"{name} is larger than {limit} bytes.")
     return data
 
 
-def hashes_of(path: str, names: list[str]) -> list[tuple[str, str]]:
+def hash_files(path: str, names: list[str]) -> list[tuple[str, str]]:
     """Return each file's SHA-256 hash, or an error message if it is unreadable."""
-    source = source_at(path)
+    source = open_source(path)
     hashes = []
     for name in names:
         digest = hashlib.sha256()
@@ -214,6 +223,6 @@ def hashes_of(path: str, names: list[str]) -> list[tuple[str, str]]:
                 for chunk in iter(partial(stream.read, 1 << 20), b""):
                     digest.update(chunk)
             hashes.append((name, digest.hexdigest()))
-        except (Refused, Absent, OSError) as error:
+        except (CheckFailed, MissingInput, OSError) as error:
             hashes.append((name, f"cannot read the file ({error})"))
     return hashes

@@ -7,12 +7,18 @@ import re
 from bisect import bisect_left, bisect_right
 from dataclasses import dataclass, field
 
-from audit.verify.src.entries import _HEAD, _require_form, _tail_of, entry_of
-from audit.verify.src.errors import Refused
-from audit.verify.src.merkle import HASH, WIDTH, entries_of, root_of_perfect, tile_path
-from audit.verify.src.sources import read, source_at
+from audit.verify.src.entries import _HEAD, _check_canonical, _match_entry_tail, parse_entry
+from audit.verify.src.errors import CheckFailed
+from audit.verify.src.merkle import (
+    HASH_SIZE,
+    TILE_WIDTH,
+    compute_tile_root,
+    decode_bundle,
+    tile_path,
+)
+from audit.verify.src.sources import open_source, read_file
 
-_OF_THE_LOG, _REFUSALS = b"audit-log/1", b'"type":"audit.refusals_settled"'
+_LOG_STREAM, _REJECTIONS_MARKER = b"audit-log/1", b'"type":"audit.refusals_settled"'
 
 
 @dataclass(frozen=True)
@@ -25,39 +31,43 @@ class Tiles:
 
     def width(self, level: int, index: int) -> int:
         """Return how many hashes a tile has in this tree."""
-        return min(WIDTH, (self.size >> 8 * level) - index * WIDTH)
+        return min(TILE_WIDTH, (self.size >> 8 * level) - index * TILE_WIDTH)
 
     def count(self, level: int) -> int:
         """Return how many tiles a level has, the partial one included."""
-        return -(-(self.size >> 8 * level) // WIDTH)
+        return -(-(self.size >> 8 * level) // TILE_WIDTH)
 
     def get(self, level: int, index: int) -> bytes | None:
         """Return a tile's hashes, or None if it is missing. Accepts a wider tile."""
-        expected_size = self.width(level, index) * HASH
-        data = self._first(str(level), index, self.width(level, index), WIDTH * HASH)
+        expected_size = self.width(level, index) * HASH_SIZE
+        data = self._read_tile(str(level), index, self.width(level, index), TILE_WIDTH * HASH_SIZE)
         if data is None:
             return None
-        if len(data) % HASH or len(data) < expected_size:
-            raise Refused(f"{tile_path(level, index)} has {len(data)} bytes, not {expected_size}.")
+        if len(data) % HASH_SIZE or len(data) < expected_size:
+            raise CheckFailed(
+                f"{tile_path(level, index)} has {len(data)} bytes, not {expected_size}."
+            )
         return data[:expected_size]
 
     def bundle(self, index: int) -> list[bytes] | None:
         """Return a bundle's entries, or None if it is missing."""
         width = self.width(0, index)
-        data = self._first("entries", index, width, WIDTH * 65537)
+        data = self._read_tile("entries", index, width, TILE_WIDTH * 65537)
         if data is None:
             return None
-        entries = entries_of(data)
-        if not width <= len(entries) <= WIDTH:
-            raise Refused(f"{tile_path('entries', index)} has {len(entries)} entries, not {width}.")
+        entries = decode_bundle(data)
+        if not width <= len(entries) <= TILE_WIDTH:
+            raise CheckFailed(
+                f"{tile_path('entries', index)} has {len(entries)} entries, not {width}."
+            )
         return entries[:width]
 
-    def _first(self, level: str, index: int, width: int, limit: int) -> bytes | None:
-        source = source_at(self.path)
-        for candidate in dict.fromkeys((width, WIDTH)):
+    def _read_tile(self, level: str, index: int, width: int, limit: int) -> bytes | None:
+        source = open_source(self.path)
+        for candidate in dict.fromkeys((width, TILE_WIDTH)):
             name = self.prefix + tile_path(level, index, candidate)
             if source.has(name):
-                return read(source, name, limit)
+                return read_file(source, name, limit)
         return None
 
 
@@ -84,7 +94,7 @@ class Gap:
 
 
 @dataclass
-class Part:
+class ScanResult:
     """A worker's results for a range of level-0 tiles and their bundles."""
 
     first: int
@@ -100,7 +110,7 @@ class Part:
 
 
 @dataclass(frozen=True)
-class Wanted:
+class ScanOptions:
     """The checks that a worker runs in addition to hashing.
 
     Attributes:
@@ -114,66 +124,76 @@ class Wanted:
     period: tuple[bytes, bytes] | None = None
 
 
-def look_at_part(tiles: Tiles, options: Wanted, span: tuple[int, int]) -> Part:
+def scan_tiles(tiles: Tiles, options: ScanOptions, span: tuple[int, int]) -> ScanResult:
     """Check a range of level-0 tiles against their bundles and look for gaps in streams."""
-    result = Part(span[0])
+    result = ScanResult(span[0])
     for index in range(*span):
         try:
-            result.roots.append(_look_at_tile(tiles, index, result, options))
-        except Refused as error:
+            result.roots.append(_scan_tile(tiles, index, result, options))
+        except CheckFailed as error:
             result.roots.append(None)
             result.problems.append(str(error))
     return result
 
 
-def _look_at_tile(tiles: Tiles, index: int, result: Part, options: Wanted) -> bytes | None:
+def _scan_tile(tiles: Tiles, index: int, result: ScanResult, options: ScanOptions) -> bytes | None:
     hashes = tiles.get(0, index)
     result.tiles += hashes is not None
     if options.entries:
         entries = tiles.bundle(index)
         if entries is None:
-            raise Refused(f"The bundle {tile_path('entries', index)} is missing.")
+            raise CheckFailed(f"The bundle {tile_path('entries', index)} is missing.")
         sha256 = hashlib.sha256
         computed = b"".join([sha256(b"\x00" + entry).digest() for entry in entries])
         if hashes is not None and hashes != computed:
-            raise Refused(_first_difference(index, hashes, computed))
+            raise CheckFailed(_first_difference(index, hashes, computed))
         hashes = computed
         result.entries += len(entries)
-        _follow_streams(index * WIDTH, entries, result, options)
-    if hashes is None or len(hashes) < WIDTH * HASH:
+        _check_streams(index * TILE_WIDTH, entries, result, options)
+    if hashes is None or len(hashes) < TILE_WIDTH * HASH_SIZE:
         return None
-    return root_of_perfect(hashes)
+    return compute_tile_root(hashes)
 
 
 def _first_difference(index: int, hashes: bytes, computed: bytes) -> str:
-    at = next(n for n in range(WIDTH) if hashes[n * HASH :][:HASH] != computed[n * HASH :][:HASH])
-    return f"Entry {index * WIDTH + at} does not match its hash in {tile_path(0, index)}."
+    at = next(
+        n
+        for n in range(TILE_WIDTH)
+        if hashes[n * HASH_SIZE :][:HASH_SIZE] != computed[n * HASH_SIZE :][:HASH_SIZE]
+    )
+    return f"Entry {index * TILE_WIDTH + at} does not match its hash in {tile_path(0, index)}."
 
 
-def _follow_streams(first: int, entries: list[bytes], result: Part, options: Wanted) -> None:
+def _check_streams(
+    first: int, entries: list[bytes], result: ScanResult, options: ScanOptions
+) -> None:
     """Check that each stream is numbered consecutively in log order."""
     streams = result.streams
     for number, entry in enumerate(entries, first):
-        tail = _tail_of(entry)
+        tail = _match_entry_tail(entry)
         if tail is None or not _HEAD.match(entry):
             result.problems.append(f"Entry {number} has an invalid envelope.")
             continue
         stream, seq = tail[2], int(tail[3])
         # An escaped stream name could be a non-canonical spelling of another name.
         if options.forms or b"\\" in stream:
-            _require_form(number, entry)
+            _check_canonical(number, entry)
         first_seq, last = streams.get(stream, (seq, seq - 1))
         if seq != last + 1:
             result.gaps.append(Gap(stream, last, seq, number))
         streams[stream] = (first_seq, seq)
-        if stream == _OF_THE_LOG and _REFUSALS in entry:
-            result.refused += _refused_in(entry)
+        if stream == _LOG_STREAM and _REJECTIONS_MARKER in entry:
+            result.refused += _parse_rejections(entry)
         if options.period and stream.startswith(b"change-request/"):
             _collect_change(result, options.period, number, entry, tail)
 
 
 def _collect_change(
-    result: Part, period: tuple[bytes, bytes], number: int, entry: bytes, tail: re.Match[bytes]
+    result: ScanResult,
+    period: tuple[bytes, bytes],
+    number: int,
+    entry: bytes,
+    tail: re.Match[bytes],
 ) -> None:
     """Collect the change requests and note which had an event in the period."""
     since, until = period
@@ -184,9 +204,9 @@ def _collect_change(
         result.submitted.append((number, entry))
 
 
-def _refused_in(entry: bytes) -> list[tuple[bytes, int]]:
+def _parse_rejections(entry: bytes) -> list[tuple[bytes, int]]:
     """Return the streams and sequence numbers of the rejected entries that an entry lists."""
-    body = entry_of(entry)["body"]
+    body = parse_entry(entry)["body"]
     data = body.get("data")
     if body.get("type") != "audit.refusals_settled" or not isinstance(data, dict):
         return []

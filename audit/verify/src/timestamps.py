@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass
 
-from audit.verify.src.errors import Refused
+from audit.verify.src.errors import CheckFailed
 
 _SIGNED_DATA, _TST_INFO = (
     bytes.fromhex("2a864886f70d010702"),
@@ -21,7 +21,7 @@ _GRANTED = (b"\x00", b"\x01")
 
 
 @dataclass(frozen=True)
-class Stamp:
+class TimestampToken:
     """The contents of an RFC 3161 response. Its signature is not verified."""
 
     time: str
@@ -29,49 +29,49 @@ class Stamp:
     imprint: bytes
 
     @classmethod
-    def of(cls, raw: bytes) -> Stamp:
+    def parse(cls, raw: bytes) -> TimestampToken:
         """Read a TimeStampResp: the TSTInfo in the signed data of its token (RFC 3161, RFC 5652)."""
-        [response] = _der(raw, _SEQUENCE)
-        status, token = _der(response, _SEQUENCE, _SEQUENCE)
-        if _der(status, _INTEGER)[0] not in _GRANTED:
-            raise Refused("The authority did not grant the timestamp.")
-        kind, content = _der(token, _OID, _TAGGED)
-        [signed] = _der(content, _SEQUENCE)
-        encapsulated = _der(signed, _INTEGER, 0x31, _SEQUENCE)[2]
-        inner, content = _der(encapsulated, _OID, _TAGGED)
+        [response] = _read_der(raw, _SEQUENCE)
+        status, token = _read_der(response, _SEQUENCE, _SEQUENCE)
+        if _read_der(status, _INTEGER)[0] not in _GRANTED:
+            raise CheckFailed("The authority did not grant the timestamp.")
+        kind, content = _read_der(token, _OID, _TAGGED)
+        [signed] = _read_der(content, _SEQUENCE)
+        encapsulated = _read_der(signed, _INTEGER, 0x31, _SEQUENCE)[2]
+        inner, content = _read_der(encapsulated, _OID, _TAGGED)
         if (kind, inner) != (_SIGNED_DATA, _TST_INFO):
-            raise Refused("The file is not a timestamp.")
-        [info] = _der(_der(content, _OCTETS)[0], _SEQUENCE)
-        _, _, stamped, _, time = _der(info, _INTEGER, _OID, _SEQUENCE, _INTEGER, _TIME)
-        algorithm, imprint = _der(stamped, _SEQUENCE, _OCTETS)
-        hash_name = _HASHES.get(_der(algorithm, _OID)[0])
+            raise CheckFailed("The file is not a timestamp.")
+        [info] = _read_der(_read_der(content, _OCTETS)[0], _SEQUENCE)
+        _, _, stamped, _, time = _read_der(info, _INTEGER, _OID, _SEQUENCE, _INTEGER, _TIME)
+        algorithm, imprint = _read_der(stamped, _SEQUENCE, _OCTETS)
+        hash_name = _HASHES.get(_read_der(algorithm, _OID)[0])
         if hash_name is None:
-            raise Refused("The timestamp uses an unsupported hash algorithm.")
-        return cls(_moment(time), hash_name, imprint)
+            raise CheckFailed("The timestamp uses an unsupported hash algorithm.")
+        return cls(_parse_generalized_time(time), hash_name, imprint)
 
 
-def _der(data: bytes, *tags: int) -> list[bytes]:
+def _read_der(data: bytes, *tags: int) -> list[bytes]:
     """Return the contents of the first elements of DER, which must have these tags; more may follow."""
     elements, offset = [], 0
     for tag in tags:
         if offset + 2 > len(data) or data[offset] != tag:
-            raise Refused("The timestamp is not valid DER.")
+            raise CheckFailed("The timestamp is not valid DER.")
         length, offset = data[offset + 1], offset + 2
         if length & 0x80:
             size = length & 0x7F
             if not 0 < size <= 4:
-                raise Refused("The timestamp is not valid DER.")
+                raise CheckFailed("The timestamp is not valid DER.")
             length, offset = int.from_bytes(data[offset : offset + size], "big"), offset + size
         if offset + length > len(data):
-            raise Refused("The timestamp is truncated.")
+            raise CheckFailed("The timestamp is truncated.")
         elements.append(data[offset : offset + length])
         offset += length
     return elements
 
 
-def _moment(raw: bytes) -> str:
+def _parse_generalized_time(raw: bytes) -> str:
     match = re.fullmatch(rb"(\d{4})(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)(?:\.\d{1,9})?Z", raw)
     if match is None:
-        raise Refused("The timestamp has an invalid time.")
+        raise CheckFailed("The timestamp has an invalid time.")
     year, month, day, hour, minute, second = (part.decode() for part in match.groups())
     return f"{year}-{month}-{day} {hour}:{minute}:{second} UTC"

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 
-from audit.verify.src.errors import Refused
+from audit.verify.src.errors import CheckFailed
 from audit.verify.src.notes import Key
-from audit.verify.src.parsing import number_of
+from audit.verify.src.parsing import parse_decimal
 
 
 @dataclass
@@ -20,7 +20,7 @@ class Policy:
     quorum: str = ""
 
     @classmethod
-    def of(cls, raw: bytes) -> Policy:
+    def parse(cls, raw: bytes) -> Policy:
         """Parse a policy file."""
         policy = cls()
         for number, line in enumerate(raw.decode("utf-8", "surrogateescape").split("\n"), 1):
@@ -28,50 +28,56 @@ class Policy:
             if not tokens or tokens[0].startswith("#"):
                 continue
             try:
-                policy._take(*tokens)
+                policy._parse_directive(*tokens)
             except (KeyError, TypeError, ValueError) as error:
-                raise Refused(f"Line {number} of the policy is invalid: {line!r:.60}.") from error
+                raise CheckFailed(
+                    f"Line {number} of the policy is invalid: {line!r:.60}."
+                ) from error
         if not policy.quorum:
-            raise Refused("The policy has no quorum line.")
+            raise CheckFailed("The policy has no quorum line.")
         return policy
 
-    def _take(self, directive: str, *rest: str) -> None:
+    def _parse_directive(self, directive: str, *rest: str) -> None:
         if directive == "log" and rest:
-            self.logs.append(self._another(Key.of(rest[0]), self.logs))
+            self.logs.append(self._require_unique(Key.parse(rest[0]), self.logs))
         elif directive == "witness" and len(rest) > 1:
-            self._new(rest[0])
-            self.witnesses[rest[0]] = self._another(Key.of(rest[1]), self.witnesses.values())
+            self._require_new_name(rest[0])
+            self.witnesses[rest[0]] = self._require_unique(
+                Key.parse(rest[1]), self.witnesses.values()
+            )
         elif directive == "group" and len(rest) > 2:
-            self._new(rest[0])
-            self._group(rest[0], rest[1], rest[2:])
+            self._require_new_name(rest[0])
+            self._add_group(rest[0], rest[1], rest[2:])
         elif directive == "quorum" and len(rest) == 1 and not self.quorum:
-            if rest[0] != "none" and not self._known(rest[0]):
+            if rest[0] != "none" and not self._is_defined(rest[0]):
                 raise ValueError(rest[0])
             self.quorum = rest[0]
         else:
             raise ValueError(directive)
 
-    def _group(self, name: str, threshold: str, members: tuple[str, ...]) -> None:
-        needed = {"any": 1, "all": len(members)}.get(threshold) or number_of(threshold)
+    def _add_group(self, name: str, threshold: str, members: tuple[str, ...]) -> None:
+        needed = {"any": 1, "all": len(members)}.get(threshold) or parse_decimal(threshold)
         taken = [member for _, others in self.groups.values() for member in others]
-        if not 1 <= needed <= len(members) or not all(map(self._known, members)):
+        if not 1 <= needed <= len(members) or not all(map(self._is_defined, members)):
             raise ValueError(name)
         if len({*taken, *members}) != len(taken) + len(members):
-            raise Refused(f"A member of the policy's group {name:.80} is listed more than once.")
+            raise CheckFailed(
+                f"A member of the policy's group {name:.80} is listed more than once."
+            )
         self.groups[name] = (needed, members)
 
     @staticmethod
-    def _another(key: Key, others: Iterable[Key]) -> Key:
+    def _require_unique(key: Key, others: Iterable[Key]) -> Key:
         """Return the key if it is unique. One key under two names would count twice."""
         if any(key.public == other.public for other in others):
-            raise Refused(f"The policy lists the key of {key.name:.80} twice.")
+            raise CheckFailed(f"The policy lists the key of {key.name:.80} twice.")
         return key
 
-    def _known(self, name: str) -> bool:
+    def _is_defined(self, name: str) -> bool:
         return name in self.witnesses or name in self.groups
 
-    def _new(self, name: str) -> None:
-        if name == "none" or self._known(name):
+    def _require_new_name(self, name: str) -> None:
+        if name == "none" or self._is_defined(name):
             raise ValueError(name)
 
     def is_met_by(self, keys: Iterable[Key], name: str = "") -> bool:

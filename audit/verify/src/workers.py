@@ -26,11 +26,11 @@ class Workers:
             yield from map(function, tasks)
             return
         ahead = threading.Semaphore(4 * self._jobs)
-        for result in self._pool.imap(function, self._held_back(tasks, ahead)):
+        for result in self._pool.imap(function, self._throttle(tasks, ahead)):
             ahead.release()
             yield result
 
-    def _held_back(self, tasks: Iterable[Any], ahead: threading.Semaphore) -> Iterator[Any]:
+    def _throttle(self, tasks: Iterable[Any], ahead: threading.Semaphore) -> Iterator[Any]:
         for task in tasks:
             while not ahead.acquire(timeout=0.1):
                 if self._ended:

@@ -7,10 +7,10 @@ from typing import Any
 
 from django.core.management.base import BaseCommand, CommandError
 
-from audit.origin import Origin, coming_from
-from catalog.actions.create_person import create_person
+from audit.recording.origin import Origin, use_origin
+from catalog.actions.create_user import create_user
 from catalog.errors import DomainError
-from catalog.models import the_portal
+from catalog.models import get_system_user
 
 
 class Command(BaseCommand):
@@ -27,21 +27,21 @@ class Command(BaseCommand):
     def handle(self, *args: Any, **options: Any) -> None:
         """Create the account."""
         try:
-            with coming_from(Origin("command")):
-                create_person(
+            with use_origin(Origin("command")):
+                create_user(
                     username=options["username"],
                     full_name=options["full_name"],
                     email=options["email"],
-                    password=_password(),
+                    password=_read_password(),
                     is_superuser=True,
-                    by=the_portal(),
+                    by=get_system_user(),
                 )
         except DomainError as error:
-            raise CommandError(error.sentence) from error
+            raise CommandError(error.message) from error
         self.stdout.write(f"Created the superuser {options['username']}.")
 
 
-def _password() -> str:
+def _read_password() -> str:
     if sys.stdin.isatty():
         return getpass.getpass("Password: ")
     return sys.stdin.readline().rstrip("\n")

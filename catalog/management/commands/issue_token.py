@@ -7,13 +7,18 @@ from typing import Any
 from django.core.management.base import BaseCommand, CommandError
 from django.utils import timezone
 
-from audit.origin import Origin, coming_from
-from catalog.actions.issue_token import LONGEST, issue_token
+from audit.recording.origin import Origin, use_origin
+from catalog.actions.issue_token import MAX_TOKEN_LIFETIME, issue_token
 from catalog.errors import DomainError
-from catalog.models import TokenScope, User, the_portal
+from catalog.models import TokenScope, User, get_system_user
 
-DAYS = 90
-FOR_MACHINES = (TokenScope.READ, TokenScope.ARTIFACTS, TokenScope.RELEASES, TokenScope.CHANGES)
+DEFAULT_LIFETIME_DAYS = 90
+DEFAULT_SERVICE_ACCOUNT_SCOPES = (
+    TokenScope.READ,
+    TokenScope.ARTIFACTS,
+    TokenScope.RELEASES,
+    TokenScope.CHANGES,
+)
 
 
 class Command(BaseCommand):
@@ -33,14 +38,14 @@ class Command(BaseCommand):
             choices=TokenScope.values,
             help=(
                 "token scope; can be repeated (default: all scopes for a user; "
-                f"{', '.join(FOR_MACHINES)} for a service account)"
+                f"{', '.join(DEFAULT_SERVICE_ACCOUNT_SCOPES)} for a service account)"
             ),
         )
         parser.add_argument(
             "--days",
             type=float,
-            default=DAYS,
-            help=f"days until the token expires (default: {DAYS}, maximum: {LONGEST.days})",
+            default=DEFAULT_LIFETIME_DAYS,
+            help=f"days until the token expires (default: {DEFAULT_LIFETIME_DAYS}, maximum: {MAX_TOKEN_LIFETIME.days})",
         )
         parser.add_argument(
             "--name",
@@ -53,15 +58,17 @@ class Command(BaseCommand):
         account = User.objects.filter(username=options["account"]).first()
         if account is None:
             raise CommandError(f"Account {options['account']!r} does not exist.")
-        scopes = options["scope"] or (TokenScope.values if account.is_person else FOR_MACHINES)
+        scopes = options["scope"] or (
+            TokenScope.values if account.is_person else DEFAULT_SERVICE_ACCOUNT_SCOPES
+        )
         try:
-            with coming_from(Origin("command")):
+            with use_origin(Origin("command")):
                 _, plaintext = issue_token(
                     account,
                     name=options["name"],
                     scopes=[str(scope) for scope in scopes],
                     expires_at=timezone.now() + timedelta(days=options["days"]),
-                    by=the_portal(),
+                    by=get_system_user(),
                 )
         except (DomainError, OverflowError, ValueError) as error:
             raise CommandError(str(error)) from error

@@ -3,9 +3,9 @@
 from datetime import datetime
 from typing import Final
 
-from audit.outgoing import OutgoingError, send
 from catalog.models import Environment
-from deployments.checks.kind import CheckKind, Look, Outcome, Wanted
+from common.http.guard import OutgoingError, send
+from deployments.checks.base import CheckConfig, CheckKind, ProbeOutcome, ProbeResult
 
 _OK: Final = 200
 _STATUSES: Final = range(100, 600)
@@ -16,31 +16,33 @@ class HttpProbe(CheckKind):
 
     name = "http"
     title = "HTTP check"
-    needs = {"address": "the URL to request, such as https://payments.example.com/healthz"}
-    takes = {
+    required_fields = {
+        "address": "the URL to request, such as https://payments.example.com/healthz"
+    }
+    optional_fields = {
         "status": "the expected status code (default: 200)",
         "contains": "text that the response must contain",
     }
 
-    def complaint(self, config: Wanted) -> str:
+    def validate(self, config: CheckConfig) -> str:
         """Require a valid HTTP status code."""
         status = config.get("status", _OK)
         is_valid = type(status) is int and status in _STATUSES
         return "" if is_valid else "status must be an HTTP status code, such as 200."
 
-    def look(self, config: Wanted, environment: Environment, since: datetime) -> Look:
+    def probe(self, config: CheckConfig, environment: Environment, since: datetime) -> ProbeResult:
         """Request the URL and check the response."""
         try:
             response = send("GET", config["address"], b"", {})
         except OutgoingError as error:
-            return Look(Outcome.BROKEN, error.sentence)
+            return ProbeResult(ProbeOutcome.FAILING, error.message)
         if response.status != config.get("status", _OK):
-            return Look(Outcome.BROKEN, f"The URL returned HTTP {response.status}.")
+            return ProbeResult(ProbeOutcome.FAILING, f"The URL returned HTTP {response.status}.")
         if config.get("contains", "") not in response.text:
-            return Look(
-                Outcome.BROKEN, f"The response does not contain {config['contains']!r:.100}."
+            return ProbeResult(
+                ProbeOutcome.FAILING, f"The response does not contain {config['contains']!r:.100}."
             )
-        return Look(Outcome.HOLDS, f"The URL returned HTTP {response.status}.")
+        return ProbeResult(ProbeOutcome.PASSING, f"The URL returned HTTP {response.status}.")
 
 
 KIND: Final = HttpProbe()

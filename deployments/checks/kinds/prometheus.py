@@ -13,9 +13,9 @@ from urllib.parse import urlencode
 
 import orjson
 
-from audit.outgoing import OutgoingError, send
 from catalog.models import Environment
-from deployments.checks.kind import CheckKind, Look, Outcome, Wanted
+from common.http.guard import OutgoingError, send
+from deployments.checks.base import CheckConfig, CheckKind, ProbeOutcome, ProbeResult
 
 _OK: Final = 200
 
@@ -25,49 +25,49 @@ class PrometheusQuery(CheckKind):
 
     name = "prometheus"
     title = "Prometheus query"
-    needs = {
+    required_fields = {
         "address": "the Prometheus URL, such as https://prometheus.example.com",
         "query": "a PromQL query, such as sum(rate(errors_total[5m])) / sum(rate(requests_total[5m]))",
     }
-    takes = {
+    optional_fields = {
         "at_most": "the maximum value, as a string",
         "at_least": "the minimum value, as a string",
     }
 
-    def complaint(self, config: Wanted) -> str:
+    def validate(self, config: CheckConfig) -> str:
         """Require at least one numeric threshold."""
-        bounds = [config[name] for name in self.takes if config.get(name)]
+        bounds = [config[name] for name in self.optional_fields if config.get(name)]
         if not bounds:
             return "set at_most or at_least, such as 0.01."
         return (
             ""
-            if all(_number(bound) is not None for bound in bounds)
+            if all(_parse_decimal(bound) is not None for bound in bounds)
             else "at_most and at_least must be numbers."
         )
 
-    def look(self, config: Wanted, environment: Environment, since: datetime) -> Look:
+    def probe(self, config: CheckConfig, environment: Environment, since: datetime) -> ProbeResult:
         """Run an instant query."""
         url = f"{config['address'].rstrip('/')}/api/v1/query"
         try:
             response = send("GET", f"{url}?{urlencode({'query': config['query']})}", b"", {})
         except OutgoingError as error:
-            return Look(Outcome.INCONCLUSIVE, error.sentence)
+            return ProbeResult(ProbeOutcome.INCONCLUSIVE, error.message)
         try:
             document = orjson.loads(response.content)
-            values = list(_values(document["data"]))
+            values = list(_parse_values(document["data"]))
         except (orjson.JSONDecodeError, KeyError, TypeError, ValueError, IndexError):
-            return Look(
-                Outcome.INCONCLUSIVE,
+            return ProbeResult(
+                ProbeOutcome.INCONCLUSIVE,
                 f"Prometheus returned HTTP {response.status}: {response.text[:200]}",
             )
         if response.status != _OK or not values:
-            return Look(Outcome.INCONCLUSIVE, "The query returned no data.")
+            return ProbeResult(ProbeOutcome.INCONCLUSIVE, "The query returned no data.")
         if any(math.isnan(value) for value in values):
-            return Look(Outcome.INCONCLUSIVE, "The query returned NaN.")
-        return _judged(config, values)
+            return ProbeResult(ProbeOutcome.INCONCLUSIVE, "The query returned NaN.")
+        return _check_thresholds(config, values)
 
 
-def _values(data: Any) -> Iterator[float]:
+def _parse_values(data: Any) -> Iterator[float]:
     if data["resultType"] in {"scalar", "string"}:
         yield float(data["result"][1])
         return
@@ -75,16 +75,20 @@ def _values(data: Any) -> Iterator[float]:
         yield float(series["value"][1])
 
 
-def _judged(config: Wanted, values: list[float]) -> Look:
-    maximum, minimum = _number(config.get("at_most")), _number(config.get("at_least"))
+def _check_thresholds(config: CheckConfig, values: list[float]) -> ProbeResult:
+    maximum, minimum = _parse_decimal(config.get("at_most")), _parse_decimal(config.get("at_least"))
     if maximum is not None and max(values) > maximum:
-        return Look(Outcome.BROKEN, f"The value {max(values):g} is above the maximum of {maximum}.")
+        return ProbeResult(
+            ProbeOutcome.FAILING, f"The value {max(values):g} is above the maximum of {maximum}."
+        )
     if minimum is not None and min(values) < minimum:
-        return Look(Outcome.BROKEN, f"The value {min(values):g} is below the minimum of {minimum}.")
-    return Look(Outcome.HOLDS, f"The value is {values[0]:g}.")
+        return ProbeResult(
+            ProbeOutcome.FAILING, f"The value {min(values):g} is below the minimum of {minimum}."
+        )
+    return ProbeResult(ProbeOutcome.PASSING, f"The value is {values[0]:g}.")
 
 
-def _number(value: Any) -> Decimal | None:
+def _parse_decimal(value: Any) -> Decimal | None:
     try:
         number = Decimal(str(value)) if value else None
     except InvalidOperation:

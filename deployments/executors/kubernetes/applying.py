@@ -7,14 +7,14 @@ from deployments.clients.cluster import (
     ANNOTATION_CHANGE_REQUEST,
     ANNOTATION_DIGEST,
     ANNOTATION_RELEASE,
-    ClusterRefused,
+    ClusterRejected,
 )
 from deployments.clients.serving import ServingCluster
-from deployments.executors.kubernetes.pace import may_pass
-from deployments.executors.kubernetes.placement import Marks, Placement
+from deployments.executors.kubernetes.placement import Annotations, Placement
+from deployments.executors.kubernetes.timeouts import should_retry
 from deployments.executors.port import PermanentError
 from deployments.executors.work import Work
-from deployments.models import StepVerb
+from deployments.models import StepType
 from releases.models import ChangeRequest
 
 
@@ -25,42 +25,42 @@ def apply(work: Work, cluster: ServingCluster, placements: Sequence[Placement]) 
         PermanentError: the deployment timed out before every workload was updated.
     """
     by_name = {placement.name: placement for placement in placements}
-    before = work.step(StepVerb.PLAN).record["before"]
-    steps = work.open(StepVerb.APPLY)
+    before = work.step(StepType.PLAN).record["before"]
+    steps = work.open(StepType.APPLY)
     if len(steps) == len(placements):  # no apply is known to have succeeded
         work.require_clearance()
     for step in steps:
         placement = by_name[step.workload]
-        _refuse_late(work, placement)
-        is_first, is_only = step.started_at is None, not work.has_changed_something
+        _check_deadline(work, placement)
+        is_first, is_only = step.started_at is None, not work.may_have_applied
         work.begin(step)
         work.confirm()
         try:
-            placement.make(cluster, before[placement.name], marks_of(work.change_request))
-        except ClusterRefused as error:
-            if is_first and (is_only or not may_pass(work, error)):
+            placement.apply(cluster, before[placement.name], build_annotations(work.change_request))
+        except ClusterRejected as error:
+            if is_first and (is_only or not should_retry(work, error)):
                 # Otherwise the apply is retried, or an earlier request may have succeeded and is
                 # rolled back.
-                work.failed(step, error.sentence)
+                work.failed(step, error.message)
             raise
         work.done(
             step,
-            f"{placement.name} was updated to {placement.words}.",
+            f"{placement.name} was updated to {placement.description}.",
             event=DeploymentEvent.APPLIED,
             workload=str(placement.workload),
-            images=placement.words,
+            images=placement.description,
         )
 
 
-def _refuse_late(work: Work, placement: Placement) -> None:
-    if work.out_of_time:
+def _check_deadline(work: Work, placement: Placement) -> None:
+    if work.is_past_deadline:
         raise PermanentError(
             f"{placement.workload} could not be updated within the target's timeout of "
             f"{work.target.timeout_seconds} seconds."
         )
 
 
-def marks_of(change_request: ChangeRequest) -> Marks:
+def build_annotations(change_request: ChangeRequest) -> Annotations:
     """Return the annotations that link a workload to its change request and release."""
     release = change_request.release
     return {

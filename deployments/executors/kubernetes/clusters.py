@@ -8,21 +8,21 @@ from typing import Protocol
 from django.conf import settings
 from django.utils.module_loading import import_string
 
-from audit.webhooks import SecretUnreadable
 from catalog.secrets.store import authorize_secret
+from common.http.webhook_signing import SecretUnreadable
 from deployments.clients.connection import ClusterConnection
 from deployments.clients.serving import ServingCluster
 from deployments.clients.watching import WatchedCluster
 from deployments.executors.port import PermanentError
+from deployments.executors.secrets import credentials_ref
 from deployments.models import Target
-from deployments.secrets import credentials_ref
 
 
-class WholeCluster(ServingCluster, WatchedCluster, Protocol):
+class ClusterClient(ServingCluster, WatchedCluster, Protocol):
     """A cluster client that can both deploy and watch."""
 
 
-def cluster_of(target: Target) -> WholeCluster:
+def get_cluster_client(target: Target) -> ClusterClient:
     """Return the client for the target's cluster, after checking that the project may use its credentials.
 
     Raises:
@@ -37,7 +37,7 @@ def cluster_of(target: Target) -> WholeCluster:
     return connect_cluster(target)
 
 
-def connect_cluster(target: Target) -> WholeCluster:
+def connect_cluster(target: Target) -> ClusterClient:
     """Return the client without a database query. The caller has checked the secret's binding.
 
     Raises:
@@ -48,10 +48,10 @@ def connect_cluster(target: Target) -> WholeCluster:
         raise PermanentError(
             "The deployment target has no cluster. Edit the target and select one."
         )
-    connect: Callable[[ClusterConnection], WholeCluster] = import_string(settings.CLUSTER_CLIENT)
+    connect: Callable[[ClusterConnection], ClusterClient] = import_string(settings.CLUSTER_CLIENT)
     name = target.cluster.credentials
     credentials = Path(settings.KUBERNETES_CREDENTIALS_DIR) / name if name else None
-    connection = ClusterConnection.of(target.cluster.server, credentials)
+    connection = ClusterConnection.from_credentials(target.cluster.server, credentials)
     # No single call may outlast the time in which the lease must be renewed.
     timeout = min(connection.read_seconds, settings.CARRY_OUT_LEASE_SECONDS / 3)
     return connect(replace(connection, read_seconds=timeout))

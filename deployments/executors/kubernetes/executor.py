@@ -5,33 +5,36 @@ from contextlib import contextmanager
 from typing import Any, Final
 
 from catalog.models import ArtifactVersion
-from deployments.checks.kind import CHECK
-from deployments.checks.registry import title_of
-from deployments.clients.cluster import ClusterRefused, ClusterUnavailable
-from deployments.errors import TargetRefused
+from deployments.checks.base import CHECK_KEY
+from deployments.checks.registry import get_check_title
+from deployments.clients.cluster import ClusterRejected, ClusterUnavailable
+from deployments.errors import InvalidTarget
 from deployments.executors.kubernetes import (
     applying,
-    checking,
+    approval_statement,
+    canary,
+    connection_test,
     planning,
-    putting_back,
+    post_deploy_checks,
+    rolling_back,
     rolling_out,
-    shifting,
-    signing,
-    testing,
     verifying,
 )
-from deployments.executors.kubernetes.clusters import cluster_of
-from deployments.executors.kubernetes.models import ModelPlacement
-from deployments.executors.kubernetes.pace import may_pass
-from deployments.executors.kubernetes.place import (
-    CHECKS,
-    CLUSTER,
-    NAMESPACE,
-    SIDECARS,
-    refuse_strange_namespace,
-)
+from deployments.executors.kubernetes.clusters import get_cluster_client
+from deployments.executors.kubernetes.model_placement import ModelPlacement
 from deployments.executors.kubernetes.placement import Placement
-from deployments.executors.kubernetes.placements import placements_of, why_not
+from deployments.executors.kubernetes.placement_builder import (
+    build_placements,
+    find_placement_errors,
+)
+from deployments.executors.kubernetes.target_fields import (
+    CHECKS_FIELD,
+    CLUSTER_FIELD,
+    NAMESPACE_FIELD,
+    SIDECARS_FIELD,
+    validate_namespace,
+)
+from deployments.executors.kubernetes.timeouts import should_retry
 from deployments.executors.port import (
     Document,
     Done,
@@ -42,7 +45,7 @@ from deployments.executors.port import (
     TransientError,
 )
 from deployments.executors.work import Work
-from deployments.models import StepVerb, Target
+from deployments.models import StepType, Target
 from releases.models import ChangeKind, ChangeRequest
 
 
@@ -54,7 +57,7 @@ class KubernetesExecutor(Executor):
     help = "deploys to a cluster and compares digests"
     adverb = "on a cluster"
     position = 10
-    fields = (CLUSTER, NAMESPACE, SIDECARS, CHECKS)
+    fields = (CLUSTER_FIELD, NAMESPACE_FIELD, SIDECARS_FIELD, CHECKS_FIELD)
     longest_seconds = 2 * 3600
     binds_workloads = True
     compares_digests = True
@@ -63,10 +66,10 @@ class KubernetesExecutor(Executor):
 
     def check(self, target: Target) -> None:
         """Require a namespace that the project may use, and a timeout longer than the checks."""
-        refuse_strange_namespace(target)
-        minutes = sum(check.get("minutes", 0) for check in CHECKS.of(target))
+        validate_namespace(target)
+        minutes = sum(check.get("minutes", 0) for check in CHECKS_FIELD.of(target))
         if minutes * 60 >= target.timeout_seconds:
-            raise TargetRefused.of(
+            raise InvalidTarget.for_field(
                 "timeout_seconds",
                 f"The post-deploy checks take {minutes} minutes. Set a longer timeout.",
             )
@@ -76,29 +79,31 @@ class KubernetesExecutor(Executor):
 
     def signed(self, target: Target) -> Document:
         """Return the cluster, namespace and bindings."""
-        return signing.signed(target)
+        return approval_statement.build_statement_target(target)
 
     def signed_in_words(self, signed: Mapping[str, Any]) -> str:
-        return signing.in_words(signed)
+        return approval_statement.describe_statement_target(signed)
 
     def obstacles(self, versions: Sequence[ArtifactVersion], target: Target) -> list[str]:
         """Report unbound images, and models that KServe cannot load."""
-        return list(dict.fromkeys(why_not(versions, target)))
+        return list(dict.fromkeys(find_placement_errors(versions, target)))
 
     def endpoint(self, target: Target) -> str:
         return f"cluster:{target.cluster_id}"
 
     def test(self, target: Target, *, prepare: bool = False) -> Tested:
         """Check the cluster, namespace and permissions, and list the workloads."""
-        with _in_words_of_the_port():
-            return testing.look_around(cluster_of(target), target.namespace, prepare=prepare)
+        with _translate_cluster_errors():
+            return connection_test.run_connection_test(
+                get_cluster_client(target), target.namespace, prepare=prepare
+            )
 
     def dry_run(self, change_request: ChangeRequest, target: Target) -> str:
         """Run the same validation as a deployment's plan step."""
-        with _in_words_of_the_port():
+        with _translate_cluster_errors():
             placements = _placements(change_request, target)
-            _, message = planning.try_out(
-                cluster_of(target), placements, change_request, keep=lambda: None
+            _, message = planning.dry_run_placements(
+                get_cluster_client(target), placements, change_request, heartbeat=lambda: None
             )
         return message
 
@@ -108,39 +113,41 @@ class KubernetesExecutor(Executor):
         A rollback skips gradual traffic shifting, because its model has served here before and the
         current one is faulty.
         """
-        plan = PlannedStep(StepVerb.PLAN, "Read the live state and dry-run the change")
+        plan = PlannedStep(StepType.PLAN, "Read the live state and dry-run the change")
         try:
             placements = _placements(change_request, target)
         except PermanentError:
             return [plan]  # the plan step reports the error
         is_gradual = change_request.kind != ChangeKind.ROLLBACK
         checks = [
-            PlannedStep(StepVerb.VERIFY, f"Check: {title_of(check)}", "", {CHECK: check})
-            for check in CHECKS.of(target)
+            PlannedStep(StepType.VERIFY, f"Check: {get_check_title(check)}", "", {CHECK_KEY: check})
+            for check in CHECKS_FIELD.of(target)
         ]
-        return [plan, *_steps_of(placements, in_parts=is_gradual), *checks]
+        return [plan, *_build_steps(placements, is_gradual=is_gradual), *checks]
 
     def advance(self, work: Work) -> Done:
         """Run the remaining steps."""
-        with _in_words_of_the_port(work):
-            planning.begin(work)
+        with _translate_cluster_errors(work):
+            planning.start_plan(work)
             placements = self._placements(work)
-            cluster = cluster_of(work.target)
+            cluster = get_cluster_client(work.target)
             planning.plan(work, cluster, placements)
             applying.apply(work, cluster, placements)
             rolling_out.roll_out(work, cluster, placements)
-            shifting.shift(work, cluster, placements)
-            work.everything_is_rolled_out()
+            canary.shift_traffic(work, cluster, placements)
+            work.start_verification()
             verifying.verify(work, cluster, placements)
-            checking.check(work)
-        return Done(verifying.summary(placements))
+            post_deploy_checks.run_checks(work)
+        return Done(verifying.summarize_verification(placements))
 
     def put_back(self, work: Work) -> list[str]:
         """Restore the previous version of every changed workload."""
-        if not any(step.verb == StepVerb.PUT_BACK for step in work.steps):
+        if not any(step.verb == StepType.ROLL_BACK for step in work.steps):
             return []  # nothing was applied, and the release may not even match the bindings
-        with _in_words_of_the_port(work):
-            return putting_back.put_back(work, cluster_of(work.target), self._placements(work))
+        with _translate_cluster_errors(work):
+            return rolling_back.roll_back_workloads(
+                work, get_cluster_client(work.target), self._placements(work)
+            )
 
     @staticmethod
     def _placements(work: Work) -> list[Placement]:
@@ -153,52 +160,52 @@ def _placements(change_request: ChangeRequest, target: Target) -> list[Placement
     A rollback restores a version that Gatehouse deployed, so it overrides later changes by other
     field managers.
     """
-    placements = placements_of(change_request.release, target)
+    placements = build_placements(change_request.release, target)
     if change_request.kind != ChangeKind.ROLLBACK:
         return placements
-    return [placement.taking_over() for placement in placements]
+    return [placement.with_forced_ownership() for placement in placements]
 
 
-def _steps_of(placements: Sequence[Placement], *, in_parts: bool) -> Iterator[PlannedStep]:
+def _build_steps(placements: Sequence[Placement], *, is_gradual: bool) -> Iterator[PlannedStep]:
     for placement in placements:
         content = "model" if isinstance(placement, ModelPlacement) else "images"
         yield PlannedStep(
-            StepVerb.APPLY, f"Apply the approved {content} to {placement.name}", placement.name
+            StepType.APPLY, f"Apply the approved {content} to {placement.name}", placement.name
         )
     for placement in placements:
-        yield PlannedStep(StepVerb.ROLL_OUT, f"Roll out {placement.name}", placement.name)
+        yield PlannedStep(StepType.ROLL_OUT, f"Roll out {placement.name}", placement.name)
     models = [
         placement
         for placement in placements
         if isinstance(placement, ModelPlacement) and placement.percents
     ]
     for placement in models:
-        for percent in placement.percents if in_parts else ():
+        for percent in placement.percents if is_gradual else ():
             title = f"Route {percent}% of the traffic to the new model of {placement.name}"
-            yield PlannedStep(StepVerb.SHIFT, title, placement.name, {"percent": percent})
+            yield PlannedStep(StepType.SHIFT, title, placement.name, {"percent": percent})
     for placement in models:
         yield PlannedStep(
-            StepVerb.PROMOTE,
+            StepType.PROMOTE,
             f"Route all traffic to the new model of {placement.name}",
             placement.name,
         )
     for placement in placements:
         title = f"Compare {placement.name} with the approved version"
         yield PlannedStep(
-            StepVerb.VERIFY, title, placement.name, {"artifacts": placement.artifacts}
+            StepType.VERIFY, title, placement.name, {"artifacts": placement.artifacts}
         )
 
 
 @contextmanager
-def _in_words_of_the_port(work: Work | None = None) -> Iterator[None]:
+def _translate_cluster_errors(work: Work | None = None) -> Iterator[None]:
     try:
         yield
     except ClusterUnavailable as error:
-        raise TransientError(error.sentence) from error
-    except ClusterRefused as rejected:
-        if work is not None and may_pass(work, rejected):
-            raise TransientError(rejected.sentence) from rejected
-        raise PermanentError(rejected.sentence) from rejected
+        raise TransientError(error.message) from error
+    except ClusterRejected as rejected:
+        if work is not None and should_retry(work, rejected):
+            raise TransientError(rejected.message) from rejected
+        raise PermanentError(rejected.message) from rejected
 
 
 EXECUTOR: Final = KubernetesExecutor()

@@ -19,19 +19,23 @@ from deployments.clients.cluster import (
     Workload,
     WorkloadState,
 )
-from deployments.clients.kinds import KINDS
 from deployments.clients.serving import ServingCluster
-from deployments.executors.kubernetes.pace import PATIENCE_VERIFY, patience, steady
-from deployments.executors.kubernetes.placement import Before, Marks
+from deployments.clients.workload_kinds import WORKLOAD_BEHAVIORS
+from deployments.executors.kubernetes.placement import Annotations, PreviousState
 from deployments.executors.kubernetes.rolling_out import delete_stuck_pods, require_restored
+from deployments.executors.kubernetes.timeouts import (
+    VERIFY_GRACE_SECONDS,
+    get_stability_period,
+    get_start_grace_period,
+)
 from deployments.executors.port import PermanentError, TransientError
 from deployments.executors.work import Work
 from deployments.models import DeploymentStep
 
-OUR_ANNOTATIONS = (ANNOTATION_CHANGE_REQUEST, ANNOTATION_RELEASE, ANNOTATION_DIGEST)
+MANAGED_ANNOTATIONS = (ANNOTATION_CHANGE_REQUEST, ANNOTATION_RELEASE, ANNOTATION_DIGEST)
 
 
-_INSECURE = re.compile(r'would violate PodSecurity "([^"]+)": (.*)', re.DOTALL)
+_POD_SECURITY_WARNING = re.compile(r'would violate PodSecurity "([^"]+)": (.*)', re.DOTALL)
 
 
 @dataclass(frozen=True)
@@ -56,26 +60,26 @@ class ImagePlacement:
         return self.workload.name
 
     @property
-    def words(self) -> str:
+    def description(self) -> str:
         """The images as display text."""
         return ", ".join(sorted(self.images.values()))
 
-    def taking_over(self) -> Self:
+    def with_forced_ownership(self) -> Self:
         """Return a copy that overrides other field managers."""
         return replace(self, adopt=True)
 
-    def look(self, cluster: ServingCluster) -> Before:
+    def read_state(self, cluster: ServingCluster) -> PreviousState:
         """Read the workload's current images, security contexts and annotations."""
         state = cluster.current(self.workload)
-        self._refuse_unknown_containers(state)
+        self._check_containers_exist(state)
         return {
-            "exists": _is_to_be_kept(state),
+            "exists": _has_previous_state(state),
             "images": dict(state.images),
             "security": dict(state.security),
             "annotations": dict(state.annotations),
         }
 
-    def _refuse_unknown_containers(self, state: WorkloadState) -> None:
+    def _check_containers_exist(self, state: WorkloadState) -> None:
         unknown = sorted(set(self.images) - set(state.images)) if state.exists else []
         if unknown:
             raise PermanentError(
@@ -83,8 +87,13 @@ class ImagePlacement:
                 f"of its containers: {', '.join(sorted(state.images))}."
             )
 
-    def make(
-        self, cluster: ServingCluster, before: Before, annotations: Marks, *, dry_run: bool = False
+    def apply(
+        self,
+        cluster: ServingCluster,
+        before: PreviousState,
+        annotations: Annotations,
+        *,
+        dry_run: bool = False,
     ) -> Sequence[str]:
         """Apply the images by digest."""
         state = cluster.apply(
@@ -97,16 +106,16 @@ class ImagePlacement:
             force=self.adopt,
         )
         if dry_run:
-            self._refuse_insecure(cluster, state.warnings)
+            self._check_pod_security(cluster, state.warnings)
         return state.warnings
 
-    def _refuse_insecure(self, cluster: ServingCluster, warnings: Sequence[str]) -> None:
+    def _check_pod_security(self, cluster: ServingCluster, warnings: Sequence[str]) -> None:
         """Treat a Pod Security warning as an error, because it is enforced on pods and not on workloads.
 
         kubernetes.io/docs/concepts/security/pod-security-admission/#workload-resources-and-pod-templates
         """
         for warning in warnings:
-            match = _INSECURE.match(warning)
+            match = _POD_SECURITY_WARNING.match(warning)
             if match and match[1] == cluster.pod_security(self.workload.namespace):
                 raise PermanentError(
                     f"The pods of {self.workload} violate Pod Security standard {match[1]} of "
@@ -121,23 +130,27 @@ class ImagePlacement:
             template["minReadySeconds"] = settings.CARRY_OUT_STEADY_SECONDS
         return template
 
-    def status(self, cluster: ServingCluster, before: Before, annotations: Marks) -> RolloutStatus:
+    def status(
+        self, cluster: ServingCluster, before: PreviousState, annotations: Annotations
+    ) -> RolloutStatus:
         """Return the rollout status."""
-        return cluster.rollout(self.workload, patience=patience(), steady=steady())
+        return cluster.rollout(
+            self.workload, patience=get_start_grace_period(), steady=get_stability_period()
+        )
 
     # Verification
 
     def compare(self, work: Work, cluster: ServingCluster, step: DeploymentStep) -> int:
         """Compare the digest that each running pod reports with the approved digest."""
-        if not KINDS[self.workload.kind].runs_always:
-            return self._compare_what_it_was_told(cluster)
-        containers = self._bound(cluster)
+        if not WORKLOAD_BEHAVIORS[self.workload.kind].runs_always:
+            return self._compare_template(cluster)
+        containers = self._get_bound_containers(cluster)
         if not containers:
             raise PermanentError(
                 f"Cannot verify {self.workload} because it has no running pods. Scale it to at "
                 "least one replica."
             )
-        self._refuse_others([container for container in containers if container.new])
+        self._reject_unapproved([container for container in containers if container.new])
         outdated = [container for container in containers if not container.new]
         unreported = [
             container
@@ -145,15 +158,15 @@ class ImagePlacement:
             if container.new and not self._is_approved(container)
         ]
         if outdated or unreported:
-            if work.time_since(step, "waiting_since").total_seconds() <= PATIENCE_VERIFY:
-                work.suspend(step, f"Waiting for {_pods(outdated or unreported)}.")
-            self._refuse_others(outdated)
+            if work.time_since(step, "waiting_since").total_seconds() <= VERIFY_GRACE_SECONDS:
+                work.suspend(step, f"Waiting for {_format_pod_names(outdated or unreported)}.")
+            self._reject_unapproved(outdated)
             raise TransientError(
-                f"The cluster has not reported the image digest of {_pods(unreported or outdated)}."
+                f"The cluster has not reported the image digest of {_format_pod_names(unreported or outdated)}."
             )
         return len({container.pod for container in containers})
 
-    def _compare_what_it_was_told(self, cluster: ServingCluster) -> int:
+    def _compare_template(self, cluster: ServingCluster) -> int:
         """Compare the pod template, because a CronJob has no pods between runs."""
         specified = cluster.current(self.workload).images
         for container, image in self.images.items():
@@ -164,7 +177,7 @@ class ImagePlacement:
                 )
         return 0
 
-    def _bound(self, cluster: ServingCluster) -> list[RunningContainer]:
+    def _get_bound_containers(self, cluster: ServingCluster) -> list[RunningContainer]:
         running = cluster.running_digests(self.workload)
         return [
             container
@@ -173,9 +186,9 @@ class ImagePlacement:
         ]
 
     def _is_approved(self, container: RunningContainer) -> bool | None:
-        return container.runs(self.digests[container.container])
+        return container.runs_digest(self.digests[container.container])
 
-    def _refuse_others(self, containers: list[RunningContainer]) -> None:
+    def _reject_unapproved(self, containers: list[RunningContainer]) -> None:
         for container in containers:
             if self._is_approved(container) is False:
                 raise PermanentError(
@@ -186,7 +199,7 @@ class ImagePlacement:
     # Rollback
 
     def restore(
-        self, work: Work, cluster: ServingCluster, step: DeploymentStep, before: Before
+        self, work: Work, cluster: ServingCluster, step: DeploymentStep, before: PreviousState
     ) -> tuple[str, str]:
         """Apply the previous images, or scale to zero if the workload did not exist before.
 
@@ -204,7 +217,7 @@ class ImagePlacement:
             annotations={
                 name: value
                 for name, value in before["annotations"].items()
-                if name in OUR_ANNOTATIONS
+                if name in MANAGED_ANNOTATIONS
             },
             # A workload that this deployment created is kept without pods, for inspection.
             template=None if before["exists"] else {"replicas": 0},
@@ -218,7 +231,7 @@ class ImagePlacement:
         return description, require_restored(work, step, status, waited)
 
 
-def _is_to_be_kept(state: WorkloadState) -> bool:
+def _has_previous_state(state: WorkloadState) -> bool:
     """Return whether the workload has a previous state to restore.
 
     A Gatehouse-managed workload with zero replicas is left over from a failed first deployment, and
@@ -228,5 +241,5 @@ def _is_to_be_kept(state: WorkloadState) -> bool:
     return state.exists and not left_over
 
 
-def _pods(containers: list[RunningContainer]) -> str:
+def _format_pod_names(containers: list[RunningContainer]) -> str:
     return ", ".join(sorted({container.pod for container in containers}))

@@ -12,9 +12,9 @@ from deployments.clients.serving import ServingCluster
 from deployments.executors.work import Work
 from deployments.models import DeploymentStep
 
-Before = dict[str, Any]
+PreviousState = dict[str, Any]
 """A workload's state before the deployment, as JSON. ``exists`` is whether there is anything to restore."""
-Marks = dict[str, str]
+Annotations = dict[str, str]
 """The annotations that link a workload to its change request and release."""
 
 
@@ -30,21 +30,26 @@ class Placement(Protocol):
         """The workload's name, which is unique in a target."""
 
     @property
-    def words(self) -> str:
+    def description(self) -> str:
         """The desired content as display text."""
 
     @property
     def artifacts(self) -> list[str]:
         """The names of the artifacts that it runs."""
 
-    def taking_over(self) -> "Placement":
+    def with_forced_ownership(self) -> "Placement":
         """Return a copy that overrides other field managers."""
 
-    def look(self, cluster: ServingCluster) -> Before:
+    def read_state(self, cluster: ServingCluster) -> PreviousState:
         """Read the current state. Raise PermanentError if the approved version cannot be applied to it."""
 
-    def make(
-        self, cluster: ServingCluster, before: Before, annotations: Marks, *, dry_run: bool = False
+    def apply(
+        self,
+        cluster: ServingCluster,
+        before: PreviousState,
+        annotations: Annotations,
+        *,
+        dry_run: bool = False,
     ) -> Sequence[str]:
         """Apply or dry-run the approved version, and return the cluster's warnings.
 
@@ -52,7 +57,9 @@ class Placement(Protocol):
             PermanentError: the cluster accepts the workload but would reject its pods.
         """
 
-    def status(self, cluster: ServingCluster, before: Before, annotations: Marks) -> RolloutStatus:
+    def status(
+        self, cluster: ServingCluster, before: PreviousState, annotations: Annotations
+    ) -> RolloutStatus:
         """Read the progress of the rollout once."""
 
     def compare(self, work: Work, cluster: ServingCluster, step: DeploymentStep) -> int:
@@ -64,6 +71,6 @@ class Placement(Protocol):
         """
 
     def restore(
-        self, work: Work, cluster: ServingCluster, step: DeploymentStep, before: Before
+        self, work: Work, cluster: ServingCluster, step: DeploymentStep, before: PreviousState
     ) -> tuple[str, str]:
         """Restore the previous state. Return its description and the cluster's status message."""

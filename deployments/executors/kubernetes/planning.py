@@ -3,16 +3,16 @@
 from collections.abc import Callable, Sequence
 
 from deployments.clients.serving import ServingCluster
-from deployments.executors.kubernetes.applying import marks_of
-from deployments.executors.kubernetes.placement import Before, Placement
+from deployments.executors.kubernetes.applying import build_annotations
+from deployments.executors.kubernetes.placement import Placement, PreviousState
 from deployments.executors.work import Work
-from deployments.models import StepVerb
+from deployments.models import StepType
 from releases.models import ChangeRequest
 
 
-def begin(work: Work) -> None:
+def start_plan(work: Work) -> None:
     """Start the plan step, so that later errors are attributed to it."""
-    step = work.step(StepVerb.PLAN)
+    step = work.step(StepType.PLAN)
     if step.is_open:
         work.begin(step)
 
@@ -22,20 +22,22 @@ def plan(work: Work, cluster: ServingCluster, placements: Sequence[Placement]) -
 
     The state is recorded only once, because a resumed deployment would see its own changes.
     """
-    step = work.step(StepVerb.PLAN)
+    step = work.step(StepType.PLAN)
     if not step.is_open:
         return
-    before, summary = try_out(cluster, placements, work.change_request, keep=work.keep)
+    before, summary = dry_run_placements(
+        cluster, placements, work.change_request, heartbeat=work.keep
+    )
     work.done(step, summary, keep_in_mind={"before": before})
 
 
-def try_out(
+def dry_run_placements(
     cluster: ServingCluster,
     placements: Sequence[Placement],
     change_request: ChangeRequest,
     *,
-    keep: Callable[[], None],
-) -> tuple[dict[str, Before], str]:
+    heartbeat: Callable[[], None],
+) -> tuple[dict[str, PreviousState], str]:
     """Read the live state and dry-run every workload. Return the state and a summary.
 
     Args:
@@ -46,27 +48,27 @@ def try_out(
         ClusterUnavailable: the cluster did not respond.
     """
     for namespace in {placement.workload.namespace for placement in placements}:
-        cluster.require_sight(namespace)
-    before: dict[str, Before] = {}
+        cluster.require_read_access(namespace)
+    before: dict[str, PreviousState] = {}
     for placement in placements:
-        keep()
-        before[placement.name] = placement.look(cluster)
+        heartbeat()
+        before[placement.name] = placement.read_state(cluster)
     warnings: list[str] = []
     for placement in placements:
-        keep()
-        annotations = marks_of(change_request)
-        warnings += placement.make(cluster, before[placement.name], annotations, dry_run=True)
-    return before, _sentence(placements, before, warnings)
+        heartbeat()
+        annotations = build_annotations(change_request)
+        warnings += placement.apply(cluster, before[placement.name], annotations, dry_run=True)
+    return before, _format_summary(placements, before, warnings)
 
 
-def before_of(work: Work) -> dict[str, Before]:
+def get_previous_states(work: Work) -> dict[str, PreviousState]:
     """Return the recorded previous state by workload. Empty if the plan step never completed."""
-    states: dict[str, Before] = work.step(StepVerb.PLAN).record.get("before", {})
+    states: dict[str, PreviousState] = work.step(StepType.PLAN).record.get("before", {})
     return states
 
 
-def _sentence(
-    placements: Sequence[Placement], before: dict[str, Before], warnings: Sequence[str]
+def _format_summary(
+    placements: Sequence[Placement], before: dict[str, PreviousState], warnings: Sequence[str]
 ) -> str:
     created = [placement.name for placement in placements if not before[placement.name]["exists"]]
     summary = "The cluster accepted the dry run."

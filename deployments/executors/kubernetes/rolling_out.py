@@ -4,18 +4,18 @@ from collections.abc import Sequence
 from contextlib import suppress
 from datetime import timedelta
 
-from audit.record import record
-from catalog.models import the_portal
+from audit.recording.record import record
+from catalog.models import get_system_user
 from deployments.audit_events import DeploymentEvent
-from deployments.clients.cluster import ClusterRefused, RolloutStatus, Workload
+from deployments.clients.cluster import ClusterRejected, RolloutStatus, Workload
 from deployments.clients.serving import ServingCluster
-from deployments.executors.kubernetes import pace
-from deployments.executors.kubernetes.applying import marks_of
+from deployments.executors.kubernetes import timeouts
+from deployments.executors.kubernetes.applying import build_annotations
 from deployments.executors.kubernetes.placement import Placement
-from deployments.executors.kubernetes.planning import before_of
+from deployments.executors.kubernetes.planning import get_previous_states
 from deployments.executors.port import PermanentError
 from deployments.executors.work import Work, poll_interval
-from deployments.models import DeploymentStep, StepVerb
+from deployments.models import DeploymentStep, StepType
 from releases.models import ChangeKind
 
 
@@ -26,13 +26,15 @@ def roll_out(work: Work, cluster: ServingCluster, placements: Sequence[Placement
         PermanentError: the rollout failed or timed out.
     """
     by_name = {placement.name: placement for placement in placements}
-    before = before_of(work)
-    for step in work.open(StepVerb.ROLL_OUT):
+    before = get_previous_states(work)
+    for step in work.open(StepType.ROLL_OUT):
         placement = by_name[step.workload]
         work.begin(step)
-        status = placement.status(cluster, before[placement.name], marks_of(work.change_request))
-        if work.change_request.kind == ChangeKind.ROLLBACK and not work.out_of_time:
-            with suppress(ClusterRefused):  # the step's message has the command for an operator
+        status = placement.status(
+            cluster, before[placement.name], build_annotations(work.change_request)
+        )
+        if work.change_request.kind == ChangeKind.ROLLBACK and not work.is_past_deadline:
+            with suppress(ClusterRejected):  # the step's message has the command for an operator
                 delete_stuck_pods(work, cluster, step, placement.workload, status)
         require_rolled_out(work, step, placement, status)
         work.done(
@@ -48,7 +50,7 @@ def require_rolled_out(
 ) -> None:
     """Return if the rollout is complete; otherwise fail or suspend the deployment."""
     if not status.done:
-        refuse_failed(work, placement, status)
+        raise_if_failed(work, placement, status)
         work.suspend(step, status.reason, at_most=status.steady_in)
 
 
@@ -62,12 +64,12 @@ def require_restored(
     """
     if status.done:
         return status.reason
-    if status.failed and waited.total_seconds() >= pace.GRACE_BACK:
-        raise ClusterRefused(status.reason)
-    timeout = min(work.target.timeout_seconds, pace.MAX_ROLLBACK_SECONDS)
+    if status.failed and waited.total_seconds() >= timeouts.ROLLBACK_GRACE_SECONDS:
+        raise ClusterRejected(status.reason)
+    timeout = min(work.target.timeout_seconds, timeouts.MAX_ROLLBACK_SECONDS)
     if waited.total_seconds() < timeout:
         work.suspend(step, status.reason, interval=poll_interval(waited))
-    raise ClusterRefused(
+    raise ClusterRejected(
         f"The previous version was applied, but its rollout did not complete within {timeout} "
         f"seconds. Last status: {status.reason}"
     )
@@ -94,25 +96,25 @@ def delete_stuck_pods(
         work.confirm()
         try:
             cluster.delete_pod(workload.namespace, pod)
-        except ClusterRefused as error:
-            raise ClusterRefused(f"{status.reason} {error.sentence}") from error
+        except ClusterRejected as error:
+            raise ClusterRejected(f"{status.reason} {error.message}") from error
         with work.leased() as deployment:
             step.record = step.record | {"deleted_pods": [*deleted, pod.name]}
             step.save(update_fields=["record"])
             record(
                 DeploymentEvent.POD_DELETED,
                 subject=deployment,
-                by=the_portal(),
+                by=get_system_user(),
                 pod=pod.name,
                 workload=str(workload),
             )
 
 
-def refuse_failed(work: Work, placement: Placement, status: RolloutStatus) -> None:
+def raise_if_failed(work: Work, placement: Placement, status: RolloutStatus) -> None:
     """Raise PermanentError if the rollout has failed or the deployment has timed out."""
     if status.failed:
         raise PermanentError(status.reason)
-    if work.out_of_time:
+    if work.is_past_deadline:
         raise PermanentError(
             f"The rollout of {placement.workload} did not complete within the target's timeout of "
             f"{work.target.timeout_seconds} seconds. Last status: {status.reason}"

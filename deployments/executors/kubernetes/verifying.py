@@ -4,10 +4,10 @@ from collections.abc import Sequence
 
 from deployments.audit_events import DeploymentEvent
 from deployments.clients.serving import ServingCluster
-from deployments.executors.kubernetes.models import ModelPlacement
+from deployments.executors.kubernetes.model_placement import ModelPlacement
 from deployments.executors.kubernetes.placement import Placement
 from deployments.executors.work import Work
-from deployments.models import StepVerb
+from deployments.models import StepType
 
 
 def verify(work: Work, cluster: ServingCluster, placements: Sequence[Placement]) -> None:
@@ -18,7 +18,7 @@ def verify(work: Work, cluster: ServingCluster, placements: Sequence[Placement])
         TransientError: the nodes do not report their images.
     """
     by_name = {placement.name: placement for placement in placements}
-    for step in work.open(StepVerb.VERIFY):
+    for step in work.open(StepType.VERIFY):
         if not step.workload:
             continue  # a post-deploy check, which runs afterwards
         placement = by_name[step.workload]
@@ -26,25 +26,27 @@ def verify(work: Work, cluster: ServingCluster, placements: Sequence[Placement])
         pods = placement.compare(work, cluster, step)
         work.done(
             step,
-            _sentence(pods, placement),
+            _format_result(pods, placement),
             event=DeploymentEvent.VERIFIED,
             workload=str(placement.workload),
-            images=placement.words,
+            images=placement.description,
             pods=pods,
         )
 
 
-def _sentence(pods: int, placement: Placement) -> str:
+def _format_result(pods: int, placement: Placement) -> str:
     if not pods:
-        return f"The next run will use the approved image: {placement.words}."
+        return f"The next run will use the approved image: {placement.description}."
     subject = "1 pod is" if pods == 1 else f"{pods} pods are"
     if isinstance(
         placement, ModelPlacement
     ):  # a model server reports no digest of the files it loaded
-        return f"{subject} configured to load the approved model URI: {placement.words}."
-    return f"{subject} running the approved digest: {placement.words}."
+        return f"{subject} configured to load the approved model URI: {placement.description}."
+    return f"{subject} running the approved digest: {placement.description}."
 
 
-def summary(placements: Sequence[Placement]) -> str:
+def summarize_verification(placements: Sequence[Placement]) -> str:
     """Summarize what was verified."""
-    return "; ".join(f"{placement.name} references {placement.words}" for placement in placements)
+    return "; ".join(
+        f"{placement.name} references {placement.description}" for placement in placements
+    )

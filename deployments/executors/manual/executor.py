@@ -6,7 +6,7 @@ from typing import Any, Final
 
 from deployments.executors.port import Executor, PlannedStep, Waits
 from deployments.executors.work import Work
-from deployments.models import StepVerb, Target
+from deployments.models import StepType, Target
 from releases.models import ChangeRequest
 
 
@@ -40,7 +40,7 @@ class ManualExecutor(Executor):
 
     def steps(self, change_request: ChangeRequest, target: Target) -> list[PlannedStep]:
         """Return a single step that waits for the result."""
-        return [PlannedStep(StepVerb.ATTEST, "Deploy manually and report the result")]
+        return [PlannedStep(StepType.ATTEST, "Deploy manually and report the result")]
 
     def advance(self, work: Work) -> Waits:
         return Waits()

@@ -4,15 +4,15 @@ from collections.abc import Mapping
 from typing import Any, Final
 from urllib.parse import urlsplit
 
-from audit.outgoing import (
-    OutgoingRefused,
+from common.http.guard import (
+    OutgoingBlocked,
+    OutgoingConnectFailed,
     OutgoingUnavailable,
-    OutgoingUnreached,
     check_url,
-    resolve,
+    resolve_host,
 )
 from deployments.audit_events import DeploymentEvent
-from deployments.errors import TargetRefused
+from deployments.errors import InvalidTarget
 from deployments.executors.fields import AddressField, TargetField
 from deployments.executors.port import (
     Document,
@@ -22,19 +22,19 @@ from deployments.executors.port import (
     TransientError,
     Waits,
 )
-from deployments.executors.webhook.calling import call, secret_of
-from deployments.executors.work import MayNotGoOn, OutcomeUnknown, Work
-from deployments.models import DeploymentStep, StepState, StepVerb, Target
+from deployments.executors.webhook.delivery import get_signing_key, send_webhook
+from deployments.executors.work import DeploymentBlocked, OutcomeUnknown, Work
+from deployments.models import DeploymentStep, StepState, StepType, Target
 from releases.models import ChangeRequest
 
-HTTPS: Final = 443
-ADDRESS: Final = AddressField(
+HTTPS_PORT: Final = 443
+URL_FIELD: Final = AddressField(
     name="webhook_url",
     label="Webhook URL",
     help="the URL that receives the signed request.",
     longest=500,
 )
-SECRET: Final = TargetField(
+SECRET_FIELD: Final = TargetField(
     name="webhook_secret",
     label="Webhook secret",
     help="the name of the file that contains the signing secret, not the secret itself.",
@@ -52,7 +52,7 @@ class WebhookExecutor(Executor):
     help = "an external system deploys and reports the result"
     adverb = "by a webhook"
     position = 20
-    fields = (ADDRESS, SECRET)
+    fields = (URL_FIELD, SECRET_FIELD)
     longest_seconds = 7 * 24 * 3600  # external systems can be slow
     has_dry_run = True
 
@@ -60,12 +60,12 @@ class WebhookExecutor(Executor):
         """Require an allowed URL and a secret that belongs to the project."""
         try:
             check_url(target.webhook_url)
-        except OutgoingRefused as rejected:
-            raise TargetRefused.of(ADDRESS.name, rejected.sentence) from rejected
+        except OutgoingBlocked as rejected:
+            raise InvalidTarget.for_field(URL_FIELD.name, rejected.message) from rejected
         slug = target.environment.project.slug
         if target.webhook_secret != slug and not target.webhook_secret.startswith(f"{slug}."):
-            raise TargetRefused.of(
-                SECRET.name,
+            raise InvalidTarget.for_field(
+                SECRET_FIELD.name,
                 f"The secret's file name must be {slug!r} or start with '{slug}.', so that a "
                 "project cannot sign with another project's secret.",
             )
@@ -89,30 +89,30 @@ class WebhookExecutor(Executor):
 
         No webhook is sent, because receivers have no dry-run mode.
         """
-        secret_of(target)
+        get_signing_key(target)
         host = check_url(target.webhook_url)
         try:
-            resolve(host, urlsplit(target.webhook_url).port or HTTPS)
+            resolve_host(host, urlsplit(target.webhook_url).port or HTTPS_PORT)
         except OutgoingUnavailable as unavailable:
-            raise TransientError(unavailable.sentence) from unavailable
-        except OutgoingRefused as rejected:
-            raise PermanentError(rejected.sentence) from rejected
+            raise TransientError(unavailable.message) from unavailable
+        except OutgoingBlocked as rejected:
+            raise PermanentError(rejected.message) from rejected
         return f"{host} resolves and the signing secret is readable. No webhook was sent."
 
     def steps(self, change_request: ChangeRequest, target: Target) -> list[PlannedStep]:
         """Send the webhook, then wait for the result."""
         return [
-            PlannedStep(StepVerb.CALL, "Send the webhook"),
-            PlannedStep(StepVerb.ATTEST, "Wait for the result"),
+            PlannedStep(StepType.CALL, "Send the webhook"),
+            PlannedStep(StepType.ATTEST, "Wait for the result"),
         ]
 
     def advance(self, work: Work) -> Waits:
         """Send the webhook, unless it was already accepted."""
-        for step in work.open(StepVerb.CALL):
+        for step in work.open(StepType.CALL):
             _call_if_cleared(work, step)
             host = check_url(work.target.webhook_url)
             work.done(
-                step, f"{host} accepted the webhook.", event=DeploymentEvent.CALLED_OUT, host=host
+                step, f"{host} accepted the webhook.", event=DeploymentEvent.WEBHOOK_SENT, host=host
             )
         return Waits()
 
@@ -122,7 +122,7 @@ def _call_if_cleared(work: Work, step: DeploymentStep) -> None:
     may_have_arrived = step.record.get("may_have_arrived", step.state == StepState.RUNNING)
     try:
         work.require_clearance()
-    except MayNotGoOn as error:
+    except DeploymentBlocked as error:
         if not may_have_arrived:
             raise
         raise OutcomeUnknown(
@@ -131,9 +131,9 @@ def _call_if_cleared(work: Work, step: DeploymentStep) -> None:
     work.begin(step)
     work.remember(step, may_have_arrived=True)
     try:
-        call(work)
+        send_webhook(work)
     except TransientError as error:
-        if isinstance(error.__cause__, OutgoingUnreached):
+        if isinstance(error.__cause__, OutgoingConnectFailed):
             work.remember(step, may_have_arrived=may_have_arrived)
         raise
 

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from deployments.findings.kind import FindingKind
+from deployments.findings.base import FindingKind
 
 
 class Alert(FindingKind):
@@ -10,7 +10,7 @@ class Alert(FindingKind):
 
     name = "alert"
     title = "Alert firing"
-    closes = "Resolved when the monitoring system resolves the alert."
+    resolution = "Resolved when the monitoring system resolves the alert."
     position = 70
     is_watched = False
 

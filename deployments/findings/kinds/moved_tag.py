@@ -4,9 +4,9 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from deployments.findings.kind import FindingKind, Found
-from deployments.findings.situation import Situation
-from deployments.observation.seen import Image
+from deployments.findings.base import DetectedProblem, FindingKind
+from deployments.findings.context import DetectionContext
+from deployments.observation.objects import ObservedImage
 
 
 class MovedTag(FindingKind):
@@ -14,11 +14,11 @@ class MovedTag(FindingKind):
 
     name = "moved_tag"
     title = "Image tag moved"
-    closes = "Resolved when the approved digest is running again."
+    resolution = "Resolved when the approved digest is running again."
     position = 10
     can_restore = True
 
-    def look(self, context: Situation) -> Iterator[Found]:
+    def detect(self, context: DetectionContext) -> Iterator[DetectedProblem]:
         """Compare the digests running under each tag with each other and with the approved digest."""
         for bound in context.bound:
             if bound.approved is None:
@@ -29,17 +29,17 @@ class MovedTag(FindingKind):
                 # Pods with two different tags indicate a rollout, not a moved tag.
                 is_moved = len(digests) > 1 or reference.rpartition(":")[2] == version
                 if unapproved and is_moved:
-                    yield Found(
-                        bound.place,
-                        f"{bound.place} runs {reference}, but the tag now points to "
-                        f"{unapproved[0]}. The approved version is {bound.wanted}, {approved}.",
+                    yield DetectedProblem(
+                        bound.location,
+                        f"{bound.location} runs {reference}, but the tag now points to "
+                        f"{unapproved[0]}. The approved version is {bound.approved_label}, {approved}.",
                         {"image": reference, "digests": unapproved, "approved": approved},
                         artifact=bound.approved.artifact,
                     )
                     break
 
 
-def _by_reference(images: Iterable[Image]) -> dict[str, set[str]]:
+def _by_reference(images: Iterable[ObservedImage]) -> dict[str, set[str]]:
     """Return the running digests for each image that is referenced by tag."""
     digests: dict[str, set[str]] = defaultdict(set)
     for image in images:

@@ -2,17 +2,17 @@
 
 from typing import Final
 
-from deployments.findings.kind import FindingKind
+from deployments.findings.base import FindingKind
 
 
-class NoLongerPasses(FindingKind):
+class GateNoLongerPasses(FindingKind):
     """Opened and resolved by ``recheck_gates``, not by the watcher."""
 
     name = "no_longer_passes"
     title = "Gate no longer passes"
-    closes = "Resolved when the gate passes again or another version is deployed."
+    resolution = "Resolved when the gate passes again or another version is deployed."
     position = 65
     is_watched = False
 
 
-KIND: Final = NoLongerPasses()
+KIND: Final = GateNoLongerPasses()

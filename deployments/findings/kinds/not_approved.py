@@ -4,8 +4,8 @@ from collections.abc import Iterator
 from datetime import timedelta
 from typing import Final
 
-from deployments.findings.kind import FindingKind, Found
-from deployments.findings.situation import Situation
+from deployments.findings.base import DetectedProblem, FindingKind
+from deployments.findings.context import DetectionContext
 
 
 class NotApproved(FindingKind):
@@ -13,13 +13,15 @@ class NotApproved(FindingKind):
 
     name = "not_approved"
     title = "Running without approval"
-    closes = "Resolved when the approved digest is running, or a change request deploys this one."
+    resolution = (
+        "Resolved when the approved digest is running, or a change request deploys this one."
+    )
     position = 30
-    patience = timedelta(seconds=10)
+    grace_period = timedelta(seconds=10)
     can_restore = True
     can_adopt = True
 
-    def look(self, context: Situation) -> Iterator[Found]:
+    def detect(self, context: DetectionContext) -> Iterator[DetectedProblem]:
         """Check every binding. Images without a reported digest are ignored."""
         for bound in context.bound:
             approved = bound.approved.digest if bound.approved else ""
@@ -27,13 +29,13 @@ class NotApproved(FindingKind):
             if unapproved:
                 digests = sorted({image.digest for image in unapproved})
                 detail = (
-                    f"The approved version is {bound.wanted}."
+                    f"The approved version is {bound.approved_label}."
                     if bound.approved
                     else "No change request has deployed to it yet."
                 )
-                yield Found(
-                    bound.place,
-                    f"{bound.place} runs {unapproved[0].image} ({', '.join(digests)}), which is "
+                yield DetectedProblem(
+                    bound.location,
+                    f"{bound.location} runs {unapproved[0].image} ({', '.join(digests)}), which is "
                     f"not approved for this environment. {detail}",
                     {"digests": digests, "approved": approved},
                     artifact=bound.binding.artifact.name,

@@ -4,8 +4,8 @@ from collections.abc import Iterator
 from datetime import timedelta
 from typing import Final
 
-from deployments.findings.kind import FindingKind, Found
-from deployments.findings.situation import Bound, Situation
+from deployments.findings.base import DetectedProblem, FindingKind
+from deployments.findings.context import BindingState, DetectionContext
 
 
 class NotRunning(FindingKind):
@@ -13,12 +13,12 @@ class NotRunning(FindingKind):
 
     name = "not_running"
     title = "Approved but not running"
-    closes = "Resolved when a pod runs the approved digest."
+    resolution = "Resolved when a pod runs the approved digest."
     position = 40
-    patience = timedelta(seconds=30)
+    grace_period = timedelta(seconds=30)
     can_restore = True
 
-    def look(self, context: Situation) -> Iterator[Found]:
+    def detect(self, context: DetectionContext) -> Iterator[DetectedProblem]:
         """Check that each binding has a pod that runs the approved digest."""
         for bound in context.bound:
             if bound.approved is None:
@@ -26,15 +26,15 @@ class NotRunning(FindingKind):
             is_unknown = any(not image.digest for image in bound.images)
             if is_unknown or any(image.digest == bound.approved.digest for image in bound.images):
                 continue
-            yield Found(
-                bound.place,
-                f"{bound.wanted} should be running in {bound.place}, but {_why(bound)}.",
+            yield DetectedProblem(
+                bound.location,
+                f"{bound.approved_label} should be running in {bound.location}, but {_get_reason(bound)}.",
                 {"approved": bound.approved.digest, "is_there": bound.workload is not None},
                 artifact=bound.approved.artifact,
             )
 
 
-def _why(bound: Bound) -> str:
+def _get_reason(bound: BindingState) -> str:
     workload = bound.workload
     if workload is None:
         return f"the {bound.binding.workload_kind} {bound.binding.workload} does not exist in the cluster"

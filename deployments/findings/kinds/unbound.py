@@ -5,39 +5,39 @@ from collections.abc import Iterator
 from datetime import timedelta
 from typing import Final
 
-from deployments.findings.kind import FindingKind, Found
-from deployments.findings.situation import Situation
-from deployments.observation.seen import Image, place_of
+from deployments.findings.base import DetectedProblem, FindingKind
+from deployments.findings.context import DetectionContext
+from deployments.observation.objects import ObservedImage, format_location
 from models_registry.models import Severity
 
 
-class Unbound(FindingKind):
+class UnboundWorkload(FindingKind):
     """Covers both whole workloads and extra containers in bound workloads."""
 
     name = "unbound"
     title = "Unbound workload"
-    closes = (
+    resolution = (
         "Resolved when an artifact is bound to it, its image is listed as an allowed sidecar, or "
         "it is removed."
     )
     position = 50
-    patience = timedelta(seconds=10)
+    grace_period = timedelta(seconds=10)
 
-    def severity(self, context: Situation) -> Severity:
+    def severity(self, context: DetectionContext) -> Severity:
         """Return medium, because the workload may be intentional."""
         return Severity.MEDIUM
 
-    def look(self, context: Situation) -> Iterator[Found]:
+    def detect(self, context: DetectionContext) -> Iterator[DetectedProblem]:
         """Report each unbound workload once, and each extra container in a bound one."""
         bound = {(binding.workload_kind, binding.workload) for binding in context.bindings}
-        by_location: dict[str, list[Image]] = defaultdict(list)
+        by_location: dict[str, list[ObservedImage]] = defaultdict(list)
         for image in context.unbound():
             in_bound_workload = (image.workload_kind, image.workload) in bound
-            workload_location = place_of(image.workload_kind, image.workload)
+            workload_location = format_location(image.workload_kind, image.workload)
             by_location[image.place if in_bound_workload else workload_location].append(image)
         for location, images in by_location.items():
             references = sorted({image.image for image in images})
-            yield Found(
+            yield DetectedProblem(
                 location,
                 f"{location} runs {', '.join(references)[:500]}, but no artifact is bound to it, "
                 "so its images are not subject to approval.",
@@ -45,4 +45,4 @@ class Unbound(FindingKind):
             )
 
 
-KIND: Final = Unbound()
+KIND: Final = UnboundWorkload()

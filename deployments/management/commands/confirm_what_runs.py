@@ -5,11 +5,11 @@ from typing import Any
 
 from django.core.management.base import BaseCommand, CommandError
 
-from audit.origin import Origin, coming_from
+from audit.recording.origin import Origin, use_origin
 from catalog.errors import DomainError
-from catalog.models import User, the_portal
-from deployments.actions.confirm_what_runs import confirm_what_runs
-from deployments.after_restore import consequences
+from catalog.models import User, get_system_user
+from deployments.actions.confirm_live_state import confirm_live_state
+from deployments.live_state.after_restore import get_restore_impact
 
 
 class Command(BaseCommand):
@@ -37,20 +37,20 @@ class Command(BaseCommand):
         if not options["yes"]:
             self._show()
             return
-        by = the_portal()
+        by = get_system_user()
         if options["by"]:
             user = User.objects.filter(username=options["by"]).first()
             if user is None:
                 raise CommandError(f"User {options['by']} does not exist.")
             by = user
         try:
-            with coming_from(Origin("command")):
-                self.stdout.write(confirm_what_runs(by=by))
+            with use_origin(Origin("command")):
+                self.stdout.write(confirm_live_state(by=by))
         except DomainError as error:
-            raise CommandError(error.sentence) from error
+            raise CommandError(error.message) from error
 
     def _show(self) -> None:
-        impact = consequences()
+        impact = get_restore_impact()
         if impact.lost is None:
             self.stdout.write(
                 "A new audit log was started. Check the live state in the clusters directly."

@@ -7,7 +7,7 @@ from typing import Any
 
 from django.core.management.base import BaseCommand
 
-from deployments.observation.watcher import WatchingProcess
+from deployments.runner.watcher import WatcherProcess
 
 
 class Command(BaseCommand):
@@ -17,7 +17,7 @@ class Command(BaseCommand):
 
     def handle(self, *args: Any, **options: Any) -> None:
         logging.basicConfig(stream=sys.stdout, format="%(levelname)s %(message)s")
-        watcher = WatchingProcess()
+        watcher = WatcherProcess()
         for number in (signal.SIGTERM, signal.SIGINT):
             signal.signal(number, lambda *_: watcher.stop())
         watcher.run()

@@ -6,9 +6,9 @@ import httpx
 from django.conf import settings
 from django.core.management.base import BaseCommand, CommandError
 
-from audit.origin import Origin, coming_from
-from audit.webhooks import SecretUnreadable, read_secret
-from devkit.demo.models import SECRET, connect
+from audit.recording.origin import Origin, use_origin
+from common.http.webhook_signing import SecretUnreadable, read_secret
+from devkit.demo.model_registry import WEBHOOK_SECRET_NAME, connect_mlflow
 
 
 class Command(BaseCommand):
@@ -25,10 +25,10 @@ class Command(BaseCommand):
         tracking_url = settings.MLFLOW_TRACKING_URI
         if not tracking_url:
             raise CommandError("No local MLflow server is configured. Run:  make run-mlflow")
-        with coming_from(Origin("command")):
+        with use_origin(Origin("command")):
             try:
-                secret = read_secret(settings.MLFLOW_CREDENTIALS_DIR, SECRET)
-                connect(tracking_url, settings.PUBLIC_URL, secret)
+                secret = read_secret(settings.MLFLOW_CREDENTIALS_DIR, WEBHOOK_SECRET_NAME)
+                connect_mlflow(tracking_url, settings.PUBLIC_URL, secret)
             except (httpx.HTTPError, SecretUnreadable) as error:
                 raise CommandError(
                     f"Cannot connect to MLflow at {tracking_url}: {error}"

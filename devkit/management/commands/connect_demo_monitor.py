@@ -5,12 +5,12 @@ from typing import Any
 
 from django.core.management.base import BaseCommand, CommandError, CommandParser
 
-from audit.origin import Origin, coming_from
+from audit.recording.origin import Origin, use_origin
 from catalog.errors import DomainError
-from catalog.models import Project, the_portal
-from devkit.launcher.monitors import SOURCE
-from integrations.signals.actions.create_source import create_source
-from integrations.signals.models import Reaction
+from catalog.models import Project, get_system_user
+from devkit.launcher.monitors import ALERT_SOURCE_NAME
+from integrations.alerts.actions.create_source import create_alert_source
+from integrations.alerts.models import Reaction
 
 
 class Command(BaseCommand):
@@ -33,17 +33,17 @@ class Command(BaseCommand):
         project = Project.objects.filter(slug="payments").first()
         if project is None:
             raise CommandError("The demo project 'payments' does not exist. Load the demo first.")
-        with coming_from(Origin("command")):
+        with use_origin(Origin("command")):
             try:
-                _, token = create_source(
-                    name=SOURCE,
+                _, token = create_alert_source(
+                    name=ALERT_SOURCE_NAME,
                     kind="alertmanager",
                     project=project,
                     reaction=Reaction.ROLLBACK,
-                    by=the_portal(),
+                    by=get_system_user(),
                 )
             except DomainError as error:
-                raise CommandError(error.sentence) from error
+                raise CommandError(error.message) from error
         path: Path = options["token"]
         path.touch(mode=0o600)
         path.write_text(token, encoding="utf-8")

@@ -9,18 +9,18 @@ from django.core.management.base import BaseCommand, CommandError
 from django.db import transaction
 from django.utils import timezone
 
-from audit.origin import Origin, coming_from
-from audit.record import record
-from catalog.models import Project, the_portal
-from catalog.nudges import silence
-from devkit.demo.cast import CAST, PASSWORD
-from devkit.demo.clock import Today, Yesterday, history_allowed
-from devkit.demo.passwords import quick_digests
-from devkit.demo.story import Story, tell
+from audit.recording.origin import Origin, use_origin
+from audit.recording.record import record
+from catalog.models import Project, get_system_user
+from catalog.workers.enqueue import suppress_tasks
+from devkit.demo.clock import BackdatedClock, RealClock, allow_backdating
+from devkit.demo.passwords import use_fast_hasher
+from devkit.demo.scenario import Scenario, run_scenario
+from devkit.demo.users import DEMO_USERS, PASSWORD
 from integrations.notifications.models import LogCursor
 from portal.audit_events import PortalEvent
 
-RECENT: Final = timedelta(hours=21)
+NOTIFICATION_WINDOW: Final = timedelta(hours=21)
 
 
 class Command(BaseCommand):
@@ -43,22 +43,29 @@ class Command(BaseCommand):
                 "The demo requires the sandbox cluster. Start Gatehouse with `make run`."
             )
         owner = settings.DATABASE_OWNER_URL
-        backdating = history_allowed(owner) if owner else nullcontext()
-        with backdating, silence(), quick_digests(), coming_from(Origin("command")):
-            self._load(Yesterday() if owner else Today())
-        self._introduce()
+        backdating = allow_backdating(owner) if owner else nullcontext()
+        with backdating, suppress_tasks(), use_fast_hasher(), use_origin(Origin("command")):
+            self._load(BackdatedClock() if owner else RealClock())
+        self._print_sign_in_details()
 
-    def _load(self, clock: Today) -> None:
-        scenario = Story(clock, settings.SANDBOX_CLUSTER_URL, settings.SANDBOX_CLUSTER_CREDENTIALS)
-        tell(scenario, lambda title: self.stderr.write(f"  · {title}"))
+    def _load(self, clock: RealClock) -> None:
+        scenario = Scenario(
+            clock, settings.SANDBOX_CLUSTER_URL, settings.SANDBOX_CLUSTER_CREDENTIALS
+        )
+        run_scenario(scenario, lambda title: self.stderr.write(f"  · {title}"))
         # Send notifications only for the last day's events, not for the whole history.
-        LogCursor.objects.update(origin="before the demo", told_until=timezone.now() - RECENT)
-        system_user = the_portal()
+        LogCursor.objects.update(
+            origin="before the demo", told_until=timezone.now() - NOTIFICATION_WINDOW
+        )
+        system_user = get_system_user()
         with transaction.atomic(durable=True):
             record(PortalEvent.DEMO_LOADED, subject=system_user, by=system_user)
 
-    def _introduce(self) -> None:
+    def _print_sign_in_details(self) -> None:
         self.stdout.write(f"Sign in with the password {PASSWORD} as")
-        rows = [("admin", "Administrator"), *((user.username, user.job_title) for user in CAST)]
+        rows = [
+            ("admin", "Administrator"),
+            *((user.username, user.job_title) for user in DEMO_USERS),
+        ]
         for username, title in rows:
             self.stdout.write(f"  {username:<8} {title}")

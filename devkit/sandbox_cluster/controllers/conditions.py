@@ -11,25 +11,29 @@ COMPLETE = "NewReplicaSetAvailable"
 TIMED_OUT = "ProgressDeadlineExceeded"
 
 
-def find(conditions: list[Object], kind: str) -> Object | None:
+def find_condition(conditions: list[Object], kind: str) -> Object | None:
     return next((condition for condition in conditions if condition["type"] == kind), None)
 
 
-def put(conditions: list[Object], kind: str, status: str, reason: str, message: str) -> None:
+def set_condition(
+    conditions: list[Object], kind: str, status: str, reason: str, message: str
+) -> None:
     """Set a condition. Its timestamps are kept if the status and reason are unchanged."""
-    existing = find(conditions, kind)
+    existing = find_condition(conditions, kind)
     if existing is not None and (existing["status"], existing["reason"]) == (status, reason):
         return
     _replace(conditions, kind, status, reason, message)
 
 
-def renew(conditions: list[Object], kind: str, status: str, reason: str, message: str) -> None:
+def refresh_condition(
+    conditions: list[Object], kind: str, status: str, reason: str, message: str
+) -> None:
     """Set a condition and always update its ``lastUpdateTime``, to record progress."""
     _replace(conditions, kind, status, reason, message)
 
 
 def _replace(conditions: list[Object], kind: str, status: str, reason: str, message: str) -> None:
-    existing = find(conditions, kind)
+    existing = find_condition(conditions, kind)
     timestamp = now()
     unchanged = existing is not None and existing["status"] == status
     since = existing["lastTransitionTime"] if existing is not None and unchanged else timestamp
@@ -46,39 +50,45 @@ def _replace(conditions: list[Object], kind: str, status: str, reason: str, mess
     )
 
 
-def availability(conditions: list[Object], *, available: bool) -> None:
+def update_available(conditions: list[Object], *, available: bool) -> None:
     if available:
         message = "Deployment has minimum availability."
-        put(conditions, "Available", "True", "MinimumReplicasAvailable", message)
+        set_condition(conditions, "Available", "True", "MinimumReplicasAvailable", message)
     else:
         message = "Deployment does not have minimum availability."
-        put(conditions, "Available", "False", "MinimumReplicasUnavailable", message)
+        set_condition(conditions, "Available", "False", "MinimumReplicasUnavailable", message)
 
 
-def replica_failure(conditions: list[Object], new: Object | None) -> None:
+def update_replica_failure(conditions: list[Object], new: Object | None) -> None:
     """Copy the newest ReplicaSet's ReplicaFailure condition."""
-    failure = find((new or {}).get("status", {}).get("conditions") or [], "ReplicaFailure")
+    failure = find_condition(
+        (new or {}).get("status", {}).get("conditions") or [], "ReplicaFailure"
+    )
     conditions[:] = [condition for condition in conditions if condition["type"] != "ReplicaFailure"]
     if failure is not None:
         conditions.append(dict(failure))
 
 
-def progress(conditions: list[Object], before: Object, deployment: Object, counts: Object) -> None:
+def update_progressing(
+    conditions: list[Object], before: Object, deployment: Object, counts: Object
+) -> None:
     """Set the Progressing condition as the real controller does: complete, progressing or timed out."""
-    existing = find(conditions, "Progressing")
+    existing = find_condition(conditions, "Progressing")
     was_complete = existing is not None and existing["reason"] == COMPLETE
     if was_complete and counts["replicas"] == counts["updatedReplicas"]:
         return
     name = counts["newReplicaSet"]
     if is_complete(deployment, counts):
         message = f'ReplicaSet "{name}" has successfully progressed.'
-        put(conditions, "Progressing", "True", COMPLETE, message)
-    elif _moved(before, counts):
+        set_condition(conditions, "Progressing", "True", COMPLETE, message)
+    elif _has_progressed(before, counts):
         message = f'ReplicaSet "{name}" is progressing.'
-        renew(conditions, "Progressing", "True", "ReplicaSetUpdated", message)
-    elif existing is not None and _is_late(existing, deployment["spec"]["progressDeadlineSeconds"]):
+        refresh_condition(conditions, "Progressing", "True", "ReplicaSetUpdated", message)
+    elif existing is not None and _is_past_deadline(
+        existing, deployment["spec"]["progressDeadlineSeconds"]
+    ):
         message = f'ReplicaSet "{name}" has timed out progressing.'
-        put(conditions, "Progressing", "False", TIMED_OUT, message)
+        set_condition(conditions, "Progressing", "False", TIMED_OUT, message)
 
 
 def is_complete(deployment: Object, counts: Object) -> bool:
@@ -88,7 +98,7 @@ def is_complete(deployment: Object, counts: Object) -> bool:
     )
 
 
-def _moved(before: Object, counts: Object) -> bool:
+def _has_progressed(before: Object, counts: Object) -> bool:
     def old(status: Object) -> int:
         return int(status.get("replicas", 0)) - int(status.get("updatedReplicas", 0))
 
@@ -96,7 +106,7 @@ def _moved(before: Object, counts: Object) -> bool:
     return old(counts) < old(before) or any(counts[name] > before.get(name, 0) for name in counters)
 
 
-def _is_late(condition: Object, seconds: int) -> bool:
+def _is_past_deadline(condition: Object, seconds: int) -> bool:
     if condition["reason"] in {COMPLETE, TIMED_OUT}:
         return bool(condition["reason"] == TIMED_OUT)
     since = datetime.fromisoformat(condition["lastUpdateTime"])

@@ -25,7 +25,7 @@ class PodEvent:
 
 
 @dataclass(frozen=True)
-class Next:
+class ContainerTransition:
     """A container's next status, the delay until its next sync (``None`` for none) and its events."""
 
     status: Object
@@ -33,7 +33,7 @@ class Next:
     events: list[PodEvent] = field(default_factory=list)
 
 
-def creating(container: Object) -> Object:
+def build_creating_status(container: Object) -> Object:
     return {
         "name": container["name"],
         "image": container["image"],
@@ -46,71 +46,77 @@ def creating(container: Object) -> Object:
     }
 
 
-def next_step(
+def compute_transition(
     cluster: Cluster,
     container: Object,
     previous: Object,
     attempts: dict[str, int],
     *,
     init: bool,
-    works: bool = False,
-) -> Next:
+    runs_to_completion: bool = False,
+) -> ContainerTransition:
     """Compute a container's next state. A container with ``runs_to_completion`` exits when done."""
-    image = images.parse(container["image"])
+    image = images.parse_image_reference(container["image"])
     if previous["ready"] or "terminated" in previous["state"]:
-        return _ending(cluster, previous, image, works=works)
+        return _exit_if_due(cluster, previous, image, runs_to_completion=runs_to_completion)
     if not image.valid:
         message = (
             f'Failed to apply default image tag "{image.reference}": '
             f'couldn\'t parse image name "{image.reference}": invalid reference format'
         )
         events = [PodEvent("InspectFailed", message, warning=True)]
-        return Next(
-            _waiting(previous, "InvalidImageName", message), cluster.pace.back_off * 4, events
+        return ContainerTransition(
+            _waiting_status(previous, "InvalidImageName", message),
+            cluster.timings.back_off * 4,
+            events,
         )
-    fault = _fault_of(cluster, container, image)
+    fault = _find_fault(cluster, container, image)
     kind = fault.kind if fault is not None else ""
     attempt = attempts.get(container["name"], 0)
     attempts[container["name"]] = attempt + 1
     if kind == "image_pull" and fault is not None:
-        return _not_pulled(cluster, previous, image, fault, attempt)
+        return _fail_pull(cluster, previous, image, fault, attempt)
     if kind in {"crash_loop", "model_load"} and fault is not None:
-        return _crashing(cluster, previous, image, fault)
+        return _crash_loop(cluster, previous, image, fault)
     if kind == "never_ready":
-        running = _running(previous, image, image.digest, ready=False)
+        running = _running_status(previous, image, image.digest, ready=False)
         message = "Readiness probe failed: HTTP probe failed with statuscode: 503"
         events = [PodEvent("Unhealthy", message, warning=True)]
-        return Next(running, cluster.pace.back_off, events)
+        return ContainerTransition(running, cluster.timings.back_off, events)
     # A node reports the first name it has for an image, regardless of the name used to pull it.
-    digest = images.another_digest(image.digest) if kind == "other_name" else image.digest
-    status = _completed(previous, image) if init else _running(previous, image, digest, ready=True)
-    ends_after = cluster.pace.work if works else None
+    digest = images.derive_digest(image.digest) if kind == "other_name" else image.digest
+    status = (
+        _completed_status(previous, image)
+        if init
+        else _running_status(previous, image, digest, ready=True)
+    )
+    ends_after = cluster.timings.work if runs_to_completion else None
     if fault is not None and kind == "short_lived":
         ends_after = fault.delay
-    return Next(status, ends_after, _started(container["name"], image))
+    return ContainerTransition(status, ends_after, _start_events(container["name"], image))
 
 
-def _fault_of(cluster: Cluster, container: Object, image: Image) -> Fault | None:
+def _find_fault(cluster: Cluster, container: Object, image: Image) -> Fault | None:
     """Return the fault that affects the container's image or the model it loads, if any."""
-    fault = cluster.faults.of_image(image)
+    fault = cluster.faults.find_for_image(image)
     if fault is None and container["name"] == STORAGE_INITIALIZER and container.get("args"):
-        return cluster.faults.of_model(str(container["args"][0]))
+        return cluster.faults.find_for_model(str(container["args"][0]))
     return fault
 
 
 def _back_off(cluster: Cluster, count: int) -> float:
-    doubled: float = cluster.pace.back_off * 2 ** min(count, 10)
-    return min(doubled, cluster.pace.longest_back_off)
+    doubled: float = cluster.timings.back_off * 2 ** min(count, 10)
+    return min(doubled, cluster.timings.max_back_off)
 
 
-def _waiting(previous: Object, reason: str, message: str) -> Object:
+def _waiting_status(previous: Object, reason: str, message: str) -> Object:
     waiting = {"reason": reason, "message": message}
     return {**previous, "ready": False, "started": False, "state": {"waiting": waiting}}
 
 
-def _not_pulled(
+def _fail_pull(
     cluster: Cluster, previous: Object, image: Image, fault: Fault, attempt: int
-) -> Next:
+) -> ContainerTransition:
     """Alternate between ErrImagePull and ImagePullBackOff, as the kubelet does."""
     cause = fault.message or (
         f'failed to pull and unpack image "{image.reference}": failed to resolve reference '
@@ -122,44 +128,52 @@ def _not_pulled(
             PodEvent("Failed", f'Failed to pull image "{image.reference}": {cause}', warning=True),
             PodEvent("Failed", "Error: ErrImagePull", warning=True),
         ]
-        return Next(_waiting(previous, "ErrImagePull", cause), cluster.pace.start, events)
+        return ContainerTransition(
+            _waiting_status(previous, "ErrImagePull", cause), cluster.timings.start, events
+        )
     message = f'Back-off pulling image "{image.reference}"'
     events = [
         PodEvent("BackOff", message),
         PodEvent("Failed", "Error: ImagePullBackOff", warning=True),
     ]
-    waiting = _waiting(previous, "ImagePullBackOff", f"{message}: ErrImagePull: {cause}")
-    return Next(waiting, _back_off(cluster, attempt // 2), events)
+    waiting = _waiting_status(previous, "ImagePullBackOff", f"{message}: ErrImagePull: {cause}")
+    return ContainerTransition(waiting, _back_off(cluster, attempt // 2), events)
 
 
-def _crashing(cluster: Cluster, previous: Object, image: Image, fault: Fault) -> Next:
+def _crash_loop(
+    cluster: Cluster, previous: Object, image: Image, fault: Fault
+) -> ContainerTransition:
     """Start and crash immediately, then back off for longer each time.
 
     The container never becomes ready, as if it had a readiness probe.
     """
     if "running" not in previous["state"]:
-        running = _running(previous, image, image.digest, ready=False)
-        return Next(running, cluster.pace.start / 2, _started(previous["name"], image))
-    return _ended(cluster, previous, fault)
+        running = _running_status(previous, image, image.digest, ready=False)
+        return ContainerTransition(
+            running, cluster.timings.start / 2, _start_events(previous["name"], image)
+        )
+    return _crash(cluster, previous, fault)
 
 
-def _ending(cluster: Cluster, previous: Object, image: Image, *, works: bool) -> Next:
+def _exit_if_due(
+    cluster: Cluster, previous: Object, image: Image, *, runs_to_completion: bool
+) -> ContainerTransition:
     """Leave a ready container unchanged unless it is due to exit.
 
     Without a readiness probe, it is ready as soon as it starts, and again after each restart.
     """
     fault = (
-        cluster.faults.of_image(image)
+        cluster.faults.find_for_image(image)
         if previous["ready"] and "running" in previous["state"]
         else None
     )
     if fault is not None and fault.kind == "short_lived":
-        return _ended(cluster, previous, fault)
-    is_done = works and "running" in previous["state"]
-    return Next(stopped(previous) if is_done else previous)
+        return _crash(cluster, previous, fault)
+    is_done = runs_to_completion and "running" in previous["state"]
+    return ContainerTransition(build_stopped_status(previous) if is_done else previous)
 
 
-def _ended(cluster: Cluster, previous: Object, fault: Fault) -> Next:
+def _crash(cluster: Cluster, previous: Object, fault: Fault) -> ContainerTransition:
     timestamp = now()
     terminated: Object = {
         "exitCode": fault.exit_code,
@@ -171,16 +185,16 @@ def _ended(cluster: Cluster, previous: Object, fault: Fault) -> Next:
         terminated["message"] = fault.message
     wait = _back_off(cluster, previous["restartCount"])
     message = f"back-off {wait:g}s restarting failed container={previous['name']}"
-    status = _waiting(previous, "CrashLoopBackOff", message)
+    status = _waiting_status(previous, "CrashLoopBackOff", message)
     status["lastState"] = {"terminated": terminated}
     status["restartCount"] = previous["restartCount"] + 1
     event = PodEvent(
         "BackOff", f"Back-off restarting failed container {previous['name']}", warning=True
     )
-    return Next(status, wait, [event])
+    return ContainerTransition(status, wait, [event])
 
 
-def _running(previous: Object, image: Image, digest: str, *, ready: bool) -> Object:
+def _running_status(previous: Object, image: Image, digest: str, *, ready: bool) -> Object:
     running = previous["state"].get("running") or {"startedAt": now()}
     return {
         **previous,
@@ -192,11 +206,16 @@ def _running(previous: Object, image: Image, digest: str, *, ready: bool) -> Obj
     }
 
 
-def _completed(previous: Object, image: Image) -> Object:
-    return {**stopped(previous), "image": image.reference, "imageID": image.id, "ready": True}
+def _completed_status(previous: Object, image: Image) -> Object:
+    return {
+        **build_stopped_status(previous),
+        "image": image.reference,
+        "imageID": image.id,
+        "ready": True,
+    }
 
 
-def stopped(previous: Object) -> Object:
+def build_stopped_status(previous: Object) -> Object:
     """Return the status of a container that exited successfully."""
     timestamp = now()
     started_at = (previous["state"].get("running") or {}).get("startedAt", timestamp)
@@ -209,7 +228,7 @@ def stopped(previous: Object) -> Object:
     return {**previous, "ready": False, "started": False, "state": {"terminated": terminated}}
 
 
-def _started(name: str, image: Image) -> list[PodEvent]:
+def _start_events(name: str, image: Image) -> list[PodEvent]:
     return [
         PodEvent("Pulled", f'Container image "{image.reference}" already present on machine'),
         PodEvent("Created", f"Created container: {name}"),

@@ -3,41 +3,41 @@
 import math
 from typing import Any
 
-from devkit.sandbox_cluster import writing
+from devkit.sandbox_cluster import writes
 from devkit.sandbox_cluster.cluster import Cluster
 from devkit.sandbox_cluster.controllers import conditions, events
 from devkit.sandbox_cluster.controllers.templates import (
-    HASH,
-    REVISION,
-    amount,
-    revision_of,
-    same_template,
+    HASH_LABEL,
+    REVISION_ANNOTATION,
+    get_revision,
+    has_same_template,
+    resolve_int_or_percent,
     template_hash,
 )
 from devkit.sandbox_cluster.objects import clone
 from devkit.sandbox_cluster.resources import DEPLOYMENT, POD, REPLICA_SET
 
 Object = dict[str, Any]
-DESIRED = "deployment.kubernetes.io/desired-replicas"
-MOST = "deployment.kubernetes.io/max-replicas"
-SOURCE = "deployment-controller"
+DESIRED_REPLICAS_ANNOTATION = "deployment.kubernetes.io/desired-replicas"
+MAX_REPLICAS_ANNOTATION = "deployment.kubernetes.io/max-replicas"
+EVENT_SOURCE = "deployment-controller"
 
 
 def reconcile(cluster: Cluster, deployment: Object) -> None:
     """Advance a Deployment by one step and update its status."""
     if "deletionTimestamp" in deployment["metadata"]:
         return
-    rollout = Rollout(cluster, deployment)
+    rollout = DeploymentReconciler(cluster, deployment)
     if deployment["spec"].get("paused"):
         if rollout.new is not None:
-            rollout.scale_alone()
+            rollout.scale_new()
     else:
         rollout.ensure_new()
         rollout.advance()
     rollout.write_status()
 
 
-class Rollout:
+class DeploymentReconciler:
     """One reconciliation of a Deployment and its ReplicaSets."""
 
     def __init__(self, cluster: Cluster, deployment: Object) -> None:
@@ -45,10 +45,14 @@ class Rollout:
         self.deployment = deployment
         self.spec = deployment["spec"]
         owned = cluster.store.owned_by(REPLICA_SET, deployment)
-        self.owned = sorted(owned, key=revision_of)
+        self.owned = sorted(owned, key=get_revision)
         self.conditions: list[Object] = clone(deployment.get("status", {}).get("conditions", []))
         self.new = next(
-            (replica_set for replica_set in self.owned if same_template(replica_set, deployment)),
+            (
+                replica_set
+                for replica_set in self.owned
+                if has_same_template(replica_set, deployment)
+            ),
             None,
         )
 
@@ -58,80 +62,94 @@ class Rollout:
         return [replica_set for replica_set in self.owned if replica_set is not self.new]
 
     @property
-    def most_unavailable(self) -> int:
+    def max_unavailable(self) -> int:
         rolling = self.spec["strategy"].get("rollingUpdate") or {}
-        unavailable = amount(rolling.get("maxUnavailable", 0), self.spec["replicas"], math.floor)
+        unavailable = resolve_int_or_percent(
+            rolling.get("maxUnavailable", 0), self.spec["replicas"], math.floor
+        )
         return max(unavailable, 0 if self.surge else 1)
 
     @property
     def surge(self) -> int:
         rolling = self.spec["strategy"].get("rollingUpdate") or {}
-        return amount(rolling.get("maxSurge", 0), self.spec["replicas"], math.ceil)
+        return resolve_int_or_percent(rolling.get("maxSurge", 0), self.spec["replicas"], math.ceil)
 
     # The new ReplicaSet
 
     def ensure_new(self) -> None:
         """Create the ReplicaSet for the current template, or give the existing one the latest revision."""
-        latest = max((revision_of(replica_set) for replica_set in self.old), default=0)
+        latest = max((get_revision(replica_set) for replica_set in self.old), default=0)
         if self.new is None:
             self._create_new(latest + 1)
-        elif revision_of(self.new) <= latest:
-            self._change(self.new, annotations={REVISION: str(latest + 1)})
-        if conditions.find(self.conditions, "Progressing") is None and self.new is not None:
+        elif get_revision(self.new) <= latest:
+            self._update_replica_set(self.new, annotations={REVISION_ANNOTATION: str(latest + 1)})
+        if (
+            conditions.find_condition(self.conditions, "Progressing") is None
+            and self.new is not None
+        ):
             name = self.new["metadata"]["name"]
             message = f'Found new replica set "{name}"'
-            conditions.put(self.conditions, "Progressing", "True", "FoundNewReplicaSet", message)
+            conditions.set_condition(
+                self.conditions, "Progressing", "True", "FoundNewReplicaSet", message
+            )
         if self.new is not None:
-            self._carry_revision(revision_of(self.new))
+            self._update_revision(get_revision(self.new))
 
     def _create_new(self, revision: int) -> None:
         metadata = self.deployment["metadata"]
         template = clone(self.spec["template"])
         pod_hash = template_hash(template)
-        labels = {**(template["metadata"].get("labels") or {}), HASH: pod_hash}
+        labels = {**(template["metadata"].get("labels") or {}), HASH_LABEL: pod_hash}
         template["metadata"]["labels"] = labels
         selector = clone(self.spec["selector"])
-        selector["matchLabels"] = {**(selector.get("matchLabels") or {}), HASH: pod_hash}
+        selector["matchLabels"] = {**(selector.get("matchLabels") or {}), HASH_LABEL: pod_hash}
         body: Object = {
             "metadata": {
                 "name": f"{metadata['name']}-{pod_hash}",
                 "namespace": metadata["namespace"],
                 "labels": labels,
-                "annotations": {REVISION: str(revision), **self._amounts()},
-                "ownerReferences": [writing.owner_of(self.deployment, DEPLOYMENT)],
+                "annotations": {REVISION_ANNOTATION: str(revision), **self._replica_annotations()},
+                "ownerReferences": [writes.build_owner_reference(self.deployment, DEPLOYMENT)],
             },
             "spec": {
-                "replicas": min(self.spec["replicas"], self._room()),
+                "replicas": min(self.spec["replicas"], self._spare_capacity()),
                 "selector": selector,
                 "template": template,
             },
         }
         if self.spec.get("minReadySeconds"):
             body["spec"]["minReadySeconds"] = self.spec["minReadySeconds"]
-        created = writing.create(self.cluster.store, REPLICA_SET, body, writing.CONTROLLER)
+        created = writes.create(self.cluster.store, REPLICA_SET, body, writes.CONTROLLER_MANAGER)
         self.owned.append(created)
         self.new = created
         name = created["metadata"]["name"]
         message = f'Created new replica set "{name}"'
-        conditions.renew(self.conditions, "Progressing", "True", "NewReplicaSetCreated", message)
-        self._tell_scaling(created, 0, created["spec"]["replicas"])
+        conditions.refresh_condition(
+            self.conditions, "Progressing", "True", "NewReplicaSetCreated", message
+        )
+        self._emit_scaling_event(created, 0, created["spec"]["replicas"])
 
-    def _room(self) -> int:
+    def _spare_capacity(self) -> int:
         """Return how many pods can be added now."""
         if self.spec["strategy"]["type"] == "Recreate":
-            return 0 if self._old_pods() else int(self.spec["replicas"])
+            return 0 if self._has_old_pods() else int(self.spec["replicas"])
         desired: int = sum(replica_set["spec"]["replicas"] for replica_set in self.owned)
         return max(0, int(self.spec["replicas"]) + self.surge - desired)
 
-    def _carry_revision(self, revision: int) -> None:
+    def _update_revision(self, revision: int) -> None:
         annotations = self.deployment["metadata"].get("annotations") or {}
-        if annotations.get(REVISION) == str(revision):
+        if annotations.get(REVISION_ANNOTATION) == str(revision):
             return
         metadata = dict(self.deployment["metadata"])
-        metadata["annotations"] = {**annotations, REVISION: str(revision)}
+        metadata["annotations"] = {**annotations, REVISION_ANNOTATION: str(revision)}
         after = {**self.deployment, "metadata": metadata}
-        self.deployment = writing.update_beside(
-            self.cluster.store, DEPLOYMENT, self.deployment, after, writing.CONTROLLER, "status"
+        self.deployment = writes.update_subresource(
+            self.cluster.store,
+            DEPLOYMENT,
+            self.deployment,
+            after,
+            writes.CONTROLLER_MANAGER,
+            "status",
         )
 
     # Advancing the rollout
@@ -140,55 +158,55 @@ class Rollout:
         if self.new is None:
             return
         if self._is_scaling():
-            self.scale_alone()
+            self.scale_new()
         elif self.spec["strategy"]["type"] == "Recreate":
             self._recreate()
         else:
             self._roll()
         if conditions.is_complete(self.deployment, self.counts()):
-            self._forget_oldest()
+            self._prune_history()
 
     def _is_scaling(self) -> bool:
         """Return whether ``replicas`` changed while only the new ReplicaSet is active."""
         active = [replica_set for replica_set in self.owned if replica_set["spec"]["replicas"]]
         return active == [self.new] and active[0]["spec"]["replicas"] != self.spec["replicas"]
 
-    def scale_alone(self) -> None:
+    def scale_new(self) -> None:
         if self.new is not None:
             self._scale(self.new, self.spec["replicas"])
 
     def _recreate(self) -> None:
         for replica_set in self.old:
             self._scale(replica_set, 0)
-        if self.new is not None and not self._old_pods():
+        if self.new is not None and not self._has_old_pods():
             self._scale(self.new, self.spec["replicas"])
 
-    def _old_pods(self) -> bool:
+    def _has_old_pods(self) -> bool:
         return any(self.cluster.store.owned_by(POD, replica_set) for replica_set in self.old)
 
     def _roll(self) -> None:
         new = self._required_new()
         desired = new["spec"]["replicas"]
-        grown = min(self.spec["replicas"], desired + self._room())
+        grown = min(self.spec["replicas"], desired + self._spare_capacity())
         if grown != desired:
             self._scale(new, grown)
             return
-        min_available = self.spec["replicas"] - self.most_unavailable
+        min_available = self.spec["replicas"] - self.max_unavailable
         total = sum(replica_set["spec"]["replicas"] for replica_set in self.owned)
         pending = desired - new.get("status", {}).get("availableReplicas", 0)
         budget = total - min_available - pending
-        budget = self._drop(budget, unhealthy_only=True)
+        budget = self._scale_down_old(budget, unhealthy_only=True)
         available = sum(
             replica_set.get("status", {}).get("availableReplicas", 0) for replica_set in self.owned
         )
-        self._drop(min(budget, available - min_available), unhealthy_only=False)
+        self._scale_down_old(min(budget, available - min_available), unhealthy_only=False)
 
     def _required_new(self) -> Object:
         if self.new is None:  # pragma: no cover -- checked by advance()
             raise LookupError("no ReplicaSet matches the current template")
         return self.new
 
-    def _drop(self, budget: int, *, unhealthy_only: bool) -> int:
+    def _scale_down_old(self, budget: int, *, unhealthy_only: bool) -> int:
         """Scale down old ReplicaSets, oldest first, and return how many more pods can be removed."""
         for replica_set in self.old:
             desired = replica_set["spec"]["replicas"]
@@ -200,7 +218,7 @@ class Rollout:
                 budget -= removed
         return budget
 
-    def _forget_oldest(self) -> None:
+    def _prune_history(self) -> None:
         empty = [replica_set for replica_set in self.old if not replica_set["spec"]["replicas"]]
         for replica_set in empty[: max(0, len(empty) - self.spec["revisionHistoryLimit"])]:
             metadata = replica_set["metadata"]
@@ -209,26 +227,33 @@ class Rollout:
 
     # Writing
 
-    def _amounts(self) -> dict[str, str]:
+    def _replica_annotations(self) -> dict[str, str]:
         desired = self.spec["replicas"]
-        return {DESIRED: str(desired), MOST: str(desired + self.surge)}
+        return {
+            DESIRED_REPLICAS_ANNOTATION: str(desired),
+            MAX_REPLICAS_ANNOTATION: str(desired + self.surge),
+        }
 
     def _scale(self, replica_set: Object, replicas: int) -> None:
         before = replica_set["spec"]["replicas"]
         if before != replicas:
-            changed = self._change(replica_set, annotations=self._amounts(), replicas=replicas)
-            self._tell_scaling(changed, before, replicas)
+            changed = self._update_replica_set(
+                replica_set, annotations=self._replica_annotations(), replicas=replicas
+            )
+            self._emit_scaling_event(changed, before, replicas)
 
-    def _tell_scaling(self, replica_set: Object, before: int, after: int) -> None:
+    def _emit_scaling_event(self, replica_set: Object, before: int, after: int) -> None:
         if before == after:
             return
         direction = "up" if after > before else "down"
         name = replica_set["metadata"]["name"]
         message = f"Scaled {direction} replica set {name} from {before} to {after}"
         store = self.cluster.store
-        events.emit(store, DEPLOYMENT, self.deployment, "ScalingReplicaSet", message, source=SOURCE)
+        events.emit_event(
+            store, DEPLOYMENT, self.deployment, "ScalingReplicaSet", message, source=EVENT_SOURCE
+        )
 
-    def _change(
+    def _update_replica_set(
         self, before: Object, *, annotations: dict[str, str], replicas: int | None = None
     ) -> Object:
         metadata = dict(before["metadata"])
@@ -236,7 +261,9 @@ class Rollout:
         after = {**before, "metadata": metadata}
         if replicas is not None:
             after["spec"] = {**before["spec"], "replicas": replicas}
-        changed = writing.update(self.cluster.store, REPLICA_SET, before, after, writing.CONTROLLER)
+        changed = writes.update(
+            self.cluster.store, REPLICA_SET, before, after, writes.CONTROLLER_MANAGER
+        )
         self.owned[self.owned.index(before)] = changed
         if self.new is before:
             self.new = changed
@@ -259,15 +286,15 @@ class Rollout:
         counts = self.counts()
         before = self.deployment.get("status", {})
         available = counts["availableReplicas"]
-        is_available = available >= self.spec["replicas"] - self.most_unavailable
-        conditions.availability(self.conditions, available=is_available)
+        is_available = available >= self.spec["replicas"] - self.max_unavailable
+        conditions.update_available(self.conditions, available=is_available)
         if not self.spec.get("paused"):
-            conditions.progress(self.conditions, before, self.deployment, counts)
-        conditions.replica_failure(self.conditions, self.new)
+            conditions.update_progressing(self.conditions, before, self.deployment, counts)
+        conditions.update_replica_failure(self.conditions, self.new)
         del counts["newReplicaSet"]
         status: Object = {"observedGeneration": self.deployment["metadata"]["generation"]}
         status |= {name: count for name, count in counts.items() if count}
         if missing := self.spec["replicas"] - available:
             status["unavailableReplicas"] = max(0, missing)
         status["conditions"] = self.conditions
-        writing.update_status(self.cluster.store, DEPLOYMENT, self.deployment, status)
+        writes.update_status(self.cluster.store, DEPLOYMENT, self.deployment, status)

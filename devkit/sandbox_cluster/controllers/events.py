@@ -4,16 +4,16 @@ import hashlib
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
-from devkit.sandbox_cluster import writing
+from devkit.sandbox_cluster import writes
 from devkit.sandbox_cluster.resources import EVENT, Resource
 from devkit.sandbox_cluster.store import Store, now
 
 Object = dict[str, Any]
-KEPT = timedelta(hours=1)
+EVENT_TTL = timedelta(hours=1)
 """The real API server's default event retention."""
 
 
-def emit(
+def emit_event(
     store: Store,
     resource: Resource,
     involved: Object,
@@ -24,17 +24,17 @@ def emit(
     warning: bool = False,
 ) -> None:
     """Emit an event about an object. A repeated event increments the existing event's count."""
-    body = written(resource, involved, reason, message, source=source, warning=warning)
+    body = build_event(resource, involved, reason, message, source=source, warning=warning)
     metadata = body["metadata"]
     existing = store.find(EVENT, metadata["namespace"], metadata["name"])
     if existing is None:
-        writing.create(store, EVENT, body, source)
+        writes.create(store, EVENT, body, source)
         return
     updated = {**existing, "count": existing["count"] + 1, "lastTimestamp": body["lastTimestamp"]}
-    writing.update(store, EVENT, existing, updated, source)
+    writes.update(store, EVENT, existing, updated, source)
 
 
-def written(
+def build_event(
     resource: Resource, involved: Object, reason: str, message: str, *, source: str, warning: bool
 ) -> Object:
     """Build an event. Identical events about the same object get the same name."""
@@ -68,9 +68,9 @@ def written(
     }
 
 
-def expire(store: Store) -> None:
+def expire_events(store: Store) -> None:
     """Remove the events that are older than an hour."""
-    oldest = (datetime.now(UTC) - KEPT).strftime("%Y-%m-%dT%H:%M:%SZ")
+    oldest = (datetime.now(UTC) - EVENT_TTL).strftime("%Y-%m-%dT%H:%M:%SZ")
     for event in store.all(EVENT):
         if event.get("lastTimestamp") and event["lastTimestamp"] < oldest:
             store.remove(EVENT, event["metadata"]["namespace"], event["metadata"]["name"])

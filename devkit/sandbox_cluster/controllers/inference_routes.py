@@ -8,16 +8,16 @@ with an Ingress.
 
 from typing import Any
 
-from devkit.sandbox_cluster import inference, writing
+from devkit.sandbox_cluster import inference, writes
 from devkit.sandbox_cluster.cluster import Cluster
-from devkit.sandbox_cluster.controllers import garbage
+from devkit.sandbox_cluster.controllers import garbage_collector
 from devkit.sandbox_cluster.resources import HTTP_ROUTE, INFERENCE_SERVICE
 
 Object = dict[str, Any]
-WHO = "kserve-controller"
-GATEWAY = "gateway-controller"
+FIELD_MANAGER = "kserve-controller"
+GATEWAY_MANAGER = "gateway-controller"
 _PORT = 80
-_ALL = 100
+_TOTAL_WEIGHT = 100
 
 
 def reconcile(cluster: Cluster, service: Object, status: Object, predictor: str) -> None:
@@ -29,19 +29,19 @@ def reconcile(cluster: Cluster, service: Object, status: Object, predictor: str)
         remove(cluster, service)
         return
     backends = [{"kind": "Service", "name": predictor, "port": _PORT}]
-    if inference.canaries_of(service) and not cluster.faults.has("unsplit_routes"):
-        backends = _weighted(service, status, predictor)
+    if inference.get_canaries(service) and not cluster.faults.has("unsplit_routes"):
+        backends = _weighted_backends(service, status, predictor)
     host = f"{service['metadata']['name']}-{service['metadata']['namespace']}.example.com"
-    _put(cluster, service, {"hostnames": [host], "rules": [{"backendRefs": backends}]})
+    _save_route(cluster, service, {"hostnames": [host], "rules": [{"backendRefs": backends}]})
 
 
 def remove(cluster: Cluster, service: Object) -> None:
     """Delete the service's route."""
     for route in cluster.store.owned_by(HTTP_ROUTE, service):
-        garbage.remove(cluster.store, HTTP_ROUTE, route)
+        garbage_collector.remove(cluster.store, HTTP_ROUTE, route)
 
 
-def _weighted(service: Object, status: Object, predictor: str) -> list[Object]:
+def _weighted_backends(service: Object, status: Object, predictor: str) -> list[Object]:
     ready = {
         canary_status["name"]
         for canary_status in status.get("canaryStatuses") or []
@@ -51,17 +51,17 @@ def _weighted(service: Object, status: Object, predictor: str) -> list[Object]:
         f"{service['metadata']['name']}-{canary['predictor']['name']}-predictor": canary[
             "trafficPercent"
         ]
-        for canary in inference.canaries_of(service)
+        for canary in inference.get_canaries(service)
         if canary["predictor"]["name"] in ready
     }
-    weights = {predictor: _ALL - sum(canary_weights.values()), **canary_weights}
+    weights = {predictor: _TOTAL_WEIGHT - sum(canary_weights.values()), **canary_weights}
     return [
         {"kind": "Service", "name": name, "port": _PORT, "weight": weight}
         for name, weight in weights.items()
     ]
 
 
-def _put(cluster: Cluster, service: Object, spec: Object) -> None:
+def _save_route(cluster: Cluster, service: Object, spec: Object) -> None:
     store, metadata = cluster.store, service["metadata"]
     live = store.find(HTTP_ROUTE, metadata["namespace"], metadata["name"])
     if live is None:
@@ -69,13 +69,13 @@ def _put(cluster: Cluster, service: Object, spec: Object) -> None:
             "metadata": {
                 "name": metadata["name"],
                 "namespace": metadata["namespace"],
-                "ownerReferences": [writing.owner_of(service, INFERENCE_SERVICE)],
+                "ownerReferences": [writes.build_owner_reference(service, INFERENCE_SERVICE)],
             },
             "spec": spec,
         }
-        live = writing.create(store, HTTP_ROUTE, body, WHO)
+        live = writes.create(store, HTTP_ROUTE, body, FIELD_MANAGER)
     elif live["spec"] != spec:
-        live = writing.update(store, HTTP_ROUTE, live, {**live, "spec": spec}, WHO)
+        live = writes.update(store, HTTP_ROUTE, live, {**live, "spec": spec}, FIELD_MANAGER)
     _accept(cluster, live)
 
 
@@ -86,4 +86,4 @@ def _accept(cluster: Cluster, route: Object) -> None:
         for kind in ("Accepted", "ResolvedRefs")
     ]
     parent = {"parentRef": {"name": "kserve-ingress-gateway"}, "conditions": conditions}
-    writing.update_status(cluster.store, HTTP_ROUTE, route, {"parents": [parent]}, GATEWAY)
+    writes.update_status(cluster.store, HTTP_ROUTE, route, {"parents": [parent]}, GATEWAY_MANAGER)

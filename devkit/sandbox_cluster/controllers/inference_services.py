@@ -6,22 +6,27 @@ Modeled on kserve/kserve (master at aaac4e294dae, after v0.20.0):
 
 from typing import Any
 
-from devkit.sandbox_cluster import inference, writing
+from devkit.sandbox_cluster import inference, writes
 from devkit.sandbox_cluster.cluster import Cluster
-from devkit.sandbox_cluster.controllers import events, garbage, inference_routes, serving_status
+from devkit.sandbox_cluster.controllers import (
+    events,
+    garbage_collector,
+    inference_routes,
+    serving_status,
+)
 from devkit.sandbox_cluster.inference import (
     KNATIVE,
     REVISION_LABEL,
     SERVICE_LABEL,
-    SOURCE,
-    Unserved,
+    STORAGE_URI_ANNOTATION,
+    InvalidPredictorError,
 )
 from devkit.sandbox_cluster.objects import clone
 from devkit.sandbox_cluster.resources import DEPLOYMENT, EVENT, INFERENCE_SERVICE
 
 Object = dict[str, Any]
-WHO = "kserve-controller"
-_INIT = "docker.io/kserve/storage-initializer:v0.20.0"
+FIELD_MANAGER = "kserve-controller"
+_INITIALIZER_IMAGE = "docker.io/kserve/storage-initializer:v0.20.0"
 _CONTAINER = "kserve-container"
 
 
@@ -30,30 +35,30 @@ def reconcile(cluster: Cluster, service: Object) -> None:
     if "deletionTimestamp" in service["metadata"]:
         return
     if inference.is_stopped(service):
-        _keep_only(cluster, service, set())
+        _prune_deployments(cluster, service, set())
         inference_routes.remove(cluster, service)
-        _write(cluster, service, serving_status.stopped(service))
+        _write_status(cluster, service, serving_status.build_stopped_status(service))
         return
     try:
         status = _reconcile(cluster, service)
-    except Unserved as error:
+    except InvalidPredictorError as error:
         # Existing pods keep serving. A canary's error appears only in the event, not in the status.
-        _tell(cluster, service, error.message)
-        status = serving_status.unserved(service, error)
-    _write(cluster, service, status)
+        _emit_warning(cluster, service, error.message)
+        status = serving_status.build_error_status(service, error)
+    _write_status(cluster, service, status)
 
 
 def _reconcile(cluster: Cluster, service: Object) -> Object:
-    if inference.mode_of(service) == KNATIVE:
+    if inference.get_mode(service) == KNATIVE:
         return _reconcile_revisions(cluster, service)
     return _reconcile_standard(cluster, service)
 
 
-def _write(cluster: Cluster, service: Object, status: Object) -> None:
-    writing.update_status(cluster.store, INFERENCE_SERVICE, service, status, WHO)
+def _write_status(cluster: Cluster, service: Object, status: Object) -> None:
+    writes.update_status(cluster.store, INFERENCE_SERVICE, service, status, FIELD_MANAGER)
 
 
-def _tell(cluster: Cluster, service: Object, message: str) -> None:
+def _emit_warning(cluster: Cluster, service: Object, message: str) -> None:
     """Emit a warning event only once, because the controller reruns on every full resync."""
     recorded = cluster.store.all(EVENT, service["metadata"]["namespace"])
     uid = service["metadata"]["uid"]
@@ -61,45 +66,51 @@ def _tell(cluster: Cluster, service: Object, message: str) -> None:
         event["involvedObject"]["uid"] == uid and event["message"] == message for event in recorded
     ):
         store = cluster.store
-        events.emit(
-            store, INFERENCE_SERVICE, service, "InternalError", message, source=WHO, warning=True
+        events.emit_event(
+            store,
+            INFERENCE_SERVICE,
+            service,
+            "InternalError",
+            message,
+            source=FIELD_MANAGER,
+            warning=True,
         )
 
 
 # Standard mode: one Deployment for the predictor and one for each canary
 
 
-def name_of(service: Object, predictor: Object) -> str:
+def get_deployment_name(service: Object, predictor: Object) -> str:
     """Return the name of a predictor's Deployment: ``{service}[-{predictor}]-predictor``."""
     middle = f"-{predictor['name']}" if predictor.get("name") else ""
     return f"{service['metadata']['name']}{middle}-predictor"
 
 
 def _reconcile_standard(cluster: Cluster, service: Object) -> Object:
-    stable = clone(inference.predictor_of(service))
-    runtime = inference.runtime_of(stable)
-    stable["model"] = {**inference.model_of(stable), "runtime": runtime}
+    stable = clone(inference.get_predictor(service))
+    runtime = inference.select_runtime(stable)
+    stable["model"] = {**inference.get_model(stable), "runtime": runtime}
     canaries = [
-        _make_canary(cluster, service, stable, canary_spec)
-        for canary_spec in inference.canaries_of(service)
+        _ensure_canary(cluster, service, stable, canary_spec)
+        for canary_spec in inference.get_canaries(service)
     ]
     ready = [replicas for _, child, replicas in canaries if serving_status.is_ready_canary(child)]
     if ready and stable.get("minReplicas") is not None:
         # Each ready canary pod replaces one predictor pod.
         stable["minReplicas"] = max(stable["minReplicas"] - sum(ready), 1)
-    name = name_of(service, stable)
-    child = _ensure(cluster, service, name, stable, {})
-    _keep_only(
+    name = get_deployment_name(service, stable)
+    child = _ensure_deployment(cluster, service, name, stable, {})
+    _prune_deployments(
         cluster, service, {name, *(deployment["metadata"]["name"] for _, deployment, _ in canaries)}
     )
-    status = serving_status.of_standard(
+    status = serving_status.build_standard_status(
         cluster, service, child, [(canary, deployment) for canary, deployment, _ in canaries]
     )
     inference_routes.reconcile(cluster, service, status, name)
     return status
 
 
-def _make_canary(
+def _ensure_canary(
     cluster: Cluster, service: Object, stable: Object, canary: Object
 ) -> tuple[Object, Object, int]:
     """Create a canary's Deployment. It inherits unset fields, including the runtime, from the predictor."""
@@ -107,31 +118,33 @@ def _make_canary(
     if replicas is None:
         desired = stable.get("minReplicas")
         replicas = -(-(1 if desired is None else desired) * canary["trafficPercent"] // 100)
-    predictor = _merged(stable, canary["predictor"]) | {"minReplicas": replicas}
+    predictor = _merge(stable, canary["predictor"]) | {"minReplicas": replicas}
     name = predictor["name"]
     try:
-        inference.runtime_of(predictor)
-    except Unserved as error:
-        raise Unserved(
+        inference.select_runtime(predictor)
+    except InvalidPredictorError as error:
+        raise InvalidPredictorError(
             "fails to reconcile canary deployments: fails to build resources for canary "
             f"{name}: {error.message}"
         ) from error
-    child = _ensure(cluster, service, name_of(service, predictor), predictor, {})
+    child = _ensure_deployment(
+        cluster, service, get_deployment_name(service, predictor), predictor, {}
+    )
     return canary, child, replicas
 
 
-def _merged(base: Object, overrides: Object) -> Object:
+def _merge(base: Object, overrides: Object) -> Object:
     """Merge two objects as Go's ``mergo`` does, ignoring empty override values."""
     merged = dict(base)
     for name, value in overrides.items():
         if isinstance(value, dict) and isinstance(merged.get(name), dict):
-            merged[name] = _merged(merged[name], value)
+            merged[name] = _merge(merged[name], value)
         elif value not in ("", None, 0, [], {}):
             merged[name] = value
     return merged
 
 
-def _ensure(
+def _ensure_deployment(
     cluster: Cluster, service: Object, name: str, predictor: Object, labels: dict[str, str]
 ) -> Object:
     """Create or update the Deployment for a predictor."""
@@ -145,32 +158,32 @@ def _ensure(
                 "namespace": namespace,
                 "labels": {SERVICE_LABEL: service["metadata"]["name"], "component": "predictor"}
                 | labels,
-                "ownerReferences": [writing.owner_of(service, INFERENCE_SERVICE)],
+                "ownerReferences": [writes.build_owner_reference(service, INFERENCE_SERVICE)],
             },
             "spec": spec,
         }
-        return writing.create(store, DEPLOYMENT, body, WHO)
+        return writes.create(store, DEPLOYMENT, body, FIELD_MANAGER)
     if _differs(live["spec"], spec):
-        return writing.update(
-            store, DEPLOYMENT, live, {**live, "spec": {**live["spec"], **spec}}, WHO
+        return writes.update(
+            store, DEPLOYMENT, live, {**live, "spec": {**live["spec"], **spec}}, FIELD_MANAGER
         )
     return live
 
 
 def _differs(live: Object, desired: Object) -> bool:
-    defaulted = writing.prepared(DEPLOYMENT, {"metadata": {}, "spec": desired})["spec"]
+    defaulted = writes.prepare_new(DEPLOYMENT, {"metadata": {}, "spec": desired})["spec"]
     return any(live[name] != defaulted[name] for name in ("replicas", "template"))
 
 
 def _deployment_spec(
     service: Object, name: str, predictor: Object, labels: dict[str, str]
 ) -> Object:
-    storage_uri = inference.address_of(predictor)
-    format_name = (inference.model_of(predictor).get("modelFormat") or {}).get("name") or "custom"
+    storage_uri = inference.get_storage_uri(predictor)
+    format_name = (inference.get_model(predictor).get("modelFormat") or {}).get("name") or "custom"
     service_annotations = dict((service["metadata"].get("annotations") or {}).items())
     annotations = {
         **service_annotations,
-        SOURCE: storage_uri,
+        STORAGE_URI_ANNOTATION: storage_uri,
         **(predictor.get("annotations") or {}),
     }
     selector = {"app": f"isvc.{name}"}
@@ -193,7 +206,7 @@ def _deployment_spec(
                 "initContainers": [
                     {
                         "name": "storage-initializer",
-                        "image": _INIT,
+                        "image": _INITIALIZER_IMAGE,
                         "args": [storage_uri, "/mnt/models"],
                     }
                 ],
@@ -205,11 +218,11 @@ def _deployment_spec(
     }
 
 
-def _keep_only(cluster: Cluster, service: Object, names: set[str]) -> None:
+def _prune_deployments(cluster: Cluster, service: Object, names: set[str]) -> None:
     """Delete the service's Deployments that are not in ``names``."""
     for deployment in cluster.store.owned_by(DEPLOYMENT, service):
         if deployment["metadata"]["name"] not in names:
-            garbage.remove(cluster.store, DEPLOYMENT, deployment)
+            garbage_collector.remove(cluster.store, DEPLOYMENT, deployment)
 
 
 # Knative mode: a revision per predictor spec, with traffic split between two revisions
@@ -217,20 +230,22 @@ def _keep_only(cluster: Cluster, service: Object, names: set[str]) -> None:
 
 def _reconcile_revisions(cluster: Cluster, service: Object) -> Object:
     component = clone((service.get("status") or {}).get("components", {}).get("predictor") or {})
-    predictor = inference.predictor_of(service)
-    inference.runtime_of(predictor)
+    predictor = inference.get_predictor(service)
+    inference.select_runtime(predictor)
     desired = {name: value for name, value in predictor.items() if name != "canaryTrafficPercent"}
     latest = _latest_revision(cluster, service, component, desired)
     component["latestCreatedRevision"] = latest
-    child = _ensure(cluster, service, f"{latest}-deployment", desired, {REVISION_LABEL: latest})
+    child = _ensure_deployment(
+        cluster, service, f"{latest}-deployment", desired, {REVISION_LABEL: latest}
+    )
     is_ready = serving_status.is_complete(child)
     if is_ready:
         component["latestReadyRevision"] = latest
-    _split(component, predictor.get("canaryTrafficPercent"), is_ready=is_ready)
+    _split_traffic(component, predictor.get("canaryTrafficPercent"), is_ready=is_ready)
     used = {target["revisionName"] for target in component.get("traffic") or []} | {latest}
     used |= {component[key] for key in ("latestRolledoutRevision",) if component.get(key)}
-    _keep_only(cluster, service, {f"{revision}-deployment" for revision in used})
-    return serving_status.of_revisions(cluster, service, child, component)
+    _prune_deployments(cluster, service, {f"{revision}-deployment" for revision in used})
+    return serving_status.build_knative_status(cluster, service, child, component)
 
 
 def _latest_revision(cluster: Cluster, service: Object, component: Object, desired: Object) -> str:
@@ -245,7 +260,7 @@ def _latest_revision(cluster: Cluster, service: Object, component: Object, desir
     return f"{service['metadata']['name']}-predictor-{number:05d}"
 
 
-def _split(component: Object, percent: int | None, *, is_ready: bool) -> None:
+def _split_traffic(component: Object, percent: int | None, *, is_ready: bool) -> None:
     """Split the traffic between revisions once the latest revision is ready."""
     latest, rolled_out = (
         component["latestCreatedRevision"],

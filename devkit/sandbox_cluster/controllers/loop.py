@@ -9,7 +9,7 @@ from devkit.sandbox_cluster.cluster import Cluster
 from devkit.sandbox_cluster.controllers import (
     deployments,
     events,
-    garbage,
+    garbage_collector,
     inference_services,
     pod_sets,
     replica_sets,
@@ -32,11 +32,11 @@ Object = dict[str, Any]
 Reconcile = Callable[[Cluster, Object], None]
 logger = logging.getLogger(__name__)
 
-IDLE = 1.0
+RESYNC_SECONDS = 1.0
 """Minimum interval between full resyncs, which catch deadlines that pass without an event."""
-SELDOM = 10
+RESYNC_INTERVAL_FACTOR = 10
 """The interval between full resyncs is at least this multiple of a resync's duration."""
-ROUNDS = 20
+MAX_SETTLE_STEPS = 20
 """Maximum number of consecutive steps in ``settle()``."""
 
 CONTROLLERS: tuple[tuple[Reconcile, Resource], ...] = (
@@ -53,19 +53,19 @@ def _uid(body: Object) -> str:
     return str(body["metadata"]["uid"])
 
 
-class Controllers:
+class ControllerManager:
     """Runs all controllers in turn."""
 
     def __init__(self, cluster: Cluster) -> None:
         self.cluster = cluster
         self.node = Node(cluster)
-        self._stumbled: dict[str, str] = {}
-        self._seen = 0
-        self._full_at = 0.0
+        self._failed_revisions: dict[str, str] = {}
+        self._last_revision = 0
+        self._next_resync_at = 0.0
 
     def settle(self) -> None:
         """Run the controllers until they make no more changes at the current time."""
-        for _ in range(ROUNDS):
+        for _ in range(MAX_SETTLE_STEPS):
             if not self.step():
                 return
 
@@ -78,33 +78,35 @@ class Controllers:
         store, started_at = self.cluster.store, self.cluster.clock()
         before, is_full = (
             store.revision,
-            started_at >= self._full_at or self._seen < store.compacted,
+            started_at >= self._next_resync_at or self._last_revision < store.compacted,
         )
-        touched = self._everything() if is_full else self._touched()
-        self._seen = before
-        garbage.empty_namespaces(store)
-        garbage.collect(store, touched)
+        touched = self._all_uids() if is_full else self._changed_uids()
+        self._last_revision = before
+        garbage_collector.empty_namespaces(store)
+        garbage_collector.collect_garbage(store, touched)
         for reconcile, resource in CONTROLLERS:
-            self._reconcile(reconcile, store.called(resource, touched))
+            self._reconcile(reconcile, store.by_uids(resource, touched))
         self.node.step(touched)
         if is_full:
-            events.expire(store)
+            events.expire_events(store)
             duration = self.cluster.clock() - started_at
-            self._full_at = started_at + max(IDLE, duration * SELDOM)
+            self._next_resync_at = started_at + max(
+                RESYNC_SECONDS, duration * RESYNC_INTERVAL_FACTOR
+            )
         return store.revision != before
 
-    def _everything(self) -> set[str]:
+    def _all_uids(self) -> set[str]:
         """Return the UIDs of all objects except events."""
         kinds = self.cluster.store.objects.items()
         return {
             _uid(body) for key, objects in kinds if key != EVENT.key for body in objects.values()
         }
 
-    def _touched(self) -> set[str]:
+    def _changed_uids(self) -> set[str]:
         """Return the UIDs of changed objects and of all their direct and indirect owners."""
         store = self.cluster.store
         uids: set[str] = set()
-        pending = [change.object for change in store.since(self._seen)]
+        pending = [change.object for change in store.since(self._last_revision)]
         while pending:
             body = pending.pop()
             if _uid(body) not in uids:
@@ -116,32 +118,32 @@ class Controllers:
         """Run one controller. An object that causes an exception is skipped until it changes."""
         for body in objects:
             uid, revision = body["metadata"]["uid"], body["metadata"]["resourceVersion"]
-            if self._stumbled.get(uid) == revision:
+            if self._failed_revisions.get(uid) == revision:
                 continue
             try:
                 reconcile(self.cluster, body)
             except Exception:  # one bad object must not block the others
                 logger.exception("A controller failed to reconcile %s", body["metadata"]["name"])
-                self._stumbled[uid] = revision
+                self._failed_revisions[uid] = revision
 
-    def seconds_to_next(self) -> float:
+    def seconds_until_next_step(self) -> float:
         due = self.node.next_due()
         if due is None or self.cluster.paused:
-            return IDLE
-        return min(IDLE, max(0.0, due - self.cluster.clock()))
+            return RESYNC_SECONDS
+        return min(RESYNC_SECONDS, max(0.0, due - self.cluster.clock()))
 
     async def run(self, snapshot: Snapshot) -> None:
         """Run until canceled."""
-        with self.cluster.store.listening() as changed:
+        with self.cluster.store.listen() as changed:
             while True:
                 changed.clear()
                 if not self.cluster.paused and self.step():
                     await asyncio.sleep(0)  # let requests and watches run between steps
                     continue
                 if not self.cluster.paused:
-                    await snapshot.keep()
+                    await snapshot.save()
                 try:
-                    async with asyncio.timeout(self.seconds_to_next()):
+                    async with asyncio.timeout(self.seconds_until_next_step()):
                         await changed.wait()
                 except TimeoutError:
                     pass

@@ -6,21 +6,21 @@ one node and without volumes. Each pod is labeled with its revision.
 
 from typing import Any
 
-from devkit.sandbox_cluster import writing
+from devkit.sandbox_cluster import writes
 from devkit.sandbox_cluster.cluster import Cluster
 from devkit.sandbox_cluster.controllers.replica_sets import (
     create_pod,
     is_available,
     is_ready,
-    suffix,
+    random_suffix,
 )
 from devkit.sandbox_cluster.controllers.templates import template_hash
 from devkit.sandbox_cluster.defaults import TEMPLATE_GENERATION
 from devkit.sandbox_cluster.resources import DAEMON_SET, POD, STATEFUL_SET
 
 Object = dict[str, Any]
-REVISION = "controller-revision-hash"
-GENERATION = "pod-template-generation"
+REVISION_LABEL = "controller-revision-hash"
+GENERATION_LABEL = "pod-template-generation"
 
 
 def reconcile_stateful_set(cluster: Cluster, owner: Object) -> None:
@@ -30,8 +30,8 @@ def reconcile_stateful_set(cluster: Cluster, owner: Object) -> None:
     name, spec = owner["metadata"]["name"], owner["spec"]
     revision = f"{name}-{template_hash(spec['template'])}"
     _step(cluster, owner, revision)
-    pods = _living(cluster, owner)
-    updated = sum(_label(pod, REVISION) == revision for pod in pods)
+    pods = _active_pods(cluster, owner)
+    updated = sum(_label(pod, REVISION_LABEL) == revision for pod in pods)
     before = owner.get("status", {})
     is_done = updated == spec["replicas"] and all(is_ready(pod) for pod in pods)
     current = revision if is_done else before.get("currentRevision", revision)
@@ -41,12 +41,12 @@ def reconcile_stateful_set(cluster: Cluster, owner: Object) -> None:
         "readyReplicas": sum(is_ready(pod) for pod in pods),
         "availableReplicas": sum(is_available(pod, spec.get("minReadySeconds", 0)) for pod in pods),
         "updatedReplicas": updated,
-        "currentReplicas": sum(_label(pod, REVISION) == current for pod in pods),
+        "currentReplicas": sum(_label(pod, REVISION_LABEL) == current for pod in pods),
         "currentRevision": current,
         "updateRevision": revision,
         "collisionCount": 0,
     }
-    writing.update_status(cluster.store, STATEFUL_SET, owner, status)
+    writes.update_status(cluster.store, STATEFUL_SET, owner, status)
 
 
 def _step(cluster: Cluster, owner: Object, revision: str) -> None:
@@ -59,7 +59,7 @@ def _step(cluster: Cluster, owner: Object, revision: str) -> None:
     for number, pod_name in enumerate(desired_names):
         if pod_name not in pods:
             labels = {
-                REVISION: revision,
+                REVISION_LABEL: revision,
                 "statefulset.kubernetes.io/pod-name": pod_name,
                 "apps.kubernetes.io/pod-index": str(number),
             }
@@ -75,7 +75,7 @@ def _step(cluster: Cluster, owner: Object, revision: str) -> None:
         # With OrderedReady, any unready pod blocks the update, even one of an outdated revision.
         is_ordered = spec["podManagementPolicy"] == "OrderedReady"
         if not is_ready(pods[pod_name]) and (
-            is_ordered or _label(pods[pod_name], REVISION) == revision
+            is_ordered or _label(pods[pod_name], REVISION_LABEL) == revision
         ):
             return
     surplus = sorted(
@@ -86,10 +86,10 @@ def _step(cluster: Cluster, owner: Object, revision: str) -> None:
     old = [
         pod_name
         for pod_name in desired_names[partition:]
-        if rolling and _label(pods[pod_name], REVISION) != revision
+        if rolling and _label(pods[pod_name], REVISION_LABEL) != revision
     ]
     for pod_name in (surplus or old)[-1:]:
-        writing.begin_deletion(cluster.store, POD, pods[pod_name])
+        writes.mark_for_deletion(cluster.store, POD, pods[pod_name])
 
 
 def reconcile_daemon_set(cluster: Cluster, owner: Object) -> None:
@@ -98,22 +98,22 @@ def reconcile_daemon_set(cluster: Cluster, owner: Object) -> None:
         return
     generation = owner["metadata"]["annotations"][TEMPLATE_GENERATION]
     all_pods = cluster.store.owned_by(POD, owner)
-    pods = _living(cluster, owner)
+    pods = _active_pods(cluster, owner)
     rolling = owner["spec"]["updateStrategy"]["type"] == "RollingUpdate"
     if not all_pods:
         labels = {
-            REVISION: template_hash(owner["spec"]["template"]),
-            GENERATION: generation,
+            REVISION_LABEL: template_hash(owner["spec"]["template"]),
+            GENERATION_LABEL: generation,
         }
-        name = f"{owner['metadata']['name']}-{suffix()}"
+        name = f"{owner['metadata']['name']}-{random_suffix()}"
         create_pod(
             cluster, DAEMON_SET, owner, source="daemonset-controller", name=name, labels=labels
         )
     elif rolling:
         for pod in pods:
-            if _label(pod, GENERATION) != generation:
-                writing.begin_deletion(cluster.store, POD, pod)
-    pods = _living(cluster, owner)
+            if _label(pod, GENERATION_LABEL) != generation:
+                writes.mark_for_deletion(cluster.store, POD, pod)
+    pods = _active_pods(cluster, owner)
     ready = sum(is_ready(pod) for pod in pods)
     status: Object = {
         "observedGeneration": owner["metadata"]["generation"],
@@ -121,13 +121,13 @@ def reconcile_daemon_set(cluster: Cluster, owner: Object) -> None:
         "desiredNumberScheduled": 1,
         "numberMisscheduled": 0,
         "numberReady": ready,
-        "updatedNumberScheduled": sum(_label(pod, GENERATION) == generation for pod in pods),
+        "updatedNumberScheduled": sum(_label(pod, GENERATION_LABEL) == generation for pod in pods),
         "numberAvailable": ready,
     }
-    writing.update_status(cluster.store, DAEMON_SET, owner, status)
+    writes.update_status(cluster.store, DAEMON_SET, owner, status)
 
 
-def _living(cluster: Cluster, owner: Object) -> list[Object]:
+def _active_pods(cluster: Cluster, owner: Object) -> list[Object]:
     return [
         pod
         for pod in cluster.store.owned_by(POD, owner)

@@ -18,11 +18,11 @@ from devkit.sandbox_cluster.store import now
 Object = dict[str, Any]
 
 _INIT = "initContainers"
-_KINDS = {_INIT: "initContainerStatuses", "containers": "containerStatuses"}
+_STATUS_FIELDS = {_INIT: "initContainerStatuses", "containers": "containerStatuses"}
 
 
 @dataclass(frozen=True)
-class Report:
+class PodSyncResult:
     """A pod's next status, the delay until its next sync (``None``: on change) and its events."""
 
     status: Object
@@ -30,7 +30,7 @@ class Report:
     events: list[PodEvent] = field(default_factory=list)
 
 
-def taken(pod: Object, host: str) -> Object:
+def build_initial_status(pod: Object, host: str) -> Object:
     """Return a pod's first status, in which its containers are being created."""
     timestamp = now()
     status: Object = {
@@ -40,50 +40,50 @@ def taken(pod: Object, host: str) -> Object:
         "qosClass": "BestEffort",
         "conditions": [],
     }
-    for kind, status_field in _KINDS.items():
+    for kind, status_field in _STATUS_FIELDS.items():
         if pod["spec"].get(kind):
             status[status_field] = [
-                containers.creating(container) for container in pod["spec"][kind]
+                containers.build_creating_status(container) for container in pod["spec"][kind]
             ]
-    _settle(pod, status, timestamp)
+    _update_phase(pod, status, timestamp)
     return status
 
 
-def looked_after(cluster: Cluster, pod: Object, attempts: dict[str, int]) -> Report:
+def sync_pod(cluster: Cluster, pod: Object, attempts: dict[str, int]) -> PodSyncResult:
     """Advance each of the pod's containers to its next state."""
-    report = Report(clone(pod["status"]))
+    report = PodSyncResult(clone(pod["status"]))
     waits: list[float] = []
-    for kind, status_field in _KINDS.items():
+    for kind, status_field in _STATUS_FIELDS.items():
         if waits:  # regular containers wait for the init containers
             break
         pairs = zip(pod["spec"].get(kind) or [], report.status.get(status_field) or [], strict=True)
         for container, container_status in pairs:
             if waits and kind == _INIT:  # init containers run in sequence
                 break
-            step = containers.next_step(
+            step = containers.compute_transition(
                 cluster,
                 container,
                 container_status,
                 attempts,
                 init=kind == _INIT and container.get("restartPolicy") != "Always",
-                works=kind != _INIT and _ends(pod),
+                runs_to_completion=kind != _INIT and _runs_to_completion(pod),
             )
             container_status.clear()
             container_status.update(step.status)
             waits += [] if step.wait is None else [step.wait]
             report.events.extend(step.events)
-    _settle(pod, report.status, now())
-    report.status.setdefault("podIP", _address(pod["metadata"]["uid"]))
+    _update_phase(pod, report.status, now())
+    report.status.setdefault("podIP", _pod_ip(pod["metadata"]["uid"]))
     return replace(report, wait=min(waits, default=None))
 
 
-def ended(pod: Object) -> Object:
+def build_final_status(pod: Object) -> Object:
     """Return the final status of a deleted pod, in which its containers have exited successfully."""
     status: Object = clone(pod.get("status") or {})
     statuses = status.get("containerStatuses") or []
-    statuses[:] = [containers.stopped(container) for container in statuses]
+    statuses[:] = [containers.build_stopped_status(container) for container in statuses]
     status["phase"] = "Succeeded"
-    _say_ready(status, now(), "PodCompleted")
+    _set_ready_conditions(status, now(), "PodCompleted")
     return status
 
 
@@ -95,42 +95,48 @@ def is_settled(pod: Object) -> bool:
         is_running
         and bool(statuses)
         and all(status["ready"] for status in statuses)
-        and not _ends(pod)
+        and not _runs_to_completion(pod)
     )
 
 
-def _ends(pod: Object) -> bool:
+def _runs_to_completion(pod: Object) -> bool:
     """Return whether the pod completes when its containers exit, as a Job's pod does."""
     return bool(pod["spec"].get("restartPolicy", "Always") != "Always")
 
 
-def _settle(pod: Object, status: Object, timestamp: str) -> None:
+def _update_phase(pod: Object, status: Object, timestamp: str) -> None:
     """Set a pod's phase and conditions from its containers."""
     statuses = status.get("containerStatuses") or []
     has_started = bool(statuses) and all(
         container["restartCount"] or "waiting" not in container["state"] for container in statuses
     )
-    is_complete = _ends(pod) and all("terminated" in container["state"] for container in statuses)
+    is_complete = _runs_to_completion(pod) and all(
+        "terminated" in container["state"] for container in statuses
+    )
     status["phase"] = "Succeeded" if is_complete else "Running" if has_started else "Pending"
     initialized = all(container["ready"] for container in status.get("initContainerStatuses") or [])
     unready = [container["name"] for container in statuses if not container["ready"]]
     message = f"containers with unready status: [{' '.join(unready)}]"
-    _put(status, "PodScheduled", timestamp)
-    _put(status, "Initialized", timestamp, "" if initialized else "ContainersNotInitialized")
+    _set_condition(status, "PodScheduled", timestamp)
+    _set_condition(
+        status, "Initialized", timestamp, "" if initialized else "ContainersNotInitialized"
+    )
     if is_complete:
-        _say_ready(status, timestamp, "PodCompleted")
+        _set_ready_conditions(status, timestamp, "PodCompleted")
     elif has_started and not unready:
-        _say_ready(status, timestamp)
+        _set_ready_conditions(status, timestamp)
     else:
-        _say_ready(status, timestamp, "ContainersNotReady", message)
+        _set_ready_conditions(status, timestamp, "ContainersNotReady", message)
 
 
-def _say_ready(status: Object, timestamp: str, failure_reason: str = "", message: str = "") -> None:
+def _set_ready_conditions(
+    status: Object, timestamp: str, failure_reason: str = "", message: str = ""
+) -> None:
     for kind in ("ContainersReady", "Ready"):
-        _put(status, kind, timestamp, failure_reason, message)
+        _set_condition(status, kind, timestamp, failure_reason, message)
 
 
-def _put(
+def _set_condition(
     status: Object, kind: str, timestamp: str, failure_reason: str = "", message: str = ""
 ) -> None:
     """Set a condition, which is true unless ``failure_reason`` is given."""
@@ -149,6 +155,6 @@ def _put(
         del condition[name]
 
 
-def _address(uid: str) -> str:
-    digest = images.another_digest(uid)
+def _pod_ip(uid: str) -> str:
+    digest = images.derive_digest(uid)
     return f"10.244.{int(digest[7:9], 16)}.{int(digest[9:11], 16)}"

@@ -4,7 +4,7 @@ import random
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
-from devkit.sandbox_cluster import admission, images, writing
+from devkit.sandbox_cluster import admission, images, writes
 from devkit.sandbox_cluster.cluster import Cluster
 from devkit.sandbox_cluster.controllers import conditions, events
 from devkit.sandbox_cluster.objects import clone
@@ -15,19 +15,19 @@ from devkit.sandbox_cluster.resources import (
 )
 
 Object = dict[str, Any]
-SOURCE = "replicaset-controller"
+EVENT_SOURCE = "replicaset-controller"
 _LETTERS = "bcdfghjklmnpqrstvwxz2456789"
 """The alphabet for generated names. It has no vowels, so names cannot spell words."""
 
 
-def suffix(length: int = 5) -> str:
+def random_suffix(length: int = 5) -> str:
     return "".join(random.choices(_LETTERS, k=length))  # noqa: S311 -- a name, not a secret
 
 
 def reconcile(cluster: Cluster, replica_set: Object) -> None:
     if "deletionTimestamp" in replica_set["metadata"]:
         return
-    pods = pods_of(cluster, replica_set)
+    pods = list_active_pods(cluster, replica_set)
     missing = replica_set["spec"]["replicas"] - len(pods)
     error = ""
     for _ in range(missing):
@@ -36,10 +36,10 @@ def reconcile(cluster: Cluster, replica_set: Object) -> None:
         # Delete unready pods first, then go by creation time.
         for pod in sorted(pods, key=lambda pod: (is_ready(pod), -_age(pod)))[:-missing]:
             _delete_pod(cluster, replica_set, pod)
-    _count(cluster, replica_set, error)
+    _update_status(cluster, replica_set, error)
 
 
-def pods_of(cluster: Cluster, replica_set: Object) -> list[Object]:
+def list_active_pods(cluster: Cluster, replica_set: Object) -> list[Object]:
     """Return the owned pods that have not finished and are not terminating."""
     return [
         pod
@@ -70,7 +70,7 @@ def _age(pod: Object) -> float:
 
 
 def _create_pod(cluster: Cluster, replica_set: Object) -> str:
-    return create_pod(cluster, REPLICA_SET, replica_set, source=SOURCE)
+    return create_pod(cluster, REPLICA_SET, replica_set, source=EVENT_SOURCE)
 
 
 def create_pod(
@@ -85,26 +85,26 @@ def create_pod(
     """Create a pod from the owner's template. Return the admission error, or "" on success."""
     metadata, template = owner["metadata"], owner["spec"]["template"]
     template_metadata = template.get("metadata") or {}
-    name = name or f"{metadata['name']}-{suffix()}"
+    name = name or f"{metadata['name']}-{random_suffix()}"
     body: Object = {
         "metadata": {
             "name": name,
             "generateName": f"{metadata['name']}-",
             "namespace": metadata["namespace"],
             "labels": {**(template_metadata.get("labels") or {}), **(labels or {})},
-            "ownerReferences": [writing.owner_of(owner, resource)],
+            "ownerReferences": [writes.build_owner_reference(owner, resource)],
         },
         "spec": clone(template["spec"]),
         "status": {"phase": "Pending"},
     }
     if template_metadata.get("annotations"):
         body["metadata"]["annotations"] = dict(template_metadata["annotations"])
-    _put_other_images(cluster, body["spec"])
-    rejection = admission.refusal(cluster.store, metadata["namespace"], body["spec"])
+    _mutate_images(cluster, body["spec"])
+    rejection = admission.get_rejection_reason(cluster.store, metadata["namespace"], body["spec"])
     if rejection:
         message = f'pods "{name}" is forbidden: {rejection}'
         event_message = f"Error creating: {message}"
-        events.emit(
+        events.emit_event(
             cluster.store,
             resource,
             owner,
@@ -114,32 +114,34 @@ def create_pod(
             warning=True,
         )
         return message
-    writing.create(cluster.store, POD, body, writing.CONTROLLER)
+    writes.create(cluster.store, POD, body, writes.CONTROLLER_MANAGER)
     event_message = f"Created pod: {name}"
-    events.emit(cluster.store, resource, owner, "SuccessfulCreate", event_message, source=source)
+    events.emit_event(
+        cluster.store, resource, owner, "SuccessfulCreate", event_message, source=source
+    )
     return ""
 
 
-def _put_other_images(cluster: Cluster, spec: Object) -> None:
+def _mutate_images(cluster: Cluster, spec: Object) -> None:
     """Apply ``wrong_digest`` faults to a new pod's images, as a mutating webhook might."""
     for container in spec.get("containers") or []:
-        image = images.parse(container["image"])
-        fault = cluster.faults.of_image(image)
+        image = images.parse_image_reference(container["image"])
+        fault = cluster.faults.find_for_image(image)
         if fault is not None and fault.kind == "wrong_digest":
-            container["image"] = f"{image.repository}@{images.another_digest(image.digest)}"
+            container["image"] = f"{image.repository}@{images.derive_digest(image.digest)}"
 
 
 def _delete_pod(cluster: Cluster, replica_set: Object, pod: Object) -> None:
-    writing.begin_deletion(cluster.store, POD, pod)
-    _tell(cluster, replica_set, "SuccessfulDelete", f"Deleted pod: {pod['metadata']['name']}")
+    writes.mark_for_deletion(cluster.store, POD, pod)
+    _emit_event(cluster, replica_set, "SuccessfulDelete", f"Deleted pod: {pod['metadata']['name']}")
 
 
-def _tell(cluster: Cluster, replica_set: Object, reason: str, message: str) -> None:
-    events.emit(cluster.store, REPLICA_SET, replica_set, reason, message, source=SOURCE)
+def _emit_event(cluster: Cluster, replica_set: Object, reason: str, message: str) -> None:
+    events.emit_event(cluster.store, REPLICA_SET, replica_set, reason, message, source=EVENT_SOURCE)
 
 
-def _count(cluster: Cluster, replica_set: Object, error: str) -> None:
-    pods = pods_of(cluster, replica_set)
+def _update_status(cluster: Cluster, replica_set: Object, error: str) -> None:
+    pods = list_active_pods(cluster, replica_set)
     min_ready = replica_set["spec"].get("minReadySeconds", 0)
     counts = {
         "replicas": len(pods),
@@ -152,6 +154,8 @@ def _count(cluster: Cluster, replica_set: Object, error: str) -> None:
     status["observedGeneration"] = replica_set["metadata"]["generation"]
     current_conditions = clone(replica_set.get("status", {}).get("conditions") or [])
     if error:
-        conditions.put(current_conditions, "ReplicaFailure", "True", "FailedCreate", error)
+        conditions.set_condition(
+            current_conditions, "ReplicaFailure", "True", "FailedCreate", error
+        )
         status["conditions"] = current_conditions
-    writing.update_status(cluster.store, REPLICA_SET, replica_set, status)
+    writes.update_status(cluster.store, REPLICA_SET, replica_set, status)

@@ -5,15 +5,15 @@ Names, labels and status follow argo-rollouts (rollout/sync.go, utils/rollout/ro
 
 from typing import Any
 
-from devkit.sandbox_cluster import writing
+from devkit.sandbox_cluster import writes
 from devkit.sandbox_cluster.cluster import Cluster
 from devkit.sandbox_cluster.controllers.templates import template_hash
 from devkit.sandbox_cluster.objects import clone
 from devkit.sandbox_cluster.resources import REPLICA_SET, ROLLOUT
 
 Object = dict[str, Any]
-HASH = "rollouts-pod-template-hash"
-WHO = "rollouts-controller"
+HASH_LABEL = "rollouts-pod-template-hash"
+FIELD_MANAGER = "rollouts-controller"
 
 
 def reconcile(cluster: Cluster, rollout: Object) -> None:
@@ -22,9 +22,11 @@ def reconcile(cluster: Cluster, rollout: Object) -> None:
         return
     store, spec = cluster.store, rollout["spec"]
     pod_hash = template_hash(spec["template"])
-    owned = {_hash_of(child): child for child in store.owned_by(REPLICA_SET, rollout)}
+    owned = {_get_hash(child): child for child in store.owned_by(REPLICA_SET, rollout)}
     if pod_hash not in owned:
-        owned[pod_hash] = writing.create(store, REPLICA_SET, _replica_set(rollout, pod_hash), WHO)
+        owned[pod_hash] = writes.create(
+            store, REPLICA_SET, _build_replica_set(rollout, pod_hash), FIELD_MANAGER
+        )
     _scale(cluster, owned[pod_hash], spec["replicas"])
     new = owned[pod_hash].get("status", {})
     is_available = new.get("availableReplicas", 0) >= spec["replicas"]
@@ -48,23 +50,23 @@ def reconcile(cluster: Cluster, rollout: Object) -> None:
         "phase": "Healthy" if is_healthy else "Progressing",
         "message": "" if is_healthy else "more replicas need to be updated",
     }
-    writing.update_status(store, ROLLOUT, rollout, status, WHO)
+    writes.update_status(store, ROLLOUT, rollout, status, FIELD_MANAGER)
 
 
-def _hash_of(replica_set: Object) -> str:
-    return str(replica_set["metadata"]["labels"][HASH])
+def _get_hash(replica_set: Object) -> str:
+    return str(replica_set["metadata"]["labels"][HASH_LABEL])
 
 
-def _replica_set(rollout: Object, pod_hash: str) -> Object:
+def _build_replica_set(rollout: Object, pod_hash: str) -> Object:
     metadata, template = rollout["metadata"], clone(rollout["spec"]["template"])
-    labels = {**(template["metadata"].get("labels") or {}), HASH: pod_hash}
+    labels = {**(template["metadata"].get("labels") or {}), HASH_LABEL: pod_hash}
     template["metadata"]["labels"] = labels
     return {
         "metadata": {
             "name": f"{metadata['name']}-{pod_hash}",
             "namespace": metadata["namespace"],
             "labels": labels,
-            "ownerReferences": [writing.owner_of(rollout, ROLLOUT)],
+            "ownerReferences": [writes.build_owner_reference(rollout, ROLLOUT)],
         },
         "spec": {
             "replicas": rollout["spec"]["replicas"],
@@ -77,4 +79,6 @@ def _replica_set(rollout: Object, pod_hash: str) -> Object:
 def _scale(cluster: Cluster, replica_set: Object, replicas: int) -> None:
     if replica_set["spec"]["replicas"] != replicas:
         spec = {**replica_set["spec"], "replicas": replicas}
-        writing.update(cluster.store, REPLICA_SET, replica_set, {**replica_set, "spec": spec}, WHO)
+        writes.update(
+            cluster.store, REPLICA_SET, replica_set, {**replica_set, "spec": spec}, FIELD_MANAGER
+        )

@@ -10,16 +10,16 @@ from typing import Any
 
 from devkit.sandbox_cluster import inference
 from devkit.sandbox_cluster.cluster import Cluster
-from devkit.sandbox_cluster.inference import Unserved
+from devkit.sandbox_cluster.inference import InvalidPredictorError
 from devkit.sandbox_cluster.objects import clone
 from devkit.sandbox_cluster.resources import POD, REPLICA_SET
 from devkit.sandbox_cluster.store import now
 
 Object = dict[str, Any]
-Said = tuple[str, str, str]
+ConditionState = tuple[str, str, str]
 """Status, reason and message of a condition."""
 _REVISION = "deployment.kubernetes.io/revision"
-_LOADS, _SERVES = "storage-initializer", "kserve-container"
+_INITIALIZER_CONTAINER, _SERVER_CONTAINER = "storage-initializer", "kserve-container"
 _TRANSITIONS = {
     "Pending": "InProgress",
     "Loading": "InProgress",
@@ -42,12 +42,12 @@ def is_ready_canary(child: Object) -> bool:
     return bool((child.get("status") or {}).get("availableReplicas"))
 
 
-def of_standard(
+def build_standard_status(
     cluster: Cluster, service: Object, child: Object, canaries: list[tuple[Object, Object]]
 ) -> Object:
     """Return the status of a service in Standard mode, including its canaries."""
     predictor = _readiness(child)
-    before = _known(service)
+    before = _current_conditions(service)
     # The route is reconciled after the predictor, and a model is loaded only when both are ready.
     was_ready = before.get("Ready", ("", "", ""))[0] == "True" and predictor[0] == "True"
     routed = ("True", "", "")
@@ -59,21 +59,21 @@ def of_standard(
         "Ready": predictor if predictor[0] != "True" else routed,
         "Stopped": ("False", "", ""),
     }
-    status = _common(service, child) | {
-        "modelStatus": model_status(service, _pods(cluster, child), is_ready=was_ready),
+    status = _base_status(service, child) | {
+        "modelStatus": build_model_status(service, _list_pods(cluster, child), is_ready=was_ready),
         "components": {"predictor": {}},
     }
     if canaries:
-        statuses = [_of_canary(canary, deployment) for canary, deployment in canaries]
+        statuses = [_build_canary_status(canary, deployment) for canary, deployment in canaries]
         status["canaryStatuses"] = statuses
         all_ready = all(status["ready"] for status in statuses)
         conditions["CanaryPredictorReady"] = (
             ("True", "AllCanariesReady", "") if all_ready else ("False", "CanariesNotReady", "")
         )
-    return status | {"conditions": _conditions(service, conditions)}
+    return status | {"conditions": _build_conditions(service, conditions)}
 
 
-def _of_canary(canary: Object, child: Object) -> Object:
+def _build_canary_status(canary: Object, child: Object) -> Object:
     """Return a canary's status. KServe never sets its model status, so Go writes the zero value."""
     return {
         "name": canary["predictor"]["name"],
@@ -83,32 +83,34 @@ def _of_canary(canary: Object, child: Object) -> Object:
     }
 
 
-def _readiness(child: Object) -> Said:
+def _readiness(child: Object) -> ConditionState:
     """Derive readiness from a Deployment's conditions, as ``PropagateRawStatus`` does."""
     conditions = {
         entry["type"]: entry for entry in (child.get("status") or {}).get("conditions") or []
     }
     available, progressing = conditions.get("Available", {}), conditions.get("Progressing", {})
     if available.get("status") == "False":
-        return _said(available)
+        return _condition_state(available)
     if progressing.get("status") == "False" and progressing.get("message"):
-        return _said(progressing)
+        return _condition_state(progressing)
     if progressing.get("reason") == "NewReplicaSetAvailable":
-        return _said(progressing)
+        return _condition_state(progressing)
     if available.get("status") == "True":
-        return _said(available)
-    return ("Unknown", *_said(progressing)[1:]) if progressing else ("False", "", "")
+        return _condition_state(available)
+    return ("Unknown", *_condition_state(progressing)[1:]) if progressing else ("False", "", "")
 
 
-def _said(condition: Object) -> Said:
+def _condition_state(condition: Object) -> ConditionState:
     return condition["status"], condition.get("reason", ""), condition.get("message", "")
 
 
-def of_revisions(cluster: Cluster, service: Object, child: Object, component: Object) -> Object:
+def build_knative_status(
+    cluster: Cluster, service: Object, child: Object, component: Object
+) -> Object:
     """Return the status of a service in Knative mode, including its traffic split."""
-    pods = _pods(cluster, child)
+    pods = _list_pods(cluster, child)
     is_ready = component.get("latestReadyRevision") == component["latestCreatedRevision"]
-    model = model_status(service, pods, is_ready=is_ready and is_complete(child))
+    model = build_model_status(service, pods, is_ready=is_ready and is_complete(child))
     latest, reason = ("True", "") if is_complete(child) else ("Unknown", "Deploying")
     if model["transitionStatus"] == _TRANSITIONS["FailedToLoad"]:
         latest, reason = "False", "RevisionFailed"
@@ -123,27 +125,27 @@ def of_revisions(cluster: Cluster, service: Object, child: Object, component: Ob
         "RoutesReady": routed,
         "Stopped": ("False", "", ""),
     }
-    return _common(service, child) | {
+    return _base_status(service, child) | {
         "modelStatus": model,
         "components": {"predictor": component},
-        "conditions": _conditions(service, conditions),
+        "conditions": _build_conditions(service, conditions),
     }
 
 
-def stopped(service: Object) -> Object:
+def build_stopped_status(service: Object) -> Object:
     """Return the status of a stopped service."""
     conditions = {"Ready": ("False", "Stopped", ""), "Stopped": ("True", "", "")}
     return {
-        "deploymentMode": inference.mode_of(service),
+        "deploymentMode": inference.get_mode(service),
         "modelStatus": {"transitionStatus": ""},
-        "conditions": _conditions(service, conditions),
+        "conditions": _build_conditions(service, conditions),
     }
 
 
-def unserved(service: Object, error: Unserved) -> Object:
+def build_error_status(service: Object, error: InvalidPredictorError) -> Object:
     """Return the status after the predictor could not be built. Other fields stay unchanged."""
     status = clone(service.get("status") or {"modelStatus": {"transitionStatus": ""}})
-    status["deploymentMode"] = inference.mode_of(service)
+    status["deploymentMode"] = inference.get_mode(service)
     if error.reason:
         states = (status.get("modelStatus") or {}).get("states") or {"activeModelState": ""}
         status["modelStatus"] = {
@@ -153,16 +155,16 @@ def unserved(service: Object, error: Unserved) -> Object:
             "lastFailureInfo": {"reason": error.reason, "message": error.failure_message},
         }
     initial = dict.fromkeys(("IngressReady", "PredictorReady", "Ready"), ("Unknown", "", ""))
-    status["conditions"] = _conditions(service, initial | _known(service))
+    status["conditions"] = _build_conditions(service, initial | _current_conditions(service))
     return status
 
 
-def model_status(service: Object, pods: list[Object], *, is_ready: bool) -> Object:
+def build_model_status(service: Object, pods: list[Object], *, is_ready: bool) -> Object:
     """Derive the model status from the newest pod and ``Ready``, as ``PropagateModelStatus`` does."""
     status = clone((service.get("status") or {}).get("modelStatus") or {"transitionStatus": ""})
     ready = sum(_is_ready(pod) for pod in pods)
     status["copies"] = {"failedCopies": 0, **({"totalCopies": ready} if ready else {})}
-    state, failure = _state(pods, is_ready=is_ready)
+    state, failure = _model_state(pods, is_ready=is_ready)
     if not state:
         return status
     states = {"activeModelState": "", **(status.get("states") or {}), "targetModelState": state}
@@ -174,17 +176,20 @@ def model_status(service: Object, pods: list[Object], *, is_ready: bool) -> Obje
     return status
 
 
-def _state(pods: list[Object], *, is_ready: bool) -> tuple[str, Object]:
+def _model_state(pods: list[Object], *, is_ready: bool) -> tuple[str, Object]:
     """Return the target model state ("" if undetermined) and any failure details."""
     if not pods:
         return "Pending", {}
-    loading, serving = _container(pods[0], _LOADS), _container(pods[0], _SERVES)
+    loading, serving = (
+        _container_status(pods[0], _INITIALIZER_CONTAINER),
+        _container_status(pods[0], _SERVER_CONTAINER),
+    )
     if "running" in loading["state"]:
         return ("", {}) if loading["lastState"].get("terminated") else ("Loading", {})
-    terminated = _ended(loading)
+    terminated = _find_failure(loading)
     if terminated is None and is_ready:
         return "Loaded", {}
-    terminated = terminated or _ended(serving)
+    terminated = terminated or _find_failure(serving)
     if terminated is None:
         return "Pending", {}
     failure = {"reason": "ModelLoadFailed", "exitCode": terminated["exitCode"]}
@@ -193,7 +198,7 @@ def _state(pods: list[Object], *, is_ready: bool) -> tuple[str, Object]:
     )
 
 
-def _container(pod: Object, name: str) -> Object:
+def _container_status(pod: Object, name: str) -> Object:
     status = pod.get("status") or {}
     entries = (status.get("initContainerStatuses") or []) + (status.get("containerStatuses") or [])
     empty: Object = {"state": {}, "lastState": {}}
@@ -201,7 +206,7 @@ def _container(pod: Object, name: str) -> Object:
     return {**container, "lastState": container.get("lastState") or {}}
 
 
-def _ended(container: Object) -> Object | None:
+def _find_failure(container: Object) -> Object | None:
     """Return the termination details of a failed container, or None."""
     terminated: Object = container["state"].get("terminated") or {}
     if terminated.get("reason") == "Error":
@@ -220,7 +225,7 @@ def _is_ready(pod: Object) -> bool:
     )
 
 
-def _pods(cluster: Cluster, child: Object) -> list[Object]:
+def _list_pods(cluster: Cluster, child: Object) -> list[Object]:
     """Return a Deployment's pods, newest first. Ties are ordered by newest revision."""
     owners = cluster.store.owned_by(REPLICA_SET, child)
     owners.sort(
@@ -232,21 +237,21 @@ def _pods(cluster: Cluster, child: Object) -> list[Object]:
     return sorted(pods, key=lambda pod: str(pod["metadata"]["creationTimestamp"]), reverse=True)
 
 
-def _common(service: Object, child: Object) -> Object:
+def _base_status(service: Object, child: Object) -> Object:
     metadata = service["metadata"]
     return {
-        "deploymentMode": inference.mode_of(service),
+        "deploymentMode": inference.get_mode(service),
         "observedGeneration": (child.get("status") or {}).get("observedGeneration", 0),
         "url": f"http://{metadata['name']}-{metadata['namespace']}.example.com",
     }
 
 
-def _known(service: Object) -> dict[str, Said]:
+def _current_conditions(service: Object) -> dict[str, ConditionState]:
     entries = (service.get("status") or {}).get("conditions") or []
-    return {entry["type"]: _said(entry) for entry in entries}
+    return {entry["type"]: _condition_state(entry) for entry in entries}
 
 
-def _conditions(service: Object, desired: dict[str, Said]) -> list[Object]:
+def _build_conditions(service: Object, desired: dict[str, ConditionState]) -> list[Object]:
     before = {
         entry["type"]: entry for entry in (service.get("status") or {}).get("conditions") or []
     }

@@ -8,12 +8,12 @@ from typing import Any
 from devkit.sandbox_cluster.objects import clone
 
 Object = dict[str, Any]
-REVISION = "deployment.kubernetes.io/revision"
-HASH = "pod-template-hash"
+REVISION_ANNOTATION = "deployment.kubernetes.io/revision"
+HASH_LABEL = "pod-template-hash"
 
 
-def revision_of(replica_set: Object) -> int:
-    return int((replica_set["metadata"].get("annotations") or {}).get(REVISION, 0))
+def get_revision(replica_set: Object) -> int:
+    return int((replica_set["metadata"].get("annotations") or {}).get(REVISION_ANNOTATION, 0))
 
 
 def template_hash(template: Object) -> str:
@@ -28,14 +28,16 @@ def template_hash(template: Object) -> str:
     return name
 
 
-def same_template(replica_set: Object, deployment: Object) -> bool:
+def has_same_template(replica_set: Object, deployment: Object) -> bool:
     actual = clone(replica_set["spec"]["template"])
-    (actual["metadata"].get("labels") or {}).pop(HASH, None)
+    (actual["metadata"].get("labels") or {}).pop(HASH_LABEL, None)
     desired = deployment["spec"]["template"]
     return bool(actual == desired)
 
 
-def amount(value: int | str, replicas: int, rounding: Callable[[float], int]) -> int:
+def resolve_int_or_percent(
+    value: int | str, replicas: int, rounding: Callable[[float], int]
+) -> int:
     """Resolve an integer or a percentage such as ``"25%"`` to a number of replicas."""
     if isinstance(value, int):
         return value

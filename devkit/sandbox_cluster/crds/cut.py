@@ -18,12 +18,12 @@ import yaml
 
 Schema = dict[str, Any]
 
-WHOLE = {
+EXPANDED_FIELDS = {
     "inferenceservices": frozenset({"predictor", "canary", "model", "modelFormat"}),
     "rollouts": frozenset({"template", "spec", "containers", "initContainers"}),
 }
 """The spec fields whose nested fields are kept."""
-_KEPT = (
+_SCHEMA_KEYWORDS = (
     "type",
     "format",
     "enum",
@@ -34,33 +34,37 @@ _KEPT = (
     "x-kubernetes-int-or-string",
     "x-kubernetes-preserve-unknown-fields",
 )
-_MERGED_BY = ("x-kubernetes-list-type", "x-kubernetes-list-map-keys")
-_ANYTHING = "x-kubernetes-preserve-unknown-fields"
+_MERGE_KEYWORDS = ("x-kubernetes-list-type", "x-kubernetes-list-map-keys")
+_PRESERVE_UNKNOWN = "x-kubernetes-preserve-unknown-fields"
 
 
-def cut(schema: Schema, should_expand: Callable[[str], bool]) -> Schema:
+def trim_schema(schema: Schema, should_expand: Callable[[str], bool]) -> Schema:
     """Return a schema without descriptions, expanding only the fields that ``should_expand`` selects."""
-    trimmed = {name: schema[name] for name in (*_KEPT, *_MERGED_BY) if name in schema}
+    trimmed = {
+        name: schema[name] for name in (*_SCHEMA_KEYWORDS, *_MERGE_KEYWORDS) if name in schema
+    }
     for name in ("items", "additionalProperties"):
         if name in schema:
-            trimmed[name] = cut(schema[name], should_expand)
+            trimmed[name] = trim_schema(schema[name], should_expand)
     if "properties" in schema:
         properties = sorted(schema["properties"].items())
         trimmed["properties"] = {
-            name: cut(inner, should_expand) if should_expand(name) else _outside(inner)
+            name: trim_schema(inner, should_expand) if should_expand(name) else _collapse(inner)
             for name, inner in properties
         }
     return trimmed
 
 
-def _outside(schema: Schema) -> Schema:
+def _collapse(schema: Schema) -> Schema:
     """Return a field's type without its nested structure."""
-    trimmed = {name: schema[name] for name in _KEPT if name in schema and name != "required"}
+    trimmed = {
+        name: schema[name] for name in _SCHEMA_KEYWORDS if name in schema and name != "required"
+    }
     if "items" in schema:
-        trimmed["items"] = _outside(schema["items"])
+        trimmed["items"] = _collapse(schema["items"])
     if schema.get("additionalProperties", {}).get("type") == "string":
         return trimmed | {"additionalProperties": {"type": "string"}}
-    return trimmed | ({_ANYTHING: True} if schema.get("type") == "object" else {})
+    return trimmed | ({_PRESERVE_UNKNOWN: True} if schema.get("type") == "object" else {})
 
 
 def main(path: str) -> None:
@@ -72,8 +76,8 @@ def main(path: str) -> None:
     schema = {
         "type": "object",
         "properties": {
-            "spec": cut(fields["spec"], WHOLE[plural].__contains__),
-            "status": cut(fields["status"], lambda _: True),
+            "spec": trim_schema(fields["spec"], EXPANDED_FIELDS[plural].__contains__),
+            "status": trim_schema(fields["status"], lambda _: True),
         },
     }
     Path(__file__).with_name(f"{plural}.json").write_text(json.dumps(schema, indent=1) + "\n")

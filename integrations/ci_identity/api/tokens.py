@@ -7,11 +7,11 @@ from rest_framework.permissions import AllowAny
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.describe import call
 from catalog.api.endpoint import Endpoint
-from catalog.api.strict import StrictSerializer, Text
-from integrations.ci_identity.actions.exchange import exchange
-from integrations.ci_identity.verifying import LONGEST, audience
+from catalog.api.openapi import api_operation
+from catalog.api.strict import StrictCharField, StrictSerializer
+from integrations.ci_identity.actions.exchange_token import exchange_identity_token
+from integrations.ci_identity.verification import MAX_TOKEN_LENGTH, get_audience
 
 
 class AudienceSerializer(serializers.Serializer[Any]):
@@ -23,10 +23,11 @@ class AudienceSerializer(serializers.Serializer[Any]):
 class IdentityTokenSerializer(StrictSerializer):
     """A CI job's OIDC identity token."""
 
-    token = Text(
-        max_length=LONGEST, help_text="The CI system's identity token (a JWT). It can be used once."
+    token = StrictCharField(
+        max_length=MAX_TOKEN_LENGTH,
+        help_text="The CI system's identity token (a JWT). It can be used once.",
     )
-    project = Text(
+    project = StrictCharField(
         max_length=63,
         required=False,
         allow_blank=True,
@@ -48,15 +49,15 @@ class AudienceView(Endpoint):
     authentication_classes = []
     permission_classes = [AllowAny]
 
-    @call(
+    @api_operation(
         "CI identity",
         "Get the audience for identity tokens",
         name="ci_audience",
-        answer=AudienceSerializer,
+        response=AudienceSerializer,
     )
     def get(self, request: Request) -> Response:
         """Requires no authentication, because a job calls this before it has a token."""
-        return Response({"audience": audience()})
+        return Response({"audience": get_audience()})
 
 
 class JobTokensView(Endpoint):
@@ -65,12 +66,12 @@ class JobTokensView(Endpoint):
     authentication_classes = []
     permission_classes = [AllowAny]
 
-    @call(
+    @api_operation(
         "CI identity",
         "Exchange a CI identity token",
         name="ci_tokens_exchange",
         body=IdentityTokenSerializer,
-        answer=JobTokenSerializer,
+        response=JobTokenSerializer,
         status=201,
     )
     def post(self, request: Request) -> Response:
@@ -80,9 +81,11 @@ class JobTokensView(Endpoint):
         that sent an `Idempotency-Key` can repeat the exchange with the same key until the identity
         token expires.
         """
-        fields = self.body(IdentityTokenSerializer)
+        fields = self.validate_body(IdentityTokenSerializer)
         key = request.headers.get("Idempotency-Key", "")
-        token, plaintext = exchange(fields["token"], key=key, project=fields.get("project", ""))
+        token, plaintext = exchange_identity_token(
+            fields["token"], key=key, project=fields.get("project", "")
+        )
         payload = {
             "token": plaintext,
             "expires_at": token.expires_at,

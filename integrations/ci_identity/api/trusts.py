@@ -6,14 +6,14 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.describe import call
-from catalog.api.endpoint import Endpoint, one
-from catalog.api.service_accounts import visible_account
-from catalog.api.strict import Choice, StrictSerializer, Text
+from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.openapi import api_operation
+from catalog.api.service_accounts import get_visible_service_account
+from catalog.api.strict import StrictCharField, StrictChoiceField, StrictSerializer
 from catalog.models import ApiToken
 from catalog.models import TokenScope as Scope
-from integrations.ci_identity.actions.end_trust import end_trust
-from integrations.ci_identity.actions.trust import OPENED, trust
+from integrations.ci_identity.actions.create_trust import CI_JOB_SCOPES, create_trust
+from integrations.ci_identity.actions.revoke_trust import revoke_trust
 from integrations.ci_identity.models import Trust
 
 
@@ -36,18 +36,20 @@ class TrustSerializer(serializers.Serializer[Any]):
 class NewTrustSerializer(StrictSerializer):
     """A new OIDC trust, which identifies jobs by immutable IDs."""
 
-    issuer = Text(max_length=500, help_text="The `iss` claim of the CI system's identity tokens.")
+    issuer = StrictCharField(
+        max_length=500, help_text="The `iss` claim of the CI system's identity tokens."
+    )
     claims = serializers.DictField(
-        child=Text(max_length=500),
+        child=StrictCharField(max_length=500),
         help_text="Claim names and values, which must match exactly. Must include the repository's IDs.",
     )
     scopes = serializers.ListField(
-        child=Choice([(str(scope), str(scope)) for scope in OPENED]),
-        max_length=len(OPENED),
+        child=StrictChoiceField([(str(scope), str(scope)) for scope in CI_JOB_SCOPES]),
+        max_length=len(CI_JOB_SCOPES),
         required=False,
         help_text="Defaults to all available scopes.",
     )
-    kind = Text(
+    kind = StrictCharField(
         max_length=20,
         required=False,
         allow_blank=True,
@@ -67,50 +69,54 @@ class TrustsView(Endpoint):
     filter_backends = []
     required_scope = Scope.ADMIN
 
-    @call(
+    @api_operation(
         "CI identity",
         "List a service account's OIDC trusts",
         name="trusts_list",
-        answer=TrustSerializer(many=True),
+        response=TrustSerializer(many=True),
     )
     def get(self, request: Request, username: str) -> Response:
         """Newest first, including revoked trusts."""
-        rows = Trust.objects.filter(account=visible_account(username, self.caller))
-        return self.listed(rows.select_related("account__user", "created_by"), TrustSerializer)
+        rows = Trust.objects.filter(account=get_visible_service_account(username, self.caller))
+        return self.list_response(
+            rows.select_related("account__user", "created_by"), TrustSerializer
+        )
 
-    @call(
+    @api_operation(
         "CI identity",
         "Add an OIDC trust",
         name="trusts_add",
         body=NewTrustSerializer,
-        answer=TrustSerializer,
+        response=TrustSerializer,
         status=201,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, username: str) -> Response:
         """Requires ``manage_service_accounts`` in the service account's project."""
-        account = visible_account(username, self.caller)
-        fields = self.body(NewTrustSerializer)
+        account = get_visible_service_account(username, self.caller)
+        fields = self.validate_body(NewTrustSerializer)
         token = request.auth
         caller_scopes = token.scopes if isinstance(token, ApiToken) else None
-        row = trust(account, **fields, within=caller_scopes, by=self.caller)
+        row = create_trust(account, **fields, within=caller_scopes, by=self.caller)
         return Response(TrustSerializer(row).data, status=201)
 
 
-class EndTrustView(Endpoint):
+class RevokeTrustView(Endpoint):
     """``service-accounts/{username}/trusts/{id}/end/``."""
 
     required_scope = Scope.ADMIN
 
-    @call(
+    @api_operation(
         "CI identity",
         "Revoke an OIDC trust",
         name="trusts_end",
-        answer=TrustSerializer,
+        response=TrustSerializer,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, username: str, pk: int) -> Response:
         """Requires ``manage_service_accounts``. Tokens already issued expire within 15 minutes."""
-        rows = Trust.objects.filter(account=visible_account(username, self.caller), pk=pk)
-        row = one(rows.select_related("account__user", "created_by"), f"no trust {pk}")
-        return Response(TrustSerializer(end_trust(row, by=self.caller)).data)
+        rows = Trust.objects.filter(
+            account=get_visible_service_account(username, self.caller), pk=pk
+        )
+        row = get_or_not_found(rows.select_related("account__user", "created_by"), f"no trust {pk}")
+        return Response(TrustSerializer(revoke_trust(row, by=self.caller)).data)

@@ -3,7 +3,7 @@
 from django.urls import URLPattern, URLResolver, path
 
 from integrations.ci_identity.api.tokens import AudienceView, JobTokensView
-from integrations.ci_identity.api.trusts import EndTrustView, TrustsView
+from integrations.ci_identity.api.trusts import RevokeTrustView, TrustsView
 
 TRUSTS = "service-accounts/<api_name:username>/trusts/"
 
@@ -11,5 +11,5 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path("ci/audience/", AudienceView.as_view()),
     path("ci/tokens/", JobTokensView.as_view()),
     path(TRUSTS, TrustsView.as_view()),
-    path(f"{TRUSTS}<int:pk>/end/", EndTrustView.as_view()),
+    path(f"{TRUSTS}<int:pk>/end/", RevokeTrustView.as_view()),
 ]

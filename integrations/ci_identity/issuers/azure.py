@@ -7,7 +7,7 @@ the audience, so only ``sub`` identifies them.
 
 import re
 
-from integrations.ci_identity.issuers.port import UUID, Issuer
+from integrations.ci_identity.issuers.base import UUID, Issuer
 
 
 class Azure(Issuer):
@@ -15,11 +15,11 @@ class Azure(Issuer):
 
     kind = "azure"
     title = "Azure DevOps"
-    like = "https://login.microsoftonline.com/TENANT/v2.0"
-    address = re.compile(
+    example_url = "https://login.microsoftonline.com/TENANT/v2.0"
+    url_pattern = re.compile(
         rf"https://login\.microsoftonline\.com/{UUID.pattern}/v2\.0"
         rf"|https://vstoken\.dev\.azure\.com/{UUID.pattern}"
     )
-    identity = {"sub": re.compile(r"(/eid1/c/pub/t/|sc://|p://)[^*]+/[^*]+")}
+    identity_claims = {"sub": re.compile(r"(/eid1/c/pub/t/|sc://|p://)[^*]+/[^*]+")}
     audience = "api://AzureADTokenExchange"
-    where = 'See "Issuer" and "Subject identifier" on the service connection.'
+    identity_help = 'See "Issuer" and "Subject identifier" on the service connection.'

@@ -6,7 +6,7 @@ if it was requested with ``--claim organization_id,pipeline_id``, as the CLI doe
 
 import re
 
-from integrations.ci_identity.issuers.port import UUID, Issuer
+from integrations.ci_identity.issuers.base import UUID, Issuer
 
 
 class Buildkite(Issuer):
@@ -14,10 +14,16 @@ class Buildkite(Issuer):
 
     kind = "buildkite"
     title = "Buildkite"
-    address = re.compile(r"https://agent\.buildkite\.com")
-    usual = "https://agent.buildkite.com"
-    identity = {"organization_id": UUID, "pipeline_id": UUID}
-    further = ("build_branch", "build_tag", "build_source", "cluster_id", "runner_environment")
-    example = "build_branch=main"
+    url_pattern = re.compile(r"https://agent\.buildkite\.com")
+    default_url = "https://agent.buildkite.com"
+    identity_claims = {"organization_id": UUID, "pipeline_id": UUID}
+    optional_claims = (
+        "build_branch",
+        "build_tag",
+        "build_source",
+        "cluster_id",
+        "runner_environment",
+    )
+    example_claim = "build_branch=main"
     logged_claims = ("pipeline_slug", "build_branch", "build_commit", "build_number")
-    where = "In a job, the IDs are $BUILDKITE_ORGANIZATION_ID and $BUILDKITE_PIPELINE_ID."
+    identity_help = "In a job, the IDs are $BUILDKITE_ORGANIZATION_ID and $BUILDKITE_PIPELINE_ID."

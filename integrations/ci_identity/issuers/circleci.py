@@ -9,9 +9,9 @@ import re
 from collections.abc import Mapping
 from typing import Final
 
-from integrations.ci_identity.issuers.port import UUID, Claims, Issuer
+from integrations.ci_identity.issuers.base import UUID, Claims, Issuer
 
-_OURS: Final = "oidc.circleci.com/"
+_CLAIM_PREFIX: Final = "oidc.circleci.com/"
 
 
 class CircleCI(Issuer):
@@ -19,29 +19,29 @@ class CircleCI(Issuer):
 
     kind = "circleci"
     title = "CircleCI"
-    like = "https://oidc.circleci.com/org/ORGANIZATION_ID"
-    address = re.compile(rf"https://oidc\.circleci\.com(/org/{UUID.pattern})?")
-    identity = {
-        f"{_OURS}org-id": UUID,
-        f"{_OURS}project-id": UUID,
-        f"{_OURS}vcs-origin": re.compile(r"[\w.-]+(/[\w.~-]+)+"),
+    example_url = "https://oidc.circleci.com/org/ORGANIZATION_ID"
+    url_pattern = re.compile(rf"https://oidc\.circleci\.com(/org/{UUID.pattern})?")
+    identity_claims = {
+        f"{_CLAIM_PREFIX}org-id": UUID,
+        f"{_CLAIM_PREFIX}project-id": UUID,
+        f"{_CLAIM_PREFIX}vcs-origin": re.compile(r"[\w.-]+(/[\w.~-]+)+"),
     }
-    further = (f"{_OURS}vcs-ref", f"{_OURS}pipeline-definition-id")
-    example = "oidc.circleci.com/vcs-ref=refs/heads/main"
-    refs = frozenset({f"{_OURS}vcs-ref"})
+    optional_claims = (f"{_CLAIM_PREFIX}vcs-ref", f"{_CLAIM_PREFIX}pipeline-definition-id")
+    example_claim = "oidc.circleci.com/vcs-ref=refs/heads/main"
+    ref_claims = frozenset({f"{_CLAIM_PREFIX}vcs-ref"})
     logged_claims = (
-        f"{_OURS}vcs-origin",
-        f"{_OURS}vcs-ref",
-        f"{_OURS}workflow-id",
-        f"{_OURS}job-id",
+        f"{_CLAIM_PREFIX}vcs-origin",
+        f"{_CLAIM_PREFIX}vcs-ref",
+        f"{_CLAIM_PREFIX}workflow-id",
+        f"{_CLAIM_PREFIX}job-id",
     )
-    where = (
+    identity_help = (
         "The IDs are in the organization and project settings. The origin looks like "
         "github.com/acme/payments."
     )
 
-    def refusal(self, claims: Claims, required: Mapping[str, str]) -> str:
+    def get_denial_reason(self, claims: Claims, required: Mapping[str, str]) -> str:
         """Reject jobs with an interactive SSH session."""
-        if self.said(claims, f"{_OURS}ssh-rerun") == "true":
+        if self.get_claim(claims, f"{_CLAIM_PREFIX}ssh-rerun") == "true":
             return "Jobs that are rerun with SSH cannot get a token, because they allow interactive access."
         return ""

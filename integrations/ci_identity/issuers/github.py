@@ -8,7 +8,7 @@ its format differs between new and old repositories.
 import re
 from collections.abc import Mapping
 
-from integrations.ci_identity.issuers.port import DIGITS, Claims, Issuer
+from integrations.ci_identity.issuers.base import DIGITS, Claims, Issuer
 
 
 class GitHub(Issuer):
@@ -16,25 +16,25 @@ class GitHub(Issuer):
 
     kind = "github"
     title = "GitHub Actions"
-    address = re.compile(
+    url_pattern = re.compile(
         r"https://token\.actions\.(githubusercontent\.com(/[\w-]+)?|[\w-]+\.ghe\.com)"
         r"|https://[^/]+/_services/token"
     )
-    usual = "https://token.actions.githubusercontent.com"
-    identity = {"repository_id": DIGITS, "repository_owner_id": DIGITS}
-    further = (
+    default_url = "https://token.actions.githubusercontent.com"
+    identity_claims = {"repository_id": DIGITS, "repository_owner_id": DIGITS}
+    optional_claims = (
         "environment", "ref", "ref_type", "event_name", "job_workflow_ref", "workflow_ref",
         "runner_environment", "repository_visibility",
     )  # fmt: skip
-    example = "environment=production"
-    refs = frozenset({"ref"})
+    example_claim = "environment=production"
+    ref_claims = frozenset({"ref"})
     logged_claims = ("repository", "ref", "sha", "run_id", "run_attempt")
-    where = (
+    identity_help = (
         "Run gh api repos/OWNER/NAME --jq '.id, .owner.id' to get the IDs. In a job, they are "
         "$GITHUB_REPOSITORY_ID and $GITHUB_REPOSITORY_OWNER_ID."
     )
 
-    def refusal(self, claims: Claims, required: Mapping[str, str]) -> str:
+    def get_denial_reason(self, claims: Claims, required: Mapping[str, str]) -> str:
         """Reject runs that may execute code from outside contributors."""
         event = claims.get("event_name")
         if event == "pull_request_target":

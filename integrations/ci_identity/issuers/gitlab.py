@@ -8,7 +8,7 @@ token, which can be valid for as long as the job runs.
 import re
 from collections.abc import Mapping
 
-from integrations.ci_identity.issuers.port import DIGITS, Claims, Issuer
+from integrations.ci_identity.issuers.base import DIGITS, Claims, Issuer
 
 
 class GitLab(Issuer):
@@ -16,19 +16,19 @@ class GitLab(Issuer):
 
     kind = "gitlab"
     title = "GitLab"
-    address = re.compile(r"https://gitlab\.com")
-    usual = "https://gitlab.com"
-    identity = {"project_id": DIGITS, "namespace_id": DIGITS}
-    further = (
+    url_pattern = re.compile(r"https://gitlab\.com")
+    default_url = "https://gitlab.com"
+    identity_claims = {"project_id": DIGITS, "namespace_id": DIGITS}
+    optional_claims = (
         "ref_protected", "ref_path", "environment", "environment_protected", "deployment_tier",
         "pipeline_source", "ci_config_ref_uri", "runner_environment",
     )  # fmt: skip
-    example = "ref_protected=true"
-    refs = frozenset({"ref_path"})
+    example_claim = "ref_protected=true"
+    ref_claims = frozenset({"ref_path"})
     logged_claims = ("project_path", "ref_path", "sha", "pipeline_id", "job_id")
-    where = "In a job, the IDs are $CI_PROJECT_ID and $CI_PROJECT_NAMESPACE_ID."
+    identity_help = "In a job, the IDs are $CI_PROJECT_ID and $CI_PROJECT_NAMESPACE_ID."
 
-    def refusal(self, claims: Claims, required: Mapping[str, str]) -> str:
+    def get_denial_reason(self, claims: Claims, required: Mapping[str, str]) -> str:
         """Reject merge request pipelines, because those from forks can run in the parent project."""
         source = claims.get("pipeline_source")
         if source == "merge_request_event" and required.get("pipeline_source") != source:

@@ -7,7 +7,7 @@ because build authors control their templates.
 
 import re
 
-from integrations.ci_identity.issuers.port import Issuer
+from integrations.ci_identity.issuers.base import Issuer
 
 
 class Jenkins(Issuer):
@@ -15,11 +15,11 @@ class Jenkins(Issuer):
 
     kind = "jenkins"
     title = "Jenkins"
-    like = "https://jenkins.example.com/oidc/job/payments"
-    address = re.compile(r"https?://[^/]+(/[^?#]*)?/oidc(/job/[^?#]*)?")
-    identity = {"sub": re.compile(r"https?://[^\s*]+/job/[^\s*]+/")}
+    example_url = "https://jenkins.example.com/oidc/job/payments"
+    url_pattern = re.compile(r"https?://[^/]+(/[^?#]*)?/oidc(/job/[^?#]*)?")
+    identity_claims = {"sub": re.compile(r"https?://[^\s*]+/job/[^\s*]+/")}
     logged_claims = ("sub", "build_number")
-    where = (
+    identity_help = (
         "Use the job's URL ($JOB_URL). The issuer is shown on the credential, which should be in "
         "the team's own folder."
     )

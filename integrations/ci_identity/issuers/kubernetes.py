@@ -6,7 +6,7 @@ Claims: kubernetes.io/docs, "Managing Service Accounts" and "Configure Service A
 
 import re
 
-from integrations.ci_identity.issuers.port import UUID, Claims, Issuer
+from integrations.ci_identity.issuers.base import UUID, Claims, Issuer
 
 
 class Kubernetes(Issuer):
@@ -14,25 +14,27 @@ class Kubernetes(Issuer):
 
     kind = "kubernetes"
     title = "Kubernetes"
-    like = "https://kubernetes.default.svc.cluster.local"
-    address = re.compile(
+    example_url = "https://kubernetes.default.svc.cluster.local"
+    url_pattern = re.compile(
         r"https://(kubernetes\.default\.svc[\w.]*"
         r"|oidc\.eks\.[\w-]+\.amazonaws\.com(\.cn)?/id/\w+"
         r"|container\.googleapis\.com/v1/projects/.+"
         r"|[\w-]+\.oic\.prod-aks\.azure\.com/.+)"
     )
-    identity = {
+    identity_claims = {
         "sub": re.compile(r"system:serviceaccount:[a-z0-9-]+:[a-z0-9.-]+"),
         "kubernetes.io/serviceaccount/uid": UUID,
     }
     algorithms = ("RS256", "ES256")
     logged_claims = ("sub", "kubernetes.io/pod/name")
-    where = "Run kubectl get serviceaccount NAME -o jsonpath='{.metadata.uid}' to get the UID."
+    identity_help = (
+        "Run kubectl get serviceaccount NAME -o jsonpath='{.metadata.uid}' to get the UID."
+    )
 
-    def said(self, claims: Claims, name: str) -> str | None:
+    def get_claim(self, claims: Claims, name: str) -> str | None:
         """Return a claim, resolving nested paths such as ``kubernetes.io/serviceaccount/uid``."""
         first, _, rest = name.partition("/")
         nested = claims.get(first)
         if rest and isinstance(nested, dict):
-            return self.said(nested, rest)
-        return super().said(claims, name)
+            return self.get_claim(nested, rest)
+        return super().get_claim(claims, name)

@@ -9,7 +9,7 @@ from django.conf import settings
 _EXAMPLE = ("https://gatehouse.example.com", "payments")
 
 
-class Stored(NamedTuple):
+class StoredTokenSetup(NamedTuple):
     """How to use a stored API token instead of OIDC in a CI system.
 
     Attributes:
@@ -23,8 +23,8 @@ class Stored(NamedTuple):
     changes: tuple[tuple[str, str], ...] = ()
 
 
-STORED: Final = {
-    "github": Stored(
+STORED_TOKEN_SETUPS: Final = {
+    "github": StoredTokenSetup(
         "GitHub Actions",
         "Store the token as the repository secret GATEHOUSE_TOKEN.",
         (
@@ -35,24 +35,26 @@ STORED: Final = {
             ),
         ),
     ),
-    "gitlab": Stored(
+    "gitlab": StoredTokenSetup(
         "GitLab CI",
         "Store the token as the masked CI/CD variable GATEHOUSE_TOKEN.",
         ((r"\n  id_tokens:\n.*\n.*", ""), (r"(\n  timeout: 3h).*", r"\1")),
     ),
-    "circleci": Stored(
+    "circleci": StoredTokenSetup(
         "CircleCI", "Store the token as the project environment variable GATEHOUSE_TOKEN."
     ),
-    "jenkins": Stored(
+    "jenkins": StoredTokenSetup(
         "Jenkins",
         "Store the token as a “Secret text” credential with the ID gatehouse.",
         ((r"\n *// Requires an .*", ""), ("GATEHOUSE_ID_TOKEN", "GATEHOUSE_TOKEN")),
     ),
-    "shell": Stored("Shell (quick test)", "Run this on the machine that pushed the image."),
+    "shell": StoredTokenSetup(
+        "Shell (quick test)", "Run this on the machine that pushed the image."
+    ),
 }
 
 
-def pipeline_for(kind: str, project: str) -> str:
+def render_pipeline(kind: str, project: str) -> str:
     """Return a CI system's template with this installation's URL and the project filled in."""
     (file,) = Path(__file__).parent.glob(f"{kind}.*")
     example_url, name = _EXAMPLE
@@ -69,9 +71,9 @@ def pipeline_for(kind: str, project: str) -> str:
     return text
 
 
-def fitted_pipeline(kind: str, project: str, *, to: str, images: int) -> str:
+def render_project_pipeline(kind: str, project: str, *, to: str, images: int) -> str:
     """Return the template adapted to the number of images, all report types and environment ``to``."""
-    text = pipeline_for(kind, project).replace("/*.xml", "/*")
+    text = render_pipeline(kind, project).replace("/*.xml", "/*")
     if images <= 1:
         text = re.sub(r"\n.*gatehouse register worker.*", "", text).replace(
             "reports/api/", "reports/"
@@ -80,7 +82,9 @@ def fitted_pipeline(kind: str, project: str, *, to: str, images: int) -> str:
     return re.sub(r"(request|ship) production", rf"\1 {to}", text)
 
 
-def first_pipeline(kind: str, project: str, *, to: str, with_reports: bool, image: str = "") -> str:
+def render_starter_pipeline(
+    kind: str, project: str, *, to: str, with_reports: bool, image: str = ""
+) -> str:
     """Return a single-image starter pipeline that uses a stored API token.
 
     Args:
@@ -88,8 +92,8 @@ def first_pipeline(kind: str, project: str, *, to: str, with_reports: bool, imag
         with_reports: whether any environment requires reports. A missing report file is an error.
         image: the artifact that is bound to a workload, if any.
     """
-    text = fitted_pipeline(kind, project, to=to, images=1)
-    for pattern, replacement in STORED[kind].changes:
+    text = render_project_pipeline(kind, project, to=to, images=1)
+    for pattern, replacement in STORED_TOKEN_SETUPS[kind].changes:
         text = re.sub(pattern, replacement, text)
     if image:
         text = text.replace(f"/{project}-api@", f"/{image}@")

@@ -9,24 +9,24 @@ from django.urls import reverse
 from django.utils.functional import cached_property
 
 from catalog.models import ArtifactKind, Environment, ServiceAccount
-from catalog.permissions import Permission, allowed
+from catalog.permissions import Permission, has_permission
 from catalog.views.page import FormPage, Page, PageAction
-from catalog.views.people import memberships_of
-from integrations.ci_identity.actions.end_trust import end_trust
-from integrations.ci_identity.actions.trust import trust
+from catalog.views.users import get_visible_memberships
+from integrations.ci_identity.actions.create_trust import create_trust
+from integrations.ci_identity.actions.revoke_trust import revoke_trust
 from integrations.ci_identity.forms import TrustForm
-from integrations.ci_identity.issuers.known import known
-from integrations.ci_identity.issuers.port import Issuer
+from integrations.ci_identity.issuers.base import Issuer
+from integrations.ci_identity.issuers.registry import get_issuer_types
 from integrations.ci_identity.models import Trust
-from integrations.ci_identity.pipelines import fitted_pipeline
+from integrations.ci_identity.pipelines import render_project_pipeline
 
-_SHOWN = 100
+_MAX_LISTED = 100
 
 
-class WhomItTrusts(Page):
+class TrustListPage(Page):
     """Lists a service account's trusts and shows a pipeline template."""
 
-    template_name = "ci_identity/trusts.html"
+    template_name = "integrations/oidc_trusts.html"
 
     @cached_property
     def account(self) -> ServiceAccount:
@@ -37,21 +37,23 @@ class WhomItTrusts(Page):
     @cached_property
     def kind(self) -> Issuer:
         """The issuer type in the URL. Defaults to GitHub."""
-        kind = known().get(self.kwargs.get("kind", "github"))
+        kind = get_issuer_types().get(self.kwargs.get("kind", "github"))
         if kind is None:
             raise Http404
         return kind
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         """Return to the same tab, because the user copies the pipeline next."""
-        return self._address(self.kwargs.get("kind", "github"))
+        return self._get_tab_url(self.kwargs.get("kind", "github"))
 
-    def _address(self, kind: str) -> str:
+    def _get_tab_url(self, kind: str) -> str:
         return reverse("ci-identity:trusts-of", args=[self.kwargs["username"], kind])
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         account_user = self.account.user
-        may_manage = allowed(self.caller, Permission.MANAGE_SERVICE_ACCOUNTS, self.account.project)
+        may_manage = has_permission(
+            self.caller, Permission.MANAGE_SERVICE_ACCOUNTS, self.account.project
+        )
         trusts = Trust.objects.filter(account=self.account, ended_at=None)
         return {
             "account": self.account,
@@ -66,44 +68,46 @@ class WhomItTrusts(Page):
             "tabs": [
                 {
                     "label": issuer_type.title,
-                    "url": self._address(issuer_type.kind),
+                    "url": self._get_tab_url(issuer_type.kind),
                     "is_current": issuer_type is self.kind,
                 }
-                for issuer_type in known().values()
+                for issuer_type in get_issuer_types().values()
             ],
             "kind": self.kind,
-            "trusts": [(trust, known()[trust.kind].title) for trust in trusts[:_SHOWN]],
+            "trusts": [
+                (trust, get_issuer_types()[trust.kind].title) for trust in trusts[:_MAX_LISTED]
+            ],
             "may_manage": may_manage and account_user.is_active,
-            "may_act": memberships_of(account_user, self.caller).exists(),
-            "pipeline": self._pipeline(),
+            "may_act": get_visible_memberships(account_user, self.caller).exists(),
+            "pipeline": self._render_pipeline(),
         }
 
-    def _pipeline(self) -> str:
+    def _render_pipeline(self) -> str:
         """Return a pipeline for the first environment, because later ones may require promotion."""
         project = self.account.project
         first = Environment.objects.in_use().filter(project=project).order_by("position").first()
         images = project.artifacts.filter(kind=ArtifactKind.IMAGE).count()
-        return fitted_pipeline(
+        return render_project_pipeline(
             self.kind.kind, project.slug, to=first.name if first else "staging", images=images
         )
 
 
-class TrustsPage(FormPage, WhomItTrusts):
+class TrustsPage(FormPage, TrustListPage):
     """``/service-accounts/<username>/trusts/<kind>/``, with the form to add a trust."""
 
-    def form(self, data: Any = None) -> forms.Form:
-        self.typed = TrustForm(self.kind, data)
-        return self.typed
+    def get_form(self, data: Any = None) -> forms.Form:
+        self.trust_form = TrustForm(self.kind, data)
+        return self.trust_form
 
-    def act(self, fields: dict[str, Any]) -> str:
-        trust(self.account, **self.typed.trusted(), by=self.caller)
+    def perform_action(self, fields: dict[str, Any]) -> str:
+        create_trust(self.account, **self.trust_form.get_trust_arguments(), by=self.caller)
         return f"OIDC trust added for {self.account.user.username}. Copy the pipeline below."
 
 
-class EndTrust(PageAction, WhomItTrusts):
+class RevokeTrustAction(PageAction, TrustListPage):
     """``/service-accounts/<username>/trusts/<pk>/end/``."""
 
-    def act(self, fields: dict[str, Any]) -> str:
+    def perform_action(self, fields: dict[str, Any]) -> str:
         row = get_object_or_404(Trust, account=self.account, pk=self.kwargs["pk"])
-        end_trust(row, by=self.caller)
+        revoke_trust(row, by=self.caller)
         return f"OIDC trust revoked for {self.account.user.username}."

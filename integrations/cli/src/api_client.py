@@ -9,58 +9,66 @@ import re
 import time
 from typing import TYPE_CHECKING, Any
 
-from integrations.cli.src.errors import NO, NOT_ALLOWED, NOT_TOLD, WRONG_USE, Stop
+from integrations.cli.src.errors import (
+    EXIT_FAILURE,
+    EXIT_FORBIDDEN,
+    EXIT_UNKNOWN,
+    EXIT_USAGE,
+    CommandError,
+)
 from integrations.cli.src.files import read_text
-from integrations.cli.src.oidc import Identity, identity_source, spoken_of
-from integrations.cli.src.output import Voice
-from integrations.cli.src.token_cache import keep, place_for, read_kept
-from integrations.cli.src.transport import Answer, fetch
+from integrations.cli.src.oidc import IdentityProvider, describe_identity, detect_identity_provider
+from integrations.cli.src.output import Console
+from integrations.cli.src.token_cache import get_cache_path, read_cached_token, write_cache
+from integrations.cli.src.transport import HttpResponse, send_http_request
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
 
-TRIES = 6
-LONGEST_PAUSE = 30.0
-RENEW_BEFORE = 180
+MAX_ATTEMPTS = 6
+MAX_BACKOFF_SECONDS = 30.0
+RENEW_BEFORE_SECONDS = 180
 """Renew an exchanged API token this many seconds before it expires."""
 
 
-class Portal:
+class ApiClient:
     """A client for the Gatehouse REST API, with retries."""
 
-    def __init__(self, args: argparse.Namespace, console: Voice) -> None:
-        self.url = checked_url(args.url)
+    def __init__(self, args: argparse.Namespace, console: Console) -> None:
+        self.url = validate_base_url(args.url)
         self.ca_file: str = args.ca_file
-        self.voice = console
-        self.sign_in = SignIn(args, self)
+        self.console = console
+        self.authenticator = Authenticator(args, self)
         self._project: str = args.project
 
     @property
-    def project(self) -> str:
+    def project_path(self) -> str:
         """The path prefix of the project's endpoints."""
         if not re.fullmatch(r"[\w-]+", self._project):
-            raise Stop(WRONG_USE, "No project specified. Use --project or set GATEHOUSE_PROJECT.")
+            raise CommandError(
+                EXIT_USAGE, "No project specified. Use --project or set GATEHOUSE_PROJECT."
+            )
         return f"projects/{self._project}/"
 
     def get(self, path: str, **query: str) -> Any:
         """Send a GET request and return the JSON response."""
-        return self.ask("GET", with_query(path, query)).document()
+        return self.request("GET", with_query(path, query)).json()
 
-    def pages(self, path: str, **query: str) -> Iterator[Any]:
+    def paginate(self, path: str, **query: str) -> Iterator[Any]:
         """Yield every item of a paginated list."""
         url: str | None = with_query(path, query)
         while url:
-            page = self.ask("GET", url).document()
+            page = self.request("GET", url).json()
             yield from page["results"]
             url = (page.get("next") or "").partition("/api/v1/")[2]
 
     def post(self, path: str, document: Mapping[str, Any], *, key: str = "") -> Any:
         """Send a POST request. All retries use the same idempotency key."""
         body = json.dumps(document).encode()
-        return self.ask("POST", path, body=body, key=key).document()
+        return self.request("POST", path, body=body, key=key).json()
 
-    def ask(
+    def request(
         self,
         method: str,
         path: str,
@@ -68,9 +76,9 @@ class Portal:
         body: bytes | None = None,
         content_type: str = "application/json",
         key: str = "",
-        known: str = "",
-        is_open: bool = False,
-    ) -> Answer:
+        etag: str = "",
+        anonymous: bool = False,
+    ) -> HttpResponse:
         """Send a request with retries, and raise ``CommandError`` unless it succeeds.
 
         Args:
@@ -81,49 +89,54 @@ class Portal:
         headers = {"Content-Type": content_type} if body is not None else {}
         if method == "POST":
             headers["Idempotency-Key"] = key or os.urandom(16).hex()
-        if known:
-            headers["If-None-Match"] = known
-        if not is_open:
-            headers["Authorization"] = f"Bearer {self.sign_in.token()}"
-        response = self._persist(method, path, body, headers)
-        if response.status == 304 or (response.status < 300 and response.document() is not None):
+        if etag:
+            headers["If-None-Match"] = etag
+        if not anonymous:
+            headers["Authorization"] = f"Bearer {self.authenticator.get_token()}"
+        response = self._send_with_retries(method, path, body, headers)
+        if response.status == 304 or (response.status < 300 and response.json() is not None):
             return response
-        raise refusal(response, self.url)
+        raise build_api_error(response, self.url)
 
-    def _persist(
+    def _send_with_retries(
         self, method: str, path: str, body: bytes | None, headers: Mapping[str, str]
-    ) -> Answer:
+    ) -> HttpResponse:
         from http.client import HTTPException
 
         last_error, delay = "", 0.0
-        for attempt in range(TRIES):
+        for attempt in range(MAX_ATTEMPTS):
             time.sleep(delay)
-            delay = float(min(2**attempt, LONGEST_PAUSE))
+            delay = float(min(2**attempt, MAX_BACKOFF_SECONDS))
             try:
                 url = f"{self.url}/api/v1/{path}"
-                response = fetch(method, url, body=body, headers=headers, ca_file=self.ca_file)
+                response = send_http_request(
+                    method, url, body=body, headers=headers, ca_file=self.ca_file
+                )
             except (OSError, HTTPException) as error:
                 if "CERTIFICATE" in str(error):
-                    raise Stop(
-                        NOT_TOLD, f"{error}. Use --ca-file to specify the CA certificate."
+                    raise CommandError(
+                        EXIT_UNKNOWN, f"{error}. Use --ca-file to specify the CA certificate."
                     ) from error
                 last_error = f"{type(error).__name__}: {error}"
                 continue
-            if not may_try_again(response):
+            if not is_retryable(response):
                 return response
             last_error = f"HTTP {response.status}"
-            delay = min(max(delay, seconds_in(response.headers.get("retry-after"))), LONGEST_PAUSE)
-        raise Stop(
-            NOT_TOLD,
-            f"Request to {self.url} failed after {TRIES} attempts. Last error: {last_error}.",
+            delay = min(
+                max(delay, parse_retry_after(response.headers.get("retry-after"))),
+                MAX_BACKOFF_SECONDS,
+            )
+        raise CommandError(
+            EXIT_UNKNOWN,
+            f"Request to {self.url} failed after {MAX_ATTEMPTS} attempts. Last error: {last_error}.",
         )
 
 
-def checked_url(url: str) -> str:
+def validate_base_url(url: str) -> str:
     """Validate the Gatehouse URL and return it without a trailing slash."""
     if not re.match(r"https?://[^/]", url):
-        raise Stop(
-            WRONG_USE,
+        raise CommandError(
+            EXIT_USAGE,
             "No valid Gatehouse URL specified. Use --url or set GATEHOUSE_URL, such as "
             "https://gatehouse.example.com.",
         )
@@ -137,93 +150,96 @@ def with_query(path: str, query: Mapping[str, str]) -> str:
     return f"{path}?{urlencode(query)}" if query else path
 
 
-def may_try_again(response: Answer) -> bool:
+def is_retryable(response: HttpResponse) -> bool:
     """Return whether a retry may succeed."""
     if response.status == 409:
-        return (response.document() or {}).get("code") == "still_in_progress"
+        return (response.json() or {}).get("code") == "still_in_progress"
     return response.status == 429 or response.status >= 500
 
 
-def seconds_in(header: str | None) -> float:
+def parse_retry_after(header: str | None) -> float:
     """Return the seconds in a Retry-After header, or 0."""
     return float(header) if header and header.isdecimal() else 0.0
 
 
-def refusal(response: Answer, url: str) -> Stop:
+def build_api_error(response: HttpResponse, url: str) -> CommandError:
     """Convert an unsuccessful response to a ``CommandError``."""
-    problem = response.document()
+    problem = response.json()
     if response.status < 300:
-        return Stop(
-            NOT_TOLD, f"The response from {url} is not from the Gatehouse API. Check the URL."
+        return CommandError(
+            EXIT_UNKNOWN, f"The response from {url} is not from the Gatehouse API. Check the URL."
         )
     if response.status < 400:
         location = response.headers.get("location", "elsewhere")
-        return Stop(
-            WRONG_USE, f"{url} redirects to {location}. Set GATEHOUSE_URL to the final URL."
+        return CommandError(
+            EXIT_USAGE, f"{url} redirects to {location}. Set GATEHOUSE_URL to the final URL."
         )
     if not isinstance(problem, dict):
         problem = {}
     message = problem.get("detail") or f"{url} returned HTTP {response.status}."
     if response.status == 404:
         message += " If it exists, this account does not have permission to view it."
-    exit_codes = {401: NOT_ALLOWED, 403: NOT_ALLOWED, 404: NOT_ALLOWED, 409: NO}
-    return Stop(exit_codes.get(response.status, WRONG_USE), message, problem)
+    exit_codes = {401: EXIT_FORBIDDEN, 403: EXIT_FORBIDDEN, 404: EXIT_FORBIDDEN, 409: EXIT_FAILURE}
+    return CommandError(exit_codes.get(response.status, EXIT_USAGE), message, problem)
 
 
-class SignIn:
+class Authenticator:
     """Provides the API token: a configured one, or one obtained through OIDC."""
 
-    def __init__(self, args: argparse.Namespace, client: Portal) -> None:
-        self.portal = client
-        self.given = os.environ.get("GATEHOUSE_TOKEN", "").strip()
+    def __init__(self, args: argparse.Namespace, client: ApiClient) -> None:
+        self.client = client
+        self.static_token = os.environ.get("GATEHOUSE_TOKEN", "").strip()
         if args.token_file:
-            self.given = read_text(args.token_file).strip()
+            self.static_token = read_text(args.token_file).strip()
         self.project: str = args.project
-        self.uses_identity = not args.no_oidc
+        self.uses_oidc = not args.no_oidc
         self._exchanged: dict[str, Any] = {}
 
-    def token(self) -> str:
+    def get_token(self) -> str:
         """Return a valid API token, renewing it if necessary."""
-        if self.given:
-            return self.given
-        source = identity_source() if self.uses_identity else None
+        if self.static_token:
+            return self.static_token
+        source = detect_identity_provider() if self.uses_oidc else None
         if source is None:
-            raise Stop(
-                NOT_ALLOWED,
+            raise CommandError(
+                EXIT_FORBIDDEN,
                 "No API token found. Set GATEHOUSE_TOKEN, or enable OIDC for this job (GitHub: "
                 "permissions: id-token: write; GitLab: id_tokens).",
             )
-        cache_path = place_for(f"{self.portal.url} {self.project} {source.of_job}")
+        cache_path = get_cache_path(f"{self.client.url} {self.project} {source.job_key}")
         if self._exchanged.get("renew_at", 0) <= time.time():
-            self._exchanged = read_kept(cache_path)
+            self._exchanged = read_cached_token(cache_path)
         if self._exchanged.get("renew_at", 0) <= time.time():
             self._exchanged = self._exchange(source, cache_path)
-            keep(cache_path, json.dumps(self._exchanged))
+            write_cache(cache_path, json.dumps(self._exchanged))
         return str(self._exchanged["token"])
 
-    def _exchange(self, source: Identity, cache_path: str) -> dict[str, Any]:
-        audience = self.portal.ask("GET", "ci/audience/", is_open=True).document()["audience"]
-        identity = source.token(audience)
+    def _exchange(self, source: IdentityProvider, cache_path: str) -> dict[str, Any]:
+        audience = self.client.request("GET", "ci/audience/", anonymous=True).json()["audience"]
+        identity = source.get_token(audience)
         body = {"token": identity, **({"project": self.project} if self.project else {})}
         # Some CI systems issue one identity token per job, so all commands share an idempotency
         # key.
-        idempotency_key = keep(f"{cache_path}.word", os.urandom(16).hex(), first=True)
+        idempotency_key = write_cache(f"{cache_path}.word", os.urandom(16).hex(), first=True)
         try:
-            response = self.portal.ask(
+            response = self.client.request(
                 "POST",
                 "ci/tokens/",
                 body=json.dumps(body).encode(),
                 key=idempotency_key,
-                is_open=True,
+                anonymous=True,
             )
-        except Stop as error:
+        except CommandError as error:
             if error.problem.get("code", "").startswith("identity_"):
-                self.portal.voice.warn(f"This job's identity: {spoken_of(identity)}.")
+                self.client.console.warn(f"This job's identity: {describe_identity(identity)}.")
             raise
-        issued = response.document()
+        issued = response.json()
         lifetime = seconds_until(issued["expires_at"], response.headers.get("date"))
-        self.portal.voice.say(f"Signed in as {issued['service_account']} using OIDC.")
-        return {"token": issued["token"], "renew_at": time.time() + max(lifetime - RENEW_BEFORE, 5)}
+        self.client.console.info(f"Signed in as {issued['service_account']} using OIDC.")
+        return {
+            "token": issued["token"],
+            "renew_at": time.time() + max(lifetime - RENEW_BEFORE_SECONDS, 5),
+        }
 
 
 def seconds_until(end: str, date: str | None) -> float:

@@ -7,21 +7,21 @@ import os
 import re
 from typing import Any
 
-_TIME = re.compile(r"(\d+)([smhd]?)")
-_SECONDS = {"": 1, "s": 1, "m": 60, "h": 3600, "d": 86400}
+_DURATION = re.compile(r"(\d+)([smhd]?)")
+_UNIT_SECONDS = {"": 1, "s": 1, "m": 60, "h": 3600, "d": 86400}
 
 
-def duration(text: str) -> float:
+def parse_duration(text: str) -> float:
     """Parse a duration such as 90, 30m or 2h into seconds."""
-    match = _TIME.fullmatch(text)
+    match = _DURATION.fullmatch(text)
     if match is None:
         raise argparse.ArgumentTypeError(
             f"invalid duration {text!r}; use a value such as 90, 30m or 2h"
         )
-    return float(match[1]) * _SECONDS[match[2]]
+    return float(match[1]) * _UNIT_SECONDS[match[2]]
 
 
-class InOrder(argparse.Action):
+class OrderedAppendAction(argparse.Action):
     """Collects options in order, because each report belongs to the preceding artifact."""
 
     def __call__(self, parser: Any, namespace: Any, values: Any, option_string: Any = None) -> None:
@@ -32,32 +32,34 @@ class InOrder(argparse.Action):
         ]
 
 
-def given(value: str) -> str:
+def require_non_empty(value: str) -> str:
     """Reject an empty value, so that an unset variable does not select the default."""
     if not value.strip():
         raise argparse.ArgumentTypeError("the value is empty; check that the variable is set")
     return value
 
 
-def approval_job(job: str) -> str:
+def parse_approval_job(job: str) -> str:
     """Reject ``--hold`` outside CircleCI."""
     if not os.environ.get("CIRCLE_WORKFLOW_ID"):
         raise argparse.ArgumentTypeError("approval jobs are only available in CircleCI; use --wait")
-    return given(job)
+    return require_non_empty(job)
 
 
-def texts(parser: argparse.ArgumentParser, **flags: str) -> None:
+def add_string_options(parser: argparse.ArgumentParser, **flags: str) -> None:
     """Add string options that default to environment variables: --since to GATEHOUSE_SINCE."""
     for name, help_text in flags.items():
         default = os.environ.get(f"GATEHOUSE_{name.upper()}") or None
         flag = f"--{name.replace('_', '-')}"
-        parser.add_argument(flag, type=given, default=default, help=help_text, metavar="…")
+        parser.add_argument(
+            flag, type=require_non_empty, default=default, help=help_text, metavar="…"
+        )
 
 
-def for_every_command() -> argparse.ArgumentParser:
+def build_common_parser() -> argparse.ArgumentParser:
     """Return a parser with the options that all commands share."""
     flags = argparse.ArgumentParser(add_help=False)
-    texts(
+    add_string_options(
         flags,
         url="Gatehouse URL",
         project="project slug",
@@ -74,9 +76,9 @@ def for_every_command() -> argparse.ArgumentParser:
     return flags
 
 
-def about_artifacts(parser: argparse.ArgumentParser) -> None:
+def add_artifact_options(parser: argparse.ArgumentParser) -> None:
     """Add the options that describe an artifact."""
-    texts(
+    add_string_options(
         parser,
         name="artifact name (default: the image or file name)",
         kind="image, model, dataset, package, chart or file",
@@ -84,19 +86,19 @@ def about_artifacts(parser: argparse.ArgumentParser) -> None:
     )
 
 
-def about_reports(parser: argparse.ArgumentParser) -> None:
+def add_report_options(parser: argparse.ArgumentParser) -> None:
     """Add the options that describe a report."""
-    texts(
+    add_string_options(
         parser,
         report_name="name of the job or check that produced the report",
         report_kind="report type (default: detected automatically)",
     )
 
 
-def about_requests(parser: argparse.ArgumentParser) -> None:
+def add_change_request_options(parser: argparse.ArgumentParser) -> None:
     """Add the options that describe a change request."""
-    parser.add_argument("environment", type=given)
-    texts(
+    parser.add_argument("environment", type=require_non_empty)
+    add_string_options(
         parser,
         reason="reason for the change, shown to approvers",
         not_before="earliest start time, such as 2027-01-10T07:00:00+01:00",
@@ -109,68 +111,76 @@ def about_requests(parser: argparse.ArgumentParser) -> None:
     exclusive = parser.add_mutually_exclusive_group()
     exclusive.add_argument("--wait", action="store_true", help="wait for the verdict")
     help_text = "name of the next CircleCI approval job, which Gatehouse will approve"
-    exclusive.add_argument("--hold", type=approval_job, help=help_text, metavar="JOB")
+    exclusive.add_argument("--hold", type=parse_approval_job, help=help_text, metavar="JOB")
 
 
 RUN_HELP = "ID of the pipeline run that uses the approval (default: from the CI system)"
 
 
-def about_waiting(parser: argparse.ArgumentParser) -> None:
+def add_wait_options(parser: argparse.ArgumentParser) -> None:
     """Add the options that control waiting for a verdict."""
     wait_targets = ("deployed", "approved", "clearance")
     help_text = "use clearance if this pipeline deploys: approved is also true during a freeze"
     parser.add_argument(
         "--for", dest="wait_for", choices=wait_targets, default="deployed", help=help_text
     )
-    texts(parser, run=RUN_HELP)
+    add_string_options(parser, run=RUN_HELP)
     parser.add_argument(
         "--timeout",
-        type=duration,
+        type=parse_duration,
         default=3600.0,
         help="maximum wait, such as 90, 30m or 2h (default: 1h)",
     )
     blocks_help = "keep waiting while a gate fails, for example until another job uploads a report"
     parser.add_argument("--through-blocks", action="store_true", help=blocks_help)
-    texts(parser, dotenv="dotenv file to append the change request number to")
+    add_string_options(parser, dotenv="dotenv file to append the change request number to")
 
 
-def of_register(parser: argparse.ArgumentParser) -> None:
+def add_register_arguments(parser: argparse.ArgumentParser) -> None:
     """Add the arguments of ``register``."""
-    parser.add_argument("reference", type=given, metavar="IMAGE@DIGEST|FILE")
+    parser.add_argument("reference", type=require_non_empty, metavar="IMAGE@DIGEST|FILE")
     parser.add_argument(
         "--report",
-        type=given,
+        type=require_non_empty,
         action="append",
         metavar="FILE",
         help="report to upload for the artifact",
     )
-    about_artifacts(parser)
-    about_reports(parser)
+    add_artifact_options(parser)
+    add_report_options(parser)
 
 
-def of_report(parser: argparse.ArgumentParser) -> None:
+def add_report_arguments(parser: argparse.ArgumentParser) -> None:
     """Add the arguments of ``report``."""
-    parser.add_argument("files", type=given, nargs="+", metavar="FILE")
-    texts(parser, artifact="artifact that the reports belong to, if the version has several")
-    about_reports(parser)
+    parser.add_argument("files", type=require_non_empty, nargs="+", metavar="FILE")
+    add_string_options(
+        parser, artifact="artifact that the reports belong to, if the version has several"
+    )
+    add_report_options(parser)
 
 
-def of_release(parser: argparse.ArgumentParser) -> None:
+def add_release_arguments(parser: argparse.ArgumentParser) -> None:
     """Add the arguments of ``release``."""
     help_text = "artifact to include (default: all that are registered with this version)"
-    parser.add_argument("--artifact", type=given, action="append", metavar="NAME", help=help_text)
-    texts(parser, notes_file="file that contains the release notes")
+    parser.add_argument(
+        "--artifact", type=require_non_empty, action="append", metavar="NAME", help=help_text
+    )
+    add_string_options(parser, notes_file="file that contains the release notes")
 
 
-def of_request(parser: argparse.ArgumentParser) -> None:
+def add_request_arguments(parser: argparse.ArgumentParser) -> None:
     """Add the arguments of ``request``."""
-    about_requests(parser)
-    about_waiting(parser)
+    add_change_request_options(parser)
+    add_wait_options(parser)
 
 
-def of_ship(parser: argparse.ArgumentParser) -> None:
+def add_ship_arguments(parser: argparse.ArgumentParser) -> None:
     """Add the arguments of ``ship``."""
-    ordered: dict[str, Any] = {"action": InOrder, "type": given, "dest": "ordered_options"}
+    ordered: dict[str, Any] = {
+        "action": OrderedAppendAction,
+        "type": require_non_empty,
+        "dest": "ordered_options",
+    }
     parser.add_argument(
         "--artifact",
         metavar="IMAGE@DIGEST|FILE",
@@ -180,38 +190,40 @@ def of_ship(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--report", metavar="FILE", help="report for the preceding artifact", **ordered
     )
-    texts(parser, since="tag or commit of the previous release; authors are collected from there")
+    add_string_options(
+        parser, since="tag or commit of the previous release; authors are collected from there"
+    )
     parser.set_defaults(name="", kind="")
-    about_reports(parser)
-    of_request(parser)
+    add_report_options(parser)
+    add_request_arguments(parser)
 
 
-def of_wait(parser: argparse.ArgumentParser) -> None:
+def add_wait_arguments(parser: argparse.ArgumentParser) -> None:
     """Add the arguments of ``wait``."""
-    parser.add_argument("change_request", type=given, nargs="?", metavar="CR-42")
-    about_waiting(parser)
+    parser.add_argument("change_request", type=require_non_empty, nargs="?", metavar="CR-42")
+    add_wait_options(parser)
 
 
-def of_finish(parser: argparse.ArgumentParser) -> None:
+def add_finish_arguments(parser: argparse.ArgumentParser) -> None:
     """Add the arguments of finish."""
-    parser.add_argument("environment", type=given)
+    parser.add_argument("environment", type=require_non_empty)
     parser.add_argument("--result", choices=("succeeded", "failed"), required=True)
-    texts(parser, comment="details, such as why it failed", run=RUN_HELP)
+    add_string_options(parser, comment="details, such as why it failed", run=RUN_HELP)
 
 
-def of_verify(parser: argparse.ArgumentParser) -> None:
+def add_verify_arguments(parser: argparse.ArgumentParser) -> None:
     """Add the arguments of ``verify``."""
-    parser.add_argument("reference", type=given, metavar="IMAGE@DIGEST|FILE")
-    parser.add_argument("--environment", type=given, required=True)
-    about_artifacts(parser)
+    parser.add_argument("reference", type=require_non_empty, metavar="IMAGE@DIGEST|FILE")
+    parser.add_argument("--environment", type=require_non_empty, required=True)
+    add_artifact_options(parser)
 
 
-def of_withdraw(parser: argparse.ArgumentParser) -> None:
+def add_withdraw_arguments(parser: argparse.ArgumentParser) -> None:
     """Add the arguments of ``withdraw``."""
-    parser.add_argument("change_request", type=given, metavar="CR-42")
-    texts(parser, comment="reason for withdrawing")
+    parser.add_argument("change_request", type=require_non_empty, metavar="CR-42")
+    add_string_options(parser, comment="reason for withdrawing")
 
 
-def of_environment(parser: argparse.ArgumentParser) -> None:
+def add_environment_argument(parser: argparse.ArgumentParser) -> None:
     """Add the positional environment argument."""
-    parser.add_argument("environment", type=given)
+    parser.add_argument("environment", type=require_non_empty)

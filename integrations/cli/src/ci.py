@@ -7,7 +7,7 @@ import os
 import re
 
 
-class Ci:
+class CiSystem:
     """Templates for a CI system's build details. Names in braces are environment variables."""
 
     def __init__(
@@ -17,30 +17,30 @@ class Ci:
         self.marker = marker
         self.tag = tag
         self.commit = commit
-        self.home = home
-        self.build = build
+        self.repository_url = home
+        self.build_url = build
         self.run = run
 
 
-KNOWN_CIS = (
-    Ci("GitHub Actions", "GITHUB_ACTIONS", tag="{GITHUB_REF}", commit="{GITHUB_SHA}", run="{GITHUB_RUN_ID}",
+CI_SYSTEMS = (
+    CiSystem("GitHub Actions", "GITHUB_ACTIONS", tag="{GITHUB_REF}", commit="{GITHUB_SHA}", run="{GITHUB_RUN_ID}",
        home="{GITHUB_SERVER_URL}/{GITHUB_REPOSITORY}",
        build="{GITHUB_SERVER_URL}/{GITHUB_REPOSITORY}/actions/runs/{GITHUB_RUN_ID}"),
-    Ci("GitLab", "GITLAB_CI", tag="refs/tags/{CI_COMMIT_TAG}", commit="{CI_COMMIT_SHA}",
+    CiSystem("GitLab", "GITLAB_CI", tag="refs/tags/{CI_COMMIT_TAG}", commit="{CI_COMMIT_SHA}",
        home="{CI_PROJECT_URL}", build="{CI_PIPELINE_URL}", run="{CI_PIPELINE_ID}"),
-    Ci("CircleCI", "CIRCLECI", tag="refs/tags/{CIRCLE_TAG}", commit="{CIRCLE_SHA1}",
+    CiSystem("CircleCI", "CIRCLECI", tag="refs/tags/{CIRCLE_TAG}", commit="{CIRCLE_SHA1}",
        home="{CIRCLE_REPOSITORY_URL}", build="{CIRCLE_BUILD_URL}", run="{CIRCLE_WORKFLOW_ID}"),
-    Ci("Buildkite", "BUILDKITE", tag="refs/tags/{BUILDKITE_TAG}", commit="{BUILDKITE_COMMIT}",
+    CiSystem("Buildkite", "BUILDKITE", tag="refs/tags/{BUILDKITE_TAG}", commit="{BUILDKITE_COMMIT}",
        home="{BUILDKITE_REPO}", build="{BUILDKITE_BUILD_URL}", run="{BUILDKITE_BUILD_ID}"),
-    Ci("Azure Pipelines", "TF_BUILD", tag="{BUILD_SOURCEBRANCH}", commit="{BUILD_SOURCEVERSION}",
+    CiSystem("Azure Pipelines", "TF_BUILD", tag="{BUILD_SOURCEBRANCH}", commit="{BUILD_SOURCEVERSION}",
        home="{BUILD_REPOSITORY_URI}", run="{BUILD_BUILDID}",
        build="{SYSTEM_COLLECTIONURI}{SYSTEM_TEAMPROJECT}/_build/results?buildId={BUILD_BUILDID}"),
-    Ci("Jenkins", "JENKINS_URL", tag="refs/tags/{TAG_NAME}", commit="{GIT_COMMIT}",
+    CiSystem("Jenkins", "JENKINS_URL", tag="refs/tags/{TAG_NAME}", commit="{GIT_COMMIT}",
        home="{GIT_URL}", build="{BUILD_URL}", run="{BUILD_TAG}"),
 )  # fmt: skip
 
 
-def filled(template: str) -> str:
+def expand_variables(template: str) -> str:
     """Expand environment variables in the template. Return "" if any is unset."""
     names = re.findall(r"\{(\w+)\}", template)
     if not all(os.environ.get(name) for name in names):
@@ -48,14 +48,16 @@ def filled(template: str) -> str:
     return template.format(**{name: os.environ[name] for name in names})
 
 
-def this_ci() -> Ci:
+def detect_ci() -> CiSystem:
     """Return the CI system that runs this job, or a placeholder with empty templates."""
-    unknown = Ci("not detected", "", tag="", commit="", home="", build="", run="")
-    return next((ci for ci in KNOWN_CIS if os.environ.get(ci.marker)), unknown)
+    unknown = CiSystem("not detected", "", tag="", commit="", home="", build="", run="")
+    return next((ci for ci in CI_SYSTEMS if os.environ.get(ci.marker)), unknown)
 
 
-def run_id(args: argparse.Namespace) -> str:
+def get_run_id(args: argparse.Namespace) -> str:
     """Return the id of this pipeline run. Outside a known CI, one shell or script is one run."""
     from socket import gethostname
 
-    return str(args.run or filled(this_ci().run) or f"{gethostname()}-{os.getppid()}")[-120:]
+    return str(args.run or expand_variables(detect_ci().run) or f"{gethostname()}-{os.getppid()}")[
+        -120:
+    ]

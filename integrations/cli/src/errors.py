@@ -8,14 +8,21 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
 
-YES, NO, WRONG_USE, NOT_TOLD, NOT_ALLOWED, PENDING = 0, 1, 2, 3, 4, 8
+EXIT_SUCCESS, EXIT_FAILURE, EXIT_USAGE, EXIT_UNKNOWN, EXIT_FORBIDDEN, EXIT_PENDING = (
+    0,
+    1,
+    2,
+    3,
+    4,
+    8,
+)
 
 
-class Stop(Exception):
+class CommandError(Exception):
     """Ends the command with an exit code and an error message."""
 
     def __init__(self, status: int, message: str, problem: Mapping[str, Any] | None = None) -> None:
         super().__init__(message)
         self.status = status
-        self.sentence = message
+        self.message = message
         self.problem = dict(problem or {})

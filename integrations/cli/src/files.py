@@ -6,7 +6,7 @@ import os
 import sys
 from typing import TYPE_CHECKING
 
-from integrations.cli.src.errors import WRONG_USE, Stop
+from integrations.cli.src.errors import EXIT_USAGE, CommandError
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -20,7 +20,7 @@ def read_text(path: str) -> str:
         with open(path, encoding="utf-8") as file:
             return file.read()
     except (OSError, ValueError) as error:
-        raise Stop(WRONG_USE, f"Cannot read {path}: {error}.") from error
+        raise CommandError(EXIT_USAGE, f"Cannot read {path}: {error}.") from error
 
 
 def read_bytes(path: str, max_bytes: int = -1) -> bytes:
@@ -29,10 +29,10 @@ def read_bytes(path: str, max_bytes: int = -1) -> bytes:
         with open(path, "rb") as file:
             return file.read(max_bytes)
     except OSError as error:
-        raise Stop(WRONG_USE, f"Cannot read {path}: {error}.") from error
+        raise CommandError(EXIT_USAGE, f"Cannot read {path}: {error}.") from error
 
 
-def files_named(patterns: Sequence[str]) -> list[str]:
+def expand_file_patterns(patterns: Sequence[str]) -> list[str]:
     """Return the files that match the patterns, expanding globs that the shell did not."""
     from glob import glob
 
@@ -41,8 +41,8 @@ def files_named(patterns: Sequence[str]) -> list[str]:
         matches = [pattern] if os.path.isfile(pattern) else sorted(glob(pattern, recursive=True))
         matches = [path for path in matches if os.path.isfile(path)]
         if not matches:
-            raise Stop(
-                WRONG_USE, f"No file matches {pattern}. Check that the report was generated."
+            raise CommandError(
+                EXIT_USAGE, f"No file matches {pattern}. Check that the report was generated."
             )
         paths += [path for path in matches if path not in paths]
     return paths

@@ -7,17 +7,17 @@ import re
 import time
 from typing import TYPE_CHECKING
 
-from integrations.cli.src.ci import filled, this_ci
-from integrations.cli.src.errors import WRONG_USE, Stop
+from integrations.cli.src.ci import detect_ci, expand_variables
+from integrations.cli.src.errors import EXIT_USAGE, CommandError
 from integrations.cli.src.files import read_text
-from integrations.cli.src.process import run
+from integrations.cli.src.process import run_process
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
 
-FROM_THE_BEGINNING = "0" * 40
-MOST_COMMITS = 200
+NO_BASE_COMMIT = "0" * 40
+MAX_COMMITS = 200
 """The commit list is for reviewers, who would not read a longer one."""
 
 
@@ -25,35 +25,39 @@ class Checkout:
     """The Git repository in the working directory, if there is one."""
 
     def __init__(self) -> None:
-        process = run("git", "rev-parse", "--verify", "HEAD")
-        self.why_not = ""
+        process = run_process("git", "rev-parse", "--verify", "HEAD")
+        self.error = ""
         if process is None:
-            self.why_not = "git is not installed"
+            self.error = "git is not installed"
         elif process.returncode and self.git("rev-parse", "--git-dir"):
-            self.why_not = "the repository has no commits"
+            self.error = "the repository has no commits"
         elif process.returncode:
-            self.why_not = process.stderr.strip() or "not a Git repository"
-        self.commit = "" if self.why_not else str(process.stdout).strip()
+            self.error = process.stderr.strip() or "not a Git repository"
+        self.commit = "" if self.error else str(process.stdout).strip()
 
     def git(self, *arguments: str) -> str | None:
         """Run git and return its output, or None if it fails."""
-        process = run("git", *arguments)
+        process = run_process("git", *arguments)
         return (
             str(process.stdout).strip() if process is not None and not process.returncode else None
         )
 
-    def home(self) -> str:
+    def get_repository_url(self) -> str:
         """Return the repository URL without embedded credentials."""
-        url = filled(this_ci().home) or self.git("remote", "get-url", "origin") or ""
+        url = (
+            expand_variables(detect_ci().repository_url)
+            or self.git("remote", "get-url", "origin")
+            or ""
+        )
         return re.sub(r"^(\w+://)[^/@]*@", r"\1", url)[:500]
 
-    def since(self, ref: str, registered: Iterable[str]) -> str:
+    def find_base_commit(self, ref: str, registered: Iterable[str]) -> str:
         """Return the previous release's commit: the given ref, or the last registered ancestor."""
         if ref:
             commit = self.git("rev-parse", "--verify", "--quiet", f"{ref}^{{commit}}")
             if commit is None:
-                raise Stop(
-                    WRONG_USE,
+                raise CommandError(
+                    EXIT_USAGE,
                     f"Commit {ref!r} is not in this clone. Fetch the tags and the full history.",
                 )
             return commit
@@ -62,9 +66,9 @@ class Checkout:
                 continue
             if self.git("merge-base", "--is-ancestor", commit, self.commit) is not None:
                 return commit
-        return FROM_THE_BEGINNING
+        return NO_BASE_COMMIT
 
-    def starting_commit(self, project_created_at: str) -> str:
+    def find_starting_commit(self, project_created_at: str) -> str:
         """Return the last commit from before the project existed, never HEAD; empty if there is none."""
         from calendar import timegm
 
@@ -81,14 +85,14 @@ class Checkout:
             start = commit
         return start
 
-    def authors(self, since: str) -> tuple[list[dict[str, str]], bool]:
+    def list_authors(self, since: str) -> tuple[list[dict[str, str]], bool]:
         """Return the authors of all commits after ``since``, and whether the clone is too shallow."""
         # Lower-case placeholders ignore .mailmap, which may add an identity but must not hide one.
         log_format = (
             "%x00%H%n%an <%ae>%n%cn <%ce>%n%aN <%aE>%n%cN <%cE>%n"
             "%(trailers:key=Co-authored-by,valueonly)"
         )
-        revision_range = self.commit if since == FROM_THE_BEGINNING else f"{since}..{self.commit}"
+        revision_range = self.commit if since == NO_BASE_COMMIT else f"{since}..{self.commit}"
         log = self.git(
             "--no-replace-objects",
             "log",
@@ -98,8 +102,8 @@ class Checkout:
             "--",
         )
         if log is None:
-            raise Stop(
-                WRONG_USE, f"git log failed for {revision_range}, so the authors are unknown."
+            raise CommandError(
+                EXIT_USAGE, f"git log failed for {revision_range}, so the authors are unknown."
             )
         authors: dict[str, dict[str, str]] = {}
         commits = set()
@@ -113,15 +117,15 @@ class Checkout:
                     authors.setdefault(
                         f"{name} {email}", {"name": name[:254], "email": email[:254]}
                     )
-        return list(authors.values()), bool(commits & self._cut_off())
+        return list(authors.values()), bool(commits & self._get_shallow_commits())
 
-    def commits(self, since: str) -> list[dict[str, str]]:
+    def list_commits(self, since: str) -> list[dict[str, str]]:
         """Return the newest commits after ``since``, each with its subject line."""
-        revision_range = self.commit if since == FROM_THE_BEGINNING else f"{since}..{self.commit}"
+        revision_range = self.commit if since == NO_BASE_COMMIT else f"{since}..{self.commit}"
         log = self.git(
             "log",
             "--no-show-signature",
-            f"--max-count={MOST_COMMITS}",
+            f"--max-count={MAX_COMMITS}",
             "--format=%H %s",
             revision_range,
             "--",
@@ -129,14 +133,14 @@ class Checkout:
         entries = (line.partition(" ") for line in (log or "").splitlines())
         return [{"id": commit, "title": title[:300]} for commit, _, title in entries if commit]
 
-    def _cut_off(self) -> set[str]:
+    def _get_shallow_commits(self) -> set[str]:
         """Return the commits whose parents a shallow clone left out."""
         path = self.git("rev-parse", "--git-path", "shallow")
         return set(read_text(path).split()) if path and os.path.isfile(path) else set()
 
 
-def checked_out_commit() -> dict[str, str]:
+def get_checked_out_commit() -> dict[str, str]:
     """Return the commit and its repository, or nothing unless both are known."""
     checkout = Checkout()
-    source = {"commit": checkout.commit, "repository": checkout.home()}
+    source = {"commit": checkout.commit, "repository": checkout.get_repository_url()}
     return source if all(source.values()) else {}

@@ -21,36 +21,36 @@ import argparse
 import sys
 from typing import TYPE_CHECKING, Any
 
-from integrations.cli.src.api_client import Portal
+from integrations.cli.src.api_client import ApiClient
 from integrations.cli.src.arguments import (
-    for_every_command,
-    of_environment,
-    of_finish,
-    of_register,
-    of_release,
-    of_report,
-    of_request,
-    of_ship,
-    of_verify,
-    of_wait,
-    of_withdraw,
+    add_environment_argument,
+    add_finish_arguments,
+    add_register_arguments,
+    add_release_arguments,
+    add_report_arguments,
+    add_request_arguments,
+    add_ship_arguments,
+    add_verify_arguments,
+    add_wait_arguments,
+    add_withdraw_arguments,
+    build_common_parser,
 )
 from integrations.cli.src.commands import (
-    do_check,
-    do_doctor,
-    do_finish,
-    do_register,
-    do_release,
-    do_report,
-    do_request,
-    do_ship,
-    do_status,
-    do_verify,
-    do_wait,
-    do_withdraw,
+    handle_check,
+    handle_doctor,
+    handle_finish,
+    handle_register,
+    handle_release,
+    handle_report,
+    handle_request,
+    handle_ship,
+    handle_status,
+    handle_verify,
+    handle_wait,
+    handle_withdraw,
 )
-from integrations.cli.src.errors import NOT_TOLD, Stop
-from integrations.cli.src.output import Voice
+from integrations.cli.src.errors import EXIT_UNKNOWN, CommandError
+from integrations.cli.src.output import Console
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -59,14 +59,14 @@ if TYPE_CHECKING:
 VERSION = "0.3.0"
 
 
-def parsed(argv: Sequence[str] | None) -> argparse.Namespace:
+def parse_arguments(argv: Sequence[str] | None) -> argparse.Namespace:
     """Parse the command line. Omitted options become empty strings."""
     parser = argparse.ArgumentParser(
         prog="gatehouse", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument("--version", action="version", version=f"gatehouse {VERSION}")
     commands = parser.add_subparsers(dest="command", required=True, metavar="COMMAND")
-    common = for_every_command()
+    common = build_common_parser()
     for name, (handler, add_arguments) in COMMANDS.items():
         description = handler.__doc__
         subparser = commands.add_parser(
@@ -81,40 +81,40 @@ def parsed(argv: Sequence[str] | None) -> argparse.Namespace:
     return args
 
 
-COMMANDS: dict[str, tuple[Callable[[Portal, argparse.Namespace], int], Any]] = {
-    "register": (do_register, of_register),
-    "report": (do_report, of_report),
-    "release": (do_release, of_release),
-    "request": (do_request, of_request),
-    "ship": (do_ship, of_ship),
-    "wait": (do_wait, of_wait),
-    "finish": (do_finish, of_finish),
-    "check": (do_check, of_environment),
-    "verify": (do_verify, of_verify),
-    "status": (do_status, of_environment),
-    "withdraw": (do_withdraw, of_withdraw),
-    "doctor": (do_doctor, None),
+COMMANDS: dict[str, tuple[Callable[[ApiClient, argparse.Namespace], int], Any]] = {
+    "register": (handle_register, add_register_arguments),
+    "report": (handle_report, add_report_arguments),
+    "release": (handle_release, add_release_arguments),
+    "request": (handle_request, add_request_arguments),
+    "ship": (handle_ship, add_ship_arguments),
+    "wait": (handle_wait, add_wait_arguments),
+    "finish": (handle_finish, add_finish_arguments),
+    "check": (handle_check, add_environment_argument),
+    "verify": (handle_verify, add_verify_arguments),
+    "status": (handle_status, add_environment_argument),
+    "withdraw": (handle_withdraw, add_withdraw_arguments),
+    "doctor": (handle_doctor, None),
 }
 """The handler of each command, and the function that adds its arguments."""
 
 
 def main(argv: Sequence[str] | None = None) -> int:
     """Run the command and return its exit code."""
-    args = parsed(argv)
-    console = Voice(as_json=args.output == "json", quiet=args.quiet)
+    args = parse_arguments(argv)
+    console = Console(as_json=args.output == "json", quiet=args.quiet)
     try:
-        return console.end(COMMANDS[args.command][0](Portal(args, console), args))
-    except Stop as failure:
-        console.warn(failure.sentence)
-        console.result = {**console.result, "detail": failure.sentence, **failure.problem}
-        return console.end(failure.status)
+        return console.finish(COMMANDS[args.command][0](ApiClient(args, console), args))
+    except CommandError as failure:
+        console.warn(failure.message)
+        console.result = {**console.result, "detail": failure.message, **failure.problem}
+        return console.finish(failure.status)
     except KeyboardInterrupt:
         console.warn("Interrupted.")
-        return console.end(NOT_TOLD)
+        return console.finish(EXIT_UNKNOWN)
     except (OSError, LookupError, TypeError, ValueError) as error:
         # An unexpected response or a full disk must never be reported as success.
         console.warn(f"Unexpected error: {type(error).__name__}: {error}")
-        return console.end(NOT_TOLD)
+        return console.finish(EXIT_UNKNOWN)
 
 
 if __name__ == "__main__":

@@ -8,7 +8,7 @@ import sys
 from typing import Any
 
 
-def plain(text: object) -> str:
+def sanitize_log_line(text: object) -> str:
     """Return the text as one line that no CI system interprets as a command.
 
     GitHub and Azure execute log lines such as ``::add-path::…`` and ``##vso[…]``, and reasons and
@@ -19,7 +19,7 @@ def plain(text: object) -> str:
     return f": {line[1:]}" if line.startswith("::") else line
 
 
-class Voice:
+class Console:
     """Writes progress messages, and in JSON mode one result object to standard output."""
 
     def __init__(self, *, as_json: bool, quiet: bool) -> None:
@@ -27,21 +27,27 @@ class Voice:
         self.quiet = quiet
         self.result: dict[str, Any] = {}
 
-    def say(self, text: object) -> None:
+    def info(self, text: object) -> None:
         """Print a progress message."""
         if not self.quiet:
-            print(plain(text), file=sys.stderr if self.as_json else sys.stdout, flush=True)
+            print(
+                sanitize_log_line(text), file=sys.stderr if self.as_json else sys.stdout, flush=True
+            )
 
     def item(self, text: object) -> None:
         """Print a list item."""
         if not self.quiet:
-            print(f"  - {plain(text)}", file=sys.stderr if self.as_json else sys.stdout, flush=True)
+            print(
+                f"  - {sanitize_log_line(text)}",
+                file=sys.stderr if self.as_json else sys.stdout,
+                flush=True,
+            )
 
     def warn(self, text: object) -> None:
         """Print a warning to standard error, even in quiet mode."""
-        print(f"gatehouse: {plain(text)}", file=sys.stderr, flush=True)
+        print(f"gatehouse: {sanitize_log_line(text)}", file=sys.stderr, flush=True)
 
-    def end(self, status: int) -> int:
+    def finish(self, status: int) -> int:
         """Print the JSON result if requested, and return the exit code."""
         if self.as_json:
             print(

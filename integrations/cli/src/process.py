@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 
-def run(*command: str) -> Any:
+def run_process(*command: str) -> Any:
     """Run a program and return the completed process, or None if it cannot be started."""
     import subprocess
 

@@ -7,10 +7,10 @@ import os
 import re
 from typing import TYPE_CHECKING, Any
 
-from integrations.cli.src.api_client import Portal
-from integrations.cli.src.errors import WRONG_USE, Stop
-from integrations.cli.src.files import files_named, read_bytes
-from integrations.cli.src.output import plain
+from integrations.cli.src.api_client import ApiClient
+from integrations.cli.src.errors import EXIT_USAGE, CommandError
+from integrations.cli.src.files import expand_file_patterns, read_bytes
+from integrations.cli.src.output import sanitize_log_line
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -21,8 +21,8 @@ _BAD_REPORT = 400
 """The HTTP status for a file that the server cannot parse as a report."""
 
 
-def send_reports(
-    client: Portal,
+def upload_reports(
+    client: ApiClient,
     version: Mapping[str, Any],
     patterns: Sequence[str],
     args: argparse.Namespace,
@@ -37,35 +37,37 @@ def send_reports(
     endpoint = f"artifact-versions/{version['id']}/evidence/"
     existing = client.get(endpoint, counts="true")["results"]
     uploaded, errors = [], []
-    files = files_named(patterns)
+    files = expand_file_patterns(patterns)
     # The server never replaces a report whose files belong to the same call.
     sent_with = " ".join(sha256(read_bytes(path)).hexdigest() for path in files)
-    for paths in together(files):
+    for paths in group_report_files(files):
         contents = [read_bytes(path) for path in paths]
-        report = same_report(existing, contents, args)
+        report = find_identical_report(existing, contents, args)
         if report is None:
             try:
-                report = upload(client, endpoint, list(zip(paths, contents)), sent_with, args)
-            except Stop as error:
+                report = upload_report(
+                    client, endpoint, list(zip(paths, contents)), sent_with, args
+                )
+            except CommandError as error:
                 if error.problem.get("status") != _BAD_REPORT:
                     raise
-                errors.append(f"{', '.join(paths[:3])}: {error.sentence}")
+                errors.append(f"{', '.join(paths[:3])}: {error.message}")
                 if "kind" in error.problem.get("errors", {}):
                     errors.append("Upload it separately with --report-kind.")
                 continue
         uploaded.append(report)
         name = f" {report['name']}" if report["name"] else ""
-        client.voice.say(f"{version['artifact']}: {report['kind']}{name}: {report['summary']}")
+        client.console.info(f"{version['artifact']}: {report['kind']}{name}: {report['summary']}")
         for replaced in report.get("replaces", ()):
-            client.voice.item(
+            client.console.item(
                 f"Replaces report {replaced['id']} ({replaced['file_name']}): {replaced['summary']}"
             )
     if errors:
-        raise Stop(WRONG_USE, " ".join(errors))
+        raise CommandError(EXIT_USAGE, " ".join(errors))
     return uploaded
 
 
-def together(paths: Iterable[str]) -> Iterator[list[str]]:
+def group_report_files(paths: Iterable[str]) -> Iterator[list[str]]:
     """Yield the files of each report. JUnit files are grouped, as tools write one per class."""
     suites = []
     for path in paths:
@@ -77,7 +79,7 @@ def together(paths: Iterable[str]) -> Iterator[list[str]]:
         yield suites
 
 
-def same_report(
+def find_identical_report(
     existing: Iterable[dict[str, Any]], contents: Sequence[bytes], args: argparse.Namespace
 ) -> dict[str, Any] | None:
     """Return the existing report with identical content. A re-upload would invalidate approvals."""
@@ -91,8 +93,8 @@ def same_report(
     return None
 
 
-def upload(
-    client: Portal,
+def upload_report(
+    client: ApiClient,
     endpoint: str,
     files: Sequence[tuple[str, bytes]],
     sent_with: str,
@@ -101,7 +103,7 @@ def upload(
     """Upload the files as one report."""
     boundary = os.urandom(16).hex()
     parts = [("name", args.report_name), ("kind", args.report_kind)]
-    parts += [("sent_with", sent_with), ("path", plain(files[0][0])[-500:])]
+    parts += [("sent_with", sent_with), ("path", sanitize_log_line(files[0][0])[-500:])]
     body = b"".join(
         f'--{boundary}\r\nContent-Disposition: form-data; name="{name}"\r\n\r\n{value}\r\n'.encode()
         for name, value in parts
@@ -113,4 +115,4 @@ def upload(
         body += head.encode() + content + b"\r\n"
     body += f"--{boundary}--\r\n".encode()
     kind = f"multipart/form-data; boundary={boundary}"
-    return dict(client.ask("POST", endpoint, body=body, content_type=kind).document())
+    return dict(client.request("POST", endpoint, body=body, content_type=kind).json())

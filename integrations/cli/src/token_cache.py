@@ -6,11 +6,11 @@ import json
 import os
 from typing import Any
 
-from integrations.cli.src.errors import Stop
+from integrations.cli.src.errors import CommandError
 from integrations.cli.src.files import read_text
 
 
-def place_for(key: str) -> str:
+def get_cache_path(key: str) -> str:
     """Return the cache file for a key, in a directory that only the current user can read."""
     from hashlib import sha256
     from tempfile import gettempdir
@@ -20,7 +20,7 @@ def place_for(key: str) -> str:
     return os.path.join(folder, sha256(key.encode()).hexdigest())
 
 
-def is_private(folder: str) -> bool:
+def ensure_private_directory(folder: str) -> bool:
     """Create the directory if needed, and return whether only the current user can access it."""
     os.makedirs(folder, mode=0o700, exist_ok=True)
     stat = os.lstat(folder)
@@ -29,16 +29,18 @@ def is_private(folder: str) -> bool:
     )
 
 
-def read_kept(path: str) -> dict[str, Any]:
+def read_cached_token(path: str) -> dict[str, Any]:
     """Return the token that an earlier command of this job cached."""
     try:
-        cached = json.loads(read_text(path)) if is_private(os.path.dirname(path)) else {}
-    except (OSError, ValueError, Stop):
+        cached = (
+            json.loads(read_text(path)) if ensure_private_directory(os.path.dirname(path)) else {}
+        )
+    except (OSError, ValueError, CommandError):
         return {}
     return cached if isinstance(cached, dict) else {}
 
 
-def keep(path: str, text: str, *, first: bool = False) -> str:
+def write_cache(path: str, text: str, *, first: bool = False) -> str:
     """Cache the text for the job's later commands, and return the cached value.
 
     Args:
@@ -46,7 +48,7 @@ def keep(path: str, text: str, *, first: bool = False) -> str:
     """
     temp_path = f"{path}.{os.getpid()}"
     try:
-        if not is_private(os.path.dirname(path)):
+        if not ensure_private_directory(os.path.dirname(path)):
             return text
         with os.fdopen(
             os.open(temp_path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "w"

@@ -10,7 +10,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
 
-class Answer:
+class HttpResponse:
     """An HTTP response."""
 
     def __init__(self, status: int, headers: Mapping[str, str], content: bytes) -> None:
@@ -18,7 +18,7 @@ class Answer:
         self.headers = headers
         self.content = content
 
-    def document(self) -> Any:
+    def json(self) -> Any:
         """Return the parsed JSON body, or None if it is not JSON."""
         try:
             return json.loads(self.content)
@@ -26,15 +26,15 @@ class Answer:
             return None
 
 
-def fetch(
+def send_http_request(
     method: str,
     url: str,
     *,
     body: bytes | None = None,
     headers: Mapping[str, str] | None = None,
     ca_file: str = "",
-    seconds: float = 60,
-) -> Answer:
+    timeout: float = 60,
+) -> HttpResponse:
     """Send one request. Redirects are not followed, because they could leak the token."""
     # urllib.request and requests take longer to import than the whole command should run.
     from http.client import HTTPConnection, HTTPSConnection
@@ -48,7 +48,7 @@ def fetch(
         "Accept": "application/json",
         **(headers or {}),
     }
-    host, port, proxy = parts.hostname or "", parts.port, proxy_for(url)
+    host, port, proxy = parts.hostname or "", parts.port, get_proxy(url)
     connection: HTTPConnection
     if parts.scheme == "https":
         import ssl
@@ -56,26 +56,26 @@ def fetch(
         ssl_context = ssl.create_default_context(cafile=ca_file or None)
         address = (proxy.hostname, proxy.port or 8080) if proxy else (host, port)
         connection = HTTPSConnection(
-            address[0] or "", address[1], timeout=seconds, context=ssl_context
+            address[0] or "", address[1], timeout=timeout, context=ssl_context
         )
         if proxy:
-            connection.set_tunnel(host, port or 443, headers=proxy_sign_in(proxy))
+            connection.set_tunnel(host, port or 443, headers=get_proxy_auth_header(proxy))
     elif proxy:
-        connection = HTTPConnection(proxy.hostname or "", proxy.port or 8080, timeout=seconds)
+        connection = HTTPConnection(proxy.hostname or "", proxy.port or 8080, timeout=timeout)
         target = f"http://{parts.netloc}{target}"
-        request_headers.update(proxy_sign_in(proxy))
+        request_headers.update(get_proxy_auth_header(proxy))
     else:
-        connection = HTTPConnection(host, port, timeout=seconds)
+        connection = HTTPConnection(host, port, timeout=timeout)
     try:
         connection.request(method, target, body=body, headers=request_headers)
         response = connection.getresponse()
         response_headers = {name.lower(): value for name, value in response.headers.items()}
-        return Answer(response.status, response_headers, response.read())
+        return HttpResponse(response.status, response_headers, response.read())
     finally:
         connection.close()
 
 
-def proxy_for(url: str) -> Any:
+def get_proxy(url: str) -> Any:
     """Return the parsed proxy URL that the environment configures for ``url``, or None."""
     if not any(name.lower().endswith("_proxy") for name in os.environ):
         return None
@@ -89,7 +89,7 @@ def proxy_for(url: str) -> Any:
     return urlsplit(proxy_url if "://" in proxy_url else f"http://{proxy_url}")
 
 
-def proxy_sign_in(proxy: Any) -> dict[str, str]:
+def get_proxy_auth_header(proxy: Any) -> dict[str, str]:
     """Return the Proxy-Authorization header if the proxy URL has credentials."""
     if not proxy.username:
         return {}

@@ -8,7 +8,7 @@ from typing import Any
 
 from django.core.management.base import BaseCommand
 
-from integrations.notifier import Notifier
+from integrations.background.notifier import Notifier
 
 
 class Command(BaseCommand):
@@ -25,7 +25,7 @@ class Command(BaseCommand):
         logging.basicConfig(stream=sys.stdout, format="%(levelname)s %(message)s")
         notifier = Notifier()
         if options["once"]:
-            notifier.once()
+            notifier.run_once()
             return
         for number in (signal.SIGTERM, signal.SIGINT):
             signal.signal(number, lambda *_: notifier.stopping.set())

@@ -5,17 +5,21 @@ from typing import Final
 
 from django.db import transaction
 
-from audit.record import record
-from catalog.errors import InvalidInput, WrongMoment
+from audit.recording.record import record
+from catalog.errors import InvalidInput, InvalidState
 from catalog.models import Environment, Project, User
 from catalog.secrets.binding import bind_secret
 from integrations.notifications.audit_events import NotificationEvent
-from integrations.notifications.ending import place_of
-from integrations.notifications.models import Pace, Subscription
-from integrations.notifications.permissions import require_to_tell
-from integrations.notifications.wanted import channel_named, check, in_words
+from integrations.notifications.lifecycle import describe_destination
+from integrations.notifications.models import Frequency, Subscription
+from integrations.notifications.permissions import require_can_add_destination
+from integrations.notifications.validation import (
+    describe_subscription,
+    get_channel,
+    validate_subscription,
+)
 
-MOST: Final = 100
+MAX_SUBSCRIPTIONS: Final = 100
 """The limit per account."""
 
 
@@ -27,7 +31,7 @@ def subscribe(  # noqa: PLR0913 -- keyword-only form fields
     address: str = "",
     secret: str = "",
     options: Mapping[str, str] | None = None,
-    pace: str = Pace.AT_ONCE,
+    pace: str = Frequency.IMMEDIATE,
     project: Project | None = None,
     environment: Environment | None = None,
     by: User,
@@ -56,22 +60,24 @@ def subscribe(  # noqa: PLR0913 -- keyword-only form fields
     if channel == "email" and subscription.address.casefold() in {"", by.email.casefold()}:
         subscription.address = ""
         if not by.email:
-            raise InvalidInput.of("address", "Your account has no email address. Enter one here.")
+            raise InvalidInput.for_field(
+                "address", "Your account has no email address. Enter one here."
+            )
     else:
-        require_to_tell(project, by)
-    check(subscription)
-    if Subscription.objects.standing().filter(owner=by).count() >= MOST:
-        raise WrongMoment(
-            f"You have reached the limit of {MOST} subscriptions. End one before you add another."
+        require_can_add_destination(project, by)
+    validate_subscription(subscription)
+    if Subscription.objects.standing().filter(owner=by).count() >= MAX_SUBSCRIPTIONS:
+        raise InvalidState(
+            f"You have reached the limit of {MAX_SUBSCRIPTIONS} subscriptions. End one before you add another."
         )
-    bind_secret(channel_named(channel).secret_ref(subscription), field="secret", by=by)
+    bind_secret(get_channel(channel).secret_ref(subscription), field="secret", by=by)
     subscription.save(force_insert=True)
     record(
         NotificationEvent.SUBSCRIBED,
         subject=subscription,
         by=by,
-        private={"place": place_of(subscription)},
-        what=in_words(subscription),
+        private={"place": describe_destination(subscription)},
+        what=describe_subscription(subscription),
         channel=channel,
     )
     return subscription

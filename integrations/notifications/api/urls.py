@@ -3,19 +3,19 @@
 from django.urls import URLPattern, URLResolver, path
 
 from integrations.notifications.api.views import (
-    ConfirmView,
+    ConfirmSubscriptionView,
     DeliveriesView,
-    SendAgainView,
+    ResendDeliveryView,
     SubscriptionsView,
     SubscriptionView,
-    TestView,
+    TestSubscriptionView,
 )
 
 urlpatterns: list[URLPattern | URLResolver] = [
     path("subscriptions/", SubscriptionsView.as_view()),
     path("subscriptions/<int:pk>/", SubscriptionView.as_view()),
-    path("subscriptions/<int:pk>/test/", TestView.as_view()),
-    path("subscriptions/<int:pk>/confirm/", ConfirmView.as_view()),
+    path("subscriptions/<int:pk>/test/", TestSubscriptionView.as_view()),
+    path("subscriptions/<int:pk>/confirm/", ConfirmSubscriptionView.as_view()),
     path("deliveries/", DeliveriesView.as_view()),
-    path("deliveries/<int:pk>/send-again/", SendAgainView.as_view()),
+    path("deliveries/<int:pk>/send-again/", ResendDeliveryView.as_view()),
 ]

@@ -6,17 +6,17 @@ from django_filters import rest_framework as filters
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.describe import call
-from catalog.api.endpoint import Endpoint, one
+from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.openapi import api_operation
 from catalog.errors import InvalidInput
 from catalog.models import TokenScope as Scope
-from integrations.notifications.actions.ask_for_test import ask_for_test
-from integrations.notifications.actions.change import change_subscription
-from integrations.notifications.actions.confirm import confirm_subscription
-from integrations.notifications.actions.end import end_subscription
-from integrations.notifications.actions.send_again import send_again
+from integrations.notifications.actions.confirm_subscription import confirm_subscription
+from integrations.notifications.actions.end_subscription import end_subscription
+from integrations.notifications.actions.queue_test_message import queue_test_message
+from integrations.notifications.actions.resend_delivery import resend_delivery
 from integrations.notifications.actions.subscribe import subscribe
-from integrations.notifications.api.shapes import (
+from integrations.notifications.actions.update_subscription import update_subscription
+from integrations.notifications.api.serializers import (
     DeliverySerializer,
     NewSubscriptionSerializer,
     SubscriptionChangesSerializer,
@@ -52,35 +52,37 @@ class SubscriptionsView(Endpoint):
     filterset_class = SubscriptionFilter
     required_scope = Scope.ADMIN
 
-    @call(
+    @api_operation(
         "notifications",
         "List subscriptions",
         name="subscriptions_list",
-        answer=SubscriptionSerializer(many=True),
+        response=SubscriptionSerializer(many=True),
     )
     def get(self, request: Request) -> Response:
         """Returns your own and those of the projects you manage, including ended ones."""
         visible = Subscription.objects.visible_to(self.caller)
         subscriptions = visible.select_related("owner", "project", "environment")
-        return self.listed(subscriptions, SubscriptionSerializer)
+        return self.list_response(subscriptions, SubscriptionSerializer)
 
-    @call(
+    @api_operation(
         "notifications",
         "Create a subscription",
         name="subscriptions_create",
         body=NewSubscriptionSerializer,
-        answer=SubscriptionSerializer,
+        response=SubscriptionSerializer,
         status=201,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request) -> Response:
         """Requires ``manage_project``, except for email to your own address."""
-        fields = self.body(NewSubscriptionSerializer)
+        fields = self.validate_body(NewSubscriptionSerializer)
         slug, name = fields.pop("project", None), fields.pop("environment", None)
         if name and not slug:
-            raise InvalidInput.of("environment", "Specify the environment's project as well.")
-        project = self.project(slug) if slug else None
-        environment = self.environment(slug, name) if slug and name else None
+            raise InvalidInput.for_field(
+                "environment", "Specify the environment's project as well."
+            )
+        project = self.get_project(slug) if slug else None
+        environment = self.get_environment(slug, name) if slug and name else None
         subscription = subscribe(**fields, project=project, environment=environment, by=self.caller)
         return Response(SubscriptionSerializer(subscription).data, status=201)
 
@@ -90,34 +92,36 @@ class SubscriptionView(Endpoint):
 
     required_scope = Scope.ADMIN
 
-    @call(
+    @api_operation(
         "notifications",
         "Get a subscription",
         name="subscriptions_read",
-        answer=SubscriptionSerializer,
+        response=SubscriptionSerializer,
     )
     def get(self, request: Request, pk: int) -> Response:
         """Includes the last delivery error."""
         visible = Subscription.objects.visible_to(self.caller)
         subscriptions = visible.select_related("owner", "project", "environment").filter(pk=pk)
-        return Response(SubscriptionSerializer(one(subscriptions, f"no subscription {pk}")).data)
+        return Response(
+            SubscriptionSerializer(get_or_not_found(subscriptions, f"no subscription {pk}")).data
+        )
 
-    @call(
+    @api_operation(
         "notifications",
         "Update a subscription",
         name="subscriptions_change",
         body=SubscriptionChangesSerializer,
-        answer=SubscriptionSerializer,
+        response=SubscriptionSerializer,
         scope=Scope.ADMIN,
     )
     def patch(self, request: Request, pk: int) -> Response:
         """Omitted fields are unchanged."""
-        changes = self.body(SubscriptionChangesSerializer, partial=True)
+        changes = self.validate_body(SubscriptionChangesSerializer, partial=True)
         return Response(
-            SubscriptionSerializer(change_subscription(pk, changes, by=self.caller)).data
+            SubscriptionSerializer(update_subscription(pk, changes, by=self.caller)).data
         )
 
-    @call(
+    @api_operation(
         "notifications",
         "End a subscription",
         name="subscriptions_end",
@@ -130,33 +134,33 @@ class SubscriptionView(Endpoint):
         return Response(status=204)
 
 
-class TestView(Endpoint):
+class TestSubscriptionView(Endpoint):
     """``subscriptions/{id}/test/``."""
 
     required_scope = Scope.ADMIN
 
-    @call(
+    @api_operation(
         "notifications",
         "Send a test message",
         name="subscriptions_test",
-        answer=DeliverySerializer,
+        response=DeliverySerializer,
         status=202,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, pk: int) -> Response:
         """The message is sent within seconds. Check the delivery for the outcome."""
-        delivery = ask_for_test(pk, by=self.caller)
+        delivery = queue_test_message(pk, by=self.caller)
         return Response(DeliverySerializer(delivery).data, status=202)
 
 
-class ConfirmView(Endpoint):
+class ConfirmSubscriptionView(Endpoint):
     """``subscriptions/{id}/confirm/``."""
 
-    @call(
+    @api_operation(
         "notifications",
         "Confirm a paused subscription",
         name="subscriptions_confirm",
-        answer=SubscriptionSerializer,
+        response=SubscriptionSerializer,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, pk: int) -> Response:
@@ -170,31 +174,33 @@ class DeliveriesView(Endpoint):
     queryset = Delivery.objects.none()
     filterset_class = DeliveryFilter
 
-    @call(
+    @api_operation(
         "notifications",
         "List deliveries",
         name="deliveries_list",
-        answer=DeliverySerializer(many=True),
+        response=DeliverySerializer(many=True),
     )
     def get(self, request: Request) -> Response:
         """Returns the deliveries of the subscriptions you can view, newest first."""
         visible: Any = Subscription.objects.visible_to(self.caller).values("pk")
-        return self.listed(Delivery.objects.filter(subscription__in=visible), DeliverySerializer)
+        return self.list_response(
+            Delivery.objects.filter(subscription__in=visible), DeliverySerializer
+        )
 
 
-class SendAgainView(Endpoint):
+class ResendDeliveryView(Endpoint):
     """``deliveries/{id}/send-again/``."""
 
     required_scope = Scope.ADMIN
 
-    @call(
+    @api_operation(
         "notifications",
         "Resend a message",
         name="deliveries_send_again",
-        answer=DeliverySerializer,
+        response=DeliverySerializer,
         status=202,
         scope=Scope.ADMIN,
     )
     def post(self, request: Request, pk: int) -> Response:
         """Uses the original message ID, so that the recipient can deduplicate it."""
-        return Response(DeliverySerializer(send_again(pk, by=self.caller)).data, status=202)
+        return Response(DeliverySerializer(resend_delivery(pk, by=self.caller)).data, status=202)

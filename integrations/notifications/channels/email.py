@@ -14,12 +14,12 @@ from django.template.loader import render_to_string
 from django.urls import reverse
 
 from catalog.errors import InvalidInput
-from integrations.calling import Away, Refused
-from integrations.notifications.channel import Channel, joined_title
-from integrations.notifications.message import Message, one_line, page
+from integrations.notifications.channel import Channel, get_digest_title
+from integrations.notifications.message import Message, build_absolute_url, to_single_line
 from integrations.notifications.models import Subscription
+from integrations.outbound.client import PermanentError, TransientError
 
-_PERMANENT: Final = 500
+_FIRST_PERMANENT_SMTP_CODE: Final = 500
 """SMTP reply codes from 500 are permanent failures (RFC 5321, 4.2.1)."""
 
 
@@ -30,19 +30,19 @@ class Email(Channel):
     title = "Email"
     help = "Leave the address empty to use your own."
     position = 10
-    needs = ()
-    takes = ("address",)
+    required_fields = ()
+    optional_fields = ("address",)
 
-    def check(self, subscription: Subscription) -> None:
+    def validate(self, subscription: Subscription) -> None:
         """Check that the address is a single valid email address."""
-        super().check(subscription)
+        super().validate(subscription)
         if subscription.address:
             try:
                 validate_email(subscription.address)
             except ValidationError as error:
-                raise InvalidInput.of("address", "Enter a valid email address.") from error
+                raise InvalidInput.for_field("address", "Enter a valid email address.") from error
 
-    def place(self, subscription: Subscription) -> str:
+    def describe_destination(self, subscription: Subscription) -> str:
         """Return the configured address, or the owner's name."""
         return subscription.address or f"{subscription.owner.display_name} (email)"
 
@@ -52,32 +52,36 @@ class Email(Channel):
         """Submit the message to the mail server."""
         address = subscription.address or subscription.owner.email
         if not address:
-            raise Refused("The account has no email address.")
-        mail = self._mail(address, messages, joined_id)
+            raise PermanentError("The account has no email address.")
+        mail = self._build_email(address, messages, joined_id)
         try:
             mail.send()
         except smtplib.SMTPRecipientsRefused as error:
             code, reply = next(iter(error.recipients.values()))
-            self._refuse(code, reply)
+            self._raise_smtp_error(code, reply)
         except smtplib.SMTPResponseException as error:
-            self._refuse(error.smtp_code, error.smtp_error)
+            self._raise_smtp_error(error.smtp_code, error.smtp_error)
         except (OSError, smtplib.SMTPException) as error:
-            raise MailServerAway(f"Cannot reach the mail server: {error}.") from error
+            raise MailServerUnavailable(f"Cannot reach the mail server: {error}.") from error
         return "Accepted by the mail server."
 
-    def _refuse(self, code: int, reply: bytes | str) -> None:
+    def _raise_smtp_error(self, code: int, reply: bytes | str) -> None:
         text = reply.decode(errors="replace") if isinstance(reply, bytes) else reply
-        message = f"The mail server returned {code}: {one_line(text)[:200]}"
-        raise Refused(message) if code >= _PERMANENT else Away(message)
+        message = f"The mail server returned {code}: {to_single_line(text)[:200]}"
+        raise (
+            PermanentError(message)
+            if code >= _FIRST_PERMANENT_SMTP_CODE
+            else TransientError(message)
+        )
 
-    def _mail(
+    def _build_email(
         self, address: str, messages: Sequence[Message], joined_id: str
     ) -> EmailMultiAlternatives:
         host = urlsplit(settings.PUBLIC_URL).hostname or "gatehouse"
-        preferences_url = page(reverse("notifications:mine"))
+        preferences_url = build_absolute_url(reverse("notifications:mine"))
         context = {
             "messages": messages,
-            "title": joined_title(messages),
+            "title": get_digest_title(messages),
             "choices_url": preferences_url,
         }
         headers = {
@@ -90,23 +94,23 @@ class Email(Channel):
             # No message has this ID, but mail clients still group by it.
             headers["References"] = headers["In-Reply-To"] = f"<{messages[0].thread}@{host}>"
         mail = EmailMultiAlternatives(
-            subject=one_line(joined_title(messages)),
-            body=render_to_string("notifications/message.txt", context),
-            from_email=_sender(),
+            subject=to_single_line(get_digest_title(messages)),
+            body=render_to_string("integrations/notifications/email.txt", context),
+            from_email=_get_from_address(),
             to=[address],
             headers=headers,
         )
         mail.attach_alternative(
-            render_to_string("notifications/message.html", context), "text/html"
+            render_to_string("integrations/notifications/email.html", context), "text/html"
         )
         return mail
 
 
-class MailServerAway(Away):
+class MailServerUnavailable(TransientError):
     """The mail server is unreachable, which affects all recipients."""
 
 
-def _sender() -> str:
+def _get_from_address() -> str:
     configured = settings.DEFAULT_FROM_EMAIL
     return configured if "<" in configured else formataddr(("Gatehouse", configured))
 

@@ -8,19 +8,19 @@ token that can write statuses. A new status replaces the previous one with the s
 from collections.abc import Collection, Sequence
 from typing import Any, Final
 
-from audit.outgoing import Answer, OutgoingRefused, check_url
 from catalog.errors import InvalidInput
 from common import github
-from integrations.calling import Refused, call, load_secret
+from common.http.guard import OutgoingBlocked, OutgoingResponse, check_url
 from integrations.notifications.channel import Channel
-from integrations.notifications.message import Message, page, shortened
+from integrations.notifications.message import Message, build_absolute_url, truncate_text
 from integrations.notifications.models import Subscription
+from integrations.outbound.client import PermanentError, load_secret, send_request
+from releases.changes.list_rows import get_change_request_url, summarize_blockers
 from releases.models import ChangeRequest
-from releases.rows import address_of, held_up_by
-from releases.states import STUCK, ChangeRequestState
+from releases.states import UNSUCCESSFUL_STATES, ChangeRequestState
 
-_LONGEST: Final = 140
-_STATES: Final = {
+_MAX_DESCRIPTION_LENGTH: Final = 140
+_GITHUB_STATES: Final = {
     ChangeRequestState.DEPLOYED: "success",
     ChangeRequestState.APPROVED: "success",
     ChangeRequestState.BLOCKED: "failure",
@@ -38,20 +38,20 @@ class GitHubStatus(Channel):
         "of a secret file with a token that can write commit statuses."
     )
     position = 45
-    needs = ("address", "secret")
-    joins = False
+    required_fields = ("address", "secret")
+    supports_digests = False
 
-    def check(self, subscription: Subscription) -> None:
+    def validate(self, subscription: Subscription) -> None:
         """Check that the address is an allowed repository API URL."""
-        super().check(subscription)
+        super().validate(subscription)
         try:
             check_url(subscription.address)
-        except OutgoingRefused as error:
-            raise InvalidInput.of("address", error.sentence) from error
+        except OutgoingBlocked as error:
+            raise InvalidInput.for_field("address", error.message) from error
         if "/repos/" not in subscription.address:
-            raise InvalidInput.of("address", self.help)
+            raise InvalidInput.for_field("address", self.help)
 
-    def place(self, subscription: Subscription) -> str:
+    def describe_destination(self, subscription: Subscription) -> str:
         """Return the repository name."""
         return f"GitHub {subscription.address.rpartition('/repos/')[2]}"
 
@@ -62,19 +62,19 @@ class GitHubStatus(Channel):
         (message,) = messages
         number = message.thread.removeprefix("CR-")
         if not number.isdecimal():
-            ask_github(subscription, "", final=())
+            call_repository_api(subscription, "", final=())
             return "The GitHub repository is accessible."
         related = ChangeRequest.objects.select_related("environment", "release")
-        return self.tell(subscription, related.get(pk=int(number)))
+        return self.publish(subscription, related.get(pk=int(number)))
 
-    def tell(self, subscription: Subscription, request: ChangeRequest) -> str:
+    def publish(self, subscription: Subscription, request: ChangeRequest) -> str:
         """Write to each of the release's commits that is in this repository."""
         versions = request.release.artifact_versions.exclude(commit="")
         written = []
         for commit in sorted(set(versions.values_list("commit", flat=True))):
             try:
-                self.write(subscription, request, commit)
-            except Refused:
+                self.write_status(subscription, request, commit)
+            except PermanentError:
                 continue  # the commit belongs to another repository
             written.append(commit[:12])
         return (
@@ -83,28 +83,31 @@ class GitHubStatus(Channel):
             else "The release has no commits in this repository."
         )
 
-    def write(self, subscription: Subscription, request: ChangeRequest, commit: str) -> None:
+    def write_status(self, subscription: Subscription, request: ChangeRequest, commit: str) -> None:
         """Write the status of one commit."""
-        ask_github(subscription, f"/statuses/{commit}", status_of(request))
+        call_repository_api(subscription, f"/statuses/{commit}", build_commit_status(request))
 
 
-def ask_github(
+def call_repository_api(
     subscription: Subscription, path: str, body: Any = b"", *, final: Collection[int] = (404, 422)
-) -> Answer:
+) -> OutgoingResponse:
     """POST the body to a path under the repository's API URL, or GET it if there is no body."""
     token = load_secret(CHANNEL.secret_ref(subscription))
     url, method = f"{subscription.address.rstrip('/')}{path}", "POST" if body else "GET"
-    return call(url, body, github.api_headers(token), method=method, final=final, hidden=[token])
+    return send_request(
+        url, body, github.api_headers(token), method=method, final=final, hidden=[token]
+    )
 
 
-def status_of(request: ChangeRequest) -> dict[str, str]:
+def build_commit_status(request: ChangeRequest) -> dict[str, str]:
     """Return the commit status payload for a change request."""
     state = ChangeRequestState(request.state)
-    description = f"{request.label}: {held_up_by(request) or state.label}"
+    description = f"{request.label}: {summarize_blockers(request) or state.label}"
     return {
-        "state": _STATES.get(state) or ("failure" if state in STUCK else "pending"),
-        "target_url": page(address_of(request.number)),
-        "description": shortened(description, _LONGEST),
+        "state": _GITHUB_STATES.get(state)
+        or ("failure" if state in UNSUCCESSFUL_STATES else "pending"),
+        "target_url": build_absolute_url(get_change_request_url(request.number)),
+        "description": truncate_text(description, _MAX_DESCRIPTION_LENGTH),
         "context": f"gatehouse/{request.environment.name}",
     }
 

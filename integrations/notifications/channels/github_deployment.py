@@ -10,15 +10,15 @@ from typing import Final
 from urllib.parse import urlencode
 
 from catalog.models import Tier
-from integrations.calling import Away, document
-from integrations.notifications.channels.github import GitHubStatus, ask_github
-from integrations.notifications.message import page
+from integrations.notifications.channels.github import GitHubStatus, call_repository_api
+from integrations.notifications.message import build_absolute_url
 from integrations.notifications.models import Subscription
+from integrations.outbound.client import TransientError, parse_json_response
+from releases.changes.list_rows import get_change_request_url
 from releases.models import ChangeRequest
-from releases.rows import address_of
 from releases.states import ChangeRequestState
 
-_STATES: Final[dict[str, str]] = {
+_GITHUB_STATES: Final[dict[str, str]] = {
     ChangeRequestState.DEPLOYED: "success",
     ChangeRequestState.FAILED: "failure",
     ChangeRequestState.ABORTED_BY_FREEZE: "failure",
@@ -38,29 +38,31 @@ class GitHubDeployment(GitHubStatus):
     )
     position = 46
 
-    def tell(self, subscription: Subscription, request: ChangeRequest) -> str:
+    def publish(self, subscription: Subscription, request: ChangeRequest) -> str:
         """Publish the result once the deployment has finished."""
         return (
-            super().tell(subscription, request)
-            if request.state in _STATES
+            super().publish(subscription, request)
+            if request.state in _GITHUB_STATES
             else "Skipped because no deployment has finished."
         )
 
-    def write(self, subscription: Subscription, request: ChangeRequest, commit: str) -> None:
+    def write_status(self, subscription: Subscription, request: ChangeRequest, commit: str) -> None:
         """Add the status to the commit's deployment."""
         status = {
-            "state": _STATES[request.state],
-            "log_url": page(address_of(request.number)),
+            "state": _GITHUB_STATES[request.state],
+            "log_url": build_absolute_url(get_change_request_url(request.number)),
             "description": f"{request.label}: {request.get_state_display()}",
         }
-        ask_github(
+        call_repository_api(
             subscription,
-            f"/deployments/{_deployment(subscription, request, commit)}/statuses",
+            f"/deployments/{_get_or_create_deployment(subscription, request, commit)}/statuses",
             status,
         )
 
 
-def _deployment(subscription: Subscription, request: ChangeRequest, commit: str) -> int:
+def _get_or_create_deployment(
+    subscription: Subscription, request: ChangeRequest, commit: str
+) -> int:
     """Return the GitHub deployment's ID, creating it unless an earlier attempt did."""
     identity = {
         "ref": commit,
@@ -74,17 +76,19 @@ def _deployment(subscription: Subscription, request: ChangeRequest, commit: str)
         "production_environment": request.environment.tier == Tier.PRODUCTION,
         "payload": {"gatehouse": request.label},
     }
-    existing = document(ask_github(subscription, f"/deployments?{urlencode(identity)}", final=()))
+    existing = parse_json_response(
+        call_repository_api(subscription, f"/deployments?{urlencode(identity)}", final=())
+    )
     try:
         return int(
             (
                 existing[0]
                 if existing
-                else document(ask_github(subscription, "/deployments", payload))
+                else parse_json_response(call_repository_api(subscription, "/deployments", payload))
             )["id"]
         )
     except (LookupError, TypeError, ValueError) as error:
-        raise Away(
+        raise TransientError(
             "The response does not contain a deployment. Check that the URL points to the GitHub API."
         ) from error
 

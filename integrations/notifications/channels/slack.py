@@ -8,15 +8,15 @@ from collections.abc import Sequence
 from http import HTTPStatus
 from typing import Any, Final
 
-from integrations.calling import call, load_secret
-from integrations.notifications.channel import Channel, joined_title
-from integrations.notifications.message import Message, shortened
+from integrations.notifications.channel import Channel, get_digest_title
+from integrations.notifications.message import Message, truncate_text
 from integrations.notifications.models import Subscription
+from integrations.outbound.client import load_secret, send_request
 
-_MOST_LISTED: Final = 40
+_MAX_DIGEST_ITEMS: Final = 40
 """Slack allows at most 50 blocks per message."""
-_LONGEST: Final = 2900
-_LONGEST_FIELD: Final = 1900
+_MAX_TEXT_LENGTH: Final = 2900
+_MAX_FIELD_LENGTH: Final = 1900
 
 
 class Slack(Channel):
@@ -29,9 +29,9 @@ class Slack(Channel):
         "secret file, then enter the file name here."
     )
     position = 20
-    needs = ("secret",)
+    required_fields = ("secret",)
 
-    def place(self, subscription: Subscription) -> str:
+    def describe_destination(self, subscription: Subscription) -> str:
         """Identify the Slack channel by the secret's name."""
         return f"Slack ({subscription.secret})"
 
@@ -43,30 +43,34 @@ class Slack(Channel):
         # https://api.slack.com/messaging/webhooks#handling_errors: 404 channel_not_found or no_service, 410
         # channel_is_archived; 403 is an administrator's decision that may change.
         gone = (HTTPStatus.NOT_FOUND, HTTPStatus.GONE)
-        call(webhook_url, body_of(messages), gone=gone, hidden=[webhook_url])
+        send_request(webhook_url, build_slack_payload(messages), gone=gone, hidden=[webhook_url])
         return "Accepted by Slack."
 
 
-def body_of(messages: Sequence[Message]) -> dict[str, Any]:
+def build_slack_payload(messages: Sequence[Message]) -> dict[str, Any]:
     """Return the payload. ``text`` is the fallback for notifications and screen readers."""
-    title = escaped(joined_title(messages))
-    blocks = _whole(messages[0]) if len(messages) == 1 else _list(messages)
+    title = escape_mrkdwn(get_digest_title(messages))
+    blocks = (
+        _build_message_blocks(messages[0]) if len(messages) == 1 else _build_digest_blocks(messages)
+    )
     return {"text": title, "blocks": blocks, "unfurl_links": False, "unfurl_media": False}
 
 
-def escaped(text: str) -> str:
+def escape_mrkdwn(text: str) -> str:
     """Escape the text so that Slack does not interpret ``<!channel>`` or ``<url|text>``."""
     return text.replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")
 
 
-def _whole(message: Message) -> list[dict[str, Any]]:
+def _build_message_blocks(message: Message) -> list[dict[str, Any]]:
     fields = [
-        _text(f"*{escaped(name)}*\n{escaped(shortened(value, _LONGEST_FIELD // 5))}")
+        _build_text(
+            f"*{escape_mrkdwn(name)}*\n{escape_mrkdwn(truncate_text(value, _MAX_FIELD_LENGTH // 5))}"
+        )
         for name, value in message.facts
         if value
     ]
-    link = f"*<{message.url}|{escaped(message.title)}>*"
-    blocks = [_section(f"{link}\n{escaped(message.text)}")]
+    link = f"*<{message.url}|{escape_mrkdwn(message.title)}>*"
+    blocks = [_build_section(f"{link}\n{escape_mrkdwn(message.text)}")]
     if fields:
         blocks.append({"type": "section", "fields": fields[:10]})
     button = {
@@ -78,23 +82,23 @@ def _whole(message: Message) -> list[dict[str, Any]]:
     return [*blocks, {"type": "actions", "elements": [button]}]
 
 
-def _list(messages: Sequence[Message]) -> list[dict[str, Any]]:
+def _build_digest_blocks(messages: Sequence[Message]) -> list[dict[str, Any]]:
     lines = [
-        _section(
-            f"<{message.url}|{escaped(message.title)}>\n{escaped(shortened(message.text, 300))}"
+        _build_section(
+            f"<{message.url}|{escape_mrkdwn(message.title)}>\n{escape_mrkdwn(truncate_text(message.text, 300))}"
         )
-        for message in messages[:_MOST_LISTED]
+        for message in messages[:_MAX_DIGEST_ITEMS]
     ]
-    more = len(messages) - _MOST_LISTED
-    return [*lines, _section(f"And {more} more.")] if more > 0 else lines
+    more = len(messages) - _MAX_DIGEST_ITEMS
+    return [*lines, _build_section(f"And {more} more.")] if more > 0 else lines
 
 
-def _section(text: str) -> dict[str, Any]:
-    return {"type": "section", "text": _text(text)}
+def _build_section(text: str) -> dict[str, Any]:
+    return {"type": "section", "text": _build_text(text)}
 
 
-def _text(text: str) -> dict[str, Any]:
-    return {"type": "mrkdwn", "text": shortened(text, _LONGEST), "verbatim": True}
+def _build_text(text: str) -> dict[str, Any]:
+    return {"type": "mrkdwn", "text": truncate_text(text, _MAX_TEXT_LENGTH), "verbatim": True}
 
 
 CHANNEL: Final = Slack()

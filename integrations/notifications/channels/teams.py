@@ -8,12 +8,12 @@ from collections.abc import Sequence
 from typing import Any, Final
 from urllib.parse import urlsplit
 
-from integrations.calling import Refused, call, load_secret
-from integrations.notifications.channel import Channel, joined_title
-from integrations.notifications.message import Message, shortened
+from integrations.notifications.channel import Channel, get_digest_title
+from integrations.notifications.message import Message, truncate_text
 from integrations.notifications.models import Subscription
+from integrations.outbound.client import PermanentError, load_secret, send_request
 
-_MOST_LISTED: Final = 40
+_MAX_DIGEST_ITEMS: Final = 40
 """Teams limits messages to 28 KB."""
 
 
@@ -28,9 +28,9 @@ class Teams(Channel):
         "workflow stops if its owner's account is removed."
     )
     position = 30
-    needs = ("secret",)
+    required_fields = ("secret",)
 
-    def place(self, subscription: Subscription) -> str:
+    def describe_destination(self, subscription: Subscription) -> str:
         """Identify the Teams channel by the secret's name."""
         return f"Teams ({subscription.secret})"
 
@@ -40,23 +40,26 @@ class Teams(Channel):
         """Post the card to the workflow."""
         webhook_url = load_secret(self.secret_ref(subscription))
         if (urlsplit(webhook_url).hostname or "").endswith(".webhook.office.com"):
-            raise Refused(
+            raise PermanentError(
                 "This is an Office 365 connector URL, which Microsoft has retired. Create a workflow instead."
             )
-        call(webhook_url, body_of(messages), hidden=[webhook_url])
+        send_request(webhook_url, build_teams_payload(messages), hidden=[webhook_url])
         return "Teams started the workflow. Check the channel to confirm that the message arrived."
 
 
-def body_of(messages: Sequence[Message]) -> dict[str, Any]:
+def build_teams_payload(messages: Sequence[Message]) -> dict[str, Any]:
     """Return the card in the envelope that the workflow expects."""
-    body = _whole(messages[0]) if len(messages) == 1 else _list(messages)
+    body = _build_message_body(messages[0]) if len(messages) == 1 else _build_digest_body(messages)
     first = messages[0]
     card: dict[str, Any] = {
         "$schema": "http://adaptivecards.io/schemas/adaptive-card.json",
         "type": "AdaptiveCard",
         "version": "1.4",
         "msteams": {"width": "full"},
-        "body": [_runs(joined_title(messages), weight="Bolder", size="Large"), *body],
+        "body": [
+            _build_text_block(get_digest_title(messages), weight="Bolder", size="Large"),
+            *body,
+        ],
     }
     if len(messages) == 1:
         card["actions"] = [{"type": "Action.OpenUrl", "title": first.action, "url": first.url}]
@@ -68,12 +71,12 @@ def body_of(messages: Sequence[Message]) -> dict[str, Any]:
     return {"type": "message", "attachments": [attachment]}
 
 
-def _whole(message: Message) -> list[dict[str, Any]]:
-    facts = [_fact(name, shortened(value, 300)) for name, value in message.facts if value]
-    return [_runs(message.text), *facts]
+def _build_message_body(message: Message) -> list[dict[str, Any]]:
+    facts = [_build_fact(name, truncate_text(value, 300)) for name, value in message.facts if value]
+    return [_build_text_block(message.text), *facts]
 
 
-def _list(messages: Sequence[Message]) -> list[dict[str, Any]]:
+def _build_digest_body(messages: Sequence[Message]) -> list[dict[str, Any]]:
     lines = [
         {
             "type": "RichTextBlock",
@@ -85,13 +88,13 @@ def _list(messages: Sequence[Message]) -> list[dict[str, Any]]:
                 }
             ],
         }
-        for message in messages[:_MOST_LISTED]
+        for message in messages[:_MAX_DIGEST_ITEMS]
     ]
-    more = len(messages) - _MOST_LISTED
-    return [*lines, _runs(f"And {more} more.")] if more > 0 else lines
+    more = len(messages) - _MAX_DIGEST_ITEMS
+    return [*lines, _build_text_block(f"And {more} more.")] if more > 0 else lines
 
 
-def _fact(name: str, value: str) -> dict[str, Any]:
+def _build_fact(name: str, value: str) -> dict[str, Any]:
     runs = [
         {"type": "TextRun", "text": f"{name}: ", "weight": "Bolder"},
         {"type": "TextRun", "text": value},
@@ -99,7 +102,7 @@ def _fact(name: str, value: str) -> dict[str, Any]:
     return {"type": "RichTextBlock", "inlines": runs, "spacing": "Small"}
 
 
-def _runs(text: str, **style: str) -> dict[str, Any]:
+def _build_text_block(text: str, **style: str) -> dict[str, Any]:
     return {"type": "RichTextBlock", "inlines": [{"type": "TextRun", "text": text, **style}]}
 
 

@@ -13,15 +13,15 @@ from urllib.parse import urlsplit
 import orjson
 from django.utils import timezone
 
-from audit.outgoing import OutgoingRefused, check_url
-from audit.webhooks import SecretUnreadable, signature, signing_key
 from catalog.errors import InvalidInput
-from integrations.calling import Away, call, load_secret
+from common.http.guard import OutgoingBlocked, check_url
+from common.http.webhook_signing import SecretUnreadable, decode_signing_secret, sign_webhook
 from integrations.notifications.channel import Channel
-from integrations.notifications.message import Message, page
+from integrations.notifications.message import Message, build_absolute_url
 from integrations.notifications.models import Subscription
+from integrations.outbound.client import TransientError, load_secret, send_request
 
-CDEVENTS: Final = "0.5.0"
+CDEVENTS_VERSION: Final = "0.5.0"
 
 
 class Webhook(Channel):
@@ -34,18 +34,18 @@ class Webhook(Channel):
         "secret's format is whsec_ followed by base64."
     )
     position = 40
-    needs = ("address", "secret")
-    joins = False
+    required_fields = ("address", "secret")
+    supports_digests = False
 
-    def check(self, subscription: Subscription) -> None:
+    def validate(self, subscription: Subscription) -> None:
         """Check that the outbound guard allows the URL."""
-        super().check(subscription)
+        super().validate(subscription)
         try:
             check_url(subscription.address)
-        except OutgoingRefused as error:
-            raise InvalidInput.of("address", error.sentence) from error
+        except OutgoingBlocked as error:
+            raise InvalidInput.for_field("address", error.message) from error
 
-    def place(self, subscription: Subscription) -> str:
+    def describe_destination(self, subscription: Subscription) -> str:
         """Return only the host, because the path may contain a secret."""
         return urlsplit(subscription.address).hostname or ""
 
@@ -54,19 +54,19 @@ class Webhook(Channel):
     ) -> str:
         """Sign and post the event."""
         (message,) = messages
-        event = event_of(message)
+        event = build_cdevent(message)
         body = orjson.dumps(event)
         raw_secret = load_secret(self.secret_ref(subscription))
         try:
-            secret = signing_key(raw_secret, subscription.secret)
+            secret = decode_signing_secret(raw_secret, subscription.secret)
         except SecretUnreadable as error:
-            raise Away(str(error)) from error
+            raise TransientError(str(error)) from error
         timestamp = str(int(timezone.now().timestamp()))
         context = event["context"]
         headers = {
             "webhook-id": message.id,
             "webhook-timestamp": timestamp,
-            "webhook-signature": signature(secret, message.id, timestamp, body),
+            "webhook-signature": sign_webhook(secret, message.id, timestamp, body),
             "ce-specversion": "1.0",
             "ce-id": context["id"],
             "ce-source": context["source"],
@@ -74,18 +74,18 @@ class Webhook(Channel):
             "ce-subject": event["subject"]["id"],
             "ce-time": context["timestamp"],
         }
-        response = call(subscription.address, body, headers, hidden=[raw_secret])
+        response = send_request(subscription.address, body, headers, hidden=[raw_secret])
         return f"Accepted with HTTP {response.status}."
 
 
-def event_of(message: Message) -> dict[str, Any]:
+def build_cdevent(message: Message) -> dict[str, Any]:
     """Return the CDEvent, which contains no personal data."""
-    subject = f"gatehouse-{message.machine.get('subject', 'message')}"
-    verb = message.machine.get("verb", message.kind)
-    source = page(f"/projects/{message.project}" if message.project else "/")
+    subject = f"gatehouse-{message.payload.get('subject', 'message')}"
+    verb = message.payload.get("verb", message.kind)
+    source = build_absolute_url(f"/projects/{message.project}" if message.project else "/")
     return {
         "context": {
-            "version": CDEVENTS,
+            "version": CDEVENTS_VERSION,
             "id": message.id,
             "source": source,
             "type": f"dev.cdeventsx.{subject}.{verb}.0.1.0",
@@ -95,7 +95,7 @@ def event_of(message: Message) -> dict[str, Any]:
             "id": message.thread or message.id,
             "source": source,
             "type": subject,
-            "content": {**message.machine.get("content", {}), "url": message.url},
+            "content": {**message.payload.get("content", {}), "url": message.url},
         },
     }
 

@@ -2,13 +2,13 @@
 
 from typing import Final
 
-from integrations.notifications.kind import AboutRequest
-from integrations.notifications.message import Occasion
+from integrations.notifications.kind import ChangeRequestNotification
+from integrations.notifications.message import EventContext
 from releases.audit_events import ReleaseEvent
 from releases.models import ChangeRequest
 
 
-class Approved(AboutRequest):
+class RequestApproved(ChangeRequestNotification):
     """Sent when all approval rules are met."""
 
     name = "approved"
@@ -17,10 +17,10 @@ class Approved(AboutRequest):
     events = (ReleaseEvent.ALL_RULES_MET,)
     verb = "approved"
 
-    def headline(self, request: ChangeRequest) -> str:
+    def get_headline(self, request: ChangeRequest) -> str:
         return f"is approved for {request.environment.name}"
 
-    def sentence(self, context: Occasion, request: ChangeRequest) -> str:
+    def get_body(self, context: EventContext, request: ChangeRequest) -> str:
         reasons = [str(reason) for reason in request.held_by]
         return " ".join(
             [
@@ -30,4 +30,4 @@ class Approved(AboutRequest):
         )
 
 
-KIND: Final = Approved()
+KIND: Final = RequestApproved()

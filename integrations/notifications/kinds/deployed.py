@@ -3,13 +3,13 @@
 from typing import Final
 
 from deployments.status.summary import describe_deployment
-from integrations.notifications.kind import AboutRequest
-from integrations.notifications.message import Occasion
+from integrations.notifications.kind import ChangeRequestNotification
+from integrations.notifications.message import EventContext
 from releases.audit_events import ReleaseEvent
 from releases.models import ChangeRequest
 
 
-class Deployed(AboutRequest):
+class RequestDeployed(ChangeRequestNotification):
     """The deployment succeeded."""
 
     name = "deployed"
@@ -18,12 +18,12 @@ class Deployed(AboutRequest):
     events = (ReleaseEvent.DEPLOYED,)
     verb = "deployed"
 
-    def headline(self, request: ChangeRequest) -> str:
+    def get_headline(self, request: ChangeRequest) -> str:
         return f"deployed {request.release.version} to {request.environment.name}"
 
-    def sentence(self, context: Occasion, request: ChangeRequest) -> str:
+    def get_body(self, context: EventContext, request: ChangeRequest) -> str:
         """Describe how each artifact was verified."""
         return describe_deployment(request)
 
 
-KIND: Final = Deployed()
+KIND: Final = RequestDeployed()

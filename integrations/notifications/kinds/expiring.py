@@ -6,16 +6,16 @@ from typing import Final
 
 from django.utils import timezone
 
-from integrations.notifications.kind import AboutRequest, whose
-from integrations.notifications.message import Occasion
+from integrations.notifications.kind import ChangeRequestNotification, get_requester_ids
+from integrations.notifications.message import EventContext
 from releases.audit_events import ReleaseEvent
 from releases.models import ChangeRequest
-from releases.states import OPEN
+from releases.states import OPEN_STATES
 
-BEFORE: Final = timedelta(days=1)
+NOTICE_PERIOD: Final = timedelta(days=1)
 
 
-class Expiring(AboutRequest):
+class RequestExpiring(ChangeRequestNotification):
     """Sent a day before expiry to the requester and the pending approvers."""
 
     name = "expiring"
@@ -24,37 +24,39 @@ class Expiring(AboutRequest):
     events = (ReleaseEvent.SUBMITTED, ReleaseEvent.AWAITING_APPROVAL)
     verb = "expiring"
 
-    def tells_of(self, context: Occasion) -> bool:
+    def applies_to(self, context: EventContext) -> bool:
         """Skip requests that expire within a day, which would be notified twice at once."""
         request = context.request
-        return bool(request and request.expires_at and request.expires_at - BEFORE > timezone.now())
+        return bool(
+            request and request.expires_at and request.expires_at - NOTICE_PERIOD > timezone.now()
+        )
 
-    def concerns(self, context: Occasion) -> Collection[int]:
+    def get_recipient_ids(self, context: EventContext) -> Collection[int]:
         """Notify the requester and the pending approvers."""
         request = context.request
-        return whose(request) | set(request.waiting_for) if request else ()
+        return get_requester_ids(request) | set(request.waiting_for) if request else ()
 
-    def due_at(self, context: Occasion) -> datetime | None:
+    def get_due_at(self, context: EventContext) -> datetime | None:
         """Send one day before expiry."""
         request = context.request
-        return request.expires_at - BEFORE if request and request.expires_at else None
+        return request.expires_at - NOTICE_PERIOD if request and request.expires_at else None
 
-    def once(self, context: Occasion) -> str:
+    def get_dedup_key(self, context: EventContext) -> str:
         """Deduplicate per change request."""
         return context.subject
 
-    def still_holds(self, context: Occasion, user_id: int | None) -> bool:
+    def is_still_relevant(self, context: EventContext, user_id: int | None) -> bool:
         """Relevant while the request is open and the user can still act on it."""
         request = context.request
-        if request is None or request.state not in OPEN:
+        if request is None or request.state not in OPEN_STATES:
             return False
-        return user_id is None or user_id in whose(request) | set(request.waiting_for)
+        return user_id is None or user_id in get_requester_ids(request) | set(request.waiting_for)
 
-    def headline(self, request: ChangeRequest) -> str:
+    def get_headline(self, request: ChangeRequest) -> str:
         return f"expires on {request.expires_at:%d %B, %H:%M} UTC"
 
-    def sentence(self, context: Occasion, request: ChangeRequest) -> str:
+    def get_body(self, context: EventContext, request: ChangeRequest) -> str:
         return "If it is not approved and started by then, it must be submitted again."
 
 
-KIND: Final = Expiring()
+KIND: Final = RequestExpiring()

@@ -2,12 +2,12 @@
 
 from typing import Final
 
-from integrations.notifications.kind import AboutRequest
-from integrations.notifications.message import Occasion
+from integrations.notifications.kind import ChangeRequestNotification
+from integrations.notifications.message import EventContext
 from releases.audit_events import ReleaseEvent
 from releases.models import ChangeRequest
 
-_ENDED: Final[dict[str, str]] = {
+_OUTCOME_MESSAGES: Final[dict[str, str]] = {
     ReleaseEvent.FAILED: "The deployment failed. The previous version is still running.",
     ReleaseEvent.ERRORED: (
         "The deployment ended without a result, so the live state is unknown. Check the "
@@ -17,24 +17,24 @@ _ENDED: Final[dict[str, str]] = {
 }
 
 
-class Failed(AboutRequest):
+class DeploymentFailed(ChangeRequestNotification):
     """Covers failures, unknown outcomes and rollbacks."""
 
     name = "failed"
     title = "Deployment failed or rolled back"
     position = 70
-    events = tuple(_ENDED)
+    events = tuple(_OUTCOME_MESSAGES)
     is_urgent = True
     verb = "failed"
     action = "View deployment"
 
-    def headline(self, request: ChangeRequest) -> str:
+    def get_headline(self, request: ChangeRequest) -> str:
         return f"on {request.environment.name}: {request.get_state_display().lower()}"
 
-    def sentence(self, context: Occasion, request: ChangeRequest) -> str:
+    def get_body(self, context: EventContext, request: ChangeRequest) -> str:
         """Describe the outcome and the recorded reason."""
-        reason = context.words.get("why") or context.data.get("why", "")
-        return f"{_ENDED[context.event.type]} {reason}".strip()
+        reason = context.personal_data.get("why") or context.data.get("why", "")
+        return f"{_OUTCOME_MESSAGES[context.event.type]} {reason}".strip()
 
 
-KIND: Final = Failed()
+KIND: Final = DeploymentFailed()

@@ -3,11 +3,17 @@
 from collections.abc import Collection
 from typing import Final
 
-from integrations.notifications.kind import Kind, operators_of
-from integrations.notifications.message import Message, Occasion, one_line, page, shortened
+from integrations.notifications.kind import NotificationType, get_deployer_ids
+from integrations.notifications.message import (
+    EventContext,
+    Message,
+    build_absolute_url,
+    to_single_line,
+    truncate_text,
+)
 
 
-class Finding(Kind):
+class FindingOpened(NotificationType):
     """Sent to the users who can deploy to the environment, because they can fix it."""
 
     name = "finding"
@@ -16,24 +22,24 @@ class Finding(Kind):
     events = ("deployments.found", "deployments.no_longer_accepted")
     verb = "found"
 
-    def concerns(self, context: Occasion) -> Collection[int]:
-        return operators_of(context)
+    def get_recipient_ids(self, context: EventContext) -> Collection[int]:
+        return get_deployer_ids(context)
 
-    def compose(self, context: Occasion, message_id: str) -> Message:
+    def compose(self, context: EventContext, message_id: str) -> Message:
         """Use the finding's description from the event."""
         project, finding = context.event.project or "", context.data.get("finding")
-        description = context.words.get("what") or str(context.data.get("what", ""))
+        description = context.personal_data.get("what") or str(context.data.get("what", ""))
         return Message(
             id=message_id,
             kind=self.name,
-            title=one_line(f"[{project}] Finding in {context.subject}"),
-            text=shortened(description),
-            url=page(f"/findings/{finding}/" if finding else f"/projects/{project}/"),
+            title=to_single_line(f"[{project}] Finding in {context.subject}"),
+            text=truncate_text(description),
+            url=build_absolute_url(f"/findings/{finding}/" if finding else f"/projects/{project}/"),
             action="View finding",
             thread=context.subject,
             project=project,
             at=context.event.recorded_at,
-            machine={
+            payload={
                 "subject": "finding",
                 "verb": self.verb,
                 "content": {"project": project, "subject": context.subject, "finding": finding},
@@ -41,4 +47,4 @@ class Finding(Kind):
         )
 
 
-KIND: Final = Finding()
+KIND: Final = FindingOpened()

@@ -13,89 +13,103 @@ from django.utils.functional import cached_property
 
 from catalog.models import Project
 from catalog.views.page import FormPage, Page, PageAction
-from catalog.views.paging import slice_of
-from integrations.notifications.actions.ask_for_test import ask_for_test
-from integrations.notifications.actions.choose import choose
-from integrations.notifications.actions.confirm import confirm_subscription
-from integrations.notifications.actions.end import end_subscription
-from integrations.notifications.actions.send_again import send_again
+from catalog.views.pagination import paginate
+from integrations.notifications.actions.confirm_subscription import confirm_subscription
+from integrations.notifications.actions.end_subscription import end_subscription
+from integrations.notifications.actions.queue_test_message import queue_test_message
+from integrations.notifications.actions.resend_delivery import resend_delivery
+from integrations.notifications.actions.set_preferences import set_notification_preferences
 from integrations.notifications.actions.subscribe import subscribe
 from integrations.notifications.channel import Channel
-from integrations.notifications.ending import place_of
-from integrations.notifications.forms import ChoicesForm, SubscriptionForm
-from integrations.notifications.log_reader import personal_subscription
+from integrations.notifications.forms import PreferencesForm, SubscriptionForm
+from integrations.notifications.lifecycle import describe_destination
+from integrations.notifications.log_reader import build_personal_subscription
 from integrations.notifications.models import Delivery, DeliveryState, Subscription
 from integrations.notifications.pausing import PAUSED_MESSAGE
-from integrations.notifications.registry import known_channels, known_kinds
+from integrations.notifications.registry import get_channels, get_notification_types
 
-_LATELY = 10
+_MAX_RECENT_DELIVERIES = 10
 
 
-class MinePage(FormPage):
+class PreferencesPage(FormPage):
     """``/account/notifications/``."""
 
-    template_name = "notifications/mine.html"
+    template_name = "integrations/notifications/preferences.html"
 
     @cached_property
-    def mine(self) -> Subscription:
+    def personal_subscription(self) -> Subscription:
         """The user's personal subscription, or the default one."""
         existing = Subscription.objects.standing().filter(
             owner=self.caller, only_mine=True, channel="email"
         )
-        return existing.first() or personal_subscription(self.caller)
+        return existing.first() or build_personal_subscription(self.caller)
 
-    def form(self, data: Any = None) -> forms.Form:
+    def get_form(self, data: Any = None) -> forms.Form:
         """Prefill the current preferences."""
-        return ChoicesForm(data, initial={"events": self.mine.events, "pace": self.mine.pace})
+        return PreferencesForm(
+            data,
+            initial={
+                "events": self.personal_subscription.events,
+                "pace": self.personal_subscription.pace,
+            },
+        )
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """List recent deliveries and the other subscriptions."""
-        visible = Subscription.objects.visible_to(self.caller).standing().filter(only_mine=False)
+        visible = Subscription.objects.visible_to(self.caller).active().filter(only_mine=False)
         others = visible.select_related("owner", "project", "environment").order_by("-pk")[:100]
-        recent = _begun(self.mine)[:_LATELY] if self.mine.pk else []
+        recent = (
+            _get_visible_deliveries(self.personal_subscription)[:_MAX_RECENT_DELIVERIES]
+            if self.personal_subscription.pk
+            else []
+        )
         return {
-            "mine": self.mine,
-            "deliveries": _shown(recent),
+            "mine": self.personal_subscription,
+            "deliveries": _with_titles(recent),
             "others": [
-                (subscription, place_of(subscription), titles(subscription))
+                (subscription, describe_destination(subscription), get_event_titles(subscription))
                 for subscription in others
             ],
-            "channels": known_channels().values(),
+            "channels": get_channels().values(),
             "mailbox_url": settings.MAILBOX_URL,
-            "mandatory": [kind.title for kind in known_kinds().values() if kind.is_mandatory],
+            "mandatory": [
+                kind.title for kind in get_notification_types().values() if kind.is_mandatory
+            ],
         }
 
-    def act(self, fields: dict[str, Any]) -> str:
-        choose(events=fields["events"], pace=fields["pace"], by=self.caller)
+    def perform_action(self, fields: dict[str, Any]) -> str:
+        set_notification_preferences(events=fields["events"], pace=fields["pace"], by=self.caller)
         return "Notification preferences saved."
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return reverse("notifications:mine")
 
 
 class NewSubscriptionPage(FormPage):
     """``/account/notifications/new/<channel>/``."""
 
-    template_name = "notifications/new.html"
+    template_name = "integrations/notifications/subscription_form.html"
 
     @cached_property
     def channel(self) -> Channel:
         """The channel in the URL."""
-        channel = known_channels().get(self.kwargs["channel"])
+        channel = get_channels().get(self.kwargs["channel"])
         if channel is None:
             raise Http404
         return channel
 
-    def form(self, data: Any = None) -> forms.Form:
+    def get_form(self, data: Any = None) -> forms.Form:
         """Offer all visible projects. The action checks the permission."""
         projects = Project.objects.visible_to(self.caller).order_by("slug")
-        default_events = [name for name, kind in known_kinds().items() if kind.is_usual]
+        default_events = [
+            name for name, kind in get_notification_types().items() if kind.is_default
+        ]
         return SubscriptionForm(self.channel, projects, data, initial={"events": default_events})
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         return {"channel": self.channel}
 
-    def act(self, fields: dict[str, Any]) -> HttpResponse:
+    def perform_action(self, fields: dict[str, Any]) -> HttpResponse:
         """Create the subscription and open its page, where it can be tested."""
         subscription = subscribe(channel=self.channel.name, **fields, by=self.caller)
         return redirect("notifications:subscription", pk=subscription.pk)
@@ -104,7 +118,7 @@ class NewSubscriptionPage(FormPage):
 class SubscriptionPage(Page):
     """``/account/notifications/<pk>/``: the subscription and its deliveries."""
 
-    template_name = "notifications/subscription.html"
+    template_name = "integrations/notifications/subscription.html"
 
     @cached_property
     def subscription(self) -> Subscription:
@@ -116,72 +130,72 @@ class SubscriptionPage(Page):
             raise Http404
         return subscription
 
-    def context(self) -> dict[str, Any]:
+    def get_context(self) -> dict[str, Any]:
         """List the deliveries, newest first."""
-        page = slice_of(_begun(self.subscription), self.request, descending=True)
+        page = paginate(_get_visible_deliveries(self.subscription), self.request, descending=True)
         return {
             "subscription": self.subscription,
-            "place": place_of(self.subscription),
-            "titles": titles(self.subscription),
+            "place": describe_destination(self.subscription),
+            "titles": get_event_titles(self.subscription),
             "paused_message": PAUSED_MESSAGE,
             "shown": page,
-            "deliveries": _shown(page.rows),
+            "deliveries": _with_titles(page.rows),
         }
 
-    def back(self) -> str:
+    def get_success_url(self) -> str:
         return reverse("notifications:subscription", args=[self.subscription.pk])
 
 
-class SendTest(PageAction, SubscriptionPage):
+class SendTestAction(PageAction, SubscriptionPage):
     """``/account/notifications/<pk>/test/``."""
 
-    def act(self, fields: dict[str, Any]) -> str:
-        ask_for_test(self.subscription.pk, by=self.caller)
+    def perform_action(self, fields: dict[str, Any]) -> str:
+        queue_test_message(self.subscription.pk, by=self.caller)
         return "Test message queued. Reload this page to see the result."
 
 
-class ConfirmSubscription(PageAction, SubscriptionPage):
+class ConfirmSubscriptionAction(PageAction, SubscriptionPage):
     """``/account/notifications/<pk>/confirm/``."""
 
-    def act(self, fields: dict[str, Any]) -> str:
+    def perform_action(self, fields: dict[str, Any]) -> str:
         """Resume the subscription."""
         confirm_subscription(self.subscription.pk, by=self.caller)
         return "Subscription confirmed. Queued messages are being sent."
 
 
-class EndSubscription(PageAction, SubscriptionPage):
+class EndSubscriptionAction(PageAction, SubscriptionPage):
     """``/account/notifications/<pk>/end/``."""
 
-    def act(self, fields: dict[str, Any]) -> str:
+    def perform_action(self, fields: dict[str, Any]) -> str:
         end_subscription(self.subscription.pk, by=self.caller)
         return "Subscription ended."
 
 
-class SendAgain(PageAction, SubscriptionPage):
+class ResendDeliveryAction(PageAction, SubscriptionPage):
     """``/account/notifications/<pk>/deliveries/<delivery>/again/``."""
 
-    def act(self, fields: dict[str, Any]) -> str:
+    def perform_action(self, fields: dict[str, Any]) -> str:
         delivery = self.subscription.deliveries.filter(pk=self.kwargs["delivery"]).first()
         if delivery is None:
             raise Http404
-        send_again(delivery.pk, by=self.caller)
+        resend_delivery(delivery.pk, by=self.caller)
         return "Message queued for resending with its original ID."
 
 
-def titles(subscription: Subscription) -> list[str]:
+def get_event_titles(subscription: Subscription) -> list[str]:
     """Return the labels of the subscribed notification types."""
-    kinds = known_kinds()
+    kinds = get_notification_types()
     return [kinds[name].title for name in subscription.events if name in kinds]
 
 
-def _begun(subscription: Subscription) -> QuerySet[Delivery]:
+def _get_visible_deliveries(subscription: Subscription) -> QuerySet[Delivery]:
     """Return deliveries that are due or attempted. Scheduled ones may never be sent."""
     scheduled = Q(state=DeliveryState.WAITING, due_at__gt=timezone.now(), tries=0)
     return subscription.deliveries.exclude(scheduled).order_by("-pk")
 
 
-def _shown(deliveries: Any) -> list[tuple[Delivery, str]]:
-    kinds = known_kinds()
+def _with_titles(deliveries: Any) -> list[tuple[Delivery, str]]:
+    kinds = get_notification_types()
     return [
         (delivery, kinds[delivery.kind].title if delivery.kind in kinds else "Test message")
         for delivery in deliveries

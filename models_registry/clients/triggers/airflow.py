@@ -9,26 +9,26 @@ from http import HTTPStatus
 from typing import Any, Final
 from urllib.parse import quote
 
-from models_registry.clients.triggers.asking import Tool, basic
-from models_registry.clients.triggers.port import (
-    Begun,
-    Found,
-    Order,
-    Phase,
-    Seen,
-    ToolSilent,
+from models_registry.clients.triggers.base import (
+    RunLookup,
+    RunPhase,
+    RunRef,
+    RunStatus,
+    ToolOutcomeUnknown,
+    TrainingJob,
     Trigger,
 )
+from models_registry.clients.triggers.http_client import ToolClient, build_basic_auth
 from models_registry.models import TriggerKind
 
 _PHASES: Final = {
     "queued": (
-        Phase.WAITING,
+        RunPhase.WAITING,
         "The run is queued in Airflow. It stays queued while the DAG is paused.",
     ),
-    "running": (Phase.RUNNING, "The run is in progress in Airflow."),
-    "success": (Phase.SUCCEEDED, "The run succeeded in Airflow."),
-    "failed": (Phase.FAILED, "The run failed in Airflow."),
+    "running": (RunPhase.RUNNING, "The run is in progress in Airflow."),
+    "success": (RunPhase.SUCCEEDED, "The run succeeded in Airflow."),
+    "failed": (RunPhase.FAILED, "The run failed in Airflow."),
 }
 
 
@@ -36,17 +36,17 @@ class AirflowTrigger:
     """One DAG, such as ``https://airflow.example/api/v2/dags/train_credit``."""
 
     name = "Airflow"
-    looks = True
-    repeats = True
+    supports_polling = True
+    is_idempotent = True
 
-    def find(self, order: Order, since: datetime) -> Found:
+    def find(self, order: TrainingJob, since: datetime) -> RunLookup:
         """Look up the run by the request ID. A missing run is conclusive."""
-        dag_run = self._run(_tool(order), order)
-        return Found(None if dag_run is None else _begun(order))
+        dag_run = self._get_run(_build_client(order), order)
+        return RunLookup(None if dag_run is None else _build_run_ref(order))
 
-    def begin(self, order: Order) -> Begun:
+    def begin(self, order: TrainingJob) -> RunRef:
         """Create the run. An existing run counts as success."""
-        client = _tool(order)
+        client = _build_client(order)
         body: dict[str, Any] = {
             "dag_run_id": order.own_id,
             "conf": {
@@ -55,58 +55,62 @@ class AirflowTrigger:
                 "gatehouse_model": order.model,
             },
         }
-        if _is_three(order):
+        if _is_airflow_3(order):
             body["logical_date"] = None  # Airflow 3 requires the field but accepts null
-        client.judge(client.post_json(f"{order.address}/dagRuns", body), HTTPStatus.CONFLICT)
-        return _begun(order)
+        client.check_status(client.post_json(f"{order.address}/dagRuns", body), HTTPStatus.CONFLICT)
+        return _build_run_ref(order)
 
-    def look(self, order: Order, run_ref: Begun) -> Seen:
+    def get_status(self, order: TrainingJob, run_ref: RunRef) -> RunStatus:
         """Return the run's state."""
-        dag_run = self._run(_tool(order), order)
+        dag_run = self._get_run(_build_client(order), order)
         if dag_run is None:
-            return Seen(Phase.FAILED, "The run was deleted in Airflow.", run_ref)
+            return RunStatus(RunPhase.FAILED, "The run was deleted in Airflow.", run_ref)
         phase, message = _PHASES.get(
-            str(dag_run.get("state")), (Phase.RUNNING, "The run exists in Airflow.")
+            str(dag_run.get("state")), (RunPhase.RUNNING, "The run exists in Airflow.")
         )
-        return Seen(phase, message, run_ref)
+        return RunStatus(phase, message, run_ref)
 
-    def _run(self, client: Tool, order: Order) -> dict[str, Any] | None:
+    def _get_run(self, client: ToolClient, order: TrainingJob) -> dict[str, Any] | None:
         response = client.get(f"{order.address}/dagRuns/{quote(order.own_id)}")
         if response.status == HTTPStatus.NOT_FOUND:
-            client.document(response, HTTPStatus.NOT_FOUND)  # Airflow's own 404, not a proxy's page
+            client.parse_json(
+                response, HTTPStatus.NOT_FOUND
+            )  # Airflow's own 404, not a proxy's page
             return None
-        return client.mapping(response)
+        return client.parse_object(response)
 
 
-def _tool(order: Order) -> Tool:
+def _build_client(order: TrainingJob) -> ToolClient:
     name = AirflowTrigger.name
     if ":" not in order.secret:
-        return Tool(name, {"authorization": f"Bearer {order.secret}"})
-    if not _is_three(order):
-        return Tool(name, {"authorization": basic(order.secret)})
+        return ToolClient(name, {"authorization": f"Bearer {order.secret}"})
+    if not _is_airflow_3(order):
+        return ToolClient(name, {"authorization": build_basic_auth(order.secret)})
     user, _, password = order.secret.partition(":")
-    anonymous = Tool(name)
+    anonymous = ToolClient(name)
     response = anonymous.post_json(
-        f"{_root(order)}/auth/token", {"username": user, "password": password}
+        f"{_get_base_url(order)}/auth/token", {"username": user, "password": password}
     )
-    token = anonymous.mapping(response).get("access_token")
+    token = anonymous.parse_object(response).get("access_token")
     if not isinstance(token, str) or not token:
-        raise ToolSilent("Airflow did not return a token for the configured user and password.")
-    return Tool(name, {"authorization": f"Bearer {token}"})
+        raise ToolOutcomeUnknown(
+            "Airflow did not return a token for the configured user and password."
+        )
+    return ToolClient(name, {"authorization": f"Bearer {token}"})
 
 
-def _is_three(order: Order) -> bool:
+def _is_airflow_3(order: TrainingJob) -> bool:
     return "/api/v2/dags/" in order.address
 
 
-def _root(order: Order) -> str:
+def _get_base_url(order: TrainingJob) -> str:
     return order.address.rpartition("/api/v")[0]
 
 
-def _begun(order: Order) -> Begun:
+def _build_run_ref(order: TrainingJob) -> RunRef:
     dag, run = order.address.rpartition("/")[2], quote(order.own_id)
-    page = f"runs/{run}" if _is_three(order) else f"grid?dag_run_id={run}"
-    return Begun(order.own_id, f"{_root(order)}/dags/{dag}/{page}")
+    page = f"runs/{run}" if _is_airflow_3(order) else f"grid?dag_run_id={run}"
+    return RunRef(order.own_id, f"{_get_base_url(order)}/dags/{dag}/{page}")
 
 
 TRIGGERS: Final[dict[str, Trigger]] = {TriggerKind.AIRFLOW: AirflowTrigger()}

@@ -10,112 +10,121 @@ from datetime import datetime
 from http import HTTPStatus
 from typing import Any, Final
 
-from audit.outgoing import Answer
-from models_registry.clients.triggers.asking import Tool, basic
-from models_registry.clients.triggers.port import (
-    Begun,
-    Found,
-    Order,
-    Phase,
-    Seen,
-    ToolRefused,
+from common.http.guard import OutgoingResponse
+from models_registry.clients.triggers.base import (
+    RunLookup,
+    RunPhase,
+    RunRef,
+    RunStatus,
+    ToolRejected,
+    TrainingJob,
     Trigger,
 )
-from models_registry.clients.triggers.traces import from_when, whose
+from models_registry.clients.triggers.http_client import ToolClient, build_basic_auth
+from models_registry.clients.triggers.run_matching import (
+    describe_unidentified_runs,
+    get_search_start,
+)
 from models_registry.models import TriggerKind
 
 PARAMETER: Final = "GATEHOUSE_RETRAINING_REQUEST"
-MOST_BUILDS: Final = 50
+MAX_BUILDS: Final = 50
 _PARAMETERS: Final = "actions[parameters[name,value]]"
-_ITEM: Final = re.compile(r"/queue/item/([0-9]{1,18})/?\Z")
+_QUEUE_ITEM_PATH: Final = re.compile(r"/queue/item/([0-9]{1,18})/?\Z")
 
 
 class JenkinsTrigger:
     """One job, such as ``https://jenkins.example/job/models/job/train-credit``."""
 
     name = "Jenkins"
-    looks = True
-    repeats = False
+    supports_polling = True
+    is_idempotent = False
 
-    def find(self, order: Order, since: datetime) -> Found:
+    def find(self, order: TrainingJob, since: datetime) -> RunLookup:
         """Search the queue and the job's recent builds for the request ID."""
-        client, earliest = _tool(order), from_when(since).timestamp() * 1000
+        client, earliest = _build_client(order), get_search_start(since).timestamp() * 1000
         tree = f"items[id,inQueueSince,task[url],{_PARAMETERS}]"
-        queue = client.mapping(client.get(f"{_root(order)}/queue/api/json", tree=tree)).get(
-            "items", []
-        )
-        tree = f"builds[number,timestamp,{_PARAMETERS}]{{0,{MOST_BUILDS}}}"
-        builds = client.mapping(client.get(f"{order.address}/api/json", tree=tree)).get(
+        queue = client.parse_object(
+            client.get(f"{_get_base_url(order)}/queue/api/json", tree=tree)
+        ).get("items", [])
+        tree = f"builds[number,timestamp,{_PARAMETERS}]{{0,{MAX_BUILDS}}}"
+        builds = client.parse_object(client.get(f"{order.address}/api/json", tree=tree)).get(
             "builds", []
         )
         for item in queue:
-            if _request_of(item) == order.own_id:
-                return Found(_queued(str(item.get("id"))))
+            if _get_request_id(item) == order.own_id:
+                return RunLookup(_queue_item_ref(str(item.get("id"))))
         for build in builds:
-            if _request_of(build) == order.own_id:
-                return Found(_built(order, build.get("number")))
-        job_items = [item for item in queue if _is_of(item, order)]
+            if _get_request_id(build) == order.own_id:
+                return RunLookup(_build_ref(order, build.get("number")))
+        job_items = [item for item in queue if _belongs_to_job(item, order)]
         recent_builds = [build for build in builds if (build.get("timestamp") or 0) >= earliest]
-        unidentified = sum(not _request_of(entry) for entry in (*job_items, *recent_builds))
-        if unidentified or len(recent_builds) >= MOST_BUILDS:
-            return Found(
-                doubt=whose(self.name, "builds", unidentified or len(recent_builds))
+        unidentified = sum(not _get_request_id(entry) for entry in (*job_items, *recent_builds))
+        if unidentified or len(recent_builds) >= MAX_BUILDS:
+            return RunLookup(
+                doubt=describe_unidentified_runs(
+                    self.name, "builds", unidentified or len(recent_builds)
+                )
                 + f" Declare the parameter {PARAMETER} in the job."
             )
-        return Found()
+        return RunLookup()
 
-    def begin(self, order: Order) -> Begun:
+    def begin(self, order: TrainingJob) -> RunRef:
         """Queue a parameterized build and return its queue item."""
-        client = _tool(order)
-        response = _build(client, order)
+        client = _build_client(order)
+        response = _post_build(client, order)
         if response.status == HTTPStatus.FORBIDDEN and "crumb" in response.text.lower():
-            response = _build(client, order, **_crumb(client, order))
+            response = _post_build(client, order, **_get_crumb_headers(client, order))
         if response.status == HTTPStatus.INTERNAL_SERVER_ERROR:
-            _refuse_without_parameters(client, order)
-        client.judge(response)
-        item = _ITEM.search(response.headers.get("location", ""))
-        return _queued(item[1]) if item else Begun()
+            _check_job_has_parameters(client, order)
+        client.check_status(response)
+        item = _QUEUE_ITEM_PATH.search(response.headers.get("location", ""))
+        return _queue_item_ref(item[1]) if item else RunRef()
 
-    def look(self, order: Order, run_ref: Begun) -> Seen:
+    def get_status(self, order: TrainingJob, run_ref: RunRef) -> RunStatus:
         """Return the status of the queue item or of the build it became."""
-        client = _tool(order)
+        client = _build_client(order)
         ref_type, _, number = run_ref.run_id.partition("/")
         if ref_type == "build":
-            return _of_build(client, order, run_ref, number)
-        response = client.get(f"{_root(order)}/queue/item/{number}/api/json")
+            return _get_build_status(client, order, run_ref, number)
+        response = client.get(f"{_get_base_url(order)}/queue/item/{number}/api/json")
         if response.status == HTTPStatus.NOT_FOUND:
             # Jenkins forgets an item five minutes after it left the queue.
-            return Seen(Phase.WAITING, "The Jenkins queue item has expired.", Begun())
-        item = client.mapping(response)
+            return RunStatus(RunPhase.WAITING, "The Jenkins queue item has expired.", RunRef())
+        item = client.parse_object(response)
         if item.get("cancelled"):
-            return Seen(Phase.FAILED, "The build was canceled in the Jenkins queue.", run_ref)
+            return RunStatus(
+                RunPhase.FAILED, "The build was canceled in the Jenkins queue.", run_ref
+            )
         executable = item.get("executable")
         if isinstance(executable, dict) and executable.get("number"):
-            return Seen(
-                Phase.RUNNING,
+            return RunStatus(
+                RunPhase.RUNNING,
                 "The build is running in Jenkins.",
-                _built(order, executable["number"]),
+                _build_ref(order, executable["number"]),
             )
         reason = "".join(char for char in str(item.get("why") or "") if char.isprintable())[:200]
-        return Seen(Phase.WAITING, f"The build is queued in Jenkins. {reason}".strip(), run_ref)
+        return RunStatus(
+            RunPhase.WAITING, f"The build is queued in Jenkins. {reason}".strip(), run_ref
+        )
 
 
-def _tool(order: Order) -> Tool:
+def _build_client(order: TrainingJob) -> ToolClient:
     is_pair = ":" in order.secret
-    header = basic(order.secret) if is_pair else f"Bearer {order.secret}"
-    return Tool(JenkinsTrigger.name, {"authorization": header})
+    header = build_basic_auth(order.secret) if is_pair else f"Bearer {order.secret}"
+    return ToolClient(JenkinsTrigger.name, {"authorization": header})
 
 
-def _root(order: Order) -> str:
+def _get_base_url(order: TrainingJob) -> str:
     return order.address.partition("/job/")[0]
 
 
-def _build(client: Tool, order: Order, **headers: str) -> Answer:
+def _post_build(client: ToolClient, order: TrainingJob, **headers: str) -> OutgoingResponse:
     fields = {**order.parameters, PARAMETER: order.own_id, "GATEHOUSE_MODEL": order.model}
     return client.post_form(f"{order.address}/buildWithParameters", fields, **headers)
 
 
-def _refuse_without_parameters(client: Tool, order: Order) -> None:
+def _check_job_has_parameters(client: ToolClient, order: TrainingJob) -> None:
     """Raise ``ToolRejected`` if the job has no parameters yet.
 
     Jenkins responds to such a job with an opaque server error
@@ -124,62 +133,70 @@ def _refuse_without_parameters(client: Tool, order: Order) -> None:
     """
     tree = "property[parameterDefinitions[name]]"
     properties = (
-        client.mapping(client.get(f"{order.address}/api/json", tree=tree)).get("property") or []
+        client.parse_object(client.get(f"{order.address}/api/json", tree=tree)).get("property")
+        or []
     )
     if not any((job_property or {}).get("parameterDefinitions") for job_property in properties):
-        raise ToolRefused(
+        raise ToolRejected(
             "The Jenkins job has no parameters yet. Run it once in Jenkins to load the "
             "parameters from the Jenkinsfile, then request retraining again."
         )
 
 
-def _crumb(client: Tool, order: Order) -> dict[str, str]:
+def _get_crumb_headers(client: ToolClient, order: TrainingJob) -> dict[str, str]:
     """Return the headers for a CSRF crumb and its session.
 
     Jenkins requires a crumb with a password, but not with an API token.
     """
-    response = client.get(f"{_root(order)}/crumbIssuer/api/json")
-    crumb = client.mapping(response)
+    response = client.get(f"{_get_base_url(order)}/crumbIssuer/api/json")
+    crumb = client.parse_object(response)
     cookie = response.headers.get("set-cookie", "").partition(";")[0]
     return {str(crumb.get("crumbRequestField")): str(crumb.get("crumb")), "cookie": cookie}
 
 
-def _request_of(item: Mapping[str, Any]) -> str:
+def _get_request_id(item: Mapping[str, Any]) -> str:
     return next(
-        (str(pair.get("value")) for pair in _pairs(item) if pair.get("name") == PARAMETER), ""
+        (
+            str(pair.get("value"))
+            for pair in _iter_parameters(item)
+            if pair.get("name") == PARAMETER
+        ),
+        "",
     )
 
 
-def _pairs(item: Mapping[str, Any]) -> Iterable[Mapping[str, Any]]:
+def _iter_parameters(item: Mapping[str, Any]) -> Iterable[Mapping[str, Any]]:
     for action in item.get("actions") or []:
         yield from (action or {}).get("parameters") or []
 
 
-def _is_of(item: Mapping[str, Any], order: Order) -> bool:
+def _belongs_to_job(item: Mapping[str, Any], order: TrainingJob) -> bool:
     """Return whether a queue item belongs to the job. Jenkins may report a different host name."""
     url = str((item.get("task") or {}).get("url") or "").rstrip("/")
     return url.partition("/job/")[2] == order.address.partition("/job/")[2]
 
 
-def _queued(number: str) -> Begun:
-    return Begun(f"queue/{number}")
+def _queue_item_ref(number: str) -> RunRef:
+    return RunRef(f"queue/{number}")
 
 
-def _built(order: Order, number: object) -> Begun:
-    return Begun(f"build/{number}", f"{order.address}/{number}/")
+def _build_ref(order: TrainingJob, number: object) -> RunRef:
+    return RunRef(f"build/{number}", f"{order.address}/{number}/")
 
 
-def _of_build(client: Tool, order: Order, run_ref: Begun, number: str) -> Seen:
+def _get_build_status(
+    client: ToolClient, order: TrainingJob, run_ref: RunRef, number: str
+) -> RunStatus:
     response = client.get(f"{order.address}/{number}/api/json", tree="building,result")
     if response.status == HTTPStatus.NOT_FOUND:
-        return Seen(Phase.FAILED, "The build was deleted in Jenkins.", run_ref)
-    build = client.mapping(response)
+        return RunStatus(RunPhase.FAILED, "The build was deleted in Jenkins.", run_ref)
+    build = client.parse_object(response)
     result = str(build.get("result") or "")[:40]
     if build.get("building") or not result:
-        return Seen(Phase.RUNNING, "The build is running in Jenkins.", run_ref)
+        return RunStatus(RunPhase.RUNNING, "The build is running in Jenkins.", run_ref)
     if result in {"SUCCESS", "UNSTABLE"}:
-        return Seen(Phase.SUCCEEDED, f"The build ended in Jenkins: {result}.", run_ref)
-    return Seen(Phase.FAILED, f"The build ended in Jenkins: {result}.", run_ref)
+        return RunStatus(RunPhase.SUCCEEDED, f"The build ended in Jenkins: {result}.", run_ref)
+    return RunStatus(RunPhase.FAILED, f"The build ended in Jenkins: {result}.", run_ref)
 
 
 TRIGGERS: Final[dict[str, Trigger]] = {TriggerKind.JENKINS: JenkinsTrigger()}

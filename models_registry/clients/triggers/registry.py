@@ -4,7 +4,7 @@ from typing import Final
 
 from common.plugins import load_modules
 from models_registry.clients import triggers
-from models_registry.clients.triggers.port import Trigger
+from models_registry.clients.triggers.base import Trigger
 
 TOOLS: Final[dict[str, Trigger]] = {
     kind: trigger

@@ -1,6 +1,6 @@
 """Generic trigger that sends a signed POST request.
 
-Follows Standard Webhooks (``audit/webhooks.py``) and adds ``Idempotency-Key``. Retries reuse the ID
+Follows Standard Webhooks (``common/http/webhook_signing.py``) and adds ``Idempotency-Key``. Retries reuse the ID
 and receivers must process each ID once, so retries are safe.
 """
 
@@ -10,42 +10,44 @@ from typing import Final
 import orjson
 from django.utils import timezone
 
-from audit.fallbacks.enclosed import enclosed_checkpoint
-from audit.webhooks import SecretUnreadable, signature, signing_key
-from models_registry.clients.triggers.asking import Tool
-from models_registry.clients.triggers.port import (
-    Begun,
-    Found,
-    Order,
-    Phase,
-    Seen,
-    ToolRefused,
+from audit.fallbacks.attachment import get_checkpoint_attachment
+from common.http.webhook_signing import SecretUnreadable, decode_signing_secret, sign_webhook
+from models_registry.clients.naming import RETRAINING_TAG
+from models_registry.clients.triggers.base import (
+    RunLookup,
+    RunPhase,
+    RunRef,
+    RunStatus,
+    ToolRejected,
+    TrainingJob,
     Trigger,
 )
+from models_registry.clients.triggers.http_client import ToolClient
 from models_registry.models import TriggerKind
-from models_registry.naming import RETRAINING_TAG
 
 
 class WebhookTrigger:
     """A trigger for an endpoint that accepts signed webhooks."""
 
     name = "The webhook receiver"
-    looks = False
-    repeats = True
+    supports_polling = False
+    is_idempotent = True
 
-    def find(self, order: Order, since: datetime) -> Found:
+    def find(self, order: TrainingJob, since: datetime) -> RunLookup:
         """Report no run, because resending is safe."""
-        return Found()
+        return RunLookup()
 
-    def begin(self, order: Order) -> Begun:
+    def begin(self, order: TrainingJob) -> RunRef:
         """Send the webhook."""
-        body = orjson.dumps(_message(order))
+        body = orjson.dumps(_build_payload(order))
         timestamp = str(int(timezone.now().timestamp()))
         try:
-            signed = signature(signing_key(order.secret), order.own_id, timestamp, body)
+            signed = sign_webhook(
+                decode_signing_secret(order.secret), order.own_id, timestamp, body
+            )
         except SecretUnreadable as error:
-            raise ToolRefused(f"Cannot sign the webhook: {error}") from error
-        client = Tool(self.name)
+            raise ToolRejected(f"Cannot sign the webhook: {error}") from error
+        client = ToolClient(self.name)
         headers = {
             "content-type": "application/json",
             "idempotency-key": order.own_id,
@@ -53,15 +55,15 @@ class WebhookTrigger:
             "webhook-timestamp": timestamp,
             "webhook-signature": signed,
         }
-        client.judge(client.send(order.address, body, headers))
-        return Begun(order.own_id)
+        client.check_status(client.send(order.address, body, headers))
+        return RunRef(order.own_id)
 
-    def look(self, order: Order, run_ref: Begun) -> Seen:
+    def get_status(self, order: TrainingJob, run_ref: RunRef) -> RunStatus:
         """Report the run as waiting, because its status cannot be read."""
-        return Seen(Phase.WAITING, "The receiver accepted the webhook.", run_ref)
+        return RunStatus(RunPhase.WAITING, "The receiver accepted the webhook.", run_ref)
 
 
-def _message(order: Order) -> dict[str, object]:
+def _build_payload(order: TrainingJob) -> dict[str, object]:
     return {
         "type": "retraining.requested",
         "request": order.own_id,
@@ -69,7 +71,7 @@ def _message(order: Order) -> dict[str, object]:
         "parameters": dict(order.parameters),
         "expires_at": order.expires_at,
         "mlflow_tag": {"key": RETRAINING_TAG, "value": order.own_id},
-        "log_checkpoint": enclosed_checkpoint(),
+        "log_checkpoint": get_checkpoint_attachment(),
     }
 
 

@@ -6,12 +6,12 @@ from typing import Any, Final
 
 from django.core.management.base import BaseCommand, CommandError
 
-from audit.origin import Origin, coming_from
-from models_registry import work
+from audit.recording.origin import Origin, use_origin
 from models_registry.models import ModelVersion, Registry, Sync, SyncPhase, SyncResult
-from models_registry.reconcile import Tell
+from models_registry.workers import registry_sync
+from models_registry.workers.reconcile import ProgressCallback
 
-LINE_SECONDS: Final = 1.0
+PROGRESS_INTERVAL_SECONDS: Final = 1.0
 """Minimum interval between progress lines within a phase."""
 
 
@@ -33,13 +33,13 @@ class Command(BaseCommand):
 
     def handle(self, *args: Any, **options: Any) -> None:
         """Sync each registry in turn. Exit with status 1 if any sync fails."""
-        registries = self._registries(options["which"])
-        with coming_from(Origin("command")):
+        registries = self._find_registries(options["which"])
+        with use_origin(Origin("command")):
             results = [self._sync(registry, options) for registry in registries]
         if not all(results):
             raise SystemExit(1)
 
-    def _registries(self, selector: str) -> list[Registry]:
+    def _find_registries(self, selector: str) -> list[Registry]:
         slug, _, name = selector.partition("/")
         registries = Registry.objects.select_related("project").order_by("pk")
         registries = registries.filter(project__slug=slug) if slug else registries
@@ -57,8 +57,8 @@ class Command(BaseCommand):
         if not registry.is_active:
             self.stdout.write(f"{label}: disabled.")
             return True
-        tell = self._telling(label)
-        if not work.sync(registry.pk, every_answer=options["every_answer"], tell=tell):
+        tell = self._build_progress_printer(label)
+        if not registry_sync.sync(registry.pk, every_answer=options["every_answer"], tell=tell):
             self.stdout.write(f"{label}: a worker is already syncing this registry.")
             return True
         sync = Sync.objects.get(pk=registry.pk)
@@ -71,14 +71,14 @@ class Command(BaseCommand):
             self._read_files(registry, label)
         return True
 
-    def _telling(self, label: str) -> Tell:
+    def _build_progress_printer(self, label: str) -> ProgressCallback:
         """Return a callback that prints progress at the start of each phase and periodically after."""
         last: tuple[SyncPhase | None, float] = None, 0.0
 
         def tell(phase: SyncPhase, done: int, total: int) -> None:
             nonlocal last
             now = time.monotonic()
-            if phase == last[0] and now - last[1] < LINE_SECONDS:
+            if phase == last[0] and now - last[1] < PROGRESS_INTERVAL_SECONDS:
                 return
             last = phase, now
             progress = f": {done} of {total}" if total else f": {done}" if done else ""
@@ -98,4 +98,4 @@ class Command(BaseCommand):
                 self.stdout.write(f"{label}: read files for {done} of {total} versions.")
 
         if total:
-            work.read_waiting_files(registry.pk, tell=tell)
+            registry_sync.read_waiting_files(registry.pk, tell=tell)

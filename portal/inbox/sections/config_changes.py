@@ -4,12 +4,12 @@ from collections.abc import Sequence
 from typing import Any, Final
 
 from catalog.models import ConfigChange, User
-from catalog.visibility import project_is_visible_sql
-from portal.inbox.section import Section
-from releases.rows import Listed
+from catalog.models.visibility import project_is_visible_sql
+from portal.inbox.section import InboxSection
+from releases.changes.list_rows import RequestSummary
 
 
-class ConfigChanges(Section):
+class ConfigChangesSection(InboxSection):
     """Pending changes, oldest first."""
 
     name = "config_changes"
@@ -20,21 +20,21 @@ class ConfigChanges(Section):
             WHERE state = 'pending' AND %(caller)s = ANY(notified_ids)
         ) cr"""
     order = "cr.number"
-    waits = True
+    needs_action = True
     row_template = "catalog/config_changes/row.html"
 
     @property
-    def visible(self) -> str:
+    def from_clause(self) -> str:
         """Include organization-wide changes, which have no project."""
         return f"FROM {self.source} WHERE cr.project_id IS NULL OR {project_is_visible_sql('cr.project_id')}"
 
-    def rows(self, ids: Sequence[int]) -> list[Any]:
+    def load_rows(self, ids: Sequence[int]) -> list[Any]:
         changes = ConfigChange.objects.filter(pk__in=ids).defer("diff", "arguments")
         return list(changes.select_related("project", "proposed_by").order_by("pk"))
 
-    def sentence(self, row: Listed, note: str, user: User) -> str:
+    def describe(self, row: RequestSummary, note: str, user: User) -> str:
         """Unused: the row template shows the summary."""
         return note
 
 
-SECTION: Final = ConfigChanges()
+SECTION: Final = ConfigChangesSection()

@@ -6,9 +6,9 @@ from typing import Any
 from django.core.management.base import BaseCommand
 from django.db import transaction
 
-from audit.origin import Origin, coming_from
-from audit.record import record
-from catalog.models import the_portal
+from audit.recording.origin import Origin, use_origin
+from audit.recording.record import record
+from catalog.models import get_system_user
 from portal.audit_events import PortalEvent
 
 
@@ -21,9 +21,9 @@ class Command(BaseCommand):
         parser.add_argument("--failed", action="store_true", help="record the backup as failed")
 
     def handle(self, *args: Any, **options: Any) -> None:
-        system_account, failed = the_portal(), options["failed"]
+        system_account, failed = get_system_user(), options["failed"]
         event = PortalEvent.BACKUP_FAILED if failed else PortalEvent.BACKED_UP
-        with coming_from(Origin("command")), transaction.atomic(durable=True):
+        with use_origin(Origin("command")), transaction.atomic(durable=True):
             record(
                 event,
                 subject=system_account,

@@ -5,40 +5,48 @@ from typing import Final
 
 from django.urls import reverse
 
-from integrations.deployment_gates.models import GateConnection
-from integrations.forges.models import Repository
-from integrations.lane import Lane
+from integrations.ci_gates.models import GateConnection
+from integrations.git_providers.models import Repository
+from integrations.outbound.connection_lease import LeasedConnection
 from integrations.tickets.models import DecidingSystem
-from portal.system.part import Group, How, Part
+from portal.system.component import Component, ComponentGroup, ComponentStatus
 
 
-def _parts() -> Iterator[Part]:
+def _check_connections() -> Iterator[Component]:
     for gate in GateConnection.objects.filter(ended_at=None, failures__gt=0).select_related(
         "project"
     ):
         url = reverse("deployment_gates:gates", args=[gate.project.slug])
-        yield _failing(gate, f"CI gate for {gate.project.name} in {gate.system}", url)
+        yield _describe_failure(gate, f"CI gate for {gate.project.name} in {gate.system}", url)
     for repository in Repository.objects.filter(ended_at=None, failures__gt=0).select_related(
         "project"
     ):
-        yield _failing(
+        yield _describe_failure(
             repository,
             str(repository),
             reverse("forges:repositories", args=[repository.project.slug]),
         )
     for system in DecidingSystem.objects.filter(subscription__ended_at=None, failures__gt=0):
         url = reverse("notifications:subscription", args=[system.subscription_id])
-        yield _failing(system, f"Ticket system for subscription {system.subscription_id}", url)
+        yield _describe_failure(
+            system, f"Ticket system for subscription {system.subscription_id}", url
+        )
 
 
-def _failing(connection: Lane, name: str, url: str) -> Part:
+def _describe_failure(connection: LeasedConnection, name: str, url: str) -> Component:
     next_step = "Check the URL and secret. Gatehouse retries automatically."
-    return Part(name=name, how=How.BAD, sentence=connection.trouble, next_step=next_step, url=url)
+    return Component(
+        name=name,
+        status=ComponentStatus.BAD,
+        message=connection.trouble,
+        next_step=next_step,
+        url=url,
+    )
 
 
-GROUP: Final = Group(
+GROUP: Final = ComponentGroup(
     title="CI systems, Git providers and ticket systems",
     position=65,
-    parts=_parts,
-    nothing="No failing connections.",
+    check=_check_connections,
+    empty_message="No failing connections.",
 )

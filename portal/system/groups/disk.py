@@ -8,12 +8,12 @@ from typing import Final
 from django.conf import settings
 from django.template.defaultfilters import filesizeformat
 
-from portal.system.part import Group, How, Part
+from portal.system.component import Component, ComponentGroup, ComponentStatus
 
-LITTLE: Final = 0.1
+MIN_FREE_FRACTION: Final = 0.1
 
 
-def _parts() -> Iterator[Part]:
+def _check_disks() -> Iterator[Component]:
     directories = {
         "Evidence": settings.STORAGES["evidence"]["OPTIONS"]["location"],
         "Evidence packs": settings.PACKS_ROOT,
@@ -23,13 +23,13 @@ def _parts() -> Iterator[Part]:
         if not Path(directory).is_dir():
             continue  # On another host, or not created yet.
         disk = shutil.disk_usage(directory)
-        is_full = disk.free < LITTLE * disk.total
-        yield Part(
+        is_full = disk.free < MIN_FREE_FRACTION * disk.total
+        yield Component(
             name=name,
-            how=How.BAD if is_full else How.GOOD,
-            sentence=f"{filesizeformat(disk.free)} of {filesizeformat(disk.total)} free.",
+            status=ComponentStatus.BAD if is_full else ComponentStatus.GOOD,
+            message=f"{filesizeformat(disk.free)} of {filesizeformat(disk.total)} free.",
             next_step="Increase the disk size or shorten the retention periods." if is_full else "",
         )
 
 
-GROUP: Final = Group(title="Disk", position=70, parts=_parts)
+GROUP: Final = ComponentGroup(title="Disk", position=70, check=_check_disks)

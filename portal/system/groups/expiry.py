@@ -9,35 +9,35 @@ from django.urls import reverse
 from django.utils import timezone
 
 from catalog.models import ApiToken, ServiceAccount
-from catalog.zones import in_words
-from portal.system.certificates import noted_certificates
-from portal.system.part import Group, How, Part
+from catalog.zones import format_local_time
+from portal.system.certificates import get_certificate_expiry
+from portal.system.component import Component, ComponentGroup, ComponentStatus
 
-SOON: Final = timedelta(days=14)
-
-
-def _parts() -> Iterator[Part]:
-    yield from _certificates()
-    yield from _tokens()
+WARNING_PERIOD: Final = timedelta(days=14)
 
 
-def _certificates() -> Iterator[Part]:
-    expiry_dates, now = noted_certificates(), timezone.now()
+def _check_expiry() -> Iterator[Component]:
+    yield from _check_certificates()
+    yield from _check_tokens()
+
+
+def _check_certificates() -> Iterator[Component]:
+    expiry_dates, now = get_certificate_expiry(), timezone.now()
     if expiry_dates is None:
-        yield Part(
+        yield Component(
             name="Certificates",
-            how=How.UNKNOWN,
-            sentence="No worker has checked the certificates recently.",
+            status=ComponentStatus.UNKNOWN,
+            message="No worker has checked the certificates recently.",
             next_step="Make sure that Celery beat and a worker are running.",
         )
     for name, expires_at in (expiry_dates or {}).items():
-        expires_soon = expires_at < now + SOON
-        yield Part(
+        expires_soon = expires_at < now + WARNING_PERIOD
+        yield Component(
             name=name,
-            how=How.BAD if expires_soon else How.GOOD,
-            sentence=(
+            status=ComponentStatus.BAD if expires_soon else ComponentStatus.GOOD,
+            message=(
                 f"The certificate {'expired' if expires_at < now else 'expires'} on "
-                f"{in_words(expires_at)}."
+                f"{format_local_time(expires_at)}."
             ),
             next_step="Mount a renewed certificate under the same file name."
             if expires_soon
@@ -45,28 +45,28 @@ def _certificates() -> Iterator[Part]:
         )
 
 
-def _tokens() -> Iterator[Part]:
+def _check_tokens() -> Iterator[Component]:
     """Yield tokens in use that expire soon, except those issued as short-lived."""
     now = timezone.now()
     expiring = ApiToken.objects.usable(now).filter(
         user__in=ServiceAccount.objects.values("user"),
-        expires_at__lt=now + SOON,
-        created_at__lt=F("expires_at") - SOON,
+        expires_at__lt=now + WARNING_PERIOD,
+        created_at__lt=F("expires_at") - WARNING_PERIOD,
         last_used_at__isnull=False,
     )
     for token in expiring.select_related("user").order_by("expires_at"):
-        yield Part(
+        yield Component(
             name=f"Token “{token.name}” of {token.user.username}",
-            how=How.BAD,
-            sentence=f"The token expires on {in_words(token.expires_at)}.",
+            status=ComponentStatus.BAD,
+            message=f"The token expires on {format_local_time(token.expires_at)}.",
             next_step="Create a new token, update the pipeline, then revoke this token.",
             url=reverse("catalog:service-account", args=[token.user.username]),
         )
 
 
-GROUP: Final = Group(
+GROUP: Final = ComponentGroup(
     title="Certificates and tokens",
     position=90,
-    parts=_parts,
-    nothing="No certificates are mounted, and no service account token in use expires within two weeks.",
+    check=_check_expiry,
+    empty_message="No certificates are mounted, and no service account token in use expires within two weeks.",
 )

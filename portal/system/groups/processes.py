@@ -5,44 +5,60 @@ from typing import Final
 
 from django.utils import timezone
 
-from catalog.heartbeats import is_alive
+from catalog.workers.heartbeats import is_alive
 from deployments.models import Watcher
-from portal.health import OK, PARTS
-from portal.system.part import Group, How, Part
+from portal.system.component import Component, ComponentGroup, ComponentStatus
+from portal.views.health import HEALTH_CHECKS, OK
 
-_DOES: Final = {
+_DESCRIPTIONS: Final = {
     "database": "PostgreSQL stores all application data.",
     "broker": "Redis or Valkey delivers tasks to the workers.",
     "worker": "Celery runs deployments and other background tasks.",
     "sequencer": "Appends recorded events to the audit log.",
 }
-_NEXT: Final = "Check the process's log and restart it. No data is lost while it is down."
+_RESTART_HINT: Final = "Check the process's log and restart it. No data is lost while it is down."
 
 
-def _parts() -> Iterator[Part]:
-    for name, check in PARTS.items():
+def _check_processes() -> Iterator[Component]:
+    for name, check in HEALTH_CHECKS.items():
         result = check()
         if result == OK:
-            yield Part(name=name.capitalize(), how=How.GOOD, sentence=_DOES.get(name, ""))
+            yield Component(
+                name=name.capitalize(),
+                status=ComponentStatus.GOOD,
+                message=_DESCRIPTIONS.get(name, ""),
+            )
         else:
             message = f"{result[:1].upper()}{result[1:]}."
-            yield Part(name=name.capitalize(), how=How.BAD, sentence=message, next_step=_NEXT)
+            yield Component(
+                name=name.capitalize(),
+                status=ComponentStatus.BAD,
+                message=message,
+                next_step=_RESTART_HINT,
+            )
     is_watching = Watcher.objects.filter(lease_until__gt=timezone.now()).exists()
-    yield _by_its_word("Watcher", "Observes the live state of clusters.", runs=is_watching)
-    yield _by_its_word(
-        "Beat", "Starts scheduled tasks and recovers stalled work.", runs=is_alive("beat")
+    yield _describe_process(
+        "Watcher", "Observes the live state of clusters.", is_running=is_watching
     )
-    yield _by_its_word(
-        "Notifier", "Sends notifications and responds to CI systems.", runs=is_alive("notifier")
+    yield _describe_process(
+        "Beat", "Starts scheduled tasks and recovers stalled work.", is_running=is_alive("beat")
     )
-
-
-def _by_its_word(name: str, description: str, *, runs: bool) -> Part:
-    if runs:
-        return Part(name=name, how=How.GOOD, sentence=description)
-    return Part(
-        name=name, how=How.BAD, sentence=f"{description} No recent heartbeat.", next_step=_NEXT
+    yield _describe_process(
+        "Notifier",
+        "Sends notifications and responds to CI systems.",
+        is_running=is_alive("notifier"),
     )
 
 
-GROUP: Final = Group(title="Processes", position=10, parts=_parts)
+def _describe_process(name: str, description: str, *, is_running: bool) -> Component:
+    if is_running:
+        return Component(name=name, status=ComponentStatus.GOOD, message=description)
+    return Component(
+        name=name,
+        status=ComponentStatus.BAD,
+        message=f"{description} No recent heartbeat.",
+        next_step=_RESTART_HINT,
+    )
+
+
+GROUP: Final = ComponentGroup(title="Processes", position=10, check=_check_processes)

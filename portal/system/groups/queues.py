@@ -10,56 +10,60 @@ from django.urls import reverse
 from django.utils import timezone
 from redis.exceptions import RedisError
 
-from audit.completeness.watch import oldest_pending
+from audit.integrity.monitoring import get_oldest_pending_time
 from catalog.templatetags.ui import duration
-from portal.system.part import Group, How, Part
+from portal.system.component import Component, ComponentGroup, ComponentStatus
 from releases.models import ChangeRequest
 
 QUEUES: Final = {"default": "Background tasks", "carry_out": "Deployment tasks"}
-MANY: Final = 500
+MAX_QUEUE_LENGTH: Final = 500
 """A longer queue means that the workers are not keeping up."""
-LATE: Final = timedelta(minutes=5)
+MAX_WAIT: Final = timedelta(minutes=5)
 
 
-def _parts() -> Iterator[Part]:
-    yield from _messages()
+def _check_queues() -> Iterator[Component]:
+    yield from _check_task_queues()
     queued = ChangeRequest.objects.waiting_for_carry_out().order_by("state_since")
     oldest = queued.values_list("number", "state_since").first()
     if oldest:
         number, since = oldest
-        yield _waiting(
+        yield _check_wait_time(
             "Queued change requests", since, reverse("portal:change-request", args=[number])
         )
-    pending = oldest_pending()
+    pending = get_oldest_pending_time()
     if pending:
-        yield _waiting("Audit events awaiting sequencing", pending, reverse("audit:health"))
+        yield _check_wait_time("Audit events awaiting sequencing", pending, reverse("audit:health"))
 
 
-def _messages() -> Iterator[Part]:
+def _check_task_queues() -> Iterator[Component]:
     try:
         with redis.Redis.from_url(settings.CELERY_BROKER_URL, socket_timeout=1) as client:
             lengths = {name: int(client.llen(name)) for name in QUEUES}
     except RedisError:
-        yield Part(name="Task queues", how=How.UNKNOWN, sentence="The broker is not responding.")
+        yield Component(
+            name="Task queues",
+            status=ComponentStatus.UNKNOWN,
+            message="The broker is not responding.",
+        )
         return
     for name, title in QUEUES.items():
-        is_backlogged = lengths[name] > MANY
-        yield Part(
+        is_backlogged = lengths[name] > MAX_QUEUE_LENGTH
+        yield Component(
             name=title,
-            how=How.BAD if is_backlogged else How.GOOD,
-            sentence=f"{lengths[name]} pending.",
+            status=ComponentStatus.BAD if is_backlogged else ComponentStatus.GOOD,
+            message=f"{lengths[name]} pending.",
             next_step="Start more workers." if is_backlogged else "",
         )
 
 
-def _waiting(name: str, since: object, url: str) -> Part:
+def _check_wait_time(name: str, since: object, url: str) -> Component:
     waited = timezone.now() - since  # type: ignore[operator]  # a datetime
-    return Part(
+    return Component(
         name=name,
-        how=How.BAD if waited > LATE else How.GOOD,
-        sentence=f"The oldest has been waiting for {duration(int(waited.total_seconds()))}.",
+        status=ComponentStatus.BAD if waited > MAX_WAIT else ComponentStatus.GOOD,
+        message=f"The oldest has been waiting for {duration(int(waited.total_seconds()))}.",
         url=url,
     )
 
 
-GROUP: Final = Group(title="Queues", position=20, parts=_parts)
+GROUP: Final = ComponentGroup(title="Queues", position=20, check=_check_queues)

@@ -6,24 +6,24 @@ from typing import Final
 from django.urls import reverse
 
 from catalog.models import Environment
-from portal.system.part import Group, How, Part
+from portal.system.component import Component, ComponentGroup, ComponentStatus
 
 
-def _parts() -> Iterator[Part]:
+def _find_unprotected() -> Iterator[Component]:
     for environment in Environment.objects.unprotected_production().select_related("project"):
         slug = environment.project.slug
-        yield Part(
+        yield Component(
             name=f"{slug}/{environment.name}",
-            how=How.NOTICE,
-            sentence="A single user can change this environment's policy, deployment target or approvers.",
+            status=ComponentStatus.NOTICE,
+            message="A single user can change this environment's policy, deployment target or approvers.",
             next_step="Turn on protection in the environment's settings.",
             url=reverse("catalog:environment-settings", args=[slug, environment.name]),
         )
 
 
-GROUP: Final = Group(
+GROUP: Final = ComponentGroup(
     title="Unprotected production environments",
     position=68,
-    parts=_parts,
-    nothing="Every production environment is protected.",
+    check=_find_unprotected,
+    empty_message="Every production environment is protected.",
 )

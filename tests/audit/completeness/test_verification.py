@@ -5,11 +5,11 @@ import tracemalloc
 import pytest
 from django.db import transaction
 
-from audit.completeness.verification import verify_log
-from audit.tlog.merkle import root_of
+from audit.integrity.verification import verify_log
+from audit.tlog.merkle import compute_root
 from audit.tlog.tiles import decode_bundle, encode_bundle
-from tests.audit.sealing import SealedLog
-from tests.support.log import write
+from tests.audit.sealed_log import SealedLog
+from tests.support.audit_log import write
 
 pytestmark = pytest.mark.django_db(transaction=True)
 
@@ -39,7 +39,7 @@ def test_a_good_log_is_good_at_every_size(log):
     result = verify_log()
     assert result.findings == []
     assert (result.size, result.checkpoints) == (557, 8)
-    assert result.root == root_of(log.leaves)
+    assert result.root == compute_root(log.leaves)
 
 
 def test_events_that_wait_are_not_missing(log):

@@ -6,12 +6,12 @@ from smtplib import SMTPRecipientsRefused
 import pytest
 
 from audit.fallbacks.directory import AppendOnlyDirectory
+from audit.fallbacks.distribution import distribute_checkpoint, email_latest_checkpoint
 from audit.fallbacks.git import commit_checkpoint
-from audit.fallbacks.hand_out import hand_out, mail_out
 from audit.fallbacks.port import NotKept
 from audit.models import Event
 from audit.tlog.notes import open_checkpoint
-from tests.audit.sealing import SealedLog
+from tests.audit.sealed_log import SealedLog
 
 
 def git(place, *arguments):
@@ -77,11 +77,11 @@ def test_the_newest_checkpoint_goes_to_every_place(tmp_path, settings, repositor
     settings.CHECKPOINT_STORE_PLACE = str(tmp_path / "store")
     settings.CHECKPOINT_GIT_DIRECTORY = str(repository)
     settings.CHECKPOINT_MAIL_TO = ["auditor@example.org"]
-    assert hand_out() == mail_out() == []
+    assert distribute_checkpoint() == email_latest_checkpoint() == []
     assert mailoutbox == []  # nothing is signed yet
 
     note = log.grow(3)
-    assert hand_out() == mail_out() == []
+    assert distribute_checkpoint() == email_latest_checkpoint() == []
     [kept] = (tmp_path / "store").glob("*/*")
     [committed] = (repository / "checkpoints").iterdir()
     [mail] = mailoutbox
@@ -99,7 +99,7 @@ def test_a_place_that_is_away_keeps_the_others_from_nothing(tmp_path, settings, 
     log.grow(3)
     settings.CHECKPOINT_STORE_PLACE = str(tmp_path / "missing")
     settings.CHECKPOINT_GIT_DIRECTORY = str(repository)
-    [trouble] = hand_out()
+    [trouble] = distribute_checkpoint()
     assert "is missing" in trouble
     assert (repository / "checkpoints").is_dir()
 
@@ -115,7 +115,7 @@ def test_what_a_mail_server_says_of_people_does_not_get_into_the_log(
         raise SMTPRecipientsRefused({"auditor@example.org": (550, b"unknown")})
 
     monkeypatch.setattr("django.core.mail.EmailMessage.send", refuses)
-    [trouble] = mail_out()
+    [trouble] = email_latest_checkpoint()
     assert "auditor@example.org" in trouble
     event = Event.objects.get(type="audit.alarm_raised")
     assert (event.facts["data"]["kind"], event.facts["data"]["about"]) == ("unkept", "mail")
@@ -127,4 +127,4 @@ def test_without_a_place_nothing_is_handed_out(tmp_path, settings):
     SealedLog(tmp_path / "log", settings).grow(3)
     settings.CHECKPOINT_STORE_PLACE = settings.CHECKPOINT_GIT_DIRECTORY = ""
     settings.CHECKPOINT_MAIL_TO = []
-    assert hand_out() == mail_out() == []
+    assert distribute_checkpoint() == email_latest_checkpoint() == []

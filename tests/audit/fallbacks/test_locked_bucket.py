@@ -14,15 +14,15 @@ from botocore.exceptions import ClientError
 from django.utils import timezone
 from werkzeug.wrappers import Response
 
-from audit import outgoing
-from audit.completeness.models import Alarm
 from audit.fallbacks import s3
-from audit.fallbacks.hand_out import hand_out
+from audit.fallbacks.distribution import distribute_checkpoint
 from audit.fallbacks.locked_bucket import LockedBucket
 from audit.fallbacks.port import NotKept
+from audit.integrity.models import Alarm
+from common.http import guard
 from tests.audit.fallbacks.s3_server import KEY_ID, REGION, SECRET, S3Server, error
-from tests.audit.sealing import SealedLog
-from tests.audit.streaming.log_server import Authority
+from tests.audit.sealed_log import SealedLog
+from tests.audit.streaming.syslog_server import Authority
 
 NAME = "0011223344556677/00000000000000000005"
 KEY = f"gatehouse/{NAME}"
@@ -192,7 +192,7 @@ def test_a_store_that_stumbles_once_is_asked_again(store, settings):
 
 
 def test_a_store_that_says_nothing_is_left_after_a_few_tries(store, settings, monkeypatch):
-    monkeypatch.setattr(outgoing, "READ_SECONDS", 0.1)
+    monkeypatch.setattr(guard, "READ_TIMEOUT_SECONDS", 0.1)
     with socket.create_server(("127.0.0.1", 0)) as silent:
         settings.CHECKPOINT_S3_ENDPOINT = f"http://127.0.0.1:{silent.getsockname()[1]}"
         with pytest.raises(NotKept, match="did not answer"):
@@ -205,7 +205,7 @@ def test_a_store_that_says_nothing_is_left_after_a_few_tries(store, settings, mo
             except TimeoutError:
                 break
             calls += 1
-    assert calls == s3.TRIES
+    assert calls == s3.MAX_ATTEMPTS
 
 
 def test_a_store_that_knows_no_conditions_gets_the_checkpoint_all_the_same(store, settings):
@@ -307,7 +307,7 @@ def test_aws_is_called_by_region_and_bucket(settings, monkeypatch, store):
         asked.append(host)
         raise OSError
 
-    monkeypatch.setattr(outgoing.socket, "getaddrinfo", look_up)
+    monkeypatch.setattr(guard.socket, "getaddrinfo", look_up)
     with pytest.raises(NotKept, match="could not be resolved"):
         put(settings)
     assert set(asked) == {f"{store.bucket}.s3.{REGION}.amazonaws.com"}
@@ -319,13 +319,13 @@ def test_a_bucket_that_keeps_nothing_is_an_alarm_until_it_does(store, settings, 
     settings.CHECKPOINT_GIT_DIRECTORY = str(tmp_path / "no-repository")
     log.grow(3)
     store.rules.append(lambda _: error(500, "InternalError"))
-    assert len(hand_out()) == 2  # each place is tried, and each says what is wrong
+    assert len(distribute_checkpoint()) == 2  # each place is tried, and each says what is wrong
     alarms = Alarm.objects.filter(kind="unkept", lifted_at=None)
     assert sorted(alarms.values_list("about", flat=True)) == ["git", "store"]
 
     store.rules.clear()
     settings.CHECKPOINT_GIT_DIRECTORY = ""
-    assert hand_out() == []
+    assert distribute_checkpoint() == []
     assert not alarms.exists()
     [kept] = versions(store)
     assert kept["Key"].endswith("/00000000000000000003")
@@ -336,7 +336,7 @@ def test_a_store_that_does_not_exist_is_told(settings, tmp_path):
     SealedLog(tmp_path / "log", settings).grow(1)
     settings.CHECKPOINT_STORE = "audit.fallbacks.nowhere.Store"
     settings.CHECKPOINT_STORE_PLACE = "somewhere"
-    [trouble] = hand_out()
+    [trouble] = distribute_checkpoint()
     assert "CHECKPOINT_STORE names no store" in trouble
 
 

@@ -2,13 +2,13 @@
 
 import pytest
 
-from tests.support.unguarded import unguarded
+from tests.support.trigger_bypass import unguarded
 
 
 @pytest.fixture
 def ledger(transactional_db, settings, tmp_path):
-    from tests.audit.packs.ledger import Ledger  # noqa: PLC0415 -- needs Django
-    from tests.support.log import Signing, sequence  # noqa: PLC0415 -- needs Django
+    from tests.assurance.packs.pack_builder import Ledger  # noqa: PLC0415 -- needs Django
+    from tests.support.audit_log import Signing, sequence  # noqa: PLC0415 -- needs Django
 
     signing = Signing(tmp_path)
 
@@ -32,14 +32,12 @@ def world(kept_world):
 @pytest.fixture
 def officers(db):
     """Vera and Dora, who look after personal data."""
-    from catalog.actions.set_portal_permissions import (  # noqa: PLC0415 -- needs Django
-        set_portal_permissions,
-    )
+    from catalog.actions.set_global_permissions import set_global_permissions  # noqa: PLC0415 -- needs Django
     from tests import factories  # noqa: PLC0415 -- needs Django
 
     admin = factories.admin()
     return [
-        set_portal_permissions(factories.person(username), permissions=["manage_privacy"], by=admin)
+        set_global_permissions(factories.person(username), permissions=["manage_privacy"], by=admin)
         for username in ("vera", "dora")
     ]
 
@@ -47,19 +45,19 @@ def officers(db):
 @pytest.fixture
 def erased(ledger, officers):
     """Erase a person: ask, confirm, carry out, seal, prove."""
-    from assurance.erasure_receipts import prove  # noqa: PLC0415 -- needs Django
+    from assurance.privacy.erasure_receipts import issue_erasure_receipt  # noqa: PLC0415 -- needs Django
     from audit.privacy.models import Erasure  # noqa: PLC0415 -- needs Django
     from catalog.actions.confirm_erasure import confirm_erasure  # noqa: PLC0415 -- needs Django
-    from catalog.actions.erase_person import erase_person  # noqa: PLC0415 -- needs Django
+    from catalog.actions.erase_user import erase_user  # noqa: PLC0415 -- needs Django
     from catalog.actions.request_erasure import request_erasure  # noqa: PLC0415 -- needs Django
 
     def run(person):
         vera, dora = officers
         erasure = request_erasure(person, basis="withdrawn", by=vera)
         confirm_erasure(erasure.pk, by=dora)
-        erase_person(erasure.pk)
+        erase_user(erasure.pk)
         ledger.seal()
-        assert prove(erasure.pk)
+        assert issue_erasure_receipt(erasure.pk)
         return Erasure.objects.get(pk=erasure.pk)
 
     return run
@@ -71,7 +69,7 @@ def superuser_brings_back(transactional_db):
     import psycopg  # noqa: PLC0415 -- only here
 
     from catalog.models import User  # noqa: PLC0415 -- needs Django
-    from tests.support.log import url  # noqa: PLC0415 -- needs Django
+    from tests.support.audit_log import url  # noqa: PLC0415 -- needs Django
 
     class Backup:
         def remember(self, person):

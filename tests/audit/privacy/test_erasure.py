@@ -13,37 +13,37 @@ from django.core.files.storage import storages
 from django.db import IntegrityError, connection, transaction
 from django.utils import timezone
 
-from assurance import erasure_receipts as receipts
 from assurance.destinations.actions.create import create_destination
 from assurance.destinations.actions.pause import pause_destination
-from assurance.erasure_receipts import prove
 from assurance.packs import build as building
-from assurance.packs.build import build
-from assurance.packs.download import download
+from assurance.packs.build import build_evidence_pack
+from assurance.packs.download import download_pack
 from assurance.packs.errors import PackNotReady
 from assurance.packs.models import Pack
-from assurance.packs.signing_key import key_in
+from assurance.packs.signing_key import load_or_create_pack_key
+from assurance.privacy import erasure_receipts as receipts
+from assurance.privacy.erasure_receipts import issue_erasure_receipt
 from assurance.reconciliation import reconcile
-from audit.completeness.verification import verify_log
+from audit.integrity.verification import verify_log
 from audit.models import Disclosure, Event, SubjectKey
-from audit.privacy.disclosures import disclosed
+from audit.privacy.disclosures import get_disclosed_values
 from audit.privacy.models import Erasure
-from audit.sentences import with_sentences
+from audit.reading.descriptions import attach_descriptions
 from audit.streaming.models import Destination
-from audit.streaming.wanted import Wanted
+from audit.streaming.spec import DestinationSpec
 from catalog.actions.add_identity import add_identity
 from catalog.actions.confirm_erasure import confirm_erasure
-from catalog.actions.erase_person import erase_person, erase_what_came_back
+from catalog.actions.erase_user import erase_user, repeat_erasures_after_restore
 from catalog.actions.issue_token import issue_token
-from catalog.actions.place_hold import place_hold
-from catalog.actions.reactivate_person import reactivate_person
+from catalog.actions.place_legal_hold import place_legal_hold
+from catalog.actions.reactivate_user import reactivate_user
 from catalog.actions.record_sign_in import record_failed_sign_in
 from catalog.actions.request_erasure import request_erasure
-from catalog.errors import WrongMoment
+from catalog.errors import InvalidState
 from catalog.models import ApiToken, ArtifactVersion, Identity, User
 from releases.models import Approval, ChangeRequest
 from tests import factories
-from tests.audit.packs.ledger import looked_at, signed_again, unpacked, zip_of
+from tests.assurance.packs.pack_builder import looked_at, signed_again, unpacked, zip_of
 
 pytestmark = pytest.mark.django_db(transaction=True)
 
@@ -53,7 +53,7 @@ def soon():
 
 
 def told():
-    return [event.sentence for event in with_sentences(Event.objects.order_by("pk"))]
+    return [event.sentence for event in attach_descriptions(Event.objects.order_by("pk"))]
 
 
 def everything():
@@ -100,8 +100,8 @@ class TestWhatIsErased:
         assert not tom.is_active
         assert not tom.has_usable_password()
         assert not ApiToken.objects.filter(user=tom, revoked_at=None).exists()
-        with pytest.raises(WrongMoment, match="was erased"):
-            reactivate_person(tom, by=factories.admin())
+        with pytest.raises(InvalidState, match="was erased"):
+            reactivate_user(tom, by=factories.admin())
 
     def test_a_session_ends(self, world, client, erased):
         client.force_login(world.tom)
@@ -147,7 +147,7 @@ class TestWhatIsErased:
         event = Event.objects.get(
             stream=version.audit_stream, type="catalog.artifact_version_registered"
         )
-        assert "authors" not in disclosed([event.pk])[event.pk]
+        assert "authors" not in get_disclosed_values([event.pk])[event.pk]
         assert "authors" in event.facts["private"]
 
     def test_the_log_and_the_tables_verify_afterwards(self, world, erased):
@@ -162,7 +162,9 @@ class TestWhatIsErased:
     ):
         admin = factories.admin()
         mine, theirs = (
-            create_destination(Wanted(name=name, kind="file", file_name=f"{name}.jsonl"), by=admin)
+            create_destination(
+                DestinationSpec(name=name, kind="file", file_name=f"{name}.jsonl"), by=admin
+            )
             for name in ("mine", "theirs")
         )
         User.objects.filter(pk=world.tom.pk).update(is_superuser=True)
@@ -180,7 +182,7 @@ class TestWhatIsErased:
         tom = User.objects.get(erased_at__isnull=False)
         record_failed_sign_in(tom.username)
         event = Event.objects.latest("pk")
-        assert "tried" not in disclosed([event.pk])[event.pk]
+        assert "tried" not in get_disclosed_values([event.pk])[event.pk]
 
 
 class TestReceipts:
@@ -203,7 +205,7 @@ class TestReceipts:
         for line in lines:
             event = Event.objects.get(uid=line["event"])
             assert event.facts["private"][line["field"]] == line["commitment"]
-            assert line["field"] not in disclosed([event.pk]).get(event.pk, {})
+            assert line["field"] not in get_disclosed_values([event.pk]).get(event.pk, {})
         assert {line["field"] for line in lines} >= {"actor", "comment", "person"}
 
     def test_its_manifest_verifies_with_openssh(self, world, erased, tmp_path):
@@ -243,7 +245,7 @@ class TestReceipts:
         status, said = looked_at(folder, "--log-key", ledger.vkey)
         assert status == 1, said
         # Not even by whoever has the key that signs receipts.
-        signed_again(folder, key_in(Path(django_settings.PACK_KEY_FILE)))
+        signed_again(folder, load_or_create_pack_key(Path(django_settings.PACK_KEY_FILE)))
         status, said = looked_at(folder, "--log-key", ledger.vkey)
         assert status == 1, said
 
@@ -273,12 +275,12 @@ class TestPacks:
     ):
         world.deployed()
         pack = ledger.pack(world.audrey, project="payments", samples=5)
-        download(pack, by=world.audrey).close()
+        download_pack(pack, by=world.audrey).close()
         erasure = erased(world.sofia)
         assert erasure.packs == [pack.pk]
         assert not storages["packs"].exists(pack.stored_name)
         with pytest.raises(PackNotReady, match="was removed"):
-            download(Pack.objects.get(pk=pack.pk), by=world.audrey)
+            download_pack(Pack.objects.get(pk=pack.pk), by=world.audrey)
         with zipfile.ZipFile(io.BytesIO(bytes(erasure.receipt))) as archive:
             receipt = json.loads(archive.read("receipt.json"))
         assert receipt["packs_removed"] == [pack.pk]
@@ -295,16 +297,16 @@ class TestPacks:
         confirm_erasure(erasure.pk, by=dora)
         pack = ledger.asked(world.audrey, project="payments", samples=5)
 
-        def keep_late(out, name, keep=building._keep):
+        def keep_late(out, name, keep=building._store_file):
             keep(out, name)
             if Erasure.objects.get().state == "confirmed":
-                erase_person(erasure.pk)
+                erase_user(erasure.pk)
 
-        monkeypatch.setattr(building, "_keep", keep_late)
-        waiting = build(pack.pk, worker="one")
+        monkeypatch.setattr(building, "_store_file", keep_late)
+        waiting = build_evidence_pack(pack.pk, worker="one")
         assert waiting.state == "waiting"
         assert "built again" in waiting.reason
-        done = build(pack.pk, worker="one")
+        done = build_evidence_pack(pack.pk, worker="one")
         assert done.state == "ready"
         with storages["packs"].open(done.stored_name) as stream, zipfile.ZipFile(stream) as archive:
             assert not any(b"Sofia" in archive.read(name) for name in archive.namelist())
@@ -318,7 +320,7 @@ def members(path):
 class TestFaults:
     def test_neither_a_hold_nor_an_erasure_changes_without_an_event(self, world, officers):
         vera, _ = officers
-        hold = place_hold(kind="project", about="payments", reason="Matter 12/26.", by=vera)
+        hold = place_legal_hold(kind="project", about="payments", reason="Matter 12/26.", by=vera)
         erasure = request_erasure(factories.person("zoe"), basis="withdrawn", by=vera)
         for deed in (
             hold.delete,
@@ -338,12 +340,12 @@ class TestFaults:
             raise KeyboardInterrupt
 
         with monkeypatch.context() as broken:
-            broken.setattr("catalog.actions.erase_person.record", killed)
+            broken.setattr("catalog.actions.erase_user.record", killed)
             with pytest.raises(KeyboardInterrupt):
-                erase_person(erasure.pk)
+                erase_user(erasure.pk)
         assert User.objects.get(username="tom").is_active
         assert SubjectKey.objects.get(pk=world.tom.pseudonym).wrapped is not None
-        assert erase_person(erasure.pk).state == "erased"
+        assert erase_user(erasure.pk).state == "erased"
 
     def test_a_worker_that_dies_before_the_receipt_leaves_it_to_the_next_and_one_is_issued(
         self, world, officers, ledger, monkeypatch
@@ -353,8 +355,8 @@ class TestFaults:
         pack = ledger.pack(world.audrey, project="payments", samples=5)
         erasure = request_erasure(world.sofia, basis="withdrawn", by=vera)
         confirm_erasure(erasure.pk, by=dora)
-        erase_person(erasure.pk)
-        assert not prove(erasure.pk)  # nothing is sealed that far
+        erase_user(erasure.pk)
+        assert not issue_erasure_receipt(erasure.pk)  # nothing is sealed that far
         ledger.seal()
 
         def killed(*_, **__):
@@ -364,11 +366,11 @@ class TestFaults:
             with monkeypatch.context() as broken:
                 broken.setattr(receipts, step, killed)
                 with pytest.raises(KeyboardInterrupt):
-                    prove(erasure.pk)
-        assert receipts.waiting_for_proof() == [erasure.pk]
-        assert prove(erasure.pk)
-        assert prove(erasure.pk)
-        erase_person(erasure.pk)
+                    issue_erasure_receipt(erasure.pk)
+        assert receipts.find_erasures_without_receipt() == [erasure.pk]
+        assert issue_erasure_receipt(erasure.pk)
+        assert issue_erasure_receipt(erasure.pk)
+        erase_user(erasure.pk)
         assert Event.objects.filter(type="audit.erased").count() == 1
         assert Event.objects.filter(type="audit.erasure_proven").count() == 1
         assert Erasure.objects.get().packs == [pack.pk]
@@ -381,11 +383,11 @@ class TestFaults:
         erased(tom)
         superuser_brings_back.restore(kept)
         assert User.objects.get(pk=tom.pk).display_name == tom.display_name
-        assert erase_what_came_back() == 1
-        assert erase_what_came_back() == 0
+        assert repeat_erasures_after_restore() == 1
+        assert repeat_erasures_after_restore() == 0
         assert User.objects.get(pk=tom.pk).display_name == tom.pseudonym
         renewed = Erasure.objects.get(renewed=True)
         ledger.seal()
-        assert prove(renewed.pk)
+        assert issue_erasure_receipt(renewed.pk)
         assert any("A restore brought back" in sentence for sentence in told())
         assert [each.sentence for each in reconcile() if not each.ok] == []

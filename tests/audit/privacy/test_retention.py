@@ -10,30 +10,30 @@ from django.core.files.storage import storages
 from django.db import connection
 from django.utils import timezone
 
-from assurance import pruning
-from assurance.packs.download import download
+from assurance.packs.download import download_pack
 from assurance.packs.errors import PackNotReady
 from assurance.packs.models import Pack
-from assurance.pruning import prune, prune_everything
-from audit.completeness.verification import verify_log
+from assurance.privacy import pruning
+from assurance.privacy.pruning import prune_expired_data, prune_retention_class
+from audit.integrity.verification import verify_log
 from audit.models import Disclosure, Event, Leaf
-from audit.origin import Origin, coming_from
-from audit.privacy.disclosures import disclosed
+from audit.privacy.disclosures import get_disclosed_values
 from audit.privacy.models import Pruning
-from audit.privacy.retention import preset_classes, retention_classes
-from audit.record import record
-from audit.sentences import with_sentences
-from catalog.actions.lift_hold import lift_hold
-from catalog.actions.place_hold import place_hold
+from audit.privacy.retention import get_default_retention_classes, get_retention_classes
+from audit.reading.descriptions import attach_descriptions
+from audit.recording.origin import Origin, use_origin
+from audit.recording.record import record
+from catalog.actions.place_legal_hold import place_legal_hold
+from catalog.actions.release_legal_hold import release_legal_hold
 from catalog.actions.set_retention import set_retention
 from catalog.errors import InvalidInput, NotFound, NotPermitted
-from releases.attachments import open_report
 from releases.errors import EvidenceLost
+from releases.evidence.attachments import open_report
+from releases.evidence.retention import remove_pruned_files
+from releases.evidence.storage import get_storage_path
 from releases.models import Evidence
-from releases.retention import remove_pruned_files
-from releases.storage import name_of
+from tests.assurance.packs.pack_builder import looked_at, zip_of
 from tests.audit.conftest import Happened, Somebody, Thing
-from tests.audit.packs.ledger import looked_at, zip_of
 
 pytestmark = pytest.mark.django_db
 
@@ -42,14 +42,14 @@ CHECKOUT = Path(__file__).resolve().parents[3]
 
 
 def write(number=1, **private):
-    with coming_from(Origin("page", "req", "203.0.113.7")):
+    with use_origin(Origin("page", "req", "203.0.113.7")):
         return record(
             Happened.PLAIN, subject=Thing(number), by=Somebody(), private=private
         ).event_id
 
 
 def class_named(name):
-    return next(each for each in retention_classes() if each.name == name)
+    return next(each for each in get_retention_classes() if each.name == name)
 
 
 @pytest.fixture
@@ -60,13 +60,13 @@ def years_later(monkeypatch):
 
 
 def told():
-    return [event.sentence for event in with_sentences(Event.objects.order_by("pk"))]
+    return [event.sentence for event in attach_descriptions(Event.objects.order_by("pk"))]
 
 
 def test_every_class_has_a_pruner_and_words():
-    names = [each.name for each in preset_classes()]
+    names = [each.name for each in get_default_retention_classes()]
     assert len(set(names)) == len(names) >= 6
-    assert all(each.title and each.what.endswith(".") for each in preset_classes())
+    assert all(each.title and each.what.endswith(".") for each in get_default_retention_classes())
 
 
 APPS = (
@@ -105,7 +105,7 @@ def keys_in(node):
 
 @pytest.mark.slow
 def test_every_name_and_text_beside_the_log_belongs_to_one_class():
-    listed = [field for each in preset_classes() for field in each.fields]
+    listed = [field for each in get_default_retention_classes() for field in each.fields]
     assert len(listed) == len(set(listed))
     written = fields_that_are_written()
     assert {"comment", "member", "words", "trained_by", "override"} <= written
@@ -136,47 +136,50 @@ class TestValuesBesideTheLog:
     def test_what_is_over_goes_and_the_rest_of_the_event_stays(self, world, years_later):
         event = write(comment="He asked for it.")
         before = bytes(Event.objects.get(pk=event).entry)
-        assert prune(class_named("addresses")) > 0
-        assert disclosed([event])[event] == {"actor": "Priya Raman", "comment": "He asked for it."}
+        assert prune_retention_class(class_named("addresses")) > 0
+        assert get_disclosed_values([event])[event] == {
+            "actor": "Priya Raman",
+            "comment": "He asked for it.",
+        }
         assert bytes(Event.objects.get(pk=event).entry) == before
         assert "address" in Event.objects.get(pk=event).facts["private"]
 
     def test_it_is_an_event_that_says_what_and_how_much(self, world, years_later):
         write()
-        number = prune(class_named("addresses"))
+        number = prune_retention_class(class_named("addresses"))
         said = Event.objects.get(type="audit.pruned")
         assert said.facts["data"]["number"] == number
         assert said.facts["data"]["fields"] == ["address"]
         assert said.facts["actor"]["kind"] == "system"
         assert Pruning.objects.get().event == said.pk
-        assert prune(class_named("addresses")) == 0
+        assert prune_retention_class(class_named("addresses")) == 0
         assert Event.objects.filter(type="audit.pruned").count() == 1
 
     def test_what_is_young_stays(self, world):
         event = write()
-        assert prune_everything() == 0
-        assert "address" in disclosed([event])[event]
+        assert prune_expired_data() == 0
+        assert "address" in get_disclosed_values([event])[event]
 
     def test_what_has_no_end_stays(self, world, years_later):
         event = write(comment="He asked for it.")
-        prune_everything()
-        assert disclosed([event])[event]["comment"] == "He asked for it."
+        prune_expired_data()
+        assert get_disclosed_values([event])[event]["comment"] == "He asked for it."
 
     def test_what_is_held_stays_until_the_hold_is_lifted(self, world, officers, years_later):
         vera, _ = officers
         event = write()
-        hold = place_hold(kind="project", about="payments", reason="Matter 12/26.", by=vera)
-        prune(class_named("addresses"))
-        assert "address" in disclosed([event])[event]
-        lift_hold(hold.pk, by=vera)
-        prune(class_named("addresses"))
-        assert "address" not in disclosed([event])[event]
+        hold = place_legal_hold(kind="project", about="payments", reason="Matter 12/26.", by=vera)
+        prune_retention_class(class_named("addresses"))
+        assert "address" in get_disclosed_values([event])[event]
+        release_legal_hold(hold.pk, by=vera)
+        prune_retention_class(class_named("addresses"))
+        assert "address" not in get_disclosed_values([event])[event]
 
     def test_a_long_list_goes_in_bounded_batches(self, world, years_later, monkeypatch):
-        monkeypatch.setattr(pruning, "AT_ONCE", 2)
+        monkeypatch.setattr(pruning, "BATCH_SIZE", 2)
         events = [write(number) for number in range(5)]
-        assert prune(class_named("addresses")) >= 5
-        assert not any("address" in values for values in disclosed(events).values())
+        assert prune_retention_class(class_named("addresses")) >= 5
+        assert not any("address" in values for values in get_disclosed_values(events).values())
         counts = [each.counts["number"] for each in Pruning.objects.all()]
         assert max(counts) <= 2
 
@@ -189,8 +192,8 @@ class TestValuesBesideTheLog:
         with monkeypatch.context() as broken:
             broken.setattr(pruning, "record", killed)
             with pytest.raises(KeyboardInterrupt):
-                prune(class_named("addresses"))
-        assert "address" in disclosed([event])[event]
+                prune_retention_class(class_named("addresses"))
+        assert "address" in get_disclosed_values([event])[event]
 
 
 class TestReports:
@@ -199,9 +202,9 @@ class TestReports:
     ):
         version = world.version()
         evidence = world.evidence(version)
-        name = name_of(evidence.sha256)
+        name = get_storage_path(evidence.sha256)
         with django_capture_on_commit_callbacks(execute=True):
-            assert prune(class_named("evidence")) == 1
+            assert prune_retention_class(class_named("evidence")) == 1
         assert not storages["evidence"].exists(name)
         kept = Evidence.objects.get(pk=evidence.pk)
         assert kept.outcome == "pass"
@@ -214,22 +217,22 @@ class TestReports:
         self, world, years_later
     ):
         evidence = world.evidence(world.version())
-        prune(class_named("evidence"))  # nothing is committed here, so no file goes
-        assert storages["evidence"].exists(name_of(evidence.sha256))
+        prune_retention_class(class_named("evidence"))  # nothing is committed here, so no file goes
+        assert storages["evidence"].exists(get_storage_path(evidence.sha256))
         remove_pruned_files()
-        assert not storages["evidence"].exists(name_of(evidence.sha256))
+        assert not storages["evidence"].exists(get_storage_path(evidence.sha256))
 
     def test_what_an_open_request_stands_on_and_what_is_held_stays(
         self, world, officers, years_later
     ):
         vera, _ = officers
         world.request()
-        assert prune(class_named("evidence")) == 0
+        assert prune_retention_class(class_named("evidence")) == 0
         other = world.evidence(world.version("other"))
-        hold = place_hold(kind="project", about="payments", reason="Matter 12/26.", by=vera)
-        assert prune(class_named("evidence")) == 0
-        lift_hold(hold.pk, by=vera)
-        assert prune(class_named("evidence")) == 1
+        hold = place_legal_hold(kind="project", about="payments", reason="Matter 12/26.", by=vera)
+        assert prune_retention_class(class_named("evidence")) == 0
+        release_legal_hold(hold.pk, by=vera)
+        assert prune_retention_class(class_named("evidence")) == 1
         assert Evidence.objects.get(pk=other.pk).pruned_at
 
 
@@ -242,13 +245,13 @@ class TestTheLogAndPacks:
         pack = ledger.pack(world.audrey, project="payments", samples=5)
         leaves = Leaf.objects.count()
         rows = Disclosure.objects.count()
-        prune_everything()
+        prune_expired_data()
         assert Disclosure.objects.count() >= rows
         assert Leaf.objects.count() == leaves
         ledger.seal()
         assert verify_log().findings == []
         with pytest.raises(PackNotReady, match="was removed"):
-            download(Pack.objects.get(pk=pack.pk), by=world.audrey)
+            download_pack(Pack.objects.get(pk=pack.pk), by=world.audrey)
         assert not storages["packs"].exists(pack.stored_name)
         path = tmp_path / "after.zip"
         path.write_bytes(zip_of(ledger.pack(world.audrey, project="payments", samples=5)))

@@ -9,18 +9,18 @@ from django.core.management import CommandError, call_command
 from django.db import connection
 
 from audit.doctor.contents import check_entries, check_queue, check_streams
-from audit.doctor.guards import check_triggers
+from audit.doctor.protections import check_triggers
 from audit.doctor.tree import check_sealing, check_tree
 from audit.models import Checkpoint as Kept
 from audit.models import Event, Halt, Leaf, Tree
-from audit.signer.database import connect, halt
-from audit.signer.errors import Refused
+from audit.signer.database import connect, halt_sequencing
+from audit.signer.errors import LogMismatch
 from audit.tlog.checkpoints import Checkpoint
 from audit.tlog.merkle import check_inclusion, leaf_hash
 from audit.tlog.notes import Note, open_checkpoint
 from tests.audit.sequencer.test_batches import assert_streams_in_order, assert_whole
 from tests.audit.signer.test_signing import assert_published
-from tests.support.log import ORIGIN, sequence, url, write
+from tests.support.audit_log import ORIGIN, sequence, url, write
 
 CHECKS = (
     check_streams, check_queue, check_entries, check_triggers, check_tree, check_sealing,
@@ -58,10 +58,10 @@ def recover(signed, monkeypatch):
 
 def refuse(signed):
     """Let the signer look, and halt everything."""
-    with pytest.raises(Refused) as refused:
+    with pytest.raises(LogMismatch) as refused:
         signed.sign()
     with connect(url("signer")) as connection_:
-        halt(connection_, str(refused.value))
+        halt_sequencing(connection_, str(refused.value))
 
 
 def content():
@@ -155,12 +155,12 @@ def test_a_new_log_begins_with_the_last_checkpoint_of_the_old_one(signed, restor
     assert json.loads((signed.home / "state.json.1").read_bytes())["size"] == 20
     # And the third one is the second one's successor.
     restored(15)
-    with pytest.raises(Refused, match="/2, and 20 are signed"):
+    with pytest.raises(LogMismatch, match="/2, and 20 are signed"):
         signed.sign()
     assert f"{ORIGIN}/3 is open" in recover("--open-new")
     sequence()
     signed.sign()
-    assert Note.of((signed.root / "3" / "checkpoint").read_bytes()).text.startswith(
+    assert Note.parse((signed.root / "3" / "checkpoint").read_bytes()).text.startswith(
         f"{ORIGIN}/3\n16\n"
     )
 

@@ -3,30 +3,30 @@
 import pytest
 from django.db import transaction
 
-from assurance.log import found as module
-from assurance.log import found_page
-from assurance.log.filtering import found_within
-from assurance.log.found_page import page_of_found
-from audit import paging
+from assurance.log import search as module
+from assurance.log import search_pagination
+from assurance.log.filtering import find_events
+from assurance.log.search_pagination import paginate_matches
 from audit.models import Event
-from audit.paging import page_of
-from audit.record import record
-from audit.search.indexing import index_more
+from audit.reading import pagination
+from audit.reading.pagination import get_event_page
+from audit.recording.record import record
+from audit.search.indexing import index_next_batch
 from audit.search.models import Words, WordsCursor
-from catalog.log_readers import Reach
+from catalog.access.audit_log_readers import AuditScope
 from tests import factories
 from tests.audit.conftest import Happened, Somebody, Thing
-from tests.support.log import connected, rows, sequence
-from tests.support.unguarded import unguarded
+from tests.support.audit_log import connected, rows, sequence
+from tests.support.trigger_bypass import unguarded
 
-EVERYTHING = Reach(whole=True, projects=())
+EVERYTHING = AuditScope(is_global=True, projects=())
 
 pytestmark = pytest.mark.django_db(transaction=True)
 
 
 def search(text, reach=EVERYTHING, **more):
-    found = found_within(reach, {"text": text, **more})
-    return [event.stream for event in page_of(found.parts, oldest_first=True).events]
+    found = find_events(reach, {"text": text, **more})
+    return [event.stream for event in get_event_page(found.parts, oldest_first=True).events]
 
 
 def happen(number=1, project="payments", by=None, **data):
@@ -43,7 +43,7 @@ def told(request, event_names):
     if request.param != "not yet sealed":
         sequence()
     if request.param == "indexed":
-        assert index_more() == 3
+        assert index_next_batch() == 3
 
 
 @pytest.mark.parametrize(
@@ -72,8 +72,8 @@ def test_an_event_is_found_by_what_its_entry_says(told, typed, numbers):
 
 
 def test_a_search_stays_within_ones_reach(told):
-    assert search("did", Reach(whole=False, projects=("credit",))) == ["thing/2"]
-    assert search("did", Reach(whole=False, projects=())) == []
+    assert search("did", AuditScope(is_global=False, projects=("credit",))) == ["thing/2"]
+    assert search("did", AuditScope(is_global=False, projects=())) == []
 
 
 def test_an_event_is_found_by_its_uid_and_its_leaf_hash(told):
@@ -100,7 +100,7 @@ def test_names_and_free_text_are_not_in_the_index(event_names):
             private={"person": "Secretius", "what": "confidential"},
         )
     sequence()
-    index_more()
+    index_next_batch()
     [words] = Words.objects.values_list("words", flat=True)
     assert "secret" not in words
     assert "confidential" not in words
@@ -112,17 +112,17 @@ def test_the_index_is_filled_in_batches_and_goes_on_where_it_was(event_names):
     for number in range(7):
         happen(number)
     sequence()
-    assert [index_more(3) for _ in range(4)] == [3, 3, 1, 0]
+    assert [index_next_batch(3) for _ in range(4)] == [3, 3, 1, 0]
     assert Words.objects.count() == 7
 
 
 def test_the_index_begins_again_with_a_new_log_and_keeps_what_it_has(event_names):
     happen(1)
     sequence()
-    index_more()
+    index_next_batch()
     WordsCursor.objects.update(origin="another log")
     assert search("did") == ["thing/1"]
-    assert index_more() == 1
+    assert index_next_batch() == 1
     assert Words.objects.count() == 1
 
 
@@ -132,11 +132,11 @@ def test_a_leaf_of_no_event_does_not_keep_the_others_out_of_the_index(event_name
     sequence()
     with connected("postgres") as superuser, unguarded(superuser, "audit_leaf"):
         superuser.execute("UPDATE audit_leaf SET event_id = 4711 WHERE idx = 1")
-    assert index_more() == 3
+    assert index_next_batch() == 3
     assert Words.objects.count() == 2
     happen(4)
     sequence()
-    assert index_more() == 1
+    assert index_next_batch() == 1
     assert search("thing/4") == ["thing/4"]
 
 
@@ -145,16 +145,16 @@ def test_who_finds_somebody_else_indexing_leaves_it_to_them(event_names):
     sequence()
     with connected("app") as other, other.transaction():
         other.execute("SELECT FROM audit_wordscursor FOR UPDATE")
-        assert index_more() == 0
+        assert index_next_batch() == 0
 
 
 def test_what_cannot_all_be_looked_at_is_said(event_names, monkeypatch):
     for number in range(4):
         happen(number)
-    monkeypatch.setattr(module, "MOST_WAITING", 3)
-    found = found_within(EVERYTHING, {"text": "did"})
+    monkeypatch.setattr(module, "MAX_UNINDEXED_EVENTS", 3)
+    found = find_events(EVERYTHING, {"text": "did"})
     assert found.overlooked
-    assert len(page_of(found.parts).events) == 3
+    assert len(get_event_page(found.parts).events) == 3
 
 
 def test_a_rare_word_is_found_by_the_index(event_names):
@@ -176,15 +176,15 @@ def test_pages_of_a_search_are_the_same_however_near_it_looks_first(
     for number in range(9):
         happen(number)
     sequence()
-    index_more()
-    monkeypatch.setattr(paging, "PAGE_SIZE", 2)
-    monkeypatch.setattr(found_page, "BESIDE", beside)
-    found = found_within(EVERYTHING, {"text": "did -thing/4"})
+    index_next_batch()
+    monkeypatch.setattr(pagination, "PAGE_SIZE", 2)
+    monkeypatch.setattr(search_pagination, "SCAN_WINDOW", beside)
+    found = find_events(EVERYTHING, {"text": "did -thing/4"})
     order = {"oldest_first": oldest_first}
     after, turned = None, 0
-    while (page := page_of(found.parts, after=after, **order)).after:
-        assert page_of_found(found, after=after, **order) == page
+    while (page := get_event_page(found.parts, after=after, **order)).after:
+        assert paginate_matches(found, after=after, **order) == page
         after, turned = page.after, turned + 1
-        back = page_of_found(found, before=after, **order)
-        assert back == page_of(found.parts, before=after, **order)
+        back = paginate_matches(found, before=after, **order)
+        assert back == get_event_page(found.parts, before=after, **order)
     assert turned == 3

@@ -7,10 +7,10 @@ import psycopg
 import pytest
 
 from audit.models import Event, Leaf, Pending, Tree
-from audit.sequencer.batch import AnotherLeads, Halted, something_waits, take_batch
+from audit.sequencer.batch import NotLeader, SequencerHalted, has_pending_events, sequence_batch
 from audit.sequencer.run import Sequencer
-from audit.tlog.merkle import EMPTY_ROOT, root_of
-from tests.support.log import BODY, ORIGIN, connected, insert, rows, sequence, url, write
+from audit.tlog.merkle import EMPTY_ROOT, compute_root
+from tests.support.audit_log import BODY, ORIGIN, connected, insert, rows, sequence, url, write
 from tests.support.wait import wait_for
 
 pytestmark = pytest.mark.django_db(transaction=True)
@@ -26,7 +26,7 @@ def assert_whole():
     leaves = list(Leaf.objects.order_by("idx"))
     tree = Tree.objects.get()
     assert [leaf.idx for leaf in leaves] == list(range(tree.size))
-    assert bytes(tree.root) == root_of(bytes(leaf.leaf_hash) for leaf in leaves)
+    assert bytes(tree.root) == compute_root(bytes(leaf.leaf_hash) for leaf in leaves)
     waiting = set(Pending.objects.values_list("event_id", flat=True))
     placed = {leaf.event_id for leaf in leaves}
     assert not waiting & placed
@@ -63,7 +63,7 @@ def test_what_was_recorded_before_there_was_a_sequencer_is_put_in_by_id():
 def test_a_backlog_drains_in_bounded_batches():
     write(times=1000)
     with connected("sequencer") as connection:
-        assert [take_batch(connection, 300) for _ in range(5)] == [300, 300, 300, 100, 0]
+        assert [sequence_batch(connection, 300) for _ in range(5)] == [300, 300, 300, 100, 0]
     assert_whole()
     assert_streams_in_order()
 
@@ -73,8 +73,8 @@ def test_a_batch_that_finds_nothing_changes_nothing():
     sequence()
     before = Tree.objects.values().get()
     with connected("sequencer") as connection:
-        assert not something_waits(connection)
-        assert take_batch(connection) == 0
+        assert not has_pending_events(connection)
+        assert sequence_batch(connection) == 0
     assert Tree.objects.values().get() == before
 
 
@@ -82,9 +82,9 @@ def test_one_sequencer_leads_by_the_row_s_lock():
     write()
     with connected("sequencer") as first, connected("sequencer") as second, first.transaction():
         first.execute("SELECT FROM audit_tree FOR UPDATE")
-        with pytest.raises(AnotherLeads):
-            take_batch(second)
-        assert something_waits(second)
+        with pytest.raises(NotLeader):
+            sequence_batch(second)
+        assert has_pending_events(second)
     assert sequence() == 1
 
 
@@ -148,9 +148,9 @@ def test_a_batch_that_ends_between_the_two_leaves_the_second_for_the_next():
         write("thing/1", 2)
         write("thing/3", 3)
     with connected("sequencer") as connection:
-        assert take_batch(connection, 4) == 3  # thing/2; the late one waits for what it follows
-        assert take_batch(connection, 5) == 5
-        assert take_batch(connection, 5) == 1
+        assert sequence_batch(connection, 4) == 3  # thing/2; the late one waits for what it follows
+        assert sequence_batch(connection, 5) == 5
+        assert sequence_batch(connection, 5) == 1
     assert_streams_in_order()
     assert_whole()
 
@@ -160,14 +160,14 @@ def test_a_halted_log_takes_nothing_in_and_says_why():
     rows_before = Leaf.objects.count()
     with connected("signer") as signer:
         signer.execute("INSERT INTO audit_halt (said_by, reason) VALUES ('test', 'It rains.')")
-    with pytest.raises(Halted, match="It rains"):
+    with pytest.raises(SequencerHalted, match="It rains"):
         sequence()
     assert Leaf.objects.count() == rows_before
     assert Pending.objects.exists()
 
 
 def test_a_halted_sequencer_says_so_once_and_never_that_it_goes_on(caplog, monkeypatch):
-    monkeypatch.setattr("audit.sequencer.run.TROUBLED_SECONDS", 0.01)
+    monkeypatch.setattr("audit.sequencer.run.RETRY_SECONDS", 0.01)
     write()
     with connected("signer") as signer:
         signer.execute("INSERT INTO audit_halt (said_by, reason) VALUES ('test', 'It rains.')")
@@ -183,7 +183,7 @@ def test_a_tree_whose_row_contradicts_itself_halts_the_sequencer(superuser_does)
     sequence()
     superuser_does("UPDATE audit_tree SET frontier = '{}'")
     write()
-    with pytest.raises(Halted, match="of size 3 has no frontier of 0 hashes"):
+    with pytest.raises(SequencerHalted, match="of size 3 has no frontier of 0 hashes"):
         sequence()
 
 

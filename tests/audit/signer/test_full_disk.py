@@ -7,7 +7,7 @@ import sys
 import pytest
 
 from tests.audit.signer.test_signing import assert_published
-from tests.support.log import sequence, write
+from tests.support.audit_log import sequence, write
 from tests.support.wait import wait_for
 from tests.support.worker import CHECKOUT, environment
 

@@ -9,13 +9,13 @@ from django.core.management import CommandError, call_command
 from audit.errors import NotRecordable
 from audit.models import Checkpoint, Event
 from audit.signer.errors import CannotSign
-from audit.signer.growth import announced_key
-from audit.signer.state import State
+from audit.signer.state import SignerState
+from audit.signer.tree_extension import parse_announced_key
 from audit.tlog.errors import InvalidSignature
 from audit.tlog.keys import SigningKey, VerifierKey
 from audit.tlog.notes import Note, open_checkpoint
 from tests import factories as make
-from tests.support.log import ORIGIN, connected, sequence, write
+from tests.support.audit_log import ORIGIN, connected, sequence, write
 
 
 def told(command, /, *arguments, **options):
@@ -32,7 +32,7 @@ def grow(signing):
 
 
 def signers(signing, *keys):
-    signatures = Note.of(signing.files.checkpoint()).signatures
+    signatures = Note.parse(signing.files.checkpoint()).signatures
     return [next(key for key in keys if each.is_by(key.verifier)) for each in signatures]
 
 
@@ -42,7 +42,7 @@ def announce(key):
 
 
 def test_a_rotation_from_the_first_key_to_the_second(signing):
-    old, new = signing.key, SigningKey.of(told("signer_key", name=ORIGIN))
+    old, new = signing.key, SigningKey.parse(told("signer_key", name=ORIGIN))
     grow(signing)
     # The new key is in the file before it is announced: it does not sign.
     signing.use(old, new)
@@ -53,7 +53,7 @@ def test_a_rotation_from_the_first_key_to_the_second(signing):
     sequence()
     signing.sign()
     event = Event.objects.get(type="audit.key_rotated")
-    assert announced_key(bytes(event.entry)) == str(new.verifier)
+    assert parse_announced_key(bytes(event.entry)) == str(new.verifier)
     # From the next step on both sign, so that those who know one of them may learn of the other.
     grow(signing)
     assert signers(signing, old, new) == [old, new]
@@ -73,7 +73,7 @@ def test_a_rotation_from_the_first_key_to_the_second(signing):
     # Every checkpoint there ever was is verified by a key of its time.
     for kept in Checkpoint.objects.all():
         of_its_time = [
-            VerifierKey.of(use["vkey"])
+            VerifierKey.parse(use["vkey"])
             for use in history
             if use["since"] <= kept.size and (use["until"] is None or kept.size <= use["until"])
         ]
@@ -95,7 +95,7 @@ def test_a_key_that_nobody_announced_signs_nothing(signing):
 
 def test_what_only_looks_like_an_announcement_is_none(signing):
     other = SigningKey.generate(ORIGIN)
-    assert announced_key(b'{"body":{"type":"a","x":"audit.key_rotated"}}') is None
+    assert parse_announced_key(b'{"body":{"type":"a","x":"audit.key_rotated"}}') is None
     grow(signing)
     signing.use(other)
     signing.again()
@@ -113,7 +113,7 @@ def test_an_announcement_past_the_portal_stops_nobody(signing, data):
         app.execute("INSERT INTO audit_event (stream, body) VALUES ('audit-log/1', %s)", [body])
     sequence()
     assert signing.sign()
-    assert State.load(signing.state_file).announced == ()
+    assert SignerState.load(signing.state_file).announced == ()
 
 
 def test_a_key_that_is_announced_again_and_again_is_remembered_once(signing):
@@ -122,7 +122,7 @@ def test_a_key_that_is_announced_again_and_again_is_remembered_once(signing):
     told("announce_signer_key", str(new.verifier), by="kim")
     sequence()
     signing.sign()
-    assert State.load(signing.state_file).announced == (str(new.verifier),)
+    assert SignerState.load(signing.state_file).announced == (str(new.verifier),)
 
 
 @pytest.mark.django_db
@@ -141,7 +141,7 @@ def test_a_key_is_made_and_its_public_half_is_shown(monkeypatch):
     key = told("signer_key")
     assert key.startswith("PRIVATE+KEY+gatehouse.example.com/gatehouse+")
     monkeypatch.setattr("sys.stdin", StringIO(f"{key}\n"))
-    assert told("signer_key", public=True) == str(SigningKey.of(key).verifier)
-    assert SigningKey.of(told("signer_key", ml_dsa=True, name="cosigner")).type == 6
+    assert told("signer_key", public=True) == str(SigningKey.parse(key).verifier)
+    assert SigningKey.parse(told("signer_key", ml_dsa=True, name="cosigner")).type == 6
     with pytest.raises(CommandError, match="no name"):
         told("signer_key", name="a b")

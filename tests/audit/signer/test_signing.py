@@ -12,15 +12,15 @@ from tlog_scales.backend import make_backend
 from tlog_scales.reader import TilesReader
 
 from audit.models import Checkpoint, Event, Leaf
-from audit.signer import growth as growth_module
 from audit.signer import signing as signing_module
+from audit.signer import tree_extension as growth_module
 from audit.signer.database import connect, wait_until_durable
 from audit.signer.errors import CannotSign
 from audit.tlog.keys import SignatureType, SigningKey
-from audit.tlog.merkle import check_consistency, check_inclusion, root_of
+from audit.tlog.merkle import check_consistency, check_inclusion, compute_root
 from audit.tlog.notes import Note, Signature, open_checkpoint
-from audit.tlog.tiles import decode_bundle, tiles_of
-from tests.support.log import ORIGIN, Signing, sequence, url, write
+from audit.tlog.tiles import decode_bundle, iter_tiles
+from tests.support.audit_log import ORIGIN, Signing, sequence, url, write
 
 
 def leaf_hashes():
@@ -32,10 +32,10 @@ def assert_published(signing, size):
     hashes = leaf_hashes()[:size]
     checkpoint = signing.checkpoint
     assert (checkpoint.origin, checkpoint.size) == (ORIGIN, size)
-    assert checkpoint.root == root_of(hashes)
+    assert checkpoint.root == compute_root(hashes)
     entries = [bytes(e.entry) for e in Event.objects.order_by("leaf__idx")[:size]]
-    for tile in tiles_of(size):
-        data = signing.files.exact(tile)
+    for tile in iter_tiles(size):
+        data = signing.files.read_exact(tile)
         first = tile.index * 256
         if tile.level is None:
             assert decode_bundle(data) == entries[first : first + tile.width]
@@ -79,12 +79,12 @@ def test_a_log_grows_over_the_ends_of_tiles_and_a_restart_changes_nothing(signin
     hashes = leaf_hashes()
     for old, new in pairwise(sizes):
         path = signing.files.consistency_path(old, new)
-        check_consistency(old, new, path, root_of(hashes[:old]), root_of(hashes[:new]))
+        check_consistency(old, new, path, compute_root(hashes[:old]), compute_root(hashes[:new]))
     for index in (0, 1, 255, 256, 1300, sizes[-1] - 1):
         for size in sizes:
             if index < size:
                 path = signing.files.inclusion_path(index, size)
-                check_inclusion(index, size, hashes[index], path, root_of(hashes[:size]))
+                check_inclusion(index, size, hashes[index], path, compute_root(hashes[:size]))
 
 
 def test_the_reader_of_others_reads_the_directory(signing):
@@ -105,17 +105,17 @@ def test_cosignatures_of_witnesses_stay_on_their_checkpoint_and_leave_with_it(si
     sequence()
     signing.sign()
     witness = SigningKey.generate("w.example", SignatureType.ED25519_COSIGNATURE)
-    note = Note.of(signing.files.checkpoint())
+    note = Note.parse(signing.files.checkpoint())
     line = Signature(witness.name, witness.verifier.key_id, witness.sign(note.text, at=9))
-    (signing.root / "checkpoint").write_bytes(bytes(note.and_signatures([line])))
+    (signing.root / "checkpoint").write_bytes(bytes(note.with_signatures([line])))
     signing.again().key_file.path.touch()
     signing.sign()
     assert open_checkpoint(signing.files.checkpoint(), [witness.verifier])[1][0].time == 9
-    assert Note.of(signing.files.checkpoint()).signatures[0].is_by(signing.key.verifier)
+    assert Note.parse(signing.files.checkpoint()).signatures[0].is_by(signing.key.verifier)
     write()
     sequence()
     signing.sign()
-    assert len(Note.of(signing.files.checkpoint()).signatures) == 1
+    assert len(Note.parse(signing.files.checkpoint()).signatures) == 1
 
 
 def test_a_post_quantum_key_cosigns(signing):
@@ -181,7 +181,7 @@ def test_each_step_is_on_the_disk_before_the_next(signing, deeds):
     signing.sign()
     renames = {each[2]: number for number, each in enumerate(deeds) if each[0] == "rename"}
     tiles = [number for path, number in renames.items() if "tile" in path.parts]
-    assert len(tiles) == len(list(tiles_of(300)))
+    assert len(tiles) == len(list(iter_tiles(300)))
     memory, checkpoint = renames[signing.state_file], renames[signing.root / "checkpoint"]
     steps = ["wait_until_durable", "entries", "sign_checkpoint", "keep_checkpoint"]
     durable, read, signed, kept = map(deeds.index, steps)

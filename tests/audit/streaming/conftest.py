@@ -6,7 +6,7 @@ import pytest
 @pytest.fixture
 def log(tmp_path, settings, transactional_db):
     """`grow(n)` records n entries, and seals and signs them."""
-    from tests.audit.sealing import SealedLog  # noqa: PLC0415 -- needs Django
+    from tests.audit.sealed_log import SealedLog  # noqa: PLC0415 -- needs Django
 
     return SealedLog(tmp_path / "log", settings)
 
@@ -31,7 +31,7 @@ def secrets(tmp_path, settings):
 
 @pytest.fixture
 def receiver():
-    from tests.deployments.receiver import Receiver  # noqa: PLC0415 -- needs Django
+    from tests.deployments.webhook_receiver import Receiver  # noqa: PLC0415 -- needs Django
 
     receiver = Receiver()
     yield receiver
@@ -41,13 +41,13 @@ def receiver():
 @pytest.fixture
 def webhook(log, admin, secrets, receiver):
     """A destination that the receiver takes for."""
-    from tests.audit.streaming.places import made  # noqa: PLC0415 -- needs Django
+    from tests.audit.streaming.destinations import made  # noqa: PLC0415 -- needs Django
 
     return made(admin, kind="webhook", url=receiver.url, signing_secret="siem")
 
 
 @pytest.fixture
 def file(log, admin, secrets):
-    from tests.audit.streaming.places import made  # noqa: PLC0415 -- needs Django
+    from tests.audit.streaming.destinations import made  # noqa: PLC0415 -- needs Django
 
     return made(admin, kind="file", file_name="audit.jsonl")

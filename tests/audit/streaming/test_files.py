@@ -9,7 +9,7 @@ import pytest
 from audit.models import Leaf
 from audit.streaming.transports import file as transport
 from audit.tlog.notes import open_checkpoint
-from tests.audit.streaming.places import at_once, indexes, lines_of, path_of, send
+from tests.audit.streaming.destinations import at_once, indexes, lines_of, path_of, send
 
 pytestmark = pytest.mark.django_db(transaction=True)
 

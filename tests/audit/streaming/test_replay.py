@@ -8,10 +8,10 @@ from django.db import connection
 
 from assurance.destinations.actions.replay import replay_destination
 from audit.models import Event
-from audit.sentences import with_sentences
-from audit.streaming.errors import StreamingRefused, StreamingWrongMoment
+from audit.reading.descriptions import attach_descriptions
+from audit.streaming.errors import StreamingError, StreamingInvalidState
 from audit.streaming.models import DeadLetter, Destination
-from tests.audit.streaming.places import indexes, lines_of, path_of, records_of, send
+from tests.audit.streaming.destinations import indexes, lines_of, path_of, records_of, send
 
 pytestmark = pytest.mark.django_db(transaction=True)
 
@@ -27,7 +27,7 @@ def test_from_the_named_entry_on_the_same_records_come_again(webhook, receiver, 
     again = records_of(receiver)
     assert indexes(again) == list(range(3, reached + 1))
     assert all(first.get(record["leaf_index"], record["id"]) == record["id"] for record in again)
-    [told] = with_sentences(Event.objects.filter(type="audit.stream_replayed"))
+    [told] = attach_descriptions(Event.objects.filter(type="audit.stream_replayed"))
     assert told.sentence == (
         f"{admin.display_name} had the log sent to the destination siem again from entry 3; "
         f"it had come to {reached}."
@@ -48,14 +48,14 @@ def test_a_destination_in_trouble_begins_the_replay_at_once(webhook, receiver, l
 def test_what_a_destination_has_not_is_no_replay(file, log, admin, index):
     log.grow(2)
     reached = send(file).next_index
-    with pytest.raises(StreamingRefused, match=f"from 0 to {reached - 1}") as refused:
+    with pytest.raises(StreamingError, match=f"from 0 to {reached - 1}") as refused:
         replay_destination(file.pk, from_index=reached if index == "reached" else index, by=admin)
     assert refused.value.field == "from_index"
     assert Destination.objects.get().next_index == reached
 
 
 def test_before_the_first_entry_was_sent_there_is_nothing_to_replay(file, log, admin):
-    with pytest.raises(StreamingRefused, match="Nothing was sent there yet"):
+    with pytest.raises(StreamingError, match="Nothing was sent there yet"):
         replay_destination(file.pk, from_index=0, by=admin)
 
 
@@ -63,7 +63,7 @@ def test_entries_of_another_log_are_not_replayed(file, log, admin):
     log.grow(2)
     send(file)
     Destination.objects.update(origin="former.example/log")
-    with pytest.raises(StreamingWrongMoment, match="has not begun the present log"):
+    with pytest.raises(StreamingInvalidState, match="has not begun the present log"):
         replay_destination(file.pk, from_index=0, by=admin)
 
 

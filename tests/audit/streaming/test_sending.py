@@ -12,23 +12,16 @@ from django.utils import timezone
 
 from audit.models import Checkpoint, Event, Leaf
 from audit.streaming import sending
-from audit.streaming.batches import present_log
-from audit.streaming.lag import lags
+from audit.streaming.batches import get_signed_log
+from audit.streaming.lag import get_streaming_lags
 from audit.streaming.models import Destination
-from audit.streaming.sending import pause_after, serve
-from audit.streaming.transports.webhook import Webhook
+from audit.streaming.sending import deliver_pending, get_backoff_seconds
+from audit.streaming.transports.webhook import WebhookTransport
 from audit.tlog.notes import open_checkpoint
-from tests.audit.sealing import tamper
-from tests.audit.streaming.places import (
-    at_once,
-    indexes,
-    made,
-    messages_of,
-    records_of,
-    send,
-)
-from tests.deployments.receiver import Receiver
-from tests.support.log import sequence, write
+from tests.audit.sealed_log import tamper
+from tests.audit.streaming.destinations import at_once, indexes, made, messages_of, records_of, send
+from tests.deployments.webhook_receiver import Receiver
+from tests.support.audit_log import sequence, write
 
 pytestmark = pytest.mark.django_db(transaction=True)
 
@@ -199,12 +192,12 @@ def test_a_batch_is_sent_again_under_the_same_ids_though_more_was_sealed_since(
 
 
 def test_batches_are_bounded_in_number_and_in_bytes(webhook, receiver, log, monkeypatch):
-    monkeypatch.setattr(Webhook, "most_records", 4)
+    monkeypatch.setattr(WebhookTransport, "max_records", 4)
     log.grow(9)
     send(webhook)
     sizes = [len(m["records"]) for m in messages_of(receiver)]
     assert (sum(sizes), max(sizes)) == (len(everything()), 4)
-    monkeypatch.setattr(Webhook, "most_bytes", 700)
+    monkeypatch.setattr(WebhookTransport, "max_bytes", 700)
     log.grow(5)
     send(webhook)
     for message in messages_of(receiver)[len(sizes) :]:
@@ -258,7 +251,7 @@ def test_a_date_to_wait_for_that_is_past_lets_it_go_on_at_once(webhook, receiver
 
 def test_pauses_double_up_to_a_longest_and_differ_by_chance():
     for failures, longest in ((1, 2), (2, 4), (5, 32), (9, 300), (5000, 300)):
-        drawn = {pause_after(failures) for _ in range(50)}
+        drawn = {get_backoff_seconds(failures) for _ in range(50)}
         assert all(longest / 2 <= each <= longest for each in drawn)
         assert len(drawn) > 1
 
@@ -333,7 +326,7 @@ def test_two_streamers_do_not_send_to_one_destination_at_once(webhook, receiver,
     def another(_body):
         from django.db import connection  # noqa: PLC0415 -- the receiver's thread has its own
 
-        told.append(serve(webhook.pk, worker="two"))
+        told.append(deliver_pending(webhook.pk, worker="two"))
         connection.close()
 
     receiver.when_called.append(another)
@@ -358,10 +351,10 @@ def test_who_lost_the_lease_does_not_move_the_cursor(webhook, receiver, log):
 
 def test_a_lease_that_ran_out_is_taken_over_and_the_same_batch_is_sent(webhook, receiver, log):
     log.grow(2)
-    held = sending.claim(webhook.pk, worker="dead")
-    sending.Turn(held)._write(sending_until=2, origin=present_log()[0])
+    held = sending.claim_destination(webhook.pk, worker="dead")
+    sending.DeliverySession(held)._write(sending_until=2, origin=get_signed_log()[0])
     log.grow(3)
-    assert not serve(webhook.pk, worker="two")
+    assert not deliver_pending(webhook.pk, worker="two")
     Destination.objects.filter(pk=webhook.pk).update(lease_until=timezone.now() - timedelta(1))
     send(webhook, worker="two")
     first, second = (indexes(message["records"]) for message in messages_of(receiver))
@@ -380,12 +373,12 @@ def test_the_lag_is_entries_and_the_age_of_the_oldest(
         for n in range(3)
     ]
     with django_assert_num_queries(4):
-        behind = lags([webhook, *others])
+        behind = get_streaming_lags([webhook, *others])
     assert {lag.entries for lag in behind.values()} == {len(everything())}
     assert all(lag.seconds > 0 for lag in behind.values())
     send(webhook)
-    assert lags([webhook])[webhook.pk].entries == 0
-    assert lags([webhook])[webhook.pk].seconds == 0
+    assert get_streaming_lags([webhook])[webhook.pk].entries == 0
+    assert get_streaming_lags([webhook])[webhook.pk].seconds == 0
 
 
 def test_the_metrics_say_it(webhook, log, client):

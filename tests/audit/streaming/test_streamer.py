@@ -15,14 +15,14 @@ from django.core.management import call_command
 from django.db import connection
 from django.utils import timezone
 
-from assurance.destinations.actions.ask_for_test import ask_for_test
 from assurance.destinations.actions.pause import pause_destination
+from assurance.destinations.actions.request_test import request_test_event
 from audit.models import Leaf
 from audit.streaming import streamer as streamer_module
 from audit.streaming.models import Destination
 from audit.streaming.streamer import Streamer
-from audit.streaming.transports.file import JsonLines
-from tests.audit.streaming.places import (
+from audit.streaming.transports.file import JsonLinesTransport
+from tests.audit.streaming.destinations import (
     at_once,
     indexes,
     lines_of,
@@ -31,7 +31,7 @@ from tests.audit.streaming.places import (
     path_of,
     send,
 )
-from tests.support.log import connected, rows, write
+from tests.support.audit_log import connected, rows, write
 from tests.support.wait import wait_for
 
 pytestmark = pytest.mark.django_db(transaction=True)
@@ -42,7 +42,7 @@ KILLS = int(os.environ.get("GATEHOUSE_TORTURE", "6"))
 @pytest.fixture
 def running(monkeypatch):
     """A streamer in a thread; `stop()` is called at the end."""
-    monkeypatch.setattr(streamer_module, "INTERVAL", 0.02)
+    monkeypatch.setattr(streamer_module, "POLL_INTERVAL_SECONDS", 0.02)
     streamer = Streamer()
 
     def run():
@@ -116,7 +116,7 @@ def test_a_hung_destination_holds_no_transaction_no_lock_and_no_other_destinatio
 def test_a_test_record_is_sent_and_answered_also_while_paused(webhook, receiver, log):
     log.grow(1)
     pause_destination(webhook.pk, why="maintenance", by=webhook.created_by)
-    ask_for_test(webhook.pk, by=webhook.created_by)
+    request_test_event(webhook.pk, by=webhook.created_by)
     send(webhook)
     [message] = messages_of(receiver)
     [record] = message["records"]
@@ -124,7 +124,7 @@ def test_a_test_record_is_sent_and_answered_also_while_paused(webhook, receiver,
     assert (webhook.test_succeeded, webhook.test_asked_at) == (True, None)
     assert webhook.next_index == 0
     receiver.answers = [(401, {}, b"who are you")]
-    ask_for_test(webhook.pk, by=webhook.created_by)
+    request_test_event(webhook.pk, by=webhook.created_by)
     send(webhook)
     assert not webhook.test_succeeded
     assert webhook.test_result == "The destination answered 401: who are you"
@@ -136,7 +136,7 @@ def test_a_test_record_does_not_wait_for_the_pause_of_a_destination_in_trouble(
     receiver.answers = [(503, {"Retry-After": "900"}, b""), (200, {}, b"")]
     log.grow(1)
     send(webhook)
-    ask_for_test(webhook.pk, by=webhook.created_by)
+    request_test_event(webhook.pk, by=webhook.created_by)
     send(webhook)
     assert webhook.test_succeeded
     # And it goes on, since the place is well again.
@@ -163,7 +163,7 @@ def streamer_of_its_own():
 def test_whenever_it_is_killed_every_entry_is_there_in_order_and_nothing_is_torn(
     file, log, monkeypatch
 ):
-    monkeypatch.setattr(JsonLines, "most_records", 20)
+    monkeypatch.setattr(JsonLinesTransport, "max_records", 20)
     write("thing/1", 2000)
     log.seal()
     path, chance = path_of(file), random.Random(12)

@@ -8,10 +8,10 @@ import pytest
 from audit.models import Leaf
 from audit.streaming.records import Record
 from audit.streaming.transports import syslog
-from audit.streaming.transports.syslog import frame
+from audit.streaming.transports.syslog import build_frame
 from audit.tlog.notes import open_checkpoint
-from tests.audit.streaming.log_server import Authority, LogServer
-from tests.audit.streaming.places import at_once, indexes, made, send
+from tests.audit.streaming.destinations import at_once, indexes, made, send
+from tests.audit.streaming.syslog_server import Authority, LogServer
 
 pytestmark = pytest.mark.django_db(transaction=True)
 
@@ -64,7 +64,7 @@ def test_lengths_are_counted_in_octets_and_lines_may_hold_anything():
     record = Record(
         "id", 2**31, "tests." + "x" * 60 + " é", "2026-01-01T00:00:00.000000Z", "denied", line
     )
-    count, _, message = frame(record).partition(b" ")
+    count, _, message = build_frame(record).partition(b" ")
     assert int(count) == len(message)
     parts = MESSAGE.fullmatch(message)
     assert (parts[1], parts[7]) == (b"108", line)  # a warning
@@ -114,7 +114,7 @@ def test_a_server_may_ask_for_our_certificate(log, admin, secrets, tmp_path, aut
 def test_it_counts_only_when_the_server_ends_the_connection_in_good_order(
     syslogged, server, log, monkeypatch
 ):
-    monkeypatch.setattr(syslog, "READ_SECONDS", 0.5)
+    monkeypatch.setattr(syslog, "READ_TIMEOUT_SECONDS", 0.5)
     log.grow(2)
     for manners in ("silent", "reset"):
         server.manners = manners

@@ -13,11 +13,11 @@ from audit.tlog.merkle import (
     Frontier,
     check_consistency,
     check_inclusion,
+    compute_root,
     consistency_path,
     inclusion_path,
     leaf_hash,
     node_hash,
-    root_of,
     subtree_root,
 )
 
@@ -60,8 +60,8 @@ def nodes(hashes):
 
 def test_the_roots_are_the_known_ones():
     hashes = [leaf_hash(bytes.fromhex(entry)) for entry in ENTRIES]
-    assert root_of([]).hex() == hashlib.sha256(b"").hexdigest() == EMPTY_ROOT.hex()
-    assert [root_of(hashes[: size + 1]).hex() for size in range(8)] == ROOTS
+    assert compute_root([]).hex() == hashlib.sha256(b"").hexdigest() == EMPTY_ROOT.hex()
+    assert [compute_root(hashes[: size + 1]).hex() for size in range(8)] == ROOTS
 
 
 def test_a_growing_tree_has_the_root_of_its_definition_at_every_size():
@@ -76,7 +76,7 @@ def test_a_frontier_is_taken_up_where_it_was_kept():
     kept.extend(hashes[:37])
     again = Frontier(kept.size, kept.hashes)
     again.extend(hashes[37:])
-    assert again.root() == root_of(hashes)
+    assert again.root() == compute_root(hashes)
     with pytest.raises(ValueError, match="no frontier of 2 hashes"):
         Frontier(37, kept.hashes[:2])
 
@@ -115,7 +115,7 @@ def bent(path, garbage):
 
 @given(st.integers(1, 80), st.data())
 def test_a_bent_inclusion_proof_is_refused(size, data):
-    index = data.draw(st.integers(0, size - 1))
+    index = data.add_population(st.integers(0, size - 1))
     hashes = leaves(size)
     root, path = defined(hashes), inclusion_path(index, size, nodes(hashes))
     leaf = hashes[index]
@@ -141,7 +141,7 @@ def test_a_bent_inclusion_proof_is_refused(size, data):
 
 @given(st.integers(2, 80), st.data())
 def test_a_bent_consistency_proof_is_refused(new, data):
-    old = data.draw(st.integers(1, new - 1))
+    old = data.add_population(st.integers(1, new - 1))
     hashes = leaves(new)
     roots = defined(hashes[:old]), defined(hashes)
     path = consistency_path(old, new, nodes(hashes))

@@ -8,8 +8,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 from tlog_scales import signing, tlog
 
-from audit.tlog.checkpoints import Checkpoint, of_base64
-from audit.tlog.errors import InvalidProof, InvalidSignature, Malformed, TlogError
+from audit.tlog.checkpoints import Checkpoint, from_base64
+from audit.tlog.errors import InvalidProof, InvalidSignature, MalformedDocument, TlogError
 from audit.tlog.keys import SignatureType, SigningKey, VerifierKey
 from audit.tlog.merkle import EMPTY_ROOT, leaf_hash, node_hash
 from audit.tlog.notes import Note, Signature, open_checkpoint, sign_checkpoint
@@ -38,18 +38,18 @@ def key(request):
 
 
 def test_go_s_example_key_signs_go_s_example_text():
-    key = SigningKey.of(GO_SECRET)
+    key = SigningKey.parse(GO_SECRET)
     assert str(key.verifier) == GO_PUBLIC
-    assert key.written == GO_SECRET
+    assert key.encoded == GO_SECRET
     line = str(Signature(key.name, key.verifier.key_id, key.sign(GO_TEXT)))
     assert line == GO_LINE
-    note = Note.of((GO_TEXT + "\n" + GO_LINE).encode())
-    assert note.verified_by([VerifierKey.of(GO_PUBLIC)])[0].key.name == "PeterNeumann"
+    note = Note.parse((GO_TEXT + "\n" + GO_LINE).encode())
+    assert note.verify([VerifierKey.parse(GO_PUBLIC)])[0].key.name == "PeterNeumann"
 
 
 def test_a_key_survives_being_written(key):
-    assert SigningKey.of(key.written) == key
-    assert VerifierKey.of(str(key.verifier)) == key.verifier
+    assert SigningKey.parse(key.written) == key
+    assert VerifierKey.parse(str(key.verifier)) == key.verifier
     assert key.written.split("+")[-1] not in repr(key)
 
 
@@ -82,16 +82,16 @@ def test_the_key_of_another_name_or_type_is_another_key(key):
 def test_unknown_signatures_are_ignored_and_a_known_one_must_hold():
     key, stranger = SigningKey.generate(ORIGIN), SigningKey.generate("stranger.example")
     note = sign_checkpoint(HEAD, [stranger, key], at=0)
-    assert len(note.verified_by([key.verifier])) == 1
-    assert len(note.verified_by([key.verifier, stranger.verifier])) == 2
+    assert len(note.verify([key.verifier])) == 1
+    assert len(note.verify([key.verifier, stranger.verifier])) == 2
     forged = Signature(stranger.name, stranger.verifier.key_id, b"\x00" * 64)
-    bent = note.and_signatures([forged])
+    bent = note.with_signatures([forged])
     assert len(bent.signatures) == 2
-    assert len(bent.verified_by([key.verifier])) == 1
+    assert len(bent.verify([key.verifier])) == 1
     with pytest.raises(InvalidSignature, match="stranger"):
-        bent.verified_by([key.verifier, stranger.verifier])
+        bent.verify([key.verifier, stranger.verifier])
     with pytest.raises(InvalidSignature, match="no key"):
-        note.verified_by([])
+        note.verify([])
 
 
 def test_openssl_verifies_the_signature(tmp_path):
@@ -118,7 +118,7 @@ def test_another_implementation_s_signatures_are_read():
         signing.MLDSA44CosignatureSigner("witness.example/w", b"2" * 32),
     ]
     raw = tlog.Checkpoint.make_signed(ORIGIN, 42, ROOT, signers).serialize().encode()
-    keys = [VerifierKey.of(signer.vkey.serialize()) for signer in signers]
+    keys = [VerifierKey.parse(signer.vkey.serialize()) for signer in signers]
     checkpoint, verified, _ = open_checkpoint(raw, keys)
     assert checkpoint == HEAD
     assert [each.key.type for each in verified] == [1, 6]
@@ -138,17 +138,17 @@ def test_another_implementation_s_signatures_are_read():
     ],
 )  # fmt: skip
 def test_what_is_no_note_is_refused(raw):
-    with pytest.raises(Malformed):
-        Note.of(raw)
+    with pytest.raises(MalformedDocument):
+        Note.parse(raw)
 
 
 def test_a_note_may_hold_empty_lines_and_sixteen_signatures():
     keys = [SigningKey.generate(f"k{number}") for number in range(16)]
     text = "one\n\n\ntwo\n"
     lines = tuple(Signature(k.name, k.verifier.key_id, k.sign(text)) for k in keys)
-    note = Note.of(bytes(Note(text, lines)))
+    note = Note.parse(bytes(Note(text, lines)))
     assert note.text == text
-    assert len(note.verified_by(key.verifier for key in keys)) == 16
+    assert len(note.verify(key.verifier for key in keys)) == 16
 
 
 @pytest.mark.parametrize(
@@ -161,13 +161,13 @@ def test_a_note_may_hold_empty_lines_and_sixteen_signatures():
     ],
 )  # fmt: skip
 def test_what_is_no_checkpoint_is_refused(text):
-    with pytest.raises(Malformed):
-        Checkpoint.of_text(text)
+    with pytest.raises(MalformedDocument):
+        Checkpoint.from_text(text)
 
 
 def test_extension_lines_are_read_over_and_signed():
     text = HEAD.text + "more\n"
-    assert Checkpoint.of_text(text) == HEAD
+    assert Checkpoint.from_text(text) == HEAD
     key = SigningKey.generate(ORIGIN)
     signed = Note(text, (Signature(key.name, key.verifier.key_id, key.sign(text)),))
     assert open_checkpoint(bytes(signed), [key.verifier])[0] == HEAD
@@ -176,7 +176,7 @@ def test_extension_lines_are_read_over_and_signed():
 def test_the_empty_tree_has_a_checkpoint():
     empty = Checkpoint(ORIGIN, 0, EMPTY_ROOT)
     assert empty.text.split("\n")[1] == "0"
-    assert Checkpoint.of_text(empty.text) == empty
+    assert Checkpoint.from_text(empty.text) == empty
 
 
 @pytest.mark.parametrize(
@@ -187,26 +187,26 @@ def test_the_empty_tree_has_a_checkpoint():
     ],
 )  # fmt: skip
 def test_what_is_no_key_is_refused_without_telling_a_secret(vkey):
-    with pytest.raises(Malformed):
-        VerifierKey.of(vkey)
-    with pytest.raises(Malformed):
-        SigningKey.of(vkey)
-    with pytest.raises(Malformed) as refused:
-        SigningKey.of(f"PRIVATE+KEY+{vkey}")
+    with pytest.raises(MalformedDocument):
+        VerifierKey.parse(vkey)
+    with pytest.raises(MalformedDocument):
+        SigningKey.parse(vkey)
+    with pytest.raises(MalformedDocument) as refused:
+        SigningKey.parse(f"PRIVATE+KEY+{vkey}")
     assert not vkey[25:] or vkey[25:] not in str(refused.value)
 
 
 @pytest.mark.parametrize("name", ["", "a b", "a+b", "a\nb", "a\u00a0b"])
 def test_a_name_holds_neither_spaces_nor_plus(name):
-    with pytest.raises(Malformed):
+    with pytest.raises(MalformedDocument):
         SigningKey.generate(name)
 
 
 def test_a_cosigner_signs_checkpoints_only():
     for kind in (SignatureType.ED25519_COSIGNATURE, SignatureType.ML_DSA_44_COSIGNATURE):
-        with pytest.raises(Malformed):
+        with pytest.raises(MalformedDocument):
             SigningKey.generate("w", kind).sign("hello\n", at=1)
-    with pytest.raises(Malformed, match="longer than 255"):
+    with pytest.raises(MalformedDocument, match="longer than 255"):
         SigningKey.generate("w" * 256, SignatureType.ML_DSA_44_COSIGNATURE).sign(HEAD.text)
 
 
@@ -220,7 +220,7 @@ def proof(extra=None):
 @pytest.mark.parametrize("extra", [None, b"", b"more"])
 def test_a_proof_survives_being_written_and_verifies(extra):
     written, key = proof(extra)
-    read = InclusionProof.of(bytes(written))
+    read = InclusionProof.parse(bytes(written))
     assert read == written
     checkpoint, verified = read.verify(b"two", [key.verifier])
     assert checkpoint.size == 2
@@ -242,20 +242,20 @@ def test_a_proof_survives_being_written_and_verifies(extra):
 def test_what_is_no_proof_is_refused(part, other):
     written = bytes(proof()[0]).replace(part, other)
     with pytest.raises(TlogError):
-        InclusionProof.of(written).verify(b"two", [proof()[1].verifier])
+        InclusionProof.parse(written).verify(b"two", [proof()[1].verifier])
 
 
 @given(st.binary(max_size=40))
 def test_base64_has_one_spelling(data):
     text = base64.b64encode(data).decode()
-    assert of_base64(text) == data
-    with pytest.raises(Malformed):
-        of_base64(text + "\n")
+    assert from_base64(text) == data
+    with pytest.raises(MalformedDocument):
+        from_base64(text + "\n")
 
 
 @given(st.binary(max_size=200))
 def test_no_bytes_at_all_upset_the_readers(raw):
-    for read in (Note.of, InclusionProof.of):
+    for read in (Note.parse, InclusionProof.parse):
         try:
             read(raw)
         except TlogError:

@@ -2,7 +2,7 @@
 
 import pytest
 
-from audit.tlog.errors import Malformed
+from audit.tlog.errors import MalformedDocument
 from audit.tlog.keys import SignatureType, SigningKey
 from audit.tlog.policy_file import parse_policy
 
@@ -68,7 +68,7 @@ def test_none_asks_for_nobody_and_a_witness_for_itself():
     ],
 )  # fmt: skip
 def test_a_policy_that_says_nothing_clear_is_refused(text):
-    with pytest.raises(Malformed):
+    with pytest.raises(MalformedDocument):
         parse_policy(text.encode())
 
 

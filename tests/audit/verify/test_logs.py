@@ -11,7 +11,7 @@ import pytest
 
 from audit.tlog.keys import SignatureType, SigningKey
 from audit.verify import gatehouse_verify as verifier
-from tests.audit.verify.paper import PaperLog, entry
+from tests.audit.verify.in_memory_log import PaperLog, entry
 
 SIZE = 2 * 256 + 77
 
@@ -33,8 +33,10 @@ def folder(kept, tmp_path):
 
 def look(path, *options):
     """Return the exit status and what was found wrong."""
-    options = verifier._arguments([str(path), "--jobs", "1", *options])
-    report = verifier.verify(str(path), verifier._trust(options), entry=options.entry, jobs=1)
+    options = verifier._parse_arguments([str(path), "--jobs", "1", *options])
+    report = verifier.verify(
+        str(path), verifier._load_trust_roots(options), entry=options.entry, jobs=1
+    )
     said = [f"{check}: {text}" for kind, check, text in report.findings if kind != "ok"]
     return report.status(strict=False), " ".join(said)
 
@@ -81,7 +83,7 @@ def test_a_changed_entry_is_caught_by_its_tile(log, folder):
     bundle = folder / "tile/entries/001"
     bundle.write_bytes(bundle.read_bytes().replace(b"usr_1", b"usr_2", 1))
     status, said = look(folder, "--log-key", log.vkey)
-    assert status == verifier.WRONG
+    assert status == verifier.FAILED
     assert "Entry 256 is not the one whose hash is in tile/0/001" in said
 
 
@@ -94,7 +96,7 @@ def test_a_changed_entry_with_its_tile_is_caught_by_the_level_above(log, folder)
         shutil.copy(forged.publish(target) / name, folder / name)
         shutil.rmtree(target)
     status, said = look(folder, "--log-key", log.vkey)
-    assert status == verifier.WRONG
+    assert status == verifier.FAILED
     assert "tile/0/001 is not the tile whose hash is in tile/1/000" in said
 
 
@@ -103,7 +105,7 @@ def test_a_log_that_was_rewritten_whole_is_caught_by_the_signed_root(log, folder
     PaperLog(other, log.key).publish(folder)
     (folder / "checkpoint").write_bytes(log.checkpoint())
     status, said = look(folder, "--log-key", log.vkey)
-    assert status == verifier.WRONG
+    assert status == verifier.FAILED
     assert "not the one that was signed" in said
 
 
@@ -118,7 +120,7 @@ def test_a_log_that_was_rewritten_and_signed_is_caught_by_an_earlier_checkpoint(
     PaperLog(other, log.key).publish(folder)
     assert look(folder, "--log-key", log.vkey)[0] == verifier.VERIFIED
     status, said = look(folder, "--log-key", log.vkey, "--earlier", str(earlier))
-    assert status == verifier.WRONG
+    assert status == verifier.FAILED
     assert "the log was rewritten" in said
 
 
@@ -129,7 +131,7 @@ def test_an_earlier_checkpoint_of_another_log_proves_nothing(log, folder, tmp_pa
     earlier.write_bytes(other.checkpoint(400))
     trusted = ["--log-key", log.vkey, "--log-key", other.vkey]
     status, said = look(folder, *trusted, "--earlier", str(earlier))
-    assert status == verifier.WRONG
+    assert status == verifier.FAILED
     assert "is of another log, other.example/log" in said
 
 
@@ -138,7 +140,7 @@ def test_a_log_that_shrank_is_caught_by_an_earlier_checkpoint(log, tmp_path):
     earlier.write_bytes(log.checkpoint())
     folder = log.publish(tmp_path / "log", 400)
     status, said = look(folder, "--log-key", log.vkey, "--earlier", str(earlier))
-    assert status == verifier.WRONG
+    assert status == verifier.FAILED
     assert "The log shrank" in said
 
 
@@ -154,7 +156,7 @@ def test_another_key_is_caught_by_the_pinned_one(log, folder):
     forged = PaperLog(log.entries, SigningKey.generate(log.key.name))
     forged.publish(folder)
     status, said = look(folder, "--log-key", log.vkey)
-    assert status == verifier.WRONG
+    assert status == verifier.FAILED
     assert "not signed by a key that is trusted here" in said
 
 
@@ -162,7 +164,7 @@ def test_a_gap_in_a_stream_is_caught(tmp_path):
     entries = [entry(1, stream="a", seq=1), entry(2, stream="a", seq=3)]
     log = PaperLog(entries)
     status, said = look(log.publish(tmp_path), "--log-key", log.vkey)
-    assert status == verifier.WRONG
+    assert status == verifier.FAILED
     assert "the stream a goes from 1 to 3" in said
 
 
@@ -170,7 +172,7 @@ def test_a_gap_between_two_parts_of_the_work_is_caught(tmp_path):
     entries = [entry(n, stream="a", seq=n + 1 + (n >= 64 * 256)) for n in range(64 * 256 + 9)]
     log = PaperLog(entries)
     status, said = look(log.publish(tmp_path), "--log-key", log.vkey)
-    assert status == verifier.WRONG
+    assert status == verifier.FAILED
     assert "the stream a goes from 16384 to 16386" in said
 
 
@@ -180,7 +182,7 @@ def test_a_gap_between_two_parts_of_the_work_is_caught(tmp_path):
 def test_a_missing_file_is_wrong_and_named(log, folder, name):
     (folder / name).unlink()
     status, said = look(folder, "--log-key", log.vkey)
-    assert status == verifier.WRONG
+    assert status == verifier.FAILED
     assert "missing" in said
 
 
@@ -191,7 +193,7 @@ def test_a_missing_file_is_wrong_and_named(log, folder, name):
 def test_a_torn_file_is_wrong(log, folder, name, share):
     data = (folder / name).read_bytes()
     (folder / name).write_bytes(data[: int(len(data) * share)])
-    assert look(folder, "--log-key", log.vkey)[0] == verifier.WRONG
+    assert look(folder, "--log-key", log.vkey)[0] == verifier.FAILED
 
 
 def test_without_a_key_nothing_is_verified(folder):
@@ -214,7 +216,7 @@ def test_a_policy_that_asks_for_a_witness_is_kept(log, tmp_path):
     assert "witnesses" not in said
     half = log.publish(tmp_path / "half", None, witness)
     status, said = look(half, "--policy", str(policy))
-    assert status == verifier.WRONG
+    assert status == verifier.FAILED
     assert "The policy asks for the quorum both; cosigned by witness.example/w" in said
 
 
@@ -223,7 +225,7 @@ def test_a_link_out_of_the_directory_is_refused(log, folder, tmp_path):
     (tmp_path / "outside").write_bytes(b"")
     (folder / "tile/entries/000").symlink_to(tmp_path / "outside")
     status, said = look(folder, "--log-key", log.vkey)
-    assert status == verifier.WRONG
+    assert status == verifier.FAILED
     assert "is a link or a device" in said
 
 
@@ -240,7 +242,7 @@ def test_a_log_s_key_signs_no_log_of_another_name(log, tmp_path):
     other = SigningKey.generate("other.example/log")
     folder = log.publish(tmp_path, None, other)
     status, said = look(folder, "--log-key", str(other.verifier))
-    assert status == verifier.WRONG
+    assert status == verifier.FAILED
     assert "is of the log paper.example/log, and signed by other.example/log" in said
 
 
@@ -261,7 +263,7 @@ def test_an_entry_of_two_readings_is_found_when_all_are_read(tmp_path, bent, tol
     assert status == verifier.VERIFIED
     assert "was not looked at: --forms does" in said
     status, said = look(tmp_path, "--log-key", log.vkey, "--forms")
-    assert status == verifier.WRONG
+    assert status == verifier.FAILED
     assert "tiles: Entry 1: " in said
     assert told in said
 
@@ -280,7 +282,7 @@ def test_an_entry_of_two_readings_is_found_when_all_are_read(tmp_path, bent, tol
 def test_an_entry_of_another_frame_is_always_found(tmp_path, bent):
     log = PaperLog([entry(0), bent])
     status, said = look(log.publish(tmp_path), "--log-key", log.vkey)
-    assert status == verifier.WRONG
+    assert status == verifier.FAILED
     assert "Entry 1" in said
 
 
@@ -292,9 +294,11 @@ def test_every_entry_of_a_whole_log_is_read_when_that_is_asked_for(log, folder):
 
 def whole(path, size):
     report, tiles = verifier.Report(), verifier.Tiles(str(path), "", size)
-    wanted = verifier.Wanted(entries=True, period=(b"2026", b"~"))
+    wanted = verifier.ScanOptions(entries=True, period=(b"2026", b"~"))
     try:
-        return verifier.rebuild(report, "tiles", verifier.Workers(1), tiles, wanted, whole=True)
+        return verifier.rebuild_tree(
+            report, "tiles", verifier.Workers(1), tiles, wanted, whole=True
+        )
     finally:
         verifier.close_sources()
 
@@ -305,8 +309,8 @@ def test_a_change_is_found_in_a_whole_log_however_its_first_entry_spells_what_it
     tree = whole(PaperLog([entry(0), odd]).publish(tmp_path), 2)
     assert tree.submitted == [(1, odd)]
     assert tree.active == {b"change-request/9"}
-    with pytest.raises(verifier.Refused, match="not in its canonical form"):
-        verifier.entry_of(odd)
+    with pytest.raises(verifier.CheckFailed, match="not in its canonical form"):
+        verifier.parse_entry(odd)
 
 
 def test_a_change_that_begins_with_something_else_is_refused(tmp_path):
@@ -314,9 +318,9 @@ def test_a_change_that_begins_with_something_else_is_refused(tmp_path):
     tree = whole(PaperLog([entry(0), first]).publish(tmp_path), 2)
     pack = SimpleNamespace(_verified_tree=lambda: tree)
     with pytest.raises(
-        verifier.Refused, match="change-request/9 does not begin with its submission"
+        verifier.CheckFailed, match="change-request/9 does not begin with its submission"
     ):
-        verifier.Pack._change_in(pack, 1, first)
+        verifier.PackVerifier._parse_submission(pack, 1, first)
 
 
 def settled(number, *refused):
@@ -330,12 +334,12 @@ def settled(number, *refused):
     [
         ([["a", 2], ["a", 3]], verifier.VERIFIED),
         ([["a", 2], ["a", 3], ["a", 9], ["b", 2]], verifier.VERIFIED),
-        ([["a", 2]], verifier.WRONG),
-        ([["b", 2], ["b", 3]], verifier.WRONG),
-        ([["a", 1], ["a", 4]], verifier.WRONG),
-        ([], verifier.WRONG),
-        (["a"], verifier.WRONG),
-        ([["a", "x"]], verifier.WRONG),
+        ([["a", 2]], verifier.FAILED),
+        ([["b", 2], ["b", 3]], verifier.FAILED),
+        ([["a", 1], ["a", 4]], verifier.FAILED),
+        ([], verifier.FAILED),
+        (["a"], verifier.FAILED),
+        ([["a", "x"]], verifier.FAILED),
     ],
 )
 def test_only_the_numbers_that_the_log_says_were_refused_may_be_missing(tmp_path, refused, status):
@@ -365,7 +369,7 @@ def test_what_says_in_another_form_what_was_refused_stops_nobody(tmp_path, data)
 def test_a_log_with_gaps_is_not_said_to_have_none(tmp_path):
     def said_of(log, folder):
         report = verifier.verify(
-            str(log.publish(folder)), verifier.Trust([verifier.Key.of(log.vkey)])
+            str(log.publish(folder)), verifier.TrustRoots([verifier.Key.parse(log.vkey)])
         )
         return " ".join(text for kind, _, text in report.findings if kind == "ok")
 
@@ -389,12 +393,12 @@ ODD_EVENTS = {
 @pytest.mark.parametrize(("kind", "data"), ODD_EVENTS.items(), ids=ODD_EVENTS)
 def test_an_event_of_another_shape_is_named_and_the_story_goes_on(kind, data):
     report = verifier.Report()
-    story = verifier.Story(report)
+    story = verifier.HistoryReplay(report)
     submitted = entry(0, stream="change-request/1", seq=1, kind="releases.submitted")
     odd = entry(1, stream="change-request/1", seq=2, kind=kind)
     odd = odd.replace(b'"data":{}', b'"data":' + data.encode())
     for number, raw in enumerate([submitted, odd, entry(2, stream="a", seq=1)]):
-        story.tell(verifier.Event.of_entry(number, b"", verifier.entry_of(raw)))
+        story.tell(verifier.Event.from_entry(number, b"", verifier.parse_entry(raw)))
     [(status, check, said)] = report.findings
     assert (status, check) == ("wrong", "events")
     assert said.startswith(f"Entry 1 ({kind}) has another shape than the portal gives it")
@@ -403,7 +407,7 @@ def test_an_event_of_another_shape_is_named_and_the_story_goes_on(kind, data):
 
 def test_a_change_for_no_environment_that_has_a_name_is_in_no_pack_of_one():
     change = verifier.Change(1, 0, "", {"project": "payments", "data": {"environment": ["odd"]}})
-    story = verifier.Story(verifier.Report())
+    story = verifier.HistoryReplay(verifier.Report())
     assert not story.is_in(change, {"environment": "production"})
     assert story.is_in(change, {"project": "payments"})
 
@@ -416,5 +420,5 @@ def test_no_entry_explains_that_a_stream_goes_backwards(tmp_path):
     ]
     log = PaperLog(entries)
     status, said = look(log.publish(tmp_path), "--log-key", log.vkey)
-    assert status == verifier.WRONG
+    assert status == verifier.FAILED
     assert "the stream a goes from 3 to 2" in said

@@ -7,7 +7,7 @@ from hypothesis import strategies as st
 from audit.tlog.keys import SigningKey
 from audit.tlog.merkle import consistency_path, subtree_root
 from audit.verify import gatehouse_verify as verifier
-from tests.audit.verify.paper import ORIGIN, PaperLog, entry
+from tests.audit.verify.in_memory_log import ORIGIN, PaperLog, entry
 
 
 @pytest.fixture(scope="module")
@@ -38,28 +38,28 @@ def test_an_entry_with_its_proof_verifies(log, folder, look, index, capsys):
 
 
 def test_another_entry_does_not_fit_the_proof(log, folder, look, capsys):
-    assert look(log.proof(5, folder), log.entries[6]) == verifier.WRONG
+    assert look(log.proof(5, folder), log.entries[6]) == verifier.FAILED
     assert "the proof leads to another root" in capsys.readouterr().out
 
 
 def test_another_index_does_not_fit_the_path(log, folder, look):
     proof = log.proof(5, folder).replace(b"index 5\n", b"index 4\n")
-    assert look(proof, log.entries[5]) == verifier.WRONG
+    assert look(proof, log.entries[5]) == verifier.FAILED
 
 
 def test_an_index_beyond_the_tree_is_refused(log, folder, look):
     proof = log.proof(5, folder).replace(b"index 5\n", b"index 300\n")
-    assert look(proof, log.entries[5]) == verifier.WRONG
+    assert look(proof, log.entries[5]) == verifier.FAILED
 
 
 def test_a_checkpoint_of_another_key_is_refused(log, folder, look):
     other = str(SigningKey.generate(ORIGIN).verifier)
-    assert look(log.proof(5, folder), log.entries[5], "--log-key", other) == verifier.WRONG
+    assert look(log.proof(5, folder), log.entries[5], "--log-key", other) == verifier.FAILED
 
 
 def test_a_signature_over_another_text_is_refused(log, folder, look, capsys):
     proof = log.proof(5, folder).replace(b"\n300\n", b"\n301\n")
-    assert look(proof, log.entries[5]) == verifier.WRONG
+    assert look(proof, log.entries[5]) == verifier.FAILED
     assert "is not over this text" in capsys.readouterr().out
 
 
@@ -82,23 +82,23 @@ def test_an_entry_that_says_a_thing_twice_is_refused(look):
     double = entry(1).replace(b'"v":1', b'"v":1,"v":1')
     log = PaperLog([double])
     proof = b"c2sp.org/tlog-proof@v1\nindex 0\n\n" + log.checkpoint()
-    assert look(proof, double, "--log-key", log.vkey) == verifier.WRONG
+    assert look(proof, double, "--log-key", log.vkey) == verifier.FAILED
 
 
 @given(data=st.data())
 def test_no_byte_of_a_proof_may_be_another(log, folder, data):
     proof = bytearray(log.proof(77, folder))
-    at = data.draw(st.integers(0, len(proof) - 1))
-    proof[at] ^= data.draw(st.integers(1, 255))
+    at = data.add_population(st.integers(0, len(proof) - 1))
+    proof[at] ^= data.add_population(st.integers(1, 255))
     report = verifier.Report()
     with verifier.Check(report, "proof"):
-        index, path, note = verifier.proof_of(bytes(proof))
-        keys = [verifier.Key.of(log.vkey)]
+        index, path, note = verifier.parse_proof(bytes(proof))
+        keys = [verifier.Key.parse(log.vkey)]
         seen = verifier.check_checkpoint(report, note, keys, None, pinned=True)
         leaf = verifier.leaf_hash(log.entries[77])
-        if verifier.root_of_inclusion(index, seen.size, leaf, path) != seen.root:
-            raise verifier.Refused("another root")
-    assert report.status(strict=False) == verifier.WRONG
+        if verifier.compute_inclusion_root(index, seen.size, leaf, path) != seen.root:
+            raise verifier.CheckFailed("another root")
+    assert report.status(strict=False) == verifier.FAILED
 
 
 def test_a_consistency_proof_leads_between_any_two_sizes_and_no_other_one_does():
@@ -115,11 +115,11 @@ def test_a_consistency_proof_leads_between_any_two_sizes_and_no_other_one_does()
     for now in trees:
         for before in trees[: now.size]:
             path = consistency_path(before.size, now.size, node)
-            verifier.require_continued(before, now, path)
+            verifier.verify_consistency(before, now, path)
             fork = verifier.Checkpoint(ORIGIN, before.size, bytes(32))
             for earlier, other in (
                 (before, [*path, bytes(32)]), (before, [bytes(32), *path[1:]]), (fork, path),
                 (now, path or [bytes(32)]),
             ):  # fmt: skip
-                with pytest.raises(verifier.Refused):
-                    verifier.require_continued(earlier, now, other)
+                with pytest.raises(verifier.CheckFailed):
+                    verifier.verify_consistency(earlier, now, other)

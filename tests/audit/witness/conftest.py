@@ -3,7 +3,7 @@
 import pytest
 
 from audit.tlog.keys import SignatureType, SigningKey
-from audit.witness.judge import Witness
+from audit.witness.service import Witness
 from audit.witness.state import WitnessState
 from tests.audit.witness.log import Log
 

@@ -2,7 +2,7 @@
 
 from audit.tlog.checkpoints import Checkpoint
 from audit.tlog.keys import SigningKey
-from audit.tlog.merkle import consistency_path, leaf_hash, root_of
+from audit.tlog.merkle import compute_root, consistency_path, leaf_hash
 from audit.tlog.notes import Note, sign_checkpoint
 from audit.witness.submission import Submission
 
@@ -28,14 +28,14 @@ class Log:
         return other.grow(to - at, prefix)
 
     def node(self, height, index):
-        return root_of(self.leaves[index << height : (index + 1) << height])
+        return compute_root(self.leaves[index << height : (index + 1) << height])
 
     def path(self, old, new=None):
         return tuple(consistency_path(old, new or len(self.leaves), self.node)) if old else ()
 
     def note(self, size=None, *, keys=None) -> Note:
         size = len(self.leaves) if size is None else size
-        checkpoint = Checkpoint(self.origin, size, root_of(self.leaves[:size]))
+        checkpoint = Checkpoint(self.origin, size, compute_root(self.leaves[:size]))
         return sign_checkpoint(checkpoint, keys or [self.key], at=0)
 
     def submission(self, old=0, size=None, *, path=None, keys=None) -> bytes:

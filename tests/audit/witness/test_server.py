@@ -14,8 +14,8 @@ import pytest
 
 from audit.tlog.keys import SigningKey, VerifierKey
 from audit.tlog.notes import Note
-from audit.witness.command import keys_in, run
-from audit.witness.submission import SIZE_TYPE
+from audit.witness.command import read_key_file, run
+from audit.witness.submission import SIZE_CONTENT_TYPE
 from tests.audit.witness.process import CHECKOUT, WitnessProcess
 
 
@@ -29,8 +29,8 @@ def process(log, tmp_path):
 def test_it_cosigns_over_http(process, log):
     answer = process.add_checkpoint(log.submission())
     assert answer.status_code == 200
-    keys = [VerifierKey.of(vkey) for vkey in process.vkeys]
-    verified = Note.of(f"{log.note().text}\n{answer.text}".encode()).verified_by(keys)
+    keys = [VerifierKey.parse(vkey) for vkey in process.vkeys]
+    verified = Note.parse(f"{log.note().text}\n{answer.text}".encode()).verify(keys)
     assert len(verified) == len(keys) == 2
     assert abs(verified[0].time - time.time()) < 30
 
@@ -39,7 +39,7 @@ def test_a_conflict_says_the_size_in_its_type(process, log):
     process.add_checkpoint(log.submission())
     answer = process.add_checkpoint(log.submission(0))
     assert (answer.status_code, answer.text) == (409, "5\n")
-    assert answer.headers["content-type"] == SIZE_TYPE
+    assert answer.headers["content-type"] == SIZE_CONTENT_TYPE
 
 
 def test_it_says_its_keys_and_what_it_holds(process, log):
@@ -143,7 +143,7 @@ def test_the_key_file_is_made_once_and_for_its_owner_only(process, tmp_path):
     process.stop()
     process.start()
     assert process.vkeys == vkeys
-    assert [str(each.verifier) for each in keys_in(key)] == vkeys
+    assert [str(each.verifier) for each in read_key_file(key)] == vkeys
 
 
 @pytest.mark.parametrize(
@@ -152,7 +152,7 @@ def test_the_key_file_is_made_once_and_for_its_owner_only(process, tmp_path):
         (lambda home: (home / "key").chmod(0o644), "chmod 600"),
         (lambda home: (home / "key").write_text("no key"), "PRIVATE+KEY"),
         (lambda home: (home / "key").unlink(), "No such file"),
-        (lambda home: (home / "key").write_text(SigningKey.generate("l").written), "cosignatures"),
+        (lambda home: (home / "key").write_text(SigningKey.generate("l").encoded), "cosignatures"),
     ],
     ids=["readable", "no key", "missing", "a log's key"],
 )

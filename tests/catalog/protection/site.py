@@ -4,9 +4,9 @@ from datetime import timedelta
 
 from django.utils import timezone
 
-from catalog.actions.announce_absence import announce_absence
-from catalog.actions.change_environment import change_environment
-from catalog.actions.name_deputy import name_deputy
+from catalog.actions.assign_delegate import assign_delegate
+from catalog.actions.create_absence import create_absence
+from catalog.actions.update_environment import update_environment
 from catalog.models import Membership
 from deployments.actions.add_binding import BindingSpec, add_binding
 from deployments.actions.create_cluster import create_cluster
@@ -17,8 +17,8 @@ from releases.actions.publish_policy import publish_policy
 from releases.actions.save_policy_version import save_policy_version
 from releases.models import Policy
 from tests import factories
-from tests.support.api_world import POLICY
-from tests.support.callers import client_of
+from tests.support.api_clients import client_of
+from tests.support.api_scenario import POLICY
 
 PRODUCTION = "/api/v1/projects/payments/environments/production/"
 
@@ -49,7 +49,7 @@ class Site:
         return self.project.environments.get(name="staging")
 
     def protect(self):
-        change_environment(self.production, protected=True, by=self.admin)
+        update_environment(self.production, protected=True, by=self.admin)
 
     def policy(self, **changes):
         policy = create_policy(name=f"policy-{Policy.objects.count()}", by=self.admin)
@@ -66,11 +66,9 @@ class Site:
     def delegation(self, absent, delegate, *, by):
         """Announce an absence and return a function that names the delegate."""
         now = timezone.now()
-        absence = announce_absence(
-            absent, starts_at=now, ends_at=now + timedelta(days=1), by=absent
-        )
+        absence = create_absence(absent, starts_at=now, ends_at=now + timedelta(days=1), by=absent)
         membership = Membership.objects.get(project=self.project, user=absent)
-        return lambda: name_deputy(absence, membership, person=delegate, by=by)
+        return lambda: assign_delegate(absence, membership, person=delegate, by=by)
 
     def propose_unprotect(self, client=None):
         """Protect production, propose to undo that, and return the proposal's API URL."""

@@ -12,14 +12,14 @@ from assurance.reconciliation import reconcile
 from audit.models import Event
 from catalog import erasure
 from catalog.actions.add_team_member import add_team_member
-from catalog.actions.change_environment import change_environment
 from catalog.actions.create_team import create_team
 from catalog.actions.decide_config_change import approve_config_change
 from catalog.actions.end_membership import end_membership
-from catalog.actions.give_membership import give_membership
+from catalog.actions.grant_membership import grant_membership
 from catalog.actions.issue_token import issue_token
 from catalog.actions.protect_production import protect_production
-from catalog.errors import NotPermitted, WrongMoment
+from catalog.actions.update_environment import update_environment
+from catalog.errors import InvalidState, NotPermitted
 from catalog.models import ConfigChange, Membership, Role
 from catalog.protection.errors import ConfigChangeOutdated
 from deployments.actions.set_target import set_target
@@ -27,8 +27,8 @@ from releases.actions.activate_policy import activate_policy
 from tests import factories
 from tests.catalog.protection.helpers import approved, proposed
 from tests.catalog.protection.site import PRODUCTION
-from tests.notifications.telling import read_and_send
-from tests.support.callers import client_of
+from tests.integrations.notifications.helpers import read_and_send
+from tests.support.api_clients import client_of
 
 
 def browser(user):
@@ -152,7 +152,7 @@ def test_grantee_cannot_approve_own_role(site):
     site.protect()
     role = Role.objects.get(slug="security")
     change = proposed(
-        lambda: give_membership(site.project, role=role, user=site.ada, by=site.oskar)
+        lambda: grant_membership(site.project, role=role, user=site.ada, by=site.oskar)
     )
     with pytest.raises(NotPermitted, match="your own access"):
         approve_config_change(change, by=site.ada)
@@ -205,7 +205,7 @@ def test_organization_wide_change_hides_other_projects(site):
     lending = factories.project("lending")
     team = create_team(slug="guards", name="G", by=site.admin)
     for project in (site.project, lending):
-        give_membership(project, role=Role.objects.get(slug="security"), team=team, by=site.admin)
+        grant_membership(project, role=Role.objects.get(slug="security"), team=team, by=site.admin)
         protect_production(project, by=site.admin)
     change = proposed(lambda: add_team_member(team, site.otto, by=site.admin))
     url = f"/api/v1/config-changes/{change.pk}/"
@@ -223,11 +223,11 @@ def test_organization_wide_change_hides_other_projects(site):
 def test_erasure_closes_change_and_removes_name(site):
     site.protect()
     role, olga = Role.objects.get(slug="security"), factories.person("olga")
-    change = proposed(lambda: give_membership(site.project, role=role, user=olga, by=site.oskar))
+    change = proposed(lambda: grant_membership(site.project, role=role, user=olga, by=site.oskar))
     with transaction.atomic():
         erasure.erase(olga)
     assert "olga" not in str(ConfigChange.objects.values().get())
-    with pytest.raises(WrongMoment, match="already outdated"):
+    with pytest.raises(InvalidState, match="already outdated"):
         approve_config_change(change, by=site.ada)
 
 
@@ -286,12 +286,12 @@ def test_list_query_count_is_constant(
 
 def test_concurrent_approvals_apply_once(transactional_db, site, at_once):
     site.protect()
-    change = proposed(lambda: change_environment(site.production, tier="staging", by=site.oskar))
+    change = proposed(lambda: update_environment(site.production, tier="staging", by=site.oskar))
     results = at_once(
         lambda: approve_config_change(change, by=site.ada),
         lambda: approve_config_change(change, by=site.priya),
     )
-    assert {type(result) for result in results} == {ConfigChange, WrongMoment}
+    assert {type(result) for result in results} == {ConfigChange, InvalidState}
     assert Event.objects.filter(type="catalog.environment_changed").count() == 1
 
 
@@ -308,7 +308,7 @@ def test_proposal_is_committed_with_idempotency_key(transactional_db, site):
 def test_reconciliation_finds_protection_turned_off_in_the_database(transactional_db, site):
     site.protect()
     approved(
-        lambda: change_environment(site.production, protected=False, by=site.oskar), by=site.ada
+        lambda: update_environment(site.production, protected=False, by=site.oskar), by=site.ada
     )
     site.protect()
     assert [result.sentence for result in reconcile() if not result.ok] == []

@@ -5,29 +5,29 @@ from datetime import timedelta
 import pytest
 from django.utils import timezone
 
-from catalog.actions.change_environment import change_environment
-from catalog.actions.change_project import change_project
 from catalog.actions.create_environment import create_environment
 from catalog.actions.decide_config_change import approve_config_change
-from catalog.actions.set_portal_permissions import set_portal_permissions
+from catalog.actions.set_global_permissions import set_global_permissions
+from catalog.actions.update_environment import update_environment
+from catalog.actions.update_project import update_project
 from catalog.errors import NotPermitted
 from deployments.actions.rename_environment import rename_environment
 from deployments.actions.set_target import set_target
 from releases.actions.activate_baseline import activate_baseline
 from releases.actions.activate_policy import activate_policy
-from releases.actions.lift_period import lift_period
-from releases.actions.set_period import set_period
-from releases.baselines.scope import baselines_for
-from releases.calendar.environment_calendar import calendar_of
+from releases.actions.create_period import create_period
+from releases.actions.remove_period import remove_period
+from releases.calendar.environment_calendar import load_environment_calendar
+from releases.policy.baselines.scope import get_applicable_baselines
 from tests.catalog.protection.helpers import proposed
 from tests.catalog.protection.site import PRODUCTION
-from tests.support.callers import client_of
+from tests.support.api_clients import client_of
 
 
 def period(site, kind="freeze", *, starts_in_days=0, **scope):
     starts_at = timezone.now() + timedelta(days=starts_in_days)
     times = {"starts_at": starts_at, "ends_at": starts_at + timedelta(days=1)}
-    return set_period(kind, name="Year end", reason="Closing.", **times, **scope, by=site.admin)
+    return create_period(kind, name="Year end", reason="Closing.", **times, **scope, by=site.admin)
 
 
 def test_operator_cannot_escape_production_freeze_by_changing_tier(site):
@@ -44,22 +44,22 @@ def test_operator_cannot_escape_production_freeze_by_changing_tier(site):
 def test_future_project_period_needs_manage_calendar(site, kind):
     period(site, kind, starts_in_days=30, tiers=["production"], projects=[site.project])
     with pytest.raises(NotPermitted, match="manage_calendar"):
-        change_environment(site.production, tier="staging", by=site.otto)
-    assert change_environment(site.production, tier="staging", by=site.oskar).tier == "staging"
+        update_environment(site.production, tier="staging", by=site.otto)
+    assert update_environment(site.production, tier="staging", by=site.oskar).tier == "staging"
 
 
 def test_tier_change_cannot_add_alternative_window(site):
     period(site, "window", starts_in_days=5, tiers=["production", "staging"])
     period(site, "window", tiers=["staging"])
     with pytest.raises(NotPermitted, match="change window"):
-        change_environment(site.production, tier="staging", by=site.otto)
+        update_environment(site.production, tier="staging", by=site.otto)
 
 
 def test_tier_change_is_allowed_when_no_rule_is_escaped(site):
     period(site)
     period(site, tiers=["staging"])
-    lift_period(period(site, tiers=["production"]), reason="Over.", by=site.admin)
-    assert change_environment(site.production, tier="staging", by=site.otto).tier == "staging"
+    remove_period(period(site, tiers=["production"]), reason="Over.", by=site.admin)
+    assert update_environment(site.production, tier="staging", by=site.otto).tier == "staging"
 
 
 def test_tier_read_by_gate_needs_activate_policy(site):
@@ -67,22 +67,22 @@ def test_tier_read_by_gate_needs_activate_policy(site):
     gate = {"name": "tests", "evidence": "junit", "expression": expression}
     activate_policy(site.production, site.policy(gates=[gate]), by=site.admin)
     with pytest.raises(NotPermitted, match="the gate tests"):
-        change_environment(site.production, tier="staging", by=site.otto)
-    assert change_environment(site.production, tier="staging", by=site.oskar).tier == "staging"
+        update_environment(site.production, tier="staging", by=site.otto)
+    assert update_environment(site.production, tier="staging", by=site.oskar).tier == "staging"
 
 
 def test_risk_tier_that_allows_standard_changes_needs_activate_policy(site):
     activate_policy(site.production, site.policy(standard={"risk_tiers": ["low"]}), by=site.admin)
-    assert change_project(site.project, risk_tier="medium", by=site.otto).risk_tier == "medium"
+    assert update_project(site.project, risk_tier="medium", by=site.otto).risk_tier == "medium"
     with pytest.raises(NotPermitted, match="standard changes"):
-        change_project(site.project, risk_tier="low", by=site.otto)
-    assert change_project(site.project, risk_tier="low", by=site.oskar).risk_tier == "low"
+        update_project(site.project, risk_tier="low", by=site.otto)
+    assert update_project(site.project, risk_tier="low", by=site.oskar).risk_tier == "low"
 
 
 def test_freeze_follows_renamed_environment(site):
     period(site, environments=["production"])
     renamed = rename_environment(site.production, name="live", by=site.otto)
-    assert calendar_of(renamed, at=timezone.now()).holding(timezone.now())
+    assert load_environment_calendar(renamed, at=timezone.now()).get_restrictions(timezone.now())
 
 
 def test_name_required_by_policy_cannot_be_moved_to_another_environment(site):
@@ -115,11 +115,11 @@ def test_new_environment_cannot_be_bound_to_frozen_workload(site):
     [
         (
             {"tiers": ["production"]},
-            lambda site, by: change_environment(site.production, tier="staging", by=by),
+            lambda site, by: update_environment(site.production, tier="staging", by=by),
         ),
         (
             {"risk_tiers": ["high"]},
-            lambda site, by: change_project(site.project, risk_tier="critical", by=by),
+            lambda site, by: update_project(site.project, risk_tier="critical", by=by),
         ),
     ],
 )
@@ -130,10 +130,10 @@ def test_leaving_baseline_needs_two_policy_authors(site, scope, edit):
     change = proposed(lambda: edit(site, site.admin))
     with pytest.raises(NotPermitted, match="edit_policies"):
         approve_config_change(change, by=site.ada)
-    author = set_portal_permissions(site.ada, permissions=["edit_policies"], by=site.admin)
+    author = set_global_permissions(site.ada, permissions=["edit_policies"], by=site.admin)
     assert approve_config_change(change, by=author).state == "applied"
     site.project.refresh_from_db()
-    assert not baselines_for(site.production)
+    assert not get_applicable_baselines(site.production)
 
 
 def test_baseline_keeps_protection_on_for_everything_in_scope(site):
@@ -141,9 +141,9 @@ def test_baseline_keeps_protection_on_for_everything_in_scope(site):
     activate_baseline(site.policy(), **scope, require_protection=True, by=site.admin)
     assert not site.production.protected
 
-    change_project(site.project, risk_tier="critical", by=site.otto)
+    update_project(site.project, risk_tier="critical", by=site.otto)
 
     assert site.production.protected
     assert create_environment(site.project, name="eu", tier="production", by=site.otto).protected
-    assert change_environment(site.staging, tier="production", by=site.otto).protected
+    assert update_environment(site.staging, tier="production", by=site.otto).protected
     assert client_of(site.admin).patch(PRODUCTION, {"protected": False}).status_code == 409

@@ -10,18 +10,18 @@ from django.utils import timezone
 from audit.models import Event
 from catalog.actions.add_identity import add_identity
 from catalog.actions.add_team_member import add_team_member
-from catalog.actions.change_environment import change_environment
-from catalog.actions.change_person import change_person
-from catalog.actions.change_project import change_project
-from catalog.actions.change_role import change_role
 from catalog.actions.create_role import create_role
 from catalog.actions.create_team import create_team
-from catalog.actions.deactivate_person import deactivate_person
+from catalog.actions.deactivate_user import deactivate_user
 from catalog.actions.decide_config_change import approve_config_change
 from catalog.actions.end_membership import end_membership
-from catalog.actions.give_membership import give_membership
-from catalog.actions.reactivate_person import reactivate_person
+from catalog.actions.grant_membership import grant_membership
+from catalog.actions.reactivate_user import reactivate_user
 from catalog.actions.remove_identity import remove_identity
+from catalog.actions.update_environment import update_environment
+from catalog.actions.update_project import update_project
+from catalog.actions.update_role import update_role
+from catalog.actions.update_user import update_user
 from catalog.models import ConfigChange, Membership, Role
 from deployments.actions.archive_project import archive_project
 from deployments.actions.remove_binding import remove_binding
@@ -30,14 +30,14 @@ from deployments.actions.retire_environment import retire_environment
 from deployments.actions.set_target import TargetSpec, set_target
 from models_registry.actions.choose_alias import choose_alias
 from releases.actions.activate_policy import activate_policy
-from releases.actions.save_kind import save_kind
-from releases.actions.stop_trusting import stop_trusting
-from releases.actions.trust_signer import trust_signer
-from releases.forms.kinds import STARTING_DEFINITION, STARTING_EXAMPLE
+from releases.actions.add_trusted_signer import add_trusted_signer
+from releases.actions.remove_trusted_signer import remove_trusted_signer
+from releases.actions.save_evidence_kind import save_evidence_kind
+from releases.forms.evidence_kinds import SAMPLE_DEFINITION, SAMPLE_REPORT
 from releases.protection.policy_strength import is_at_least_as_strict
 from tests import factories
 from tests.catalog.protection.helpers import proposed
-from tests.support.api_world import POLICY
+from tests.support.api_scenario import POLICY
 
 GATE = POLICY["gates"][0]
 RULE = POLICY["approvals"][0]
@@ -56,7 +56,7 @@ def snapshot():
 def grant(site, slug, **fields):
     fields = fields if "team" in fields else {"user": factories.person("olga"), **fields}
     role = Role.objects.get(slug=slug)
-    return lambda: give_membership(site.project, role=role, **fields, by=site.admin)
+    return lambda: grant_membership(site.project, role=role, **fields, by=site.admin)
 
 
 def weaker_policy(site):
@@ -90,7 +90,7 @@ def member_of_team_named_by_rule(site):
 def role_definition(site):
     role = create_role(slug="guest", title="G", permissions=["view_project"], by=site.admin)
     grant(site, "guest")()
-    return lambda: change_role(role, permissions=["view_project", "waive_gate"], by=site.admin)
+    return lambda: update_role(role, permissions=["view_project", "waive_gate"], by=site.admin)
 
 
 def delegate_of_named_approver(site):
@@ -102,8 +102,8 @@ def delegate_of_named_approver(site):
 
 
 def reactivation(site):
-    deactivate_person(site.sofia, by=site.admin)
-    return lambda: reactivate_person(site.sofia, by=site.admin)
+    deactivate_user(site.sofia, by=site.admin)
+    return lambda: reactivate_user(site.sofia, by=site.admin)
 
 
 def identity_removed(site):
@@ -119,16 +119,16 @@ def identity_moved_to_bot(site):
 
 def email_moved_to_colleague(site):
     factories.member("admin", site.project, "security")
-    return lambda: change_person(site.otto, email="me@example.org", by=site.admin)
+    return lambda: update_user(site.otto, email="me@example.org", by=site.admin)
 
 
 def evidence_kind(site):
-    examples = [orjson.dumps(STARTING_EXAMPLE).decode()]
-    kind = save_kind(STARTING_DEFINITION, examples=examples, by=site.admin)
+    examples = [orjson.dumps(SAMPLE_REPORT).decode()]
+    kind = save_evidence_kind(SAMPLE_DEFINITION, examples=examples, by=site.admin)
     gate = {"name": "custom", "evidence": kind.name, "expression": "evidence.critical == 0"}
     activate_policy(site.production, site.policy(gates=[gate]), by=site.admin)
-    lenient = STARTING_DEFINITION | {"fail": False}
-    return lambda: save_kind(lenient, examples=examples, by=site.admin)
+    lenient = SAMPLE_DEFINITION | {"fail": False}
+    return lambda: save_evidence_kind(lenient, examples=examples, by=site.admin)
 
 
 def required_environment_renamed(site):
@@ -139,7 +139,7 @@ def required_environment_renamed(site):
 
 def signer(site):
     fields = {"name": "ci", "issuer": "https://ci.example", "identity": "release"}
-    return lambda: trust_signer(site.project, **fields, by=site.admin)
+    return lambda: add_trusted_signer(site.project, **fields, by=site.admin)
 
 
 def calling(action, subject, *args, **kwargs):
@@ -147,11 +147,11 @@ def calling(action, subject, *args, **kwargs):
 
 
 WEAKENING = {
-    "protection": calling(change_environment, "production", protected=False),
-    "tier": calling(change_environment, "production", tier="staging"),
-    "position": calling(change_environment, "production", position=1),
-    "position of predecessor": calling(change_environment, "staging", position=9),
-    "risk tier": calling(change_project, "project", risk_tier="low"),
+    "protection": calling(update_environment, "production", protected=False),
+    "tier": calling(update_environment, "production", tier="staging"),
+    "position": calling(update_environment, "production", position=1),
+    "position of predecessor": calling(update_environment, "staging", position=9),
+    "risk tier": calling(update_project, "project", risk_tier="low"),
     "name": calling(rename_environment, "production", name="live"),
     "retire": calling(retire_environment, "production", reason="Unused."),
     "archive": calling(archive_project, "project", reason="Unused."),
@@ -199,7 +199,7 @@ WEAKENING = {
 @pytest.mark.parametrize("prepare", WEAKENING.values(), ids=WEAKENING)
 def test_weakening_change_waits_for_second_person(site, prepare):
     action = prepare(site)
-    reviewer = factories.create_person(username="root", is_superuser=True, by=site.admin)
+    reviewer = factories.create_user(username="root", is_superuser=True, by=site.admin)
     site.protect()
     before, last_event = snapshot(), Event.objects.latest("pk").pk
 
@@ -228,15 +228,15 @@ def test_tightening_and_unrelated_changes_apply_at_once(site):
     stricter = site.policy(gates=[GATE, GATE | {"name": "again"}], approval_ttl_hours=4)
 
     activate_policy(site.production, stricter, by=site.oskar)
-    change_project(site.project, name="Pay", risk_tier="critical", by=site.oskar)
+    update_project(site.project, name="Pay", risk_tier="critical", by=site.oskar)
     end_membership(Membership.objects.get(user=site.otto), by=site.oskar)
-    stop_trusting(trusted, by=site.oskar)
+    remove_trusted_signer(trusted, by=site.oskar)
     grant(site, "auditor")()
     grant(site, "developer", environments=[site.staging])()
     add_identity(bot, kind="email", value="bot@example.com", by=site.admin)
     set_target(site.production, site.target("payments"), by=site.oskar)
     set_target(site.staging, site.target("payments-staging"), by=site.oskar)
-    change_environment(site.staging, tier="testing", position=0, by=site.oskar)
+    update_environment(site.staging, tier="testing", position=0, by=site.oskar)
 
     assert not ConfigChange.objects.exists()
     assert site.production.policy_activations.get(ended_at=None).policy_version == stricter

@@ -4,9 +4,9 @@ from datetime import timedelta
 
 from hypothesis import strategies as st
 
-from integrations.signals.actions.take_signals import take_signals
-from integrations.signals.models import Signal
-from integrations.signals.reacting import react
+from integrations.alerts.actions.receive_alerts import receive_alerts
+from integrations.alerts.auto_response import react_to_alert
+from integrations.alerts.models import Signal
 from releases.models import ChangeRequest
 from tests.guarantees.ledger import Alert, Request
 from tests.guarantees.oracle import ARTIFACT
@@ -22,7 +22,7 @@ class AlertRules(ChangeRules):
     def send(self, payload: dict, status: str) -> None:
         self.log(f"alert {status}: {payload}")
         body = {"version": "4", "alerts": [{**payload, "status": status}]}
-        take_signals(self.company.alert_source, body)
+        receive_alerts(self.company.alert_source, body)
 
     @step(artifact=st.sampled_from(["", ARTIFACT]), is_late=st.booleans())
     def fire_alerts(self, artifact, is_late):
@@ -42,7 +42,7 @@ class AlertRules(ChangeRules):
         }
         self.alerts.append((alert, payload))
         self.send(payload, "firing")
-        react(Signal.objects.latest("pk").pk)
+        react_to_alert(Signal.objects.latest("pk").pk)
         for row in ChangeRequest.objects.exclude(pk__in=self.ledger.requests):
             sealed = next(sealed for sealed in self.releases if sealed.release == row.release)
             self.log(f"  opened CR-{row.number} for build {sealed.build.number}")

@@ -4,13 +4,13 @@ from datetime import timedelta
 
 from hypothesis import strategies as st
 
-from releases.actions.change_period import change_period
-from releases.actions.lift_period import lift_period
+from releases.actions.create_period import create_period
 from releases.actions.lock_environment import lock_environment
-from releases.actions.override import override
-from releases.actions.set_period import set_period
+from releases.actions.override import override_restrictions
+from releases.actions.remove_period import remove_period
 from releases.actions.unlock_environment import unlock_environment
-from releases.actions.unpin import unpin
+from releases.actions.unpin import unpin_environment
+from releases.actions.update_period import update_period
 from tests.guarantees import oracle
 from tests.guarantees.ledger import Override, Period
 from tests.guarantees.rules.base import INDEXES, pick, step
@@ -39,7 +39,7 @@ class CalendarRules(ChangeRules):
             **({"allows": list(exempts)} if kind == "freeze" else {}),
         }
         user = oracle.COMPANY_CALENDAR_MANAGER if is_company_wide else "priya"
-        if row := self.act(user, set_period, kind, **fields):
+        if row := self.act(user, create_period, kind, **fields):
             self.period_rows[name] = row
             self.ledger.periods.append(period)
 
@@ -76,9 +76,9 @@ class CalendarRules(ChangeRules):
                 self.ledger.periods = [one for one in self.ledger.periods if one.kind != "lock"]
             return
         row = self.period_rows[period.name]
-        if only_narrow and self.act(user, change_period, row, tiers=["testing"]):
+        if only_narrow and self.act(user, update_period, row, tiers=["testing"]):
             period.tiers = ("testing",)
-        elif not only_narrow and self.act(user, lift_period, row, reason="Done."):
+        elif not only_narrow and self.act(user, remove_period, row, reason="Done."):
             self.ledger.periods.remove(period)
         else:
             return
@@ -89,7 +89,7 @@ class CalendarRules(ChangeRules):
 
     @step()
     def remove_pin(self):
-        if self.act("otto", unpin, self.environment, reason="The fix is ready."):
+        if self.act("otto", unpin_environment, self.environment, reason="The fix is ready."):
             self.ledger.is_pinned = False
 
     @step(user=MANAGERS, is_own_request=st.booleans())
@@ -102,7 +102,7 @@ class CalendarRules(ChangeRules):
         if number is None:
             return
         request = ledger.requests[number]
-        if self.act(user, override, number, reason="It cannot wait."):
+        if self.act(user, override_restrictions, number, reason="It cannot wait."):
             names = oracle.find_overridable(ledger, user)
             roles = ledger.get_delegated_roles(user)
             request.overrides.append(Override(user, roles, names, ledger.is_protected))

@@ -10,13 +10,13 @@ from hypothesis import strategies as st
 from catalog.actions.register_artifact_version import register_artifact_version
 from catalog.models import ArtifactVersion, Bar
 from releases.actions.add_evidence import add_evidence
-from releases.actions.bar import bar
-from releases.actions.end_waiver import end_waiver
-from releases.actions.lift_bar import lift_bar
+from releases.actions.add_quarantine import add_quarantine
+from releases.actions.create_release import create_release
 from releases.actions.reject import reject
-from releases.actions.seal_release import seal_release
+from releases.actions.remove_quarantine import remove_quarantine
+from releases.actions.revoke_waiver import revoke_waiver
 from releases.actions.submit import submit
-from releases.actions.waive import waive
+from releases.actions.waive import waive_gate
 from releases.actions.withdraw import withdraw
 from releases.models import ChangeRequest, Release
 from releases.models import Waiver as WaiverRow
@@ -95,7 +95,7 @@ class ChangeRules(DeploymentRules):
             by=self.company.users[CI],
         )
         release = self.act(
-            creator, seal_release, project, version=label, artifact_versions=[version.pk]
+            creator, create_release, project, version=label, artifact_versions=[version.pk]
         )
         self.releases.append(SealedBuild(build, version, release, creator))
         return self.releases[-1]
@@ -194,7 +194,7 @@ class ChangeRules(DeploymentRules):
         expires_at = ledger.now + timedelta(hours=hours)
         names = [gate, *(f"{policy.name}/{gate}" for policy in ledger.policies[1:])]
         fields = {"reason": "Not reachable.", "expires_at": expires_at}
-        if not [name for name in names if self.act(user, waive, number, gate=name, **fields)]:
+        if not [name for name in names if self.act(user, waive_gate, number, gate=name, **fields)]:
             return False
         report = request.build.reports.get(gate)
         is_expired = gate == "scan" and ledger.now - report.uploaded_at > MAX_SCAN_AGE
@@ -219,7 +219,7 @@ class ChangeRules(DeploymentRules):
             request.is_closed = bool(self.act(user, withdraw, number))
         elif action == "end":
             for waiver in WaiverRow.objects.filter(change_request=number):
-                self.act("selin", end_waiver, waiver, reason="It is reachable.")
+                self.act("selin", revoke_waiver, waiver, reason="It is reachable.")
             request.waivers.clear()
         elif self.act("selin", reject, number, **fields):
             request.is_closed = True
@@ -231,8 +231,8 @@ class ChangeRules(DeploymentRules):
         if sealed is None:
             return
         if quarantine := Bar.objects.standing().filter(digest=sealed.version.digest).first():
-            assert self.act("selin", lift_bar, quarantine, reason="A false positive.")
+            assert self.act("selin", remove_quarantine, quarantine, reason="A false positive.")
             self.ledger.quarantined.remove(sealed.build)
         else:
-            assert self.act("selin", bar, sealed.version, reason="It corrupts data.")
+            assert self.act("selin", add_quarantine, sealed.version, reason="It corrupts data.")
             self.ledger.quarantined.add(sealed.build)

@@ -5,10 +5,10 @@ from dataclasses import dataclass
 
 from hypothesis import strategies as st
 
-from catalog.actions.change_environment import change_environment
 from catalog.actions.decide_config_change import approve_config_change, reject_config_change
 from catalog.actions.end_membership import end_membership
-from catalog.actions.give_membership import give_membership
+from catalog.actions.grant_membership import grant_membership
+from catalog.actions.update_environment import update_environment
 from catalog.models import ConfigChange, Membership, Role
 from catalog.protection.errors import ApprovalRequired
 from deployments.actions.set_target import TargetSpec, set_target
@@ -89,7 +89,7 @@ class ConfigurationRules(CalendarRules):
 
         is_governed = ledger.is_protected or len(ledger.policies) > 1
         self.edit(
-            user, change_environment, self.environment, tier=tier,
+            user, update_environment, self.environment, tier=tier,
             needs_review=is_governed and tier == "staging", record=record,
         )  # fmt: skip
 
@@ -104,7 +104,7 @@ class ConfigurationRules(CalendarRules):
     @step(user=EDITORS, is_protected=st.booleans())
     def change_protection(self, user, is_protected):
         self.edit(
-            user, change_environment, self.environment, protected=is_protected,
+            user, update_environment, self.environment, protected=is_protected,
             needs_review=self.ledger.is_protected and not is_protected,
             record=self.set("is_protected", is_protected),
         )  # fmt: skip
@@ -138,6 +138,6 @@ class ConfigurationRules(CalendarRules):
             return
         is_approver = any("security" in dict(policy.rules) for policy in ledger.policies)
         self.edit(
-            "oskar", give_membership, project, role=Role.objects.get(slug="security"), user=user,
+            "oskar", grant_membership, project, role=Role.objects.get(slug="security"), user=user,
             needs_review=ledger.is_protected and is_approver, record=lambda: roles.add("security"),
         )  # fmt: skip

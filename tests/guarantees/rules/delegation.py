@@ -4,10 +4,10 @@ from datetime import timedelta
 
 from hypothesis import strategies as st
 
-from catalog.actions.announce_absence import announce_absence
+from catalog.actions.assign_delegate import assign_delegate
+from catalog.actions.create_absence import create_absence
 from catalog.actions.decide_config_change import approve_config_change
 from catalog.actions.end_absence import end_absence
-from catalog.actions.name_deputy import name_deputy
 from catalog.models import Absence, Membership
 from catalog.protection.errors import ApprovalRequired
 from tests.guarantees.ledger import Delegation
@@ -35,12 +35,14 @@ class DelegationRules(ChangeRules):
         if role not in self.ledger.roles[absent]:
             return
         ends_at = now + timedelta(hours=hours)
-        absence = self.act(absent, announce_absence, users[absent], starts_at=now, ends_at=ends_at)
+        absence = self.act(absent, create_absence, users[absent], starts_at=now, ends_at=ends_at)
         if absence is None:
             return
         membership = Membership.objects.live().get(user=users[absent], role__slug=role)
         try:
-            is_named = self.act("oskar", name_deputy, absence, membership, person=users[delegate])
+            is_named = self.act(
+                "oskar", assign_delegate, absence, membership, person=users[delegate]
+            )
         except ApprovalRequired as required:
             is_named = self.act("paula", approve_config_change, required.config_change)
         if is_named:

@@ -5,18 +5,18 @@ from datetime import timedelta
 from hypothesis import strategies as st
 
 from catalog.actions.expire_memberships import expire_memberships
-from catalog.actions.settle_deputies import settle_deputies
-from catalog.models import the_portal
-from deployments.actions.attest import attest
-from deployments.carry_out import carry_out
+from catalog.actions.sync_delegations import sync_all_delegations
+from catalog.models import get_system_user
+from deployments.actions.submit_manual_result import submit_manual_result
 from deployments.models import Deployment
-from integrations.deployment_gates.actions.ask import ask, ask_again
-from integrations.deployment_gates.actions.report_result import report_result
-from integrations.deployment_gates.models import GateRequest
+from deployments.runner.deploy import run_deployment
+from integrations.ci_gates.actions.check_gate import check_gate, poll_gate
+from integrations.ci_gates.actions.report_result import report_result
+from integrations.ci_gates.models import GateRequest
 from releases.actions.approve import approve
 from releases.actions.reevaluate import reevaluate
 from releases.models import ChangeRequest
-from releases.states import FINAL, OPEN
+from releases.states import FINAL_STATES, OPEN_STATES
 from tests.guarantees import oracle
 from tests.guarantees.company import CI
 from tests.guarantees.ledger import Approval
@@ -31,13 +31,13 @@ class DeploymentRules(BaseRules):
     approval_order: list[str]
 
     def get_open_requests(self) -> list[int]:
-        requests = ChangeRequest.objects.filter(state__in=OPEN).order_by("number")
+        requests = ChangeRequest.objects.filter(state__in=OPEN_STATES).order_by("number")
         return list(requests.values_list("number", flat=True))
 
     def ask_ci_gate(self, number: int, run: str = "probe") -> bool:
         commit = get_commit(self.ledger.requests[number].build)
         arguments = {"run": f"{run}-{number}", "commit": commit, "change_request": f"CR-{number}"}
-        response = ask(self.environment, **arguments, by=self.company.users[CI])
+        response = check_gate(self.environment, **arguments, by=self.company.users[CI])
         self.has_changed = True  # asking can end a run that timed out
         if response.decision == "approved":
             self.check(oracle.find_violations(self.ledger, number), f"The gate cleared CR-{number}")
@@ -46,7 +46,7 @@ class DeploymentRules(BaseRules):
     def start_worker(self, number: int) -> bool:
         if self.ledger.in_progress == number:
             return False
-        carry_out(number, worker="worker")
+        run_deployment(number, worker="worker")
         has_started = Deployment.objects.filter(change_request=number).exists()
         if has_started:
             self.check(oracle.find_violations(self.ledger, number), f"A worker started CR-{number}")
@@ -55,12 +55,12 @@ class DeploymentRules(BaseRules):
     def run_workers_and_approve(self) -> None:
         """Evaluate the open requests and collect their approvals."""
         expire_memberships()
-        settle_deputies()
+        sync_all_delegations()
         for number in self.get_open_requests():
-            request = reevaluate(number, by=the_portal())
+            request = reevaluate(number, by=get_system_user())
             if request.state == "awaiting_approval":
                 self.collect_approvals(request)
-        closed = ChangeRequest.objects.filter(state__in=FINAL)
+        closed = ChangeRequest.objects.filter(state__in=FINAL_STATES)
         for number in closed.values_list("number", flat=True):
             self.ledger.requests[number].is_closed = True
             if self.ledger.in_progress == number:  # its run did not report in time
@@ -115,7 +115,7 @@ class DeploymentRules(BaseRules):
             assert self.act(CI, report_result, self.environment, run=f"{run}-{number}", **fields)
         else:
             deployment = Deployment.objects.get(change_request=number)
-            assert self.act("otto", attest, deployment.pk, **fields)
+            assert self.act("otto", submit_manual_result, deployment.pk, **fields)
         self.ledger.in_progress = None
         self.ledger.requests[number].is_closed = True
         if result == "succeeded":
@@ -139,7 +139,7 @@ class DeploymentRules(BaseRules):
     def poll_ci_gate(self, number: int) -> None:
         """A run that was cleared asks again, for example in its next job."""
         question = GateRequest.objects.get(change_request=number, has_claimed=True)
-        if self.act(CI, ask_again, self.environment, question.pk).decision == "approved":
+        if self.act(CI, poll_gate, self.environment, question.pk).decision == "approved":
             self.check(oracle.find_violations(self.ledger, number), f"CR-{number} is still cleared")
 
     @step(index=INDEXES)
@@ -147,6 +147,6 @@ class DeploymentRules(BaseRules):
         if number := pick(self.ledger.requests, index):
             arguments = {"run": f"other-{next(self.sequence)}", "commit": "f" * 40}
             response = self.act(
-                CI, ask, self.environment, change_request=f"CR-{number}", **arguments
+                CI, check_gate, self.environment, change_request=f"CR-{number}", **arguments
             )
             self.check(["G1: wrong commit"] * (response.decision == "approved"), f"CR-{number}")

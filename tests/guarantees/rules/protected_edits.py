@@ -5,18 +5,18 @@ from hypothesis import strategies as st
 
 from catalog.actions.add_identity import add_identity
 from catalog.actions.add_team_member import add_team_member
-from catalog.actions.change_person import change_person
-from catalog.actions.change_project import change_project
-from catalog.actions.change_role import change_role
-from catalog.actions.reactivate_person import reactivate_person
+from catalog.actions.reactivate_user import reactivate_user
 from catalog.actions.remove_identity import remove_identity
+from catalog.actions.update_project import update_project
+from catalog.actions.update_role import update_role
+from catalog.actions.update_user import update_user
 from catalog.models import Role
 from catalog.protection.errors import ApprovalRequired
 from deployments.actions.archive_project import archive_project
 from deployments.actions.rename_environment import rename_environment
 from deployments.actions.retire_environment import retire_environment
 from models_registry.actions.choose_alias import choose_alias
-from releases.actions.trust_signer import trust_signer
+from releases.actions.add_trusted_signer import add_trusted_signer
 from tests.guarantees.rules.base import BaseRules, step
 
 SIGNER = {
@@ -29,14 +29,14 @@ EDITS = {
     "rename": lambda c: (rename_environment, [c.environment], {"name": "live"}),
     "retire": lambda c: (retire_environment, [c.environment], {"reason": "Moved."}),
     "archive": lambda c: (archive_project, [c.project], {"reason": "Moved."}),
-    "risk tier": lambda c: (change_project, [c.project], {"risk_tier": "low"}),
+    "risk tier": lambda c: (update_project, [c.project], {"risk_tier": "low"}),
     "alias": lambda c: (choose_alias, [c.environment, "other"], {}),
-    "signer": lambda c: (trust_signer, [c.project], SIGNER),
+    "signer": lambda c: (add_trusted_signer, [c.project], SIGNER),
     "team": lambda c: (add_team_member, [c.security_team, c.users["ines"]], {}),
-    "reactivate": lambda c: (reactivate_person, [c.former_approver], {}),
+    "reactivate": lambda c: (reactivate_user, [c.former_approver], {}),
     "hide author": lambda c: (remove_identity, [c.second_identity], {}),
     "role": lambda c: (
-        change_role,
+        update_role,
         [Role.objects.get(slug="observer")],
         {"permissions": ["view_project", "approve_change"]},
     ),
@@ -45,7 +45,7 @@ EDITS = {
         [c.users["ines"]],
         {"kind": "email", "value": "selin@example.org"},
     ),
-    "disown email": lambda c: (change_person, [c.users["ines"]], {"email": "selin@example.org"}),
+    "disown email": lambda c: (update_user, [c.users["ines"]], {"email": "selin@example.org"}),
 }
 
 

@@ -3,7 +3,7 @@
 import pytest
 from django.test import Client
 
-from integrations.ci_identity.issuers.known import known
+from integrations.ci_identity.issuers.registry import get_issuer_types
 from integrations.ci_identity.models import Trust
 from tests import factories
 
@@ -69,7 +69,7 @@ def test_who_may_not_manage_it_sees_whom_it_trusts_and_no_form(world, browse):
     assert browse("olga").get(at(world)).status_code == 404
 
 
-@pytest.mark.parametrize("kind", sorted(known()))
+@pytest.mark.parametrize("kind", sorted(get_issuer_types()))
 def test_every_ci_has_a_pipeline_for_this_project_and_portal(world, browse, kind, settings):
     settings.PUBLIC_URL = "https://portal.acme.example"
     page = browse("oskar").get(at(world, f"{kind}/")).content.decode()

@@ -2,8 +2,8 @@
 
 import pytest
 
-from integrations.ci_identity.issuers.known import known
-from tests.support.issuer import Signer
+from integrations.ci_identity.issuers.registry import get_issuer_types
+from tests.support.oidc_issuer import Signer
 
 pytestmark = pytest.mark.django_db
 
@@ -122,7 +122,7 @@ SEEN = {
 
 
 def test_every_kind_is_tried_here():
-    assert set(SEEN) == set(known())
+    assert set(SEEN) == set(get_issuer_types())
 
 
 @pytest.mark.parametrize("kind", SEEN)
@@ -138,7 +138,7 @@ def test_the_jobs_of_every_ci_can_sign_in(add, nobody, kind, settings):
     now = int(time.time())
     usual = {
         "iss": issuer,
-        "aud": known()[kind].audience or settings.PUBLIC_URL,
+        "aud": get_issuer_types()[kind].audience or settings.PUBLIC_URL,
         "iat": now,
         "exp": now + 600,
     }

@@ -6,10 +6,10 @@ import pytest
 
 from deployments.actions.set_target import TargetSpec, set_target
 from releases.actions.approve import approve
-from releases.actions.lift_period import lift_period
+from releases.actions.remove_period import remove_period
 from releases.models import ChangeRequest
 from tests import factories
-from tests.deployment_gates.test_clearance import freeze
+from tests.integrations.ci_gates.test_clearance import freeze
 from tests.integrations.cli.test_client import API, checkout, git, run, shipped
 
 __all__ = ["checkout", "run"]
@@ -38,7 +38,7 @@ def test_pipeline_waits_for_clearance_deploys_and_reports(run, world, checkout):
     assert (frozen.returncode, "Year end" in frozen.stdout) == (8, True), frozen.stderr
     assert run("wait", "--for", "approved").returncode == 0
 
-    lift_period(period, reason="Done.", by=factories.admin())
+    remove_period(period, reason="Done.", by=factories.admin())
     cleared = json.loads(run(*wait, "--output", "json", **GITLAB).stdout)
     assert (cleared["exit_status"], cleared["clearance"], cleared["run"]) == (0, "approved", "36")
     assert run("verify", API, "--environment", "staging").returncode == 0

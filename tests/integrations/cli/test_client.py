@@ -8,14 +8,14 @@ from pathlib import Path
 import pytest
 
 from catalog.models import ArtifactVersion
+from integrations.ci_gates.actions.connect import connect_ci_system
+from integrations.ci_gates.models import GateRequest
 from integrations.cli import gatehouse
-from integrations.deployment_gates.actions.connect import connect
-from integrations.deployment_gates.models import GateRequest
 from releases.models import ChangeRequest, Evidence, Release
 from tests import factories
-from tests.support.api_world import JUNIT
-from tests.support.bad_line import bad_line
-from tests.support.callers import token_for
+from tests.support.api_clients import token_for
+from tests.support.api_scenario import JUNIT
+from tests.support.flaky_proxy import bad_line
 
 pytestmark = pytest.mark.django_db(transaction=True)
 
@@ -257,7 +257,7 @@ def test_a_project_that_one_may_not_see_has_nothing_to_check(run):
 
 def test_a_job_of_circleci_may_leave_the_waiting_to_an_approval_job(run, world):
     circleci = {"system": "circleci", "url": "https://circleci.com", "credentials": "circleci"}
-    connect(world.project, **circleci, by=factories.person("oskar"))
+    connect_ci_system(world.project, **circleci, by=factories.person("oskar"))
     done = shipped(run, "--hold", "hold", CIRCLE_WORKFLOW_ID="w-1")
     assert done.returncode == 0, done.stdout + done.stderr
     question = GateRequest.objects.get()

@@ -8,9 +8,9 @@ from catalog.models import TokenScope
 from releases.api.verdict import DECISIONS
 from releases.models import ChangeRequest, Release
 from tests.integrations.cli.test_client import git
-from tests.support.api_world import JUNIT
-from tests.support.callers import token_for
-from tests.support.guide import Guide, run
+from tests.support.api_clients import token_for
+from tests.support.api_scenario import JUNIT
+from tests.support.ci_guide import Guide, run
 
 GUIDE = Guide()
 

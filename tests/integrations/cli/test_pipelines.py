@@ -13,16 +13,16 @@ import yaml
 from django.db import connection, transaction
 from django.utils import timezone
 
-from audit.record import record
-from catalog.models import ArtifactVersion, the_portal
+from audit.recording.record import record
+from catalog.models import ArtifactVersion, get_system_user
 from integrations.ci_identity import keys, pipelines
-from integrations.ci_identity.actions.trust import trust
+from integrations.ci_identity.actions.create_trust import create_trust
 from releases.audit_events import ReleaseEvent
 from releases.models import ChangeRequest
 from tests import factories
 from tests.integrations.cli.test_client import git
-from tests.support.api_world import JUNIT
-from tests.support.issuer import AUDIENCE, Issuer
+from tests.support.api_scenario import JUNIT
+from tests.support.oidc_issuer import AUDIENCE, Issuer
 
 pytestmark = [pytest.mark.django_db(transaction=True), pytest.mark.slow]
 
@@ -61,7 +61,7 @@ def issuer(settings):
     made.job = OURS
     yield made
     made.close()
-    keys._kept.clear()
+    keys._key_cache.clear()
 
 
 @pytest.fixture
@@ -134,7 +134,7 @@ def carried_out(request):
         record(
             ReleaseEvent.DEPLOYED,
             subject=request,
-            by=the_portal(),
+            by=get_system_user(),
             environment="production",
             what="all",
         )
@@ -146,7 +146,7 @@ def test_a_pipeline_does_what_its_page_says(kind, world, live_server, issuer, so
     text = file.read_text(encoding="utf-8")
     (page,) = DOCS.glob(f"{kind}*.md")
     assert text in page.read_text(encoding="utf-8"), "the page shows this pipeline"
-    trust(
+    create_trust(
         world.machine, issuer=issuer.url, kind="github", claims=OURS, by=factories.person("oskar")
     )
     world.policy(environment="production")

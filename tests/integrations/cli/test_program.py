@@ -116,7 +116,7 @@ def test_what_is_no_answer_of_a_portal_is_never_a_yes(
     "text", ["::add-path::/tmp", "a\n::stop-commands::x", "##vso[task.setvariable]x", "##[error]x"]
 )
 def test_no_ci_takes_what_somebody_wrote_for_a_command(text):
-    said = gatehouse.plain(text)
+    said = gatehouse.sanitize_log_line(text)
     assert "\n" not in said
     assert not said.startswith("::")
     assert "##" not in said
@@ -141,8 +141,8 @@ def test_an_unset_variable_is_wrong_use(capsys):
     ],
 )  # fmt: skip
 def test_the_version_is_the_tag_that_is_built_else_the_commit(variables, version, monkeypatch):
-    for ci in gatehouse.KNOWN_CIS:
+    for ci in gatehouse.CI_SYSTEMS:
         monkeypatch.delenv(ci.marker, raising=False)
     for name, value in variables.items():
         monkeypatch.setenv(name, value)
-    assert gatehouse.version_of(gatehouse.argparse.Namespace(version="")) == version
+    assert gatehouse.resolve_version(gatehouse.argparse.Namespace(version="")) == version

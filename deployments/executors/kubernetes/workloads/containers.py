@@ -3,17 +3,17 @@
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
+from catalog.db.validation import check_fields
 from catalog.models import ArtifactKind, ArtifactVersion
-from catalog.validation import check_fields
-from common.canonical import NotCanonical, canonical_bytes
+from common.canonical import CanonicalizationError, canonical_bytes
 from deployments.clients.cluster import Workload
-from deployments.errors import TargetRefused
+from deployments.errors import InvalidTarget
 from deployments.executors.kubernetes.images import ImagePlacement
-from deployments.executors.kubernetes.workloads.port import BoundWorkload, KnownModels, Versions
+from deployments.executors.kubernetes.workloads.base import BoundWorkload, ModelVersions, Versions
 from deployments.executors.port import Document, PermanentError
 from deployments.models import Target, WorkloadBinding
 
-SECURITY_CONTEXT: Final = frozenset(
+SECURITY_CONTEXT_FIELDS: Final = frozenset(
     {
         "allowPrivilegeEscalation",
         "appArmorProfile",
@@ -30,7 +30,7 @@ SECURITY_CONTEXT: Final = frozenset(
     }
 )
 """The fields of ``SecurityContext`` in ``k8s.io/api/core/v1``."""
-LARGEST: Final = 2000
+MAX_SECURITY_CONTEXT_BYTES: Final = 2000
 """The maximum size of a security context as JSON."""
 
 
@@ -44,25 +44,25 @@ class ContainerWorkload(BoundWorkload):
     def check(self, binding: WorkloadBinding, target: Target) -> None:
         """Require a container name and a valid security context."""
         if not binding.container:
-            raise TargetRefused.of(
+            raise InvalidTarget.for_field(
                 "container", "Enter the name of the container that runs the image."
             )
         check_fields(binding, "container")
         _check_security_context(binding.security_context)
 
-    def signed(self, binding: WorkloadBinding) -> Document:
+    def get_statement_fields(self, binding: WorkloadBinding) -> Document:
         """Return the container name, and the security context if it is set."""
         security = binding.security_context
         return {"container": binding.container} | (
             {"security_context": security} if security else {}
         )
 
-    def placement(
+    def build_placement(
         self,
         target: Target,
         bindings: Sequence[WorkloadBinding],
         versions: Versions,
-        model_versions: KnownModels,
+        model_versions: ModelVersions,
     ) -> ImagePlacement:
         """Combine the bindings of all of the workload's containers."""
         return ImagePlacement(
@@ -111,17 +111,21 @@ def image_reference(version: ArtifactVersion) -> str:
 
 def _check_security_context(context: Any) -> None:
     if not isinstance(context, Mapping):
-        raise TargetRefused.of("security_context", 'Use an object, such as {"runAsNonRoot": true}.')
-    unknown = sorted(str(name) for name in context if name not in SECURITY_CONTEXT)
+        raise InvalidTarget.for_field(
+            "security_context", 'Use an object, such as {"runAsNonRoot": true}.'
+        )
+    unknown = sorted(str(name) for name in context if name not in SECURITY_CONTEXT_FIELDS)
     if unknown:
-        raise TargetRefused.of(
+        raise InvalidTarget.for_field(
             "security_context",
             f"Unknown security context fields: {', '.join(unknown)[:200]}. Valid fields: "
-            f"{', '.join(sorted(SECURITY_CONTEXT))}.",
+            f"{', '.join(sorted(SECURITY_CONTEXT_FIELDS))}.",
         )
     try:
         encoded = canonical_bytes(context)
-    except NotCanonical as error:
-        raise TargetRefused.of("security_context", error.sentence) from error
-    if len(encoded) > LARGEST:
-        raise TargetRefused.of("security_context", f"Use at most {LARGEST} bytes of JSON.")
+    except CanonicalizationError as error:
+        raise InvalidTarget.for_field("security_context", error.sentence) from error
+    if len(encoded) > MAX_SECURITY_CONTEXT_BYTES:
+        raise InvalidTarget.for_field(
+            "security_context", f"Use at most {MAX_SECURITY_CONTEXT_BYTES} bytes of JSON."
+        )

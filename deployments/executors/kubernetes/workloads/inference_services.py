@@ -5,22 +5,22 @@ from collections.abc import Sequence
 from datetime import timedelta
 from typing import Final
 
+from catalog.db.validation import check_fields
 from catalog.models import ArtifactKind, ArtifactVersion
-from catalog.validation import check_fields
 from deployments.clients.cluster import Workload, WorkloadKind
 from deployments.clients.serving import ServingMode
-from deployments.errors import TargetRefused
-from deployments.executors.kubernetes.addresses import why_not_loadable
-from deployments.executors.kubernetes.models import ModelPlacement
-from deployments.executors.kubernetes.workloads.port import BoundWorkload, KnownModels, Versions
+from deployments.errors import InvalidTarget
+from deployments.executors.kubernetes.model_placement import ModelPlacement
+from deployments.executors.kubernetes.storage_uris import get_storage_uri_error
+from deployments.executors.kubernetes.workloads.base import BoundWorkload, ModelVersions, Versions
 from deployments.executors.port import Document, PermanentError
 from deployments.models import Target, WorkloadBinding
 from models_registry.models import ModelVersion
 
 SERVICE_NAME = re.compile(r"[a-z]([a-z0-9-]{0,38}[a-z0-9])?")
 """KServe derives longer names from it, which must fit in a 63-character DNS label."""
-MOST_PARTS = 10
-FORMATS_OF_FLAVOURS = {
+MAX_CANARY_STEPS = 10
+FORMATS_BY_FLAVOR = {
     "python_function": "mlflow",
     "sklearn": "sklearn",
     "xgboost": "xgboost",
@@ -49,17 +49,17 @@ class InferenceServiceWorkload(BoundWorkload):
     def check(self, binding: WorkloadBinding, target: Target) -> None:
         """Validate the service name, serving mode and canary settings."""
         if binding.serving_mode not in list(ServingMode):
-            raise TargetRefused.of("serving_mode", f"Use one of {', '.join(ServingMode)}.")
+            raise InvalidTarget.for_field("serving_mode", f"Use one of {', '.join(ServingMode)}.")
         optional_fields = [name for name in ("model_format", "runtime") if getattr(binding, name)]
         check_fields(binding, "canary_hold_seconds", *optional_fields)
         if not SERVICE_NAME.fullmatch(binding.workload):
-            raise TargetRefused.of(
+            raise InvalidTarget.for_field(
                 "workload",
                 "Use 1 to 40 lowercase letters, digits and hyphens, starting with a letter.",
             )
         _check_canary(binding, target)
 
-    def signed(self, binding: WorkloadBinding) -> Document:
+    def get_statement_fields(self, binding: WorkloadBinding) -> Document:
         """Return the serving and canary settings."""
         return {
             "model_format": binding.model_format,
@@ -69,12 +69,12 @@ class InferenceServiceWorkload(BoundWorkload):
             "canary_hold_seconds": binding.canary_hold_seconds,
         }
 
-    def placement(
+    def build_placement(
         self,
         target: Target,
         bindings: Sequence[WorkloadBinding],
         versions: Versions,
-        model_versions: KnownModels,
+        model_versions: ModelVersions,
     ) -> ModelPlacement:
         """Build the placement from the service's single binding."""
         (binding,) = bindings
@@ -82,9 +82,9 @@ class InferenceServiceWorkload(BoundWorkload):
         model = model_versions.get(version.pk)
         return ModelPlacement(
             workload=Workload(target.namespace, binding.workload, self.kind),
-            storage_uri=model_address(version, model),
+            storage_uri=get_storage_uri(version, model),
             digest=version.digest,
-            model_format=binding.model_format or _format_of(version, model),
+            model_format=binding.model_format or _detect_format(version, model),
             runtime=binding.runtime,
             replicas=binding.replicas,
             mode=ServingMode(binding.serving_mode),
@@ -98,37 +98,37 @@ class InferenceServiceWorkload(BoundWorkload):
 def _check_canary(binding: WorkloadBinding, target: Target) -> None:
     percents = binding.canary_percents
     are_valid = all(type(percent) is int and 1 <= percent <= 99 for percent in percents)  # noqa: PLR2004 -- percent
-    if not are_valid or sorted(set(percents)) != percents or len(percents) > MOST_PARTS:
-        raise TargetRefused.of(
+    if not are_valid or sorted(set(percents)) != percents or len(percents) > MAX_CANARY_STEPS:
+        raise InvalidTarget.for_field(
             "canary_percents",
-            f"Use up to {MOST_PARTS} increasing integers from 1 to 99, such as 10, 50.",
+            f"Use up to {MAX_CANARY_STEPS} increasing integers from 1 to 99, such as 10, 50.",
         )
     hold_seconds = len(percents) * binding.canary_hold_seconds
     if hold_seconds >= target.timeout_seconds:
-        raise TargetRefused.of(
+        raise InvalidTarget.for_field(
             "canary_hold_seconds",
             f"The canary steps take {hold_seconds} seconds, but the target's timeout is "
             f"{target.timeout_seconds} seconds. Shorten the steps or increase the timeout.",
         )
 
 
-def model_address(version: ArtifactVersion, model_version: ModelVersion | None) -> str:
+def get_storage_uri(version: ArtifactVersion, model_version: ModelVersion | None) -> str:
     """Return the URI that KServe loads the model from, preferring the one that MLflow resolved.
 
     Raises:
         PermanentError: KServe cannot load a model from the URI.
     """
     uri = model_version.download_uri if model_version is not None else version.uri
-    error = why_not_loadable(uri)
+    error = get_storage_uri_error(uri)
     if error:
         detail = f" from {uri}" if uri else ""
         raise PermanentError(f"KServe cannot load {version}{detail}: {error}.")
     return uri
 
 
-def _format_of(version: ArtifactVersion, model_version: ModelVersion | None) -> str:
+def _detect_format(version: ArtifactVersion, model_version: ModelVersion | None) -> str:
     flavors = model_version.flavours if model_version is not None else {}
-    for flavor, model_format in FORMATS_OF_FLAVOURS.items():
+    for flavor, model_format in FORMATS_BY_FLAVOR.items():
         if flavor in flavors:
             return model_format
     detail = f"its flavors are {', '.join(sorted(flavors))}" if flavors else "it has no flavors"

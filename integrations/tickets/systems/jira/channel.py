@@ -8,20 +8,20 @@ import re
 from collections.abc import Sequence
 from typing import Any, Final
 
-from audit.outgoing import OutgoingRefused, check_url
 from catalog.errors import InvalidInput
-from integrations.calling import Refused, call
+from common.http.guard import OutgoingBlocked, check_url
 from integrations.notifications.channel import Channel
-from integrations.notifications.message import Message, page, shortened
+from integrations.notifications.message import Message, build_absolute_url, truncate_text
 from integrations.notifications.models import Subscription
-from integrations.tickets.authorization import authorization
-from integrations.tickets.subject import name_of, request_of
+from integrations.outbound.client import PermanentError, send_request
+from integrations.tickets.authorization import build_authorization_header
+from integrations.tickets.correlation import get_correlation_id, get_message_change_request
+from releases.changes.list_rows import get_change_request_url
 from releases.models import ChangeRequest
-from releases.rows import address_of
-from releases.states import FINAL
+from releases.states import FINAL_STATES
 
-_KEY: Final = re.compile(r"\b[A-Z][A-Z0-9_]{1,20}-[1-9][0-9]{0,9}\b")
-_MOST: Final = 20
+_ISSUE_KEY: Final = re.compile(r"\b[A-Z][A-Z0-9_]{1,20}-[1-9][0-9]{0,9}\b")
+_MAX_ISSUES: Final = 20
 
 
 class Jira(Channel):
@@ -35,18 +35,18 @@ class Jira(Channel):
         "request's reason."
     )
     position = 50
-    needs = ("address", "secret")
-    joins = False
+    required_fields = ("address", "secret")
+    supports_digests = False
 
-    def check(self, subscription: Subscription) -> None:
+    def validate(self, subscription: Subscription) -> None:
         """Check that the outbound guard allows the URL."""
-        super().check(subscription)
+        super().validate(subscription)
         try:
             check_url(subscription.address)
-        except OutgoingRefused as error:
-            raise InvalidInput.of("address", error.sentence) from error
+        except OutgoingBlocked as error:
+            raise InvalidInput.for_field("address", error.message) from error
 
-    def place(self, subscription: Subscription) -> str:
+    def describe_destination(self, subscription: Subscription) -> str:
         """Return the site URL."""
         return f"Jira at {subscription.address}"
 
@@ -55,18 +55,18 @@ class Jira(Channel):
     ) -> str:
         """Create or update the remote link in each mentioned issue."""
         (message,) = messages
-        headers = {"authorization": authorization(self.secret_ref(subscription))}
+        headers = {"authorization": build_authorization_header(self.secret_ref(subscription))}
         site = subscription.address.rstrip("/")
         if not message.thread:  # a test message
-            call(f"{site}/rest/api/2/myself", b"", headers, method="GET", final=())
+            send_request(f"{site}/rest/api/2/myself", b"", headers, method="GET", final=())
             return "Authenticated with Jira."
-        request = request_of(message)
-        link, linked = link_to(request), []
-        for key in issues_in(request):
+        request = get_message_change_request(message)
+        link, linked = build_remote_link(request), []
+        for key in find_issue_keys(request):
             try:
                 url = f"{site}/rest/api/2/issue/{key}/remotelink"
-                call(url, link, headers, final=(400, 404), hidden=list(headers.values()))
-            except Refused:
+                send_request(url, link, headers, final=(400, 404), hidden=list(headers.values()))
+            except PermanentError:
                 continue  # not an issue key, such as UTF-8 or SHA-256
             linked.append(key)
         return (
@@ -76,25 +76,25 @@ class Jira(Channel):
         )
 
 
-def issues_in(request: ChangeRequest) -> list[str]:
+def find_issue_keys(request: ChangeRequest) -> list[str]:
     """Return the strings that look like issue keys, excluding change request labels."""
     text = f"{request.ticket} {request.release.version} {request.release.notes} {request.reason}"
-    keys = dict.fromkeys(_KEY.findall(text))
-    return [key for key in keys if not key.startswith("CR-")][:_MOST]
+    keys = dict.fromkeys(_ISSUE_KEY.findall(text))
+    return [key for key in keys if not key.startswith("CR-")][:_MAX_ISSUES]
 
 
-def link_to(request: ChangeRequest) -> dict[str, Any]:
+def build_remote_link(request: ChangeRequest) -> dict[str, Any]:
     """Return the remote link, which Jira strikes through once the change request has ended."""
     state = request.get_state_display()
     summary = f"{request.release.version} to {request.environment.name}"
     return {
-        "globalId": name_of(request),
+        "globalId": get_correlation_id(request),
         "relationship": "is released by",
         "object": {
-            "url": page(address_of(request.number)),
+            "url": build_absolute_url(get_change_request_url(request.number)),
             "title": f"{request.label}: {summary}",
-            "summary": shortened(f"{state}. {request.reason}", 250),
-            "status": {"resolved": request.state in FINAL, "icon": {"title": state}},
+            "summary": truncate_text(f"{state}. {request.reason}", 250),
+            "status": {"resolved": request.state in FINAL_STATES, "icon": {"title": state}},
         },
     }
 

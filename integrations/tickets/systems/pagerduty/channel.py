@@ -10,16 +10,16 @@ from datetime import UTC
 from typing import Final
 from urllib.parse import urlsplit
 
-from audit.outgoing import OutgoingRefused, check_url
 from catalog.errors import InvalidInput
 from catalog.secrets.reference import SecretRef
-from integrations.calling import call, load_secret
+from common.http.guard import OutgoingBlocked, check_url
 from integrations.notifications.channel import Channel
-from integrations.notifications.message import Message, page, shortened
+from integrations.notifications.message import Message, build_absolute_url, truncate_text
 from integrations.notifications.models import Subscription
+from integrations.outbound.client import load_secret, send_request
 
-EVENTS: Final = "https://events.pagerduty.com"
-_LONGEST: Final = 1024
+DEFAULT_EVENTS_URL: Final = "https://events.pagerduty.com"
+_MAX_SUMMARY_LENGTH: Final = 1024
 
 
 class PagerDuty(Channel):
@@ -32,23 +32,25 @@ class PagerDuty(Channel):
         "key. Leave the address empty unless your account is in another region."
     )
     position = 70
-    needs = ("secret",)
-    takes = ("address",)
-    joins = False
+    required_fields = ("secret",)
+    optional_fields = ("address",)
+    supports_digests = False
 
-    def check(self, subscription: Subscription) -> None:
+    def validate(self, subscription: Subscription) -> None:
         """Check that the outbound guard allows the URL."""
-        super().check(subscription)
+        super().validate(subscription)
         try:
-            check_url(subscription.address or EVENTS)
-        except OutgoingRefused as error:
-            raise InvalidInput.of("address", error.sentence) from error
+            check_url(subscription.address or DEFAULT_EVENTS_URL)
+        except OutgoingBlocked as error:
+            raise InvalidInput.for_field("address", error.message) from error
 
     def secret_ref(self, subscription: Subscription) -> SecretRef:
         """Without an address, the key goes to PagerDuty's default region."""
-        return replace(super().secret_ref(subscription), url=subscription.address or EVENTS)
+        return replace(
+            super().secret_ref(subscription), url=subscription.address or DEFAULT_EVENTS_URL
+        )
 
-    def place(self, subscription: Subscription) -> str:
+    def describe_destination(self, subscription: Subscription) -> str:
         """Identify the service by the secret's name."""
         return f"PagerDuty ({subscription.secret})"
 
@@ -61,15 +63,15 @@ class PagerDuty(Channel):
         event = {
             "routing_key": key,
             "payload": {
-                "summary": shortened(message.title, _LONGEST),
-                "source": urlsplit(page("/")).hostname,
+                "summary": truncate_text(message.title, _MAX_SUMMARY_LENGTH),
+                "source": urlsplit(build_absolute_url("/")).hostname,
                 "timestamp": message.at.astimezone(UTC).isoformat(),
-                "custom_details": dict(message.machine.get("content", {})),
+                "custom_details": dict(message.payload.get("content", {})),
             },
             "links": [{"href": message.url, "text": message.action}],
         }
-        url = f"{(subscription.address or EVENTS).rstrip('/')}/v2/change/enqueue"
-        call(url, event, hidden=[key])
+        url = f"{(subscription.address or DEFAULT_EVENTS_URL).rstrip('/')}/v2/change/enqueue"
+        send_request(url, event, hidden=[key])
         return "Accepted by PagerDuty."
 
 

@@ -10,26 +10,30 @@ from collections.abc import Sequence
 from string import Formatter
 from typing import Any, Final
 
-from audit.outgoing import OutgoingRefused, check_url
 from catalog.errors import InvalidInput
-from integrations.calling import Refused
+from common.http.guard import OutgoingBlocked, check_url
 from integrations.notifications.channel import Channel
 from integrations.notifications.message import Message
 from integrations.notifications.models import Subscription
-from integrations.tickets.subject import name_of, request_of
-from integrations.tickets.systems.servicenow.instance import FACTS, Instance, columns_of
+from integrations.outbound.client import PermanentError
+from integrations.tickets.correlation import get_correlation_id, get_message_change_request
+from integrations.tickets.systems.servicenow.client import (
+    PLACEHOLDERS,
+    ServiceNowClient,
+    render_columns,
+)
 from releases.states import ChangeRequestState
 
 _COLUMN: Final = re.compile(r"[a-z][a-z0-9_]{0,79}")
-_CLOSED: Final = 3
-_CANCELED: Final = 4
-_CLOSES: Final = {
+_CLOSED_STATE: Final = 3
+_CANCELED_STATE: Final = 4
+_CLOSE_CODES: Final = {
     ChangeRequestState.DEPLOYED: "successful",
     ChangeRequestState.FAILED: "unsuccessful",
     ChangeRequestState.ERRORED: "unsuccessful",
     ChangeRequestState.ROLLED_BACK: "unsuccessful",
 }
-_CANCELS: Final = frozenset(
+_CANCELING_STATES: Final = frozenset(
     {
         ChangeRequestState.REJECTED,
         ChangeRequestState.EXPIRED,
@@ -50,26 +54,26 @@ class ServiceNow(Channel):
         "lists the columns that would be sent."
     )
     position = 60
-    needs = ("address", "secret")
-    joins = False
-    takes_options = True
+    required_fields = ("address", "secret")
+    supports_digests = False
+    supports_options = True
 
-    def check(self, subscription: Subscription) -> None:
+    def validate(self, subscription: Subscription) -> None:
         """Check the URL, the column names and their placeholders."""
-        super().check(subscription)
+        super().validate(subscription)
         try:
             check_url(subscription.address)
-        except OutgoingRefused as error:
-            raise InvalidInput.of("address", error.sentence) from error
+        except OutgoingBlocked as error:
+            raise InvalidInput.for_field("address", error.message) from error
         for column, value in subscription.options.items():
             if not _COLUMN.fullmatch(column):
-                raise InvalidInput.of(
+                raise InvalidInput.for_field(
                     "options",
                     f"{column!r:.80} is not a valid column. Use the column's name, not its label.",
                 )
-            _check_words(column, value)
+            _validate_placeholders(column, value)
 
-    def place(self, subscription: Subscription) -> str:
+    def describe_destination(self, subscription: Subscription) -> str:
         """Return the instance URL."""
         return f"ServiceNow at {subscription.address}"
 
@@ -78,34 +82,38 @@ class ServiceNow(Channel):
     ) -> str:
         """Create the change if necessary, then add a work note or close it."""
         (message,) = messages
-        instance = Instance(subscription, self.secret_ref(subscription))
+        instance = ServiceNowClient(subscription, self.secret_ref(subscription))
         if not message.thread:
-            instance.find("gatehouse:none")
-            columns = ", ".join(sorted(columns_of(subscription.options, dict.fromkeys(FACTS, "…"))))
+            instance.find_change("gatehouse:none")
+            columns = ", ".join(
+                sorted(render_columns(subscription.options, dict.fromkeys(PLACEHOLDERS, "…")))
+            )
             return f"Authenticated with ServiceNow. New changes will have these columns: {columns}."
-        request = request_of(message)
-        change = instance.find(name_of(request)) or instance.create(request)
+        request = get_message_change_request(message)
+        change = instance.find_change(get_correlation_id(request)) or instance.create_change(
+            request
+        )
         note = f"{message.title}\n{message.text}\n{message.url}"
-        if closing := end_of(ChangeRequestState(request.state), note):
+        if closing := build_closing_columns(ChangeRequestState(request.state), note):
             try:
-                instance.write(change["sys_id"], closing)
-            except Refused as error:
-                instance.write(change["sys_id"], {"work_notes": note})
-                return f"Added a work note to {change['number']}, but could not close it: {error.sentence}"
-            ended = "canceled" if closing["state"] == _CANCELED else "closed"
+                instance.update_change(change["sys_id"], closing)
+            except PermanentError as error:
+                instance.update_change(change["sys_id"], {"work_notes": note})
+                return f"Added a work note to {change['number']}, but could not close it: {error.message}"
+            ended = "canceled" if closing["state"] == _CANCELED_STATE else "closed"
             return f"{change['number']} is {ended}."
-        instance.write(change["sys_id"], {"work_notes": note})
+        instance.update_change(change["sys_id"], {"work_notes": note})
         return f"Added a work note to {change['number']}."
 
 
-def end_of(state: ChangeRequestState, note: str) -> dict[str, Any]:
+def build_closing_columns(state: ChangeRequestState, note: str) -> dict[str, Any]:
     """Return the columns that close or cancel the change; empty if it stays open."""
-    if close_code := _CLOSES.get(state):
-        return {"state": _CLOSED, "close_code": close_code, "close_notes": note}
-    return {"state": _CANCELED, "work_notes": note} if state in _CANCELS else {}
+    if close_code := _CLOSE_CODES.get(state):
+        return {"state": _CLOSED_STATE, "close_code": close_code, "close_notes": note}
+    return {"state": _CANCELED_STATE, "work_notes": note} if state in _CANCELING_STATES else {}
 
 
-def _check_words(column: str, value: str) -> None:
+def _validate_placeholders(column: str, value: str) -> None:
     try:
         placeholders = {
             placeholder
@@ -114,9 +122,9 @@ def _check_words(column: str, value: str) -> None:
         }
     except ValueError:
         placeholders = {"{"}
-    if unknown := placeholders - set(FACTS):
-        supported = ", ".join(f"{{{placeholder}}}" for placeholder in FACTS)
-        raise InvalidInput.of(
+    if unknown := placeholders - set(PLACEHOLDERS):
+        supported = ", ".join(f"{{{placeholder}}}" for placeholder in PLACEHOLDERS)
+        raise InvalidInput.for_field(
             "options",
             f"Unknown placeholder {{{min(unknown)}}} in {column}. Use one of {supported}.",
         )

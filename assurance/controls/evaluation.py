@@ -1,0 +1,220 @@
+"""Evaluate any number of checks and controls in a single query."""
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from enum import StrEnum
+from typing import Any, Final
+
+import orjson
+from django.db import connection, transaction
+
+from assurance.controls.catalog import Control
+from assurance.controls.check import Check
+from assurance.controls.checks import get_shared_ctes
+from assurance.controls.scope import ControlScope
+
+DEFAULT_EXCEPTION_LIMIT: Final = 5
+"""Exceptions per check on the overview page."""
+MAX_EXCEPTIONS_SHOWN: Final = 200
+"""Exceptions per check on a control's page. Evidence packs include all of them."""
+
+
+class ControlStatus(StrEnum):
+    """A control's status according to the records. It does not assess effectiveness."""
+
+    MET = "met"
+    EXCEPTIONS = "exceptions"
+    NOTHING = "nothing"
+    """There are no records to check yet."""
+    NOT_COVERED = "not_covered"
+    """Gatehouse has no checks for this control."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class CheckException:
+    """A record that fails a check.
+
+    Attributes:
+        about: The object type, as used in the audit log.
+        id: The object's key.
+        label: The object's display name.
+        at: An ISO 8601 timestamp in UTC, or empty if there is none.
+        why: The reason for the failure.
+    """
+
+    about: str
+    id: str
+    label: str
+    at: str
+    why: str
+
+
+@dataclass(frozen=True, kw_only=True)
+class CheckResult:
+    """The result of one check.
+
+    Attributes:
+        cases: The number of records checked.
+        exceptions: The number of records that failed.
+        shown: The latest exceptions. Empty if the user cannot read them.
+        withheld: Whether exceptions are hidden from the user.
+        listed_count: The number of records that an informational check lists.
+        listed: The latest of those records.
+    """
+
+    check: Check
+    cases: int
+    exceptions: int
+    shown: Sequence[CheckException] = ()
+    withheld: bool = False
+    listed_count: int = 0
+    listed: Sequence[CheckException] = ()
+
+    @property
+    def standing(self) -> ControlStatus:
+        if self.exceptions:
+            return ControlStatus.EXCEPTIONS
+        return ControlStatus.MET if self.cases else ControlStatus.NOTHING
+
+
+@dataclass(frozen=True, kw_only=True)
+class ControlResult:
+    """A control and the results of its checks."""
+
+    control: Control
+    results: Sequence[CheckResult]
+
+    @property
+    def standing(self) -> ControlStatus:
+        """The overall status. Any exception fails the control, and it is not met without records."""
+        states = {result.standing for result in self.results}
+        if not states:
+            return ControlStatus.NOT_COVERED
+        if ControlStatus.EXCEPTIONS in states:
+            return ControlStatus.EXCEPTIONS
+        return ControlStatus.MET if ControlStatus.MET in states else ControlStatus.NOTHING
+
+    @property
+    def cases(self) -> int:
+        return sum(result.cases for result in self.results)
+
+    @property
+    def exceptions(self) -> int:
+        return sum(result.exceptions for result in self.results)
+
+
+def evaluate_controls(
+    controls: Iterable[Control],
+    scope: ControlScope,
+    *,
+    whole: bool,
+    shown: int = DEFAULT_EXCEPTION_LIMIT,
+) -> list[ControlResult]:
+    """Evaluate the controls in one query and return the results in the same order.
+
+    Args:
+        whole: Whether the user can read the whole audit log.
+        shown: The maximum number of exceptions to return per check.
+    """
+    control_list = list(controls)
+    return build_control_results(
+        control_list, run_checks(get_unique_checks(control_list), scope, whole=whole, shown=shown)
+    )
+
+
+def get_unique_checks(controls: Iterable[Control]) -> list[Check]:
+    """Return the controls' checks without duplicates."""
+    return list({check.name: check for control in controls for check in control.checks}.values())
+
+
+def build_control_results(
+    controls: Iterable[Control], by_name: Mapping[str, CheckResult]
+) -> list[ControlResult]:
+    """Group check results by control."""
+    return [
+        ControlResult(control=control, results=[by_name[check.name] for check in control.checks])
+        for control in controls
+    ]
+
+
+def run_checks(
+    checks: Sequence[Check],
+    scope: ControlScope,
+    *,
+    whole: bool,
+    shown: int = DEFAULT_EXCEPTION_LIMIT,
+) -> Mapping[str, CheckResult]:
+    """Run the checks and return their results by name."""
+    return parse_check_rows(
+        checks, query_check_rows(checks, scope.parameters, shown=shown), whole=whole
+    )
+
+
+def query_check_rows(
+    checks: Sequence[Check], parameters: Mapping[str, Any], *, shown: int, within: str = ""
+) -> list[Sequence[Any]]:
+    """Run the checks and return one raw row per check.
+
+    Args:
+        shown: The maximum number of exceptions to return per check.
+        within: A PostgreSQL statement timeout such as ``2s``. Empty uses the default.
+
+    Raises:
+        OperationalError: The query timed out.
+    """
+    if not checks:
+        return []
+    with transaction.atomic(), connection.cursor() as cursor:
+        # JIT compilation only slows this query down, because it consists of many short subqueries.
+        cursor.execute("SET LOCAL jit = off")
+        if within:
+            cursor.execute("SELECT set_config('statement_timeout', %s, true)", [within])
+        cursor.execute(build_checks_sql(checks), {**parameters, "shown": shown})
+        rows: list[Sequence[Any]] = cursor.fetchall()
+        if within:
+            cursor.execute("SET LOCAL statement_timeout TO DEFAULT")
+    return rows
+
+
+def parse_check_rows(
+    checks: Sequence[Check], rows: Iterable[Sequence[Any]], *, whole: bool
+) -> dict[str, CheckResult]:
+    """Convert raw rows into results by check name."""
+    return {
+        checks[index].name: _build_result(checks[index], cases, exceptions, listed, whole=whole)
+        for index, cases, exceptions, listed in rows
+    }
+
+
+def build_checks_sql(checks: Sequence[Check]) -> str:
+    """Build SQL that returns each check's index, case count, exception count and latest exceptions."""
+    cases = [f"cases_{n} AS MATERIALIZED ({check.sql})" for n, check in enumerate(checks)]
+    counts = [
+        _COUNT_SQL.format(n=n, **(_LISTED if check.informational else _EXCEPTIONS))
+        for n, check in enumerate(checks)
+    ]
+    return f"WITH {', '.join([*get_shared_ctes(checks), *cases])}\n{' UNION ALL '.join(counts)}"
+
+
+_EXCEPTIONS: Final = {"total": "sum(cases)", "reported": "NOT holds"}
+_LISTED: Final = {"total": "count(*)", "reported": "true"}
+_COUNT_SQL: Final = """
+SELECT {n}, coalesce({total}, 0)::bigint, coalesce(sum(cases) FILTER (WHERE NOT holds), 0)::bigint,
+    (SELECT coalesce(json_agg(e), '[]') FROM (
+        SELECT about, id, label, coalesce(to_char(at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS"Z"'), '')
+            AS at, why
+        FROM cases_{n} WHERE {reported} ORDER BY cases_{n}.at DESC NULLS LAST, id LIMIT %(shown)s) e)::text
+FROM cases_{n}
+"""
+
+
+def _build_result(
+    check: Check, cases: int, exceptions: int, listed: Any, *, whole: bool
+) -> CheckResult:
+    withheld = check.is_global and not whole and exceptions > 0
+    records = [] if withheld else [CheckException(**row) for row in orjson.loads(listed)]
+    if check.informational:
+        return CheckResult(check=check, cases=0, exceptions=0, listed_count=cases, listed=records)
+    return CheckResult(
+        check=check, cases=cases, exceptions=exceptions, shown=records, withheld=withheld
+    )

@@ -1,8 +1,0 @@
-"""The SQL condition that limits lists and checks to one environment."""
-
-from typing import Final
-
-from catalog.models.project import is_called
-
-IN_ENVIRONMENT: Final = f"(%(environment)s::text IS NULL OR {is_called('en', '%(environment)s')})"
-"""Matches ``catalog_environment en`` by its current or a former name."""

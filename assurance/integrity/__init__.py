@@ -1,0 +1,1 @@
+"""The log integrity page and its warning banner."""

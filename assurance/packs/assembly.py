@@ -1,0 +1,261 @@
+"""Assemble the contents of an evidence pack."""
+
+from array import array
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import IO, Any, Final
+
+import orjson
+from django.conf import settings
+
+from assurance.packs.completeness import CompletenessStatement
+from assurance.packs.control import add_control
+from assurance.packs.entries import find_indexes_in_scope
+from assurance.packs.event_files import EventFileWriter
+from assurance.packs.formats.cyclonedx import build_cyclonedx_declarations
+from assurance.packs.formats.oscal import OscalFinding, OscalInputs, build_assessment_results
+from assurance.packs.html_viewer import render_pack_viewer
+from assurance.packs.lists import SOURCES
+from assurance.packs.models import Pack
+from assurance.packs.population import PopulationSource
+from assurance.packs.progress import BuildProgress
+from assurance.packs.readme import render_pack_readme
+from assurance.packs.report import render_pack_report
+from assurance.packs.samples import SampledChange, add_sample, get_sample_streams, select_samples
+from assurance.packs.scope import PackMode, PackScope
+from assurance.packs.sealed_log import SealedLog, load_sealed_log
+from assurance.packs.signing_key import PackKey
+from assurance.packs.snapshot import DatabaseSnapshot
+from assurance.packs.timestamps import StampedCheckpoint, add_timestamps, find_stamped_checkpoints
+from assurance.packs.zip_file import Archive
+from audit.entries.timestamps import format_utc
+from audit.tlog.tiles import TILE_WIDTH
+from audit.verify import gatehouse_verify
+
+_REQUEST_TIME_SQL: Final = "SELECT recorded_at FROM audit_event WHERE id = %(event)s"
+_SEALED_CHANGES: Final = """
+SELECT DISTINCT s.number FROM ({streams}) AS s (number, stream, in_sample)
+    JOIN audit_event e ON e.stream = s.stream AND e.stream_seq = 1
+    JOIN audit_leaf l ON l.event_id = e.id
+WHERE s.stream = 'change-request/' || s.number AND l.idx < %(size)s ORDER BY 1
+"""
+_CHANGE_MANAGEMENT: Final = "cm-3"
+_AUDIT_RECORDS: Final = "au-10"
+# Part of the pack format, so it does not follow the package version.
+_SYSTEM_VERSION: Final = "1"
+
+
+@dataclass(frozen=True)
+class BuildResult:
+    """The hashes and sizes of a finished pack."""
+
+    sha256: str
+    size: int
+    manifest_sha256: str
+    entries: int
+    checkpoint_size: int
+
+
+@dataclass
+class PackAssembler:
+    """Assembles one pack, reading from a single snapshot and streaming to disk."""
+
+    pack: Pack
+    snapshot: DatabaseSnapshot
+    key: PackKey
+    progress: BuildProgress
+
+    def write(self, out: IO[bytes]) -> BuildResult:
+        """Write the ZIP file.
+
+        Raises:
+            CannotBuild: The log is not sealed or was modified, or the scope is invalid.
+        """
+        archive = Archive(settings.PACK_SCRATCH)
+        try:
+            log = load_sealed_log(self.snapshot, self._request)
+            entries = self._fill(archive, log)
+            return self._close(archive, out, log, entries)
+        finally:
+            archive.close()
+
+    @property
+    def _request(self) -> int:
+        if self.pack.request_event is None:
+            raise ValueError("The pack has no request event.")
+        return self.pack.request_event
+
+    def _fill(self, archive: Archive, log: SealedLog) -> int:
+        scope, sources = self.pack.parsed_scope, SOURCES
+        parameters = {**scope.parameters, "size": log.size}
+        self.progress.step("Find entries", 1)
+        indexes = find_indexes_in_scope(self.snapshot, scope, sources, log.size)
+        log.add_checkpoint(archive)
+        self.progress.step("Verify Merkle tree", log.size)
+        tile_indexes = (
+            None if scope.mode == PackMode.FULL else {index // TILE_WIDTH for index in indexes}
+        )
+        log.add_tiles(archive, tile_indexes, self.progress.at)
+        stamped = find_stamped_checkpoints(self.snapshot, log, scope, self._request)
+        add_timestamps(archive, log, stamped)
+        statement = CompletenessStatement()
+        self._add_entries(archive, log, indexes, statement)
+        self._add_lists(archive, sources, parameters, statement, scope)
+        samples = self._add_samples(archive, sources, log, scope)
+        self._add_reports(archive, log, scope, statement, samples, stamped)
+        return len(indexes)
+
+    def _add_entries(
+        self,
+        archive: Archive,
+        log: SealedLog,
+        indexes: "array[int]",
+        statement: CompletenessStatement,
+    ) -> None:
+        self.progress.step("Write entries", len(indexes))
+        files = EventFileWriter(self.key, log.checkpoint.origin)
+        files.add_to(archive, self.snapshot, indexes, statement, self.progress.at)
+
+    def _add_lists(
+        self,
+        archive: Archive,
+        sources: Sequence[PopulationSource],
+        parameters: dict[str, Any],
+        statement: CompletenessStatement,
+        scope: PackScope,
+    ) -> None:
+        populations = [population for source in sources for population in source.populations]
+        self.progress.step("Export lists", len(populations))
+        for number, population in enumerate(populations, 1):
+            statement.add_population(archive, self.snapshot, population, parameters)
+            self.progress.at(number)
+        if scope.control:
+            add_control(archive, self.snapshot, statement, scope, parameters)
+        self.progress.step("Reconcile counts", 1)
+        statement.compare(self.snapshot, sources, parameters)
+
+    def _add_samples(
+        self,
+        archive: Archive,
+        sources: Sequence[PopulationSource],
+        log: SealedLog,
+        scope: PackScope,
+    ) -> list[SampledChange]:
+        numbers = self._find_sealed_changes(sources, scope, log.size)
+        chosen = select_samples(numbers, scope, log.checkpoint.root)
+        self.progress.step("Add samples", len(chosen))
+        streams = get_sample_streams(self.snapshot, sources, chosen, scope)
+        samples = []
+        for at, number in enumerate(chosen, 1):
+            samples.append(add_sample(archive, self.snapshot, log, number, streams[number]))
+            self.progress.at(at)
+        return samples
+
+    def _find_sealed_changes(
+        self, sources: Sequence[PopulationSource], scope: PackScope, size: int
+    ) -> list[int]:
+        parameters = {**scope.parameters, "size": size}
+        return [
+            row[0]
+            for source in sources
+            if source.streams
+            for row in self.snapshot.rows(
+                _SEALED_CHANGES.format(streams=source.streams), parameters
+            )
+        ]
+
+    def _add_reports(
+        self,
+        archive: Archive,
+        log: SealedLog,
+        scope: PackScope,
+        statement: CompletenessStatement,
+        samples: Sequence[SampledChange],
+        stamped: Sequence[StampedCheckpoint],
+    ) -> None:
+        self.progress.step("Write report", 3)
+        metadata = self._build_metadata(log, scope, stamped)
+        statement.add_to(archive, metadata, scope)
+        archive.add("scope.json", _dump_json(scope.document))
+        archive.add("allowed_signers", self.key.allowed_signers(log.checkpoint.origin))
+        seed = f"{log.checkpoint.origin} {log.size} {log.checkpoint.root.hex()} {scope.document}"
+        self._add_standard_formats(archive, metadata, seed, statement, samples)
+        self.progress.at(1)
+        archive.add(
+            "README.txt", render_pack_readme(scope, log, self.key, metadata["time_stamps"]).encode()
+        )
+        archive.add("report.pdf", render_pack_report(metadata, scope, statement, samples))
+        self.progress.at(2)
+        archive.add("index.html", render_pack_viewer(metadata, scope, log, statement, samples))
+        with open(gatehouse_verify.__file__, "rb") as verifier:  # noqa: PTH123 -- a module's own path
+            archive.copy("gatehouse_verify.py", verifier)
+
+    def _build_metadata(
+        self, log: SealedLog, scope: PackScope, stamped: Sequence[StampedCheckpoint]
+    ) -> dict[str, Any]:
+        """Return the statement's metadata. It does not depend on the current time."""
+        at = self.snapshot.one(_REQUEST_TIME_SQL, {"event": self.pack.request_event})
+        tree = {
+            "origin": log.checkpoint.origin,
+            "size": log.size,
+            "root": log.checkpoint.root.hex(),
+        }
+        return {
+            "pack": self.pack.pk,
+            "requested_at": format_utc(at),
+            "requested_by": self.pack.requested_by.pseudonym,
+            "system": {"name": "Gatehouse", "version": _SYSTEM_VERSION},
+            "log": tree,
+            "time_stamps": [item.document for item in stamped],
+            "scope": scope.document,
+        }
+
+    def _add_standard_formats(
+        self,
+        archive: Archive,
+        metadata: dict[str, Any],
+        seed: str,
+        statement: CompletenessStatement,
+        samples: Sequence[SampledChange],
+    ) -> None:
+        at = metadata["requested_at"]
+        changes = [sample.change for sample in samples]
+        attested = build_cyclonedx_declarations(changes, seed=seed, at=at)
+        archive.add("formats/cyclonedx-attestations.json", _dump_json(attested))
+        members = archive.hashes
+        files = [file.path for file in statement.files]
+        results = build_assessment_results(
+            OscalInputs(
+                seed=seed,
+                at=at,
+                since=metadata["scope"]["since"] or at,
+                title=f"Evidence pack {self.pack.pk}",
+                findings=[
+                    OscalFinding(
+                        item.check, item.expected, item.actual, _get_nist_control(item.check)
+                    )
+                    for item in statement.compared
+                ],
+                files=[(path, members[path]) for path in sorted(files)],
+            )
+        )
+        archive.add("formats/oscal-assessment-results.json", _dump_json(results))
+
+    def _close(self, archive: Archive, out: IO[bytes], log: SealedLog, entries: int) -> BuildResult:
+        self.progress.step("Sign and package", 1)
+        manifest = archive.manifest
+        archive.add("MANIFEST.sha256", manifest)
+        archive.add("MANIFEST.sha256.sig", self.key.sign_file(manifest))
+        manifest_sha256 = archive.hashes["MANIFEST.sha256"]
+        sha256, size = archive.assemble(out)
+        self.progress.end()
+        return BuildResult(sha256, size, manifest_sha256, entries, log.size)
+
+
+def _get_nist_control(check: str) -> str:
+    """Map a reconciliation check to a NIST SP 800-53 control by the first word of its name."""
+    return _AUDIT_RECORDS if check.startswith(("Events", "Leaves")) else _CHANGE_MANAGEMENT
+
+
+def _dump_json(document: Any) -> bytes:
+    return orjson.dumps(document, option=orjson.OPT_INDENT_2 | orjson.OPT_SORT_KEYS) + b"\n"

@@ -1,0 +1,1 @@
+"""Configuration of the audit processes that run without Django."""

@@ -1,0 +1,31 @@
+"""Environment variables for the sequencer and signer, which run without Django to stay minimal."""
+
+import os
+from pathlib import Path
+from urllib.parse import urlsplit
+
+
+class MissingVariable(Exception):
+    """A required environment variable is missing."""
+
+
+def read_variable(name: str, default: str | None = None) -> str:
+    """Return an environment variable, or the contents of the file named by ``<name>_FILE``.
+
+    Raises:
+        MissingVariable: Neither is set and there is no default.
+    """
+    if path := os.environ.get(f"{name}_FILE"):
+        return Path(path).read_text(encoding="utf-8").strip()
+    value = os.environ.get(name, default)
+    if value is None:
+        raise MissingVariable(
+            f"Set {name}, or set {name}_FILE to the path of a file that contains the value."
+        )
+    return value
+
+
+def get_log_origin() -> str:
+    """Return the log's name: LOG_ORIGIN, or the host of PUBLIC_URL with ``/gatehouse``."""
+    host = urlsplit(read_variable("PUBLIC_URL", "http://localhost")).hostname or "localhost"
+    return read_variable("LOG_ORIGIN", f"{host}/gatehouse")

@@ -1,0 +1,1 @@
+"""The format and limits of audit log entries."""

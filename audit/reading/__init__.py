@@ -1,0 +1,1 @@
+"""Reading the audit log: pagination, event descriptions and read tracking."""

@@ -1,0 +1,1 @@
+"""Recording audit events: event types, request origin and data subjects."""

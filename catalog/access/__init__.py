@@ -1,0 +1,1 @@
+"""Access rules: project permissions, delegates and authority over accounts."""

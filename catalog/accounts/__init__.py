@@ -1,0 +1,1 @@
+"""User and service accounts: lookup, passwords and API tokens."""

@@ -1,0 +1,18 @@
+"""Look up users by a name entered in a form."""
+
+from typing import TYPE_CHECKING
+
+from django.db.models import Q, Value
+from django.db.models.functions import Concat
+
+from catalog.models import User
+
+if TYPE_CHECKING:
+    from django.db.models import QuerySet
+
+
+def find_users_by_name(name: str) -> "QuerySet[User]":
+    """Return the users with this username or full name, ignoring case."""
+    combined_name = Concat("first_name", Value(" "), "last_name")
+    condition = Q(username__iexact=name) | Q(full_name__iexact=name) | Q(parts__iexact=name)
+    return User.objects.alias(parts=combined_name).filter(condition)

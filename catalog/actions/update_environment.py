@@ -1,0 +1,119 @@
+"""Change an environment's tier, promotion order or protection."""
+
+from typing import Any
+
+from audit.recording.record import record
+from catalog.audit_events import CatalogEvent
+from catalog.db.locking import lock_row
+from catalog.db.validation import apply_changes, format_field_changes
+from catalog.environments.promotion_order import check_position, move_environment
+from catalog.errors import Conflict
+from catalog.models import Environment, Project, Tier, User
+from catalog.permissions import Permission, require_permission
+from catalog.protection.review import require_second_approver, reviewed_action
+from catalog.protection.rules import (
+    ScopedRule,
+    authorize_leaving_rule_scope,
+    describe_rules_no_longer_applied,
+    get_review_permission,
+    load_rule_source,
+)
+from catalog.protection.switch import apply_required_protection
+from catalog.workers.enqueue import REEVALUATE_PROJECT_TASK, enqueue_task
+
+
+@reviewed_action("change_environment")
+def update_environment(
+    environment: Environment,
+    *,
+    tier: str | None = None,
+    position: int | None = None,
+    protected: bool | None = None,
+    by: User,
+) -> Environment:
+    """Change the given fields. If the position is taken, the other environments shift as in a list.
+
+    Raises:
+        NotPermitted: without ``manage_project``, or without permission over a rule that the new tier escapes.
+        InvalidInput: a field is invalid.
+        Conflict: a baseline policy requires protection.
+        ApprovalRequired: the change needs a second person and was saved as a proposal.
+    """
+    project = lock_row(environment.project)
+    environment = lock_row(environment)
+    require_permission(Permission.MANAGE_PROJECT, by, project)
+    before, rules_before = (
+        _describe_settings(environment),
+        load_rule_source().find_rules(environment),
+    )
+    changed = apply_changes(environment, {"tier": tier, "position": position})
+    check_position(environment.position)
+    if "position" in changed:
+        move_environment(environment, environment.position)
+    environment.save(update_fields=["tier"])
+    rules = load_rule_source().find_rules(environment)
+    escaped = authorize_leaving_rule_scope(rules_before, rules, by=by)
+    required_by = next((rule for rule in rules if rule.requires_protection), None)
+    if required_by and protected is False:
+        raise Conflict(f"Cannot turn off protection because {required_by.title} requires it.")
+    protected = bool(required_by) or (environment.protected if protected is None else protected)
+    _require_review(
+        environment, before, _describe_settings(environment) | {"protected": protected}, escaped
+    )
+    if changed:
+        record(
+            CatalogEvent.ENVIRONMENT_CHANGED,
+            subject=environment,
+            by=by,
+            what=format_field_changes(changed),
+            changed=changed,
+            path=_get_promotion_order(project),
+        )
+    if protected:
+        apply_required_protection([environment], by=by)
+    elif environment.protected:
+        environment.protected = False
+        environment.save(update_fields=["protected"])
+        record(CatalogEvent.ENVIRONMENT_UNPROTECTED, subject=environment, by=by)
+    if "tier" in changed or protected != before["protected"]:
+        enqueue_task(REEVALUATE_PROJECT_TASK, project.pk)
+    return environment
+
+
+def _get_promotion_order(project: Project) -> list[str]:
+    return list(project.environments.order_by("position").values_list("name", flat=True))
+
+
+def _describe_settings(environment: Environment) -> dict[str, Any]:
+    return {
+        "tier": environment.tier,
+        "protected": environment.protected,
+        "promotion order": _get_promotion_order(environment.project),
+    }
+
+
+def _require_review(
+    environment: Environment,
+    before: dict[str, Any],
+    after: dict[str, Any],
+    escaped: list[ScopedRule],
+) -> None:
+    old_order, new_order = before["promotion order"], after["promotion order"]
+    affected = [
+        other
+        for other in environment.project.environments.protected()
+        if set(old_order[: old_order.index(other.name)])
+        - set(new_order[: new_order.index(other.name)])
+    ]
+    lowered = Tier.values.index(after["tier"]) < Tier.values.index(before["tier"])
+    if environment.protected and (lowered or escaped or not after["protected"]):
+        affected.append(environment)
+    if affected or any(rule.is_baseline for rule in escaped):
+        require_second_approver(
+            summary=f"Change the settings of {environment}",
+            before=before,
+            after=after | describe_rules_no_longer_applied(escaped),
+            permission=get_review_permission(escaped),
+            project=environment.project,
+            environments=affected,
+        )

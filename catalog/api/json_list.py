@@ -1,0 +1,80 @@
+"""Fast list endpoints: PostgreSQL selects the page and serializes it as JSON in one query."""
+
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from django import forms
+from rest_framework.exceptions import ValidationError
+
+from common.db.raw_sql import fetch_rows
+
+PageFetcher = Callable[[str, int | None, int], list[tuple[int, str]]]
+"""Takes a direction ("a" for after, "b" for before), a cursor and a limit. Returns (key, JSON) rows."""
+
+UTC_TIMESTAMP_SQL = """to_char({} AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"')"""
+"""SQL template that formats a timestamp as the API does."""
+
+
+def clean_filters(form: forms.Form) -> dict[str, Any]:
+    """Return the non-empty filter values, or raise ``ValidationError``."""
+    if not form.is_valid():
+        errors: Any = form.errors
+        raise ValidationError(errors)
+    return {name: value for name, value in form.cleaned_data.items() if value not in ("", None, [])}
+
+
+@dataclass(frozen=True)
+class JsonListQuery:
+    """The SQL fragments of a list endpoint. All must be constants, never request data.
+
+    Attributes:
+        key: the ordering column, highest for the newest row, such as ``cr.number``.
+        source: the table with its alias.
+        document: an expression that builds a row's JSON.
+        joins: the joins that ``document`` needs.
+        conditions: SQL condition by filter name. Each uses a parameter of the same name.
+    """
+
+    key: str
+    source: str
+    document: str
+    joins: str
+    conditions: Mapping[str, str]
+
+    def build_fetcher(
+        self, base_conditions: Iterable[str], parameters: Mapping[str, Any]
+    ) -> PageFetcher:
+        """Return a function that fetches the rows matching the base conditions and the filters."""
+        conditions = [
+            *base_conditions,
+            *(sql for name, sql in self.conditions.items() if name in parameters),
+        ]
+
+        def rows(direction: str, start: int | None, limit: int) -> list[tuple[int, str]]:
+            keyset = (
+                []
+                if start is None
+                else [f"{self.key} {'>' if direction == 'a' else '<'} %(start)s"]
+            )
+            order = "ASC" if direction == "a" else "DESC"
+            sql = self._build_sql([*conditions, *keyset], order, limit)
+            results = fetch_rows(sql, {**parameters, "start": start})
+            return [(int(key), str(document)) for key, document in results]
+
+        return rows
+
+    def _build_sql(self, conditions: list[str], order: str, limit: int) -> str:
+        # The page is selected before any join, so the cost does not grow with the table. The limit
+        # is inlined: with a parameter, PostgreSQL never reuses the generic plan, and planning takes
+        # five times as long as executing.
+        return f"""
+            WITH page AS MATERIALIZED (
+                SELECT {self.key} AS key FROM {self.source}
+                WHERE {" AND ".join(conditions) or "TRUE"}
+                ORDER BY {self.key} {order} LIMIT {limit:d}
+            )
+            SELECT page.key, ({self.document})::text
+            FROM page JOIN {self.source} ON {self.key} = page.key {self.joins}
+            ORDER BY page.key {order}
+        """  # noqa: S608 -- built from constants; request values are parameters

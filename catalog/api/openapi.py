@@ -1,0 +1,62 @@
+"""Decorators that describe API operations in the OpenAPI document."""
+
+from collections.abc import Callable, Sequence
+from typing import Any, TypeVar
+
+from drf_spectacular.types import OpenApiTypes
+from drf_spectacular.utils import OpenApiParameter, OpenApiResponse, extend_schema
+
+from catalog.models import TokenScope as Scope
+
+View = TypeVar("View", bound=Callable[..., Any])
+
+
+def api_operation(  # noqa: PLR0913 -- mostly optional keyword arguments
+    tag: str,
+    summary: str,
+    *,
+    name: str,
+    body: Any = None,
+    response: Any = None,
+    status: int = 200,
+    other_statuses: dict[int, str] | None = None,
+    parameters: Sequence[OpenApiParameter] = (),
+    scope: Scope | None = None,
+) -> Callable[[View], View]:
+    """Describe one API operation.
+
+    Args:
+        tag: the section of the API reference.
+        summary: a one-line title. The method's docstring is the description.
+        name: the unique operation ID.
+        body: the request serializer, if any.
+        response: the response serializer, if any. ``many=True`` means a paginated list.
+        status: the success status code.
+        other_statuses: descriptions of further success codes with the same response body.
+        scope: the required token scope (default: ``read``).
+    """
+    responses = {status: _build_response(response, "")}
+    responses |= {
+        code: _build_response(response, description)
+        for code, description in (other_statuses or {}).items()
+    }
+    return extend_schema(
+        tags=[tag],
+        summary=summary,
+        operation_id=name,
+        request=body,
+        responses=responses,
+        parameters=list(parameters),
+        extensions={"x-scope": str(scope or Scope.READ)},
+    )
+
+
+def _build_response(response: Any, description: str) -> OpenApiResponse:
+    return OpenApiResponse(
+        response=response, description=description or ("Success." if response is None else "")
+    )
+
+
+def query_parameter(name: str, kind: type | OpenApiTypes, description: str) -> OpenApiParameter:
+    """Describe one query parameter."""
+    return OpenApiParameter(name, kind, OpenApiParameter.QUERY, description=description)

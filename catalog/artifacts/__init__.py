@@ -1,0 +1,1 @@
+"""Authors and commits of artifact versions."""

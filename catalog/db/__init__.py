@@ -1,0 +1,1 @@
+"""Row locks and model validation for actions."""

@@ -1,0 +1,1 @@
+"""View models for shared page components."""

@@ -1,0 +1,1 @@
+"""Environment names and the promotion order."""

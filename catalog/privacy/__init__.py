@@ -1,0 +1,1 @@
+"""Requests to erase personal data."""

@@ -1,0 +1,127 @@
+"""The color, icon and label of each status, so that meaning never depends on color alone."""
+
+from dataclasses import dataclass
+from typing import Final
+
+
+@dataclass(frozen=True, slots=True)
+class StatusStyle:
+    """How a status is displayed.
+
+    `tone` is a class in static/gatehouse/components.css, and `icon` is a symbol in the vendored
+    sprite.
+    """
+
+    tone: str
+    icon: str
+    label: str
+
+
+DEFAULT_ICON: Final = "circle-dot"
+
+# Tones: neutral (no action needed), active (in progress), warn (needs attention), good, bad
+# (failed), unknown (could not be determined). `failed` and `errored` differ on purpose.
+STATUS_STYLES: Final[dict[str, StatusStyle]] = {
+    # Change requests.
+    "submitted": StatusStyle("neutral", "send", "Submitted"),
+    "checking": StatusStyle("active", "progress-check", "Checking"),
+    "blocked": StatusStyle("bad", "barrier-block", "Blocked"),
+    "awaiting_approval": StatusStyle("warn", "signature", "Awaiting approval"),
+    "approved": StatusStyle("good", "rubber-stamp", "Approved"),
+    "scheduled": StatusStyle("active", "calendar-time", "Scheduled"),
+    "queued": StatusStyle("active", "hourglass", "Queued"),
+    "deploying": StatusStyle("active", "rocket", "Deploying"),
+    "verifying": StatusStyle("active", "eye", "Verifying"),
+    "deployed": StatusStyle("good", "circle-check", "Deployed"),
+    "rejected": StatusStyle("bad", "circle-x", "Rejected"),
+    "expired": StatusStyle("neutral", "clock-pause", "Expired"),
+    "withdrawn": StatusStyle("neutral", "arrow-back-up", "Withdrawn"),
+    "superseded": StatusStyle("neutral", "versions", "Superseded"),
+    "failed": StatusStyle("bad", "alert-octagon", "Failed"),
+    "errored": StatusStyle("unknown", "help-octagon", "Errored"),
+    "aborted_by_freeze": StatusStyle("warn", "snowflake", "Aborted by freeze"),
+    "rolled_back": StatusStyle("warn", "rotate-clockwise", "Rolled back"),
+    "goes_back": StatusStyle("warn", "arrow-back-up", "Downgrade"),
+    "commented": StatusStyle("neutral", "message", "Comment"),
+    "asked": StatusStyle("warn", "help-circle", "Question"),
+    "changes_asked": StatusStyle("warn", "pencil", "Changes requested"),
+    # Gate and evidence outcomes.
+    "pass": StatusStyle("good", "check", "Pass"),
+    "warn": StatusStyle("warn", "alert-triangle", "Warning"),
+    "fail": StatusStyle("bad", "x", "Fail"),
+    "error": StatusStyle("unknown", "alert-circle", "Error"),
+    "inconclusive": StatusStyle("unknown", "help-circle", "Inconclusive"),
+    "waived": StatusStyle("warn", "certificate", "Waived"),
+    # Post-deploy checks.
+    "holds": StatusStyle("good", "check", "Passed"),
+    "broken": StatusStyle("bad", "x", "Failed"),
+    # Notifications.
+    "sent": StatusStyle("good", "send", "Sent"),
+    "not_needed": StatusStyle("neutral", "circle-minus", "No longer needed"),
+    "given_up": StatusStyle("bad", "circle-x", "Delivery failed"),
+    # Deployment steps.
+    "waiting": StatusStyle("neutral", "circle-dashed", "Waiting"),
+    "current": StatusStyle("active", "hand-stop", "Action required"),
+    "running": StatusStyle("active", "loader-2", "Running"),
+    "done": StatusStyle("good", "check", "Done"),
+    "skipped": StatusStyle("neutral", "circle-minus", "Skipped"),
+    # Live state compared with the approved state.
+    "as_approved": StatusStyle("good", "shield-check", "In sync"),
+    "not_approved": StatusStyle("bad", "shield-x", "Not approved"),
+    "astray": StatusStyle("bad", "shield-x", "Drift detected"),
+    "not_seen": StatusStyle("unknown", "eye-off", "Not observed"),
+    "partly_verified": StatusStyle("unknown", "help-octagon", "Not fully verified"),
+    "compared": StatusStyle("good", "shield-check", "Digest verified"),
+    "address_pinned": StatusStyle("good", "shield-check", "Pinned to a commit"),
+    "digest_unverified": StatusStyle("unknown", "help-octagon", "Digest not verified"),
+    "not_compared": StatusStyle("unknown", "eye-off", "Not compared"),
+    "not_applied": StatusStyle("neutral", "circle-minus", "Not applied"),
+    "in_doubt": StatusStyle("unknown", "help-octagon", "Unknown state"),
+    "empty": StatusStyle("neutral", "circle-dashed", "Nothing deployed"),
+    "serving": StatusStyle("good", "server", "Serving"),
+    "replaced": StatusStyle("neutral", "history", "Replaced"),
+    # Rows of a comparison.
+    "added": StatusStyle("good", "plus", "Added"),
+    "removed": StatusStyle("bad", "minus", "Removed"),
+    "changed": StatusStyle("active", "arrows-diff", "Changed"),
+    "unchanged": StatusStyle("neutral", "equal", "Unchanged"),
+    "unknown": StatusStyle("unknown", "help-circle", "Unknown"),
+    # Policies, tokens, accounts, memberships and approvals.
+    "draft": StatusStyle("neutral", "pencil", "Draft"),
+    "published": StatusStyle("neutral", "book", "Published"),
+    "retired": StatusStyle("neutral", "circle-off", "Retired"),
+    "active": StatusStyle("good", "circle-check", "Active"),
+    "inactive": StatusStyle("neutral", "user-off", "Deactivated"),
+    "revoked": StatusStyle("bad", "ban", "Revoked"),
+    "sealed": StatusStyle("good", "lock", "Created"),
+    "barred": StatusStyle("bad", "ban", "Quarantined"),
+    "locked": StatusStyle("warn", "lock", "Locked"),
+    "frozen": StatusStyle("warn", "snowflake", "Frozen"),
+    "overridden": StatusStyle("warn", "urgent", "Overridden"),
+    "voided": StatusStyle("neutral", "eraser", "Invalidated"),
+    "recorded": StatusStyle("neutral", "point-filled", "Recorded"),
+    "witnessed": StatusStyle("good", "certificate", "Witnessed"),
+    # Erasures and legal holds.
+    "requested": StatusStyle("warn", "users", "Awaiting confirmation"),
+    "confirmed": StatusStyle("active", "hourglass", "Queued"),
+    "erased": StatusStyle("active", "eraser", "Erased, receipt pending"),
+    "proven": StatusStyle("good", "file-certificate", "Erased"),
+    "held": StatusStyle("warn", "gavel", "On legal hold"),
+    "ended": StatusStyle("neutral", "circle-off", "Ended"),
+    "lifted": StatusStyle("neutral", "circle-off", "Removed"),
+    # Change request types.
+    "promotion": StatusStyle("neutral", "transfer", "Promotion"),
+    "rollback": StatusStyle("warn", "arrow-back-up", "Rollback"),
+    "emergency": StatusStyle("bad", "urgent", "Emergency"),
+    # Risk and environment tiers.
+    "low": StatusStyle("neutral", "flag", "Low risk"),
+    "medium": StatusStyle("warn", "flag", "Medium risk"),
+    "high": StatusStyle("bad", "flag", "High risk"),
+    "critical": StatusStyle("bad", "flame", "Critical risk"),
+}
+
+
+def get_status_style(state: str) -> StatusStyle:
+    """Return the style of a status. Unknown statuses get a neutral style with their name as the label."""
+    style = STATUS_STYLES.get(state)
+    return style or StatusStyle("neutral", DEFAULT_ICON, state.replace("_", " ").capitalize())

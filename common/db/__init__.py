@@ -1,0 +1,1 @@
+"""Helpers for hand-written SQL."""

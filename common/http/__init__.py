@@ -1,0 +1,1 @@
+"""Outgoing HTTP: the request guard and webhook signing."""

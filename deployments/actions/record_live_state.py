@@ -1,0 +1,98 @@
+"""Record changes to a target's live state and update its findings."""
+
+from collections.abc import Collection
+
+from django.db import transaction
+
+from audit.recording.record import record
+from catalog.db.locking import lock_row
+from catalog.models import Environment, get_system_user
+from deployments.audit_events import DeploymentEvent
+from deployments.executors.work import sanitize_message
+from deployments.findings.pending import PendingProblems
+from deployments.findings.sync import sync_findings
+from deployments.models import Snapshot, Target
+from deployments.observation.cache import ObservationResult
+from deployments.observation.location import watched_location
+from deployments.observation.objects import ObservedImage
+
+MAX_LISTED_CHANGES = 3
+"""The number of changes that an audit event lists. Further changes are only counted."""
+
+
+@transaction.atomic(durable=True)
+def record_live_state(
+    target: Target, sighting: ObservationResult, waiting: PendingProblems | None = None
+) -> Snapshot | None:
+    """Take a snapshot if the live state changed, and open or resolve findings.
+
+    Args:
+        waiting: problems that are still within their grace period.
+
+    Returns:
+        The snapshot, if one was taken.
+    """
+    environment = lock_row(target.environment)
+    current = Target.objects.filter(pk=target.pk).first()
+    if environment.retired_at or watched_location(current) != watched_location(target):
+        return None  # observed before the target changed
+    snapshot = _take_snapshot(environment, sighting)
+    if sighting.observation is not None:
+        sync_findings(environment, target, sighting.observation, waiting or PendingProblems())
+    return snapshot
+
+
+def _take_snapshot(environment: Environment, result: ObservationResult) -> Snapshot | None:
+    last = Snapshot.objects.filter(environment=environment).first()
+    if result.observation is None:
+        return _record_unknown_state(environment, last, sanitize_message(result.error))
+    images = [image.as_json() for image in result.observation.images]
+    if last is not None and last.is_known and last.images == images:
+        return None
+    snapshot = Snapshot.objects.create(environment=environment, images=images)
+    before = {ObservedImage(**image) for image in last.images} if last else set()
+    record(
+        DeploymentEvent.LIVE_STATE_CHANGED,
+        subject=environment,
+        by=get_system_user(),
+        what=_describe_changes(before, set(result.observation.images)),
+        snapshot=snapshot.pk,
+    )
+    return snapshot
+
+
+def _record_unknown_state(
+    environment: Environment, last: Snapshot | None, reason: str
+) -> Snapshot | None:
+    if last is not None and not last.is_known:
+        return None
+    images = last.images if last else []
+    snapshot = Snapshot.objects.create(
+        environment=environment, images=images, is_known=False, why_not=reason
+    )
+    record(
+        DeploymentEvent.LIVE_STATE_UNKNOWN,
+        subject=environment,
+        by=get_system_user(),
+        outcome="error",
+        why=reason,
+        snapshot=snapshot.pk,
+    )
+    return snapshot
+
+
+def _describe_changes(before: Collection[ObservedImage], after: Collection[ObservedImage]) -> str:
+    """Describe the images that appeared, and those that disappeared without a replacement."""
+    added = sorted(set(after) - set(before))
+    replaced = {image.place for image in added}
+    removed = sorted({image.place for image in set(before) - set(after)} - replaced)
+    changes = [f"{image.place} runs {image.digest or image.image}" for image in added]
+    changes += [
+        f"{location} is no longer running"
+        for location in removed
+        if location not in {image.place for image in after}
+    ]
+    if not changes:
+        return "the previous state is observed again" if after else "nothing is running"
+    more = len(changes) - MAX_LISTED_CHANGES
+    return "; ".join(changes[:MAX_LISTED_CHANGES]) + (f"; and {more} more" if more > 0 else "")

@@ -1,0 +1,75 @@
+"""Handle an unavailable target: schedule a retry or give up."""
+
+from datetime import datetime, timedelta
+
+from django.conf import settings
+from django.db import transaction
+from django.utils import timezone
+
+from audit.recording.record import record
+from catalog.models import get_system_user
+from common.retries import backoff
+from deployments.audit_events import DeploymentEvent
+from deployments.executors.work import Work, deployment_lease, sanitize_message
+from deployments.lifecycle import transitions
+from deployments.models import Deployment
+
+MAX_RETRY_DELAY = timedelta(minutes=2)
+
+
+@transaction.atomic(durable=True)
+def record_transient_error(work: Work, *, why: str) -> None:
+    """Release the lease until the next attempt. After the last attempt, end the deployment as errored.
+
+    Raises:
+        LeaseLost: another worker holds the lease.
+    """
+    deployment = Deployment.objects.lock_with_request(work.deployment.pk)
+    work.check_lease(deployment)
+    now = timezone.now()
+    deployment.tries += 1
+    record(
+        DeploymentEvent.TARGET_UNAVAILABLE,
+        subject=deployment,
+        by=get_system_user(),
+        outcome="error",
+        tries=deployment.tries,
+        why=sanitize_message(why),
+    )
+    if _should_give_up(deployment, now):
+        transitions.mark_errored(deployment, why=_format_final_error(deployment, why))
+        return
+    retry_at = now + get_retry_delay(deployment.tries)
+    deployment_lease(deployment).release(now, tries=deployment.tries, try_again_at=retry_at)
+
+
+def _should_give_up(deployment: Deployment, now: datetime) -> bool:
+    """Return whether to stop retrying.
+
+    Before anything is applied, a few attempts are enough. Afterwards, an outage is no reason to
+    roll back a release that may be healthy, so retries continue somewhat past the target's timeout.
+    The worker that finally gets a response checks the live state before it rolls anything back.
+    """
+    if deployment.reason:
+        return now >= deployment.give_up_at
+    if transitions.may_have_applied(deployment):
+        return now >= deployment.give_up_at + transitions.ROLLBACK_TIMEOUT
+    return deployment.tries >= settings.CARRY_OUT_TRIES or now >= deployment.give_up_at
+
+
+def get_retry_delay(attempts: int) -> timedelta:
+    """Return the backoff delay after this many consecutive failed attempts."""
+    initial, maximum = settings.CARRY_OUT_RETRY_SECONDS, MAX_RETRY_DELAY.total_seconds()
+    return timedelta(seconds=backoff(attempts, initial=initial, maximum=maximum))
+
+
+def _format_final_error(deployment: Deployment, reason: str) -> str:
+    times = _format_attempts(deployment)
+    message = f"The target did not respond {times}, so its live state is unknown. {reason}"
+    if not deployment.reason:
+        return message
+    return f"{deployment.reason} The rollback failed: {message}"
+
+
+def _format_attempts(deployment: Deployment) -> str:
+    return "once" if deployment.tries == 1 else f"{deployment.tries} times in a row"

@@ -1,0 +1,115 @@
+"""Report the result of a manual deployment or of a manual verification."""
+
+from django.db import transaction
+
+from audit.recording.record import record
+from catalog.errors import NotFound, NotPermitted
+from catalog.models import User
+from catalog.permissions import Permission, require_permission
+from deployments.audit_events import DeploymentEvent
+from deployments.checks.base import CHECK_KEY, MANUAL_RESULT_KEY
+from deployments.checks.registry import awaits_manual_verification, get_check_title
+from deployments.errors import NotAwaitingResult
+from deployments.lifecycle.pipeline_runs import is_deployed_manually
+from deployments.lifecycle.queue import enqueue_deployment
+from deployments.lifecycle.results import record_result, validate_result
+from deployments.models import Deployment, DeploymentState, DeploymentStep, StepState, StepType
+from deployments.states import Result
+from releases.approvals.duties.involvement import require_independent_verifier
+
+
+@transaction.atomic(durable=True)
+def submit_manual_result(
+    deployment_id: int, *, result: str, comment: str = "", step: int | None = None, by: User
+) -> Deployment:
+    """Record the result of a manual deployment or a manual verification.
+
+    Any user with the deploy permission can report it, as can the service account whose pipeline run
+    used the approval.
+
+    Args:
+        step: the ID of the verification step that the result is for, if known.
+
+    Raises:
+        NotFound: the deployment does not exist.
+        NotPermitted: without ``deploy_to_environment``, or the caller is any other service account.
+        SelfApproval: in a protected environment, the user would pass the verification of their own
+            change.
+        NotAwaitingResult: the deployment is not waiting for a result.
+        InvalidInput: the result or the comment is invalid.
+    """
+    if not Deployment.objects.filter(pk=deployment_id).exists():
+        raise NotFound("The deployment does not exist.")
+    deployment = Deployment.objects.lock_with_request(deployment_id)
+    if not by.is_person and by.pk == deployment.change_request.run_account_id:
+        require_permission(Permission.SUBMIT_CHANGE, by, deployment.environment)
+        record_manual_result(deployment, result, comment, by=by)
+        return deployment
+    require_permission(Permission.DEPLOY, by, deployment.environment)
+    if not by.is_person:
+        raise NotPermitted(
+            "Only a user, or the pipeline run that used the approval, can report the result."
+        )
+    pending_step = _find_pending_verification(deployment)
+    if step is not None and (pending_step is None or pending_step.pk != step):
+        raise NotAwaitingResult(
+            "This verification is already complete or has timed out. Reload the page to see the current step."
+        )
+    if pending_step is not None:
+        _record_verification(deployment, pending_step, result, comment, by=by)
+    else:
+        record_manual_result(deployment, result, comment, by=by)
+    return deployment
+
+
+def record_manual_result(deployment: Deployment, result: str, comment: str, *, by: User) -> None:
+    """End a locked manual deployment; the caller has authorized ``by``.
+
+    Raises:
+        NotAwaitingResult: the target is not manual, or the deployment has ended.
+        InvalidInput: the result or the comment is invalid.
+    """
+    if deployment.is_finished or not is_deployed_manually(deployment.change_request):
+        raise NotAwaitingResult(
+            f"The {deployment.audit_object['label']} is {deployment.get_state_display().lower()}; "
+            "a result can only be reported for an unfinished deployment to a manual target."
+        )
+    outcome, cleaned_comment = validate_result(result, comment)
+    record_result(
+        deployment,
+        outcome,
+        cleaned_comment,
+        event=DeploymentEvent.ATTESTED,
+        by=by,
+        reporter="A user" if by.is_person else "The pipeline",
+    )
+
+
+def _find_pending_verification(deployment: Deployment) -> DeploymentStep | None:
+    if deployment.state != DeploymentState.RUNNING or deployment.reason:
+        return None
+    running_steps = deployment.steps.filter(verb=StepType.VERIFY, state=StepState.RUNNING)
+    return next((step for step in running_steps if awaits_manual_verification(step.record)), None)
+
+
+def _record_verification(
+    deployment: Deployment, step: DeploymentStep, result: str, comment: str, *, by: User
+) -> None:
+    """Store the result on the step and resume the deployment, which continues or rolls back."""
+    outcome, cleaned_comment = validate_result(result, comment)
+    if outcome == Result.SUCCEEDED:
+        require_independent_verifier(deployment.change_request, by)
+    step.record = {**step.record, MANUAL_RESULT_KEY: str(outcome)}
+    step.save(update_fields=["record"])
+    deployment.try_again_at = None  # resume immediately
+    deployment.save(update_fields=["try_again_at"])
+    enqueue_deployment(deployment.change_request_id)
+    record(
+        DeploymentEvent.VERIFICATION_REPORTED,
+        subject=deployment,
+        by=by,
+        outcome="success" if outcome == Result.SUCCEEDED else "failure",
+        private={"comment": cleaned_comment},
+        check=get_check_title(step.record[CHECK_KEY]),
+        result=str(outcome),
+    )

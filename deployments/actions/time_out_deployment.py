@@ -1,0 +1,31 @@
+"""Time out a deployment whose result was never reported."""
+
+from datetime import timedelta
+
+from django.db import transaction
+from django.utils import timezone
+
+from deployments.executors.registry import get_executor
+from deployments.lifecycle import transitions
+from deployments.models import Deployment, DeploymentState
+
+
+@transaction.atomic(durable=True)
+def time_out_deployment(deployment_id: int) -> None:
+    """End an overdue waiting deployment as errored. Does nothing if it has already ended."""
+    deployment = Deployment.objects.lock_with_request(deployment_id)
+    if deployment.state != DeploymentState.WAITING or deployment.give_up_at > timezone.now():
+        return
+    target = deployment.environment.target
+    timeout = get_executor(target).allowed(target)
+    transitions.mark_errored(
+        deployment,
+        why=(
+            f"No result was reported within the target's timeout of {_format_duration(timeout)}, so the "
+            "outcome is unknown."
+        ),
+    )
+
+
+def _format_duration(timeout: timedelta) -> str:
+    return f"{timeout.days} days" if timeout.days > 1 else f"{timeout.total_seconds():.0f} seconds"

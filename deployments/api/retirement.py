@@ -1,0 +1,140 @@
+"""API views to retire, reinstate and rename environments, and to archive projects."""
+
+from rest_framework.request import Request
+from rest_framework.response import Response
+
+from catalog.api.endpoint import Endpoint
+from catalog.api.environments import EnvironmentSerializer
+from catalog.api.openapi import api_operation
+from catalog.api.projects import ProjectSerializer
+from catalog.api.strict import StrictCharField, StrictSerializer
+from catalog.models import TokenScope as Scope
+from deployments.actions.archive_project import archive_project
+from deployments.actions.reinstate_environment import reinstate_environment
+from deployments.actions.rename_environment import rename_environment
+from deployments.actions.retire_environment import retire_environment
+from deployments.actions.unarchive_project import unarchive_project
+
+
+class ClosingSerializer(StrictSerializer):
+    """The reason for retiring an environment or archiving a project."""
+
+    reason = StrictCharField(max_length=2000)
+
+
+class NothingSerializer(StrictSerializer):
+    """An empty request body."""
+
+
+class RetireView(Endpoint):
+    """``projects/{slug}/environments/{name}/retire/``."""
+
+    required_scope = Scope.ADMIN
+
+    @api_operation(
+        "environments",
+        "Retire an environment",
+        name="environments_retire",
+        body=ClosingSerializer,
+        response=EnvironmentSerializer,
+        scope=Scope.ADMIN,
+    )
+    def post(self, request: Request, slug: str, name: str) -> Response:
+        """Blocks new deployments. The name and history are kept. Requires `manage_project`."""
+        environment = self.get_environment(slug, name)
+        updated = retire_environment(
+            environment, **self.validate_body(ClosingSerializer), by=self.caller
+        )
+        return Response(EnvironmentSerializer(updated).data)
+
+
+class ReinstateView(Endpoint):
+    """``projects/{slug}/environments/{name}/reinstate/``."""
+
+    required_scope = Scope.ADMIN
+
+    @api_operation(
+        "environments",
+        "Reinstate a retired environment",
+        name="environments_reinstate",
+        body=NothingSerializer,
+        response=EnvironmentSerializer,
+        scope=Scope.ADMIN,
+    )
+    def post(self, request: Request, slug: str, name: str) -> Response:
+        """Restores its roles, deployment target and policy. Requires `manage_project`."""
+        environment = self.get_environment(slug, name)
+        self.validate_body(NothingSerializer)
+        updated = reinstate_environment(environment, by=self.caller)
+        return Response(EnvironmentSerializer(updated).data)
+
+
+class RenamingSerializer(StrictSerializer):
+    """The new name of an environment."""
+
+    name = StrictCharField(max_length=63)
+
+
+class RenameView(Endpoint):
+    """``projects/{slug}/environments/{name}/rename/``."""
+
+    required_scope = Scope.ADMIN
+
+    @api_operation(
+        "environments",
+        "Rename an environment",
+        name="environments_rename",
+        body=RenamingSerializer,
+        response=EnvironmentSerializer,
+        scope=Scope.ADMIN,
+    )
+    def post(self, request: Request, slug: str, name: str) -> Response:
+        """Fails while a change is in progress.
+
+        The history is kept, and the former name remains as an alias.
+        """
+        environment = self.get_environment(slug, name)
+        updated = rename_environment(
+            environment, **self.validate_body(RenamingSerializer), by=self.caller
+        )
+        return Response(EnvironmentSerializer(updated).data)
+
+
+class ArchiveView(Endpoint):
+    """``projects/{slug}/archive/``."""
+
+    required_scope = Scope.ADMIN
+
+    @api_operation(
+        "projects",
+        "Archive a project",
+        name="projects_archive",
+        body=ClosingSerializer,
+        response=ProjectSerializer,
+        scope=Scope.ADMIN,
+    )
+    def post(self, request: Request, slug: str) -> Response:
+        """Blocks new versions, change requests and deployments. Requires `manage_project`."""
+        project = self.get_project(slug)
+        updated = archive_project(project, **self.validate_body(ClosingSerializer), by=self.caller)
+        return Response(ProjectSerializer(updated).data)
+
+
+class UnarchiveView(Endpoint):
+    """``projects/{slug}/unarchive/``."""
+
+    required_scope = Scope.ADMIN
+
+    @api_operation(
+        "projects",
+        "Unarchive a project",
+        name="projects_unarchive",
+        body=NothingSerializer,
+        response=ProjectSerializer,
+        scope=Scope.ADMIN,
+    )
+    def post(self, request: Request, slug: str) -> Response:
+        """Restores the project to its state before archiving. Requires `manage_project`."""
+        project = self.get_project(slug)
+        self.validate_body(NothingSerializer)
+        return Response(ProjectSerializer(unarchive_project(project, by=self.caller)).data)

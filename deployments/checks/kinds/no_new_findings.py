@@ -1,0 +1,26 @@
+"""A post-deploy check that fails if an alert or another finding is opened."""
+
+from datetime import datetime
+from typing import Final
+
+from catalog.models import Environment
+from deployments.checks.base import CheckConfig, CheckKind, ProbeOutcome, ProbeResult
+from models_registry.models import Finding
+
+
+class NoNewFindings(CheckKind):
+    """Ignores findings that were opened before the deployment started."""
+
+    name = "quiet"
+    title = "No new findings"
+
+    def probe(self, config: CheckConfig, environment: Environment, since: datetime) -> ProbeResult:
+        """Check for open findings created since the given time."""
+        newer = Finding.objects.open().filter(environment=environment, found_at__gte=since)
+        finding = newer.order_by("pk").first()
+        if finding is not None:
+            return ProbeResult(ProbeOutcome.FAILING, finding.sentence)
+        return ProbeResult(ProbeOutcome.PASSING, "No findings were opened.")
+
+
+KIND: Final = NoNewFindings()

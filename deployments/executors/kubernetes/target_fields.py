@@ -1,0 +1,160 @@
+"""The fields of a Kubernetes target, and namespace ownership rules."""
+
+from typing import Any, Final
+
+from django import forms
+from rest_framework import serializers
+from rest_framework.fields import empty
+
+from catalog.api.strict import StrictCharField
+from catalog.db.locking import lock_row
+from catalog.db.validation import FieldErrors
+from catalog.errors import InvalidInput
+from deployments.checks.registry import validate_checks
+from deployments.errors import InvalidTarget
+from deployments.executors.fields import TargetField
+from deployments.models import Cluster, Target
+
+
+class ClusterField(TargetField):
+    """A choice of registered cluster. API clients refer to it by name."""
+
+    @property
+    def empty(self) -> None:
+        return
+
+    def on_form(self, help_text: str) -> forms.Field:
+        return forms.ModelChoiceField(
+            Cluster.objects.all(),
+            required=False,
+            initial=_get_sole_cluster,
+            empty_label="none",
+            label=self.label,
+            help_text=help_text,
+        )
+
+    def in_request(self) -> serializers.Field[Any, Any, Any, Any]:
+        return _ClusterNameField(
+            max_length=self.longest, required=False, allow_null=True, help_text="The cluster name."
+        )
+
+    def in_answer(self) -> serializers.Field[Any, Any, Any, Any]:
+        return serializers.CharField(source="cluster.name", default=None, allow_null=True)
+
+    def complaints(self, target: Target) -> FieldErrors:
+        return {} if target.cluster else {self.name: [self.missing]}
+
+
+def _get_sole_cluster() -> Cluster | None:
+    """Return the cluster if exactly one is registered."""
+    clusters = Cluster.objects.all()[:2]
+    return clusters[0] if len(clusters) == 1 else None
+
+
+class _ClusterNameField(StrictCharField):
+    """A serializer field that resolves a name to a cluster."""
+
+    def run_validation(self, data: Any = empty) -> Any:
+        name = super().run_validation(data)
+        if name is None:
+            return None
+        cluster = Cluster.objects.filter(name=name).first()
+        if cluster is None:
+            raise InvalidInput.for_field("cluster", f"Cluster {name!r:.80} does not exist.")
+        return cluster
+
+
+CLUSTER_FIELD: Final = ClusterField(
+    name="cluster",
+    label="Cluster",
+    help="a cluster that an administrator has registered.",
+    longest=63,
+    missing="Select a cluster.",
+)
+NAMESPACE_FIELD: Final = TargetField(
+    name="namespace",
+    label="Namespace",
+    help="the namespace of the workloads.",
+    longest=63,
+    missing="Enter a namespace.",
+)
+
+
+class _ListField(forms.JSONField):
+    """A JSON form field that treats empty input as an empty list."""
+
+    def to_python(self, value: Any) -> Any:
+        parsed = super().to_python(value)
+        return [] if parsed is None else parsed
+
+
+class ChecksField(TargetField):
+    """The target's post-deploy checks, as a JSON list of objects."""
+
+    @property
+    def empty(self) -> list[Any]:
+        return []
+
+    def on_form(self, help_text: str) -> forms.Field:
+        return _ListField(
+            required=False,
+            label=self.label,
+            help_text=help_text,
+            widget=forms.Textarea(attrs={"rows": 3, "spellcheck": "false"}),
+        )
+
+    def in_request(self) -> serializers.Field[Any, Any, Any, Any]:
+        return serializers.ListField(
+            child=serializers.DictField(), required=False, help_text=self.help
+        )
+
+    def in_answer(self) -> serializers.Field[Any, Any, Any, Any]:
+        return serializers.ListField(
+            child=serializers.DictField(), source=f"options.{self.name}", default=[]
+        )
+
+    def complaints(self, target: Target) -> FieldErrors:
+        """Validate the settings of each check."""
+        errors = validate_checks(self.of(target))
+        return {self.name: errors} if errors else {}
+
+
+CHECKS_FIELD: Final = ChecksField(
+    name="checks",
+    label="Post-deploy checks",
+    help=(
+        'a JSON list, such as [{"kind": "http", "address": '
+        '"https://payments.example.com/healthz", "minutes": 5}].'
+    ),
+    is_shown=False,
+)
+SIDECARS_FIELD: Final = TargetField(
+    name="sidecars",
+    label="Allowed sidecars",
+    help="image repositories that may run in any pod, such as docker.io/istio/proxyv2.",
+    longest=1000,
+)
+
+
+def validate_namespace(target: Target) -> None:
+    """Restrict a namespace to one project, so that projects cannot deploy over each other.
+
+    Raises:
+        InvalidTarget: the namespace is reserved, or another project uses it.
+    """
+    if target.namespace.startswith("kube-"):
+        raise InvalidTarget.for_field(
+            NAMESPACE_FIELD.name,
+            "Namespaces that start with kube- are reserved for Kubernetes. Choose another namespace.",
+        )
+    if target.cluster is not None:
+        lock_row(target.cluster)
+    others = Target.objects.filter(cluster=target.cluster, namespace=target.namespace).exclude(
+        environment__project_id=target.environment.project_id
+    )
+    if others.exists():
+        raise InvalidTarget.for_field(
+            NAMESPACE_FIELD.name,
+            f"Namespace {target.namespace} in {target.cluster} is used by another project. Choose "
+            "another namespace.",
+        )

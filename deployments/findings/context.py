@@ -1,0 +1,114 @@
+"""The input to finding detectors: an environment's live state and approved state."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from functools import cached_property
+
+from catalog.models import Environment, Tier
+from deployments.live_state.deployed_versions import DeployedVersion
+from deployments.models import WorkloadBinding
+from deployments.observation.cache import Observation
+from deployments.observation.objects import ObservedImage, ObservedWorkload, SpecifiedImage
+
+ContainerKey = tuple[str, str, str]
+"""The workload kind, workload name and container."""
+
+
+@dataclass(frozen=True)
+class BindingState:
+    """A binding with its approved state and live state."""
+
+    binding: WorkloadBinding
+    approved: DeployedVersion | None
+    """The last deployed version, or None before the first deployment."""
+    images: Sequence[ObservedImage]
+    """The images that its pods run, usually one."""
+    specified: SpecifiedImage | None
+    """The image in the workload's spec, or None if the workload or container does not exist."""
+    workload: ObservedWorkload | None
+    pod_error: str
+    """The reason why its pods are not running."""
+
+    @property
+    def location(self) -> str:
+        """The location as display text."""
+        return self.binding.place
+
+    @property
+    def approved_label(self) -> str:
+        """The approved version as display text."""
+        if self.approved is None:
+            return "nothing"
+        return f"{self.approved.artifact} {self.approved.version} (CR-{self.approved.number})"
+
+
+@dataclass(frozen=True)
+class DetectionContext:
+    """The data available to finding detectors.
+
+    Attributes:
+        approved: the last deployed versions, by artifact name.
+        bound_by_other_targets: the containers that other targets bind in the same namespace.
+        sidecars: image repositories that may run in any pod.
+    """
+
+    environment: Environment
+    bindings: Sequence[WorkloadBinding]
+    approved: Mapping[str, DeployedVersion]
+    observation: Observation
+    bound_by_other_targets: frozenset[ContainerKey] = frozenset()
+    sidecars: tuple[str, ...] = ()
+
+    @property
+    def is_production(self) -> bool:
+        return self.environment.tier == Tier.PRODUCTION
+
+    @cached_property
+    def bound(self) -> list[BindingState]:
+        """The state of every binding."""
+        return [self._build_binding_state(binding) for binding in self.bindings]
+
+    def _build_binding_state(self, binding: WorkloadBinding) -> BindingState:
+        owner = (binding.workload_kind, binding.workload)
+        workload = self._workloads.get(owner)
+        specified = workload.specified if workload else ()
+        return BindingState(
+            binding=binding,
+            approved=self.approved.get(binding.artifact.name),
+            images=self._images.get((*owner, binding.container), []),
+            specified=next(
+                (image for image in specified if image.container == binding.container), None
+            ),
+            workload=workload,
+            pod_error=self.observation.pod_errors.get(owner, ""),
+        )
+
+    @cached_property
+    def _workloads(self) -> dict[tuple[str, str], ObservedWorkload]:
+        return {(workload.kind, workload.name): workload for workload in self.observation.workloads}
+
+    @cached_property
+    def _images(self) -> dict[ContainerKey, list[ObservedImage]]:
+        by_container: dict[ContainerKey, list[ObservedImage]] = {}
+        for image in self.observation.images:
+            by_container.setdefault(
+                (image.workload_kind, image.workload, image.container), []
+            ).append(image)
+        return by_container
+
+    def unbound(self) -> Iterator[ObservedImage]:
+        """Yield the running images that have no binding in the namespace, except allowed sidecars."""
+        bound_keys = {
+            (binding.workload_kind, binding.workload, binding.container)
+            for binding in self.bindings
+        }
+        for key, images in self._images.items():
+            if key not in bound_keys and key not in self.bound_by_other_targets:
+                yield from (image for image in images if not self._is_sidecar(image))
+
+    def _is_sidecar(self, image: ObservedImage) -> bool:
+        repository = image.image.partition("@")[0]
+        return any(
+            repository == sidecar or repository.startswith((f"{sidecar}:", f"{sidecar}/"))
+            for sidecar in self.sidecars
+        )

@@ -1,0 +1,28 @@
+"""Load the data that finding detectors need."""
+
+from catalog.models import Environment
+from deployments.executors.kubernetes.target_fields import SIDECARS_FIELD
+from deployments.findings.context import DetectionContext
+from deployments.live_state.deployed_versions import get_deployed_state
+from deployments.models import Target, WorkloadBinding
+from deployments.observation.cache import Observation
+
+
+def build_detection_context(
+    environment: Environment, target: Target, observation: Observation
+) -> DetectionContext:
+    """Return the detection context for an environment. Runs three queries."""
+    bindings = WorkloadBinding.objects.filter(target=target).select_related("artifact")
+    others = WorkloadBinding.objects.filter(
+        target__cluster=target.cluster_id, target__namespace=target.namespace
+    ).exclude(target=target)
+    return DetectionContext(
+        environment=environment,
+        bindings=list(bindings),
+        approved=get_deployed_state(environment.pk).by_artifact,
+        observation=observation,
+        bound_by_other_targets=frozenset(
+            others.values_list("workload_kind", "workload", "container")
+        ),
+        sidecars=tuple(str(SIDECARS_FIELD.of(target)).replace(",", " ").split()),
+    )

@@ -1,0 +1,82 @@
+"""Queries and display helpers for findings."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Final
+
+from django.db.models import Case, IntegerField, Value, When
+from django.urls import reverse
+
+from audit.models import Event
+from audit.reading.descriptions import attach_descriptions
+from catalog.display.timeline import TimelineEntry, build_timeline_entry
+from catalog.models import Environment
+from deployments.findings.registry import get_finding_kinds
+from models_registry.models import Finding, FindingState, Severity
+
+SEVERITY_ORDER: Final = Case(
+    *(When(severity=severity, then=Value(rank)) for rank, severity in enumerate(Severity.values)),
+    output_field=IntegerField(),
+)
+"""Orders findings with the most severe first."""
+_TONES: Final = {
+    Severity.CRITICAL: "bad",
+    Severity.HIGH: "bad",
+    Severity.MEDIUM: "warn",
+    Severity.LOW: "neutral",
+}
+
+
+def get_unresolved_findings(environment: Environment) -> Sequence[Finding]:
+    """Return an environment's unresolved findings, most severe first. Runs one query."""
+    rows = Finding.objects.unsettled().filter(environment=environment)
+    return list(
+        rows.select_related("project", "environment", "model", "owner").order_by(
+            SEVERITY_ORDER, "-pk"
+        )
+    )
+
+
+def get_finding_history(finding: Finding, *, may_read_log: bool) -> list[TimelineEntry]:
+    """Return the finding's timeline from its subject's audit stream. Runs two queries."""
+    events = Event.objects.of_stream(finding.subject.audit_stream).filter(
+        facts__data__finding=finding.pk
+    )
+    return [
+        build_timeline_entry(event, number=number, can_read_log=may_read_log)
+        for number, event in enumerate(attach_descriptions(events), start=1)
+    ]
+
+
+def get_finding_title(finding: Finding) -> str:
+    """Return the title of the finding's kind."""
+    kind = get_finding_kinds().get(finding.kind)
+    return kind.title if kind else str(finding.get_kind_display())
+
+
+@dataclass(frozen=True)
+class FindingRow:
+    """A finding prepared for display."""
+
+    finding: Finding
+
+    @property
+    def url(self) -> str:
+        """The URL of the page where the finding can be handled."""
+        if self.finding.model_id is not None:
+            return reverse("models_registry:model", args=[self.finding.model_id])
+        return reverse("deployments:finding", args=[self.finding.pk])
+
+    @property
+    def title(self) -> str:
+        return get_finding_title(self.finding)
+
+    @property
+    def tone(self) -> str:
+        """The badge color."""
+        is_accepted = self.finding.state == FindingState.ACCEPTED
+        return "neutral" if is_accepted else _TONES[Severity(self.finding.severity)]
+
+    @property
+    def is_accepted(self) -> bool:
+        return self.finding.state == FindingState.ACCEPTED

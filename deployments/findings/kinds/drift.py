@@ -1,0 +1,52 @@
+"""A finding for a workload that another field manager changed to an unapproved version."""
+
+from collections.abc import Iterator
+from datetime import UTC
+from typing import Final
+
+from deployments.findings.base import DetectedProblem, FindingKind
+from deployments.findings.context import BindingState, DetectionContext
+from deployments.live_state.deployed_versions import DeployedVersion
+from deployments.observation.objects import SpecifiedImage
+
+
+class Drift(FindingKind):
+    """Detects ``kubectl set image``, edits and Helm upgrades, even before a new pod starts."""
+
+    name = "changed_by_hand"
+    title = "Drift detected"
+    resolution = "Resolved when the workload is set to the approved digest again."
+    position = 20
+    can_restore = True
+    can_adopt = True
+
+    def detect(self, context: DetectionContext) -> Iterator[DetectedProblem]:
+        """Compare each workload's spec with its approved version."""
+        for bound in context.bound:
+            specified, approved = bound.specified, bound.approved
+            if specified is None or approved is None or not specified.by:
+                continue
+            is_approved = specified.digest == approved.digest or _tag_resolves_to(
+                bound, specified, approved
+            )
+            if specified.container and is_approved:
+                continue
+            when = f" at {specified.at.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}" if specified.at else ""
+            yield DetectedProblem(
+                bound.location,
+                f"{specified.by} set {bound.location} to {specified.image}{when}. The approved "
+                f"version is {bound.approved_label}.",
+                {"by": specified.by, "image": specified.image, "approved": approved.digest},
+                artifact=approved.artifact,
+            )
+
+
+def _tag_resolves_to(
+    bound: BindingState, specified: SpecifiedImage, approved: DeployedVersion
+) -> bool:
+    """Return whether the spec has a tag under which all pods run the approved digest."""
+    running = {(image.image, image.digest) for image in bound.images}
+    return running == {(specified.image, approved.digest)}
+
+
+KIND: Final = Drift()

@@ -1,0 +1,93 @@
+"""Open and resolve findings automatically. Called inside an action that has locked the environment."""
+
+from datetime import datetime
+from typing import Any, Final
+
+from django.db.models import Q, QuerySet
+from django.utils import timezone
+
+from catalog.models import Environment
+from catalog.models.user import UserKind
+from deployments.findings.base import DetectedProblem, FindingKind
+from deployments.findings.context import DetectionContext
+from deployments.findings.context_builder import build_detection_context
+from deployments.findings.pending import PendingProblems
+from deployments.findings.registry import detect_problems, get_finding_kinds
+from deployments.findings.transitions import close_finding, open_finding, reopen_finding
+from deployments.models import Deployment, Target
+from deployments.observation.cache import Observation
+from models_registry.models import Finding
+from releases.models import ChangeRequest
+
+MAX_FINDINGS_PER_SYNC: Final = 100
+"""The limit per transaction, highest priority first, so that the environment is not locked for long."""
+
+
+def sync_findings(
+    environment: Environment, target: Target, observation: Observation, pending: PendingProblems
+) -> None:
+    """Update the environment's findings to match an observation.
+
+    Skipped while a deployment is in progress, because differences are expected then.
+    """
+    if Deployment.objects.unfinished().filter(environment=environment).exists():
+        pending.since.clear()
+        return
+    now = timezone.now()
+    context = build_detection_context(environment, target, observation)
+    detected = list(detect_problems(context))
+    watched = [
+        finding_kind.name
+        for finding_kind in get_finding_kinds().values()
+        if finding_kind.is_watched
+    ]
+    rows = Finding.objects.unsettled().filter(environment=environment, kind__in=watched)
+    unresolved = {(row.kind, row.place): row for row in rows}
+    current = {(kind.name, problem.location): problem for kind, problem in detected}
+    for key, finding in list(unresolved.items()):
+        problem = current.get(key)
+        if problem is None:
+            close_finding(unresolved.pop(key), "The problem is no longer detected.")
+        elif _facts(problem) != finding.facts:
+            close_finding(
+                unresolved.pop(key), "The problem has changed and is tracked as a new finding."
+            )
+        elif finding.accepted_until is not None and finding.accepted_until <= now:
+            reopen_finding(finding)
+    due = pending.get_due(detected, now)
+    new = [
+        (kind, problem) for kind, problem in due if (kind.name, problem.location) not in unresolved
+    ]
+    for kind, problem in new[:MAX_FINDINGS_PER_SYNC]:
+        _open(context, kind, problem)
+    if len(new) > MAX_FINDINGS_PER_SYNC:
+        pending.next_check_at = now
+    _schedule_acceptance_expiry(pending, rows)
+
+
+def _schedule_acceptance_expiry(pending: PendingProblems, rows: "QuerySet[Finding]") -> None:
+    ends = rows.filter(~Q(accepted_until=None)).order_by("accepted_until")
+    first: datetime | None = ends.values_list("accepted_until", flat=True).first()
+    times = [time for time in (pending.next_check_at, first) if time is not None]
+    pending.next_check_at = min(times, default=None)
+
+
+def _open(context: DetectionContext, kind: FindingKind, problem: DetectedProblem) -> None:
+    approved = context.approved.get(problem.artifact)
+    owner = None
+    if approved is not None:
+        request = ChangeRequest.objects.select_related("requested_by").get(pk=approved.number)
+        owner = request.requested_by if request.requested_by.kind == UserKind.PERSON else None
+    open_finding(
+        context.environment,
+        kind.name,
+        place=problem.location,
+        sentence=problem.message,
+        severity=kind.severity(context),
+        facts=_facts(problem),
+        owner=owner,
+    )
+
+
+def _facts(problem: DetectedProblem) -> dict[str, Any]:
+    return {**problem.facts, **({"artifact": problem.artifact} if problem.artifact else {})}

@@ -1,0 +1,1 @@
+"""State transitions of deployments, reported results and task queuing."""

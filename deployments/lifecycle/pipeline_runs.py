@@ -1,0 +1,57 @@
+"""Manual deployments that a pipeline run performs after a CI gate cleared it."""
+
+from django.conf import settings
+from django.utils import timezone
+
+from catalog.models import User
+from deployments.executors.registry import get_executor
+from deployments.lifecycle import transitions
+from deployments.lifecycle.queue import find_unreported
+from deployments.models import Deployment, Target
+from releases.models import ChangeRequest
+
+
+def is_deployed_manually(change_request: ChangeRequest) -> bool:
+    """Return whether a person or a pipeline deploys it, rather than a worker."""
+    target = Target.objects.filter(environment=change_request.environment_id).first()
+    return target is not None and get_executor(target).is_attested
+
+
+def assign_to_run(change_request: ChangeRequest, account: User | None) -> None:
+    """Record on a locked, started request that a run used its approval and is expected to report."""
+    if not is_deployed_manually(change_request):
+        return
+    change_request.run_cleared_at = timezone.now()
+    change_request.run_account = change_request.run_account or account
+    change_request.held_by, change_request.check_again_at = [], None
+    change_request.save(
+        update_fields=["run_cleared_at", "run_account", "held_by", "check_again_at"]
+    )
+
+
+def unassign_run(change_request: ChangeRequest) -> None:
+    """Undo ``assign_to_run``: the CI system did not accept the clearance."""
+    if change_request.run_cleared_at is None or change_request.is_final:
+        return
+    change_request.run_cleared_at = change_request.run_account = None
+    change_request.check_again_at = timezone.now()
+    change_request.save(update_fields=["run_cleared_at", "run_account", "check_again_at"])
+
+
+def end_unreported_run(environment_id: int) -> None:
+    """End a deployment whose run has not reported in time as errored, if another request is queued.
+
+    While nothing is queued, a slow run or a person can still report the result.
+    """
+    overdue = find_unreported().filter(environment=environment_id)
+    queue = ChangeRequest.objects.waiting_for_carry_out().filter(environment=environment_id)
+    pk = overdue.values_list("pk", flat=True).first()
+    if pk is None or not queue.exists():
+        return
+    deployment = Deployment.objects.lock_with_request(pk)
+    if overdue.exists():  # the report may have arrived while we waited for the lock
+        transitions.mark_errored(
+            deployment,
+            why=f"The pipeline run did not report a result within {settings.GATE_RUN_TIMEOUT_SECONDS} "
+            "seconds while another change request was queued, so the outcome is unknown.",
+        )

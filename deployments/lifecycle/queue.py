@@ -1,0 +1,105 @@
+"""Enqueue deployment tasks after commit, and find due work. The sweep recovers lost messages."""
+
+from collections.abc import Iterator
+from datetime import timedelta
+from typing import Any
+
+from django.conf import settings
+from django.db.models import QuerySet
+from django.utils import timezone
+
+from catalog.workers import enqueue
+from deployments.models import Deployment, DeploymentState
+from models_registry.models import ModelVersion
+from releases.changes.queue import DEPLOY_TASK
+from releases.models import ChangeRequest
+from releases.states import OPEN_STATES
+
+REEVALUATE_ENVIRONMENT_TASK = "releases.reevaluate_environment"
+
+AUTO_ROLLBACK_TASK = "deployments.take_back"
+
+MAX_DRY_RUNS_PER_SWEEP = 50
+"""The limit per sweep. The next sweep follows within seconds."""
+MESSAGE_EXPIRY_SECONDS = 60
+"""Message expiry in seconds. The sweep enqueues the work again well before then."""
+
+
+def enqueue_deployment(number: int) -> None:
+    """Enqueue a task to start or continue the change request's deployment."""
+    enqueue.enqueue_task(DEPLOY_TASK, number, expires=MESSAGE_EXPIRY_SECONDS)
+
+
+def enqueue_auto_rollback(deployment_id: int) -> None:
+    """Enqueue an automatic rollback request for a deployment that failed verification."""
+    enqueue.enqueue_task(AUTO_ROLLBACK_TASK, deployment_id)
+
+
+def enqueue_environment_reevaluation(environment_id: int) -> None:
+    """Enqueue a re-evaluation of the environment's open requests, whose approval statement has changed."""
+    enqueue.enqueue_task(REEVALUATE_ENVIRONMENT_TASK, environment_id)
+
+
+def enqueue_next_deployment(environment_id: int) -> None:
+    """Enqueue the first request in the environment's queue."""
+    waiting = ChangeRequest.objects.waiting_for_carry_out().filter(environment_id=environment_id)
+    number = waiting.values_list("number", flat=True).first()
+    if number is not None:
+        enqueue_deployment(number)
+
+
+def find_unreported() -> QuerySet[Deployment]:
+    """Return the deployments whose pipeline run may no longer hold the queue."""
+    cutoff = timezone.now() - timedelta(seconds=settings.GATE_RUN_TIMEOUT_SECONDS)
+    return Deployment.objects.unfinished().filter(change_request__run_cleared_at__lte=cutoff)
+
+
+def find_unclaimed_requests() -> Iterator[int]:
+    """Yield the numbers of change requests that are ready for a worker but have none.
+
+    These are abandoned and retried deployments, and the head of each environment's queue if nothing
+    is being deployed there or a pipeline run has not reported in time.
+    """
+    yield from Deployment.objects.abandoned().values_list("change_request_id", flat=True)
+    waiting = ChangeRequest.objects.waiting_for_carry_out().exclude(
+        environment_id__in=_busy_environments()
+    )
+    heads: dict[int, int] = {}
+    for environment_id, number in waiting.values_list("environment_id", "number"):
+        heads.setdefault(environment_id, number)
+    yield from heads.values()
+
+
+def _busy_environments() -> QuerySet[Deployment, Any]:
+    """Return a subquery for the environments in which the queue has to wait."""
+    unfinished = Deployment.objects.unfinished()
+    return unfinished.exclude(pk__in=find_unreported()).values("environment_id")
+
+
+def get_models_to_deploy(number: int) -> QuerySet[ModelVersion]:
+    """Return the model versions in the change request, if it is about to be deployed.
+
+    Versions from a disabled registry are excluded, because it must not be contacted.
+    """
+    queued = ChangeRequest.objects.waiting_for_carry_out().filter(pk=number)
+    releases = queued.exclude(environment_id__in=_busy_environments()).values("release_id")
+    return ModelVersion.objects.filter(
+        artifact_version__releases__in=releases, model__registry__is_active=True
+    ).order_by("pk")
+
+
+def due_dry_runs() -> list[int]:
+    """Return the numbers of change requests whose dry run is due."""
+    due = ChangeRequest.objects.filter(state__in=OPEN_STATES, dry_run_due_at__lte=timezone.now())
+    return list(
+        due.order_by("dry_run_due_at").values_list("number", flat=True)[:MAX_DRY_RUNS_PER_SWEEP]
+    )
+
+
+def find_environments_with_version(artifact_version_id: int) -> list[int]:
+    """Return the IDs of environments to which the version has ever been deployed."""
+    succeeded = Deployment.objects.filter(
+        state=DeploymentState.SUCCEEDED,
+        change_request__release__items__artifact_version=artifact_version_id,
+    )
+    return list(succeeded.order_by().values_list("environment_id", flat=True).distinct())

@@ -1,0 +1,187 @@
+"""State transitions that end or roll back a deployment, together with its change request and events.
+
+Actions call these inside their own transaction, on a deployment from
+``Deployment.objects.lock_with_request``.
+"""
+
+from datetime import timedelta
+
+from django.db.models import Q
+from django.utils import timezone
+
+from audit.recording.record import record
+from catalog.models import get_system_user
+from deployments.audit_events import DeploymentEvent
+from deployments.executors.work import sanitize_message
+from deployments.findings.kinds.rollback_unavailable import KIND as NOT_TAKEN_BACK
+from deployments.findings.transitions import close_finding
+from deployments.lifecycle.queue import enqueue_auto_rollback, enqueue_next_deployment
+from deployments.lifecycle.setup_protection import protect_after_setup
+from deployments.live_state.deployed_versions import deployments_in_effect
+from deployments.models import (
+    OPEN_STEPS,
+    Deployment,
+    DeploymentState,
+    DeploymentStep,
+    StepState,
+    StepType,
+    WorkloadBinding,
+)
+from models_registry.models import Finding
+from models_registry.sync.aliases import queue_alias_updates
+from releases.changes.reevaluation import mark_for_evaluation
+from releases.policy.baselines.effective import evaluated_policy
+from releases.states import ChangeRequestState
+from releases.workflow import transitions
+
+ROLLBACK_TIMEOUT = timedelta(minutes=5)
+"""The minimum time allowed for a rollback, however close the deployment is to its deadline."""
+UNBOUND_RETENTION_DEPLOYMENTS = 20
+"""The number of deployments after which an unbound artifact is no longer listed as deployed."""
+
+
+def mark_succeeded(deployment: Deployment, *, summary: str) -> None:
+    """End the deployment as succeeded. ``summary`` describes what was verified or reported."""
+    change_request, system_user = deployment.change_request, get_system_user()
+    if change_request.state == ChangeRequestState.DEPLOYING:
+        transitions.mark_verifying(change_request, by=system_user)
+    _close(deployment, DeploymentState.SUCCEEDED)
+    _mark_replaced(deployment)
+    unresolved = Finding.objects.unsettled().filter(environment=deployment.environment)
+    for finding in unresolved.filter(kind=NOT_TAKEN_BACK.name):
+        close_finding(finding, "A later deployment succeeded.")
+    record(DeploymentEvent.SUCCEEDED, subject=deployment, by=system_user)
+    transitions.mark_deployed(change_request, by=system_user, what=sanitize_message(summary))
+    queue_alias_updates(
+        deployment.environment, change_request.release_id, change_request=change_request.number
+    )
+    protect_after_setup(change_request.project_id)
+    mark_for_evaluation(
+        Q(environment=deployment.environment_id)
+    )  # the environment has a new champion
+    enqueue_next_deployment(deployment.environment_id)
+
+
+def _mark_replaced(deployment: Deployment) -> None:
+    """Mark earlier deployments that are fully replaced. Locked rows are marked next time."""
+    environment_id = deployment.environment_id
+    bindings = WorkloadBinding.objects.filter(target__environment=environment_id)
+    bound = set(bindings.values_list("artifact__name", flat=True))
+    succeeded = Deployment.objects.filter(
+        environment=environment_id, state=DeploymentState.SUCCEEDED
+    )
+    newest = list(succeeded.values_list("pk", flat=True)[:UNBOUND_RETENTION_DEPLOYMENTS])
+    since = newest[-1] if len(newest) == UNBOUND_RETENTION_DEPLOYMENTS else 0
+    in_effect = deployments_in_effect(environment_id, bound=bound, since=since)
+    earlier = Deployment.objects.filter(
+        environment=environment_id, replaced_by=None, pk__lt=deployment.pk
+    )
+    replaced = earlier.exclude(pk__in=in_effect).select_for_update(skip_locked=True, no_key=True)
+    Deployment.objects.filter(pk__in=list(replaced.values_list("pk", flat=True))).update(
+        replaced_by=deployment.pk
+    )
+
+
+def may_have_applied(deployment: Deployment) -> bool:
+    """Return whether a change may have been applied to the cluster."""
+    return bool(_applied_steps(deployment))
+
+
+def prepare_rollback(deployment: Deployment, *, why: str) -> None:
+    """Prepare the rollback. The caller saves the deployment.
+
+    Adds a step for each workload whose apply succeeded or has an unknown result.
+    """
+    applied = _applied_steps(deployment)
+    deployment.reason = sanitize_message(why)
+    deployment.tries = 0
+    deployment.give_up_at = max(deployment.give_up_at, timezone.now() + ROLLBACK_TIMEOUT)
+    close_open_steps(deployment, why)
+    last = deployment.steps.count()
+    DeploymentStep.objects.bulk_create(
+        DeploymentStep(
+            deployment=deployment,
+            position=last + number,
+            verb=StepType.ROLL_BACK,
+            workload=step.workload,
+            title=f"Roll back {step.workload} to the previous version",
+        )
+        for number, step in enumerate(applied, start=1)
+    )
+    record(
+        DeploymentEvent.ROLLBACK_STARTED,
+        subject=deployment,
+        by=get_system_user(),
+        outcome="failure",
+        why=deployment.reason,
+    )
+
+
+def _applied_steps(deployment: Deployment) -> list[DeploymentStep]:
+    states = [StepState.DONE, StepState.RUNNING]
+    return list(deployment.steps.filter(verb=StepType.APPLY, state__in=states))
+
+
+def mark_failed(deployment: Deployment, *, why: str, comment: str = "") -> None:
+    """End the deployment as failed.
+
+    Args:
+        why: written to the audit log, so it must not contain personal data.
+        comment: a comment from a user or executor. It is displayed but not written to the
+            audit log.
+    """
+    why, system_user = sanitize_message(why), get_system_user()
+    reason = sanitize_message(f"{why} {comment}")
+    _close(deployment, DeploymentState.FAILED, reason=reason)
+    close_open_steps(deployment, reason)
+    _queue_auto_rollback(deployment)
+    record(DeploymentEvent.FAILED, subject=deployment, by=system_user, outcome="failure", why=why)
+    end = transitions.mark_aborted if deployment.by_freeze else transitions.mark_failed
+    end(deployment.change_request, by=system_user, why=why)
+    enqueue_next_deployment(deployment.environment_id)
+
+
+def mark_errored(deployment: Deployment, *, why: str) -> None:
+    """End the deployment as errored, which means its outcome is unknown."""
+    why, system_user = sanitize_message(why), get_system_user()
+    was_rolling_back = bool(deployment.reason)  # an outage alone does not trigger a rollback
+    _close(deployment, DeploymentState.ERRORED, reason=why)
+    close_open_steps(deployment, why)
+    if was_rolling_back:
+        _queue_auto_rollback(deployment)
+    record(DeploymentEvent.ERRORED, subject=deployment, by=system_user, outcome="error", why=why)
+    transitions.mark_errored(deployment.change_request, by=system_user, why=why)
+    enqueue_next_deployment(deployment.environment_id)
+
+
+def close_open_steps(deployment: Deployment, why: str) -> None:
+    """Mark running steps as failed and pending steps as skipped."""
+    now = timezone.now()
+    steps = deployment.steps
+    steps.filter(state=StepState.RUNNING).update(
+        state=StepState.FAILED, sentence=sanitize_message(why), finished_at=now
+    )
+    steps.filter(state__in=OPEN_STEPS).update(state=StepState.SKIPPED, finished_at=now)
+
+
+def _queue_auto_rollback(deployment: Deployment) -> None:
+    """Queue an automatic rollback request if verification failed and the policy enables it."""
+    evaluated = evaluated_policy(deployment.change_request)
+    if deployment.by_freeze or evaluated is None:
+        return
+    policy = evaluated.for_change_kind(deployment.change_request.kind)
+    failed = deployment.steps.filter(verb=StepType.VERIFY, state=StepState.FAILED)
+    if policy.rolls_back_automatically and failed.exists():
+        deployment.is_to_take_back = True
+        deployment.save(update_fields=["is_to_take_back"])
+        enqueue_auto_rollback(deployment.pk)
+
+
+def _close(deployment: Deployment, state: DeploymentState, *, reason: str = "") -> None:
+    deployment.state = state
+    deployment.reason = reason
+    deployment.finished_at = timezone.now()
+    deployment.lease_until = deployment.finished_at
+    deployment.try_again_at = None
+    deployment.callback_digest = ""
+    deployment.save()

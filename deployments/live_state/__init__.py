@@ -1,0 +1,1 @@
+"""The versions deployed to each environment, and rollback candidates."""

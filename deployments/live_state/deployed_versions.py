@@ -1,0 +1,362 @@
+"""The deployed state of environments: the last successfully deployed version of each artifact.
+
+A release changes only the artifacts it contains, so an environment's versions can come from several
+releases of any age. Fully replaced deployments are marked (``Deployment.replaced_by``), so a long
+history does not slow the queries.
+"""
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Final, NamedTuple
+
+from catalog.models import ArtifactKind, Environment
+from common.db.raw_sql import fetch_rows
+from deployments.live_state.verification import MODEL_VERIFICATION_SQL, Verification
+
+LEFT_UNKNOWN_STATE_SQL: Final = """(bad.state IN ('failed', 'errored') AND EXISTS (
+    SELECT FROM deployments_deploymentstep s
+    WHERE s.deployment_id = bad.id AND CASE bad.state
+        WHEN 'errored' THEN s.verb <> 'plan' AND s.state IN ('done', 'failed')
+        -- Skipped when the cluster could not even be asked.
+        ELSE s.verb = 'put_back' AND s.state IN ('failed', 'skipped')
+    END
+))"""
+"""An SQL condition: the deployment aliased as ``bad`` left the environment in an unknown state."""
+
+_EFFECTIVE_ITEMS_SQL: Final = f"""
+SELECT d.id, d.environment_id, d.finished_at, d.change_request_id, r.version, r.id, r.content_digest,
+    EXISTS (
+        SELECT FROM deployments_deploymentstep s
+        WHERE s.deployment_id = d.id AND s.verb = 'verify' AND s.state = 'done'
+    ),
+    EXISTS (
+        SELECT FROM deployments_deploymentstep s
+        WHERE s.deployment_id = d.id AND s.verb = 'verify' AND s.state = 'done'
+          AND s.record -> 'artifacts' ? a.name
+    ),
+    a.kind <> 'image' AND EXISTS (
+        SELECT FROM deployments_deploymentstep s
+        WHERE s.deployment_id = d.id AND s.verb = 'verify' AND s.record ? 'artifacts'
+    ) AND NOT EXISTS (
+        SELECT FROM deployments_deploymentstep s
+        WHERE s.deployment_id = d.id AND s.verb = 'verify' AND s.record -> 'artifacts' ? a.name
+    ),
+    a.name, a.kind, v.version, v.id, v.digest, d.state = 'succeeded',
+    ARRAY(
+        SELECT b.digest FROM catalog_bar b
+        WHERE b.lifted_at IS NULL AND b.digest IN (v.digest, r.content_digest)
+          AND (b.everywhere OR b.project_id = r.project_id)
+    ),
+    {MODEL_VERIFICATION_SQL}, v.uri
+FROM unnest(%(environments)s::bigint[]) AS env (id)
+CROSS JOIN LATERAL (
+    SELECT * FROM (
+        SELECT * FROM deployments_deployment WHERE environment_id = env.id AND replaced_by IS NULL
+        UNION ALL
+        SELECT * FROM deployments_deployment
+        WHERE environment_id = env.id AND replaced_by >= %(before)s::bigint
+    ) bad
+    WHERE bad.id < %(before)s::bigint AND (bad.state = 'succeeded' OR {LEFT_UNKNOWN_STATE_SQL})
+    OFFSET 0
+) d
+JOIN releases_changerequest cr ON cr.number = d.change_request_id
+JOIN releases_release r ON r.id = cr.release_id
+LEFT JOIN releases_releaseitem i ON i.release_id = r.id
+LEFT JOIN catalog_artifactversion v ON v.id = i.artifact_version_id
+LEFT JOIN catalog_artifact a ON a.id = v.artifact_id
+ORDER BY d.environment_id, d.id DESC, a.name
+"""  # noqa: S608 -- composed of constants
+
+_MAX_ID: Final = 2**63 - 1
+"""Greater than any deployment ID."""
+
+_LATEST_RELEASE_SQL: Final = """
+SELECT env.id, newest.version, (
+    SELECT count(*) FROM models_registry_finding f
+    WHERE f.environment_id = env.id AND f.state = 'open'
+)
+FROM unnest(%(environments)s::bigint[]) AS env (id)
+LEFT JOIN LATERAL (
+    SELECT r.version FROM deployments_deployment d
+    JOIN releases_changerequest cr ON cr.number = d.change_request_id
+    JOIN releases_release r ON r.id = cr.release_id
+    WHERE d.environment_id = env.id AND d.state = 'succeeded'
+    ORDER BY d.id DESC LIMIT 1
+) newest ON true
+"""
+
+
+class _Item(NamedTuple):
+    """One artifact of a deployment. An empty release has one row without an artifact."""
+
+    deployment: int
+    environment: int
+    finished_at: datetime
+    number: int
+    release: str
+    release_id: int
+    content_digest: str
+    was_verified: bool
+    was_compared: bool
+    """Whether this artifact's workload was compared. Older steps do not record their artifacts."""
+    was_skipped: bool
+    """Whether the artifact was skipped because the target had no binding for it."""
+    artifact: str | None
+    kind: str
+    version: str
+    version_id: int
+    digest: str
+    succeeded: bool
+    """Whether the deployment succeeded. Otherwise it left an unknown state."""
+    barred: list[str]
+    """The version's digest and the release's digest, if they are quarantined."""
+    if_compared: str
+    """The ``Verification`` that a comparison of its workload amounts to."""
+    uri: str
+
+    @property
+    def was_applied(self) -> bool:
+        """Whether the deployment applied the artifact."""
+        return self.kind == ArtifactKind.IMAGE or self.was_compared
+
+    @property
+    def is_certain(self) -> bool:
+        """Whether the artifact is known to have been deployed.
+
+        Manual and webhook targets have no workloads to compare, so a reported success covers the
+        whole release.
+        """
+        return self.succeeded and (self.was_applied or not self.was_verified)
+
+    @property
+    def is_unknown(self) -> bool:
+        """Whether the deployment left the artifact in an unknown state."""
+        return not self.succeeded and not self.was_skipped
+
+
+@dataclass(frozen=True, kw_only=True)
+class DeployedVersion:
+    """An artifact version that is deployed to an environment."""
+
+    artifact: str
+    kind: str
+    version: str
+    version_id: int
+    digest: str
+    release: str
+    number: int
+    verified: bool
+    """Whether the workload was compared and its state has not become unknown since.
+
+    Images are compared by digest, and models by URI and annotation. See ``verification`` for what
+    that proves.
+    """
+    verification: Verification
+    """What pages and the API may claim."""
+    uri: str
+
+
+@dataclass(frozen=True, kw_only=True)
+class UnknownState:
+    """A change request whose rollback failed or whose outcome is unknown."""
+
+    number: int
+    artifacts: tuple[str, ...]
+
+    @property
+    def sentence(self) -> str:
+        """A user-facing explanation."""
+        return (
+            f"CR-{self.number} did not complete and may not have been fully rolled back, so the "
+            f"state of these artifacts is unknown: {', '.join(self.artifacts)}. Deploy them again "
+            "to resolve this."
+        )
+
+
+@dataclass(frozen=True, kw_only=True)
+class DeployedState:
+    """An environment's deployed state. ``release`` is the most recently deployed release."""
+
+    release: str = ""
+    release_id: int | None = None
+    content_digest: str = ""
+    number: int | None = None
+    since: datetime | None = None
+    verified: bool = False
+    """Whether the running pods' digests were compared at deployment time."""
+    runs: tuple[DeployedVersion, ...] = ()
+    doubts: tuple[UnknownState, ...] = ()
+    """Newest first. Covers only artifacts that have not been deployed successfully since."""
+    barred: frozenset[str] = frozenset()
+    """The quarantined digests among the deployed versions and the release."""
+
+    @property
+    def by_artifact(self) -> dict[str, DeployedVersion]:
+        """The deployed versions by artifact name."""
+        return {version.artifact: version for version in self.runs}
+
+    @property
+    def applied(self) -> list[DeployedVersion]:
+        """The approved artifacts that were deployed."""
+        return [run for run in self.runs if run.verification != Verification.NOT_APPLIED]
+
+    @property
+    def not_applied(self) -> list[DeployedVersion]:
+        """The artifacts of the latest release that the target had no binding for."""
+        return [run for run in self.runs if run.verification == Verification.NOT_APPLIED]
+
+    @property
+    def all_compared(self) -> bool:
+        """Whether every approved artifact was deployed and compared by digest."""
+        return {run.verification for run in self.runs} == {Verification.COMPARED}
+
+
+EMPTY_STATE: Final = DeployedState()
+
+
+def get_deployed_states(
+    environments: Iterable[Environment],
+) -> list[tuple[Environment, DeployedState]]:
+    """Return each environment with its deployed state. Runs two queries for any number of them."""
+    environment_list = list(environments)
+    states = _load_states([environment.pk for environment in environment_list])
+    return [
+        (environment, states.get(environment.pk, EMPTY_STATE)) for environment in environment_list
+    ]
+
+
+def get_deployed_state(environment_id: int, *, before: int | None = None) -> DeployedState:
+    """Return an environment's deployed state, optionally as of before a deployment. Runs one query."""
+    return _load_states([environment_id], before).get(environment_id, EMPTY_STATE)
+
+
+def get_latest_releases(environments: Iterable[int]) -> dict[int, tuple[str, int]]:
+    """Return each environment's latest release and number of open findings. Runs one query."""
+    rows = fetch_rows(_LATEST_RELEASE_SQL, {"environments": list(environments)})
+    return {environment: (release or "", findings) for environment, release, findings in rows}
+
+
+def deployments_in_effect(environment_id: int, *, bound: Collection[str], since: int) -> set[int]:
+    """Return the IDs of the deployments that determine the environment's current state.
+
+    Args:
+        bound: the names of the artifacts that the target binds, if any.
+        since: a deployment ID. Unbound artifacts last deployed before it are dropped.
+    """
+    items = _load_items([environment_id], None)
+    newest = list(_determining_items(items))
+    effective = {item.deployment for item in items[:1]}
+    artifacts = {
+        item.artifact
+        for item in items
+        if not bound or item.artifact in bound or item.deployment >= since
+    }
+    # A retained deployment would expose old versions of its other artifacts, so retain their latest
+    # too.
+    while more := {item.deployment for item in newest if item.artifact in artifacts} - effective:
+        effective |= more
+        artifacts |= {item.artifact for item in items if item.deployment in more}
+    return effective
+
+
+def _determining_items(items: Sequence[_Item]) -> Iterator[_Item]:
+    """Yield, per artifact, the last item that applied it and the last that changed its certainty."""
+    oldest_first = items[::-1]
+    yield from {
+        item.artifact: item for item in oldest_first if item.succeeded and item.was_applied
+    }.values()
+    yield from {
+        item.artifact: item for item in oldest_first if item.is_certain or item.is_unknown
+    }.values()
+
+
+def _load_items(environments: Sequence[int], before: int | None) -> list[_Item]:
+    params = {"environments": list(environments), "before": before or _MAX_ID}
+    return list(map(_Item._make, fetch_rows(_EFFECTIVE_ITEMS_SQL, params)))
+
+
+def _load_states(
+    environments: Sequence[int], before: int | None = None
+) -> dict[int, DeployedState]:
+    by_environment: dict[int, list[_Item]] = defaultdict(list)
+    for item in _load_items(environments, before):
+        by_environment[item.environment].append(item)
+    return {environment: _build_state(items) for environment, items in by_environment.items()}
+
+
+def _build_state(items: Sequence[_Item]) -> DeployedState:
+    unknown_states = _find_unknown_states(items)
+    succeeded = [item for item in items if item.succeeded]
+    if not succeeded:
+        return DeployedState(doubts=unknown_states)
+    newest = succeeded[0]
+    runs = tuple(
+        sorted(_latest_versions(succeeded, unknown_states), key=lambda version: version.artifact)
+    )
+    digests = {newest.content_digest, *(version.digest for version in runs)}
+    return DeployedState(
+        release=newest.release,
+        release_id=newest.release_id,
+        content_digest=newest.content_digest,
+        number=newest.number,
+        since=newest.finished_at,
+        verified=newest.was_verified and not unknown_states,
+        runs=runs,
+        doubts=unknown_states,
+        barred=frozenset(digests & _quarantined_digests(succeeded)),
+    )
+
+
+def _quarantined_digests(items: Sequence[_Item]) -> set[str]:
+    return {digest for item in items for digest in item.barred}
+
+
+def _find_unknown_states(items: Sequence[_Item]) -> tuple[UnknownState, ...]:
+    """Return the deployments that left an artifact in an unknown state that has not been resolved since."""
+    seen: set[str] = set()
+    unknown_artifacts: dict[int, list[str]] = {}
+    for item in items:
+        if item.artifact is None or item.artifact in seen:
+            continue
+        if item.is_certain:
+            seen.add(item.artifact)
+        elif item.is_unknown:
+            unknown_artifacts.setdefault(item.number, []).append(item.artifact)
+            seen.add(item.artifact)
+    return tuple(
+        UnknownState(number=number, artifacts=tuple(artifacts))
+        for number, artifacts in unknown_artifacts.items()
+    )
+
+
+def _latest_versions(
+    items: Sequence[_Item], unknown_states: Sequence[UnknownState]
+) -> Iterator[DeployedVersion]:
+    seen: set[str] = set()
+    unknown_artifacts = {artifact for unknown in unknown_states for artifact in unknown.artifacts}
+    for item in items:
+        was_skipped = item.deployment != items[0].deployment and not item.was_applied
+        if item.artifact is None or item.artifact in seen or was_skipped:
+            continue
+        seen.add(item.artifact)
+        verified = item.was_verified and item.was_applied and item.artifact not in unknown_artifacts
+        yield DeployedVersion(
+            artifact=item.artifact,
+            kind=item.kind,
+            version=item.version,
+            version_id=item.version_id,
+            digest=item.digest,
+            release=item.release,
+            number=item.number,
+            verified=verified,
+            verification=_verification(item, is_compared=verified),
+            uri=item.uri,
+        )
+
+
+def _verification(item: _Item, *, is_compared: bool) -> Verification:
+    if item.was_skipped:
+        return Verification.NOT_APPLIED
+    return Verification(item.if_compared) if is_compared else Verification.NOT_COMPARED

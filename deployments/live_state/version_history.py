@@ -1,0 +1,131 @@
+"""Query the last deployed version of each artifact, and the periods in which versions were deployed.
+
+``releases`` may not import this app, so it loads this module from ``settings.DEPLOYED``.
+"""
+
+from collections.abc import Collection
+from typing import Final
+
+import orjson
+
+from catalog.models import Artifact, ArtifactVersion
+from common.db.from_json import build_instance
+from common.db.raw_sql import fetch_rows
+from deployments.live_state.deployed_versions import LEFT_UNKNOWN_STATE_SQL
+from releases.contents.deployed_versions import DeployedVersion, LiveSpan
+
+MAX_UNKNOWN_OUTCOMES: Final = 5
+"""The limit per artifact on deployments with an unknown outcome since the last success, newest first."""
+
+_DEPLOYMENTS_FROM_SQL: Final = """
+    FROM deployments_deployment {0}
+    JOIN releases_changerequest cr ON cr.number = {0}.change_request_id
+    JOIN releases_release r ON r.id = cr.release_id
+    JOIN releases_releaseitem i ON i.release_id = r.id
+    JOIN catalog_artifactversion v ON v.id = i.artifact_version_id AND v.artifact_id = wanted_artifact.id
+    WHERE {0}.environment_id = env.id AND (%(before)s::bigint IS NULL OR {0}.id < %(before)s)
+"""
+_COLUMNS: Final = """
+    {0}.id, {0}.finished_at, {0}.state, cr.number, r.version AS release, to_json(v)::text AS version
+"""
+
+_DEPLOYED_VERSIONS_SQL: Final = f"""
+SELECT env.id, put.number, put.release, put.finished_at, put.state = 'succeeded', put.version,
+    to_json(a)::text
+FROM unnest(%(environments)s::bigint[]) AS env (id)
+CROSS JOIN unnest(%(artifacts)s::bigint[]) AS wanted_artifact (id)
+JOIN catalog_artifact a ON a.id = wanted_artifact.id
+CROSS JOIN LATERAL (
+    WITH arrived AS (
+        SELECT {_COLUMNS.format("d")} {_DEPLOYMENTS_FROM_SQL.format("d")} AND d.state = 'succeeded'
+        ORDER BY d.id DESC LIMIT 1
+    )
+    SELECT * FROM arrived
+    UNION ALL
+    (
+        SELECT {_COLUMNS.format("bad")} {_DEPLOYMENTS_FROM_SQL.format("bad")} AND {LEFT_UNKNOWN_STATE_SQL}
+            AND bad.id > coalesce((SELECT id FROM arrived), 0)
+        ORDER BY bad.id DESC LIMIT {MAX_UNKNOWN_OUTCOMES}
+    )
+) put
+"""  # noqa: S608 -- composed of constants
+
+# A version runs until the next deployment starts. Redeploying the same digest continues the period.
+_PERIODS_SQL: Final = f"""
+WITH wanted AS (
+    SELECT artifact_id, digest FROM catalog_artifactversion WHERE id = ANY(%(versions)s::bigint[])
+),
+first AS (
+    SELECT min(d.id) AS id FROM wanted w
+    JOIN catalog_artifactversion v USING (artifact_id, digest)
+    JOIN releases_releaseitem i ON i.artifact_version_id = v.id
+    JOIN releases_changerequest cr ON cr.release_id = i.release_id
+    JOIN deployments_deployment d ON d.change_request_id = cr.number
+    WHERE d.environment_id = ANY(%(environments)s::bigint[])
+),
+put AS (
+    SELECT bad.id, bad.environment_id, v.artifact_id, v.digest, bad.state, bad.started_at, bad.finished_at
+    FROM deployments_deployment bad
+    JOIN releases_changerequest cr ON cr.number = bad.change_request_id
+    JOIN releases_releaseitem i ON i.release_id = cr.release_id
+    JOIN catalog_artifactversion v ON v.id = i.artifact_version_id
+    WHERE bad.environment_id = ANY(%(environments)s::bigint[]) AND bad.id >= (SELECT id FROM first)
+        AND v.artifact_id IN (SELECT artifact_id FROM wanted)
+        AND (bad.state = 'succeeded' OR {LEFT_UNKNOWN_STATE_SQL})
+),
+followed AS (
+    SELECT *, lead(started_at) OVER later AS next_began,
+        CASE WHEN lead(digest) OVER later = digest AND lead(state) OVER later = 'succeeded'
+            THEN lead(finished_at) OVER later END AS came_again
+    FROM put WINDOW later AS (PARTITION BY environment_id, artifact_id ORDER BY id)
+)
+SELECT environment_id, artifact_id, finished_at, coalesce(came_again, next_began)
+FROM followed JOIN wanted USING (artifact_id, digest)
+WHERE state = 'succeeded' ORDER BY id
+"""  # noqa: S608 -- composed of constants
+
+
+def present_in(
+    environments: Collection[int], artifacts: Collection[int], *, before: int | None = None
+) -> list[DeployedVersion]:
+    """Return the deployed versions, optionally as of before a deployment. Runs one query."""
+    params = {
+        "environments": list(environments),
+        "artifacts": list(artifacts),
+        "before": before,
+    }
+    return [
+        DeployedVersion(
+            environment_id=environment_id,
+            version=_parse_version(version, artifact),
+            release=release,
+            number=number,
+            since=since,
+            is_certain=is_certain,
+        )
+        for environment_id, number, release, since, is_certain, version, artifact in fetch_rows(
+            _DEPLOYED_VERSIONS_SQL, params
+        )
+    ]
+
+
+def spans_in(
+    environments: Collection[int], versions: Collection[ArtifactVersion]
+) -> list[LiveSpan]:
+    """Return the periods in which these versions' digests were deployed, oldest first. Runs one query.
+
+    A deployment with an unknown outcome ends a period.
+    """
+    params = {"environments": list(environments), "versions": [version.pk for version in versions]}
+    return [
+        LiveSpan(environment_id=environment_id, artifact_id=artifact, began=began, ended=ended)
+        for environment_id, artifact, began, ended in fetch_rows(_PERIODS_SQL, params)
+    ]
+
+
+def _parse_version(version: str, artifact: str) -> ArtifactVersion:
+    return build_instance(
+        ArtifactVersion,
+        orjson.loads(version),
+        artifact=build_instance(Artifact, orjson.loads(artifact)),
+    )

@@ -1,0 +1,90 @@
+"""The observed live state, prepared for pages and the API."""
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Final
+
+from django.db.models import OuterRef, Subquery
+from django.utils import timezone
+
+from deployments.live_state.deployed_versions import DeployedState, DeployedVersion
+from deployments.models import Snapshot, Watcher
+from deployments.observation.location import NOT_WATCHED, watched_location
+from deployments.observation.objects import ObservedImage
+
+NOT_OBSERVED_YET: Final = "The environment has not been observed yet."
+NO_WATCHER: Final = "The watcher is not running."
+
+
+@dataclass(frozen=True)
+class LiveState:
+    """An environment's last observation, and whether it is still current."""
+
+    at: datetime | None = None
+    images: tuple[ObservedImage, ...] = ()
+    is_known: bool = False
+    why_not: str = NOT_OBSERVED_YET
+
+
+def get_live_states(environments: Iterable[int]) -> dict[int, LiveState]:
+    """Return the live state by environment ID. Runs two queries."""
+    environment_ids = list(environments)
+    newest = Snapshot.objects.filter(environment=OuterRef("environment")).values("pk")[:1]
+    snapshots = Snapshot.objects.filter(environment__in=environment_ids, pk=Subquery(newest))
+    snapshots = snapshots.select_related("environment__target")
+    is_watched = Watcher.objects.filter(lease_until__gt=timezone.now()).exists()
+    states = {
+        snapshot.environment_id: live_state_from_snapshot(snapshot, is_watched=is_watched)
+        for snapshot in snapshots
+    }
+    return {pk: states.get(pk, LiveState()) for pk in environment_ids}
+
+
+def live_state_from_snapshot(snapshot: Snapshot, *, is_watched: bool = True) -> LiveState:
+    """Convert a snapshot to a live state."""
+    reason = snapshot.why_not if not snapshot.is_known else "" if is_watched else NO_WATCHER
+    environment = snapshot.environment
+    if environment.retired_at or watched_location(getattr(environment, "target", None)) is None:
+        reason = NOT_WATCHED
+    return LiveState(
+        at=snapshot.seen_at,
+        images=tuple(ObservedImage(**image) for image in snapshot.images),
+        is_known=not reason,
+        why_not=reason,
+    )
+
+
+@dataclass(frozen=True)
+class ImageComparison:
+    """An observed image and the approved version that it matches."""
+
+    image: ObservedImage
+    running: DeployedVersion | None
+    """The deployed version with this digest, or None if the digest is not approved here."""
+
+    @property
+    def look(self) -> str:
+        """The badge name in ``catalog.templatetags.status_styles``."""
+        if not self.image.digest:
+            return "unknown"
+        if self.running is None:
+            return "not_approved"
+        # A container runtime reports real digests; a model has no container.
+        is_proven = self.image.container or self.running.verification.is_verified
+        return "as_approved" if is_proven else "digest_unverified"
+
+
+def compare_with_approved(live_state: LiveState, state: DeployedState) -> list[ImageComparison]:
+    """Match each observed image with an approved version by digest."""
+    return [
+        ImageComparison(image, _find_approved_version(image, state)) for image in live_state.images
+    ]
+
+
+def _find_approved_version(image: ObservedImage, state: DeployedState) -> DeployedVersion | None:
+    """A model's digest is an annotation that survives an edit of its URI, so both must match."""
+    for run in state.applied:
+        if run.digest == image.digest and (image.container or run.uri in {"", image.image}):
+            return run
+    return None

@@ -1,0 +1,51 @@
+"""Submit an automatic rollback request after failed verification, if the policy enables it.
+
+It is an ordinary rollback: the policy decides who approves it, a freeze blocks it, and it pins the
+environment.
+"""
+
+from catalog.errors import AlreadyExists, DomainError, InvalidState
+from catalog.models import get_system_user
+from deployments.actions.report_rollback_unavailable import report_rollback_unavailable
+from deployments.live_state.rollback import find_approved_release
+from deployments.models import Deployment
+from releases.actions.submit import submit
+from releases.models import ChangeKind, ChangeRequest, Release
+
+
+def submit_auto_rollback(deployment_id: int) -> None:
+    """Submit a rollback request to the approved release. Idempotent."""
+    due = Deployment.objects.filter(is_to_take_back=True)
+    related = ("change_request__release", "environment__project")
+    deployment = due.select_related(*related).filter(pk=deployment_id).first()
+    if deployment is None:
+        return
+    failed, environment = deployment.change_request, deployment.environment
+    try:
+        if not ChangeRequest.objects.arrived_since(failed).exists():
+            submit(
+                _release_before(failed),
+                environment,
+                kind=ChangeKind.ROLLBACK,
+                reason=f"{failed.label} was rolled back automatically. {deployment.reason}"[:4000],
+                takes_back=failed,
+                by=get_system_user(),
+            )
+    except AlreadyExists:
+        pass  # a user or an earlier worker already submitted it
+    except DomainError as error:
+        report_rollback_unavailable(deployment_id, why=error.message)
+    due.filter(pk=deployment_id).update(is_to_take_back=False)
+
+
+def _release_before(failed: ChangeRequest) -> Release:
+    """Return the release to roll back to.
+
+    Raises:
+        InvalidState: there is none, or it has the same content as the failed release.
+    """
+    items = failed.release.items.values_list("artifact_version__artifact__name", flat=True)
+    release = find_approved_release(failed.environment, set(items))
+    if release.content_digest == failed.release.content_digest:
+        raise InvalidState(f"The previous release, {release.version}, has the same content.")
+    return release

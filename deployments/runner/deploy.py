@@ -1,0 +1,128 @@
+"""Deploy a change request by driving its executor.
+
+A worker claims the request in a short transaction, runs the remaining steps with no transaction
+open during external calls, and ends the deployment in another short transaction. If the worker
+dies, another one claims the deployment when the lease expires and continues from the stored steps.
+
+Each call is one short turn. A step that has to wait suspends the deployment until a timer or a
+watch event.
+"""
+
+from datetime import datetime
+
+import structlog
+from celery.exceptions import SoftTimeLimitExceeded
+from django.db import DatabaseError, InterfaceError
+
+from common.leases import LeaseLost
+from deployments.actions.claim import claim_deployment
+from deployments.actions.fail import end_as_errored, end_as_failed
+from deployments.actions.finish import end_as_succeeded
+from deployments.actions.record_transient_error import record_transient_error
+from deployments.actions.release_lease import release_lease
+from deployments.actions.start_rollback import start_rollback
+from deployments.actions.suspend import suspend_deployment
+from deployments.actions.wait_for_result import wait_for_result
+from deployments.executors.port import Done, Later, PermanentError, TransientError, Waits
+from deployments.executors.registry import get_executor
+from deployments.executors.work import (
+    DeploymentBlocked,
+    DeploymentSuspended,
+    OutcomeUnknown,
+    StoppedByFreeze,
+    Work,
+)
+from deployments.lifecycle.queue import get_models_to_deploy
+from deployments.models import Deployment, Target
+from models_registry.workers.pre_deployment_check import verify_model_versions
+
+log = structlog.get_logger(__name__)
+
+
+def run_deployment(number: int, *, worker: str) -> datetime | None:
+    """Advance the change request's deployment as far as possible. Does nothing if no work is due.
+
+    Args:
+        number: the change request number.
+        worker: the worker's display name. Each call gets its own lease.
+
+    Returns:
+        The time at which the deployment resumes, if this call suspended it.
+    """
+    if not verify_model_versions(get_models_to_deploy(number)):
+        return None  # another worker is checking the models; the sweep retries
+    is_resumed = Deployment.objects.unfinished().filter(change_request=number).exists()
+    work = claim_deployment(number, worker=worker)
+    if work is None:
+        return None
+    work.is_resumed = is_resumed
+    try:
+        return _run_attempt(work)
+    except LeaseLost as lost:
+        log.info("lease_lost", change_request=number, reason=str(lost))
+    except (DatabaseError, InterfaceError):
+        raise  # the lease expires and the sweep picks up the deployment
+    except SoftTimeLimitExceeded:
+        release_lease(work)  # not a target error: another task continues
+        log.info("handed_on", change_request=number)
+    except Exception as error:
+        record_transient_error(work, why=f"An internal error occurred ({type(error).__name__}).")
+        raise
+    except BaseException:  # the worker is shutting down
+        release_lease(work)
+        raise
+    return None
+
+
+def _run_attempt(work: Work) -> datetime | None:
+    try:
+        if work.deployment.reason:
+            _roll_back(work)
+        else:
+            _advance(work)
+    except DeploymentSuspended as suspended:
+        suspend_deployment(work, suspended.resume_at)
+        return suspended.resume_at
+    except OutcomeUnknown as unknown:
+        end_as_errored(work, why=str(unknown))
+    except TransientError as error:
+        record_transient_error(work, why=error.sentence)
+    return None
+
+
+def _advance(work: Work) -> None:
+    try:
+        target = _get_target(work)
+        outcome = get_executor(target).advance(work)
+        if isinstance(outcome, Done):
+            work.confirm()
+    except (PermanentError, DeploymentBlocked) as error:
+        by_freeze = isinstance(error, StoppedByFreeze)
+        start_rollback(work, why=error.sentence, by_freeze=by_freeze)
+        _roll_back(work)
+        return
+    match outcome:
+        case Done(summary):
+            end_as_succeeded(work, what=summary)
+        case Later(at):
+            raise DeploymentSuspended(at)
+        case Waits():
+            wait_for_result(work)
+
+
+def _roll_back(work: Work) -> None:
+    try:
+        rollback_errors = get_executor(work.target).put_back(work) if work.steps else []
+    except PermanentError as error:
+        rollback_errors = [error.sentence]
+    end_as_failed(work, refusals=rollback_errors)
+
+
+def _get_target(work: Work) -> Target:
+    try:
+        return work.target
+    except Target.DoesNotExist:
+        raise PermanentError(
+            f"{work.deployment.environment} has no deployment target. Configure one in the "
+            "environment's settings."
+        ) from None

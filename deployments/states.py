@@ -1,0 +1,10 @@
+"""Results that a user or an external system can report for a deployment."""
+
+from django.db.models import TextChoices
+
+
+class Result(TextChoices):
+    """A reported result."""
+
+    SUCCEEDED = "succeeded", "Succeeded"
+    FAILED = "failed", "Failed"

@@ -1,0 +1,1 @@
+"""Deployment targets: connection tests, change locks and retirement."""

@@ -1,0 +1,44 @@
+"""The deployment target's part of the approval statement.
+
+``releases`` may not import this app, so it loads the function from ``settings.STATEMENT_TARGET``.
+"""
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from catalog.models import Environment
+from deployments.executors.port import Document
+from deployments.executors.registry import get_executor, get_executor_by_kind
+from deployments.models import Target
+
+NO_EXECUTOR: Final = "none"
+"""The executor value in the statement of an environment without a target."""
+
+
+def get_statement_target(environment: Environment) -> Document:
+    """Return the environment's target as canonical JSON: no floats, no secrets, no personal data.
+
+    An environment without a target gets a placeholder, so that adding a target invalidates earlier
+    approvals.
+    """
+    target = (
+        Target.objects.filter(environment=environment)
+        .select_related("cluster")
+        .prefetch_related("bindings__artifact")
+        .first()
+    )
+    if target is None:
+        return {"executor": NO_EXECUTOR, "revision": 0}
+    return {
+        "executor": target.executor,
+        "revision": target.revision,
+        "timeout_seconds": target.timeout_seconds,
+        **get_executor(target).signed(target),
+    }
+
+
+def describe_signed_target(signed: Mapping[str, Any]) -> str:
+    """Describe the target in an approval statement of any age."""
+    if signed["executor"] == NO_EXECUTOR:
+        return "no deployment target"
+    return get_executor_by_kind(signed["executor"]).signed_in_words(signed)

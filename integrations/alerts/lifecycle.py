@@ -1,0 +1,94 @@
+"""Open and close alerts, with their findings and audit events. Called inside an action."""
+
+from datetime import datetime
+from itertools import count
+from typing import Final
+
+from audit.recording.record import record
+from catalog.models import get_system_user
+from deployments.findings.transitions import close_finding, open_finding
+from integrations.alerts.audit_events import AlertEvent
+from integrations.alerts.base import IncomingAlert
+from integrations.alerts.environment_matching import match_environment
+from integrations.alerts.models import MAX_KEY_LENGTH, AlertState, Reaction, Signal, SignalSource
+from integrations.alerts.queue import enqueue_reaction
+from integrations.alerts.reactions.cancellation import cancel_reaction
+from models_registry.models import Finding, FindingState, Severity
+
+_DEFERRED_REACTIONS: Final = {Reaction.ROLLBACK, Reaction.RETRAINING}
+"""Reactions that a worker runs, because they submit a request of their own."""
+
+
+def open_alert(source: SignalSource, incoming: IncomingAlert, now: datetime) -> Signal:
+    """Store a new alert, open its finding and enqueue its reaction."""
+    environment = match_environment(source, incoming.labels)
+    alert = Signal(
+        source=source,
+        key=incoming.key[:MAX_KEY_LENGTH],
+        severity=incoming.severity,
+        title=incoming.title[:500].replace("\x00", ""),
+        link=incoming.link if incoming.link.startswith(("https://", "http://")) else "",
+        labels=dict(incoming.labels),
+        environment=environment,
+        started_at=min(incoming.started_at or now, now),
+        heard_at=now,
+        is_due=environment is not None and source.reaction in _DEFERRED_REACTIONS,
+    )
+    alert.link = alert.link[:1000]
+    if environment is not None and source.reaction != Reaction.NOTE:
+        alert.finding = open_finding(
+            environment,
+            "alert",
+            place=_build_finding_location(alert),
+            sentence=f"Alert from {source.name}: {alert.title}",
+            severity=Severity(alert.severity),
+            facts={"link": alert.link, "labels": alert.labels},
+        )
+    alert.save(force_insert=True)
+    _record_event(AlertEvent.OPENED, alert)
+    if alert.is_due:
+        enqueue_reaction(alert.pk)
+    return alert
+
+
+def _build_finding_location(alert: Signal) -> str:
+    """Return the finding's location, numbered if another open alert has the same title."""
+    location = f"{alert.title[:120]} ({alert.source.name})"
+    open_findings = Finding.objects.unsettled().filter(environment=alert.environment, kind="alert")
+    taken = set(open_findings.filter(place__startswith=location).values_list("place", flat=True))
+    numbered = (f"{location} {number}" for number in count(2))
+    return (
+        location
+        if location not in taken
+        else next(candidate for candidate in numbered if candidate not in taken)
+    )
+
+
+def close_alert(alert: Signal, now: datetime, reason: str) -> None:
+    """Close the alert, and cancel its reaction if that has not started."""
+    # A worker may have reacted since the caller read the row.
+    alert.refresh_from_db(
+        fields=["is_due", "consequence", "change_request", "retraining"],
+        from_queryset=Signal.objects.select_for_update(no_key=True),
+    )
+    if alert.is_due:
+        alert.consequence = "No automatic reaction: the alert ended first."
+    cancel_reaction(alert, reason="The alert has ended.")
+    alert.state, alert.ended_at, alert.heard_at = AlertState.CLOSED, now, now
+    alert.is_due = False
+    alert.save()
+    if alert.finding is not None and alert.finding.state != FindingState.SETTLED:
+        close_finding(alert.finding, reason)
+    _record_event(AlertEvent.CLOSED, alert)
+
+
+def _record_event(event: AlertEvent, alert: Signal) -> None:
+    record(
+        event,
+        subject=alert.environment or alert.source,
+        by=get_system_user(),
+        source=alert.source.name,
+        title=alert.title,
+        severity=str(alert.severity),
+        signal=alert.pk,
+    )

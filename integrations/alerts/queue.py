@@ -1,0 +1,12 @@
+"""Enqueue alert tasks. The periodic sweep picks up any that are lost."""
+
+from typing import Final
+
+from catalog.workers import enqueue
+
+REACT_TASK: Final = "signals.react"
+
+
+def enqueue_reaction(alert_id: int) -> None:
+    """Enqueue the automatic reaction to an alert."""
+    enqueue.enqueue_task(REACT_TASK, alert_id)

@@ -1,0 +1,1 @@
+"""The notifier process and its background jobs."""

@@ -1,0 +1,154 @@
+"""Decide whether a pipeline run may deploy now."""
+
+from dataclasses import dataclass, replace
+from hashlib import sha256
+from typing import Final
+
+from django.db import transaction
+
+from audit.recording.record import record
+from catalog.db.locking import lock_row
+from catalog.errors import InvalidInput, NotFound
+from catalog.models import Environment, User
+from catalog.permissions import Permission, require_permission
+from integrations.ci_gates.actions.record_gate_request import record_gate_request
+from integrations.ci_gates.audit_events import GateEvent
+from integrations.ci_gates.base import GateRequestInput
+from integrations.ci_gates.decisions import (
+    decide_gate_request,
+    evaluate_due_requests,
+    format_gate_message,
+    record_gate_decision,
+)
+from integrations.ci_gates.models import GateConnection, GateRequest, GateState
+from integrations.ci_gates.references import parse_change_request_number
+from integrations.ci_gates.registry import get_ci_systems
+
+_DECISIONS: Final = {True: "approved", False: "rejected", None: "pending"}
+
+
+@dataclass(frozen=True)
+class GateDecision:
+    """The gate's response to a pipeline.
+
+    Attributes:
+        decision: ``approved``, ``rejected``, or ``pending`` if the pipeline should poll again.
+        gate_request: the ID of the stored gate request.
+    """
+
+    decision: str
+    summary: str
+    change_request: int | None
+    gate_request: int
+
+
+def check_gate(  # noqa: PLR0913 -- the fields of the API call
+    environment: Environment,
+    *,
+    run: str,
+    job: str = "",
+    commit: str = "",
+    repository: str = "",
+    change_request: str = "",
+    callback: str = "",
+    system: str = "pipeline",
+    by: User,
+) -> GateDecision:
+    """Check clearance now. A run may call this repeatedly, and every call is checked again.
+
+    Args:
+        environment: the deployment's destination.
+        run: the pipeline's ID for this run. An approval can be used by one run only.
+        job: the job name, if several jobs of the run call the gate.
+        commit: the commit being deployed.
+        repository: URL of the repository that the commit belongs to.
+        change_request: the change request, if the pipeline knows it.
+        callback: a path under the connection's URL that receives the decision.
+        system: the CI system, if Gatehouse must resume the job there.
+        by: the pipeline's account.
+
+    Raises:
+        NotPermitted: ``by`` may not submit changes to this environment.
+        InvalidInput: the change request reference is invalid, or the system is not connected.
+    """
+    require_permission(Permission.SUBMIT_CHANGE, by, environment)
+    if change_request and parse_change_request_number(change_request) is None:
+        raise InvalidInput.for_field("change_request", "Use the format CR-12.")
+    connection = _get_or_create_connection(environment, system, by=by)
+    gate_input = GateRequestInput(
+        external_id=f"{environment.name}/{run}/{job}"[:200],
+        environment=environment.name,
+        run=run,
+        commit=commit,
+        repository=repository,
+        change_request=parse_change_request_number(change_request),
+        callback={"path": callback, "job": job},
+    )
+    gate_input = replace(gate_input, external_id=_resolve_external_id(connection, gate_input))
+    return _evaluate(record_gate_request(connection, gate_input, by=by))
+
+
+def poll_gate(environment: Environment, gate_request: int, *, by: User) -> GateDecision:
+    """Repeat an earlier gate check of the same account, for systems that can only poll with GET.
+
+    Raises:
+        NotPermitted: ``by`` may not submit changes to this environment.
+        NotFound: this account made no such gate request for the environment.
+    """
+    require_permission(Permission.SUBMIT_CHANGE, by, environment)
+    own_requests = GateRequest.objects.filter(environment=environment, asked_by=by)
+    stored_request = own_requests.filter(pk=gate_request).first()
+    if stored_request is None:
+        raise NotFound(f"This account has no gate request {gate_request} for {environment.name}.")
+    return _evaluate(stored_request)
+
+
+@transaction.atomic(durable=True)
+def _get_or_create_connection(environment: Environment, name: str, *, by: User) -> GateConnection:
+    """Return the project's connection, creating it if the system needs no configuration."""
+    project, system = lock_row(environment.project), get_ci_systems()[name]
+    connection = GateConnection.objects.filter(project=project, system=name, ended_at=None).first()
+    if connection is None and system.required_fields:
+        raise InvalidInput.for_field(
+            "system",
+            f"{system.title} is not connected to {project.slug}. Connect it on the project's CI gates page.",
+        )
+    if connection is None:
+        connection = GateConnection.objects.create(project=project, system=name, created_by=by)
+        record(
+            GateEvent.CONNECTED, subject=connection, by=by, system=system.title, place="any address"
+        )
+    return connection
+
+
+def _resolve_external_id(connection: GateConnection, gate_input: GateRequestInput) -> str:
+    """Return a separate ID if the job previously asked about another commit or change request."""
+    earlier = connection.requests.filter(external_id=gate_input.external_id).first()
+    subject = (gate_input.run, gate_input.commit, gate_input.change_request)
+    if earlier is None or (earlier.run, earlier.commit, earlier.asked_for) == subject:
+        return gate_input.external_id
+    return sha256(repr((gate_input.external_id, subject)).encode()).hexdigest()
+
+
+def _evaluate(gate_request: GateRequest) -> GateDecision:
+    if gate_request.state in {GateState.REJECTED, GateState.EXPIRED}:
+        return GateDecision(
+            "rejected", gate_request.said, gate_request.change_request_id, gate_request.pk
+        )
+    evaluate_due_requests(gate_request)
+    with transaction.atomic(durable=True):
+        rows = GateRequest.objects.select_for_update(of=("self",))
+        related = rows.select_related("connection", "environment", "change_request")
+        gate_request = related.get(pk=gate_request.pk)
+        match = decide_gate_request(gate_request)
+        uses_callback = get_ci_systems()[gate_request.connection.system].uses_callback(gate_request)
+        if (
+            match.approved is not None
+            and gate_request.state == GateState.WAITING
+            and not uses_callback
+        ):
+            record_gate_decision(gate_request, match, format_gate_message(match))
+    number = match.request.number if match.request else None
+    return GateDecision(
+        _DECISIONS[match.approved], format_gate_message(match), number, gate_request.pk
+    )

@@ -1,0 +1,83 @@
+"""Connect a CI system to a project."""
+
+from django.db import transaction
+
+from audit.recording.record import record
+from catalog.errors import InvalidInput
+from catalog.models import Environment, Project, User
+from catalog.permissions import Permission, require_permission
+from catalog.secrets.binding import bind_secret
+from common.http.guard import OutgoingBlocked, check_url
+from common.http.webhook_signing import SECRET_NAME_PATTERN
+from integrations.ci_gates.audit_events import GateEvent
+from integrations.ci_gates.models import GateConnection
+from integrations.ci_gates.registry import get_ci_systems
+from integrations.ci_gates.secrets import credentials_ref, verification_ref
+
+
+@transaction.atomic(durable=True)
+def connect_ci_system(
+    project: Project,
+    *,
+    system: str,
+    url: str = "",
+    account: str = "",
+    environment: str = "",
+    secret: str = "",
+    credentials: str = "",
+    by: User,
+) -> GateConnection:
+    """Connect a CI system so that its deployments wait for the project's change requests.
+
+    Raises:
+        NotPermitted: the user lacks ``manage_project``.
+        InvalidInput: a field is invalid.
+    """
+    require_permission(Permission.MANAGE_PROJECT, by, project)
+    ci_system = get_ci_systems().get(system)
+    if ci_system is None:
+        raise InvalidInput.for_field(
+            "system", f"Unknown CI system. Use one of {', '.join(get_ci_systems())}."
+        )
+    connection = GateConnection(
+        project=project,
+        system=system,
+        url=url.strip().rstrip("/"),
+        account=account.strip(),
+        environment=_get_environment(project, environment) if environment else None,
+        secret=secret,
+        credentials=credentials,
+        created_by=by,
+    )
+    ci_system.validate(connection)
+    if connection.url:
+        try:
+            check_url(connection.url)
+        except OutgoingBlocked as error:
+            raise InvalidInput.for_field("url", error.message) from error
+    for name in ("secret", "credentials"):
+        if getattr(connection, name) and not SECRET_NAME_PATTERN.fullmatch(
+            getattr(connection, name)
+        ):
+            raise InvalidInput.for_field(
+                name,
+                "Enter the name of a mounted secret file, not its content or path.",
+            )
+    bind_secret(credentials_ref(connection), field="credentials", by=by)
+    bind_secret(verification_ref(connection), field="secret", by=by)
+    connection.save(force_insert=True)
+    record(
+        GateEvent.CONNECTED,
+        subject=connection,
+        by=by,
+        system=ci_system.title,
+        place=connection.url or "any address",
+    )
+    return connection
+
+
+def _get_environment(project: Project, name: str) -> Environment:
+    environment = project.environments.in_use().filter(name__now_or_formerly=name).first()
+    if environment is None:
+        raise InvalidInput.for_field("environment", f"{project.slug} has no environment {name}.")
+    return environment

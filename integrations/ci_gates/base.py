@@ -1,0 +1,115 @@
+"""Base class for CI system adapters."""
+
+from abc import ABC
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field
+from datetime import timedelta
+from typing import Any, ClassVar
+
+from catalog.errors import InvalidInput
+from integrations.ci_gates.models import GateConnection, GateRequest
+
+
+@dataclass(frozen=True)
+class GateRequestInput:
+    """A gate request parsed from a CI system's payload.
+
+    Attributes:
+        callback_token: a token that is valid only for responding to this request.
+        exempt_reason: why the run needs no change request.
+    """
+
+    external_id: str
+    environment: str
+    run: str = ""
+    commit: str = ""
+    repository: str = ""
+    change_request: int | None = None
+    link: str = ""
+    callback: Mapping[str, Any] = field(default_factory=dict)
+    callback_token: str = field(default="", repr=False)
+    exempt_reason: str = ""
+
+
+class CiSystemAdapter(ABC):
+    """Adapts one CI system's deployment gate.
+
+    Attributes:
+        name: the key used in the API and the database.
+        title: the display name.
+        required_fields: the connection fields that must be set.
+        timeout: how long the system waits for a decision.
+        max_progress_updates: how many updates the system accepts before the decision.
+        keepalive_interval: how often the system needs an update to keep waiting.
+        reject_before_timeout: how long before the timeout to reject with an explanation.
+        is_polled: whether Gatehouse polls for requests instead of receiving webhooks.
+        jobs_call_api: whether the system's jobs call the gate API themselves.
+    """
+
+    name: ClassVar[str]
+    title: ClassVar[str]
+    required_fields: ClassVar[tuple[str, ...]] = ()
+    timeout: ClassVar[timedelta] = timedelta(days=30)
+    max_progress_updates: ClassVar[int] = 0
+    keepalive_interval: ClassVar[timedelta | None] = None
+    reject_before_timeout: ClassVar[timedelta] = timedelta()
+    is_polled: ClassVar[bool] = False
+    jobs_call_api: ClassVar[bool] = False
+
+    def validate(self, connection: GateConnection) -> None:
+        """Validate a connection before it is saved.
+
+        Raises:
+            InvalidInput: a field is missing or not supported.
+        """
+        for name in ("url", "account", "environment", "secret", "credentials"):
+            if name in self.required_fields and not getattr(connection, name):
+                raise InvalidInput.for_field(name, f"{self.title} requires the field {name}.")
+        if connection.environment and "environment" not in self.required_fields:
+            raise InvalidInput.for_field(
+                "environment",
+                f"{self.title} sends the environment with each request. Leave this field empty.",
+            )
+
+    def parse_webhook(
+        self, connection: GateConnection, headers: Mapping[str, str], body: bytes
+    ) -> GateRequestInput | None:
+        """Parse a webhook. Return None if it needs no decision.
+
+        Raises:
+            WebhookRejected: the signature or the body is invalid.
+        """
+        raise NotImplementedError
+
+    def fetch_pending_requests(self, connection: GateConnection) -> Iterable[GateRequestInput]:
+        """Fetch the waiting deployments of a polled system.
+
+        Raises:
+            TransientError: the system is unavailable.
+        """
+        return ()
+
+    def uses_callback(self, request: GateRequest) -> bool:
+        """Return whether the decision is sent by callback instead of being polled by the job."""
+        return True
+
+    def send_progress(self, connection: GateConnection, request: GateRequest, text: str) -> None:
+        """Send a progress update.
+
+        Raises:
+            EndpointGone: the job is no longer waiting.
+            IntegrationError: the system did not accept the update.
+        """
+        raise NotImplementedError
+
+    def send_decision(
+        self, connection: GateConnection, request: GateRequest, *, approved: bool, text: str
+    ) -> None:
+        """Approve or reject the deployment.
+
+        Raises:
+            EndpointGone: the job is no longer waiting and was not approved.
+            PermanentError: the system rejected the call, and the job is still waiting.
+            TransientError: the outcome is unknown.
+        """
+        raise NotImplementedError

@@ -1,0 +1,129 @@
+"""Decide a gate request with the clearance check, and store the decision with its event."""
+
+from typing import Any
+
+from django.db.models import Q
+from django.utils import timezone
+
+from audit.recording.record import record
+from catalog.models import get_system_user
+from deployments.actions.claim import lock_for_start, start_if_cleared
+from deployments.lifecycle.pipeline_runs import assign_to_run, unassign_run
+from deployments.lifecycle.queue import get_models_to_deploy
+from integrations.ci_gates.audit_events import GateEvent
+from integrations.ci_gates.matching import GateMatch, match_gate_request
+from integrations.ci_gates.models import GateConnection, GateRequest, GateState
+from integrations.ci_gates.registry import get_ci_systems
+from integrations.notifications.message import build_absolute_url
+from models_registry.workers.pre_deployment_check import MAX_RESULT_AGE
+from releases.actions.reevaluate import reevaluate
+from releases.changes.list_rows import get_change_request_url
+from releases.changes.locking import lock_change_request
+from releases.clearance import check_clearance
+from releases.models import ChangeRequest
+from releases.states import APPROVED_STATES, OPEN_STATES, STARTED_STATES, ChangeRequestState
+
+
+def evaluate_due_requests(gate_request: GateRequest) -> None:
+    """Re-evaluate the request and its competitors if overdue. Call outside a transaction."""
+    request = match_gate_request(gate_request).request
+    if request is None:
+        return
+    due = ChangeRequest.objects.filter(
+        Q(state__in=APPROVED_STATES) | Q(pk=request.pk, state__in=OPEN_STATES),
+        environment=request.environment_id,
+        check_again_at__lte=timezone.now(),
+    )
+    for number in due.order_by("number").values_list("number", flat=True):
+        reevaluate(number, by=get_system_user())
+
+
+def decide_gate_request(gate_request: GateRequest) -> GateMatch:
+    """Decide in the caller's transaction. Approving starts the deployment and claims the approval."""
+    match = match_gate_request(gate_request)
+    request = lock_for_start(match.request.pk) if match.request and match.needs_clearance else None
+    if request is not None:
+        gate_request.change_request = request
+        match = match_gate_request(
+            gate_request
+        )  # another run may have taken it while we waited for the lock
+        if match.needs_clearance:
+            match = (
+                _apply_clearance(gate_request, request)
+                if match.request == request
+                else GateMatch(match.text)
+            )
+    if gate_request.state == GateState.WAITING:
+        gate_request.change_request = match.request
+        gate_request.save(update_fields=["change_request", "has_claimed"])
+    return match
+
+
+def _apply_clearance(gate_request: GateRequest, request: ChangeRequest) -> GateMatch:
+    clearance = check_clearance(request, is_retry=gate_request.has_claimed)
+    if request.state == ChangeRequestState.QUEUED:
+        unverified = get_models_to_deploy(request.pk).exclude(
+            confirmed_at__gt=timezone.now() - MAX_RESULT_AGE
+        )
+        if clearance.granted and unverified.exists():
+            return GateMatch(f"{request.label}: A worker is verifying its models.", request)
+        start_if_cleared(request, clearance)
+        if (
+            clearance.granted and request.state not in STARTED_STATES
+        ):  # superseded instead of started
+            clearance = check_clearance(request)
+    if not clearance.granted:
+        text = " ".join(clearance.reasons)
+        if clearance.blocked_by:
+            text += f" See {build_absolute_url(get_change_request_url(clearance.blocked_by))} for the blocker."
+        if clearance.is_final:
+            return GateMatch(text, request, approved=False, audit_text=clearance.reasons[-1])
+        return GateMatch(f"{request.label}: {text}", request)
+    if not gate_request.has_claimed:
+        gate_request.has_claimed = True
+        assign_to_run(request, gate_request.asked_by)
+    return GateMatch(f"{request.label} is approved and cleared to deploy.", request, approved=True)
+
+
+def release_approval(gate_request: GateRequest) -> None:
+    """Release the claimed approval, because the CI system did not let the job run."""
+    if not gate_request.has_claimed or gate_request.change_request_id is None:
+        return
+    gate_request.has_claimed = False
+    gate_request.save(update_fields=["has_claimed"])
+    request = lock_change_request(gate_request.change_request_id)
+    if not GateRequest.objects.filter(change_request=request, has_claimed=True).exists():
+        unassign_run(request)
+
+
+def record_gate_decision(request: GateRequest, match: GateMatch, text: str) -> None:
+    """Store the decision sent to the CI system and link the change request it was based on."""
+    request.change_request = match.request
+    request.end(GateState.APPROVED if match.approved else GateState.REJECTED, text)
+    if match.approved and match.request is None:
+        return  # the run deploys nothing, so there is no decision to audit
+    subject: ChangeRequest | GateConnection = match.request or request.connection
+    facts: dict[str, Any] = {
+        "system": get_ci_systems()[request.connection.system].title,
+        "environment": request.named,
+        "link": request.link,
+    }
+    if match.approved:
+        record(GateEvent.OPENED, subject=subject, by=get_system_user(), **facts)
+        return
+    reason = match.audit_text or match.text
+    record(
+        GateEvent.REFUSED,
+        subject=subject,
+        by=get_system_user(),
+        outcome="denied",
+        why=reason,
+        **facts,
+    )
+
+
+def format_gate_message(match: GateMatch) -> str:
+    """Return the decision's message followed by the change request's URL."""
+    if match.request is None:
+        return match.text
+    return f"{match.text} {build_absolute_url(get_change_request_url(match.request.number))}"

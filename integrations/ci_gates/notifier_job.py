@@ -1,0 +1,41 @@
+"""The notifier job that sends gate decisions to CI systems."""
+
+from collections.abc import Sequence
+from typing import Final
+
+from django.db.models import Exists, OuterRef, Q
+from django.utils import timezone
+
+from integrations.ci_gates.models import GateConnection, GateRequest, GateState
+from integrations.ci_gates.processing import POLL_INTERVAL, process_gate_connection
+from integrations.ci_gates.registry import get_ci_systems
+
+
+class GateDecisionJob:
+    """Processes each connection separately, so that an unresponsive system delays no other."""
+
+    name = "deployment gates"
+
+    def discover_work(self) -> None:
+        """Do nothing: requests arrive by webhook or are polled in ``run``."""
+
+    def get_due_ids(self) -> Sequence[int]:
+        """Return the connections that have pending requests or are due for polling."""
+        waiting = GateRequest.objects.filter(connection=OuterRef("pk"), state=GateState.WAITING)
+        polled_systems = [name for name, system in get_ci_systems().items() if system.is_polled]
+        is_poll_due = Q(system__in=polled_systems) & (
+            Q(looked_at=None) | Q(looked_at__lte=timezone.now() - POLL_INTERVAL)
+        )
+        rows = GateConnection.objects.filter(
+            GateConnection.unleased_condition(),
+            GateConnection.backoff_elapsed_condition(),
+            ended_at=None,
+        )
+        return list(rows.filter(Exists(waiting) | is_poll_due).values_list("pk", flat=True))
+
+    def run(self, pk: int, *, worker: str) -> None:
+        """Process one connection."""
+        process_gate_connection(pk)
+
+
+JOB: Final = GateDecisionJob()

@@ -1,0 +1,27 @@
+"""The secrets that CI gate connections use."""
+
+from catalog.secrets.models import SecretSource
+from catalog.secrets.reference import SecretRef
+from integrations.ci_gates.models import GateConnection
+from integrations.outbound.client import load_secret
+
+
+def verification_ref(connection: GateConnection) -> SecretRef:
+    """Return the key that verifies the CI system's calls."""
+    return SecretRef(SecretSource.GATES, connection.secret, connection.project_id)
+
+
+def credentials_ref(connection: GateConnection) -> SecretRef:
+    """Return the token or private key for the CI system's API."""
+    return SecretRef(
+        SecretSource.NOTIFICATIONS, connection.credentials, connection.project_id, connection.url
+    )
+
+
+def load_credentials(connection: GateConnection) -> str:
+    """Return the value of the connection's credentials.
+
+    Raises:
+        TransientError: the secret is missing, or not bound to this project and host.
+    """
+    return load_secret(credentials_ref(connection))

@@ -1,0 +1,83 @@
+"""Gate adapter for CircleCI approval jobs.
+
+Source: circleci.com/docs, "Workflow orchestration", "Hold a workflow for a manual approval". A held
+job can be approved or canceled through API v2 for 90 days. CircleCI sends no webhook when a hold
+starts, so the preceding job calls the gate API.
+"""
+
+from datetime import timedelta
+from typing import Any, Final
+from urllib.parse import quote
+
+from integrations.ci_gates.base import CiSystemAdapter
+from integrations.ci_gates.models import GateConnection, GateRequest
+from integrations.ci_gates.secrets import load_credentials
+from integrations.outbound.client import (
+    EndpointGone,
+    TransientError,
+    parse_json_response,
+    send_request,
+)
+
+_ACTIVE_WORKFLOW_STATES: Final = frozenset({"running", "on_hold", "failing"})
+"""Workflow states in which a job can still be put on hold."""
+_NOT_FOUND_STATUSES: Final = (404, 410)
+"""The workflow does not exist, or the token cannot access it."""
+
+
+class CircleCI(CiSystemAdapter):
+    """Approves or cancels the approval job that the preceding job named."""
+
+    name = "circleci"
+    title = "CircleCI"
+    required_fields = ("url", "credentials")
+    timeout = timedelta(days=90)
+    jobs_call_api = True
+
+    def send_decision(
+        self, connection: GateConnection, request: GateRequest, *, approved: bool, text: str
+    ) -> None:
+        """Approve or cancel the job that holds the workflow."""
+        workflow = f"workflow/{quote(request.run, safe='')}"
+        job = self._find_held_job(connection, workflow, request.answer["job"])
+        if job is None:
+            return  # a user approved it in CircleCI; the run continues and has used the approval
+        if approved:
+            self._call(connection, "POST", f"{workflow}/approve/{job}")
+        else:
+            self._call(connection, "POST", f"jobs/{job}/cancel")
+
+    def _find_held_job(self, connection: GateConnection, workflow: str, name: str) -> str | None:
+        """Return the ID of the held job, or None if it is already approved.
+
+        Raises:
+            TransientError: the workflow has not reached the job yet.
+            EndpointGone: the workflow will never reach the job.
+        """
+        jobs = self._call(connection, "GET", f"{workflow}/job")["items"]
+        approval_job = next((job for job in jobs if job["name"] == name), None)
+        if approval_job is None or approval_job.get("type") != "approval":
+            raise EndpointGone(f"The workflow has no approval job {name}.")
+        if approval_job["status"] == "on_hold":
+            return str(approval_job.get("approval_request_id") or approval_job["id"])
+        if approval_job["status"] == "success":
+            return None
+        state = self._call(connection, "GET", workflow)["status"]
+        if state not in _ACTIVE_WORKFLOW_STATES:
+            raise EndpointGone(f"The workflow ended with status {state} before it reached {name}.")
+        raise TransientError(f"The workflow has not reached {name} yet.", wait=10)
+
+    def _call(self, connection: GateConnection, method: str, path: str) -> Any:
+        token = load_credentials(connection)
+        if not token.isascii() or not token.isprintable():
+            raise TransientError(
+                f"The secret {connection.credentials} is not a valid token. It must be one line of ASCII."
+            )
+        url, headers = f"{connection.url}/api/v2/{path}", {"circle-token": token}
+        response = send_request(
+            url, b"", headers, method=method, gone=_NOT_FOUND_STATUSES, hidden=[token]
+        )
+        return parse_json_response(response)
+
+
+SYSTEM: Final = CircleCI()

@@ -1,0 +1,112 @@
+"""Gate adapter for GitLab deployment approvals, acting as a bot approver.
+
+Source: docs.gitlab.com, "Deployments API". Blocked deployments are listed, then approved or
+rejected with ``POST …/deployments/:id/approval``. Approval does not start the job, so the adapter
+also plays it.
+"""
+
+from collections.abc import Iterable
+from typing import Any, Final
+from urllib.parse import quote
+
+from audit.parts import get_facts_section
+from integrations.ci_gates.base import CiSystemAdapter, GateRequestInput
+from integrations.ci_gates.models import GateConnection, GateRequest
+from integrations.ci_gates.references import extract_repository_url
+from integrations.ci_gates.secrets import load_credentials
+from integrations.notifications.message import truncate_text
+from integrations.outbound.client import (
+    EndpointGone,
+    PermanentError,
+    TransientError,
+    parse_json_response,
+    send_request,
+)
+
+_MAX_COMMENT_LENGTH: Final = 255
+_NOT_WAITING_ERROR: Final = "not waiting for approvals"
+"""Every error of ``Deployments::ApprovalService`` is a 400; only this one means that the job is gone."""
+_PAGE_SIZE: Final = 50
+
+
+class GitLab(CiSystemAdapter):
+    """Polls for blocked deployments, because older GitLab versions send no webhook for them."""
+
+    name = "gitlab"
+    title = "GitLab CI"
+    required_fields = ("url", "account", "credentials")
+    is_polled = True
+
+    def fetch_pending_requests(self, connection: GateConnection) -> Iterable[GateRequestInput]:
+        """Return the project's blocked deployments."""
+        url = (
+            f"{self._get_project_url(connection)}/deployments?status=blocked&per_page={_PAGE_SIZE}"
+        )
+        deployments = parse_json_response(self._call(connection, "GET", url, b""))
+        return [
+            self._parse_deployment(deployment)
+            for deployment in deployments
+            if isinstance(deployment, dict)
+        ]
+
+    def send_decision(
+        self, connection: GateConnection, request: GateRequest, *, approved: bool, text: str
+    ) -> None:
+        """Approve the deployment and start its job, or reject it."""
+        project = self._get_project_url(connection)
+        if not (approved and request.answer.get("approved")):
+            self._submit_decision(connection, request, approved=approved, text=text)
+        job = request.answer.get("job")
+        if approved and job:
+            try:
+                self._call(connection, "POST", f"{project}/jobs/{int(job)}/play", {})
+            except PermanentError:
+                return  # the job is already running
+
+    def _submit_decision(
+        self, connection: GateConnection, request: GateRequest, *, approved: bool, text: str
+    ) -> None:
+        url = f"{self._get_project_url(connection)}/deployments/{request.external_id}/approval"
+        body = {
+            "status": "approved" if approved else "rejected",
+            "comment": truncate_text(text, _MAX_COMMENT_LENGTH),
+        }
+        try:
+            self._call(connection, "POST", url, body)
+        except PermanentError as error:
+            if _NOT_WAITING_ERROR in error.message:
+                raise EndpointGone(error.message) from error
+            raise
+        # GitLab rejects a second approval, so a retry must only start the job.
+        request.answer["approved"] = approved
+        request.save(update_fields=["answer"])
+
+    def _parse_deployment(self, deployment: dict[str, Any]) -> GateRequestInput:
+        job = get_facts_section(deployment, "deployable")
+        pipeline = get_facts_section(job, "pipeline")
+        return GateRequestInput(
+            external_id=str(deployment.get("id")),
+            environment=str(get_facts_section(deployment, "environment").get("name", "")),
+            run=str(pipeline.get("id", "")),
+            commit=str(deployment.get("sha", "")),
+            repository=extract_repository_url(job.get("web_url")),
+            link=str(job.get("web_url", "")),
+            callback={"job": job.get("id")},
+        )
+
+    def _get_project_url(self, connection: GateConnection) -> str:
+        return f"{connection.url}/api/v4/projects/{quote(connection.account, safe='')}"
+
+    def _call(self, connection: GateConnection, method: str, url: str, body: Any) -> Any:
+        token = load_credentials(connection)
+        if not token.isascii() or not token.isprintable():
+            raise TransientError(
+                f"The secret {connection.credentials} is not a valid token. It must be one line of ASCII."
+            )
+        headers = {"private-token": token}
+        return send_request(
+            url, body, headers, method=method, final=(400, 404, 422), hidden=[token]
+        )
+
+
+SYSTEM: Final = GitLab()

@@ -1,9 +1,0 @@
-"""CI gates, which make deployment jobs wait until a change request is cleared."""
-
-from django.apps import AppConfig
-
-
-class DeploymentGatesConfig(AppConfig):
-    name = "integrations.deployment_gates"
-    label = "deployment_gates"
-    verbose_name = "CI gates"

@@ -1,0 +1,106 @@
+"""API endpoints for a project's repositories."""
+
+from typing import Any
+
+from rest_framework import serializers
+from rest_framework.request import Request
+from rest_framework.response import Response
+
+from catalog.api.endpoint import Endpoint
+from catalog.api.openapi import api_operation
+from catalog.api.strict import StrictCharField, StrictChoiceField, StrictSerializer
+from catalog.models import TokenScope as Scope
+from integrations.git_providers.actions.add_repository import add_repository
+from integrations.git_providers.actions.remove_repository import remove_repository
+from integrations.git_providers.models import Repository
+from integrations.git_providers.registry import get_git_providers
+
+_PROVIDER_CHOICES = [(name, provider.title) for name, provider in get_git_providers().items()]
+
+
+class RepositorySerializer(serializers.Serializer[Any]):
+    """A repository at a Git provider. The token is never included."""
+
+    id = serializers.IntegerField()
+    project = serializers.CharField(source="project.slug")
+    forge = serializers.ChoiceField(_PROVIDER_CHOICES)
+    address = serializers.CharField()
+    tickets = serializers.CharField()
+    trouble = serializers.CharField(help_text="The error from the last failed request, if any.")
+    looked_at = serializers.DateTimeField(
+        allow_null=True, help_text="When the Git provider last responded."
+    )
+    created_at = serializers.DateTimeField()
+
+
+class NewRepositorySerializer(StrictSerializer):
+    """A repository to add."""
+
+    address = StrictCharField(
+        max_length=300, help_text="The repository's URL, such as https://github.com/acme/api."
+    )
+    forge = StrictChoiceField(
+        _PROVIDER_CHOICES,
+        required=False,
+        help_text="The Git provider. Required if it cannot be detected from the host name.",
+    )
+    secret = StrictCharField(
+        max_length=100,
+        required=False,
+        help_text="Name of the file in NOTIFICATION_SECRETS_DIR that contains a read token.",
+    )
+    tickets = StrictCharField(
+        max_length=300,
+        required=False,
+        help_text="The URL prefix of tickets in an external tracker, without the ticket number.",
+    )
+
+
+class RepositoriesView(Endpoint):
+    """``projects/{slug}/repositories/``."""
+
+    queryset = Repository.objects.none()
+
+    @api_operation(
+        "projects",
+        "List a project's repositories",
+        name="repositories_list",
+        response=RepositorySerializer(many=True),
+    )
+    def get(self, request: Request, slug: str) -> Response:
+        """Includes the connection status of each repository."""
+        rows = self.get_project(slug).repositories.standing()
+        return self.list_response(rows.select_related("project"), RepositorySerializer)
+
+    @api_operation(
+        "projects",
+        "Add a repository",
+        name="repositories_create",
+        body=NewRepositorySerializer,
+        response=RepositorySerializer,
+        status=201,
+        scope=Scope.ADMIN,
+    )
+    def post(self, request: Request, slug: str) -> Response:
+        """Gatehouse fetches the commits, pull requests and tickets of each change request from it."""
+        project = self.get_project(slug)
+        repository = add_repository(
+            project, **self.validate_body(NewRepositorySerializer), by=self.caller
+        )
+        return Response(RepositorySerializer(repository).data, status=201)
+
+
+class RepositoryView(Endpoint):
+    """``repositories/{id}/``."""
+
+    @api_operation(
+        "projects",
+        "Remove a repository",
+        name="repositories_delete",
+        status=204,
+        scope=Scope.ADMIN,
+    )
+    def delete(self, request: Request, pk: int) -> Response:
+        """Gatehouse stops querying the Git provider for this repository."""
+        remove_repository(pk, by=self.caller)
+        return Response(status=204)

@@ -1,0 +1,9 @@
+"""Git providers, which supply the commits between the deployed and the requested version."""
+
+from django.apps import AppConfig
+
+
+class GitProvidersConfig(AppConfig):
+    name = "integrations.git_providers"
+    label = "forges"
+    verbose_name = "Git providers"

@@ -1,0 +1,33 @@
+"""The form for adding a repository."""
+
+from django import forms
+
+from integrations.git_providers.registry import get_git_providers
+
+
+class RepositoryForm(forms.Form):
+    """Repository settings. Usually only the URL is needed."""
+
+    address = forms.CharField(
+        label="Repository URL", max_length=300, help_text="https://github.com/acme/payments"
+    )
+    secret = forms.CharField(
+        label="Access token",
+        max_length=100,
+        required=False,
+        help_text="The name of the file in NOTIFICATION_SECRETS_DIR. Not needed for public repositories.",
+    )
+    forge = forms.ChoiceField(label="Git provider", required=False)
+    tickets = forms.CharField(
+        label="External ticket URL",
+        max_length=300,
+        required=False,
+        help_text="A ticket URL without the number, such as https://acme.atlassian.net/browse/PAY-",
+    )
+
+    def __init__(self, *args: object, **options: object) -> None:
+        super().__init__(*args, **options)  # type: ignore[arg-type]  # as Django's own forms take them
+        provider_field = self.fields["forge"]
+        if isinstance(provider_field, forms.ChoiceField):
+            choices = [(name, provider.title) for name, provider in get_git_providers().items()]
+            provider_field.choices = [("", "Detect from URL"), *choices]

@@ -1,0 +1,46 @@
+"""The notifier job that fetches commit comparisons from Git providers."""
+
+from collections.abc import Sequence
+from datetime import timedelta
+from typing import Final
+
+from django.db.models import Exists, OuterRef, Q
+from django.utils import timezone
+
+from integrations.git_providers.models import Repository
+from integrations.git_providers.sync import sync_repository
+from releases.models import ChangeRequest
+
+POLL_INTERVAL: Final = timedelta(seconds=15)
+"""Applies while a change request is open, because the deployed version may change."""
+
+
+class RepositorySyncJob:
+    """Processes each repository separately, so that an unresponsive provider delays no other."""
+
+    name = "forges"
+
+    def discover_work(self) -> None:
+        """Do nothing: due work is derived from the change requests."""
+
+    def get_due_ids(self) -> Sequence[int]:
+        """Return newly added repositories and those of projects with open change requests."""
+        now = timezone.now()
+        open_requests = ChangeRequest.objects.open().filter(project=OuterRef("project"))
+        new_requests = open_requests.filter(requested_at__gt=OuterRef("looked_at"))
+        rows = Repository.objects.standing().filter(
+            Repository.unleased_condition(), Repository.backoff_elapsed_condition()
+        )
+        due = rows.filter(
+            Q(looked_at=None)
+            | Exists(new_requests)
+            | (Q(looked_at__lte=now - POLL_INTERVAL) & Exists(open_requests))
+        )
+        return list(due.values_list("pk", flat=True))
+
+    def run(self, pk: int, *, worker: str) -> None:
+        """Fetch the repository's missing comparisons."""
+        sync_repository(pk)
+
+
+JOB: Final = RepositorySyncJob()

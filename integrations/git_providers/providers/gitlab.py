@@ -1,0 +1,95 @@
+"""Adapter for GitLab.
+
+Sources: docs.gitlab.com, "Repositories API", and ``lib/api``. A comparison returns all commits,
+oldest first, or 404 if either commit is missing. A merge request's ``merge_commit_sha`` and
+``squash_commit_sha`` are null unless that merge method was used; ``sha`` covers fast-forward
+merges.
+"""
+
+from collections.abc import Iterable, Mapping
+from typing import Any, Final
+from urllib.parse import quote
+
+from integrations.git_providers.base import (
+    MAX_COMMITS,
+    MAX_PAGES,
+    CommitRange,
+    GitProvider,
+    MergedPullRequest,
+    ProviderCommit,
+    get_text_field,
+    split_repository_url,
+)
+from integrations.git_providers.client import RepositoryClient
+
+PAGE_SIZE: Final = 100
+
+
+class GitLab(GitProvider):
+    """Groups can be nested, so a project path can have any number of segments."""
+
+    name = "gitlab"
+    title = "GitLab"
+    hosts = ("gitlab",)
+    pull_request_term = "merge request"
+    reference_prefix = "!"
+
+    def get_api_url(self, url: str) -> str:
+        """Encode the whole project path as one URL segment."""
+        host, path = split_repository_url(url.partition("/-/")[0])
+        if len(path) < 2:  # noqa: PLR2004 -- group and project
+            return ""
+        return f"{host}/api/v4/projects/{quote('/'.join(path), safe='')}"
+
+    def get_headers(self, token: str) -> Mapping[str, str]:
+        """Accept a personal, project or group access token."""
+        return {"private-token": token} if token else {}
+
+    def fetch_commit_range(self, client: RepositoryClient, base: str, head: str) -> CommitRange:
+        """Fetch all commits in one request."""
+        payload = client.get("/repository/compare", **{"from": base, "to": head})
+        commits = [
+            ProviderCommit(
+                get_text_field(item, "id"),
+                get_text_field(item, "message"),
+                get_text_field(item, "committed_date"),
+            )
+            for item in payload.get("commits") or ()
+        ]
+        return CommitRange(commits[::-1][:MAX_COMMITS], len(commits))
+
+    def fetch_commit(self, client: RepositoryClient, commit: str) -> Any:
+        """Fetch a commit by SHA."""
+        return client.get(f"/repository/commits/{commit}")
+
+    def fetch_merged_pull_requests(
+        self, client: RepositoryClient, since: str
+    ) -> Iterable[MergedPullRequest]:
+        """List merged merge requests."""
+        params = {
+            "state": "merged",
+            "order_by": "updated_at",
+            "sort": "desc",
+            "updated_after": since,
+        }
+        for number in range(1, MAX_PAGES + 1):
+            payload = client.get("/merge_requests", **params, per_page=PAGE_SIZE, page=number)
+            yield from map(_parse_merge_request, payload)
+            if len(payload) < PAGE_SIZE:
+                return
+
+
+def _parse_merge_request(payload: dict[str, Any]) -> MergedPullRequest:
+    commits = {
+        get_text_field(payload, name) for name in ("merge_commit_sha", "squash_commit_sha", "sha")
+    }
+    return MergedPullRequest(
+        name=f"!{payload.get('iid')}",
+        title=get_text_field(payload, "title"),
+        text=get_text_field(payload, "description"),
+        url=get_text_field(payload, "web_url"),
+        commits=frozenset(commits - {""}),
+    )
+
+
+FORGE: Final = GitLab()

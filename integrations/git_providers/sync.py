@@ -1,0 +1,117 @@
+"""Fetch a repository's comparisons for the open change requests."""
+
+from collections.abc import Iterator
+
+import structlog
+from django.utils import timezone
+
+from catalog.models import ArtifactVersion
+from deployments.live_state.deployed_versions import get_deployed_states
+from integrations.git_providers.client import RepositoryClient, ResourceNotFound
+from integrations.git_providers.commit_ranges import get_commit_ranges
+from integrations.git_providers.comparison import compare_commits
+from integrations.git_providers.models import Comparison, Repository
+from integrations.git_providers.registry import get_git_providers
+from integrations.git_providers.secrets import token_ref
+from integrations.outbound.client import TransientError, load_secret
+from releases.contents.included_versions import NON_CUMULATIVE_KINDS
+from releases.models import ChangeRequest, ReleaseItem
+
+log = structlog.get_logger(__name__)
+
+
+def sync_repository(pk: int) -> None:
+    """Fetch the missing comparisons. Stored ones are never fetched again."""
+    repository = Repository.acquire_lease(pk)
+    if repository is None:
+        return
+    failure: TransientError | None = None
+    try:
+        _fetch_comparisons(repository)
+        repository.looked_at = timezone.now()
+        repository.save(update_fields=["looked_at"])
+    except TransientError as error:
+        failure = error
+        log.warning("forge_waits", repository=str(repository), why=error.message)
+    repository.release_lease(failure)
+
+
+def build_repository_client(repository: Repository) -> RepositoryClient:
+    """Return an API client for the repository, with its token if it has one.
+
+    Raises:
+        TransientError: the token cannot be read.
+    """
+    provider = get_git_providers()[repository.forge]
+    token = load_secret(token_ref(repository)) if repository.secret else ""
+    if not token.isascii() or not token.isprintable():
+        raise TransientError(
+            f"The secret {repository.secret} is not a valid token. It must be one line of ASCII."
+        )
+    return RepositoryClient(
+        provider.title, provider.get_api_url(repository.address), provider.get_headers(token)
+    )
+
+
+def _fetch_comparisons(repository: Repository) -> None:
+    provider, client = get_git_providers()[repository.forge], build_repository_client(repository)
+    try:
+        if repository.looked_at is None:
+            client.get()  # check access at once, so that a new repository shows its status
+        for base, head in _get_missing_ranges(repository):
+            result = compare_commits(
+                provider, client, base=base, head=head, tickets=repository.tickets
+            )
+            if client.has_moved:
+                moved = f"{repository} has moved to a new URL at {provider.title}."
+                result.missing = f"{moved} {result.missing}".strip()
+            Comparison.objects.update_or_create(
+                repository=repository, base=base, head=head, defaults=vars(result)
+            )
+    except ResourceNotFound as error:
+        hint = (
+            "is not readable with the token"
+            if repository.secret
+            else "is private and needs a token"
+        )
+        raise TransientError(
+            f"Cannot find {repository} at {provider.title}. The repository {hint}, or it has moved."
+        ) from error
+
+
+def _get_missing_ranges(repository: Repository) -> Iterator[tuple[str, str]]:
+    """Yield the distinct commit pairs of open change requests that are not compared yet."""
+    requests = ChangeRequest.objects.open().filter(project=repository.project_id)
+    open_requests = list(requests.select_related("environment").order_by("-number"))
+    deployed_ids = {
+        environment.pk: {
+            name: deployed.version_id for name, deployed in live_state.by_artifact.items()
+        }
+        for environment, live_state in get_deployed_states(
+            {request.environment for request in open_requests}
+        )
+    }
+    built = _get_built_versions(open_requests)
+    steps = get_commit_ranges(
+        (
+            (version, deployed_ids[request.environment_id].get(version.artifact.name))
+            for request in open_requests
+            for version in built.get(request.release_id, ())
+        ),
+        list(repository.project.repositories.standing()),
+    )
+    ranges = dict.fromkeys(
+        (step.base, step.head) for step in steps if step.repository == repository
+    )
+    compared = set(repository.comparisons.values_list("base", "head"))
+    yield from (step for step in ranges if step not in compared)
+
+
+def _get_built_versions(requests: list[ChangeRequest]) -> dict[int, list[ArtifactVersion]]:
+    """Return each release's artifact versions that are built from source code."""
+    by_release: dict[int, list[ArtifactVersion]] = {}
+    items = ReleaseItem.objects.filter(release__in={request.release_id for request in requests})
+    for item in items.select_related("artifact_version__artifact"):
+        if item.artifact_version.artifact.kind not in NON_CUMULATIVE_KINDS:
+            by_release.setdefault(item.release_id, []).append(item.artifact_version)
+    return by_release

@@ -1,0 +1,16 @@
+"""Page routes for repositories."""
+
+from django.urls import URLPattern, URLResolver, path
+
+from integrations.git_providers.views.repositories import RemoveRepositoryAction, RepositoriesPage
+
+app_name = "forges"
+
+urlpatterns: list[URLPattern | URLResolver] = [
+    path("projects/<slug:slug>/repositories/", RepositoriesPage.as_view(), name="repositories"),
+    path(
+        "projects/<slug:slug>/repositories/<int:pk>/forget/",
+        RemoveRepositoryAction.as_view(),
+        name="forget-repository",
+    ),
+]

@@ -1,0 +1,61 @@
+"""The page that lists, adds and removes a project's repositories."""
+
+from typing import Any, ClassVar
+
+from django import forms
+from django.http import HttpRequest, HttpResponse
+from django.shortcuts import redirect
+from django.urls import reverse
+
+from catalog.permissions import Permission
+from catalog.views.page import FormPage
+from catalog.views.projects import ProjectPage
+from integrations.git_providers.actions.add_repository import add_repository
+from integrations.git_providers.actions.remove_repository import remove_repository
+from integrations.git_providers.forms import RepositoryForm
+from integrations.git_providers.registry import get_git_providers
+
+
+class RepositoriesPage(FormPage, ProjectPage):
+    """``/projects/<slug>/repositories/``."""
+
+    template_name = "integrations/repositories.html"
+    form_class: ClassVar[type[forms.Form] | None] = RepositoryForm
+
+    def get_context(self) -> dict[str, Any]:
+        """List the repositories with their connection status."""
+        providers = get_git_providers()
+        repositories = list(self.project.repositories.standing())
+        return {
+            **super().get_context(),
+            "repositories": [
+                (repository, providers[repository.forge].title) for repository in repositories
+            ],
+            "is_asking": any(
+                not repository.looked_at and not repository.trouble for repository in repositories
+            ),
+            "may_manage": self.permissions.has(Permission.MANAGE_PROJECT),
+        }
+
+    def perform_action(self, fields: dict[str, Any]) -> str:
+        repository = add_repository(self.project, **fields, by=self.caller)
+        return (
+            f"Added {repository}. Checking access to {get_git_providers()[repository.forge].title}."
+        )
+
+    def get_success_url(self) -> str:
+        return reverse("forges:repositories", args=[self.project.slug])
+
+
+class RemoveRepositoryAction(RepositoriesPage):
+    """``/projects/<slug>/repositories/<pk>/forget/``."""
+
+    form_class = None
+
+    def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
+        """Redirect users who arrive here after signing in again."""
+        return redirect(self.get_success_url())
+
+    def perform_action(self, fields: dict[str, Any]) -> str:
+        remove_repository(self.kwargs["pk"], by=self.caller)
+        return "Repository removed."

@@ -1,0 +1,29 @@
+"""End a subscription."""
+
+from django.db import transaction
+
+from catalog.errors import InvalidInput
+from catalog.models import User
+from integrations.notifications.lifecycle import terminate_subscription
+from integrations.notifications.locking import lock_subscription
+from integrations.notifications.models import Subscription
+
+
+@transaction.atomic(durable=True)
+def end_subscription(pk: int, *, by: User) -> Subscription:
+    """End the subscription and drop its queued messages.
+
+    Raises:
+        NotFound: the subscription does not exist or is not visible to ``by``.
+        NotPermitted: ``by`` cannot manage the subscription.
+        InvalidInput: it is a personal subscription, which can be emptied but not ended.
+        InvalidState: the subscription has already ended.
+    """
+    subscription = lock_subscription(pk, by=by)
+    if subscription.only_mine:
+        raise InvalidInput(
+            "Personal notifications cannot be removed. Deselect all events instead; mandatory "
+            "notifications are still sent."
+        )
+    terminate_subscription(subscription, reason="A user ended the subscription.", by=by)
+    return subscription

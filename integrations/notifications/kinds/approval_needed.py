@@ -1,0 +1,52 @@
+"""Notification: a change request needs approval."""
+
+from collections.abc import Collection
+from datetime import timedelta
+from typing import Final
+
+from integrations.notifications.kind import ChangeRequestNotification
+from integrations.notifications.message import EventContext
+from releases.audit_events import ReleaseEvent
+from releases.changes.list_rows import summarize_blockers
+from releases.models import ChangeRequest
+from releases.states import ChangeRequestState
+
+
+class ApprovalNeeded(ChangeRequestNotification):
+    """Sent once per user and change request, with one reminder a day later."""
+
+    name = "signature_missing"
+    title = "Approval needed"
+    position = 10
+    events = (ReleaseEvent.AWAITING_APPROVAL, ReleaseEvent.APPROVERS_ADDED)
+    verb = "signaturemissing"
+    action = "Review change request"
+
+    def get_recipient_ids(self, context: EventContext) -> Collection[int]:
+        """Notify the eligible approvers."""
+        return set(context.request.waiting_for) if context.request else set()
+
+    def get_dedup_key(self, context: EventContext) -> str:
+        """Deduplicate per change request, so that new evidence does not notify approvers again."""
+        return context.subject
+
+    def get_reminder_delay(self) -> timedelta:
+        return timedelta(days=1)
+
+    def is_still_relevant(self, context: EventContext, user_id: int | None) -> bool:
+        """Relevant while the request awaits this user's approval."""
+        request = context.request
+        if request is None or request.state != ChangeRequestState.AWAITING_APPROVAL:
+            return False
+        return user_id is None or user_id in request.waiting_for
+
+    def get_headline(self, request: ChangeRequest) -> str:
+        return f"needs approval for {request.environment.name}"
+
+    def get_body(self, context: EventContext, request: ChangeRequest) -> str:
+        """List the approver groups that are still needed."""
+        blockers = summarize_blockers(request) or "Waiting for approval."
+        return f"{blockers} Review the changes, then approve or reject the request in Gatehouse."
+
+
+KIND: Final = ApprovalNeeded()

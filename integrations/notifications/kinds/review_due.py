@@ -1,0 +1,54 @@
+"""Notification: a finished emergency change needs an independent review."""
+
+from collections.abc import Collection
+from datetime import timedelta
+from typing import Final
+
+from integrations.notifications.kind import ChangeRequestNotification
+from integrations.notifications.message import EventContext
+from releases.audit_events import ReleaseEvent
+from releases.models import ChangeRequest, Review
+
+
+class ReviewDue(ChangeRequestNotification):
+    """Sent immediately, with one reminder a day later."""
+
+    name = "review_owed"
+    title = "Emergency change needs your review"
+    position = 18
+    events = (ReleaseEvent.REVIEW_OPENED,)
+    is_mandatory = True
+    verb = "reviewowed"
+    action = "Review change"
+
+    def get_recipient_ids(self, context: EventContext) -> Collection[int]:
+        """Notify the assigned reviewer."""
+        review = _get_review(context)
+        return {review.owner_id} if review and review.owner_id else ()
+
+    def get_reminder_delay(self) -> timedelta:
+        return timedelta(days=1)
+
+    def is_still_relevant(self, context: EventContext, user_id: int | None) -> bool:
+        """Relevant until the review is complete."""
+        review = _get_review(context)
+        return review is not None and review.reviewed_at is None
+
+    def get_headline(self, request: ChangeRequest) -> str:
+        return "needs a post-emergency review"
+
+    def get_body(self, context: EventContext, request: ChangeRequest) -> str:
+        """State the deadline and the consequence of missing it."""
+        due = context.data.get("due")
+        return (
+            f"You are the independent reviewer of this emergency change. Review it by {due}. "
+            "After that, the project's normal changes are blocked until the review is complete."
+        )
+
+
+def _get_review(context: EventContext) -> Review | None:
+    number = context.request.pk if context.request else None
+    return Review.objects.filter(change_request=number).first()
+
+
+KIND: Final = ReviewDue()

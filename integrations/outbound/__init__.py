@@ -1,0 +1,1 @@
+"""Calls to external systems: the HTTP client and connection leases."""

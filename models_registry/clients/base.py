@@ -1,0 +1,177 @@
+"""The model registry client interface, with its errors and SDK-independent data types."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
+from datetime import datetime
+from typing import Any, Protocol
+
+
+class RegistryError(Exception):
+    """A registry call failed. ``sentence`` is the user-facing message."""
+
+    def __init__(self, sentence: str) -> None:
+        super().__init__(sentence)
+        self.sentence = sentence
+
+
+class RegistryUnavailable(RegistryError):
+    """The registry did not respond or sent an invalid response. A retry may succeed."""
+
+
+class RegistryServerError(RegistryUnavailable):
+    """The registry reported an internal error."""
+
+
+class RegistryRejected(RegistryError):
+    """A permanent failure, such as wrong credentials, a blocked address or an unsupported endpoint."""
+
+
+class NotVisible(RegistryRejected):
+    """An object is missing or hidden from the account. MLflow does not distinguish the two."""
+
+
+@dataclass(frozen=True)
+class RemoteModel:
+    """The current state of a model in the registry."""
+
+    name: str
+    created_at: datetime | None = None
+    description: str = ""
+    tags: dict[str, str] = field(default_factory=dict)
+    aliases: dict[str, int] = field(default_factory=dict)
+    fingerprint: str = ""
+    """Digest of the model's fields, for change detection."""
+
+
+@dataclass(frozen=True)
+class RemoteVersion:
+    """The current state of a model version in the registry."""
+
+    model: str
+    number: int
+    created_at: datetime | None = None
+    status: str = ""
+    stage: str = ""
+    description: str = ""
+    tags: dict[str, str] = field(default_factory=dict)
+    source: str = ""
+    run_id: str = ""
+    run_link: str = ""
+    model_id: str = ""
+    registered_by: str = ""
+    fingerprint: str = ""
+
+
+@dataclass(frozen=True)
+class RemoteRun:
+    """A training run."""
+
+    run_id: str
+    name: str = ""
+    experiment_id: str = ""
+    status: str = ""
+    began_at: datetime | None = None
+    ended_at: datetime | None = None
+    user: str = ""
+    tags: dict[str, str] = field(default_factory=dict)
+    parameters: dict[str, str] = field(default_factory=dict)
+    metrics: list[dict[str, Any]] = field(default_factory=list)
+    """Same format as ``ModelVersion.metrics``."""
+    datasets: list[dict[str, Any]] = field(default_factory=list)
+    """Same format as ``ModelVersion.datasets``."""
+
+
+@dataclass(frozen=True)
+class VersionLocation:
+    """Locates a model version's files.
+
+    Attributes:
+        uri: The download URI.
+        run_id, model_id: The run and logged model that own the files. Empty if unknown.
+    """
+
+    model: str
+    number: int
+    uri: str
+    run_id: str = ""
+    model_id: str = ""
+
+
+@dataclass(frozen=True)
+class RemoteFile:
+    """A model file, with its relative path and its size in bytes if known."""
+
+    path: str
+    size: int | None = None
+
+
+class ModelRegistry(Protocol):
+    """A model registry client.
+
+    Every method makes network calls, so do not call one inside a transaction. Every method may
+    raise ``RegistryUnavailable`` or ``RegistryRejected``.
+    """
+
+    def model_pages(self) -> Iterator[Sequence[RemoteModel]]:
+        """Yield all registered models with their aliases, ordered by name."""
+
+    def model(self, name: str) -> RemoteModel | None:
+        """Return a registered model, or None if it does not exist.
+
+        Raises:
+            NotVisible: The registry does not reveal whether the model exists.
+        """
+
+    def version_pages(self, about: int = 0) -> Iterator["VersionPage"]:
+        """Yield all versions, ordered by name and number. ``about`` is the expected count."""
+
+    def versions_of(self, name: str) -> list[RemoteVersion]:
+        """Return all versions of one model."""
+
+    def version(self, name: str, number: int) -> RemoteVersion | None:
+        """Return a version, or None if it does not exist.
+
+        Raises:
+            NotVisible: The registry does not reveal whether the version exists.
+        """
+
+    def runs(self, ids: Sequence[str]) -> dict[str, RemoteRun]:
+        """Return the visible runs by ID."""
+
+    def logged_metrics(self, model_id: str) -> list[dict[str, Any]]:
+        """Return every metric value that any run logged for a logged model.
+
+        The format is that of ``ModelVersion.metrics``, with ``run``. Empty if the model does not
+        exist.
+        """
+
+    def download_uri(self, name: str, number: int) -> str:
+        """Return the URI of a version's files."""
+
+    def keeps(self, uri: str) -> bool:
+        """Return whether the registry hosts the files itself, which guarantees that it can read them."""
+
+    def files(self, version: VersionLocation) -> list[RemoteFile]:
+        """List a version's files in any artifact store."""
+
+    def read(self, version: VersionLocation, path: str) -> Iterator[bytes]:
+        """Stream the content of a file."""
+
+    def set_alias(self, name: str, alias: str, number: int) -> None:
+        """Point the alias at the version."""
+
+
+class VersionPage(Protocol):
+    """A lazily parsed page of versions."""
+
+    @property
+    def digest(self) -> str:
+        """Digest of the raw response, used to skip unchanged pages."""
+
+    @property
+    def versions(self) -> Sequence[RemoteVersion]:
+        """The parsed versions on this page."""
+
+    @property
+    def keys(self) -> Sequence[tuple[str, int]]:
+        """The model name and number of each version."""

@@ -1,0 +1,1 @@
+"""Building blocks for importing models and versions from a registry."""

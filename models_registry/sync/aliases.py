@@ -1,0 +1,180 @@
+"""Map environments to MLflow aliases and queue alias updates."""
+
+from django.db.models import Q
+from django.utils import timezone
+
+from audit.recording.record import record
+from catalog.models import ArtifactVersion, Environment, Tier, get_system_user
+from models_registry.audit_events import ModelEvent
+from models_registry.models import (
+    AliasOrder,
+    AliasOrderState,
+    EnvironmentAlias,
+    ModelVersion,
+    RegisteredModel,
+)
+from models_registry.models.alias import ALIAS_PATTERN
+from models_registry.sync.queue import enqueue_alias_orders
+
+CHAMPION = "champion"
+
+
+def get_environment_alias(environment: Environment) -> str:
+    """Return the environment's alias, or an empty string if it has none.
+
+    Defaults to ``champion`` for a project's only production environment. Other environments use
+    their original name, so that a rename does not break clients.
+    """
+    configured = EnvironmentAlias.objects.filter(environment=environment).first()
+    if configured is not None:
+        return configured.alias
+    if environment.tier == Tier.PRODUCTION:
+        others = Environment.objects.filter(project_id=environment.project_id, tier=Tier.PRODUCTION)
+        if not others.exclude(pk=environment.pk).exists():
+            return CHAMPION
+    name = environment.names[0]
+    return name if ALIAS_PATTERN.match(name) and not _is_reserved(name, environment) else ""
+
+
+def _is_reserved(alias: str, environment: Environment) -> bool:
+    """Return whether another protected environment uses this alias."""
+    uses_alias = Q(model_alias__alias=alias)
+    if alias == CHAMPION:
+        uses_alias |= Q(tier=Tier.PRODUCTION, model_alias=None)
+    others = Environment.objects.filter(project_id=environment.project_id).exclude(
+        pk=environment.pk
+    )
+    return others.protected().filter(uses_alias).exists()
+
+
+def find_environment_by_alias(model: RegisteredModel, alias: str) -> Environment | None:
+    """Return the environment in the model's project that uses the alias, if any."""
+    environments = Environment.objects.filter(project_id=model.registry.project_id)
+    return next(
+        (
+            environment
+            for environment in environments
+            if get_environment_alias(environment) == alias
+        ),
+        None,
+    )
+
+
+def get_last_alias_order(model: RegisteredModel, alias: str) -> AliasOrder | None:
+    """Return the latest order for the alias that reached MLflow or may have."""
+    orders = AliasOrder.objects.perhaps_carried_out().filter(model=model, alias=alias)
+    return orders.order_by("-pk").first()
+
+
+def describe_pending_aliases(model: RegisteredModel) -> list[str]:
+    """Return a message for each alias update that is pending or rejected. Runs one query."""
+    newest = (
+        AliasOrder.objects.filter(model=model)
+        .order_by("alias", "-pk")
+        .distinct("alias")
+        .select_related("version", "environment")
+    )
+    return [message for order in newest if (message := _describe_order(order, model))]
+
+
+def get_serving_environments(version: ModelVersion) -> list[Environment]:
+    """Return the environments whose latest alias order is for this version."""
+    newest = (
+        AliasOrder.objects.filter(model_id=version.model_id)
+        .order_by("environment_id", "-pk")
+        .distinct("environment_id")
+        .select_related("environment__project")
+    )
+    return [order.environment for order in newest if order.version_id == version.pk]
+
+
+def queue_alias_updates(environment: Environment, release_id: int, *, change_request: int) -> None:
+    """Queue an alias update for each model version in a verified release. Idempotent.
+
+    Runs in the transaction that finishes the deployment. A worker updates MLflow afterward.
+    """
+    versions = (
+        ModelVersion.objects.filter(artifact_version__releases=release_id)
+        .select_related("model__registry__project")
+        .order_by("pk")
+    )
+    for version in versions:
+        alias = get_environment_alias(environment)
+        if alias:
+            _create_order(version, environment, alias, change_request)
+
+
+def retry_rejected_aliases(digest: str) -> None:
+    """Retry alias updates that were rejected while this digest was quarantined."""
+    refused = AliasOrder.objects.filter(
+        state=AliasOrderState.REFUSED, version__artifact_version__digest=digest
+    )
+    refused.update(try_at=timezone.now())
+
+
+def supersede_alias_order(order: AliasOrder, alias: str) -> None:
+    """Supersede an order whose environment changed its alias, and reissue it with the new alias.
+
+    The caller must have locked the order.
+
+    Args:
+        order: The order, with its version, registry, project and environment loaded.
+        alias: The environment's current alias, or an empty string.
+    """
+    change = f"now uses the alias {alias}" if alias else "no longer has an alias"
+    order.state, order.ended_at = AliasOrderState.OVERTAKEN, timezone.now()
+    order.sentence = f"{order.environment.name} {change}."
+    order.save(update_fields=["state", "sentence", "ended_at"])
+    record(
+        ModelEvent.ALIAS_LEFT,
+        subject=order.model,
+        by=get_system_user(),
+        alias=order.alias,
+        version=order.version.number,
+        environment=order.environment.name,
+        why=order.sentence,
+    )
+    same = AliasOrder.objects.filter(model=order.model, environment=order.environment)
+    if alias and not same.filter(change_request__gt=order.change_request).exists():
+        order.version.model = order.model
+        _create_order(order.version, order.environment, alias, order.change_request)
+
+
+def is_model_version(version: ArtifactVersion) -> bool:
+    """Return whether an artifact version came from a model registry."""
+    return ModelVersion.objects.filter(artifact_version=version).exists()
+
+
+def _describe_order(order: AliasOrder, model: RegisteredModel) -> str:
+    order.version.model = model
+    return order.status_message
+
+
+def _create_order(
+    version: ModelVersion, environment: Environment, alias: str, change_request: int
+) -> None:
+    order, is_new = AliasOrder.objects.get_or_create(
+        change_request=change_request,
+        version=version,
+        alias=alias,
+        defaults={"model": version.model, "environment": environment},
+    )
+    if not is_new and not _reopen_order(order):
+        return
+    record(
+        ModelEvent.ALIAS_ORDERED,
+        subject=version.model,
+        by=get_system_user(),
+        alias=alias,
+        version=version.number,
+        environment=environment.name,
+        change_request=f"CR-{change_request}",
+    )
+    enqueue_alias_orders(version.model.registry_id)
+
+
+def _reopen_order(order: AliasOrder) -> bool:
+    """Reopen an order that an alias change superseded, and return whether it was reopened."""
+    superseded = AliasOrder.objects.filter(pk=order.pk, state=AliasOrderState.OVERTAKEN)
+    reset_fields = {"state": AliasOrderState.WANTED, "sentence": "", "ended_at": None}
+    return bool(superseded.exclude(sentence="").update(**reset_fields, try_at=timezone.now()))

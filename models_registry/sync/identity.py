@@ -1,0 +1,73 @@
+"""Check that a name and number in MLflow still refer to the imported and approved version.
+
+MLflow numbers versions from 1 again when a deleted model's name is reused (``create_model_version``
+in mlflow/store/model_registry/sqlalchemy_store.py). A version is therefore identified by its own
+and its model's creation times, its source, its run and the digest of its files.
+"""
+
+from collections.abc import Collection
+from typing import Final
+
+from catalog.models import ArtifactKind, ArtifactVersion
+from models_registry.clients.base import ModelRegistry, RemoteModel
+from models_registry.models import ModelVersion, RegisteredModel
+
+NEW_RELEASE_HINT: Final = "Create a release with a version that exists in MLflow."
+
+
+def get_current_model_name(client: ModelRegistry, model: RegisteredModel) -> str:
+    """Return the model's current name in MLflow, or an empty string if it was deleted.
+
+    Detects renames that the sync has not seen yet.
+    """
+    remote = client.model(model.name)
+    if remote is not None and _is_same_model(model, remote):
+        return model.name
+    if model.created_in_mlflow_at is None:
+        return ""
+    all_models = (candidate for page in client.model_pages() for candidate in page)
+    return next(
+        (candidate.name for candidate in all_models if _is_same_model(model, candidate)), ""
+    )
+
+
+def describe_version_mismatch(client: ModelRegistry, version: ModelVersion, name: str) -> str:
+    """Describe how MLflow's version differs from the imported one. Empty if they match.
+
+    Args:
+        name: The model's current name, from ``get_current_model_name``.
+    """
+    if not name:
+        return f"The model {version.model.name} was deleted in MLflow, or another one has its name now."
+    remote = client.version(name, version.number)
+    if remote is None:
+        return f"MLflow has no version {version.number} of {version.model.name} any more."
+    before = (version.registered_at, version.source, version.run_id)
+    if (remote.created_at, remote.source, remote.run_id[:100]) == before:
+        return ""
+    return (
+        f"MLflow has another version as {version} now: it comes from {remote.source or 'nowhere'}, and "
+        f"{version.source or 'one without a source'} was taken in."
+    )
+
+
+def get_model_blockers(versions: Collection[ArtifactVersion]) -> list[str]:
+    """Return a message for each model version that must not be deployed. Runs at most one query."""
+    models = [version.pk for version in versions if version.artifact.kind == ArtifactKind.MODEL]
+    if not models:
+        return []
+    rows = ModelVersion.objects.filter(artifact_version__in=models).select_related("model")
+    return [message for row in rows.order_by("pk") if (message := _describe_blocker(row))]
+
+
+def _describe_blocker(row: ModelVersion) -> str:
+    if row.mismatch:
+        return f"{row.mismatch} {NEW_RELEASE_HINT}"
+    if row.gone_at is not None:
+        return f"{row} was deleted in MLflow on {row.gone_at:%Y-%m-%d}. {NEW_RELEASE_HINT}"
+    return ""
+
+
+def _is_same_model(model: RegisteredModel, remote: RemoteModel) -> bool:
+    created_at = model.created_in_mlflow_at
+    return created_at is None or remote.created_at is None or remote.created_at == created_at

@@ -1,0 +1,37 @@
+"""Enqueue this app's tasks after commit. The periodic sweep recovers lost messages."""
+
+from catalog.workers import enqueue
+
+CONFIRM = "models_registry.confirm"
+SYNC = "models_registry.sync"
+SYNC_HINTED_MODELS = "models_registry.look_at_hints"
+READ_FILES = "models_registry.read_files"
+PROCESS_RETRAINING = "models_registry.see_to_retraining"
+SET_ALIASES = "models_registry.set_aliases"
+
+MESSAGE_TTL_SECONDS = 60
+"""Older messages are redundant, because the sweep has enqueued the task again."""
+
+
+def enqueue_registry_sync(registry_id: int) -> None:
+    enqueue.enqueue_task(SYNC, registry_id, expires=MESSAGE_TTL_SECONDS)
+
+
+def enqueue_hint_sync(registry_id: int) -> None:
+    enqueue.enqueue_task(SYNC_HINTED_MODELS, registry_id, expires=MESSAGE_TTL_SECONDS)
+
+
+def enqueue_version_check(version_id: int) -> None:
+    enqueue.enqueue_task(CONFIRM, version_id, expires=MESSAGE_TTL_SECONDS)
+
+
+def enqueue_file_scan(registry_id: int) -> None:
+    enqueue.enqueue_task(READ_FILES, registry_id, expires=MESSAGE_TTL_SECONDS)
+
+
+def enqueue_alias_orders(registry_id: int) -> None:
+    enqueue.enqueue_task(SET_ALIASES, registry_id, expires=MESSAGE_TTL_SECONDS)
+
+
+def enqueue_retraining(request_id: int) -> None:
+    enqueue.enqueue_task(PROCESS_RETRAINING, request_id, expires=MESSAGE_TTL_SECONDS)

@@ -1,0 +1,1 @@
+"""Worker procedures: registry sync, pre-deployment checks and retraining runs."""

@@ -1,0 +1,317 @@
+"""Background jobs for a registry: sync it, read model files and set aliases."""
+
+import math
+import os
+import socket
+import time
+from collections.abc import Callable
+from typing import Protocol, cast
+
+from django.conf import settings
+from django.core.cache import cache
+from django.utils.module_loading import import_string
+
+from catalog.models import Bar, User, get_system_user
+from common.leases import LeaseLost, generate_holder_name
+from models_registry.actions import apply_alias_order, lease
+from models_registry.actions.complete_version import (
+    NO_LOGGED_METRICS,
+    LoggedMetrics,
+    claim_version,
+    complete_version,
+    postpone_version,
+    renew_import_lease,
+)
+from models_registry.actions.pop_hints import pop_hints
+from models_registry.clients.base import (
+    ModelRegistry,
+    RegistryRejected,
+    RegistryServerError,
+    RegistryUnavailable,
+    RemoteRun,
+    VersionLocation,
+)
+from models_registry.clients.secrets import load_registry_secret
+from models_registry.models import AliasOrder, Hint, ModelVersion, Registry, SyncResult
+from models_registry.sync.digests import FileScan, build_unreadable_scan, read_files
+from models_registry.sync.identity import describe_version_mismatch, get_current_model_name
+from models_registry.sync.queue import enqueue_file_scan, enqueue_hint_sync
+from models_registry.workers.reconcile import ProgressCallback, RegistryReconciler, ignore_progress
+
+RENEW_SECONDS = 30
+BATCH_SECONDS = 2.0
+"""How long a worker reads files before yielding to other tasks."""
+SCAN_LOCK_SECONDS = 60
+"""Expiry of the file scan's cache lock, in case its worker crashes."""
+MAX_STORE_ATTEMPTS = 4
+"""Consecutive failures before giving up on an external store that MLflow may not have access to."""
+_UNFINISHED = frozenset({"RUNNING", "SCHEDULED"})
+_STORE_ERROR_PREFIX = "MLflow cannot read the files itself:"
+
+
+class ClientFactory(Protocol):
+    """The type of the factory named in settings.MODEL_REGISTRY_CLIENT."""
+
+    def __call__(self, tracking_url: str, secret: str) -> ModelRegistry:
+        """Return a client for the tracking server."""
+
+
+def connect(registry: Registry) -> ModelRegistry:
+    """Return a client for the registry.
+
+    Raises:
+        RegistryRejected: The secret cannot be read.
+    """
+    factory = cast("ClientFactory", import_string(settings.MODEL_REGISTRY_CLIENT))
+    return factory(registry.tracking_url, load_registry_secret(registry, "credentials"))
+
+
+def build_lease_holder() -> str:
+    """Return a unique lease holder name for this run."""
+    return generate_holder_name(f"{socket.gethostname()[:60]}/{os.getpid()}")
+
+
+def sync(
+    registry_id: int, *, every_answer: bool = False, tell: ProgressCallback = ignore_progress
+) -> bool:
+    """Sync a registry. Return False if it is disabled or another worker has the lease.
+
+    Args:
+        every_answer: Also parse responses that have not changed since the last sync.
+        tell: Receives progress updates.
+    """
+    holder, by = build_lease_holder(), get_system_user()
+    registry = lease.claim_sync(registry_id, holder=holder)
+    if registry is None:
+        return False
+    try:
+        _run_full_sync(registry, holder, by, every_answer=every_answer, tell=tell)
+    except RegistryUnavailable as error:
+        _record_failure(registry, error.sentence, SyncResult.ERRORED, holder, by)
+    except RegistryRejected as error:
+        _record_failure(registry, error.sentence, SyncResult.REFUSED, holder, by)
+    except LeaseLost:
+        return False
+    enqueue_missed_hints(registry_id)
+    return True
+
+
+def _run_full_sync(
+    registry: Registry, holder: str, by: User, *, every_answer: bool, tell: ProgressCallback
+) -> None:
+    client, last_sync = connect(registry), registry.sync
+    previous_pages = [] if every_answer else last_sync.pages.get("versions", [])
+
+    def look_at_hints() -> None:
+        for name in pop_hints(registry, holder=holder):
+            RegistryReconciler(registry, client, holder, by).sync_model(name)
+
+    run = RegistryReconciler(registry, client, holder, by, between=look_at_hints, tell=tell)
+    run.sync_all(pages_before=previous_pages, about=last_sync.versions_seen)
+    look_at_hints()
+    lease.record_sync_success(
+        registry,
+        run.sentence,
+        counts=(len(run.names), len(run.seen)),
+        pages=run.pages,
+        holder=holder,
+        by=by,
+    )
+
+
+def process_hints(registry_id: int) -> bool:
+    """Sync the models that webhooks reported, and return whether this worker had the lease."""
+    holder, by = build_lease_holder(), get_system_user()
+    registry = lease.claim_sync(registry_id, holder=holder)
+    if registry is None:
+        return False
+    try:
+        client = connect(registry)
+        while names := pop_hints(registry, holder=holder):
+            for name in names:
+                RegistryReconciler(registry, client, holder, by).sync_model(name)
+        lease.release_sync(registry, holder=holder)
+    except RegistryUnavailable as error:
+        _record_failure(registry, error.sentence, SyncResult.ERRORED, holder, by)
+    except RegistryRejected as error:
+        _record_failure(registry, error.sentence, SyncResult.REFUSED, holder, by)
+    except LeaseLost:
+        return False
+    else:
+        enqueue_missed_hints(registry_id)
+    return True
+
+
+def enqueue_missed_hints(registry_id: int) -> None:
+    """Enqueue hints that arrived just before the lease was released.
+
+    Their own tasks found the registry leased and exited.
+    """
+    if Hint.objects.filter(registry=registry_id).exists():
+        enqueue_hint_sync(registry_id)
+
+
+def _record_failure(
+    registry: Registry, message: str, result: SyncResult, holder: str, by: User
+) -> None:
+    try:
+        lease.record_sync_failure(registry, message, result=result, holder=holder, by=by)
+    except LeaseLost:
+        return
+
+
+def read_file_batch(registry_id: int) -> None:
+    """Read model files for a short time, then requeue the remaining work.
+
+    One process runs at a time, so that a large first import does not occupy every worker. The cache
+    lock is advisory: a concurrent reader leases different versions.
+    """
+    lock_key = f"models_registry.reading_files.{registry_id}"
+    if not cache.add(lock_key, 1, timeout=SCAN_LOCK_SECONDS):
+        return
+    ends_at = time.monotonic() + BATCH_SECONDS
+    try:
+        read_waiting_files(registry_id, ends_at=ends_at)
+    finally:
+        cache.delete(lock_key)
+    if time.monotonic() >= ends_at:
+        enqueue_file_scan(registry_id)
+
+
+def read_waiting_files(
+    registry_id: int, *, ends_at: float = math.inf, tell: Callable[[], None] = lambda: None
+) -> int:
+    """Complete pending version imports and return the count.
+
+    Args:
+        ends_at: Monotonic time after which no new version is started.
+        tell: Called after each version.
+    """
+    completed, client = 0, None
+    while time.monotonic() < ends_at and (version := claim_version(registry_id)):
+        try:
+            client = client or connect(version.model.registry)
+            completed += _finish_import(client, version)
+        except RegistryUnavailable as error:
+            postpone_version(version, error.sentence)
+            return completed
+        except RegistryRejected as error:
+            postpone_version(version, error.sentence)
+        except LeaseLost:
+            continue
+        tell()
+    return completed
+
+
+def _finish_import(client: ModelRegistry, version: ModelVersion) -> int:
+    run = _refetch_run(client, version)
+    if reason := _get_wait_reason(version, run):
+        postpone_version(version, reason, seconds=10)
+        return 0
+    scan = _scan_files(client, version)
+    if scan is None:
+        return 0
+    complete_version(
+        version, scan, run, logged=_fetch_logged_metrics(client, version), by=get_system_user()
+    )
+    return 1
+
+
+def _scan_files(client: ModelRegistry, version: ModelVersion) -> FileScan | None:
+    """Read the version's files, or return None if the attempt was postponed.
+
+    Many servers cannot access their users' artifact stores and report the same error as for an
+    outage. External stores get a limited number of attempts. Files that MLflow hosts are retried
+    indefinitely.
+    """
+    location = VersionLocation(
+        version.model.name,
+        version.number,
+        client.download_uri(version.model.name, version.number),
+        version.run_id,
+        version.mlflow_model_id,
+    )
+    try:
+        return read_files(client, location, on_progress=_build_lease_renewer(version))
+    except RegistryServerError as error:
+        failed_before = version.digest_sentence.startswith(_STORE_ERROR_PREFIX)
+        is_exhausted = failed_before and version.intake_tries >= MAX_STORE_ATTEMPTS
+        if is_exhausted and not client.keeps(location.uri):
+            return build_unreadable_scan(client, location, error.sentence)
+        postpone_version(version, f"{_STORE_ERROR_PREFIX} {error.sentence}")
+        return None
+
+
+def _fetch_logged_metrics(client: ModelRegistry, version: ModelVersion) -> LoggedMetrics:
+    """Fetch the logged model's metrics. Done last, because evaluation often follows registration."""
+    if not version.mlflow_model_id:
+        return NO_LOGGED_METRICS
+    try:
+        return client.logged_metrics(version.mlflow_model_id), ""
+    except RegistryRejected as error:
+        return [], f"Could not fetch metrics from other runs: {error.sentence}"
+
+
+def _refetch_run(client: ModelRegistry, version: ModelVersion) -> RemoteRun | None:
+    """Refetch a run that was unfinished when the version was discovered."""
+    if version.run_status not in _UNFINISHED:
+        return None
+    return client.runs([version.run_id]).get(version.run_id)
+
+
+def _get_wait_reason(version: ModelVersion, run: RemoteRun | None) -> str:
+    age = time.time() - version.taken_in_at.timestamp()
+    if age > settings.MODEL_RUN_PATIENCE_SECONDS:
+        return ""
+    if run is not None and run.status in _UNFINISHED:
+        return f"Waiting for run {run.run_id} to finish so that all its data is imported."
+    if version.status == "PENDING_REGISTRATION":
+        return "MLflow is still registering this version."
+    return ""
+
+
+def _build_lease_renewer(version: ModelVersion) -> Callable[[], None]:
+    renewed = time.monotonic()
+
+    def renew() -> None:
+        nonlocal renewed
+        if time.monotonic() - renewed > RENEW_SECONDS:
+            renewed = time.monotonic()
+            renew_import_lease(version)
+
+    return renew
+
+
+def set_waiting_aliases(registry_id: int) -> int:
+    """Apply the pending alias updates in MLflow and return the count."""
+    done, client = 0, None
+    while order := apply_alias_order.claim_order(registry_id):
+        try:
+            client = client or connect(order.model.registry)
+            _set_alias(client, order)
+        except RegistryUnavailable as error:
+            apply_alias_order.postpone_order(order, error.sentence)
+            return done
+        except RegistryRejected as error:
+            apply_alias_order.mark_order_rejected(order, error.sentence, by=get_system_user())
+        else:
+            apply_alias_order.finish_order(order, by=get_system_user())
+            done += 1
+    return done
+
+
+def _set_alias(client: ModelRegistry, order: AliasOrder) -> None:
+    """Set the alias after confirming that MLflow still has the deployed version.
+
+    Raises:
+        RegistryRejected: The version was deleted, replaced or quarantined.
+    """
+    version = order.version
+    version.model = order.model
+    digest, project = version.digest, order.model.registry.project_id
+    if Bar.objects.standing().for_digests([digest], project).exists():
+        raise RegistryRejected(f"{version} is quarantined.")
+    name = get_current_model_name(client, order.model)
+    if mismatch := describe_version_mismatch(client, version, name):
+        raise RegistryRejected(mismatch)
+    client.set_alias(name, order.alias, version.number)

@@ -1,0 +1,65 @@
+"""List a change request's blockers, each with a link to the page that resolves it."""
+
+from dataclasses import dataclass
+
+from django.urls import reverse
+
+from catalog.permissions import Permission
+from models_registry.sync.identity import NEW_RELEASE_HINT
+from portal.change_requests.detail import ChangeRequestDetail
+from releases.evaluation.evaluator import ASSIGN_ROLE_HINT
+from releases.evaluation.gate_results import KNOWN_AUTHORS_GATE
+from releases.models import GateResult
+from releases.quarantine.lookup import IS_QUARANTINED
+from releases.states import GateVerdict
+
+
+@dataclass(frozen=True)
+class BlockerLink:
+    """A blocking reason and its link."""
+
+    message: str
+    url: str
+    label: str
+
+
+def get_blocker_links(detail: ChangeRequestDetail) -> list[BlockerLink]:
+    """Return the blockers that prevent the request from being approved."""
+    gates = {gate.sentence: gate for gate in detail.gates}
+    return [
+        BlockerLink(
+            message,
+            *(
+                _get_gate_link(gates[message], detail)
+                if message in gates
+                else _get_other_link(message, detail)
+            ),
+        )
+        for message in detail.change_request.blocking
+    ]
+
+
+def _get_gate_link(gate: GateResult, detail: ChangeRequestDetail) -> tuple[str, str]:
+    if gate.name == KNOWN_AUTHORS_GATE:
+        return "#authors-title", "View authors"
+    if gate.item is None:
+        return "#gates-title", "View gate"
+    page = reverse("releases:artifact-version", args=[gate.item.artifact_version_id])
+    if gate.evidence_id:
+        return f"{page}#evidence-{gate.evidence_id}", "View report"
+    if gate.outcome == GateVerdict.INCONCLUSIVE and detail.permissions.has(Permission.ADD_EVIDENCE):
+        return f"{page}#add-evidence-title", "Add evidence"
+    return page, f"View {gate.item}"
+
+
+def _get_other_link(message: str, detail: ChangeRequestDetail) -> tuple[str, str]:
+    """Return the URL and label for a blocker that is not a gate result."""
+    request = detail.change_request
+    project, environment = request.project.slug, request.environment.name
+    if IS_QUARANTINED in message:
+        return reverse("portal:bars"), "View quarantines"
+    if message.endswith(ASSIGN_ROLE_HINT):
+        return reverse("catalog:project-members", args=[project]), "View members"
+    if message.endswith(NEW_RELEASE_HINT):
+        return reverse("releases:new-release", args=[project]), "Create release"
+    return reverse("deployments:environment", args=[project, environment]), f"View {environment}"

@@ -1,0 +1,189 @@
+"""Load the data of the change request page in a constant number of queries."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from functools import cached_property
+from typing import Any
+
+from audit.models import Event
+from catalog.access.project_permissions import ProjectPermissions
+from catalog.display.timeline import get_recent_events
+from catalog.models import Environment, User
+from deployments.checks.registry import awaits_manual_verification
+from deployments.live_state.deployed_versions import DeployedState, UnknownState, get_deployed_state
+from deployments.models import Deployment, DeploymentState, DeploymentStep, StepState
+from integrations.git_providers.details import add_provider_details
+from portal.change_requests.query import ChangeRequestData, load_change_request_data
+from releases.contents.commits import Commits, commits_between
+from releases.contents.included_versions import NON_CUMULATIVE_KINDS
+from releases.evidence.current_reports import merged_reports
+from releases.models import Approval, ChangeRequest, GateResult, ReleaseItem
+from releases.policy.baselines.effective import evaluated_policy
+from releases.policy.document import Policy
+from releases.states import ACTIVE_STATES
+from report_formats.discovery import get_scanner_kinds
+from report_formats.port import Parsed
+
+
+@dataclass
+class ChangeRequestDetail:
+    """A change request as one user sees it. Data beyond the main query is loaded lazily."""
+
+    data: ChangeRequestData
+    viewer: User
+
+    @classmethod
+    def load(cls, number: int, viewer: User) -> "ChangeRequestDetail | None":
+        """Load a change request, or return None if it is not visible to the user."""
+        data = load_change_request_data(number, viewer)
+        return cls(data, viewer) if data else None
+
+    @property
+    def change_request(self) -> ChangeRequest:
+        return self.data.change_request
+
+    @property
+    def is_in_progress(self) -> bool:
+        """Whether the request can still change state, so the page should poll."""
+        is_rollback_pending = self.deployment is not None and self.deployment.is_to_take_back
+        return self.change_request.state in ACTIVE_STATES or is_rollback_pending
+
+    @property
+    def items(self) -> list[ReleaseItem]:
+        """The release's items, ordered by artifact name."""
+        return self.data.items
+
+    @cached_property
+    def commits(self) -> Commits:
+        """The commits between the deployed versions and the release.
+
+        Runs one query, and two more if a Git provider is connected.
+        """
+        deployed_ids = {
+            name: deployed.version_id for name, deployed in self.deployed_state.by_artifact.items()
+        }
+        version_pairs = [
+            (item.artifact_version, deployed_ids.get(item.artifact_version.artifact.name))
+            for item in self.items
+            if item.artifact_version.artifact.kind not in NON_CUMULATIVE_KINDS
+        ]
+        commits = commits_between(version_pairs)
+        return (
+            add_provider_details(commits, version_pairs, self.data.repositories)
+            if self.data.repositories
+            else commits
+        )
+
+    @property
+    def gates(self) -> list[GateResult]:
+        return self.data.gates
+
+    @property
+    def approvals(self) -> list[Approval]:
+        """All approvals and rejections, including invalidated ones, oldest first."""
+        return self.data.approvals
+
+    @cached_property
+    def events(self) -> list[Event]:
+        """The audit events with their descriptions, oldest first."""
+        return get_recent_events(self.change_request.audit_stream)
+
+    @property
+    def last_event(self) -> int:
+        """The ID of the latest audit event, or 0."""
+        if "events" in self.__dict__:
+            return self.events[-1].pk if self.events else 0
+        return self.data.last_event
+
+    @property
+    def deployment(self) -> Deployment | None:
+        """The latest deployment attempt."""
+        return self.data.deployment
+
+    @property
+    def pending_manual_check(self) -> DeploymentStep | None:
+        """The post-deploy check that is waiting for manual verification, if any."""
+        if self.deployment is None or self.deployment.reason:
+            return None
+        running_steps = (step for step in self.steps if step.state == StepState.RUNNING)
+        return next(
+            (step for step in running_steps if awaits_manual_verification(step.record)), None
+        )
+
+    @property
+    def steps(self) -> list[DeploymentStep]:
+        return self.data.steps
+
+    @cached_property
+    def deployed_state(self) -> DeployedState:
+        """The environment's current state or, if this request is deployed, the state before it."""
+        deployment = self.deployment
+        before = (
+            deployment.pk if deployment and deployment.state == DeploymentState.SUCCEEDED else None
+        )
+        return get_deployed_state(self.change_request.environment_id, before=before)
+
+    @property
+    def unknown_states(self) -> list[UnknownState]:
+        """The reasons why the live state is unknown, except this request's own deployment."""
+        if self.change_request.deployed_at:
+            return []
+        return [
+            unknown_state
+            for unknown_state in self.deployed_state.doubts
+            if unknown_state.number != self.change_request.number
+        ]
+
+    @property
+    def replaced_by(self) -> int | None:
+        """The number of the request deployed to this environment after this one, if any."""
+        return self.data.replaced_by
+
+    @property
+    def permissions(self) -> ProjectPermissions:
+        return self.data.permissions
+
+    @property
+    def environments(self) -> list[Environment]:
+        """The project's environments in promotion order."""
+        return self.data.environments
+
+    @cached_property
+    def policy(self) -> Policy | None:
+        """The policy that the change request was last evaluated against."""
+        return evaluated_policy(self.change_request)
+
+    @cached_property
+    def reports(self) -> Mapping[tuple[int, str], Parsed]:
+        """Metrics, scans and VEX documents of the release's versions and the deployed ones.
+
+        Keyed by version ID and evidence kind. Runs one query.
+        """
+        running = self.deployed_state.by_artifact
+        ids = {item.artifact_version_id for item in self.items}
+        ids |= {
+            running[item.artifact_version.artifact.name].version_id
+            for item in self.items
+            if item.artifact_version.artifact.name in running
+        }
+        kinds = {"metrics", *(kind.kind for kind in get_scanner_kinds())}
+        vex_kinds = {gate.excused_by for gate in self.policy.gates} if self.policy else set()
+        return merged_reports(ids, kinds.union(filter(None, vex_kinds)))
+
+    @cached_property
+    def rules(self) -> list[dict[str, Any]]:
+        """The approval rules as of the last evaluation."""
+        rules: list[dict[str, Any]] = self.change_request.rules
+        return rules
+
+    @cached_property
+    def own_approval(self) -> Approval | None:
+        """The viewer's valid approval or rejection, if any."""
+        return next(
+            (
+                approval
+                for approval in reversed(self.approvals)
+                if approval.person_id == self.viewer.pk and approval.voided_at is None
+            ),
+            None,
+        )

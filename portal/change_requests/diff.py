@@ -1,0 +1,154 @@
+"""Compare a release with the deployed versions: digests, workloads and metrics."""
+
+from collections import defaultdict
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, replace
+from typing import Any, Final
+
+from django.urls import reverse
+
+from catalog.models import ArtifactVersion
+from deployments.live_state.deployed_versions import DeployedVersion
+from portal.change_requests.detail import ChangeRequestDetail
+from releases.evidence.display import format_facts
+
+MAX_METRICS: Final = 12
+"""The limit per artifact. The artifact version's page shows all metrics."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class DiffRow:
+    """A row in ``components/diff_table.html``."""
+
+    name: str
+    change: str
+    old: str = ""
+    new: str = ""
+    kind: str = ""
+    old_detail: str = ""
+    new_detail: str = ""
+    url: str = ""
+    is_digest: bool = True
+    note: str = ""
+
+
+def build_diff_rows(detail: ChangeRequestDetail) -> list[DiffRow]:
+    """Return rows for the release's items, then for deployed artifacts that are not in it."""
+    running = {run.artifact: run for run in detail.deployed_state.applied}
+    workloads = _get_workloads(detail)
+    has_bindings = bool(workloads)
+    versions = [item.artifact_version for item in detail.items]
+    names = {version.artifact.name for version in versions}
+    downgrades = {
+        entry["artifact"] for entry in detail.change_request.running or () if entry["is_newer"]
+    }
+    rows: list[DiffRow] = []
+    for version in versions:
+        old = running.get(version.artifact.name)
+        name = version.artifact.name
+        drift = detail.data.drift.get(name, "")
+        row = _build_row(
+            version, old, workloads[name], is_downgrade=name in downgrades, drift=drift
+        )
+        if has_bindings and not workloads[name]:
+            row = replace(row, note="Not applied: the target has no binding for this artifact.")
+        rows.append(row)
+        rows.extend(_build_metric_rows(detail, version, old))
+    rows.extend(
+        _build_unchanged_row(deployed) for name, deployed in running.items() if name not in names
+    )
+    return rows
+
+
+def summarize_diff(rows: list[DiffRow]) -> str:
+    """Summarize how many items change."""
+    items = [row for row in rows if row.is_digest]
+    changed = sum(row.change != "unchanged" for row in items)
+    return f"{changed} of {len(items)} {'item' if len(items) == 1 else 'items'} changed"
+
+
+def _build_row(
+    version: ArtifactVersion,
+    old: DeployedVersion | None,
+    workloads: list[str],
+    *,
+    is_downgrade: bool,
+    drift: str,
+) -> DiffRow:
+    # If the environment has drifted, redeploying the approved version is still a change.
+    is_unchanged = old is not None and old.digest == version.digest and not drift
+    workload_list = ", ".join(workloads)
+    kind = version.artifact.get_kind_display()
+    return DiffRow(
+        name=version.artifact.name,
+        kind=f"{kind} → {workload_list}" if workload_list else kind,
+        change="unchanged" if is_unchanged else "changed" if old else "added",
+        old=old.digest if old else "",
+        old_detail=_format_deployed_version(old, drift),
+        new=version.digest,
+        new_detail=version.version,
+        url=reverse("releases:artifact-version", args=[version.pk]),
+        note=drift or ("Downgrade to an older version." if is_downgrade else ""),
+    )
+
+
+def _format_deployed_version(old: DeployedVersion | None, drift: str) -> str:
+    if old is None:
+        return ""
+    return f"approved: {old.version}" if drift else old.version
+
+
+def _build_unchanged_row(deployed: DeployedVersion) -> DiffRow:
+    return DiffRow(
+        name=deployed.artifact,
+        kind="not in this release, unchanged",
+        change="unchanged",
+        old=deployed.digest,
+        old_detail=deployed.version,
+        new=deployed.digest,
+        new_detail=deployed.version,
+        url=reverse("releases:artifact-version", args=[deployed.version_id]),
+    )
+
+
+def _get_workloads(detail: ChangeRequestDetail) -> Mapping[str, list[str]]:
+    """Return each artifact's workloads and containers from the approval statement."""
+    workloads: dict[str, list[str]] = defaultdict(list)
+    statement = detail.change_request.statement
+    for binding in statement.document["target"].get("bindings", ()) if statement else ():
+        workload = f"{binding['kind']} {binding['workload']}"
+        if "container" in binding:  # An InferenceService has no container.
+            workload = f"{workload}, container {binding['container']}"
+        workloads[binding["artifact"]].append(workload)
+    return workloads
+
+
+def _build_metric_rows(
+    detail: ChangeRequestDetail, version: ArtifactVersion, old: DeployedVersion | None
+) -> Iterator[DiffRow]:
+    """Yield the metrics that differ from those of the deployed version."""
+    new = detail.reports.get((version.pk, "metrics"))
+    current = detail.reports.get((old.version_id, "metrics")) if old else None
+    if new is None or current is None:
+        return
+    before, after = _format_facts(current.facts), _format_facts(new.facts)
+    names = [name for name in {**before, **after} if before.get(name) != after.get(name)]
+    for name in names[:MAX_METRICS]:
+        yield DiffRow(
+            name=name,
+            kind=f"metric of {version.artifact.name}",
+            change=_classify_change(before, after, name),
+            old=before.get(name, ""),
+            new=after.get(name, ""),
+            is_digest=False,
+        )
+
+
+def _format_facts(facts: Mapping[str, Any]) -> dict[str, str]:
+    return dict(format_facts(facts))
+
+
+def _classify_change(before: Mapping[str, str], after: Mapping[str, str], name: str) -> str:
+    if name not in before:
+        return "added"
+    return "changed" if name in after else "removed"

@@ -1,0 +1,254 @@
+"""Build the gate and approval rule rows of the change request page."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import datetime
+from typing import Any, Final
+
+from django.urls import reverse
+
+from catalog.zones import format_local_time
+from portal.change_requests.detail import ChangeRequestDetail
+from releases.evidence.display import get_kind_title
+from releases.models import Approval, ApprovalDecision, GateResult, Release, Waiver
+from releases.policy.document import Policy
+from releases.states import GateVerdict
+
+_VERDICT_ORDER: Final = {
+    GateVerdict.FAIL: 0,
+    GateVerdict.ERROR: 1,
+    GateVerdict.INCONCLUSIVE: 2,
+    GateVerdict.WARN: 3,
+    GateVerdict.WAIVED: 4,
+    GateVerdict.PASS: 5,
+}
+
+
+@dataclass(frozen=True, kw_only=True)
+class ReportLine:
+    """One of several reports that a gate evaluated together."""
+
+    name: str
+    outcome: str
+    summary: str
+    url: str
+
+
+@dataclass(frozen=True, kw_only=True)
+class GateRow:
+    """A row in ``components/gate_row.html``."""
+
+    name: str
+    outcome: str
+    detail: str
+    remedy: str = ""
+    expression: str = ""
+    evidence_url: str = ""
+    evidence_label: str = ""
+    reports: list[ReportLine] = field(default_factory=list)
+    uploaded_by: Sequence[str] = ()
+    waived_by: str = ""
+    waived_until: datetime | None = None
+    waiver_reason: str = ""
+    waiver_url: str = ""
+
+
+@dataclass(frozen=True, kw_only=True)
+class ApprovalRow:
+    """An approval or rejection in ``components/approval.html``."""
+
+    name: str
+    decision: str
+    created_at: datetime
+    comment: str = ""
+    invalidation_reason: str = ""
+
+
+@dataclass(frozen=True, kw_only=True)
+class ExcludedApprover:
+    """A user who has the required role but cannot approve, and the reason."""
+
+    name: str
+    reason: str
+
+
+@dataclass(frozen=True, kw_only=True)
+class RuleRow:
+    """A row in ``components/approval_rule_row.html``."""
+
+    name: str
+    required: int
+    given: int
+    missing: int
+    sentence: str = ""
+    eligible: list[str] = field(default_factory=list)
+    signatures: list[ApprovalRow] = field(default_factory=list)
+    excluded: list[ExcludedApprover] = field(default_factory=list)
+
+
+def get_gate_rows(detail: ChangeRequestDetail) -> list[GateRow]:
+    """Return the change request's gate rows, blocking gates first."""
+    return build_gate_rows(detail.gates, detail.policy, detail.change_request.release)
+
+
+def build_gate_rows(
+    gate_results: Sequence[GateResult], policy: Policy | None, release: Release
+) -> list[GateRow]:
+    """Return a row for each gate result, blocking gates first."""
+    gates_by_name = {gate.name: gate for gate in policy.gates} if policy else {}
+    results = sorted(
+        gate_results,
+        key=lambda result: (_VERDICT_ORDER[GateVerdict(result.outcome)], result.position),
+    )
+    rows = []
+    for result in results:
+        gate = gates_by_name.get(result.name)
+        title = (gate.title if gate else "") or result.name[:1].upper() + result.name[1:]
+        expression = gate.expression if gate else ""
+        rows.append(_build_gate_row(result, title, expression, release))
+    return rows
+
+
+def summarize_gates(detail: ChangeRequestDetail) -> str:
+    """Summarize how many gates passed."""
+    passed_count = sum(GateVerdict(result.outcome).is_passing for result in detail.gates)
+    return f"{passed_count} of {len(detail.gates)} passed"
+
+
+def get_rule_rows(detail: ChangeRequestDetail) -> list[RuleRow]:
+    """Return the approval rules with their approvals, eligible approvers and excluded users."""
+    valid_approvals = {
+        approval.person.username: approval
+        for approval in detail.approvals
+        if approval.voided_at is None and approval.decision == ApprovalDecision.APPROVED
+    }
+    return build_rule_rows(detail.rules, valid_approvals)
+
+
+def build_rule_rows(
+    rules: Sequence[Mapping[str, Any]], valid_approvals: Mapping[str, Approval]
+) -> list[RuleRow]:
+    """Return a row for each rule, given the valid approvals by username."""
+    return [_build_rule_row(rule, valid_approvals) for rule in rules]
+
+
+def get_other_reviews(detail: ChangeRequestDetail) -> list[ApprovalRow]:
+    """Return reviews that count toward no rule: rejections, and invalidated or extra approvals."""
+    counted = {approver["username"] for rule in detail.rules for approver in rule["signed_by"]}
+    return [
+        build_approval_row(approval)
+        for approval in detail.approvals
+        if approval.voided_at
+        or approval.decision == ApprovalDecision.REJECTED
+        or approval.person.username not in counted
+    ]
+
+
+def summarize_approvals(detail: ChangeRequestDetail) -> str:
+    """Summarize the given and required approvals."""
+    given = sum(rule["given"] for rule in detail.rules)
+    required = sum(rule["required"] for rule in detail.rules)
+    return f"{given} of {required} {'approval' if required == 1 else 'approvals'}"
+
+
+def build_approval_row(approval: Approval) -> ApprovalRow:
+    return ApprovalRow(
+        name=approval.person_name,
+        decision=approval.decision,
+        created_at=approval.given_at,
+        comment=approval.comment,
+        invalidation_reason=_describe_invalidation(approval),
+    )
+
+
+def _describe_invalidation(approval: Approval) -> str:
+    if not approval.voided_at:
+        return ""
+    reason = approval.void_reason or "no longer valid"
+    return f"{reason[:1].upper()}{reason[1:]}."
+
+
+def _build_gate_row(result: GateResult, title: str, expression: str, release: Release) -> GateRow:
+    item_suffix = f" · {result.item}" if result.item else ""
+    evidence = result.evidence
+    return GateRow(
+        name=f"{title}{item_suffix}",
+        outcome=result.outcome,
+        detail=result.detail,
+        remedy=result.satisfied_by,
+        expression=expression,
+        evidence_url=(
+            _get_report_url(evidence.pk, evidence.artifact_version_id, release)
+            if evidence
+            else _get_upload_url(result)
+        ),
+        evidence_label=get_kind_title(evidence.kind) if evidence else str(result.item or ""),
+        reports=[
+            ReportLine(
+                name=report["name"],
+                outcome=report["outcome"],
+                summary=report["summary"],
+                url=_get_report_url(report["id"], report["artifact_version"], release),
+            )
+            for report in result.reports
+        ],
+        uploaded_by=result.uploader_names,
+        **(_get_waiver_fields(result.waiver) if result.waiver else {}),
+    )
+
+
+def _get_upload_url(result: GateResult) -> str:
+    """Return the URL for uploading missing evidence, if the gate applies to an artifact version."""
+    if result.item is None or result.outcome != GateVerdict.INCONCLUSIVE:
+        return ""
+    page = reverse("releases:artifact-version", args=[result.item.artifact_version_id])
+    return f"{page}#add-evidence-title"
+
+
+def _get_waiver_fields(waiver: Waiver) -> dict[str, Any]:
+    control = waiver.compensating_control
+    return {
+        "waived_by": waiver.waived_by.display_name,
+        "waived_until": waiver.expires_at,
+        "waiver_reason": f"{waiver.reason} Compensating control: {control}"
+        if control
+        else waiver.reason,
+        "waiver_url": reverse("releases:waiver", args=[waiver.pk]),
+    }
+
+
+def _get_report_url(report: int, artifact_version: int | None, release: Release) -> str:
+    if artifact_version:
+        page = reverse("releases:artifact-version", args=[artifact_version])
+    else:
+        page = reverse("releases:release", args=[release.project.slug, release.version])
+    return f"{page}#evidence-{report}"
+
+
+def _build_rule_row(rule: Mapping[str, Any], valid_approvals: Mapping[str, Approval]) -> RuleRow:
+    names = [entry["username"] for entry in rule["signed_by"]]
+    approvals = [valid_approvals[name] for name in names if name in valid_approvals]
+    return RuleRow(
+        name=rule["title"],
+        required=rule["required"],
+        given=rule["given"],
+        missing=rule["missing"],
+        eligible=[
+            _format_approver(entry)
+            for entry in sorted(rule["eligible"], key=lambda entry: "away_until" in entry)
+        ],
+        signatures=[build_approval_row(entry) for entry in approvals],
+        excluded=[
+            ExcludedApprover(
+                name=entry["name"], reason=f"{entry['why'][:1].upper()}{entry['why'][1:]}."
+            )
+            for entry in rule["excluded"]
+        ],
+    )
+
+
+def _format_approver(approver: Mapping[str, str]) -> str:
+    """Return the approver's name and, if they are absent, their return date."""
+    if "away_until" not in approver:
+        return approver["name"]
+    return f"{approver['name']} (away until {format_local_time(datetime.fromisoformat(approver['away_until']))})"

@@ -1,0 +1,134 @@
+"""Load the inbox with one query for all sections and one for the row details."""
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+from typing import Any, Final
+
+from catalog.models import User
+from catalog.models.visibility import visibility_parameters
+from common.db.raw_sql import fetch_rows
+from portal.inbox.registry import get_inbox_sections
+from portal.inbox.section import OWN_REQUESTS_CTE, REQUEST_ROW_TEMPLATE, InboxSection
+from releases.changes.list_rows import build_request_row, load_summaries_by_number
+
+# Fetch one extra row to detect a next page.
+_SECTION_SQL: Final = """(
+    SELECT json_agg(json_build_array(number, about)) FROM (
+        SELECT cr.number, {about} AS about {visible}
+        ORDER BY {order} LIMIT {most} + 1 OFFSET %(page)s::int * {most}
+    ) AS chosen
+)"""
+
+
+@dataclass(frozen=True)
+class SectionPage:
+    """A section with its rows for the current page."""
+
+    section: InboxSection
+    rows: list[Any]
+    """``RequestRow`` objects, or the section's own row type."""
+
+
+@dataclass(frozen=True)
+class Inbox:
+    """One page of a user's inbox, without empty sections."""
+
+    sections: list[SectionPage]
+    has_more: bool
+
+
+def count_pending_tasks(user: User) -> int:
+    """Return the number of pending tasks, which every page shows."""
+    counts = [
+        f"(SELECT count(*) {section.from_clause})"
+        for section in get_inbox_sections()
+        if section.needs_action
+    ]
+    [(count,)] = fetch_rows(
+        f"WITH {OWN_REQUESTS_CTE} SELECT {' + '.join(counts)}", _get_query_parameters(user, 0)
+    )
+    return int(count)
+
+
+def load_inbox(user: User, page: int) -> Inbox:
+    """Return a zero-based page. Runs two queries for any number of sections."""
+    sections = [section for section in get_inbox_sections() if section.has_pages or page == 0]
+    subqueries = [
+        _SECTION_SQL.format(
+            about=section.note_sql,
+            visible=section.from_clause,
+            order=section.order,
+            most=section.page_size,
+        )
+        for section in sections
+    ]
+    [results] = fetch_rows(
+        f"WITH {OWN_REQUESTS_CTE} SELECT {', '.join(subqueries)}", _get_query_parameters(user, page)
+    )
+    return _build_inbox(
+        user, list(zip(sections, (matches or [] for matches in results), strict=True))
+    )
+
+
+def _build_inbox(user: User, results: list[tuple[InboxSection, list[Any]]]) -> Inbox:
+    has_more = any(
+        section.has_pages and len(matches) > section.page_size for section, matches in results
+    )
+    deduplicated = _deduplicate(
+        (section, matches[: section.page_size]) for section, matches in results
+    )
+    numbers = [
+        number
+        for section, matches in deduplicated
+        if _lists_change_requests(section)
+        for number, _ in matches
+    ]
+    rows = {row.number: row for row in load_summaries_by_number(numbers)}
+    pages = [
+        SectionPage(
+            section, section.load_rows([number for number, _ in matches]) if matches else []
+        )
+        if not _lists_change_requests(section)
+        else SectionPage(
+            section,
+            [
+                build_request_row(
+                    rows[number],
+                    ask=section.describe(rows[number], note or "", user),
+                    action_label=section.action_label,
+                )
+                for number, note in matches
+                if number in rows
+            ],
+        )
+        for section, matches in deduplicated
+    ]
+    return Inbox([page for page in pages if page.rows], has_more)
+
+
+def _deduplicate(
+    results: Iterable[tuple[InboxSection, list[Any]]],
+) -> list[tuple[InboxSection, list[tuple[int, str]]]]:
+    """Keep each change request only in the first section that contains it."""
+    seen_numbers: set[int] = set()
+    unique = []
+    for section, matches in results:
+        if not _lists_change_requests(section):
+            unique.append((section, [(number, note) for number, note in matches]))
+            continue
+        unique.append(
+            (section, [(number, note) for number, note in matches if number not in seen_numbers])
+        )
+        seen_numbers.update(number for number, _ in matches)
+    return unique
+
+
+def _lists_change_requests(section: InboxSection) -> bool:
+    return section.row_template == REQUEST_ROW_TEMPLATE
+
+
+def _get_query_parameters(user: User, page: int) -> dict[str, Any]:
+    params: dict[str, Any] = {**visibility_parameters(user), "page": page}
+    for section in get_inbox_sections():
+        params |= section.get_parameters()
+    return params

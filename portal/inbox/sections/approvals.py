@@ -1,0 +1,32 @@
+"""Inbox section: requests that need the user's approval, highest risk first."""
+
+from typing import Final
+
+from catalog.models import User
+from portal.inbox.section import InboxSection
+from releases.changes.list_rows import RequestSummary, describe_needed_approval
+
+
+class ApprovalsSection(InboxSection):
+    """Change requests for which the user's approval would count toward a quorum."""
+
+    name = "to_sign"
+    title = "Needs your approval"
+    position = 20
+    source = """releases_changerequest cr
+        WHERE cr.state = 'awaiting_approval' AND cr.waiting_for @> ARRAY[%(caller)s]::bigint[]"""
+    order = """cr.kind <> 'emergency',
+        (SELECT array_position(ARRAY['critical', 'high', 'medium'], p.risk_tier::text)
+         FROM catalog_project p WHERE p.id = cr.project_id) NULLS LAST,
+        (SELECT array_position(ARRAY['production', 'staging', 'testing'], e.tier::text)
+         FROM catalog_environment e WHERE e.id = cr.environment_id) NULLS LAST,
+        cr.number DESC"""
+    page_size = 20
+    needs_action = True
+    action_label = "Review"
+
+    def describe(self, row: RequestSummary, note: str, user: User) -> str:
+        return describe_needed_approval(row, user)
+
+
+SECTION: Final = ApprovalsSection()

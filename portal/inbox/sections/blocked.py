@@ -1,0 +1,41 @@
+"""Inbox section: the user's own requests that cannot proceed without action."""
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from catalog.models import User
+from portal.inbox.section import InboxSection
+from releases.changes.list_rows import RequestSummary, summarize_blockers
+from releases.states import UNSUCCESSFUL_STATES, ChangeRequestState
+
+
+class BlockedRequestsSection(InboxSection):
+    """Blocked or recently unsuccessful requests, including those submitted by a pipeline."""
+
+    name = "stuck"
+    title = "Blocked requests"
+    position = 30
+    source = """mine JOIN releases_changerequest cr USING (number)
+        WHERE (cr.state = 'blocked'
+            OR cr.state = ANY(%(stuck)s) AND cr.state_since > now() - interval '14 days')
+          AND EXISTS (SELECT FROM releases_contributor own
+            WHERE own.change_request_id = cr.number AND own.person_id = %(caller)s)"""
+    note_sql = """CASE
+        WHEN cr.state = 'rejected' THEN (
+            SELECT a.comment FROM releases_approval a
+            WHERE a.change_request_id = cr.number AND a.decision = 'rejected' ORDER BY a.id DESC LIMIT 1)
+        WHEN cr.state IN ('failed', 'errored', 'aborted_by_freeze') THEN (
+            SELECT d.reason FROM deployments_deployment d
+            WHERE d.change_request_id = cr.number ORDER BY d.id DESC LIMIT 1)
+        END"""
+
+    def get_parameters(self) -> Mapping[str, Any]:
+        return {"stuck": [str(state) for state in UNSUCCESSFUL_STATES]}
+
+    def describe(self, row: RequestSummary, note: str, user: User) -> str:
+        if row.state == ChangeRequestState.EXPIRED:
+            return "The request expired before it received all required approvals."
+        return note or summarize_blockers(row)
+
+
+SECTION: Final = BlockedRequestsSection()

@@ -1,0 +1,71 @@
+"""URLs of pages that span apps: inbox, search, project overview, change requests and health."""
+
+from django.urls import URLPattern, URLResolver, path, register_converter
+
+from portal.help.views import HelpPage
+from portal.views import (
+    change_requests,
+    changes,
+    dry_run,
+    health,
+    inbox,
+    project,
+    quarantines,
+    restore_recovery,
+    search,
+    setup,
+    system,
+)
+from releases.views.converters import ChangeRequestConverter
+from releases.views.waivers import WaiveGate
+
+register_converter(ChangeRequestConverter, "change_request")
+
+app_name = "portal"
+
+CHANGE_REQUEST_PREFIX = "change-requests/<change_request:number>/"
+
+urlpatterns: list[URLPattern | URLResolver] = [
+    path("livez", health.liveness, name="livez"),
+    path("readyz", health.readiness, name="readyz"),
+    path("metrics", system.metrics, name="metrics"),
+    path("", inbox.InboxPage.as_view(), name="inbox"),
+    path("after-restore/", restore_recovery.RestoreRecoveryPage.as_view(), name="after-restore"),
+    path(
+        "after-restore/confirm/",
+        restore_recovery.ConfirmLiveState.as_view(),
+        name="confirm-what-runs",
+    ),
+    path("bars/", quarantines.QuarantineListPage.as_view(), name="bars"),
+    path("bars/<int:pk>/", quarantines.QuarantineDetailPage.as_view(), name="bar"),
+    path("bars/<int:pk>/lift/", quarantines.RemoveQuarantine.as_view(), name="lift-bar"),
+    path("inbox/", inbox.LiveInbox.as_view(), name="live-inbox"),
+    path("system/", system.SystemPage.as_view(), name="system"),
+    path("help/", HelpPage.as_view(), name="help"),
+    path("help/<path:name>/", HelpPage.as_view(), name="help-page"),
+    path("search/", search.SearchPage.as_view(), name="search"),
+    path("projects/<slug:slug>/", project.OverviewPage.as_view(), name="project"),
+    path("projects/<slug:slug>/set-up/", setup.SetupPage.as_view(), name="set-up"),
+    path(
+        "projects/<slug:slug>/set-up/<slug:step>/", setup.SubmitStep.as_view(), name="set-up-step"
+    ),
+    path("projects/<slug:slug>/check/", dry_run.DryRunPage.as_view(), name="check"),
+    path("change-requests/", changes.ChangesPage.as_view(), name="changes"),
+    path("change-requests/export.csv", changes.ChangesExport.as_view(), name="changes-file"),
+    path(CHANGE_REQUEST_PREFIX, change_requests.ChangeRequestPage.as_view(), name="change-request"),
+    path(f"{CHANGE_REQUEST_PREFIX}live/", change_requests.LiveChangeRequest.as_view(), name="live"),
+    path(f"{CHANGE_REQUEST_PREFIX}approve/", change_requests.Approve.as_view(), name="approve"),
+    path(f"{CHANGE_REQUEST_PREFIX}reject/", change_requests.Reject.as_view(), name="reject"),
+    path(f"{CHANGE_REQUEST_PREFIX}withdraw/", change_requests.Withdraw.as_view(), name="withdraw"),
+    path(f"{CHANGE_REQUEST_PREFIX}comment/", change_requests.AddComment.as_view(), name="comment"),
+    path(
+        f"{CHANGE_REQUEST_PREFIX}review/", change_requests.ReviewEmergency.as_view(), name="review"
+    ),
+    path(f"{CHANGE_REQUEST_PREFIX}waive/", WaiveGate.as_view(), name="waive"),
+    path(
+        f"{CHANGE_REQUEST_PREFIX}override/",
+        change_requests.OverrideCalendar.as_view(),
+        name="override",
+    ),
+    path(f"{CHANGE_REQUEST_PREFIX}attest/", change_requests.ReportResult.as_view(), name="attest"),
+]

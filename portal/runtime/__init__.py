@@ -1,0 +1,1 @@
+"""Process infrastructure: the cache backend, logging and the Celery beat scheduler."""

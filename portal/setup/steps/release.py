@@ -1,0 +1,90 @@
+"""Setup step: bind the images and deploy the first release."""
+
+from typing import Any, Final
+
+from django import forms
+from django.urls import reverse
+
+from deployments.models import DeploymentState
+from portal.change_requests.detail import ChangeRequestDetail
+from portal.change_requests.next_step import get_next_step
+from portal.setup.bindings import (
+    bind_image,
+    build_workload_field,
+    find_unbound_images,
+    parse_workload,
+)
+from portal.setup.state import SetupState
+from portal.setup.step import SetupStep, StepProgress
+from releases.changes.list_rows import get_change_request_url
+from releases.states import ACTIVE_STATES
+
+
+class BindingsForm(forms.Form):
+    """Choose each image's workload, for all environments at once."""
+
+    def __init__(self, state: SetupState, data: Any = None) -> None:
+        super().__init__(data)
+        for image in sorted(
+            {image.name: image for _, image in find_unbound_images(state)}.values(), key=str
+        ):
+            self.fields[f"runs_{image.pk}"] = build_workload_field(
+                state, image.name, label=image.name
+            )
+
+
+class FirstReleaseStep(SetupStep):
+    name = "release"
+    position = 50
+    title = "First release"
+    lead = "Deploy the pipeline's build to the first environment once it meets the policy."
+    submit_label = "Save bindings"
+
+    def get_progress(self, state: SetupState) -> StepProgress:
+        """Complete after the first successful deployment."""
+        project = state.project
+        deployed = project.change_requests.filter(deployments__state=DeploymentState.SUCCEEDED)
+        first_deployed = (
+            deployed.select_related("release", "environment").order_by("number").first()
+        )
+        if first_deployed:
+            messages = [
+                (
+                    f"{project.name} {first_deployed.release.version} was deployed to "
+                    f"{first_deployed.environment.name}."
+                )
+            ]
+            return StepProgress(is_done=True, messages=messages)
+        if not state.has_builds:
+            return StepProgress()
+        if next(find_unbound_images(state), None):
+            return StepProgress(messages=["Choose a workload for each image."])
+        requests = project.change_requests.select_related("release", "environment")
+        newest = requests.order_by("-number").first()
+        if newest:
+            detail = ChangeRequestDetail.load(newest.number, state.caller)
+            return StepProgress(
+                messages=[
+                    f"Deployment of {newest.release.version} to {newest.environment.name} was requested."
+                ],
+                next_step=get_next_step(detail) if detail else None,
+                links=[(get_change_request_url(newest.number), f"View {newest.label}")],
+                is_pending=newest.state in ACTIVE_STATES,
+            )
+        has_release = project.releases.exists()
+        route = "releases:new-change-request" if has_release else "releases:new-release"
+        label = "New change request" if has_release else "Create release"
+        return StepProgress(links=[(reverse(route, args=[project.slug]), label)], is_pending=True)
+
+    def get_form(self, state: SetupState, data: Any = None) -> forms.Form | None:
+        return BindingsForm(state, data) if next(find_unbound_images(state), None) else None
+
+    def submit(self, state: SetupState, fields: dict[str, Any]) -> str:
+        """Bind the images in every environment."""
+        for target, image in list(find_unbound_images(state)):
+            field = f"runs_{image.pk}"
+            bind_image(target, image, parse_workload(field, fields[field]), by=state.caller)
+        return "Bindings saved."
+
+
+STEP: Final = FirstReleaseStep()

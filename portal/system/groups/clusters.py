@@ -1,0 +1,62 @@
+"""Status of clusters, with each environment that has a connection problem."""
+
+from collections import defaultdict
+from collections.abc import Iterator
+from typing import Final
+
+from django.urls import reverse
+
+from deployments.models import Cluster, ConnectionTestResult, Target
+from deployments.observation.display import NO_WATCHER, NOT_OBSERVED_YET, get_live_states
+from portal.system.component import Component, ComponentGroup, ComponentStatus
+
+_BENIGN_REASONS: Final = ("", NOT_OBSERVED_YET, NO_WATCHER)
+"""Reasons for a missing observation that are not the cluster's fault."""
+
+
+def _check_clusters() -> Iterator[Component]:
+    targets = Target.objects.filter(
+        cluster__isnull=False, environment__retired_at=None
+    ).select_related("environment__project", "last_test")
+    by_cluster = defaultdict(list)
+    for target in targets:
+        by_cluster[target.cluster_id].append(target)
+    observations = get_live_states(
+        cluster_target.environment_id
+        for cluster_targets in by_cluster.values()
+        for cluster_target in cluster_targets
+    )
+    for cluster in Cluster.objects.all():
+        failures = []
+        for target in by_cluster[cluster.pk]:
+            test = getattr(target, "last_test", None)
+            if test is not None and test.result in {
+                ConnectionTestResult.REFUSED,
+                ConnectionTestResult.NO_ANSWER,
+            }:
+                failures.append((target, test.sentence))
+            elif observations[target.environment_id].why_not not in _BENIGN_REASONS:
+                failures.append((target, observations[target.environment_id].why_not))
+        if not failures:
+            count = len(by_cluster[cluster.pk])
+            message = f"Used by {count} environments." if count != 1 else "Used by 1 environment."
+            yield Component(name=cluster.name, status=ComponentStatus.GOOD, message=message)
+        for target, message in failures:
+            environment = target.environment
+            yield Component(
+                name=f"{cluster.name}: {environment.project.name} {environment.name}",
+                status=ComponentStatus.BAD,
+                message=message,
+                next_step="Fix the problem, then select Test connection on the environment's page.",
+                url=reverse(
+                    "deployments:environment", args=[environment.project.slug, environment.name]
+                ),
+            )
+
+
+GROUP: Final = ComponentGroup(
+    title="Clusters",
+    position=30,
+    check=_check_clusters,
+    empty_message="No clusters are configured.",
+)

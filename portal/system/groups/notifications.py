@@ -1,0 +1,77 @@
+"""Status of notification delivery."""
+
+from collections.abc import Iterator
+from datetime import timedelta
+from typing import Final
+
+from django.db.models import Count
+from django.urls import reverse
+from django.utils import timezone
+
+from integrations.notifications.models import Delivery, DeliveryState, Subscription
+from integrations.notifications.pausing import PAUSED_MESSAGE
+from portal.system.component import Component, ComponentGroup, ComponentStatus
+
+LOOKBACK: Final = timedelta(days=1)
+MAX_ROWS: Final = 20
+
+
+def _check_notifications() -> Iterator[Component]:
+    since = timezone.now() - LOOKBACK
+    undelivered = Delivery.objects.filter(state=DeliveryState.FAILED, created_at__gte=since)
+    counts = undelivered.order_by().values("answer").annotate(count=Count("pk")).order_by("-count")
+    failures = list(counts[:MAX_ROWS])
+    failing = [*_find_paused(), *_find_failing()]
+    yield from failing
+    if not failures and not failing:
+        message = "No failing recipients, and no undelivered notifications in the last 24 hours."
+        yield Component(name="Notifications", status=ComponentStatus.GOOD, message=message)
+    for failure in failures:
+        yield Component(
+            name="Undelivered in the last 24 hours",
+            status=ComponentStatus.BAD,
+            message=f"{failure['count']} failed: {failure['answer'] or 'No response.'}",
+            next_step=(
+                "Fix the receiving endpoint. The subscription's owner can then resend the "
+                "notifications."
+            ),
+        )
+
+
+def _find_paused() -> Iterator[Component]:
+    for subscription in Subscription.objects.standing().exclude(paused_at=None)[:MAX_ROWS]:
+        yield Component(
+            name=f"Subscription {subscription.pk} ({subscription.channel})",
+            status=ComponentStatus.BAD,
+            message=PAUSED_MESSAGE,
+            url=reverse("notifications:subscription", args=[subscription.pk]),
+        )
+
+
+def _find_failing() -> Iterator[Component]:
+    """Yield recipients that are being retried. Personal email uses one server, so it is one row."""
+    waiting = Delivery.objects.filter(state=DeliveryState.WAITING).values("subscription")
+    failing = Subscription.objects.standing().filter(failures__gt=0, pk__in=waiting)
+    if personal := failing.filter(only_mine=True).first():
+        next_step = (
+            "Check the mail server and its settings. Pending messages are retried automatically."
+        )
+        yield Component(
+            name="Email", status=ComponentStatus.BAD, message=personal.trouble, next_step=next_step
+        )
+    for subscription in failing.filter(only_mine=False)[:MAX_ROWS]:
+        yield Component(
+            name=f"Subscription {subscription.pk} ({subscription.channel})",
+            status=ComponentStatus.BAD,
+            message=subscription.trouble,
+            next_step=(
+                "Fix the receiving endpoint and send a test. Pending messages are retried "
+                "automatically."
+            ),
+            url=reverse("notifications:subscription", args=[subscription.pk]),
+        )
+
+
+GROUP: Final = ComponentGroup(
+    title="Notifications and webhooks", position=60, check=_check_notifications
+)

@@ -1,0 +1,109 @@
+"""Liveness and readiness endpoints."""
+
+import threading
+import time
+from collections.abc import Callable
+from typing import Final
+
+import redis
+import structlog
+from django.conf import settings
+from django.db import DatabaseError, connection
+from django.http import HttpRequest, JsonResponse
+from django.views.decorators.cache import never_cache
+from django.views.decorators.http import require_safe
+from kombu.exceptions import OperationalError
+from redis.exceptions import RedisError
+
+from audit.status.sequencer_status import get_sequencer_status
+from portal.celery import app
+
+log = structlog.get_logger(__name__)
+
+OK: Final = "ok"
+WORKER_CACHE_SECONDS: Final = 5.0
+WORKER_TIMEOUT_SECONDS: Final = 1.0
+
+
+@require_safe
+@never_cache
+def liveness(_request: HttpRequest) -> JsonResponse:
+    """Report liveness. Checks no dependency, so a database outage does not restart web servers."""
+    return JsonResponse({"status": OK})
+
+
+@require_safe
+@never_cache
+def readiness(_request: HttpRequest) -> JsonResponse:
+    """Return 200 if all components are healthy, otherwise 503, with the status of each."""
+    results = {name: check() for name, check in HEALTH_CHECKS.items()}
+    is_ready = all(result == OK for result in results.values())
+    status = OK if is_ready else "not ready"
+    return JsonResponse({"status": status, "parts": results}, status=200 if is_ready else 503)
+
+
+def check_database() -> str:
+    try:
+        with connection.cursor() as cursor:
+            cursor.execute("SELECT 1")
+    except DatabaseError:
+        return "not responding"
+    return OK
+
+
+def check_broker() -> str:
+    try:
+        with redis.Redis.from_url(
+            settings.CELERY_BROKER_URL, socket_timeout=1, socket_connect_timeout=1
+        ) as client:
+            client.ping()
+    except RedisError:
+        return "not responding"
+    return OK
+
+
+class WorkerCheck:
+    """Ping the Celery workers, and cache the result for five seconds."""
+
+    def __init__(self) -> None:
+        self._lock = threading.Lock()
+        self._checked_at = float("-inf")
+        self._result = "not checked yet"
+
+    def __call__(self) -> str:
+        """Return ``OK`` if any worker responds, otherwise the error message."""
+        with self._lock:
+            if time.monotonic() - self._checked_at > WORKER_CACHE_SECONDS:
+                self._result = self._ping()
+                self._checked_at = time.monotonic()
+            return self._result
+
+    @staticmethod
+    def _ping() -> str:
+        # Use shorter broker timeouts than the workers do, so the probe returns quickly.
+        timeouts = {"socket_timeout": 1, "socket_connect_timeout": 1}
+        try:
+            with app.connection_for_write(transport_options=timeouts) as connection:
+                replies = app.control.ping(
+                    timeout=WORKER_TIMEOUT_SECONDS, limit=1, connection=connection
+                )
+        except (RedisError, OperationalError, OSError):
+            log.warning("worker_not_asked", reason="the broker is not responding")
+            return "the broker is not responding"
+        return OK if replies else f"no worker responded within {WORKER_TIMEOUT_SECONDS:g} s"
+
+
+def check_sequencer() -> str:
+    """Check that the sequencer is appending recorded events to the audit log."""
+    try:
+        return get_sequencer_status()
+    except DatabaseError:
+        return "the database is not responding"
+
+
+HEALTH_CHECKS: dict[str, Callable[[], str]] = {
+    "database": check_database,
+    "broker": check_broker,
+    "worker": WorkerCheck(),
+    "sequencer": check_sequencer,
+}

@@ -1,0 +1,108 @@
+"""Views for the project setup wizard."""
+
+from http import HTTPStatus
+from typing import Any
+from zlib import crc32
+
+from django import forms
+from django.http import Http404, HttpRequest, HttpResponse
+from django.shortcuts import render
+from django.urls import reverse
+from django.utils.functional import cached_property
+
+from catalog.views.page import PageAction
+from catalog.views.projects import ProjectPage
+from portal.setup.registry import get_setup_steps
+from portal.setup.state import SetupState
+from portal.setup.step import OneTimeResult, SetupStep
+
+
+class SetupPage(ProjectPage):
+    """``/projects/<slug>/set-up/``."""
+
+    template_name = "portal/setup.html"
+
+    def get_state(self) -> SetupState:
+        """Return the project's current configuration."""
+        return SetupState(self.project, self.caller, self.permissions)
+
+    def can_complete(self, step: SetupStep) -> bool:
+        """Return whether the user has the step's permission in at least one environment.
+
+        The actions check each environment.
+        """
+        return self.permissions.has(
+            step.required_permission
+        ) or self.permissions.has_in_any_environment(step.required_permission)
+
+    def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
+        """Return 204 to a polling request if nothing changed."""
+        context = self.get_context()
+        if request.GET.get("version") == context["version"]:
+            return HttpResponse(status=HTTPStatus.NO_CONTENT)
+        return render(request, self.template_name, context)
+
+    def get_context(self) -> dict[str, Any]:
+        """Show all steps and highlight the first incomplete one."""
+        state = self.get_state()
+        statuses = [(step, step.get_progress(state)) for step in get_setup_steps()]
+        current_step = next((step for step, progress in statuses if not progress.is_done), None)
+        return {
+            **super().get_context(),
+            "steps": [
+                {
+                    "step": step,
+                    "standing": progress,
+                    "is_next": step is current_step,
+                    "may": self.can_complete(step) and not self.project.archived_at,
+                    "form": step.get_form(state),
+                }
+                for step, progress in statuses
+            ],
+            "is_done": current_step is None,
+            "waits": any(progress.is_pending for _, progress in statuses),
+            "version": f"{crc32(repr([progress for _, progress in statuses]).encode()):08x}",
+        }
+
+    def get_success_url(self) -> str:
+        return reverse("portal:set-up", args=[self.project.slug])
+
+
+class SubmitStep(PageAction, SetupPage):
+    """``/projects/<slug>/set-up/<step>/``."""
+
+    @cached_property
+    def step(self) -> SetupStep:
+        """The step in the URL."""
+        match = next(
+            (candidate for candidate in get_setup_steps() if candidate.name == self.kwargs["step"]),
+            None,
+        )
+        if match is None:
+            raise Http404("Setup step not found.")
+        return match
+
+    def get_form(self, data: Any = None) -> forms.Form | None:
+        if not self.can_complete(self.step):
+            self.require_permission(self.step.required_permission)
+        return self.step.get_form(self.get_state(), data)
+
+    def perform_action(self, fields: dict[str, Any]) -> str | HttpResponse:
+        result = self.step.submit(self.get_state(), fields)
+        if not isinstance(result, OneTimeResult):
+            return result
+        response = self.render_page(HTTPStatus.CREATED, **result.context)
+        response["Cache-Control"] = "no-store"
+        return response
+
+    def render_page(self, status: int = HTTPStatus.OK, **overrides: Any) -> HttpResponse:
+        """Render an invalid form inside its own step."""
+        invalid_form = overrides.pop("form", None)
+        if invalid_form is not None:
+            overrides["steps"] = [
+                item | {"form": invalid_form, "is_next": True}
+                if item["step"] is self.step
+                else item
+                for item in self.get_context()["steps"]
+            ]
+        return super().render_page(status, **overrides)

@@ -1,0 +1,132 @@
+"""Create a release: an immutable set of artifact versions with one digest."""
+
+from collections.abc import Sequence
+
+from django.db import transaction
+
+from audit.recording.record import record
+from catalog.db.validation import check_fields
+from catalog.errors import AlreadyExists
+from catalog.models import ArtifactVersion, Project, User
+from catalog.permissions import Permission, require_permission
+from common.canonical import canonical_digest
+from releases.audit_events import ReleaseEvent
+from releases.errors import InvalidRelease
+from releases.models import Release, ReleaseItem
+
+MAX_ITEMS = 100
+
+
+@transaction.atomic(durable=True)
+def create_release(
+    project: Project,
+    *,
+    version: str,
+    artifact_versions: Sequence[int],
+    notes: str = "",
+    by: User,
+) -> Release:
+    """Create a release from the artifact versions.
+
+    Idempotent: the same version with the same content returns the existing release with its
+    original notes, and records nothing.
+
+    Args:
+        artifact_versions: IDs of versions in the project, at most one per artifact.
+
+    Raises:
+        NotPermitted: ``by`` may not create releases here.
+        ReleaseRefused: no versions, too many, unknown ones, or two of one artifact.
+        InvalidInput: the version or the notes are invalid.
+        AlreadyExists: the version exists with different content.
+    """
+    locked = Project.objects.select_for_update(of=("self",), no_key=True).get(pk=project.pk)
+    require_permission(Permission.CREATE_RELEASE, by, locked)
+    versions = get_release_versions(locked, artifact_versions)
+    digest = compute_content_digest(versions)
+    if existing := _find_existing_release(locked, version, digest):
+        return existing
+    release = Release(
+        project=locked, version=version, notes=notes, content_digest=digest, sealed_by=by
+    )
+    check_fields(release, "version", "notes")
+    release.save(force_insert=True)
+    ReleaseItem.objects.bulk_create(
+        ReleaseItem(release=release, artifact_version=item) for item in versions
+    )
+    record(
+        ReleaseEvent.SEALED,
+        subject=release,
+        by=by,
+        content_digest=release.content_digest,
+        items=", ".join(str(item) for item in versions),
+        digests=[item.digest for item in versions],
+    )
+    release.is_new = True
+    return release
+
+
+def compute_content_digest(versions: Sequence[ArtifactVersion]) -> str:
+    """Return the digest of a release's content: artifact names, kinds and digests, ordered by name.
+
+    Labels, URLs and the release version are excluded, so equal content has an equal digest.
+    """
+    items = [
+        {"artifact": item.artifact.name, "kind": item.artifact.kind, "digest": item.digest}
+        for item in versions
+    ]
+    items.sort(key=lambda item: item["artifact"])
+    return canonical_digest({"release": "gatehouse.release/v1", "items": items})
+
+
+def get_release_versions(project: Project, ids: Sequence[int]) -> list[ArtifactVersion]:
+    """Return the versions with their artifacts, ordered by artifact name.
+
+    Raises:
+        ReleaseRefused: no versions, too many, one from another project, or two of one artifact.
+    """
+    if not ids:
+        raise InvalidRelease.for_field(
+            "artifact_versions", "A release needs at least one artifact version."
+        )
+    if len(ids) > MAX_ITEMS:
+        raise InvalidRelease.for_field(
+            "artifact_versions", f"A release can contain at most {MAX_ITEMS} artifact versions."
+        )
+    queryset = (
+        ArtifactVersion.objects.filter(pk__in=ids, artifact__project=project)
+        .select_related("artifact")
+        .order_by("artifact__name")
+    )
+    versions = list(queryset)
+    unknown = sorted(set(ids) - {item.pk for item in versions})
+    if unknown:
+        label_list = ", ".join(map(str, unknown))
+        raise InvalidRelease.for_field(
+            "artifact_versions", f"The project {project.slug} has no artifact version {label_list}."
+        )
+    names = [item.artifact.name for item in versions]
+    duplicates = sorted({name for name in names if names.count(name) > 1})
+    if duplicates or len(ids) != len(versions):
+        label_list = ", ".join(duplicates) or "one version"
+        raise InvalidRelease.for_field(
+            "artifact_versions",
+            f"A release can contain each artifact only once, but {label_list} is listed twice.",
+        )
+    return versions
+
+
+def _find_existing_release(project: Project, version: str, digest: str) -> Release | None:
+    """Return the existing release with that version, if any.
+
+    Raises:
+        AlreadyExists: its content is different.
+    """
+    existing = Release.objects.filter(project=project, version=version).first()
+    if existing and existing.content_digest != digest:
+        raise AlreadyExists(
+            f"Release {version} already exists in {project.slug} with different content, and "
+            "releases are immutable. Use another version.",
+            fields={"version": ["A release with this version already exists."]},
+        )
+    return existing

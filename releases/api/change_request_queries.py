@@ -1,0 +1,112 @@
+"""Hand-written SQL queries for a change request and its verdict, which clients poll frequently."""
+
+from datetime import datetime
+from functools import cache
+from pathlib import Path
+from typing import Any, Final, NamedTuple
+
+from django.db.models import DateTimeField
+
+from catalog.errors import NotFound
+from catalog.models import User
+from catalog.models.visibility import project_is_visible_sql, visibility_parameters
+from common.db.raw_sql import fetch_rows
+from releases.clearance.queue_order import BLOCKER
+from releases.models import ChangeRequest
+
+_TIMESTAMP_COLUMNS: Final = {
+    "state_since": "cr.state_since",
+    "requested_at": "cr.requested_at",
+    "expires_at": "cr.expires_at",
+    "held_until": "cr.held_until",
+    "deployed_at": "cr.deployed_at",
+    "given_at": "a.given_at",
+    "voided_at": "a.voided_at",
+    "waived_at": "w.waived_at",
+    "waiver_expires_at": "w.expires_at",
+    "ended_at": "w.ended_at",
+    "due_at": "rv.due_at",
+    "reviewed_at": "rv.reviewed_at",
+    "overridden_at": "o.given_at",
+    "written_at": "c.written_at",
+    "settled_at": "c.settled_at",
+    "started_at": "d.started_at",
+    "finished_at": "d.finished_at",
+}
+_UTC_FORMAT_SQL: Final = """to_char({} AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"')"""
+
+_DETAIL_SQL: Final = (Path(__file__).parent / "change_request.sql").read_text(encoding="utf-8")
+
+# Each detail is looked up only in the states where it is relevant.
+_STATUS_SQL: Final = f"""
+SELECT cr.state, cr.blocking, cr.rules, cr.held_by,
+    CASE WHEN cr.state = 'rejected' THEN (
+        SELECT ARRAY[a.person_name, a.comment] FROM releases_approval a
+        WHERE a.change_request_id = cr.number AND a.decision = 'rejected' ORDER BY a.id DESC LIMIT 1
+    ) END,
+    CASE WHEN cr.state IN ('failed', 'errored', 'deploying', 'verifying') THEN (
+        SELECT d.reason FROM deployments_deployment d
+        WHERE d.change_request_id = cr.number ORDER BY d.id DESC LIMIT 1
+    ) END,
+    CASE WHEN cr.state IN ('queued', 'deploying') THEN cr.check_again_at END,
+    CASE WHEN cr.state = 'queued' THEN {BLOCKER} END
+FROM releases_changerequest cr
+WHERE cr.number = %(number)s AND {project_is_visible_sql("cr.project_id")}
+"""  # noqa: S608 -- composed of constants
+
+
+class RequestStatusRow(NamedTuple):
+    """The columns from which a verdict is built."""
+
+    state: str
+    blocking: Any
+    rules: Any
+    held_by: Any
+    rejection: list[str] | None
+    deployment_reason: str | None
+    check_again_at: datetime | None = None
+    blocked_by: int | None = None
+
+
+def fetch_change_request_json(number: int, *, caller: User) -> str:
+    """Return the change request as JSON.
+
+    Raises:
+        NotFound: The request does not exist or the caller cannot view its project.
+    """
+    return str(_fetch_row(_build_detail_query(ChangeRequest.REQUESTER_FIELDS), number, caller)[0])
+
+
+def fetch_request_status(number: int, *, caller: User) -> RequestStatusRow:
+    """Return the data for a verdict.
+
+    Raises:
+        NotFound: The request does not exist or the caller cannot view its project.
+    """
+    return RequestStatusRow(*_fetch_row(_STATUS_SQL, number, caller))
+
+
+@cache
+def _build_detail_query(field_names: tuple[str, ...]) -> str:
+    """Build the query for a change request, including the given requester fields."""
+    return _DETAIL_SQL.format(
+        visible=project_is_visible_sql("cr.project_id"),
+        blocker=BLOCKER,
+        asked=", ".join(f"'{name}', {_build_column_sql(name)}" for name in field_names),
+        **{name: _UTC_FORMAT_SQL.format(column) for name, column in _TIMESTAMP_COLUMNS.items()},
+    )
+
+
+def _build_column_sql(name: str) -> str:
+    column = f"cr.{name}"
+    is_time = isinstance(ChangeRequest._meta.get_field(name), DateTimeField)
+    return _UTC_FORMAT_SQL.format(column) if is_time else column
+
+
+def _fetch_row(sql: str, number: int, caller: User) -> tuple[Any, ...]:
+    rows = fetch_rows(sql, visibility_parameters(caller) | {"number": number})
+    if not rows:
+        raise NotFound(
+            f"Change request CR-{number} does not exist, or you do not have permission to view it."
+        )
+    return rows[0]

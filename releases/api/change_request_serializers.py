@@ -1,0 +1,386 @@
+"""Request and response serializers for change requests."""
+
+from typing import Any
+
+from drf_spectacular.utils import extend_schema_field, extend_schema_serializer
+from rest_framework import serializers
+
+from catalog.api.model_fields import build_request_fields, build_response_fields
+from catalog.api.strict import MAX_ID, StrictCharField, StrictChoiceField, StrictSerializer
+from releases.actions.submit import NEXT_WINDOW
+from releases.evaluation.target_dry_run import DryRunResult
+from releases.models import ChangeKind, ChangeRequest, CommentKind, ReviewOutcome
+from releases.models.change_request import ApprovalDecision
+from releases.states import ChangeRequestState, GateVerdict
+from report_formats.outcomes import EvidenceOutcome
+
+
+@extend_schema_field({"oneOf": [{"type": "integer", "minimum": 1}, {"type": "string"}]})
+class ReleaseReferenceField(serializers.Field[Any, Any, Any, Any]):
+    """A reference to a release by ID (an integer) or version (a string)."""
+
+    def to_internal_value(self, data: Any) -> int | str:
+        if isinstance(data, str) and 0 < len(data) <= 128 and "\x00" not in data:  # noqa: PLR2004 -- Release.version max_length
+            return data
+        if isinstance(data, int) and not isinstance(data, bool) and 0 < data <= MAX_ID:
+            return data
+        raise serializers.ValidationError("Enter a release ID (an integer) or version (a string).")
+
+    def to_representation(self, value: Any) -> Any:
+        return value
+
+
+class NewChangeRequestSerializer(StrictSerializer):
+    """A change request to submit. ``release`` is an ID or a version, and ``environment`` is a name."""
+
+    release = ReleaseReferenceField()
+    environment = StrictCharField(max_length=63)
+    when = StrictChoiceField(
+        [NEXT_WINDOW],
+        required=False,
+        help_text="Start when the next change window opens. Use instead of `not_before`.",
+    )
+
+    def get_fields(self) -> dict[str, serializers.Field[Any, Any, Any, Any]]:
+        """Add the model fields that the requester fills in."""
+        return super().get_fields() | build_request_fields(
+            ChangeRequest, ChangeRequest.REQUESTER_FIELDS
+        )
+
+
+class DecisionSerializer(StrictSerializer):
+    """An approval of the statement identified by the change request's ``statement_digest``."""
+
+    statement_digest = StrictCharField(max_length=71)
+    comment = StrictCharField(max_length=4000, required=False, allow_blank=True)
+
+
+class RejectionSerializer(StrictSerializer):
+    """A rejection and its reason."""
+
+    statement_digest = StrictCharField(max_length=71)
+    comment = StrictCharField(max_length=4000)
+
+
+class WithdrawalSerializer(StrictSerializer):
+    """A withdrawal. Both fields are optional."""
+
+    statement_digest = StrictCharField(max_length=71, required=False)
+    comment = StrictCharField(max_length=4000, required=False, allow_blank=True)
+
+
+class ReviewSerializer(StrictSerializer):
+    """The result of an emergency change's post-implementation review."""
+
+    outcome = serializers.ChoiceField(ReviewOutcome.choices)
+    notes = StrictCharField(max_length=4000)
+
+
+class OverrideSerializer(StrictSerializer):
+    """The reason why a change cannot wait for the current restrictions to end."""
+
+    reason = StrictCharField(max_length=2000)
+    reviewed = serializers.ListField(
+        child=StrictCharField(max_length=4000),
+        required=False,
+        max_length=100,
+        help_text="The `may_begin.reasons` that you reviewed. The call fails with 409 if another "
+        "restriction applies by now.",
+    )
+
+
+@extend_schema_serializer(component_name="PersonRead")
+class UserReadSerializer(serializers.Serializer[Any]):
+    """A user."""
+
+    username = serializers.CharField()
+    name = serializers.CharField()
+
+
+class ReleaseReadSerializer(serializers.Serializer[Any]):
+    """The release to deploy."""
+
+    id = serializers.IntegerField()
+    version = serializers.CharField()
+    content_digest = serializers.CharField()
+
+
+class PolicyReadSerializer(serializers.Serializer[Any]):
+    """The policy version that the request was evaluated against."""
+
+    name = serializers.CharField()
+    version = serializers.IntegerField()
+    digest = serializers.CharField()
+
+
+class GateReportSerializer(serializers.Serializer[Any]):
+    """One of several reports that a gate evaluated together."""
+
+    id = serializers.IntegerField()
+    artifact_version = serializers.IntegerField(
+        allow_null=True,
+        help_text="The artifact version that the report covers, or null for the whole release.",
+    )
+    name = serializers.CharField()
+    outcome = serializers.ChoiceField([str(outcome) for outcome in EvidenceOutcome])
+    summary = serializers.CharField()
+
+
+class GateSerializer(serializers.Serializer[Any]):
+    """A gate's result. Only `pass`, `warn` and `waived` allow the change."""
+
+    name = serializers.CharField()
+    outcome = serializers.ChoiceField([str(verdict) for verdict in GateVerdict])
+    detail = serializers.CharField()
+    satisfied_by = serializers.CharField(help_text="How to make the gate pass.")
+    artifact_version = serializers.IntegerField(allow_null=True)
+    evidence = serializers.IntegerField(
+        allow_null=True, help_text="The latest report that the gate evaluated."
+    )
+    reports = GateReportSerializer(
+        many=True,
+        help_text="All evaluated reports, if there was more than one. Worst first, at most 50.",
+    )
+    waiver = serializers.IntegerField(
+        allow_null=True, help_text="The ID of the waiver that covers the gate."
+    )
+    manual_uploaders = UserReadSerializer(
+        many=True, help_text="Users who manually uploaded the gate's evidence. They cannot approve."
+    )
+
+
+class WaiverReadSerializer(serializers.Serializer[Any]):
+    """A waiver that applies to this request or was created on it."""
+
+    id = serializers.IntegerField()
+    gate = serializers.CharField()
+    artifact_version = serializers.IntegerField(allow_null=True)
+    reason = serializers.CharField()
+    compensating_control = serializers.CharField()
+    waived_by = serializers.CharField()
+    waived_at = serializers.DateTimeField()
+    expires_at = serializers.DateTimeField()
+    ended_at = serializers.DateTimeField(allow_null=True)
+
+
+@extend_schema_serializer(component_name="Excluded")
+class ExcludedApproverSerializer(UserReadSerializer):
+    """A user who has the required role but cannot approve this change."""
+
+    why = serializers.CharField()
+
+
+@extend_schema_serializer(component_name="Eligible")
+class EligibleApproverSerializer(UserReadSerializer):
+    """A user who can still approve."""
+
+    away_until = serializers.DateTimeField(
+        required=False, help_text="Present only if the user is absent."
+    )
+
+
+class RuleSerializer(serializers.Serializer[Any]):
+    """The progress of one approval rule. Each rule must be satisfied separately."""
+
+    name = serializers.CharField()
+    title = serializers.CharField()
+    required = serializers.IntegerField()  # type: ignore[assignment]  # shadows a base class attribute
+    given = serializers.IntegerField()
+    missing = serializers.IntegerField()
+    eligible = EligibleApproverSerializer(many=True)
+    signed_by = UserReadSerializer(many=True)
+    excluded = ExcludedApproverSerializer(many=True)
+
+
+class ApprovalSerializer(serializers.Serializer[Any]):
+    """A user's approval or rejection."""
+
+    id = serializers.IntegerField()
+    person = UserReadSerializer()
+    roles = serializers.ListField(child=serializers.CharField())
+    decision = serializers.ChoiceField(ApprovalDecision.choices)
+    comment = serializers.CharField()
+    statement_digest = serializers.CharField()
+    given_at = serializers.DateTimeField()
+    voided_at = serializers.DateTimeField(allow_null=True)
+    void_reason = serializers.CharField()
+
+
+class DeploymentReadSerializer(serializers.Serializer[Any]):
+    """The latest deployment attempt."""
+
+    id = serializers.IntegerField()
+    state = serializers.CharField()
+    reason = serializers.CharField()
+    started_at = serializers.DateTimeField()
+    finished_at = serializers.DateTimeField(allow_null=True)
+
+
+@extend_schema_serializer(component_name="RunsThere")
+class DeployedArtifactSerializer(serializers.Serializer[Any]):
+    """The deployed version of one of the release's artifacts, now or when this deployment started."""
+
+    artifact = serializers.CharField()
+    version = serializers.CharField()
+    digest = serializers.CharField()
+    change_request = serializers.IntegerField(
+        help_text="The change request that deployed this version."
+    )
+    is_certain = serializers.BooleanField(
+        help_text="False if a deployment ended in an unknown state."
+    )
+    is_newer = serializers.BooleanField(
+        help_text="Whether the deployed version is newer, so that this request would downgrade it."
+    )
+
+
+class MayBeginSerializer(serializers.Serializer[Any]):
+    """Whether the deployment can start now."""
+
+    now = serializers.BooleanField()
+    reasons = serializers.ListField(
+        child=serializers.CharField(), help_text="The blockers that prevent the start."
+    )
+    next_opening = serializers.DateTimeField(
+        allow_null=True,
+        help_text="When the blockers end, not counting gates and approvals. Null if unknown.",
+    )
+
+
+class OverrideReadSerializer(serializers.Serializer[Any]):
+    """An override of a freeze, change window or lock."""
+
+    by = UserReadSerializer()
+    at = serializers.DateTimeField()
+    reason = serializers.CharField()
+
+
+class DryRunSerializer(serializers.Serializer[Any]):
+    """The result of the dry run on the deployment target, which runs before approvals are requested."""
+
+    result = serializers.ChoiceField(DryRunResult.choices)
+    sentence = serializers.CharField()
+    at = serializers.DateTimeField(allow_null=True)
+
+
+class CommentSerializer(serializers.Serializer[Any]):
+    """A comment, a question or a request for changes."""
+
+    id = serializers.IntegerField()
+    kind = serializers.ChoiceField(CommentKind.choices)
+    text = serializers.CharField()
+    written_by = serializers.CharField()
+    written_at = serializers.DateTimeField()
+    person = serializers.CharField(allow_null=True, help_text="The user who is asked to answer.")
+    role = serializers.CharField(
+        allow_null=True, help_text="The role whose members are asked to answer."
+    )
+    answers = serializers.IntegerField(
+        allow_null=True, help_text="The ID of the comment that this one replies to."
+    )
+    settled_at = serializers.DateTimeField(
+        allow_null=True, help_text="When the question or request for changes was resolved."
+    )
+
+
+class ReviewReadSerializer(serializers.Serializer[Any]):
+    """The post-implementation review of an emergency change."""
+
+    owner = serializers.CharField(allow_null=True, help_text="The user assigned to the review.")
+    due_at = serializers.DateTimeField()
+    is_overdue = serializers.BooleanField(
+        help_text="An overdue review blocks the project's next normal change."
+    )
+    outcome = serializers.ChoiceField(ReviewOutcome.choices, allow_null=True)
+    notes = serializers.CharField()
+    reviewed_by = serializers.CharField(allow_null=True)
+    reviewed_at = serializers.DateTimeField(allow_null=True)
+
+
+class ChangeRequestSerializer(serializers.Serializer[Any]):
+    """A change request with its gates, approvals and deployment status."""
+
+    number = serializers.IntegerField()
+    label = serializers.CharField()  # type: ignore[assignment]  # shadows a base class attribute
+    project = serializers.CharField()
+    environment = serializers.CharField()
+    release = ReleaseReadSerializer()
+    kind = serializers.ChoiceField(ChangeKind.choices)
+    reason = serializers.CharField()
+    state = serializers.ChoiceField(ChangeRequestState.choices)
+    state_since = serializers.DateTimeField()
+    requested_by = serializers.CharField()
+    requested_at = serializers.DateTimeField()
+    not_before = serializers.DateTimeField(allow_null=True)
+    expires_at = serializers.DateTimeField(allow_null=True)
+    deployed_at = serializers.DateTimeField(allow_null=True)
+    policy = PolicyReadSerializer(allow_null=True)
+    statement_digest = serializers.CharField(allow_null=True)
+    gates = GateSerializer(many=True)
+    rules = RuleSerializer(many=True)
+    approvals = ApprovalSerializer(many=True)
+    waivers = WaiverReadSerializer(many=True)
+    comments = CommentSerializer(many=True)
+    review = ReviewReadSerializer(
+        allow_null=True, help_text="Null if no review is required or the change has not finished."
+    )
+    blocking = serializers.ListField(child=serializers.CharField())
+    notices = serializers.ListField(
+        child=serializers.CharField(),
+        help_text="Information for approvers. Notices do not block the change.",
+    )
+    running = DeployedArtifactSerializer(many=True)
+    goes_back = serializers.BooleanField(help_text="Whether the change is a downgrade.")
+    dry_run = DryRunSerializer(
+        allow_null=True,
+        help_text="Null if the target does not support dry runs, as with manual deployments.",
+    )
+    blocked_by = serializers.IntegerField(
+        allow_null=True,
+        help_text="While queued, the number of the change request that this one is waiting for.",
+    )
+    may_begin = MayBeginSerializer()
+    overrides = OverrideReadSerializer(many=True)
+    deployment = DeploymentReadSerializer(allow_null=True)
+
+    def get_fields(self) -> dict[str, serializers.Field[Any, Any, Any, Any]]:
+        """Add the requester's model fields that are not declared above."""
+        declared = super().get_fields()
+        added = [name for name in ChangeRequest.REQUESTER_FIELDS if name not in declared]
+        return declared | build_response_fields(ChangeRequest, added)
+
+
+class ChangeRequestSummarySerializer(serializers.Serializer[Any]):
+    """A change request in a list."""
+
+    number = serializers.IntegerField()
+    label = serializers.CharField()  # type: ignore[assignment]  # shadows a base class attribute
+    project = serializers.CharField()
+    environment = serializers.CharField()
+    release = ReleaseReadSerializer()
+    kind = serializers.ChoiceField(ChangeKind.choices)
+    state = serializers.ChoiceField(ChangeRequestState.choices)
+    state_since = serializers.DateTimeField()
+    requested_by = serializers.CharField()
+    requested_at = serializers.DateTimeField()
+    deployed_at = serializers.DateTimeField(allow_null=True)
+    statement_digest = serializers.CharField(allow_null=True)
+
+
+class VerdictSerializer(serializers.Serializer[Any]):
+    """The status of a change request, summarized for CI. ``done`` is true once it is final."""
+
+    decision = serializers.ChoiceField(
+        ["pending", "blocked", "approved", "rejected", "deployed", "failed"]
+    )
+    done = serializers.BooleanField()
+    may_deploy = serializers.BooleanField(
+        help_text="Whether the environment's `gate/` would clear a run now. Informational: only "
+        "`gate/` uses up the approval."
+    )
+    blocked_by = serializers.IntegerField(
+        allow_null=True,
+        help_text="While queued, the number of the change request that this one is waiting for.",
+    )
+    reasons = serializers.ListField(child=serializers.CharField())
+    state = serializers.ChoiceField(ChangeRequestState.choices)

@@ -1,0 +1,1 @@
+"""Approval statements, approver eligibility and separation of duties."""

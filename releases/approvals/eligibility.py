@@ -1,0 +1,214 @@
+"""Who may approve a change request, and for which rule.
+
+``releases.approvals.duties.involvement`` decides who is excluded. A delegate approves with the delegated role and in
+the place of the absent person where a rule names them or their team.
+"""
+
+from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import datetime
+from itertools import combinations
+from typing import TypeAlias
+
+from django.utils import timezone
+
+from catalog.models import (
+    Absence,
+    Environment,
+    EnvironmentUserObjectPermission,
+    Membership,
+    Team,
+    User,
+    UserKind,
+)
+from catalog.permissions import Permission
+from releases.approvals.duties.delegations import Delegations, load_delegations
+from releases.approvals.duties.involvement import Involvement
+from releases.models import Approval
+from releases.policy.document import ApprovalRule
+from releases.policy.quorum import Rule
+
+AbsenceSpan: TypeAlias = tuple[datetime, datetime]
+"""The start and end of an absence."""
+
+
+@dataclass(frozen=True)
+class Approvers:
+    """The users who count for each approval rule.
+
+    Attributes:
+        people: by ID, every user who may approve in the environment.
+        holders: rule name → IDs of the users who match the rule.
+        excluded: user ID → why the user may not approve this change.
+        roles: user ID → the user's roles in the environment.
+        away: user ID → current and future absences.
+        count_once: pairs of users who act for the same person.
+    """
+
+    people: Mapping[int, User]
+    holders: Mapping[str, frozenset[int]]
+    excluded: Mapping[int, str]
+    roles: Mapping[int, tuple[str, ...]] = field(default_factory=dict)
+    away: Mapping[int, Sequence[AbsenceSpan]] = field(default_factory=dict)
+    count_once: frozenset[tuple[int, int]] = frozenset()
+
+    def eligible(self, rule: str) -> frozenset[int]:
+        """Return the users who may approve for the rule."""
+        return frozenset(self.holders[rule] - self.excluded.keys())
+
+    def away_until(self, person: int, at: datetime) -> datetime | None:
+        """Return the end of the user's absence at that time, or None."""
+        spans = self.away.get(person, ())
+        return next((ends for starts, ends in spans if starts <= at < ends), None)
+
+    def quorum_rules(self, rules: Sequence[ApprovalRule]) -> list[Rule[int]]:
+        """Return the rules with their eligible users, as input for the quorum solver."""
+        return [
+            Rule(rule.name, rule.required, self.eligible(rule.name), self.count_once)
+            for rule in rules
+        ]
+
+
+def find_approvers(
+    environment: Environment,
+    rules: Sequence[ApprovalRule],
+    involvement: Involvement,
+    approvals: Sequence[Approval],
+    at: datetime,
+) -> Approvers:
+    """Return who may approve the change now; a constant number of queries.
+
+    Args:
+        approvals: the current approvals, with their people. For these people the delegations at the time
+            of their approval apply, so an approval outlasts the absence it was given in.
+    """
+    grants = EnvironmentUserObjectPermission.objects.filter(
+        content_object_id=environment.pk, user__kind=UserKind.PERSON
+    )
+    permitted = {
+        grant.user_id: grant.user
+        for grant in grants.with_permission("approve_change").select_related("user")
+    }
+    delegations = involvement.delegations
+    times = dict.fromkeys([*permitted, *involvement.direct], at)
+    times |= {approval.person_id: approval.given_at for approval in approvals}
+    memberships = _get_own_memberships(environment, delegations)
+    roles = _get_roles_by_user(memberships.values())
+    represents: dict[int, set[int]] = defaultdict(set)
+    for person, time in times.items():
+        for membership_id in delegations.memberships_used_by(person, time):
+            membership = memberships.get(membership_id)
+            if membership and membership.user_id and membership.user_id in permitted:
+                roles[person].add(membership.role.slug)
+                if Permission.APPROVE_CHANGE.codename in membership.role.permissions:
+                    represents[person].add(membership.user_id)
+    people = permitted | {
+        approval.person_id: approval.person
+        for approval in approvals
+        if approval.person_id in represents and approval.person.is_active
+    }
+    teams = _get_team_members({slug for rule in rules for slug in rule.teams})
+    return Approvers(
+        people=people,
+        holders={
+            rule.name: _find_matching_users(rule, people, roles, teams, represents)
+            for rule in rules
+        },
+        excluded={
+            person: reason
+            for person, time in times.items()
+            if (reason := involvement.reason(person, time))
+        },
+        roles={person: tuple(sorted(slugs)) for person, slugs in roles.items()},
+        away=_get_absences(people),
+        count_once=_find_delegation_pairs(
+            {person: times[person] for person in people}, delegations
+        ),
+    )
+
+
+def find_rule_members(environment: Environment, rules: Sequence[ApprovalRule]) -> Approvers:
+    """Return the users who match the rules in the environment, independently of any change."""
+    no_involvement = Involvement(delegations=load_delegations(environment.project_id))
+    return find_approvers(environment, rules, no_involvement, (), timezone.now())
+
+
+def _get_own_memberships(
+    environment: Environment, delegations: Delegations
+) -> dict[int, Membership]:
+    """Return the active memberships that cover the environment, without delegated ones, by id."""
+    delegated = {row.membership for row in delegations.rows}
+    memberships = (
+        Membership.objects.live()
+        .filter(project_id=environment.project_id)
+        .select_related("role")
+        .prefetch_related("environments", "team__members")
+    )
+    return {
+        membership.pk: membership
+        for membership in memberships
+        if membership.pk not in delegated
+        and (not (limited_to := membership.environments.all()) or environment in limited_to)
+    }
+
+
+def _get_roles_by_user(memberships: Iterable[Membership]) -> dict[int, set[str]]:
+    """Return user ID → roles, granted directly or through a team."""
+    roles: dict[int, set[str]] = defaultdict(set)
+    for membership in memberships:
+        for user_id in _get_member_ids(membership):
+            roles[user_id].add(membership.role.slug)
+    return roles
+
+
+def _find_delegation_pairs(
+    times: Mapping[int, datetime], delegations: Delegations
+) -> frozenset[tuple[int, int]]:
+    """Return the pairs of a person and their delegate, and of two delegates of one person."""
+    acting_for: dict[int, set[int]] = defaultdict(set)
+    for person, time in times.items():
+        for principal in {person, *delegations.principals_of(person, time)}:
+            acting_for[principal].add(person)
+    return frozenset(
+        pair for group in acting_for.values() for pair in combinations(sorted(group), 2)
+    )
+
+
+def _get_absences(people: Iterable[int]) -> dict[int, list[AbsenceSpan]]:
+    """Return the users' current and future absences; one query."""
+    away: dict[int, list[AbsenceSpan]] = defaultdict(list)
+    rows = Absence.objects.ahead().filter(person__in=list(people))
+    for person, starts, ends in rows.values_list("person", "starts_at", "ends_at"):
+        away[person].append((starts, ends))
+    return away
+
+
+def _get_member_ids(membership: Membership) -> list[int]:
+    if membership.team is None:
+        return [membership.user_id] if membership.user_id else []
+    return [user.pk for user in membership.team.members.all()]
+
+
+def _get_team_members(slugs: set[str]) -> dict[str, set[int]]:
+    if not slugs:
+        return {}
+    teams = Team.objects.filter(slug__in=slugs).prefetch_related("members")
+    return {team.slug: {user.pk for user in team.members.all()} for team in teams}
+
+
+def _find_matching_users(
+    rule: ApprovalRule,
+    people: Mapping[int, User],
+    roles: Mapping[int, set[str]],
+    teams: Mapping[str, set[int]],
+    represents: Mapping[int, set[int]],
+) -> frozenset[int]:
+    named_ids = {person for person, user in people.items() if user.username in rule.users}
+    named_ids.update(*(teams.get(slug, ()) for slug in rule.teams))
+    return frozenset(
+        person
+        for person in people
+        if roles.get(person, set()).intersection(rule.roles)
+        or named_ids & {person, *represents.get(person, ())}
+    )

@@ -1,0 +1,80 @@
+"""Open the post-implementation review of an emergency change and assign an uninvolved reviewer."""
+
+from datetime import timedelta
+
+from django.db.models import Count, Exists, OuterRef, Q
+from django.utils import timezone
+
+from audit.models import Event
+from audit.recording.data_subjects import personal_name
+from audit.recording.record import record
+from catalog.models import Absence, EnvironmentUserObjectPermission, User, UserKind
+from releases.approvals.duties.involvement import Involvement, recorded_involvement
+from releases.audit_events import ReleaseEvent
+from releases.models import ChangeKind, ChangeRequest, Review
+from releases.policy.baselines.effective import evaluated_policy
+
+MANUAL_DEPLOYMENT_EVENT = "deployments.attested"
+"""The event of the deployments app that records who deployed a change manually."""
+
+
+def open_review(change_request: ChangeRequest, *, by: User) -> None:
+    """Open the review when an emergency change ends, whatever its result. Other kinds need none."""
+    if change_request.kind != ChangeKind.EMERGENCY:
+        return
+    if Review.objects.filter(change_request=change_request).exists():
+        return
+    owner = _choose_reviewer(change_request)
+    due_at = timezone.now() + timedelta(hours=_get_review_hours(change_request))
+    Review.objects.create(change_request=change_request, owner=owner, due_at=due_at)
+    record(
+        ReleaseEvent.REVIEW_OPENED,
+        subject=change_request,
+        by=by,
+        private={"owner": personal_name(owner)} if owner else None,
+        due=f"{due_at:%Y-%m-%d %H:%M} UTC",
+        **({} if owner else {"owner": "no one (no eligible reviewer was found)"}),
+    )
+
+
+def review_involvement(change_request: ChangeRequest) -> Involvement:
+    """Return who may not review the change: everyone involved, and anyone who deployed it manually."""
+    attestations = Event.objects.filter(
+        stream=change_request.audit_stream, type=MANUAL_DEPLOYMENT_EVENT
+    )
+    operators = User.objects.filter(pseudonym__in=attestations.values("actor"))
+    return recorded_involvement(change_request).including(
+        operators.values_list("pk", flat=True), "were involved in this change"
+    )
+
+
+def _choose_reviewer(change_request: ChangeRequest) -> User | None:
+    """Choose an uninvolved approver of the environment.
+
+    Prefer users who are not absent, then those who did not approve the change, then those with the
+    fewest open reviews.
+    """
+    grants = EnvironmentUserObjectPermission.objects.filter(
+        content_object_id=change_request.environment_id, user__kind=UserKind.PERSON
+    ).with_permission("approve_change")
+    approver_ids = set(
+        change_request.approvals.filter(voided_at=None).values_list("person", flat=True)
+    )
+    approvers = User.objects.filter(pk__in=grants.values("user"))
+    involvement, now = review_involvement(change_request), timezone.now()
+    owed = Count("reviews_owed", filter=Q(reviews_owed__reviewed_at=None))
+    away = Exists(
+        Absence.objects.ahead().filter(person=OuterRef("pk"), starts_at__lte=timezone.now())
+    )
+    candidates = approvers.annotate(owed=owed, away=away).order_by("away", "owed", "pk")
+    uninvolved = [person for person in candidates if not involvement.reason(person.pk, now)]
+    return min(
+        uninvolved,
+        key=lambda candidate: (candidate.away, candidate.pk in approver_ids),
+        default=None,
+    )
+
+
+def _get_review_hours(change_request: ChangeRequest) -> int:
+    policy = evaluated_policy(change_request)
+    return policy.emergency.review_within_hours if policy else 72

@@ -1,0 +1,16 @@
+"""Blocks deployments after a backup is restored, because old approvals could overwrite newer deployments."""
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from audit.integrity.restores import RESTORE_BLOCKER_SQL
+from releases.blockers.base import BlockerSource, StartBlocker
+
+
+def _build_blockers(sentences: Sequence[str]) -> Iterator[StartBlocker]:
+    """Block every request until a user has confirmed the live state."""
+    for sentence in sentences:
+        yield StartBlocker(name="after_a_restore", message=sentence)
+
+
+AFTER_RESTORE: Final = BlockerSource(sql=RESTORE_BLOCKER_SQL, build_blockers=_build_blockers)

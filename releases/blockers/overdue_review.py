@@ -1,0 +1,29 @@
+"""Blocks a project's promotions while the review of an emergency change is overdue."""
+
+from collections.abc import Iterator, Sequence
+from datetime import UTC
+from typing import Final
+
+from releases.blockers.base import BlockerSource, StartBlocker
+from releases.models import Review
+
+# Rollbacks and emergency changes are not blocked.
+_SQL: Final = """
+SELECT v.id FROM releases_review v JOIN releases_changerequest cr ON cr.number = v.change_request_id
+WHERE %(kind)s = 'promotion' AND cr.project_id = %(project)s AND v.reviewed_at IS NULL AND v.due_at <= %(at)s
+"""
+
+
+def _build_blockers(review_ids: Sequence[int]) -> Iterator[StartBlocker]:
+    for review in Review.objects.filter(pk__in=review_ids).order_by("due_at"):
+        yield StartBlocker(
+            name="overdue_review",
+            message=(
+                f"The review of the emergency change CR-{review.change_request_id} was due by "
+                f"{review.due_at.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}. This request continues once "
+                "the review is completed."
+            ),
+        )
+
+
+OVERDUE_REVIEW: Final = BlockerSource(sql=_SQL, build_blockers=_build_blockers)

@@ -1,0 +1,37 @@
+"""Blocks models whose registry is unavailable, because they cannot be checked against what was approved."""
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from models_registry.models import ModelVersion
+from releases.blockers.base import BlockerSource, StartBlocker
+
+# Disabled registries are not checked.
+_SQL: Final = """
+SELECT v.id FROM releases_releaseitem i
+JOIN models_registry_modelversion v ON v.artifact_version_id = i.artifact_version_id
+JOIN models_registry_registeredmodel m ON m.id = v.model_id
+JOIN models_registry_registry r ON r.id = m.registry_id AND r.is_active
+LEFT JOIN models_registry_sync s ON s.registry_id = r.id
+WHERE i.release_id = %(release)s
+    AND greatest(v.confirmed_at, s.succeeded_at, '-infinity')
+        <= %(at)s - make_interval(secs => %(MODELS_BELIEVED_SECONDS)s)
+"""
+
+
+def _build_blockers(version_ids: Sequence[int]) -> Iterator[StartBlocker]:
+    versions = ModelVersion.objects.filter(pk__in=version_ids).select_related("model__registry")
+    for version in versions.order_by("pk"):
+        yield StartBlocker(
+            name="silent_registry",
+            message=(
+                f"The model registry {version.model.registry.name} is not responding, so "
+                f"Gatehouse cannot confirm that {version} is still the approved version. The "
+                "check is retried automatically."
+            ),
+        )
+
+
+UNAVAILABLE_REGISTRY: Final = BlockerSource(
+    sql=_SQL, build_blockers=_build_blockers, settings=("MODELS_BELIEVED_SECONDS",)
+)

@@ -1,0 +1,1 @@
+"""Low-level helpers for change requests: row locks, task queuing, pins, list rows."""

@@ -1,0 +1,46 @@
+"""Find the change request that is ahead of another in an environment's queue."""
+
+from datetime import datetime, timedelta
+from typing import Final
+
+from common.db.raw_sql import fetch_rows
+from releases.models import ChangeRequest
+from releases.models.change_request import QUEUE_RANK
+
+_OWN_RANK: Final = QUEUE_RANK.format(kind="cr.kind")
+_OTHER_RANK: Final = QUEUE_RANK.format(kind="other.kind")
+
+BLOCKER: Final = f"""(
+    SELECT other.number FROM releases_changerequest other
+    WHERE other.environment_id = cr.environment_id AND other.number <> cr.number
+        AND other.state IN ('queued', 'deploying', 'verifying')
+        AND (other.state <> 'queued'
+            OR cr.state = 'queued' AND ({_OTHER_RANK}, other.number) < ({_OWN_RANK}, cr.number))
+    ORDER BY other.state = 'queued', {_OTHER_RANK}, other.number LIMIT 1
+)"""  # noqa: S608 -- composed of constants
+"""SQL for the request that goes before ``cr``: the one in progress, or else the head of the queue."""
+
+MAX_EVALUATION_DELAY: Final = timedelta(minutes=1)
+"""A scheduled request whose evaluation is overdue for longer no longer delays the queue."""
+
+# When a freeze ends, several requests join the queue at once. None starts until all have joined.
+_BLOCKER_OR_ABOUT_TO_QUEUE: Final = f"""
+SELECT coalesce({BLOCKER}, (
+    SELECT min(other.number) FROM releases_changerequest other
+    WHERE cr.state = 'queued' AND other.environment_id = cr.environment_id AND other.state = 'scheduled'
+        AND other.check_again_at BETWEEN %(since)s AND %(at)s AND {_OTHER_RANK} <= {_OWN_RANK}
+))
+FROM releases_changerequest cr WHERE cr.number = %(number)s
+"""  # noqa: S608 -- composed of constants
+
+
+def find_blocker(change_request: ChangeRequest, *, at: datetime) -> int | None:
+    """Return the number of the request that goes first, or None if it is this one's turn."""
+    params = {"number": change_request.pk, "since": at - MAX_EVALUATION_DELAY, "at": at}
+    rows = fetch_rows(_BLOCKER_OR_ABOUT_TO_QUEUE, params)
+    return rows[0][0] if rows else None
+
+
+def describe_blocker(number: int) -> str:
+    """Return the reason shown for a request that waits for its turn."""
+    return f"CR-{number} is ahead in this environment's queue."

@@ -1,0 +1,1 @@
+"""The versions, commits and authors that a release brings to an environment."""

@@ -1,0 +1,222 @@
+"""Find the authors of every commit that a release adds to an environment.
+
+A version lists its authors since the previous version. If earlier versions were never deployed to
+the environment, their commits are deployed now too. The previous version is the one with the base
+commit that CI reported or, without one, the version registered before.
+"""
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Final, TypeAlias
+
+import orjson
+from django.db.models.functions import Lower
+
+from catalog.artifacts.authors import BEFORE_START, MLFLOW, normalize_author, parse_noreply_login
+from catalog.models import ArtifactKind, ArtifactVersion, Identity, IdentityKind, User
+from common.db.raw_sql import fetch_rows
+from releases.contents.included_versions import INCLUDED_VERSIONS_SQL, NON_CUMULATIVE_KINDS
+from releases.contents.version_changes import VersionChange
+
+_SKIPPED_AUTHORS_SQL: Final = f"""
+WITH RECURSIVE {INCLUDED_VERSIONS_SQL}, told AS (
+    SELECT n.item, v.id, author FROM brought n JOIN catalog_artifactversion v USING (id)
+    LEFT JOIN LATERAL jsonb_array_elements(v.authors) author ON true
+    WHERE n.id <> n.item
+    UNION ALL
+    SELECT n.item, v.id, to_jsonb(teller) FROM brought n JOIN catalog_artifactversion v USING (id),
+        unnest(v.authors_named_by) teller
+    WHERE n.id <> n.item
+)
+SELECT DISTINCT ON (told.item, author) told.item, v.version, author::text
+FROM told JOIN catalog_artifactversion v USING (id) ORDER BY told.item, author, id DESC
+"""  # noqa: S608 -- composed of constants
+
+
+Author: TypeAlias = Mapping[str, str] | int | None
+IdentityKey: TypeAlias = tuple[str, str]
+"""An identity's kind, and its value in lower case."""
+
+_IDENTITY_KINDS: Final = {
+    "email": IdentityKind.EMAIL,
+    "login": IdentityKind.SCM_LOGIN,
+    MLFLOW: IdentityKind.MLFLOW,
+}
+
+
+@dataclass(frozen=True)
+class Authors:
+    """The authors of a release, matched to user accounts.
+
+    Attributes:
+        known: user ID → description of the contribution.
+        unknown: one message per author without an account.
+        has_former_authors: whether authors without an account were ignored, because all their
+            commits precede the repository's starting commit.
+        known_before, unknown_before: the same under the legacy rule, which considered only the
+            release's own versions and the exact names from CI. Approvals given under that rule stay
+            valid.
+    """
+
+    known: Mapping[int, str]
+    unknown: tuple[str, ...]
+    legacy_known: frozenset[int] = frozenset()
+    legacy_unknown: tuple[str, ...] = ()
+    has_former_authors: bool = False
+
+    def as_legacy(self) -> "Authors":
+        """Return the authors according to the legacy rule."""
+        return Authors(self.known, self.legacy_unknown)
+
+
+@dataclass(frozen=True)
+class AuthorCredit:
+    """An author of a version: None if it lists none, or the ID of the user who declared the authors."""
+
+    author: Author
+    version: str
+    was_trained: bool = False
+    is_from_skipped_version: bool = False
+
+
+def find_skipped_version_authors(steps: Iterable[VersionChange]) -> list[AuthorCredit]:
+    """Return the authors of skipped versions that the release includes; one query."""
+    built = [step for step in steps if step.to.artifact.kind not in NON_CUMULATIVE_KINDS]
+    if not built:
+        return []
+    names = {step.to.pk: step.to.artifact.name for step in built}
+    params = {
+        "ours": list(names),
+        "theirs": [_get_deployed_version_id(step) for step in built],
+        "furthest": None,
+    }
+    return [
+        AuthorCredit(
+            orjson.loads(author) if author else None,
+            f"{names[to]} {label}",
+            is_from_skipped_version=True,
+        )
+        for to, label, author in fetch_rows(_SKIPPED_AUTHORS_SQL, params)
+    ]
+
+
+def _get_deployed_version_id(step: VersionChange) -> int | None:
+    """Return the ID of the version that is known to be deployed."""
+    certain = next((deployed.version for deployed in step.present if deployed.is_certain), None)
+    if certain is not None and certain.digest == step.to.digest:
+        return step.to.pk
+    return certain.pk if certain else None
+
+
+def match_authors(
+    versions: Iterable[ArtifactVersion], skipped_credits: Sequence[AuthorCredit] = ()
+) -> Authors:
+    """Match the authors to accounts by email and login; two queries.
+
+    A version that lists no author counts as having an unknown one.
+    """
+    credited = [
+        *(credit for version in versions for credit in _get_credits(version)),
+        *skipped_credits,
+    ]
+    accounts = _find_accounts(
+        {name for credit in credited for name in _get_identity_keys(credit.author)}
+    )
+    known: dict[int, str] = {}
+    for credit in credited:
+        if (user_id := _find_user_id(credit, accounts)) is not None:
+            known.setdefault(user_id, _describe_contribution(credit))
+    unmatched = [credit for credit in credited if _find_user_id(credit, accounts) is None]
+    own = [credit for credit in credited if not credit.is_from_skipped_version]
+    exact = [credit for credit in own if _is_exact_match(credit, accounts)]
+    return Authors(
+        known=known,
+        unknown=tuple(
+            _describe_unknown_author(credit) for credit in unmatched if not _is_before_start(credit)
+        ),
+        has_former_authors=any(map(_is_before_start, unmatched)),
+        legacy_known=frozenset(_find_user_id(credit, accounts) or 0 for credit in exact),
+        legacy_unknown=tuple(
+            _describe_unknown_author(credit) for credit in own if credit not in exact
+        ),
+    )
+
+
+def _is_before_start(credit: AuthorCredit) -> bool:
+    return isinstance(credit.author, Mapping) and BEFORE_START in credit.author
+
+
+def _get_credits(version: ArtifactVersion) -> list[AuthorCredit]:
+    trained = version.artifact.kind == ArtifactKind.MODEL
+    authors: list[Author] = [*(version.authors or [None]), *version.authors_named_by]
+    return [
+        AuthorCredit(author, str(version), was_trained=trained or _is_mlflow_user(author))
+        for author in authors
+    ]
+
+
+def _find_user_id(credit: AuthorCredit, accounts: Mapping[IdentityKey, int]) -> int | None:
+    if isinstance(credit.author, int):
+        return credit.author
+    return next(
+        (accounts[name] for name in _get_identity_keys(credit.author) if name in accounts), None
+    )
+
+
+def _is_exact_match(credit: AuthorCredit, accounts: Mapping[IdentityKey, int]) -> bool:
+    """Return whether the name from CI matches an account without normalization."""
+    if not isinstance(credit.author, Mapping):
+        return False
+    return any(
+        (str(kind), credit.author.get(part, "").lower()) in accounts
+        for part, kind in _IDENTITY_KINDS.items()
+    )
+
+
+def _describe_contribution(credit: AuthorCredit) -> str:
+    suffix = " (an included earlier version)" if credit.is_from_skipped_version else ""
+    if isinstance(credit.author, int):
+        return f"declared the authors of {credit.version}{suffix}"
+    action = "trained or registered" if credit.was_trained else "authored a commit in"
+    return f"{action} {credit.version}{suffix}"
+
+
+def _describe_unknown_author(credit: AuthorCredit) -> str:
+    version = (
+        f"{credit.version} (an included earlier version)"
+        if credit.is_from_skipped_version
+        else credit.version
+    )
+    if not isinstance(credit.author, Mapping):
+        return f"{version} lists no author"
+    action = (
+        "was created by the MLflow user" if _is_mlflow_user(credit.author) else "has a commit by"
+    )
+    parts = (credit.author.get(part) for part in ("email", "login", MLFLOW, "name"))
+    display_name = next((part for part in parts if part), "an unnamed author")
+    return f"{version} {action} {display_name}, who has no Gatehouse account"
+
+
+def _is_mlflow_user(author: Author) -> bool:
+    return isinstance(author, Mapping) and bool(author.get(MLFLOW))
+
+
+def _get_identity_keys(author: Author) -> list[IdentityKey]:
+    if not isinstance(author, Mapping):
+        return []
+    clean = normalize_author(author)
+    names = [(str(kind), clean.get(part, "").lower()) for part, kind in _IDENTITY_KINDS.items()]
+    names.append((str(IdentityKind.SCM_LOGIN), parse_noreply_login(clean.get("email", ""))))
+    return [(kind, name) for kind, name in names if name]
+
+
+def _find_accounts(names: set[IdentityKey]) -> dict[IdentityKey, int]:
+    """Return (kind, lowercase name) → user ID. An account's own email address counts too."""
+    if not names:
+        return {}
+    values = [value for _, value in names]
+    emails = User.objects.annotate(lowered=Lower("email")).filter(lowered__in=values)
+    accounts = {(str(IdentityKind.EMAIL), user.email.lower()): user.pk for user in emails}
+    identities = Identity.objects.annotate(lowered=Lower("value")).filter(lowered__in=values)
+    accounts.update({(row.kind, row.value.lower()): row.user_id for row in identities})
+    return accounts

@@ -1,0 +1,137 @@
+"""The version change that a release makes in an environment, per artifact.
+
+Approvers approve a change from one version to another. Their approval stays valid while that change
+only gets smaller, that is, while any version deployed in the meantime lies between the two.
+Otherwise the deployment would revert something, or change more than they saw. A version must lie
+between by label and by age: a hotfix 1.1.1 built after 1.2 may contain a fix that 1.2 lacks.
+"""
+
+from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from catalog.models import ArtifactVersion
+from releases.contents.deployed_versions import DeployedVersion
+from releases.contents.version_order import is_newer, was_registered_later
+
+
+@dataclass(frozen=True)
+class VersionChange:
+    """The change of one artifact.
+
+    Attributes:
+        to: the requested version.
+        present: the deployed version, and any that may be live after a deployment with an unknown
+            result.
+    """
+
+    to: ArtifactVersion
+    present: tuple[DeployedVersion, ...] = ()
+
+    @property
+    def replaced(self) -> list[DeployedVersion]:
+        """The deployed versions whose digest differs from the requested one."""
+        return [deployed for deployed in self.present if deployed.version.digest != self.to.digest]
+
+    @property
+    def undone(self) -> list[DeployedVersion]:
+        """The replaced versions that are newer or were built later than the requested one."""
+        return [
+            deployed
+            for deployed in self.replaced
+            if is_newer(deployed.version, self.to)
+            or was_registered_later(deployed.version, self.to)
+        ]
+
+    def is_downgrade_from(self, present: DeployedVersion) -> bool:
+        """Return whether replacing this version is a downgrade."""
+        return present in self.replaced and is_newer(present.version, self.to)
+
+
+StatedVersions = list[dict[str, Any]]
+"""The deployed versions in a statement: ``[{artifact, version, digest}]``, ordered by artifact name."""
+
+
+def build_version_changes(
+    versions: Iterable[ArtifactVersion], present: Iterable[DeployedVersion]
+) -> list[VersionChange]:
+    """Return one change per version, ordered by artifact name."""
+    by_artifact: dict[int, list[DeployedVersion]] = defaultdict(list)
+    for deployed in present:
+        by_artifact[deployed.version.artifact_id].append(deployed)
+    ordered = sorted(versions, key=lambda version: version.artifact.name)
+    return [VersionChange(version, tuple(by_artifact[version.artifact_id])) for version in ordered]
+
+
+def serialize_for_statement(steps: Iterable[VersionChange]) -> StatedVersions:
+    """Serialize the deployed versions for the approval statement. First deployments have no entry."""
+    return [
+        {
+            "artifact": deployed.version.artifact.name,
+            "version": deployed.version.version,
+            "digest": deployed.version.digest,
+        }
+        | ({} if deployed.is_certain else {"certain": False})
+        for step in steps
+        for deployed in step.present
+    ]
+
+
+def serialize_for_display(steps: Iterable[VersionChange]) -> list[dict[str, Any]]:
+    """Serialize the deployed versions for the API and pages, with their change request and downgrade flag."""
+    return [
+        {
+            "artifact": deployed.version.artifact.name,
+            "version": deployed.version.version,
+            "digest": deployed.version.digest,
+            "change_request": deployed.number,
+            "is_certain": deployed.is_certain,
+            "is_newer": step.is_downgrade_from(deployed),
+        }
+        for step in steps
+        for deployed in step.present
+    ]
+
+
+def is_within_approved_change(stated: StatedVersions, steps: Iterable[VersionChange]) -> bool:
+    """Return whether the change is the one that approvers saw, or a smaller one; at most one query."""
+    digests = {(deployed["artifact"], deployed["digest"]) for deployed in stated}
+    deployed_since = [
+        (step.to, deployed.version)
+        for step in steps
+        for deployed in step.replaced
+        if (step.to.artifact.name, deployed.version.digest) not in digests
+    ]
+    if not deployed_since:
+        return True
+    stated_versions = _load_stated_versions(stated, [to.artifact_id for to, _ in deployed_since])
+    return all(
+        _lies_between(other, to, stated_versions[to.artifact_id]) for to, other in deployed_since
+    )
+
+
+def _load_stated_versions(
+    stated: StatedVersions, artifacts: Iterable[int]
+) -> Mapping[int, list[ArtifactVersion]]:
+    labels = {(deployed["artifact"], deployed["version"]) for deployed in stated}
+    versions = ArtifactVersion.objects.filter(
+        artifact__in=artifacts, version__in=[label for _, label in labels]
+    )
+    by_artifact: dict[int, list[ArtifactVersion]] = defaultdict(list)
+    for version in versions.select_related("artifact"):
+        if (version.artifact.name, version.version) in labels:
+            by_artifact[version.artifact_id].append(version)
+    return by_artifact
+
+
+def _lies_between(
+    other: ArtifactVersion, to: ArtifactVersion, stated: Sequence[ArtifactVersion]
+) -> bool:
+    """If nothing was deployed before, every older version lies between."""
+    ends = [to, *stated]
+    return not any(
+        all(newer(other, end) for end in ends)
+        or (stated and all(newer(end, other) for end in ends))
+        for newer in (is_newer, was_registered_later)
+    )

@@ -1,0 +1,1 @@
+"""Evaluation of a change request against its policy."""

@@ -1,0 +1,76 @@
+"""The progress of the approval rules, serialized for the API and pages."""
+
+from typing import Any, Final
+
+from catalog.models import User
+from releases.evaluation.evaluator import Evaluation
+from releases.policy.quorum import find_needed_approvers, get_delegation_partners
+
+ALREADY_REPRESENTED: Final = (
+    "share one approval with a user who has already approved, because of a delegation"
+)
+
+
+def find_represented_users(evaluation: Evaluation) -> set[int]:
+    """Return the people whose approval would add nothing to that of their delegate or principal."""
+    approvers, policy = evaluation.approvers, evaluation.policy
+    if policy is None or approvers is None or not approvers.count_once:
+        return set()
+    rules = approvers.quorum_rules(policy.approvals)
+    approved = {approval.person_id for approval in evaluation.approvals}
+    partners = {
+        partner for person in approved for partner in get_delegation_partners(person, rules)
+    }
+    return partners - approved - find_needed_approvers(rules, approved)
+
+
+def serialize_rule_progress(evaluation: Evaluation) -> list[dict[str, Any]]:
+    """Return ``[{name, title, required, given, missing, eligible, signed_by, excluded}]``.
+
+    ``eligible`` are the users who can still approve. ``excluded`` are those who match the rule but
+    may not approve this change, with the reason.
+    """
+    if evaluation.policy is None or evaluation.approvers is None:
+        return []
+    titles = {rule.name: rule.title or rule.name for rule in evaluation.policy.approvals}
+    approver_ids = {approval.person_id for approval in evaluation.approvals}
+    people = evaluation.approvers.people
+    excluded = {
+        **dict.fromkeys(find_represented_users(evaluation), ALREADY_REPRESENTED),
+        **evaluation.approvers.excluded,
+    }
+    rules = []
+    for progress in evaluation.quorum.rules:
+        holders = sorted(
+            evaluation.approvers.holders[progress.name], key=lambda pk: people[pk].display_name
+        )
+        rules.append(
+            {
+                "name": progress.name,
+                "title": titles[progress.name],
+                "required": progress.required,
+                "given": progress.given,
+                "missing": progress.missing,
+                "eligible": [
+                    {**_serialize_user(people[pk]), **_serialize_absence(evaluation, pk)}
+                    for pk in holders
+                    if pk not in excluded and pk not in approver_ids
+                ],
+                "signed_by": [_serialize_user(people[pk]) for pk in progress.signed_by],
+                "excluded": [
+                    {**_serialize_user(people[pk]), "why": excluded[pk]}
+                    for pk in holders
+                    if pk in excluded
+                ],
+            }
+        )
+    return rules
+
+
+def _serialize_absence(evaluation: Evaluation, person: int) -> dict[str, str]:
+    until = evaluation.approvers and evaluation.approvers.away_until(person, evaluation.at)
+    return {"away_until": until.isoformat()} if until else {}
+
+
+def _serialize_user(user: User) -> dict[str, str]:
+    return {"username": user.username, "name": user.display_name}

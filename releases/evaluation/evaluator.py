@@ -1,0 +1,300 @@
+"""Evaluate a change request against its policy: gates, approval rules, quorum and blockers.
+
+Read-only. ``releases.workflow.apply_evaluation`` applies the result.
+"""
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, replace
+from datetime import datetime, timedelta
+from functools import cached_property, partial
+from typing import Any, Final
+
+from django.conf import settings
+from django.utils.module_loading import import_string
+
+from catalog.models import ArtifactVersion, Environment
+from models_registry.sync import identity
+from releases.approvals.duties.involvement import Involvement, find_involvement
+from releases.approvals.eligibility import Approvers, find_approvers
+from releases.approvals.statement import build_statement, compute_statement_digest
+from releases.blockers.start_check import StartCheck, check_start
+from releases.contents.authorship import Authors, find_skipped_version_authors, match_authors
+from releases.contents.deployed_versions import present_in
+from releases.contents.version_changes import VersionChange, build_version_changes
+from releases.evaluation.gate_results import GateFinding, evaluate_gates, evaluate_gates_in_past
+from releases.evaluation.standard_changes import classify_standard_change
+from releases.evaluation.target_dry_run import (
+    DryRun,
+    DryRunResult,
+    get_dry_run_blockers,
+    get_target_dry_run,
+)
+from releases.evaluation.waivers import apply_waivers
+from releases.history import check_rollback
+from releases.models import (
+    Approval,
+    ApprovalDecision,
+    ChangeKind,
+    ChangeRequest,
+    PolicyVersion,
+    ReleaseItem,
+)
+from releases.policy.baselines.effective import effective_policy
+from releases.policy.document import Policy
+from releases.policy.quorum import Quorum, check_feasibility, find_needed_approvers, solve_quorum
+from releases.policy.standard_result import StandardResult
+from releases.quarantine.lookup import QuarantineMatch, active_quarantines, find_release_quarantines
+
+ASSIGN_ROLE_HINT: Final = (
+    "Assign the required role to another user; users cannot approve their own changes."
+)
+MAX_EVALUATION_INTERVAL = timedelta(minutes=5)
+"""An open request is evaluated at least this often, even if nothing marks it for evaluation."""
+
+
+@dataclass(frozen=True)
+class Evaluation:
+    """The result of one evaluation."""
+
+    at: datetime
+    policy_version: PolicyVersion | None
+    policy: Policy | None
+    gates: tuple[GateFinding, ...]
+    authors: Authors
+    involvement: Involvement
+    approvers: Approvers | None
+    document: Mapping[str, Any]
+    digest: str
+    steps: tuple[VersionChange, ...]
+    """The deployed and the requested version of each artifact."""
+    approvals: tuple[Approval, ...]
+    """Valid approvals of this exact statement by users who are still eligible."""
+    obstacles: tuple[str, ...]
+    """Messages for blockers other than gates."""
+    bars: tuple[QuarantineMatch, ...]
+    """Quarantines on the release's content, including removed ones."""
+    dry_run: DryRun | None
+    """The target's dry run, possibly pending; None if it is unsupported or not needed."""
+    standard: StandardResult | None
+    """Whether this is a standard change; None if the policy defines none."""
+    start: StartCheck
+    """Whether the deployment may start now, regardless of gates and approvals."""
+    next_check_at: datetime
+
+    @property
+    def blocking(self) -> list[str]:
+        """One message for each blocker that prevents approval."""
+        return [
+            *(match.sentence for match in active_quarantines(self.bars)),
+            *self._non_quarantine_blockers,
+        ]
+
+    @property
+    def blocking_log_message(self) -> str:
+        """The blockers as one text for the audit log, without user-entered text."""
+        return " ".join(
+            [
+                *(f"{match.log_message}." for match in active_quarantines(self.bars)),
+                *self._non_quarantine_blockers,
+            ]
+        )
+
+    @property
+    def _non_quarantine_blockers(self) -> list[str]:
+        gates = [
+            " ".join(filter(None, (finding.outcome.message, finding.outcome.satisfied_by)))
+            for finding in self.gates
+            if not finding.is_passing
+        ]
+        return [*self.obstacles, *gates]
+
+    @property
+    def is_dry_run_pending(self) -> bool:
+        """Whether the target's dry run must finish before approvals are requested."""
+        return self.dry_run is not None and self.dry_run.result == DryRunResult.WAITING
+
+    @cached_property
+    def quorum(self) -> Quorum[int]:
+        """The progress of the approval rules."""
+        approver_ids = {approval.person_id for approval in self.approvals}
+        if self.policy is None or self.approvers is None:
+            return Quorum(met=False, rules=(), assignment={})
+        return solve_quorum(self.approvers.quorum_rules(self.policy.approvals), approver_ids)
+
+    @property
+    def is_approved(self) -> bool:
+        """Whether nothing blocks the request and every approval rule is met."""
+        return not self.blocking and self.quorum.met
+
+    def with_approval(self, approval: Approval) -> "Evaluation":
+        """Return a copy with one more approval from an eligible user."""
+        return replace(self, approvals=(*self.approvals, approval))
+
+    def get_needed_approvers(self) -> list[int]:
+        """Return the IDs of the users whose approval would count toward the quorum."""
+        if self.policy is None or self.approvers is None or self.blocking:
+            return []
+        approver_ids = {approval.person_id for approval in self.approvals}
+        return sorted(
+            find_needed_approvers(self.approvers.quorum_rules(self.policy.approvals), approver_ids)
+        )
+
+
+def evaluate(
+    change_request: ChangeRequest, *, at: datetime, items: list[ReleaseItem] | None = None
+) -> Evaluation:
+    """Evaluate the change request against the active policy of its environment.
+
+    The number of queries does not depend on the number of gates, items, users or reports.
+
+    Args:
+        items: the release's items with their versions and artifacts, if already loaded.
+    """
+    effective = effective_policy(change_request.environment)
+    version = effective.version
+    policy = effective.policy.for_change_kind(change_request.kind) if effective.policy else None
+    if items is None:
+        queryset = change_request.release.items.select_related("artifact_version__artifact")
+        items = list(queryset.order_by("id"))
+    versions = [item.artifact_version for item in items]
+    steps = build_version_changes(
+        versions,
+        present_in([change_request.environment_id], [version.artifact_id for version in versions]),
+    )
+    authors = match_authors(versions, find_skipped_version_authors(steps))
+    legacy_approvers = _get_legacy_approvers(change_request)
+    gate_authors = authors if legacy_approvers is None else authors.as_legacy()
+    involvement = find_involvement(change_request, versions, authors, legacy_approvers or set())
+    gates: tuple[GateFinding, ...] = ()
+    if policy:
+        findings = evaluate_gates(change_request, policy, items, gate_authors, at, involvement)
+        involvement = involvement.with_uploaders(
+            user_id for gate in findings for user_id in gate.uploaders
+        )
+        past = partial(evaluate_gates_in_past, change_request, policy, items)
+        gates = tuple(apply_waivers(findings, change_request, involvement, at, past))
+    all_rules = policy.approvals if policy else ()
+    standard = None
+    if policy:
+        policy, standard = effective.apply_standard_changes(
+            policy,
+            change_request.kind,
+            lambda section: classify_standard_change(section, change_request, steps, gates),
+        )
+    bars = find_release_quarantines(change_request.release, versions)
+    gate_inputs = [finding.statement_entry for finding in gates]
+    document = build_statement(
+        change_request,
+        effective,
+        gate_inputs,
+        steps,
+        bars,
+        standard.statement_entry if standard else None,
+    )
+    digest = compute_statement_digest(document)
+    approvers, approvals = None, []
+    if policy:
+        unexpired = _get_unexpired_approvals(change_request, digest, policy, at)
+        rules = policy.approvals or all_rules
+        approvers = find_approvers(change_request.environment, rules, involvement, unexpired, at)
+        eligible = {person for rule in policy.approvals for person in approvers.eligible(rule.name)}
+        approvals = [approval for approval in unexpired if approval.person_id in eligible]
+    target_blockers, supports_dry_run = _check_target(change_request, versions)
+    dry_run = get_target_dry_run(change_request, document["target"]) if supports_dry_run else None
+    return Evaluation(
+        at=at,
+        policy_version=version,
+        policy=policy,
+        gates=gates,
+        authors=authors,
+        involvement=involvement,
+        approvers=approvers,
+        document=document,
+        digest=digest,
+        steps=tuple(steps),
+        approvals=tuple(approvals),
+        obstacles=(
+            *_find_policy_blockers(change_request, policy if version else None, approvers),
+            *effective.find_unmet_requirements(change_request.environment),
+            *identity.get_model_blockers(versions),
+            *(
+                check_rollback(change_request.release, versions, change_request.environment)
+                if change_request.kind == ChangeKind.ROLLBACK
+                else ()
+            ),
+            *_find_unreviewed_downgrades(change_request, policy, steps),
+            *target_blockers,
+            *(get_dry_run_blockers(change_request, dry_run) if dry_run else ()),
+        ),
+        bars=tuple(bars),
+        dry_run=dry_run,
+        standard=standard,
+        start=check_start(change_request, at=at),
+        next_check_at=_get_next_check_time(gates, at),
+    )
+
+
+def _get_legacy_approvers(change_request: ChangeRequest) -> set[int] | None:
+    """Return the approvers of a legacy statement; None if the statement records the deployed versions.
+
+    Fewer users counted as authors under the legacy rule. Approvals from that time stay valid; new
+    ones follow the current rule.
+    """
+    statement = change_request.statement
+    if statement is None or "running" in statement.document:
+        return None
+    return set(statement.approvals.filter(voided_at=None).values_list("person", flat=True))
+
+
+def _find_policy_blockers(
+    change_request: ChangeRequest, policy: Policy | None, approvers: Approvers | None
+) -> list[str]:
+    if policy is None or approvers is None:
+        name = change_request.environment.name
+        return [f"{name} has no active policy. Activate a published policy there."]
+    possible = check_feasibility(approvers.quorum_rules(policy.approvals))
+    if possible:
+        return []
+    return [f"{possible.message} {ASSIGN_ROLE_HINT}"]
+
+
+def _check_target(
+    change_request: ChangeRequest, versions: Sequence[ArtifactVersion]
+) -> tuple[Sequence[str], bool]:
+    """Return the known blockers of the deployment target, and whether it supports a dry run."""
+    check: Callable[[Sequence[ArtifactVersion], Environment], tuple[Sequence[str], bool]]
+    check = import_string(settings.TARGET_OBSTACLES)
+    return check(versions, change_request.environment)
+
+
+def _find_unreviewed_downgrades(
+    change_request: ChangeRequest, policy: Policy | None, steps: Sequence[VersionChange]
+) -> list[str]:
+    """Block a request that needs no approval if it would revert a version deployed after its submission."""
+    if policy is None or policy.approvals:
+        return []
+    return [
+        (
+            f"{deployed.version} was deployed to {change_request.environment.name} after this "
+            f"request was submitted, and the older {step.to} would replace it. If that is "
+            "intended, withdraw this request and submit it again."
+        )
+        for step in steps
+        for deployed in step.undone
+        if deployed.since is not None and deployed.since > change_request.requested_at
+    ]
+
+
+def _get_unexpired_approvals(
+    change_request: ChangeRequest, digest: str, policy: Policy, at: datetime
+) -> list[Approval]:
+    oldest = at - timedelta(hours=policy.approval_ttl_hours) if policy.approval_ttl_hours else None
+    approvals = change_request.approvals.filter(
+        voided_at=None, decision=ApprovalDecision.APPROVED, statement__digest=digest
+    ).select_related("person")
+    return [approval for approval in approvals if oldest is None or approval.given_at > oldest]
+
+
+def _get_next_check_time(gates: Sequence[GateFinding], at: datetime) -> datetime:
+    ends = [finding.expires_at for finding in gates if finding.expires_at]
+    return min([at + MAX_EVALUATION_INTERVAL, *(end for end in ends if end > at)])

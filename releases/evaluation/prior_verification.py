@@ -1,0 +1,148 @@
+"""Check that a release was verified in earlier environments and ran there for the required soak time.
+
+Only time during which all of its artifacts were live counts. The clock pauses while one is replaced
+and resumes when it returns.
+"""
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from functools import reduce
+from typing import TypeAlias
+
+from catalog.models import ArtifactVersion, Environment
+from releases.contents.deployed_versions import LiveSpan, spans_in
+from releases.gates import GateOutcome
+from releases.gates.violations import Violations
+from releases.models import ChangeRequest
+from releases.policy.document import PromotionRequirement
+from releases.states import ChangeRequestState, GateVerdict
+
+
+@dataclass(frozen=True)
+class PriorVerification:
+    """The result for one environment, and when it will change with time alone."""
+
+    environment: str
+    outcome: GateOutcome
+    changes_at: datetime | None = None
+
+
+def check_prior_verification(
+    change_request: ChangeRequest,
+    requires: PromotionRequirement,
+    versions: Sequence[ArtifactVersion],
+    at: datetime,
+) -> list[PriorVerification]:
+    """Return one result per environment that the policy names; at most two queries."""
+    if not requires.verified_in:
+        return []
+    release = change_request.release
+    verified = {
+        name: (environment_id, since)
+        for today, former, environment_id, since in ChangeRequest.objects.filter(
+            environment__in=Environment.objects.called(requires.verified_in),
+            project_id=change_request.project_id,
+            release__content_digest=release.content_digest,
+            state=ChangeRequestState.DEPLOYED,
+        )
+        .order_by("deployed_at")
+        .values_list(
+            "environment__name", "environment__former_names", "environment_id", "deployed_at"
+        )
+        for name in (today, *former)
+    }
+    required = timedelta(hours=requires.soak_hours or 0)
+    spans = (
+        spans_in(list({environment_id for environment_id, _ in verified.values()}), versions)
+        if required
+        else []
+    )
+    results = []
+    for name in requires.verified_in:
+        environment_id, since = verified.get(name, (None, None))
+        environment_spans = [span for span in spans if span.environment_id == environment_id]
+        soak = _Soak(required, _find_common_spans(environment_spans, versions, at), at)
+        results.append(_build_result(release.version, name, since, soak))
+    return results
+
+
+_TimeSpan: TypeAlias = tuple[datetime, datetime]
+
+
+@dataclass(frozen=True)
+class _Soak:
+    """The required soak time, and the spans during which the release was live."""
+
+    required: timedelta
+    times: Sequence[_TimeSpan]
+    at: datetime
+
+    @property
+    def elapsed(self) -> timedelta:
+        return sum((end - begin for begin, end in self.times), timedelta())
+
+    @property
+    def violations(self) -> Violations:
+        missing = (self.required - self.elapsed).total_seconds()
+        return {"soak time": missing} if missing > 0 else {}
+
+    @property
+    def is_running(self) -> bool:
+        return bool(self.times) and self.times[-1][1] == self.at
+
+
+def _find_common_spans(
+    spans: Iterable[LiveSpan], versions: Iterable[ArtifactVersion], at: datetime
+) -> list[_TimeSpan]:
+    """Return the spans during which all artifacts of the release were live, oldest first."""
+    times: dict[int, list[_TimeSpan]] = {version.artifact_id: [] for version in versions}
+    for span in spans:
+        times[span.artifact_id].append((span.began, span.ended or at))
+    return reduce(_overlaps, times.values())
+
+
+def _overlaps(spans: list[_TimeSpan], others: list[_TimeSpan]) -> list[_TimeSpan]:
+    both = [(max(span[0], other[0]), min(span[1], other[1])) for span in spans for other in others]
+    return [(begin, end) for begin, end in both if begin < end]
+
+
+def _build_result(
+    version: str, name: str, since: datetime | None, soak: _Soak
+) -> PriorVerification:
+    """Build the result. Its message must not change while only time passes."""
+    if since is None:
+        message = f"Release {version} has not been deployed to {name} and verified there."
+        unmet = {f"deployment to {name}": 1, **soak.violations}
+        return _build_inconclusive(name, message, f"Promote it to {name} first.", unmet)
+    if soak.elapsed >= soak.required:
+        message = f"Release {version} was verified in {name} on {since:%Y-%m-%d}."
+        return PriorVerification(name, GateOutcome(GateVerdict.PASS, message))
+    requirement = f"the required {_format_duration(soak.required)}"
+    if soak.is_running:
+        ready = soak.at + soak.required - soak.elapsed
+        message = f"Release {version} is deployed in {name}, but has not yet run for {requirement}."
+        return _build_inconclusive(
+            name, message, f"Wait until {ready:%Y-%m-%d %H:%M} UTC.", soak.violations, ready
+        )
+    ran = soak.elapsed - soak.elapsed % timedelta(minutes=1)
+    return _build_inconclusive(
+        name,
+        f"Release {version} ran in {name} for {_format_duration(ran)} of {requirement}, and is no longer "
+        "deployed there.",
+        f"Deploy it there again and let it run for another {_format_duration(soak.required - ran)}.",
+        soak.violations,
+    )
+
+
+def _build_inconclusive(
+    name: str, message: str, remedy: str, unmet: Violations, changes_at: datetime | None = None
+) -> PriorVerification:
+    outcome = GateOutcome(GateVerdict.INCONCLUSIVE, message, remedy, unmet)
+    return PriorVerification(name, outcome, changes_at)
+
+
+def _format_duration(time: timedelta) -> str:
+    minutes = int(time.total_seconds() // 60)
+    hours = f"{minutes // 60} hours" if minutes // 60 != 1 else "1 hour"
+    return f"{hours} {minutes % 60} minutes" if minutes % 60 else hours

@@ -1,0 +1,164 @@
+"""Classify standard changes, which a policy allows without approval.
+
+A change is standard only if it meets the policy's conditions and the built-in ones. The inputs and
+the result are part of the approval statement, so they are on record and a different result requires
+new approvals.
+"""
+
+from collections.abc import Iterator, Sequence
+from typing import Any, Final
+
+from releases.contents.version_changes import VersionChange
+from releases.contents.version_order import is_prerelease, parse_semver
+from releases.evaluation.gate_results import GateFinding
+from releases.history import VersionOutcomes
+from releases.models import ChangeKind, ChangeRequest
+from releases.policy.document import StandardChangeRules, VersionJump
+from releases.policy.standard_result import StandardResult
+from releases.states import ChangeRequestState, GateVerdict
+
+_JUMPS: Final = (VersionJump.MAJOR, VersionJump.MINOR, VersionJump.PATCH)
+
+
+def classify_standard_change(
+    standard: StandardChangeRules,
+    change_request: ChangeRequest,
+    steps: Sequence[VersionChange],
+    gates: Sequence[GateFinding],
+    history: VersionOutcomes | None = None,
+) -> StandardResult:
+    """Check whether the change is a standard change.
+
+    Args:
+        history: covers the release's versions; pass it to share its queries between change
+            requests.
+    """
+    history = history or VersionOutcomes(change_request.environment_id, [step.to for step in steps])
+    changed = [step for step in steps if _changes_content(step)]
+    inputs = {
+        "kind": change_request.kind,
+        "risk_tier": change_request.project.risk_tier,
+        "changes": [_serialize_change(step) for step in changed],
+        "gates": {
+            str(verdict): count
+            for verdict in GateVerdict
+            if (count := sum(gate.outcome.outcome == verdict for gate in gates))
+        },
+    }
+    against = [*_check_conditions(standard, change_request, changed, gates)]
+    # Unchanged artifacts only accompany a change. Without any change, they are what is requested.
+    for step in changed or steps:
+        against += _check_history(step, change_request, history)
+    for step in steps:
+        against += _check_labels(standard, step, history)
+    return StandardResult(inputs, tuple(against))
+
+
+def _changes_content(step: VersionChange) -> bool:
+    is_certain = bool(step.present) and all(present.is_certain for present in step.present)
+    return bool(step.replaced) or not is_certain
+
+
+def _serialize_change(step: VersionChange) -> dict[str, Any]:
+    return {
+        "artifact": step.to.artifact.name,
+        "kind": step.to.artifact.kind,
+        "from": sorted(deployed.version.version for deployed in step.replaced),
+        "to": step.to.version,
+        "jump": str(get_version_jump(step) or "unknown"),
+    }
+
+
+def _check_conditions(
+    standard: StandardChangeRules,
+    change_request: ChangeRequest,
+    changed: Sequence[VersionChange],
+    gates: Sequence[GateFinding],
+) -> Iterator[str]:
+    if change_request.kind != ChangeKind.PROMOTION:
+        yield (
+            "Only promotions can be standard changes, and this is of kind "
+            f"{change_request.get_kind_display().lower()}."
+        )
+    tier = change_request.project.risk_tier
+    if standard.risk_tiers and tier not in standard.risk_tiers:
+        yield f"The project's risk tier is {tier}."
+    if standard.max_artifacts is not None and len(changed) > standard.max_artifacts:
+        yield f"It changes {len(changed)} artifacts; the limit is {standard.max_artifacts}."
+    unclean = [gate.gate for gate in gates if gate.outcome.outcome != GateVerdict.PASS]
+    if unclean:
+        yield f"These gates did not pass cleanly: {', '.join(dict.fromkeys(unclean))}."
+    for step in changed:
+        yield from _check_version_change(standard, step)
+
+
+def _check_version_change(standard: StandardChangeRules, step: VersionChange) -> Iterator[str]:
+    name, artifact = str(step.to), step.to.artifact
+    if not standard.touches.covers(artifact.name, artifact.kind):
+        yield f"It changes {artifact.name}, which standard changes do not cover."
+    if not step.present:
+        yield f"{artifact.name} is not deployed in this environment yet."
+    elif step.undone or not all(deployed.is_certain for deployed in step.present):
+        yield f"{name} is a downgrade, or the deployed version is unknown."
+    elif _exceeds(get_version_jump(step), standard.largest_jump):
+        yield f"{name} is more than a {standard.largest_jump} step."
+
+
+def _check_history(
+    step: VersionChange, change_request: ChangeRequest, history: VersionOutcomes
+) -> Iterator[str]:
+    if is_prerelease(step.to.version):
+        yield f"{step.to} is a pre-release."
+    # A replay evaluates a finished request against the history of its own time.
+    before = change_request.requested_at if change_request.is_final else None
+    outcomes = history.of(step.to, before=before)
+    adverse = next((outcome for outcome in outcomes if outcome.is_adverse), None)
+    if adverse is not None:
+        state = ChangeRequestState(adverse.state).label.lower()
+        yield f"The content of {step.to} was in CR-{adverse.number} ({state})."
+    elif outcomes and step.replaced:
+        yield f"The content of {step.to} was deployed by CR-{outcomes[0].number} and later replaced."
+
+
+def _check_labels(
+    standard: StandardChangeRules, step: VersionChange, history: VersionOutcomes
+) -> Iterator[str]:
+    """Prevent a second label on the same digest from making a version jump look smaller."""
+    limit, deployed = standard.largest_jump, [present.version.version for present in step.present]
+    if limit is None or not deployed:
+        return
+    if step.replaced:
+        others = [label for label in history.labels_of(step.to) if label != step.to.version]
+        jumps = {label: _largest_jump(deployed, label) for label in others}
+        too_far = [label for label, jump in jumps.items() if jump and _exceeds(jump, limit)]
+        if too_far:
+            yield f"{step.to} has the same digest as {too_far[0]}, which is more than a {limit} step."
+    elif (
+        step.to.version not in deployed
+        and parse_semver(step.to.version) is not None
+        and _exceeds(_largest_jump(deployed, step.to.version), limit)
+    ):
+        yield f"{step.to} relabels the deployed version {deployed[0]} by more than a {limit} step."
+
+
+def _exceeds(jump: VersionJump | None, limit: VersionJump | None) -> bool:
+    return limit is not None and (jump is None or _JUMPS.index(jump) < _JUMPS.index(limit))
+
+
+def get_version_jump(step: VersionChange) -> VersionJump | None:
+    """Return the largest jump from a replaced version; None unless all labels are semantic versions."""
+    return _largest_jump([present.version.version for present in step.replaced], step.to.version)
+
+
+def _largest_jump(from_labels: Sequence[str], to_label: str) -> VersionJump | None:
+    to = parse_semver(to_label)
+    versions = [version for label in from_labels if (version := parse_semver(label)) is not None]
+    if to is None or not versions or len(versions) < len(from_labels):
+        return None
+    if any(version.major != to.major for version in versions):
+        return VersionJump.MAJOR
+    return (
+        VersionJump.MINOR
+        if any(version.minor != to.minor for version in versions)
+        else VersionJump.PATCH
+    )

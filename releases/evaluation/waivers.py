@@ -1,0 +1,151 @@
+"""Apply waivers: a waived gate keeps its message, and passes until the waiver ends.
+
+A waiver covers the violations that its author saw (``releases.gates.violations``) and no others. It does not
+count if its author is involved in the change. Both are checked at every evaluation, because new evidence
+arrives and a waiver for an artifact version also applies to later requests.
+"""
+
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import replace
+from datetime import datetime
+from functools import cache
+from typing import Final, TypeAlias
+
+from django.db.models import Q
+
+from releases.approvals.duties.involvement import Involvement
+from releases.evaluation.gate_results import KNOWN_AUTHORS_GATE, GateFinding
+from releases.gates.violations import Violations, find_uncovered
+from releases.models import ChangeRequest, Waiver
+from releases.states import GateVerdict
+
+PastFindings: TypeAlias = Callable[[datetime], Sequence[GateFinding]]
+
+_MAX_NAMED: Final = 5
+
+NEVER_WAIVED: Final = frozenset({KNOWN_AUTHORS_GATE})
+"""Separation of duties depends on this gate. A policy may allow unknown authors instead."""
+
+_REWORDED_PHRASES: Final = {
+    " serves in ": " is deployed in ",
+    ", the rule is at ": ", the requirement is at ",
+    "; wanted: ": "; required: ",
+    "Nobody measured ": "No value was reported for ",
+    "nothing is known of how it was trained": "it has no training record",
+    "is said to be the commit, and is none": "is not a valid commit hash",
+    "Nobody says from which commit it was made": "No source commit is recorded",
+    "changes that are in no commit": "uncommitted changes",
+    "Nobody says whether the working copy had changes of its own": (
+        "The state of the working copy is not recorded"
+    ),
+    "Nobody says on which data it was trained": "No training data is recorded",
+    ", such as MLflow's own over the first rows": " (MLflow's default covers only the first rows)",
+    "nobody knows whether they say what to install": "its dependencies are unknown",
+    "No file beside the model says what to install": "The model has no file that declares its dependencies",
+    "Nobody says in which image it was trained": "No training image is recorded",
+}
+"""Phrases of 0.2.0's comparison and reproducibility messages in ``Waiver.found``, and their current form."""
+
+
+def apply_waivers(
+    findings: Sequence[GateFinding],
+    change_request: ChangeRequest,
+    involvement: Involvement,
+    at: datetime,
+    past_findings: PastFindings,
+) -> list[GateFinding]:
+    """Return the findings with the covered ones marked as waived; no query if all pass.
+
+    Args:
+        past_findings: returns the findings at an earlier time, for waivers without a stored scope.
+    """
+    blocking = [finding for finding in findings if not finding.is_passing]
+    if not blocking:
+        return list(findings)
+    waivers = [
+        waiver
+        for waiver in _get_active_waivers(change_request, blocking, at)
+        if not involvement.reason(waiver.waived_by_id, waiver.waived_at)
+    ]
+    past = cache(past_findings)
+    return [
+        _apply_waiver(finding, waivers, past) if not finding.is_passing else finding
+        for finding in findings
+    ]
+
+
+def build_scope(findings: Iterable[GateFinding]) -> dict[str, Violations]:
+    """Return ``Waiver.scope`` for a waiver that accepts these findings of one gate."""
+    return {_subject(finding): finding.violations for finding in findings}
+
+
+def _subject(finding: GateFinding) -> str:
+    return str(finding.item.artifact_version_id) if finding.item else "release"
+
+
+def _get_active_waivers(
+    change_request: ChangeRequest, blocking: Sequence[GateFinding], at: datetime
+) -> list[Waiver]:
+    versions = {finding.item.artifact_version_id for finding in blocking if finding.item}
+    condition = Q(change_request=change_request.pk, artifact_version=None) | Q(
+        environment=change_request.environment_id, artifact_version__in=versions
+    )
+    return list(Waiver.objects.standing(at).filter(condition).order_by("-expires_at", "-pk"))
+
+
+def _apply_waiver(
+    finding: GateFinding, waivers: Sequence[Waiver], past: PastFindings
+) -> GateFinding:
+    """Apply the longest-lasting waiver that covers the finding, or report what is not covered."""
+    version = finding.item.artifact_version_id if finding.item else None
+    uncovered = {
+        waiver: find_uncovered(finding.violations, _get_accepted_violations(waiver, finding, past))
+        for waiver in waivers
+        if waiver.gate == finding.gate and waiver.artifact_version_id in {None, version}
+    }
+    if not uncovered or finding.gate in NEVER_WAIVED:
+        return finding
+    waiver = min(uncovered, key=lambda candidate: len(uncovered[candidate]))
+    if names := uncovered[waiver]:
+        more = f" and {len(names) - _MAX_NAMED} more" if len(names) > _MAX_NAMED else ""
+        advice = (
+            f"{finding.outcome.satisfied_by} Waiver {waiver.pk} does not cover what is new or worse since "
+            f"it was granted: {'; '.join(names[:_MAX_NAMED]).rstrip('.')}{more}. "
+            "Fix it, or waive the gate again."
+        )
+        outcome = replace(finding.outcome, satisfied_by=advice.strip())
+        return finding._replace(outcome=outcome, exceeds_waiver=True)
+    ends = [waiver.expires_at, finding.expires_at]
+    return finding._replace(
+        outcome=replace(finding.outcome, outcome=GateVerdict.WAIVED),
+        waiver=waiver,
+        waived_outcome=finding.outcome.outcome,
+        expires_at=min(end for end in ends if end is not None),
+    )
+
+
+def _get_accepted_violations(
+    waiver: Waiver, finding: GateFinding, past: PastFindings
+) -> Violations:
+    """Return the violations of this finding's subject that the waiver's author saw."""
+    scope = waiver.scope
+    if scope is None:  # granted before waivers stored their scope
+        scope = build_scope(
+            past_finding
+            for past_finding in past(waiver.waived_at)
+            if past_finding.gate == waiver.gate
+        )
+    if scope:
+        return scope.get(_subject(finding), {})
+    # The gate cannot be evaluated for the past. The waiver applies while nothing new is visible.
+    has_new_reports = any(row.added_at > waiver.waived_at for row in finding.sources)
+    is_unchanged = finding.outcome.message == _update_wording(waiver.found) or (
+        finding.outcome.outcome == waiver.outcome and not has_new_reports
+    )
+    return finding.violations if is_unchanged else {}
+
+
+def _update_wording(message: str) -> str:
+    for old, new in _REWORDED_PHRASES.items():
+        message = message.replace(old, new)
+    return message

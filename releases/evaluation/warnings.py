@@ -1,0 +1,180 @@
+"""Non-blocking warnings for approvers, shown on pages and in the API."""
+
+from collections.abc import Iterator
+from dataclasses import replace
+from datetime import datetime, timedelta
+from typing import Final
+
+from releases.contents.deployed_versions import DeployedVersion
+from releases.contents.version_changes import VersionChange
+from releases.evaluation.evaluator import Evaluation
+from releases.evaluation.target_dry_run import DryRunResult
+from releases.models import InProgressAction
+from releases.policy.quorum import check_feasibility
+
+FREEZE_WARNING_PERIOD: Final = timedelta(days=3)
+"""How far ahead to warn about an upcoming freeze."""
+ABSENCE_WARNING_PERIOD = timedelta(days=14)
+"""How far ahead to warn that absences will leave too few approvers."""
+
+
+def collect_warnings(evaluation: Evaluation, expires_at: datetime | None) -> list[str]:
+    """Return the warnings, most important first.
+
+    Args:
+        expires_at: when the change request expires.
+    """
+    return [
+        *_warn_waived_gates(evaluation),
+        *_warn_not_standard(evaluation),
+        *_warn_absent_approvers(evaluation),
+        *_warn_downgrades(evaluation),
+        *_warn_auto_rollback(evaluation),
+        *_warn_removed_quarantines(evaluation),
+        *_warn_dry_run_unreachable(evaluation),
+        *_warn_request_expiry(evaluation, expires_at),
+        *_warn_approval_expiry(evaluation),
+        *_warn_upcoming_freeze(evaluation),
+    ]
+
+
+def _warn_waived_gates(evaluation: Evaluation) -> Iterator[str]:
+    """Approvers implicitly accept waived gate failures, so list them."""
+    starts_at = evaluation.start.next_opening
+    for finding in evaluation.gates:
+        if finding.waiver is not None:
+            subject = f" for {finding.item.artifact_version}" if finding.item else ""
+            ends = finding.waiver.expires_at
+            early = (
+                ", which is before this change can start" if starts_at and ends <= starts_at else ""
+            )
+            yield (
+                f"The gate {finding.gate}{subject} is waived until {ends:%Y-%m-%d %H:%M} "
+                f"UTC{early}. Its result: {finding.outcome.message}"
+            )
+
+
+def _warn_upcoming_freeze(evaluation: Evaluation) -> Iterator[str]:
+    """Warn about the next freeze and its effect on a deployment in progress."""
+    soon = evaluation.at + FREEZE_WARNING_PERIOD
+    for freeze, span in evaluation.start.calendar.get_upcoming_freezes(evaluation.at, soon)[:1]:
+        result = "is rolled back"
+        if freeze.under_way == InProgressAction.FINISH:
+            result = "continues"
+        yield (
+            f"The freeze {freeze.name} starts on {span.starts:%Y-%m-%d %H:%M} UTC. A "
+            f"deployment that has not started by then must wait; one in progress {result}."
+        )
+
+
+def _warn_not_standard(evaluation: Evaluation) -> Iterator[str]:
+    """Explain why approval is required although the policy defines standard changes."""
+    if evaluation.standard is not None and evaluation.standard.against:
+        yield f"This is not a standard change. {' '.join(evaluation.standard.against)}"
+
+
+def _warn_absent_approvers(evaluation: Evaluation) -> Iterator[str]:
+    """Warn in advance if absences will leave too few approvers."""
+    policy, approvers = evaluation.policy, evaluation.approvers
+    if policy is None or approvers is None or evaluation.quorum.met:
+        return
+    approver_ids = {approval.person_id for approval in evaluation.approvals}
+    spans = [span for away in approvers.away.values() for span in away]
+    soon = evaluation.at + ABSENCE_WARNING_PERIOD
+    for time in sorted(
+        {max(starts_at, evaluation.at) for starts_at, _ in spans if starts_at < soon}
+    ):
+        absent = {person for person in approvers.away if approvers.away_until(person, time)}
+        rules = [
+            replace(rule, eligible=rule.eligible - (absent - approver_ids))
+            for rule in approvers.quorum_rules(policy.approvals)
+        ]
+        feasibility = check_feasibility(rules)
+        if not feasibility:
+            if time == evaluation.at:
+                when, advice = "now", "A user who manages roles can assign a delegate."
+            else:
+                when, advice = (
+                    f"from {time:%Y-%m-%d %H:%M} UTC",
+                    "Approve before then, or assign a delegate.",
+                )
+            yield f"Too many approvers are absent {when}. {feasibility.message} {advice}"
+            return
+
+
+def _warn_downgrades(evaluation: Evaluation) -> Iterator[str]:
+    """Warn about replacing a newer version, or one built later, such as a hotfix of an older line."""
+    undone = [(step, deployed) for step in evaluation.steps for deployed in step.undone]
+    downgrades = [
+        _describe_version_change(step, deployed)
+        for step, deployed in undone
+        if step.is_downgrade_from(deployed)
+    ]
+    built_later = [
+        _describe_version_change(step, deployed)
+        for step, deployed in undone
+        if not step.is_downgrade_from(deployed)
+    ]
+    if downgrades:
+        yield f"This is a downgrade: {', '.join(downgrades)}."
+    if built_later:
+        yield (
+            "The deployed version was built later and may contain fixes that this release "
+            f"lacks: {', '.join(built_later)}."
+        )
+
+
+def _describe_version_change(step: VersionChange, present: DeployedVersion) -> str:
+    note = "" if present.is_certain else " (deployment unconfirmed)"
+    return f"{present.version}{note} → {step.to.version}"
+
+
+def _warn_auto_rollback(evaluation: Evaluation) -> Iterator[str]:
+    """Announce an automatic rollback."""
+    if evaluation.policy is not None and evaluation.policy.rolls_back_automatically:
+        yield (
+            "If this change fails verification after deployment to a cluster, Gatehouse "
+            "restores the previous state and submits a rollback request to keep it."
+        )
+
+
+def _warn_removed_quarantines(evaluation: Evaluation) -> Iterator[str]:
+    for bar in evaluation.bars:
+        if lifted := bar.bar.lifted_at:
+            yield (
+                f"{bar.what} was quarantined from {bar.bar.barred_at:%Y-%m-%d} to "
+                f"{lifted:%Y-%m-%d}. See the Quarantine page for the reasons."
+            )
+
+
+def _warn_dry_run_unreachable(evaluation: Evaluation) -> Iterator[str]:
+    """Warn that the dry run could not reach the target; rollbacks and emergencies proceed without it."""
+    dry_run = evaluation.dry_run
+    if dry_run is not None and dry_run.result == DryRunResult.NO_ANSWER:
+        yield dry_run.obstacle
+
+
+def _warn_request_expiry(evaluation: Evaluation, expires_at: datetime | None) -> Iterator[str]:
+    starts_at = evaluation.start.next_opening
+    if starts_at is not None and expires_at is not None and starts_at >= expires_at:
+        yield (
+            f"This request expires on {expires_at:%Y-%m-%d %H:%M} UTC, before it can start. "
+            "Submit it again later, or override the restriction."
+        )
+
+
+def _warn_approval_expiry(evaluation: Evaluation) -> Iterator[str]:
+    """Warn if approvals will expire before the earliest start."""
+    policy, starts_at = evaluation.policy, evaluation.start.next_opening
+    if starts_at is None or policy is None or not policy.approvals or not policy.approval_ttl_hours:
+        return
+    valid_from = starts_at - timedelta(hours=policy.approval_ttl_hours)
+    if evaluation.at > valid_from and all(
+        approval.given_at > valid_from for approval in evaluation.approvals
+    ):
+        return
+    yield (
+        f"Approvals are valid for {policy.approval_ttl_hours} hours, and this change cannot "
+        f"start before {starts_at:%Y-%m-%d %H:%M} UTC. Approvals given before "
+        f"{valid_from:%Y-%m-%d %H:%M} UTC must be renewed."
+    )

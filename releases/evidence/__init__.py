@@ -1,0 +1,1 @@
+"""Uploading, storing, replacing and displaying evidence reports."""

@@ -1,0 +1,214 @@
+"""The current reports of an item: the newest of each name, and all reports of a kind merged."""
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from datetime import datetime, timedelta
+from functools import cached_property
+from typing import Any, Final
+
+from django.db.models import Q
+from django.utils import timezone
+
+from releases.evidence.report_names import find_missing_shards
+from releases.gates import Gate, GateReport
+from releases.models import ChangeRequest, Evidence, ReleaseItem, ReportNameSource, ReportRun
+from releases.models.evidence import EvidenceQuerySet, is_about_content
+from report_formats.discovery import get_evidence_kind
+from report_formats.outcomes import EvidenceOutcome
+from report_formats.port import Parsed
+
+MAX_LISTED_REPORTS: Final = 50
+_WORST_FIRST: Final = (
+    EvidenceOutcome.FAIL,
+    EvidenceOutcome.ERROR,
+    EvidenceOutcome.INCONCLUSIVE,
+    EvidenceOutcome.PASS,
+)
+
+
+def get_effective_results(evidence: Evidence) -> Parsed:
+    """Return a report's results, without the parts that were rerun later."""
+    results = evidence.remainder or {
+        "outcome": evidence.outcome,
+        "facts": evidence.facts,
+        "summary": evidence.summary,
+    }
+    outcome = EvidenceOutcome(results["outcome"])
+    return Parsed(outcome, results["facts"], results["summary"], evidence.name)
+
+
+@dataclass(frozen=True)
+class CurrentReports:
+    """The current reports of one kind for one item, oldest first.
+
+    Attributes:
+        ran: evidence ID → the cases that it ran, for kinds that need them.
+    """
+
+    rows: Sequence[Evidence] = ()
+    ran: Mapping[int, bytes] = field(default_factory=dict)
+
+    @cached_property
+    def newest(self) -> Evidence | None:
+        """The most recently added report."""
+        return self.rows[-1] if self.rows else None
+
+    @property
+    def digests(self) -> list[str]:
+        """The digests of the files, for the approval statement."""
+        return [f"sha256:{row.sha256}" for row in self.rows]
+
+    @cached_property
+    def missing(self) -> Mapping[str, Sequence[int]]:
+        """Check name → the numbers of its missing shards."""
+        return find_missing_shards(
+            row.name for row in self.rows if row.named_by == ReportNameSource.SENDER
+        )
+
+    @cached_property
+    def gate_inputs(self) -> Sequence[GateReport]:
+        """The reports as gate inputs."""
+        is_only = len(self.rows) == 1 and not self.missing
+        return [
+            _build_gate_report(
+                row, "" if is_only else get_report_label(row), self.ran.get(row.pk, b"")
+            )
+            for row in self.rows
+        ]
+
+    def get_expiry(self, gate: Gate) -> datetime | None:
+        """Return when the first report expires or becomes too old for the gate."""
+        ends = [row.valid_until for row in self.rows if row.valid_until]
+        if gate.max_age_hours is not None:
+            age = timedelta(hours=gate.max_age_hours)
+            ends += [row.added_at + age for row in self.rows]
+        return min(ends) if ends else None
+
+    def summarize(self) -> list[dict[str, Any]]:
+        """Return a summary of each report for the gate result, worst first; empty for a single report."""
+        if len(self.rows) < 2:  # noqa: PLR2004 -- the gate's own evidence says it
+            return []
+        results = [(row, get_effective_results(row)) for row in self.rows]
+        results.sort(key=lambda pair: _WORST_FIRST.index(pair[1].outcome))
+        return [
+            {
+                "id": row.pk,
+                "artifact_version": row.artifact_version_id,
+                "name": get_report_label(row),
+                "outcome": str(report.outcome),
+                "summary": report.summary,
+            }
+            for row, report in results[:MAX_LISTED_REPORTS]
+        ]
+
+    def summarize_vex(self) -> list[dict[str, Any]]:
+        """Summarize VEX reports without their names and summaries, which may be personal data."""
+        return [
+            {
+                "id": row.pk,
+                "artifact_version": row.artifact_version_id,
+                "name": get_evidence_kind(row.kind).title,
+                "outcome": row.outcome,
+                "summary": "",
+            }
+            for row in self.rows[:MAX_LISTED_REPORTS]
+        ]
+
+
+NO_REPORTS: Final = CurrentReports()
+
+
+def get_report_label(evidence: Evidence) -> str:
+    """Return the label that distinguishes the report from others of its kind."""
+    return evidence.name or evidence.file_name or f"no. {evidence.pk}"
+
+
+def group_by_version(rows: Iterable[Evidence]) -> dict[tuple[int | None, str], list[Evidence]]:
+    """Group rows of ``with_labels()`` by (version, kind), under every label; a release's reports under None.
+
+    Reports stored while each label had its own are not added to those of another label from that time:
+    they are mostly runs of the same checks, and approvals were given without them.
+    """
+    rows = list(rows)
+    separate = {(row.artifact_version_id, row.kind) for row in rows if not row.spans_labels}
+    groups: dict[tuple[int | None, str], list[Evidence]] = defaultdict(list)
+    for row in rows:
+        for label in row.labels or [None]:  # type: ignore[attr-defined]  # annotated
+            is_own = label == row.artifact_version_id
+            if is_own or row.spans_labels or (label, row.kind) not in separate:
+                groups[label, row.kind].append(row)
+    return groups
+
+
+def _get_current(kinds: Collection[str]) -> EvidenceQuerySet:
+    return Evidence.objects.counting().with_labels().filter(kind__in=kinds)
+
+
+def load_current_reports(
+    change_request: ChangeRequest, items: Sequence[ReleaseItem], kinds: Collection[str]
+) -> Mapping[tuple[int, str], CurrentReports]:
+    """Return (artifact version, kind) → the reports about the version and the whole release; one query."""
+    if not kinds:
+        return {}
+    versions = [item.artifact_version_id for item in items]
+    condition = Q(is_about_content(versions)) | Q(release=change_request.release_id)
+    groups = group_by_version(_get_current(kinds).filter(condition))
+    ran = _load_runs(row for rows in groups.values() for row in rows)
+    return {
+        (version, kind): CurrentReports([*groups[None, kind], *groups[version, kind]], ran)
+        for version in versions
+        for kind in kinds
+    }
+
+
+def _load_runs(rows: Iterable[Evidence]) -> Mapping[int, bytes]:
+    """Return the cases that each report ran, for kinds that need them for merging; at most one query."""
+    ids = {row.pk for row in rows if get_evidence_kind(row.kind).reads_runs}
+    runs = ReportRun.objects.filter(evidence__in=ids) if len(ids) > 1 else ()
+    return {run.evidence_id: bytes(run.ran) for run in runs}
+
+
+def merge_reports(rows: Sequence[Evidence]) -> Sequence[Parsed]:
+    """Merge reports of one kind."""
+    ran = _load_runs(rows)
+    results = [replace(get_effective_results(row), ran=ran.get(row.pk, b"")) for row in rows]
+    return get_evidence_kind(rows[0].kind).together(results) if len(results) > 1 else results
+
+
+def merged_reports(
+    versions: Collection[int], kinds: Collection[str]
+) -> Mapping[tuple[int, str], Parsed]:
+    """Return (artifact version, kind) → its merged reports; one query.
+
+    If reports have different values for the same fact, the newest wins. Expired VEX reports are
+    ignored.
+    """
+    now = timezone.now()
+    results: dict[tuple[int, str], list[Parsed]] = defaultdict(list)
+    groups = group_by_version(_get_current(kinds).about_content(versions))
+    for (version, kind), rows in groups.items():
+        for row in rows:
+            is_expired = row.valid_until is not None and row.valid_until <= now
+            is_ignored = is_expired and get_evidence_kind(kind).excuses_others
+            if version and version in versions and not is_ignored:
+                results[version, kind].append(get_effective_results(row))
+    return {
+        (version, kind): get_evidence_kind(kind).together(reports)[-1]
+        for (version, kind), reports in results.items()
+    }
+
+
+def _build_gate_report(row: Evidence, name: str, ran: bytes) -> GateReport:
+    results = get_effective_results(row)
+    return GateReport(
+        kind=row.kind,
+        outcome=results.outcome,
+        facts=results.facts,
+        added_at=row.added_at,
+        valid_until=row.valid_until,
+        summary=results.summary,
+        name=name,
+        signed_by=row.signatures,
+        ran=ran,
+    )

@@ -1,0 +1,302 @@
+"""Decide which earlier reports a new report replaces (docs/guides/evidence.md, "Names").
+
+A report is replaced only by a rerun of the same tool on the same subject, and never by a file of the same
+client call.
+"""
+
+import zipfile
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from datetime import timedelta
+from hashlib import blake2b
+from io import BytesIO
+from typing import BinaryIO, Final, cast
+
+from django.conf import settings
+
+from releases.errors import EvidenceLost
+from releases.evidence.current_reports import get_effective_results, get_report_label
+from releases.evidence.multi_file import ReportFile, parse_report_files
+from releases.evidence.report_names import is_rerun_name, parse_shard_name
+from releases.evidence.storage import open_evidence_file
+from releases.models import Evidence, ReportNameSource, ReportRun
+from releases.models.evidence import MAX_REPORT_NAME_LENGTH, EvidenceQuerySet
+from report_formats.discovery import get_evidence_kind
+from report_formats.errors import EvidenceRefused, EvidenceRejected
+from report_formats.kind import Kind
+from report_formats.kinds.junit import JUNIT_XML
+from report_formats.outcomes import EvidenceOutcome
+from report_formats.port import Parsed
+
+MAX_CURRENT_REPORTS: Final = 1000
+"""The limit per kind and subject. Gates read all current reports, and the approval statement lists each."""
+OLD_CLIENT_CALL: Final = timedelta(minutes=5)
+"""Uploads of a client that does not send ``sent_with`` count as one call for this long."""
+
+
+@dataclass(frozen=True, slots=True)
+class Upload:
+    """Metadata that the client sends with an upload.
+
+    Attributes:
+        path: the file's path on the client.
+        sent_with: SHA-256 of all files of the same client call.
+        from_old_client: whether the client sends several files in one call without declaring it.
+        replaces: IDs of reports that the client withdraws explicitly.
+    """
+
+    path: str = ""
+    sent_with: Collection[str] = ()
+    from_old_client: bool = False
+    replaces: Collection[int] = ()
+
+
+SINGLE_UPLOAD: Final = Upload()
+
+
+def replace_earlier_reports(evidence: Evidence, parsed: Parsed, upload: Upload) -> list[Evidence]:
+    """Mark the reports that this one replaces and return them; trim those it reruns in part.
+
+    Call it inside the transaction that saved the evidence, with its subject locked: of two concurrent
+    uploads, the second has to see the first.
+
+    Raises:
+        EvidenceRefused: too many reports count already, or ``upload.replaces`` names another report.
+    """
+    earlier = list(_get_sibling_reports(evidence).select_related("run", "added_by"))
+    evidence.run = _build_run(evidence, parsed, path=upload.path)
+    evidence.run.save(force_insert=True)
+    replaced = _get_withdrawn(earlier, evidence, upload.replaces)
+    candidates = [
+        report
+        for report in earlier
+        if report not in replaced and not _is_of_same_call(report, evidence, upload)
+    ]
+    replaced += _find_rerun_reports(candidates, evidence, parsed)
+    if len(earlier) - len(replaced) >= MAX_CURRENT_REPORTS:
+        raise EvidenceRefused.for_field(
+            "file",
+            f"There are already {MAX_CURRENT_REPORTS} current reports of this kind. Upload all files of "
+            "a run in one call, so that they form one report.",
+        )
+    ids = [report.pk for report in replaced]
+    Evidence.objects.filter(pk__in=ids).update(replaced_by=evidence)
+    ReportRun.objects.filter(pk__in=ids).delete()
+    return replaced
+
+
+def backfill_report_identity(evidence: Evidence) -> None:
+    """Read name, tool and subject of reports stored without them. Their facts stay as they are.
+
+    Call it before the transaction, because it reads the stored files.
+    """
+    unidentified = _get_sibling_reports(evidence).filter(
+        run__tools=None, is_kept=True, signatures=[]
+    )
+    for report in unidentified.select_related("run"):
+        try:
+            parsed = _read_stored(report)
+        except (EvidenceLost, EvidenceRejected):
+            continue
+        if not report.named_by:
+            report.name, report.named_by = (
+                parsed.name[:MAX_REPORT_NAME_LENGTH],
+                ReportNameSource.REPORT,
+            )
+            report.save(update_fields=["name", "named_by"])
+        run = _build_run(report, parsed)
+        values = {"tools": run.tools, "subjects": run.subjects, "ran": run.ran}
+        ReportRun.objects.get_or_create(evidence_id=report.pk, defaults=values)
+        # Of a report that was rerun in part, `ran` holds only the rest.
+        unchanged = ReportRun.objects.filter(pk=report.pk, evidence__remainder__isnull=True)
+        unchanged.filter(tools=None).update(**values)
+
+
+def _read_stored(report: Evidence) -> Parsed:
+    with open_evidence_file(report.sha256) as stored:
+        files = [ReportFile(cast("BinaryIO", stored))]
+        if report.files:
+            with zipfile.ZipFile(stored) as archive:
+                files = [ReportFile(BytesIO(archive.read(name))) for name in archive.namelist()]
+        return parse_report_files(
+            files, get_evidence_kind(report.kind), limit=settings.EVIDENCE_MAX_BYTES
+        )
+
+
+def _get_sibling_reports(evidence: Evidence) -> EvidenceQuerySet:
+    reports = Evidence.objects.counting().filter(kind=evidence.kind).exclude(pk=evidence.pk)
+    if evidence.artifact_version_id:
+        return reports.about_content([evidence.artifact_version_id])
+    return reports.filter(release=evidence.release_id)
+
+
+def _build_run(evidence: Evidence, parsed: Parsed, path: str = "") -> ReportRun:
+    kind = get_evidence_kind(evidence.kind)
+    tools = parsed.tools
+    if kind.excuses_others and not tools:
+        tools = (f"account {evidence.added_by_id}",)  # the uploader stands in for the author
+    keeps_run = evidence.named_by == ReportNameSource.REPORT or kind.reads_runs
+    return ReportRun(
+        evidence_id=evidence.pk,
+        ran=parsed.ran if keeps_run else b"",
+        tools=_hashes(tools),
+        subjects=_hashes(parsed.subjects),
+        path=path,
+    )
+
+
+def _hashes(names: Iterable[str]) -> list[int]:
+    """Return short hashes: the names may be many, and may be personal data or secrets."""
+    digests = (blake2b(name.encode(errors="replace"), digest_size=8).digest() for name in names)
+    return sorted({int.from_bytes(digest, signed=True) for digest in digests})
+
+
+def _stored_run(report: Evidence) -> ReportRun:
+    return getattr(report, "run", None) or ReportRun(ran=b"")
+
+
+def _path(report: Evidence) -> str:
+    return _stored_run(report).path or report.file_name
+
+
+def _get_withdrawn(
+    earlier: Sequence[Evidence], later: Evidence, ids: Collection[int]
+) -> list[Evidence]:
+    if unknown := set(ids) - {report.pk for report in earlier}:
+        raise EvidenceRefused.for_field(
+            "replaces",
+            f"Report {min(unknown)} is not a current report of the same kind about the same artifact version "
+            "or release. List the current reports with ?counts=true.",
+        )
+    withdrawn = [report for report in earlier if report.pk in ids]
+    for report in withdrawn:
+        if not _may_withdraw(report, later):
+            raise EvidenceRefused.for_field(
+                "replaces",
+                f"Report {report.pk} came from CI, so a user cannot withdraw it. Rerun the check, "
+                "withdraw the report from the pipeline, or request a waiver.",
+            )
+    return withdrawn
+
+
+def _may_withdraw(earlier: Evidence, later: Evidence) -> bool:
+    """A person who could withdraw a report from CI would be waiving a gate without a waiver."""
+    return earlier.added_by.is_person or not later.added_by.is_person
+
+
+def _is_of_same_call(earlier: Evidence, later: Evidence, upload: Upload) -> bool:
+    if earlier.sha256 == later.sha256:
+        return False  # a copy would only count twice
+    if upload.from_old_client:
+        # That client sends all JUnit XML files of a call as one upload.
+        are_suites = _stored_run(earlier).tools == later.run.tools == _hashes([JUNIT_XML])
+        return (
+            not are_suites
+            and earlier.added_by_id == later.added_by_id
+            and earlier.file_name != later.file_name
+            and later.added_at - earlier.added_at < OLD_CLIENT_CALL
+        )
+    files = [file["sha256"] for file in earlier.files] or [earlier.sha256]
+    return all(sha256 in upload.sent_with for sha256 in files)
+
+
+def _find_rerun_reports(
+    earlier: Sequence[Evidence], later: Evidence, parsed: Parsed
+) -> list[Evidence]:
+    """Return the earlier reports that the later one replaces completely."""
+    kind = get_evidence_kind(later.kind)
+    # Unreadable reports from before reports had names: the next one of their kind replaces them.
+    replaced = [report for report in earlier if not report.named_by]
+    matches, unnamed = [], []
+    for report in earlier:
+        if not report.named_by or kind.is_newer(report.facts, later.facts):
+            continue
+        if ReportNameSource.SENDER in {report.named_by, later.named_by}:
+            matches += [report] if _is_named_rerun(report, later, kind) else []
+        elif kind.tracks_cases or _is_unnamed_rerun(report, later, kind):
+            unnamed.append(report)
+    rerun = list(_trim(unnamed, parsed, kind))
+    (replaced if kind.tracks_cases else matches).extend(rerun)
+    return [*replaced, *_one_per_check(matches, later)]
+
+
+def _is_named_rerun(earlier: Evidence, later: Evidence, kind: Kind) -> bool:
+    """The sender's name decides, unless the reports show another tool or an unrelated subject."""
+    if later.named_by != ReportNameSource.SENDER:
+        return earlier.name == later.name and _is_unnamed_rerun(earlier, later, kind)
+    if not is_rerun_name(get_report_label(earlier), later.name):
+        return False
+    is_label = earlier.named_by == ReportNameSource.REPORT and not kind.excuses_others
+    if is_label and _may_withdraw(earlier, later):
+        return True  # the sender names the earlier report by its label on the page
+    if not _has_same_tools(earlier, later):
+        return False
+    before, now = set(_stored_run(earlier).subjects), set(later.run.subjects)
+    # Parts cover other files whenever the run is split differently.
+    is_split = parse_shard_name(earlier.name) or parse_shard_name(later.name)
+    return bool(is_split or not before or not now or before & now)
+
+
+def _is_unnamed_rerun(earlier: Evidence, later: Evidence, kind: Kind) -> bool:
+    if not _has_same_tools(earlier, later):
+        return False
+    before, now = (
+        {*_stored_run(report).subjects, *_hashes(kind.speaks_of(report.facts))}
+        for report in (earlier, later)
+    )
+    is_same_file = _path(earlier) == _path(later) or earlier.file_name == later.file_name == ""
+    if not before:
+        was_read = _stored_run(earlier).tools is not None
+        return was_read or not now or earlier.file_name == later.file_name
+    if kind.excuses_others:
+        return not now or bool(before & now)  # a revision may withdraw statements by omitting them
+    mostly_overlaps = not now or 2 * len(before & now) > min(len(before), len(now))
+    return before <= now or (is_same_file and mostly_overlaps)
+
+
+def _has_same_tools(earlier: Evidence, later: Evidence) -> bool:
+    before, now = _stored_run(earlier).tools, later.run.tools
+    return not before or not now or set(before) <= set(now)
+
+
+def _one_per_check(matches: Iterable[Evidence], later: Evidence) -> Iterator[Evidence]:
+    """Yield one of each group of reports that look alike: they count together because they came together.
+
+    That is the one from the same path. If the file names change from run to run, reports that passed go
+    first, so that a failure stays until the whole call has been repeated.
+    """
+    groups = defaultdict(list)
+    for report in matches:
+        run = _stored_run(report)
+        groups[report.name, tuple(run.tools or ()), tuple(run.subjects)].append(report)
+    for group in groups.values():
+        yield min(
+            group,
+            key=lambda report: (
+                _path(report) != _path(later),
+                report.file_name != later.file_name,
+                report.outcome != EvidenceOutcome.PASS,
+            ),
+        )
+
+
+def _trim(earlier: Sequence[Evidence], parsed: Parsed, kind: Kind) -> Iterator[Evidence]:
+    """Yield the unnamed reports of which nothing is left; store what is left of the others."""
+    before = [
+        replace(get_effective_results(report), ran=bytes(_stored_run(report).ran))
+        for report in earlier
+    ]
+    for report, previous, remainder in zip(
+        earlier, before, kind.what_stays(before, parsed), strict=True
+    ):
+        if remainder is None:
+            yield report
+        elif remainder is not previous:
+            report.remainder = {
+                "outcome": str(remainder.outcome),
+                "facts": dict(remainder.facts),
+                "summary": remainder.summary,
+            }
+            report.save(update_fields=["remainder"])
+            ReportRun.objects.filter(pk=report.pk).update(ran=remainder.ran)

@@ -1,0 +1,287 @@
+"""Champion/challenger gate: check a version's metrics against thresholds and the deployed version.
+
+The semantics are MLflow's. A value must reach `threshold`, improve on the champion by
+`min_absolute_change`, and improve by `min_relative_change` of the champion's magnitude (by any
+amount, if that is zero).
+"""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
+from decimal import Decimal
+from fnmatch import fnmatchcase
+from typing import Final
+
+from releases.gates import messages
+from releases.gates.checks import ComparisonCheck, MetricThreshold, NoChampionAction
+from releases.gates.gate import Gate, GateItem, GateOutcome
+from releases.gates.measurements import (
+    Measurement,
+    Measurements,
+    MetricKey,
+    select_measurement_pairs,
+)
+from releases.states import GateVerdict
+
+#: MLflow's smallest improvement over a champion whose value is zero.
+_MIN_IMPROVEMENT: Final = Decimal("1e-10")
+_WORST_FIRST: Final = (GateVerdict.FAIL, GateVerdict.INCONCLUSIVE, GateVerdict.WARN)
+
+
+@dataclass(frozen=True, slots=True)
+class ComparisonInputs:
+    """The challenger's and the champion's metrics.
+
+    Attributes:
+        champion: the version deployed in the environment, if any.
+        environment: the environment's name.
+        kind: the evidence kind being compared; empty for model metrics.
+        why_not_compared: why relative requirements are skipped although a champion exists.
+    """
+
+    challenger: Measurements
+    environment: str
+    champion: GateItem | None = None
+    champion_measures: Measurements = field(default_factory=Measurements)
+    why_not_compared: str = ""
+    kind: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class _MetricResult:
+    verdict: GateVerdict
+    message: str
+    remedy: str = ""
+
+
+def evaluate_comparison(
+    gate: Gate, compare: ComparisonCheck, item: GateItem, inputs: ComparisonInputs
+) -> GateOutcome:
+    """Evaluate every threshold for the item and return the worst result."""
+    results = [
+        result
+        for threshold in compare.metrics
+        for result in _check_threshold(threshold, item, inputs)
+    ]
+    results = [
+        _MetricResult(gate.failure_verdict, result.message, result.remedy)
+        if result.verdict == GateVerdict.FAIL
+        else result
+        for result in results
+    ]
+    if inputs.champion is None and any(metric.needs_champion for metric in compare.metrics):
+        results.append(_no_champion_result(compare.no_champion, item, inputs.environment))
+    elif inputs.why_not_compared:
+        results.append(_MetricResult(GateVerdict.PASS, inputs.why_not_compared))
+    verdict = next(
+        (
+            candidate
+            for candidate in _WORST_FIRST
+            if any(result.verdict == candidate for result in results)
+        ),
+        GateVerdict.PASS,
+    )
+    deciding = [result for result in results if result.verdict != GateVerdict.PASS] or results
+    remedies = [result.remedy for result in deciding if result.remedy]
+    return GateOutcome(
+        verdict,
+        f"{item}: {' '.join(dict.fromkeys(result.message for result in deciding))}",
+        (gate.satisfied_by or " ".join(dict.fromkeys(remedies)))
+        if verdict != GateVerdict.PASS
+        else "",
+    )
+
+
+def _no_champion_result(
+    choice: NoChampionAction, item: GateItem, environment: str
+) -> _MetricResult:
+    prefix = f"No version of {item.artifact} is deployed in {environment} yet"
+    if choice is NoChampionAction.PASS:
+        return _MetricResult(
+            GateVerdict.PASS,
+            f"{prefix}, so there is nothing to compare with; the policy allows it.",
+        )
+    return _MetricResult(
+        GateVerdict.INCONCLUSIVE,
+        f"{prefix}, so there is nothing to compare with.",
+        'For a first deployment, set "no_champion": "pass" on the gate.',
+    )
+
+
+def _check_threshold(
+    threshold: MetricThreshold, item: GateItem, inputs: ComparisonInputs
+) -> Iterator[_MetricResult]:
+    keys = _find_metric_keys(threshold, inputs)
+    unmeasured = [
+        slice_ for _, slice_ in keys if not inputs.challenger.get((threshold.metric, slice_))
+    ]
+    if unmeasured or not keys:
+        yield _missing_metric_result(threshold, item, unmeasured or [threshold.slice], inputs.kind)
+    for key in keys:
+        yield from _check_metric(threshold, key, item, inputs)
+
+
+def _find_metric_keys(threshold: MetricThreshold, inputs: ComparisonInputs) -> list[MetricKey]:
+    """Return the metric's key, or the keys of all slices on either side that match the pattern."""
+    if "*" not in threshold.slice and "?" not in threshold.slice:
+        return [(threshold.metric, threshold.slice)]
+    champion_values = (
+        inputs.champion_measures if _uses_champion(threshold, inputs) else Measurements()
+    )
+    all_keys = dict.fromkeys([*inputs.challenger, *champion_values])
+    return sorted(
+        (metric, slice_)
+        for metric, slice_ in all_keys
+        if metric == threshold.metric and slice_ and fnmatchcase(slice_, threshold.slice)
+    )
+
+
+def _uses_champion(threshold: MetricThreshold, inputs: ComparisonInputs) -> bool:
+    has_champion = inputs.champion is not None and not inputs.why_not_compared
+    return threshold.needs_champion and has_champion
+
+
+def _check_metric(
+    threshold: MetricThreshold, key: MetricKey, item: GateItem, inputs: ComparisonInputs
+) -> Iterator[_MetricResult]:
+    champion_values = (
+        inputs.champion_measures if _uses_champion(threshold, inputs) else Measurements()
+    )
+    for measurement, champion_measurement in select_measurement_pairs(
+        inputs.challenger, champion_values, key
+    ):
+        if measurement is not None:  # missing values are reported once for all slices
+            yield from _check_measurement(
+                threshold, measurement, champion_measurement, item, inputs
+            )
+
+
+def _check_measurement(
+    threshold: MetricThreshold,
+    measurement: Measurement,
+    champion_measurement: Measurement | None,
+    item: GateItem,
+    inputs: ComparisonInputs,
+) -> Iterator[_MetricResult]:
+    if measurement.value is None:
+        yield _invalid_number_result(measurement, item)
+        return
+    if threshold.threshold is not None:
+        yield _check_bound(
+            threshold, measurement, measurement.value, threshold.threshold, "the requirement"
+        )
+    if _uses_champion(threshold, inputs) and inputs.champion is not None:
+        yield from _compare_with_champion(
+            threshold, measurement, champion_measurement, inputs.champion, inputs.kind
+        )
+
+
+def _compare_with_champion(
+    threshold: MetricThreshold,
+    measurement: Measurement,
+    champion_measurement: Measurement | None,
+    champion: GateItem,
+    kind: str,
+) -> Iterator[_MetricResult]:
+    if champion_measurement is None:
+        yield _MetricResult(
+            GateVerdict.INCONCLUSIVE,
+            f"The champion {champion} has no {measurement.name}, so nothing can be compared.",
+            messages.suggest_upload(kind, champion)
+            if kind
+            else f"Measure {champion} on the same data and upload its {measurement.metric}"
+            f"{' in a fairness report' if measurement.slice else ' as evidence of kind metrics'}.",
+        )
+        return
+    if champion_measurement.value is None:
+        yield _invalid_number_result(champion_measurement, champion)
+        return
+    if measurement.value is None:
+        return
+    for bound, requirement in _get_relative_bounds(threshold, champion_measurement.value):
+        against = f"{champion} has {format_decimal(champion_measurement.value)}; {requirement}"
+        yield _check_bound(threshold, measurement, measurement.value, bound, against)
+
+
+def _get_relative_bounds(
+    threshold: MetricThreshold, base: Decimal
+) -> Iterator[tuple[Decimal, str]]:
+    sign = 1 if threshold.greater_is_better else -1
+    change = threshold.min_absolute_change
+    if change is not None:
+        yield base + sign * change, _describe_required_change(format_decimal(abs(change)), change)
+    fraction = threshold.min_relative_change
+    if fraction is not None:
+        step = abs(base) * fraction if base else (_MIN_IMPROVEMENT if fraction > 0 else Decimal(0))
+        yield (
+            base + sign * step,
+            _describe_required_change(f"{format_decimal(abs(fraction) * 100)} %", fraction),
+        )
+
+
+def _describe_required_change(amount: str, change: Decimal) -> str:
+    if change > 0:
+        return f"required: better by at least {amount}"
+    return f"required: worse by at most {amount}" if change else "required: not worse"
+
+
+def _check_bound(
+    threshold: MetricThreshold,
+    measurement: Measurement,
+    value: Decimal,
+    bound: Decimal,
+    against: str,
+) -> _MetricResult:
+    operator = "at least" if threshold.greater_is_better else "at most"
+    passes = value >= bound if threshold.greater_is_better else value <= bound
+    rule = (
+        f"{against} is {operator} {format_decimal(bound)}"
+        if against == "the requirement"
+        else against
+    )
+    sentence = f"{measurement.name} is {format_decimal(value)}, {rule}."
+    if passes:
+        return _MetricResult(GateVerdict.PASS, sentence)
+    remedy = f"Use a version whose {measurement.name} is {operator} {format_decimal(bound)}."
+    return _MetricResult(GateVerdict.FAIL, sentence, remedy)
+
+
+def _missing_metric_result(
+    threshold: MetricThreshold, item: GateItem, slices: Sequence[str], kind: str
+) -> _MetricResult:
+    """Report a required metric that has no value. The slice "" is the overall value."""
+    metric = threshold.metric
+    if kind:
+        message = f"No value was reported for {metric}."
+        return _MetricResult(GateVerdict.INCONCLUSIVE, message, messages.suggest_upload(kind, item))
+    if slices == [""]:
+        name, upload_hint, logged = (
+            metric,
+            "Upload it as evidence of kind metrics",
+            f"the metric {metric}",
+        )
+    else:
+        several = len(slices) > 1
+        name = f"{metric} for {', '.join(slices)}"
+        upload_hint = f"Upload a fairness report with {'those slices' if several else 'that slice'}"
+        metrics = ", ".join(f"{metric}__{name_of_slice}" for name_of_slice in slices)
+        logged = f"the metric{'s' if several else ''} {metrics}"
+    return _MetricResult(
+        GateVerdict.INCONCLUSIVE,
+        f"No value was reported for {name}.",
+        f"{upload_hint} for {item}, or log {logged} in its MLflow run before it is registered.",
+    )
+
+
+def _invalid_number_result(measure: Measurement, item: GateItem) -> _MetricResult:
+    return _MetricResult(
+        GateVerdict.INCONCLUSIVE,
+        f"{measure.name} of {item} is {measure.raw_value or 'no number'} in the {measure.source}.",
+        f"Measure {item} again so that {measure.name} is a finite number.",
+    )
+
+
+def format_decimal(value: Decimal) -> str:
+    """Format a number without exponent or trailing zeros, rounded to six decimal places."""
+    rounded = round(value, 6) if abs(value) >= Decimal("0.000001") else value
+    text = f"{rounded:f}"
+    return text.rstrip("0").rstrip(".") if "." in text else text

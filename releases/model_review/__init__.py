@@ -1,0 +1,1 @@
+"""Model cards and champion-challenger comparisons."""

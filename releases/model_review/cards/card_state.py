@@ -1,0 +1,80 @@
+"""The state of model cards at a point in time, as input for gates."""
+
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass
+from datetime import datetime
+from typing import TypeAlias
+
+from django.db.models import F
+
+from audit.entries.timestamps import format_utc
+from common.canonical import Json
+from releases.gates.gate import GateModelCard
+from releases.model_review.cards.content import get_missing_fields
+from releases.models import CardRevision
+
+
+@dataclass(frozen=True)
+class CardState:
+    """The state of a card's current revision.
+
+    Attributes:
+        digest: The revision's digest, which is part of the approval statement.
+        next_review_at: When the card becomes overdue.
+    """
+
+    digest: str
+    next_review_at: datetime
+    gate_input: GateModelCard
+
+
+CardStates: TypeAlias = Mapping[int, CardState]
+"""Keyed by artifact version ID."""
+
+
+def load_card_states(versions: Collection[int], at: datetime) -> CardStates:
+    """Return the card states of the versions that have a card, in one query."""
+    rows = CardRevision.objects.filter(
+        card__artifact_version__in=versions, number=F("card__revision")
+    )
+    return {
+        row.card.artifact_version_id: _build_state(row, at) for row in rows.select_related("card")
+    }
+
+
+def get_missing_revision_fields(revision: CardRevision) -> list[str]:
+    """Return the titles of the required fields that the revision lacks."""
+    has_owner = revision.owner_id is not None
+    return get_missing_fields(revision.content, has_owner=has_owner, risk_tier=revision.risk_tier)
+
+
+def _build_state(revision: CardRevision, at: datetime) -> CardState:
+    card = revision.card
+    missing = get_missing_revision_fields(revision)
+    overdue = card.is_overdue(at)
+    facts: dict[str, Json] = {
+        "complete": card.is_complete,
+        "missing": missing,
+        "reviewed": card.is_reviewed,
+        "overdue": overdue,
+        "next_review_at": format_utc(card.next_review_at),
+        "days_to_review": (card.next_review_at - at).days,
+        "risk_tier": card.risk_tier,
+        "revision": card.revision,
+    }
+    problems, remedies = [], []
+    if missing:
+        problems.append(f"{', '.join(missing)} {'is' if len(missing) == 1 else 'are'} missing")
+        remedies.append("Complete the model card.")
+    if card.is_sent_back:
+        problems.append(f"changes were requested on revision {card.revision}")
+    elif not card.is_reviewed:
+        problems.append(f"revision {card.revision} has not been reviewed")
+    if overdue:
+        problems.append(f"the review was due on {card.next_review_at:%Y-%m-%d}")
+    if overdue or not card.is_reviewed:
+        remedies.append("Ask a user who did not write the card to review it.")
+    message = f"Model card: {'; '.join(problems)}." if problems else ""
+    return CardState(
+        revision.digest, card.next_review_at, GateModelCard(facts, message, " ".join(remedies))
+    )

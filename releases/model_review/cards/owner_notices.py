@@ -1,0 +1,33 @@
+"""Inbox notices for the owners of model cards."""
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from django.db.models import Q
+from django.utils import timezone
+
+from catalog.models import User
+from releases.models import ModelCard
+
+
+class CardNotice(NamedTuple):
+    """A message, and the ``state`` filter of the card list that it links to."""
+
+    sentence: str
+    state: str
+
+
+def get_card_notices(owner: User) -> Iterator[CardNotice]:
+    """Yield notices about the user's cards that need action. Runs one query if there are none."""
+    is_due = Q(next_review_at__lte=timezone.now()) | Q(is_sent_back=True)
+    if not ModelCard.objects.filter(is_due, owner=owner).exists():
+        return
+    cards = ModelCard.objects.filter(owner=owner).visible_to(owner)
+    if count := cards.overdue().count():
+        yield CardNotice(f"{_format_subject(count)} overdue for review.", "overdue")
+    if count := cards.requiring_review().filter(is_sent_back=True).count():
+        yield CardNotice(f"{_format_subject(count)} waiting for requested changes.", "sent-back")
+
+
+def _format_subject(count: int) -> str:
+    return "1 model card that you own is" if count == 1 else f"{count} model cards that you own are"

@@ -1,0 +1,237 @@
+"""Compute the differences between the version under review and the deployed version."""
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from decimal import Decimal
+from enum import StrEnum
+from typing import Any, Final
+
+from releases.gates.measurements import Measurement, MetricKey, select_measurement_pair
+from releases.model_review.comparison.champion import Champion
+from releases.model_review.comparison.dataset_changes import DatasetChange, compare_datasets
+from releases.model_review.comparison.version_data import VersionData
+from releases.policy.document import Policy
+
+# Defaults for metrics without a direction in the policy, matched by the last part of the name.
+_HIGHER_IS_BETTER: Final = frozenset(
+    {
+        "accuracy", "auc", "roc_auc", "pr_auc", "f1", "precision", "recall", "r2", "gini", "ks", "tpr",
+        "tnr", "specificity", "sensitivity", "average_precision", "balanced_accuracy", "ndcg", "map",
+        "accuracy_score", "f1_score", "precision_score", "recall_score", "r2_score",
+    }
+)  # fmt: skip
+_LOWER_IS_BETTER: Final = frozenset(
+    {
+        "brier", "brier_score", "log_loss", "loss", "rmse", "mse", "mae", "mape", "error", "ece", "fpr",
+        "fnr", "error_rate", "calibration_error", "latency_ms", "mean_absolute_error",
+        "mean_squared_error", "root_mean_squared_error",
+    }
+)  # fmt: skip
+_PREFIXES: Final = ("val_", "test_", "eval_", "validation_", "holdout_", "train_", "training_")
+
+
+class MetricChange(StrEnum):
+    """How the challenger's value compares with the champion's."""
+
+    BETTER = "better"
+    WORSE = "worse"
+    SAME = "same"
+    DIFFERENT = "different"
+    ONLY_CHALLENGER = "only_challenger"
+    ONLY_CHAMPION = "only_champion"
+
+
+@dataclass(frozen=True, kw_only=True)
+class MetricLine:
+    """Both versions' values of one metric, overall or for a slice."""
+
+    metric: str
+    slice: str
+    challenger: Measurement | None
+    champion: Measurement | None
+    greater_is_better: bool | None
+
+    @property
+    def difference(self) -> Decimal | None:
+        """Challenger minus champion."""
+        if self.challenger is None or self.champion is None:
+            return None
+        new_value, old_value = self.challenger.value, self.champion.value
+        return None if new_value is None or old_value is None else new_value - old_value
+
+    @property
+    def relative(self) -> Decimal | None:
+        """The difference relative to the champion's absolute value."""
+        base = self.champion.value if self.champion else None
+        return None if self.difference is None or not base else self.difference / abs(base)
+
+    @property
+    def gain(self) -> Decimal | None:
+        """The relative difference, positive for an improvement. None if the direction is unknown."""
+        if self.relative is None or self.greater_is_better is None:
+            return None
+        return self.relative if self.greater_is_better else -self.relative
+
+    @property
+    def change(self) -> MetricChange:
+        if self.challenger is None:
+            return MetricChange.ONLY_CHAMPION
+        if self.champion is None:
+            return MetricChange.ONLY_CHALLENGER
+        if self.difference is None:
+            return MetricChange.DIFFERENT
+        if not self.difference:
+            return MetricChange.SAME
+        if self.greater_is_better is None:
+            return MetricChange.DIFFERENT
+        return (
+            MetricChange.BETTER
+            if (self.difference > 0) == self.greater_is_better
+            else MetricChange.WORSE
+        )
+
+    @property
+    def on_other_data(self) -> bool:
+        """Whether the two values are known to be measured on different datasets."""
+        new_dataset = self.challenger.dataset if self.challenger else ""
+        old_dataset = self.champion.dataset if self.champion else ""
+        return bool(new_dataset and old_dataset and new_dataset != old_dataset)
+
+
+@dataclass(frozen=True, kw_only=True)
+class ValueLine:
+    """Both versions' values of a parameter or code property. Missing values are empty."""
+
+    name: str
+    change: str
+    old: str
+    new: str
+
+
+@dataclass(frozen=True, kw_only=True)
+class Comparison:
+    """The differences between two versions. ``champion`` is None if nothing is deployed."""
+
+    challenger: VersionData
+    champion: VersionData | None
+    serving: Champion | None
+    metrics: Sequence[MetricLine]
+    slices: Sequence[MetricLine]
+    parameters: Sequence[ValueLine]
+    data: Sequence[DatasetChange]
+    code: Sequence[ValueLine]
+
+    @property
+    def is_same(self) -> bool:
+        """Whether the version under review is already deployed."""
+        champion = self.champion
+        return champion is not None and champion.version.digest == self.challenger.version.digest
+
+
+def compare_versions(
+    challenger: VersionData,
+    champion: VersionData | None,
+    serving: Champion | None,
+    policy: Policy | None,
+) -> Comparison:
+    lines = list(_compare_metrics(challenger, champion, get_metric_directions(policy)))
+    return Comparison(
+        challenger=challenger,
+        champion=champion,
+        serving=serving,
+        metrics=[line for line in lines if not line.slice],
+        slices=[line for line in lines if line.slice],
+        parameters=_compare_parameters(challenger, champion),
+        data=compare_datasets(challenger.datasets, champion.datasets if champion else None),
+        code=_compare_code(challenger, champion),
+    )
+
+
+def get_metric_directions(policy: Policy | None) -> dict[str, bool]:
+    """Return whether higher is better for each metric that the policy's gates compare."""
+    gates = policy.gates if policy else ()
+    return {
+        metric.metric: metric.greater_is_better
+        for gate in gates
+        if gate.compare
+        for metric in gate.compare.metrics
+    }
+
+
+def get_metric_direction(metric: str, directions: Mapping[str, bool]) -> bool | None:
+    """Return whether higher is better, from the policy or the metric's name. None if unknown."""
+    if metric in directions:
+        return directions[metric]
+    name = metric.rpartition(".")[2].lower()
+    for prefix in _PREFIXES:
+        name = name.removeprefix(prefix)
+    if name in _HIGHER_IS_BETTER:
+        return True
+    return False if name in _LOWER_IS_BETTER else None
+
+
+def _compare_metrics(
+    challenger: VersionData, champion: VersionData | None, directions: Mapping[str, bool]
+) -> Iterator[MetricLine]:
+    champion_measures = champion.measures if champion else type(challenger.measures)()
+    keys: Iterable[MetricKey] = dict.fromkeys([*challenger.measures, *champion_measures])
+    for key in sorted(keys):
+        new_measure, old_measure = select_measurement_pair(
+            challenger.measures, champion_measures, key
+        )
+        yield MetricLine(
+            metric=key[0],
+            slice=key[1],
+            challenger=new_measure,
+            champion=old_measure,
+            greater_is_better=get_metric_direction(key[0], directions),
+        )
+
+
+def _compare_parameters(challenger: VersionData, champion: VersionData | None) -> list[ValueLine]:
+    new: Mapping[str, str] = challenger.record.parameters if challenger.record else {}
+    old: Mapping[str, str] = champion.record.parameters if champion and champion.record else {}
+    return [_compare_value(name, old.get(name), new.get(name)) for name in sorted({**old, **new})]
+
+
+def _compare_code(challenger: VersionData, champion: VersionData | None) -> list[ValueLine]:
+    new = challenger.version
+    old = champion.version if champion else None
+    lines = [_compare_value("Commit", old.commit if old else None, new.commit)]
+    new_record = challenger.record
+    old_record = champion.record if champion else None
+    if new_record or old_record:
+        lines.append(_compare_value("Branch", _get_branch(old_record), _get_branch(new_record)))
+        lines.append(
+            _compare_value("Flavors", _format_flavors(old_record), _format_flavors(new_record))
+        )
+    return [line for line in lines if line.old or line.new]
+
+
+def _get_branch(record: Any) -> str:
+    return record.git_branch if record else ""
+
+
+def _format_flavors(record: Any) -> str:
+    """Format the MLflow flavors with their versions, such as ``sklearn 1.9.1``."""
+    if record is None:
+        return ""
+    flavors = []
+    for name, facts in sorted(record.flavours.items()):
+        version = facts.get(f"{name}_version", "") if isinstance(facts, Mapping) else ""
+        flavors.append(f"{name} {version}".strip())
+    return ", ".join(flavors)
+
+
+def _compare_value(name: str, old: str | None, new: str | None) -> ValueLine:
+    return ValueLine(
+        name=name, change=_classify_change(old or None, new or None), old=old or "", new=new or ""
+    )
+
+
+def _classify_change(old: str | None, new: str | None) -> str:
+    if old is None:
+        return "added"
+    if new is None:
+        return "removed"
+    return "unchanged" if old == new else "changed"

@@ -1,0 +1,160 @@
+"""Evaluate a policy's comparison and reproducibility gates for the items of a change request."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+
+from catalog.models import ArtifactVersion
+from releases.gates.comparison import ComparisonInputs, evaluate_comparison
+from releases.gates.gate import Gate, GateItem, GateOutcome
+from releases.gates.measurements import Measurements
+from releases.gates.reproducibility import evaluate_reproducibility
+from releases.model_review.comparison.champion import Champion, Champions, load_champions
+from releases.model_review.comparison.version_data import VersionData, load_version_data
+from releases.models import ChangeKind, ChangeRequest, Evidence, ReleaseItem
+from releases.policy.document import Policy
+
+
+@dataclass(frozen=True)
+class ComparisonGateResult:
+    """A gate outcome and the inputs that it is based on."""
+
+    outcome: GateOutcome
+    evidence: Evidence | None
+    expires_at: datetime | None
+    inputs: tuple[str, ...]
+    sources: Sequence[Evidence]
+
+
+@dataclass(frozen=True)
+class ComparisonEvaluator:
+    """Evaluates gates against data about the release's items and their champions."""
+
+    change_request: ChangeRequest
+    champions: Champions
+    version_data: Mapping[int, VersionData]
+
+    @property
+    def reports(self) -> list[Evidence]:
+        """Every report that a gate can read."""
+        return [
+            report
+            for data in self.version_data.values()
+            for reports in (data.reports, data.data, *data.other_reports.values())
+            for report in reports
+        ]
+
+    def evaluate(
+        self, gate: Gate, item: GateItem, version: ArtifactVersion
+    ) -> ComparisonGateResult:
+        """Evaluate a comparison or reproducibility gate for one item."""
+        challenger_data = self.version_data[version.pk]
+        if gate.compare is None:
+            requirements = gate.reproducibility
+            if requirements is None:
+                raise ValueError(
+                    f"Gate {gate.name} is neither a comparison nor a reproducibility gate."
+                )
+            outcome = evaluate_reproducibility(gate, requirements, item, challenger_data.provenance)
+            expiry_times = [
+                report.valid_until for report in challenger_data.data if report.valid_until
+            ]
+            return ComparisonGateResult(
+                outcome,
+                None,
+                min(expiry_times, default=None),
+                tuple(challenger_data.provenance_inputs),
+                challenger_data.data,
+            )
+        champion = self.champions.get((self.change_request.environment_id, version.artifact_id))
+        champion_data = self.version_data[champion.version.pk] if champion else None
+        kind = gate.evidence or ""
+        reports = [
+            *_get_reports(challenger_data, kind),
+            *(_get_reports(champion_data, kind) if champion_data else ()),
+        ]
+        expiry_times = [report.valid_until for report in reports if report.valid_until]
+        inputs = challenger_data.inputs if not kind else _get_report_digests(challenger_data, kind)
+        if champion_data:
+            champion_inputs = (
+                _get_report_digests(champion_data, kind) if kind else champion_data.inputs
+            )
+            inputs = [*inputs, champion_data.version.digest, *champion_inputs]
+        return ComparisonGateResult(
+            evaluate_comparison(
+                gate,
+                gate.compare,
+                item,
+                self._build_sides(kind, challenger_data, champion, champion_data),
+            ),
+            next(iter(_get_reports(challenger_data, kind)), None),
+            min(expiry_times, default=None),
+            tuple(inputs),
+            reports,
+        )
+
+    def _build_sides(
+        self,
+        kind: str,
+        challenger_data: VersionData,
+        champion: Champion | None,
+        champion_data: VersionData | None,
+    ) -> ComparisonInputs:
+        measures = [
+            (data.get_measures_for_kind(kind) if kind else data.measures)
+            if data
+            else Measurements()
+            for data in (challenger_data, champion_data)
+        ]
+        return ComparisonInputs(
+            challenger=measures[0],
+            environment=self.change_request.environment.name,
+            champion=to_gate_item(champion.version) if champion else None,
+            champion_measures=measures[1],
+            why_not_compared=self._get_skip_reason(challenger_data, champion),
+            kind=kind,
+        )
+
+    def _get_skip_reason(self, challenger_data: VersionData, champion: Champion | None) -> str:
+        """Return why the comparison is skipped: the version is already deployed, or this is a rollback."""
+        if champion is None:
+            return ""
+        name = self.change_request.environment.name
+        if champion.version.digest == challenger_data.version.digest:
+            return f"This version is already deployed in {name}, so there is nothing to compare."
+        if self.change_request.kind == ChangeKind.ROLLBACK:
+            return (
+                f"A rollback is not compared with {to_gate_item(champion.version)}, the version that "
+                "it replaces."
+            )
+        return ""
+
+
+def _get_reports(data: VersionData, kind: str) -> Sequence[Evidence]:
+    """Return the reports of the given kind, or the metrics and fairness reports if no kind is given."""
+    return data.other_reports.get(kind, ()) if kind else data.reports
+
+
+def _get_report_digests(data: VersionData, kind: str) -> list[str]:
+    return [f"sha256:{report.sha256}" for report in _get_reports(data, kind)]
+
+
+def build_comparison_evaluator(
+    change_request: ChangeRequest, policy: Policy, items: Sequence[ReleaseItem], at: datetime
+) -> ComparisonEvaluator | None:
+    """Return an evaluator, or None if the policy has no such gates. Runs three queries in total."""
+    if not any(gate.compare or gate.reproducibility for gate in policy.gates):
+        return None
+    versions = [item.artifact_version for item in items]
+    champions = load_champions(
+        [change_request.environment_id], {version.artifact_id for version in versions}
+    )
+    champion_versions = [champion.version for champion in champions.values()]
+    kinds = {gate.evidence for gate in policy.gates if gate.compare and gate.evidence}
+    data = load_version_data([*versions, *champion_versions], at=at, kinds=kinds)
+    return ComparisonEvaluator(change_request, champions, data)
+
+
+def to_gate_item(version: ArtifactVersion) -> GateItem:
+    """Convert a version to a gate item. Expects its artifact to be loaded."""
+    return GateItem(version.artifact.name, version.artifact.kind, version.version, version.digest)

@@ -1,0 +1,19 @@
+"""The comparison section of a model version's page (settings.MODEL_VERSION_SECTIONS)."""
+
+from catalog.models import User
+from models_registry.display.sections import Section
+from models_registry.models import ModelVersion
+from releases.model_review.comparison.pages import compare_in_environment
+
+
+def comparison_section(version: ModelVersion, _caller: User) -> Section | None:
+    """Return the comparison with the deployed version, or None until the version's digest is known."""
+    artifact_version = version.artifact_version
+    if artifact_version is None:
+        return None
+    artifact_version.artifact = version.model.artifact
+    artifact_version.artifact.project = version.model.registry.project
+    comparison = compare_in_environment(artifact_version)
+    return (
+        Section("releases/comparison/section.html", {"against": comparison}) if comparison else None
+    )

@@ -1,0 +1,198 @@
+"""Load the training metadata and measurements of artifact versions."""
+
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import datetime
+from functools import cached_property
+from typing import Any, Final
+
+from catalog.models import ArtifactKind, ArtifactVersion
+from models_registry.models import DigestBasis, ModelVersion
+from releases.evidence.current_reports import group_by_version, merge_reports
+from releases.gates.measurements import Measurement, Measurements, float_to_decimal
+from releases.gates.reproducibility import IMAGE_TAGS, Provenance
+from releases.model_review.comparison.datasets import Dataset, collect_datasets
+from releases.models import DATA_KINDS, Evidence
+from report_formats.discovery import get_evidence_kind
+from report_formats.outcomes import EvidenceOutcome
+
+METRICS_SOURCE: Final = "metrics report"
+FAIRNESS_SOURCE: Final = "fairness report"
+MLFLOW_SOURCE: Final = "MLflow run"
+_KINDS: Final = ("metrics", "fairness", *DATA_KINDS)
+
+
+@dataclass(frozen=True)
+class VersionData:
+    """The metadata and reports of one version. Expired and inconclusive reports are excluded."""
+
+    version: ArtifactVersion
+    record: ModelVersion | None = None
+    metrics: Sequence[Evidence] = ()
+    fairness: Sequence[Evidence] = ()
+    """The latest report of each name, newest first. The same applies to ``metrics``."""
+    data: Sequence[Evidence] = ()
+    """Reports on the training data: dvc.lock files and dataset reports."""
+    other_reports: Mapping[str, Sequence[Evidence]] = field(default_factory=dict)
+    """Reports of other kinds that gates compare, such as coverage."""
+
+    @cached_property
+    def measures(self) -> Measurements:
+        """All measurements. Metrics reports take precedence, then fairness reports, then MLflow."""
+        return Measurements.of(
+            [
+                *self._iter_report_measures(),
+                *self._iter_slice_measures(),
+                *self._iter_mlflow_measures(),
+            ]
+        )
+
+    def get_measures_for_kind(self, kind: str) -> Measurements:
+        """Return the numeric facts of the combined reports of a kind."""
+        rows = self.other_reports.get(kind, ())
+        source = get_evidence_kind(kind).report
+        return Measurements.of(
+            Measurement(name, "", float_to_decimal(value), source, report=report.name)
+            for report in (merge_reports(rows) if rows else ())
+            for name, value in _iter_numbers(report.facts)
+        )
+
+    @property
+    def reports(self) -> list[Evidence]:
+        """The metrics and fairness reports."""
+        return [*self.metrics, *self.fairness]
+
+    @property
+    def inputs(self) -> list[str]:
+        """The digests of all measurement sources, which are part of the approval statement."""
+        digests = [f"sha256:{report.sha256}" for report in self.reports]
+        return [*digests, self.record.snapshot_digest] if self.record else digests
+
+    @property
+    def provenance_inputs(self) -> list[str]:
+        """The digests of all provenance sources, which are part of the approval statement."""
+        return [*self.inputs, *(f"sha256:{report.sha256}" for report in self.data)]
+
+    @cached_property
+    def datasets(self) -> list[Dataset]:
+        """The reported training datasets."""
+        return collect_datasets(self.record, self.data)
+
+    @property
+    def provenance(self) -> Provenance:
+        """The reported origin of the version: commit, parameters, datasets and image."""
+        record = self.record
+        if record is None:
+            is_image = self.version.artifact.kind == ArtifactKind.IMAGE
+            image = f"{self.version.uri}@{self.version.digest}" if is_image else ""
+            return Provenance(has_record=False, commit=self.version.commit, image=image)
+        tags: Mapping[str, str] = record.run_tags
+        files = [file["path"] for file in record.files]
+        return Provenance(
+            has_record=True,
+            commit=record.git_commit,
+            is_dirty=record.git_dirty,
+            parameters=len(record.parameters),
+            datasets=[
+                {"name": dataset.name, "strength": dataset.strongest.strength}
+                for dataset in self.datasets
+            ],
+            files=files if record.digest_basis == DigestBasis.FILES else None,
+            image=next((tags[name] for name in IMAGE_TAGS if tags.get(name)), ""),
+        )
+
+    def _iter_report_measures(self) -> Iterator[Measurement]:
+        for report in self.metrics:
+            dataset = report.facts.get("dataset", "")
+            dataset_name = dataset if isinstance(dataset, str) else ""
+            for name, value in _iter_numbers(report.facts):
+                yield Measurement(
+                    name,
+                    "",
+                    float_to_decimal(value),
+                    METRICS_SOURCE,
+                    dataset=dataset_name,
+                    report=report.name,
+                )
+
+    def _iter_slice_measures(self) -> Iterator[Measurement]:
+        for report in self.fairness:
+            facts: Mapping[str, Any] = report.facts
+            dataset = facts["dataset"].get("digest") or facts["dataset"].get("name", "")
+            for entry in facts["slices"]:
+                slice_name = f"{entry['attribute']}={entry['value']}"
+                for name, value in entry["metrics"].items():
+                    yield Measurement(
+                        name,
+                        slice_name,
+                        float_to_decimal(value),
+                        FAIRNESS_SOURCE,
+                        n=entry["n"],
+                        dataset=dataset,
+                        report=report.name,
+                    )
+
+    def _iter_mlflow_measures(self) -> Iterator[Measurement]:
+        for metric in self.record.metrics if self.record else ():
+            # MLflow has no slices, so they are encoded in the name: auc__region=north.
+            name, _, slice_name = str(metric["key"]).partition("__")
+            is_slice = bool(name) and "=" in slice_name
+            value = metric["value"]
+            yield Measurement(
+                name if is_slice else str(metric["key"]),
+                slice_name if is_slice else "",
+                None if value is None else float_to_decimal(value),
+                f"{MLFLOW_SOURCE} {metric['run'][:8]}" if metric.get("run") else MLFLOW_SOURCE,
+                raw_value=metric.get("said", ""),
+                dataset=metric.get("dataset_digest") or metric.get("dataset", ""),
+            )
+
+
+def load_version_data(
+    versions: Sequence[ArtifactVersion], *, at: datetime | None, kinds: Collection[str] = ()
+) -> dict[int, VersionData]:
+    """Return the data by version ID, in two queries. Expects the versions' artifacts to be loaded.
+
+    Args:
+        kinds: Additional evidence kinds to load.
+        at: Exclude reports that have expired by this time. If None, expiry is ignored.
+    """
+    ids = {version.pk for version in versions}
+    records = ModelVersion.objects.filter(artifact_version__in=ids).select_related("model")
+    by_version = {record.artifact_version_id: record for record in records}
+    rows = (
+        Evidence.objects.counting()
+        .with_labels()
+        .about_content(ids)
+        .filter(kind__in={*_KINDS, *kinds})
+    )
+    reports = group_by_version(row for row in rows.order_by("-id") if _is_usable(row, at))
+    return {
+        version.pk: VersionData(
+            version=version,
+            record=by_version.get(version.pk),
+            metrics=reports[version.pk, "metrics"],
+            fairness=reports[version.pk, "fairness"],
+            other_reports={kind: reports[version.pk, kind][::-1] for kind in kinds},
+            data=[report for kind in DATA_KINDS for report in reports[version.pk, kind]],
+        )
+        for version in versions
+    }
+
+
+def _is_usable(row: Evidence, at: datetime | None) -> bool:
+    """Return whether the report is usable. An expired report does not fall back to an older one."""
+    return is_conclusive(row) and (at is None or row.valid_until is None or row.valid_until > at)
+
+
+def is_conclusive(row: Evidence) -> bool:
+    """Return whether the report passed or failed, as opposed to being an error or inconclusive."""
+    return row.outcome not in {EvidenceOutcome.ERROR, EvidenceOutcome.INCONCLUSIVE}
+
+
+def _iter_numbers(facts: Mapping[str, Any], prefix: str = "") -> Iterator[tuple[str, float]]:
+    for name, value in facts.items():
+        if isinstance(value, Mapping):
+            yield from _iter_numbers(value, f"{prefix}{name}.")
+        elif isinstance(value, int | float) and not isinstance(value, bool):
+            yield f"{prefix}{name}", value

@@ -1,0 +1,1 @@
+"""Policy documents, baseline policies and approval quorums."""

@@ -1,0 +1,147 @@
+"""The effective policy of an environment: its own policy combined with every baseline that applies.
+
+Read policies through this module. Reading a `PolicyActivation` directly misses the baselines.
+"""
+
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
+from functools import cached_property, reduce
+from operator import or_
+from typing import Any, Self
+
+from django.db.models import Q
+
+from catalog.models import Environment
+from releases.models import BaselinePolicy, ChangeRequest, PolicyActivation, PolicyVersion
+from releases.policy.document import Policy, StandardChangeRules
+from releases.policy.document.combine import (
+    combine_policies,
+    combine_rules,
+    prefix_with_baseline_name,
+)
+from releases.policy.standard_result import StandardResult
+
+
+@dataclass(frozen=True)
+class EffectivePolicy:
+    """The policies that govern one environment.
+
+    Attributes:
+        own: the environment's own policy. Without one, every change request is blocked.
+        baselines: the baseline documents by policy name.
+        version: the stored version of `own`.
+        baseline_versions: the stored versions of `baselines`.
+        protection_required_by: the baselines that require the environment to be protected.
+    """
+
+    own: Policy | None
+    baselines: Mapping[str, Policy]
+    version: PolicyVersion | None = None
+    baseline_versions: tuple[PolicyVersion, ...] = ()
+    protection_required_by: tuple[str, ...] = ()
+
+    @classmethod
+    def of(cls, version: PolicyVersion | None, baselines: Iterable[PolicyVersion]) -> Self:
+        """Parse stored versions."""
+        ordered = tuple(sorted(baselines, key=lambda baseline: baseline.policy.name))
+        return cls(
+            own=Policy.from_document(version.document) if version else None,
+            baselines={row.policy.name: Policy.from_document(row.document) for row in ordered},
+            version=version,
+            baseline_versions=ordered,
+        )
+
+    @cached_property
+    def policy(self) -> Policy | None:
+        """All gates, rules and time limits as one policy; None if there is no policy at all."""
+        return combine_policies(list(self._layers.values())) if self.baselines else self.own
+
+    @cached_property
+    def _layers(self) -> dict[str, Policy]:
+        """The baselines by name, then the environment's own policy under the empty name."""
+        layers = {
+            name: prefix_with_baseline_name(name, policy) for name, policy in self.baselines.items()
+        }
+        return layers | ({"": self.own} if self.own else {})
+
+    def apply_standard_changes(
+        self, policy: Policy, kind: str, classify: Callable[[StandardChangeRules], StandardResult]
+    ) -> tuple[Policy, StandardResult | None]:
+        """Return `policy` without the approval rules that a standard change is exempt from, and the result.
+
+        A `standard` section exempts a change from the rules of its own document only. The change is
+        reported as standard only if no rule remains.
+        """
+        results = {
+            name: classify(layer.standard) for name, layer in self._layers.items() if layer.standard
+        }
+        if not results:
+            return policy, None
+        remaining, against = [], []
+        for name, layer in self._layers.items():
+            result, rules = results.get(name), layer.for_change_kind(kind).approvals
+            if result is not None and result.is_standard:
+                continue
+            remaining.append(rules)
+            if result is not None and (rules or not self.baselines):
+                against += [
+                    f"Baseline {name}: {reason}" if name else reason for reason in result.against
+                ]
+            elif rules:
+                source = f"The baseline {name}" if name else "The environment's policy"
+                against.append(f"{source} requires approval for every change.")
+        if not against and not any(result.is_standard for result in results.values()):
+            against = [reason for result in results.values() for reason in result.against]
+        return (
+            replace(policy, approvals=combine_rules(remaining)),
+            replace(next(iter(results.values())), against=tuple(against)),
+        )
+
+    def find_unmet_requirements(self, environment: Environment) -> list[str]:
+        """Return a message for each baseline whose requirement the environment itself does not meet."""
+        return [
+            f"The baseline {name} requires a protected environment, but {environment.name} is not "
+            "protected. Turn on protection in the environment's settings."
+            for name in self.protection_required_by
+            if not environment.protected
+        ]
+
+
+def effective_policy(environment: Environment) -> EffectivePolicy:
+    """Return the policies that govern the environment now."""
+    return effective_policies([environment])[environment.pk]
+
+
+def effective_policies(environments: Sequence[Environment]) -> dict[int, EffectivePolicy]:
+    """Return the effective policy by environment id, in two queries if the projects are loaded."""
+    activations = PolicyActivation.objects.filter(environment__in=environments, ended_at=None)
+    versions = {
+        activation.environment_id: activation.policy_version
+        for activation in activations.select_related("policy_version__policy")
+    }
+    active = list(BaselinePolicy.objects.active())
+    policies = {}
+    for environment in environments:
+        rows = [row for row in active if row.applies_to(environment)]
+        policies[environment.pk] = replace(
+            EffectivePolicy.of(versions.get(environment.pk), (row.policy_version for row in rows)),
+            protection_required_by=tuple(str(row) for row in rows if row.require_protection),
+        )
+    return policies
+
+
+def evaluated_policy(change_request: ChangeRequest) -> Policy | None:
+    """Return the combined policy that the change request was last evaluated against."""
+    statement = change_request.statement
+    baselines = (
+        get_referenced_versions(statement.document.get("baselines", ())) if statement else ()
+    )
+    return EffectivePolicy.of(change_request.policy_version, baselines).policy
+
+
+def get_referenced_versions(references: Iterable[Mapping[str, Any]]) -> Sequence[PolicyVersion]:
+    """Return the policy versions that an approval statement refers to."""
+    conditions = [Q(policy__name=entry["name"], number=entry["version"]) for entry in references]
+    if not conditions:
+        return ()
+    return list(PolicyVersion.objects.filter(reduce(or_, conditions)).select_related("policy"))

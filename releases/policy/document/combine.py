@@ -1,0 +1,110 @@
+"""Combine an environment's own policy with baseline policies. The result is at least as strict as each."""
+
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+from typing import Final
+
+from releases.policy.document.document import (
+    ApprovalRule,
+    EmergencyRules,
+    Policy,
+    PromotionRequirement,
+    UnknownAuthors,
+)
+
+SEPARATOR: Final = "/"
+"""The schema does not allow it in names, so a policy cannot shadow a baseline's gate or rule."""
+
+
+def is_baseline_name(name: str) -> bool:
+    """Return whether the name of a gate or approval rule comes from a baseline."""
+    return SEPARATOR in name
+
+
+def prefix_with_baseline_name(name: str, policy: Policy) -> Policy:
+    """Return the policy with its gates and rules named `<name>/<gate or rule>`."""
+    prefix = f"{name}{SEPARATOR}"
+
+    def title(own_title: str, own_name: str) -> str:
+        return f"{own_title or own_name} (baseline {name})"
+
+    def rules(originals: Sequence[ApprovalRule]) -> tuple[ApprovalRule, ...]:
+        return tuple(
+            replace(rule, name=prefix + rule.name, title=title(rule.title, rule.name))
+            for rule in originals
+        )
+
+    return replace(
+        policy,
+        gates=tuple(
+            replace(gate, name=prefix + gate.name, title=title(gate.title, gate.name))
+            for gate in policy.gates
+        ),
+        approvals=rules(policy.approvals),
+        emergency=replace(
+            policy.emergency, approvals=rules(policy.for_change_kind("emergency").approvals)
+        ),
+        rollback=rules(policy.for_change_kind("rollback").approvals),
+        requires=PromotionRequirement(),
+        baseline_requires=(replace(policy.requires, prefix=prefix),),
+    )
+
+
+def combine_policies(policies: Sequence[Policy]) -> Policy:
+    """Return one policy with the gates and rules of all, and the shortest of each time limit.
+
+    The result has no `standard` section: a standard change is exempt from one policy's rules only.
+    """
+    strict_authors = any(policy.unknown_authors is UnknownAuthors.BLOCK for policy in policies)
+    return Policy(
+        gates=tuple(gate for policy in policies for gate in policy.gates),
+        approvals=combine_rules(policy.approvals for policy in policies),
+        baseline_requires=tuple(
+            requires for policy in policies for requires in policy.promotion_requirements
+        ),
+        unknown_authors=UnknownAuthors.BLOCK if strict_authors else UnknownAuthors.ALLOW,
+        approval_ttl_hours=_shortest(policy.approval_ttl_hours for policy in policies),
+        request_ttl_hours=_shortest(policy.request_ttl_hours for policy in policies),
+        missed_start_hours=_shortest(policy.missed_start_hours for policy in policies),
+        newer_supersedes=any(policy.newer_supersedes for policy in policies),
+        emergency=EmergencyRules(
+            approvals=combine_rules(
+                policy.for_change_kind("emergency").approvals for policy in policies
+            ),
+            review_within_hours=min(policy.emergency.review_within_hours for policy in policies),
+            needs_incident=any(policy.emergency.needs_incident for policy in policies),
+        ),
+        rollback=combine_rules(policy.for_change_kind("rollback").approvals for policy in policies),
+        rolls_back_automatically=any(policy.rolls_back_automatically for policy in policies),
+    )
+
+
+def combine_rules(rule_sets: Iterable[Sequence[ApprovalRule]]) -> tuple[ApprovalRule, ...]:
+    """Return the rules of several policies.
+
+    Rules of different policies that name the same approvers become one rule with the larger count. Without
+    this, a project that uses the same preset as the baseline would need twice the approvers.
+    """
+    combined: list[ApprovalRule] = []
+    for rules in rule_sets:
+        unmatched = list(range(len(combined)))
+        for rule in rules:
+            index = next((i for i in unmatched if _same_approvers(combined[i], rule)), None)
+            if index is None:
+                combined.append(rule)
+            else:
+                unmatched.remove(index)
+                required = max(combined[index].required, rule.required)
+                combined[index] = replace(combined[index], required=required)
+    return tuple(combined)
+
+
+def _same_approvers(first: ApprovalRule, second: ApprovalRule) -> bool:
+    return all(
+        set(getattr(first, field)) == set(getattr(second, field))
+        for field in ("roles", "teams", "users")
+    )
+
+
+def _shortest(hours: Iterable[int | None]) -> int | None:
+    return min(filter(None, hours), default=None)

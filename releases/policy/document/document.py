@@ -1,0 +1,303 @@
+"""The parsed, immutable form of a policy document."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
+from decimal import Decimal
+from enum import StrEnum
+from typing import Any, Final, Self
+
+from releases.gates.checks import (
+    ALL_CHECKS,
+    FOUR_FIFTHS,
+    CheckName,
+    ComparisonCheck,
+    DigestStrength,
+    FairnessCheck,
+    LicenseCheck,
+    MetricThreshold,
+    NoChampionAction,
+    ReproducibilityCheck,
+    SmallSliceAction,
+    UnknownLicenseAction,
+)
+from releases.gates.gate import AppliesTo, Gate, OnFail, OnInconclusive
+
+SCHEMA: Final = "gatehouse.policy/v1"
+DEFAULT_MIN_GROUP_SIZE: Final = 30
+"""The default minimum number of cases per group in a fairness gate."""
+
+IMPLIED_EVIDENCE_KINDS: Final = {"fairness": "fairness", "licenses": "sbom"}
+"""Gate types with a fixed evidence kind."""
+
+
+class UnknownAuthors(StrEnum):
+    """How to treat a release item whose author has no account."""
+
+    BLOCK = "block"
+    ALLOW = "allow"
+
+
+@dataclass(frozen=True, slots=True)
+class ApprovalRule:
+    """Requires `required` different users who match one of the roles, teams or usernames."""
+
+    name: str
+    required: int
+    title: str = ""
+    roles: tuple[str, ...] = ()
+    teams: tuple[str, ...] = ()
+    users: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class PromotionRequirement:
+    """The release must have been verified in these environments and have run there for `soak_hours`."""
+
+    verified_in: tuple[str, ...] = ()
+    soak_hours: int | None = None
+    prefix: str = ""
+    """Identifies the baseline that the requirement comes from."""
+
+    def gate_name(self, environment: str) -> str:
+        """Return the name of the gate that checks the requirement for one environment."""
+        return f"{self.prefix}verified in {environment}"
+
+
+class VersionJump(StrEnum):
+    """The size of a change between two semantic versions."""
+
+    PATCH = "patch"
+    MINOR = "minor"
+    MAJOR = "major"
+
+
+@dataclass(frozen=True, slots=True)
+class StandardChangeRules:
+    """The conditions for a standard change, which needs no approval. An empty condition is ignored.
+
+    Attributes:
+        risk_tiers: the allowed risk tiers of the project.
+        touches: the artifacts that may change.
+        max_artifacts: how many artifacts may change at once.
+        largest_jump: the largest allowed change from the deployed version.
+    """
+
+    risk_tiers: tuple[str, ...] = ()
+    touches: AppliesTo = field(default_factory=AppliesTo)
+    max_artifacts: int | None = None
+    largest_jump: VersionJump | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class EmergencyRules:
+    """The settings for emergency changes.
+
+    Attributes:
+        approvals: separate approval rules; None to use the regular ones.
+        review_within_hours: the deadline for the post-implementation review.
+        needs_incident: whether an incident is required. False for policies without an emergency
+            section.
+    """
+
+    approvals: tuple[ApprovalRule, ...] | None = None
+    review_within_hours: int = 72
+    needs_incident: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class Policy:
+    """One version of a policy. No policy can allow users to approve their own changes."""
+
+    gates: tuple[Gate, ...]
+    approvals: tuple[ApprovalRule, ...]
+    requires: PromotionRequirement = PromotionRequirement()
+    unknown_authors: UnknownAuthors = UnknownAuthors.BLOCK
+    approval_ttl_hours: int | None = None
+    request_ttl_hours: int | None = None
+    missed_start_hours: int | None = None
+    newer_supersedes: bool = False
+    description: str = ""
+    emergency: EmergencyRules = EmergencyRules()
+    rollback: tuple[ApprovalRule, ...] | None = None
+    """Separate approval rules for rollbacks; None to use the regular ones."""
+    rolls_back_automatically: bool = False
+    """Whether Gatehouse submits a rollback automatically when a change fails verification."""
+    standard: StandardChangeRules | None = None
+    baseline_requires: tuple[PromotionRequirement, ...] = ()
+    """The `requires` sections of a combined policy, each with its own soak time."""
+
+    @property
+    def promotion_requirements(self) -> tuple[PromotionRequirement, ...]:
+        """Every `requires` section that applies."""
+        return (self.requires, *self.baseline_requires)
+
+    @property
+    def all_approval_rules(self) -> tuple[ApprovalRule, ...]:
+        """All approval rules, including those for emergency changes and rollbacks."""
+        return (*self.approvals, *(self.emergency.approvals or ()), *(self.rollback or ()))
+
+    def for_change_kind(self, kind: str) -> "Policy":
+        """Return the policy with the approval rules for this kind of change."""
+        own_rules = {"emergency": self.emergency.approvals, "rollback": self.rollback}.get(kind)
+        # A rollback is never rolled back automatically.
+        is_automatic = self.rolls_back_automatically and kind != "rollback"
+        approvals = self.approvals if own_rules is None else own_rules
+        return replace(self, approvals=approvals, rolls_back_automatically=is_automatic)
+
+    @classmethod
+    def from_document(cls, document: Mapping[str, Any]) -> Self:
+        """Parse a document that passed `validate`.
+
+        Raises ValueError for any other schema, so that a newer format is never partly understood.
+        """
+        if document.get("schema") != SCHEMA:
+            raise ValueError(f"This is not a {SCHEMA} document.")
+        separation = document.get("separation_of_duties", {})
+        return cls(
+            gates=tuple(_parse_gate(gate) for gate in document["gates"]),
+            approvals=tuple(_parse_approval_rule(rule) for rule in document["approvals"]),
+            requires=_parse_requires(document.get("requires", {})),
+            unknown_authors=UnknownAuthors(separation.get("unknown_authors", "block")),
+            approval_ttl_hours=document.get("approval_ttl_hours"),
+            request_ttl_hours=document.get("request_ttl_hours"),
+            missed_start_hours=document.get("missed_start_hours"),
+            newer_supersedes=document.get("newer_supersedes", False),
+            description=document.get("description", ""),
+            standard=_parse_standard(document["standard"]) if "standard" in document else None,
+            emergency=_parse_emergency(document["emergency"])
+            if "emergency" in document
+            else EmergencyRules(),
+            rollback=(
+                tuple(_parse_approval_rule(rule) for rule in document["rollback"]["approvals"])
+                if "rollback" in document
+                else None
+            ),
+            rolls_back_automatically=document.get("rollback", {}).get(
+                "after_failed_verification", False
+            ),
+        )
+
+
+def _parse_gate(gate: Mapping[str, Any]) -> Gate:
+    applies_to = gate.get("applies_to", {})
+    implied_kind = next(
+        (kind for gate_type, kind in IMPLIED_EVIDENCE_KINDS.items() if gate_type in gate), None
+    )
+    return Gate(
+        name=gate["name"],
+        expression=gate.get("expression", ""),
+        title=gate.get("title", ""),
+        applies_to=AppliesTo(
+            kinds=tuple(applies_to.get("kinds", ())),
+            artifacts=tuple(applies_to.get("artifacts", ())),
+        ),
+        evidence=gate.get("evidence") or implied_kind,
+        on_fail=OnFail(gate.get("on_fail", "block")),
+        satisfied_by=gate.get("satisfied_by"),
+        excused_by=gate.get("excused_by"),
+        require_ci=gate.get("require_ci", False),
+        max_age_hours=gate.get("max_age_hours"),
+        on_inconclusive=OnInconclusive(gate.get("on_inconclusive", "block")),
+        compare=_parse_compare(gate["compare"]) if "compare" in gate else None,
+        reproducibility=(
+            _parse_reproducibility(gate["reproducibility"]) if "reproducibility" in gate else None
+        ),
+        fairness=_parse_fairness(gate["fairness"]) if "fairness" in gate else None,
+        licenses=_parse_licenses(gate["licenses"]) if "licenses" in gate else None,
+    )
+
+
+def _parse_compare(compare: Mapping[str, Any]) -> ComparisonCheck:
+    return ComparisonCheck(
+        metrics=tuple(_parse_threshold(metric) for metric in compare["metrics"]),
+        no_champion=NoChampionAction(compare.get("no_champion", "block")),
+    )
+
+
+def _parse_threshold(metric: Mapping[str, Any]) -> MetricThreshold:
+    return MetricThreshold(
+        metric=metric["metric"],
+        greater_is_better=metric["greater_is_better"],
+        slice=metric.get("slice", ""),
+        threshold=_parse_decimal(metric.get("threshold")),
+        min_absolute_change=_parse_decimal(metric.get("min_absolute_change")),
+        min_relative_change=_parse_decimal(metric.get("min_relative_change")),
+    )
+
+
+def _parse_reproducibility(section: Mapping[str, Any]) -> ReproducibilityCheck:
+    return ReproducibilityCheck(
+        checks=tuple(CheckName(name) for name in section.get("checks", ALL_CHECKS)),
+        dataset_strength=DigestStrength(section.get("dataset_strength", "strong")),
+    )
+
+
+def _parse_fairness(section: Mapping[str, Any]) -> FairnessCheck:
+    ratio, difference = (
+        _parse_decimal(section.get("min_ratio")),
+        _parse_decimal(section.get("max_difference")),
+    )
+    if ratio is None and difference is None:
+        ratio = FOUR_FIFTHS
+    return FairnessCheck(
+        metric=section.get("metric", "selection_rate"),
+        min_ratio=ratio,
+        max_difference=difference,
+        min_n=section.get("min_n", DEFAULT_MIN_GROUP_SIZE),
+        attributes=tuple(section.get("attributes", ())),
+        small_slices=SmallSliceAction(section.get("small_slices", "block")),
+    )
+
+
+def _parse_licenses(section: Mapping[str, Any]) -> LicenseCheck:
+    return LicenseCheck(
+        allow=tuple(section.get("allow", ())),
+        deny=tuple(section.get("deny", ())),
+        unknown=UnknownLicenseAction(section.get("unknown", "block")),
+        excepted=tuple(section.get("except", ())),
+    )
+
+
+def _parse_decimal(value: str | int | None) -> Decimal | None:
+    return None if value is None else Decimal(value)
+
+
+def _parse_approval_rule(rule: Mapping[str, Any]) -> ApprovalRule:
+    return ApprovalRule(
+        name=rule["name"],
+        required=rule["required"],
+        title=rule.get("title", ""),
+        roles=tuple(rule.get("roles", ())),
+        teams=tuple(rule.get("teams", ())),
+        users=tuple(rule.get("users", ())),
+    )
+
+
+def _parse_standard(standard: Mapping[str, Any]) -> StandardChangeRules:
+    touches = standard.get("touches", {})
+    return StandardChangeRules(
+        risk_tiers=tuple(standard.get("risk_tiers", ())),
+        touches=AppliesTo(
+            kinds=tuple(touches.get("kinds", ())), artifacts=tuple(touches.get("artifacts", ()))
+        ),
+        max_artifacts=standard.get("max_artifacts"),
+        largest_jump=VersionJump(standard["largest_jump"]) if "largest_jump" in standard else None,
+    )
+
+
+def _parse_emergency(emergency: Mapping[str, Any]) -> EmergencyRules:
+    own_rules = emergency.get("approvals")
+    return EmergencyRules(
+        approvals=None
+        if own_rules is None
+        else tuple(_parse_approval_rule(rule) for rule in own_rules),
+        review_within_hours=emergency.get("review_within_hours", 72),
+        needs_incident=True,
+    )
+
+
+def _parse_requires(requires: Mapping[str, Any]) -> PromotionRequirement:
+    return PromotionRequirement(
+        verified_in=tuple(requires.get("verified_in", ())),
+        soak_hours=requires.get("soak_hours"),
+    )

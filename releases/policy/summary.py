@@ -1,0 +1,24 @@
+"""A policy as the reviewer of a configuration change sees it."""
+
+from collections.abc import Mapping
+from typing import Any
+
+from releases.models import ChangeKind
+from releases.policy.document import Policy
+
+
+def summarize_for_review(document: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the document with the approvals that each kind of change needs.
+
+    In the document alone, adding ``"rollback": {"approvals": []}`` looks harmless, although it removes all
+    approvers from rollbacks.
+    """
+    policy = Policy.from_document(document)
+    required = {
+        kind: ", ".join(
+            f"{rule.required} of {rule.name}" for rule in policy.for_change_kind(kind).approvals
+        )
+        or "no approval required"
+        for kind in ChangeKind.values
+    }
+    return {"required approvals": required, **document}

@@ -1,0 +1,1 @@
+"""Quarantined content and the releases that contain it."""

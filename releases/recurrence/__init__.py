@@ -1,0 +1,1 @@
+"""Recurrence rules of freezes and change windows."""

@@ -1,5 +1,0 @@
-"""The exception raised when signature verification fails."""
-
-
-class NotVerified(Exception):
-    """A signature is invalid or not from a trusted signer. The message is shown to the user."""

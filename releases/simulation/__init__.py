@@ -1,0 +1,1 @@
+"""Read-only evaluations: dry runs of a change and replays of a draft policy."""

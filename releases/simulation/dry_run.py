@@ -1,0 +1,64 @@
+"""Dry run: evaluate a change request without creating it. Nothing is written."""
+
+from collections.abc import Sequence
+from datetime import datetime
+
+from django.utils import timezone
+
+from catalog.models import Environment, User
+from catalog.permissions import check_in_use
+from releases.actions.create_release import compute_content_digest, get_release_versions
+from releases.evaluation.evaluator import Evaluation, evaluate
+from releases.models import ChangeKind, ChangeRequest, Release, ReleaseItem
+from releases.states import ChangeRequestState
+
+_UNSAVED_PK = 0
+"""A primary key that no row has."""
+
+
+def simulate_change_request(
+    content: Release | Sequence[int],
+    environment: Environment,
+    *,
+    kind: str = ChangeKind.PROMOTION,
+    not_before: datetime | None = None,
+    by: User,
+) -> Evaluation:
+    """Evaluate a change request as if ``by`` had submitted it now.
+
+    Args:
+        content: a release, or the IDs of the artifact versions for a new release.
+        not_before: the earliest start, if any.
+
+    Raises:
+        ReleaseRefused: the versions do not form a valid release.
+        WrongMoment: the environment is retired.
+    """
+    check_in_use(environment)
+    now = timezone.now()
+    if isinstance(content, Release):
+        release = content
+        items = list(release.items.select_related("artifact_version__artifact").order_by("id"))
+    else:
+        versions = get_release_versions(environment.project, content)
+        release = Release(
+            pk=_UNSAVED_PK,
+            project=environment.project,
+            version="(not created yet)",
+            content_digest=compute_content_digest(versions),
+            sealed_by=by,
+        )
+        items = [ReleaseItem(release=release, artifact_version=version) for version in versions]
+    request = ChangeRequest(
+        number=_UNSAVED_PK,
+        project=environment.project,
+        environment=environment,
+        release=release,
+        kind=kind,
+        not_before=not_before,
+        requested_by=by,
+        requested_at=now,
+        state=ChangeRequestState.SUBMITTED,
+        state_since=now,
+    )
+    return evaluate(request, at=now, items=items)

@@ -1,0 +1,1 @@
+"""State transitions of change requests, driven by evaluations and approvals."""

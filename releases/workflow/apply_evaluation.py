@@ -1,0 +1,303 @@
+"""Apply an evaluation to its change request: gate results, statement, invalidated approvals and state.
+
+Runs in the caller's transaction, with the row locked. If nothing changed, no event is recorded, so
+periodic re-evaluation does not fill the audit log.
+"""
+
+from collections.abc import Sequence
+from dataclasses import asdict
+from typing import Any
+
+from django.utils import timezone
+
+from audit.recording.data_subjects import PersonalText
+from audit.recording.record import record
+from catalog.models import User
+from releases.approvals.statement import describe_statement_changes
+from releases.audit_events import ReleaseEvent
+from releases.blockers.start_check import StartCheck
+from releases.changes.queue import enqueue_deployment, enqueue_dry_run
+from releases.contents.version_changes import serialize_for_display
+from releases.evaluation.approval_progress import serialize_rule_progress
+from releases.evaluation.evaluator import Evaluation, evaluate
+from releases.evaluation.warnings import collect_warnings
+from releases.models import Approval, ChangeRequest, GateResult, Statement
+from releases.states import APPROVED_STATES, ChangeRequestState, Transition
+from releases.workflow.contributors import sync_contributors
+from releases.workflow.transitions import apply_transition
+
+WORDING_VERSION = 1
+"""Increase it when blocker messages are reworded, so that an upgrade does not report them as new."""
+
+_EVALUATION_FIELDS = [
+    "blocking", "blocking_wording", "rules", "waiting_for", "running", "notices", "dry_run", "dry_run_due_at",
+    "held_by", "held_until", "check_again_at",
+]  # fmt: skip
+"""The fields that may change while the state, the statement and the policy stay the same."""
+
+
+def apply_evaluation(
+    change_request: ChangeRequest, *, by: User, why: str, evaluation: Evaluation | None = None
+) -> Evaluation:
+    """Evaluate the change request and store the result.
+
+    Args:
+        change_request: locked by the caller; neither started nor ended.
+        by: the user who caused the evaluation; the system account in sweeps.
+        why: the cause as a clause, such as "new evidence arrived".
+        evaluation: an evaluation made since the row was locked, to avoid repeating it.
+    """
+    if evaluation is None:
+        evaluation = evaluate(change_request, at=timezone.now())
+    changes = _describe_statement_changes(change_request, evaluation)
+    _invalidate_approvals(change_request, evaluation, changes, by=by)
+    is_current = _is_state_current(change_request, evaluation)
+    if not is_current:
+        apply_transition(
+            change_request,
+            Transition.CHECK,
+            ReleaseEvent.CHECKING,
+            by=by,
+            why=why,
+            statement_digest=evaluation.digest,
+        )
+    was_downgrade, previous_approvers = change_request.goes_back, set(change_request.waiting_for)
+    _store_evaluation(change_request, evaluation)
+    is_awaited = is_current and change_request.state == ChangeRequestState.AWAITING_APPROVAL
+    if is_awaited and set(change_request.waiting_for) - previous_approvers:
+        # Notifies a new delegate or member of a request that was already waiting.
+        record(ReleaseEvent.APPROVERS_ADDED, subject=change_request, by=by)
+    if change_request.goes_back and not was_downgrade:
+        _record_downgrade(change_request, evaluation, by=by)
+    if not is_current:
+        _advance(change_request, evaluation, by=by)
+    elif change_request.state == ChangeRequestState.AWAITING_APPROVAL and evaluation.is_approved:
+        mark_approved(change_request, evaluation, by=by)
+    elif not _queue_or_wait(change_request, evaluation.start, by=by):
+        # State, statement and policy are unchanged. Naming them in the UPDATE would fire the
+        # trigger that requires an audit event.
+        change_request.save(update_fields=_EVALUATION_FIELDS)
+    return evaluation
+
+
+def _is_state_current(change_request: ChangeRequest, evaluation: Evaluation) -> bool:
+    """Return whether the current state still matches the evaluation."""
+    is_same_statement = bool(
+        change_request.statement and change_request.statement.digest == evaluation.digest
+    )
+    match change_request.state:
+        case ChangeRequestState.CHECKING:
+            return is_same_statement and not evaluation.blocking and evaluation.is_dry_run_pending
+        case ChangeRequestState.BLOCKED:
+            return is_same_statement and _has_same_blockers(change_request, evaluation.blocking)
+        case ChangeRequestState.AWAITING_APPROVAL:
+            return is_same_statement and not evaluation.blocking
+        case state if state in APPROVED_STATES:
+            return is_same_statement and evaluation.is_approved
+        case _:
+            return False
+
+
+def _has_same_blockers(change_request: ChangeRequest, blockers: Sequence[str]) -> bool:
+    """Messages stored in an older wording can only be compared by number."""
+    if change_request.blocking_wording != WORDING_VERSION:
+        return 0 < len(blockers) == len(change_request.blocking)
+    return bool(blockers) and change_request.blocking == blockers
+
+
+def _describe_statement_changes(change_request: ChangeRequest, evaluation: Evaluation) -> list[str]:
+    before = change_request.statement
+    if before is None or before.digest == evaluation.digest:
+        return []
+    return describe_statement_changes(before.document, evaluation.document)
+
+
+def _invalidate_approvals(
+    change_request: ChangeRequest, evaluation: Evaluation, changes: list[str], *, by: User
+) -> None:
+    """Invalidate approvals that are outdated, expired, or by users who are no longer eligible."""
+    valid_ids = {approval.pk for approval in evaluation.approvals}
+    invalidated = [
+        approval
+        for approval in change_request.approvals.filter(
+            voided_at=None, decision="approved"
+        ).select_related("person")
+        if approval.pk not in valid_ids
+    ]
+    if not invalidated:
+        return
+    cause = ", ".join(changes) or "the approver's eligibility or the approval's validity"
+    Approval.objects.filter(pk__in=[approval.pk for approval in invalidated]).update(
+        voided_at=evaluation.at, void_reason=f"{cause} changed"[:500]
+    )
+    record(
+        ReleaseEvent.APPROVALS_VOIDED,
+        subject=change_request,
+        by=by,
+        private={"people": _get_approver_names(invalidated)},
+        approvals=[approval.pk for approval in invalidated],
+        what=cause,
+    )
+
+
+def _get_approver_names(invalidated: Sequence[Approval]) -> PersonalText:
+    names = ", ".join(approval.person_name for approval in invalidated)
+    return PersonalText(names, *(approval.person.pseudonym for approval in invalidated))
+
+
+def _store_evaluation(change_request: ChangeRequest, evaluation: Evaluation) -> None:
+    """Store the gate results, statement, rule progress and needed approvers for pages and clients."""
+    GateResult.objects.filter(change_request=change_request).delete()
+    GateResult.objects.bulk_create(build_gate_results(evaluation, change_request))
+    sync_contributors(change_request, evaluation)
+    change_request.statement, _ = Statement.objects.get_or_create(
+        change_request=change_request,
+        digest=evaluation.digest,
+        defaults={"document": dict(evaluation.document)},
+    )
+    change_request.policy_version = evaluation.policy_version
+    change_request.blocking = evaluation.blocking
+    change_request.blocking_wording = WORDING_VERSION
+    change_request.rules = serialize_rule_progress(evaluation)
+    change_request.waiting_for = evaluation.get_needed_approvers()
+    change_request.running = serialize_for_display(evaluation.steps)
+    change_request.notices = collect_warnings(evaluation, change_request.expires_at)
+    change_request.held_by = evaluation.start.reasons
+    change_request.held_until = evaluation.start.next_opening
+    _store_dry_run(change_request, evaluation)
+    ends = [evaluation.next_check_at, evaluation.start.next_check_at, change_request.expires_at]
+    change_request.check_again_at = min(end for end in ends if end is not None)
+
+
+def build_gate_results(
+    evaluation: Evaluation, change_request: ChangeRequest | None = None
+) -> list[GateResult]:
+    """Return unsaved gate results for the evaluation."""
+    return [
+        GateResult(
+            change_request=change_request,
+            position=position,
+            name=finding.gate,
+            item=finding.item,
+            outcome=finding.outcome.outcome,
+            detail=finding.outcome.message,
+            satisfied_by=finding.outcome.satisfied_by,
+            evidence=finding.evidence,
+            reports=[*finding.reports.summarize(), *finding.vex_reports.summarize_vex()],
+            waiver=finding.waiver,
+            manual_uploaders=sorted(finding.uploaders),
+            evaluated_at=evaluation.at,
+        )
+        for position, finding in enumerate(evaluation.gates)
+    ]
+
+
+def _record_downgrade(change_request: ChangeRequest, evaluation: Evaluation, *, by: User) -> None:
+    newer = [
+        str(deployed.version)
+        for step in evaluation.steps
+        for deployed in step.present
+        if step.is_downgrade_from(deployed)
+    ]
+    record(
+        ReleaseEvent.FOUND_OLDER,
+        subject=change_request,
+        by=by,
+        release=change_request.release.version,
+        environment=change_request.environment.name,
+        newer=", ".join(newer),
+    )
+
+
+def _store_dry_run(change_request: ChangeRequest, evaluation: Evaluation) -> None:
+    """Enqueue a dry run if there was none yet, or the target has changed."""
+    dry_run = asdict(evaluation.dry_run) if evaluation.dry_run else {}
+    if dry_run == change_request.dry_run:
+        return
+    change_request.dry_run = dry_run
+    change_request.dry_run_due_at = evaluation.at if dry_run else None
+    if dry_run:
+        enqueue_dry_run(change_request.number)
+
+
+def _advance(change_request: ChangeRequest, evaluation: Evaluation, *, by: User) -> None:
+    """Move the change request from checking to the furthest state it can reach now."""
+    digest = evaluation.digest
+    if evaluation.blocking:
+        apply_transition(
+            change_request,
+            Transition.BLOCK,
+            ReleaseEvent.BLOCKED,
+            by=by,
+            why=evaluation.blocking_log_message[:2000],
+            statement_digest=digest,
+        )
+        return
+    if evaluation.is_dry_run_pending:
+        change_request.save()  # approvals are requested once the dry run has finished
+        return
+    rules = ", ".join(f"{rule.required} of {rule.name}" for rule in evaluation.quorum.rules)
+    apply_transition(
+        change_request,
+        Transition.ASK,
+        ReleaseEvent.AWAITING_APPROVAL,
+        by=by,
+        rules=rules or "no one (the policy has no approval rules)",
+        statement_digest=digest,
+    )
+    if evaluation.is_approved:
+        mark_approved(change_request, evaluation, by=by)
+
+
+def mark_approved(change_request: ChangeRequest, evaluation: Evaluation, *, by: User) -> None:
+    """Awaiting approval → approved → scheduled or queued."""
+    apply_transition(
+        change_request,
+        Transition.APPROVE,
+        ReleaseEvent.ALL_RULES_MET,
+        by=by,
+        statement_digest=evaluation.digest,
+        counted=_serialize_assignment(evaluation),
+    )
+    _queue_or_wait(change_request, evaluation.start, by=by)
+
+
+def _queue_or_wait(change_request: ChangeRequest, start: StartCheck, *, by: User) -> bool:
+    """Queue an approved request once it may start, and dequeue it while it may not.
+
+    Returns whether the state changed.
+    """
+    match ChangeRequestState(change_request.state):
+        case ChangeRequestState.APPROVED | ChangeRequestState.SCHEDULED if start.now:
+            name = change_request.environment.name
+            apply_transition(
+                change_request, Transition.QUEUE, ReleaseEvent.QUEUED, by=by, environment=name
+            )
+            enqueue_deployment(change_request.number)
+        case ChangeRequestState.APPROVED | ChangeRequestState.QUEUED if not start.now:
+            apply_transition(
+                change_request,
+                Transition.SCHEDULE,
+                ReleaseEvent.SCHEDULED,
+                by=by,
+                until=_describe_wait(start),
+                held_by=[blocker.name for blocker in start.holds],
+            )
+        case _:
+            return False
+    return True
+
+
+def _describe_wait(start: StartCheck) -> str:
+    opening = start.next_opening
+    return f"{opening:%Y-%m-%d %H:%M} UTC" if opening else "its blockers are resolved"
+
+
+def _serialize_assignment(evaluation: Evaluation) -> list[dict[str, Any]]:
+    """Return which approval counted for which rule; IDs and rule names only."""
+    assignment = evaluation.quorum.assignment
+    return [
+        {"approval": approval.pk, "rule": assignment[approval.person_id]}
+        for approval in evaluation.approvals
+        if approval.person_id in assignment
+    ]

@@ -1,0 +1,146 @@
+"""State transitions of a change request, each recorded with its audit event.
+
+These are not actions: an action or the deployment worker calls them in its own transaction, with
+the row locked.
+"""
+
+from collections.abc import Iterator
+from typing import Any
+
+from django.utils import timezone
+
+from audit.recording.record import Receipt, record
+from catalog.models import User
+from releases.approvals.emergency_reviews import open_review
+from releases.audit_events import ReleaseEvent
+from releases.changes.pinning import pin_environment
+from releases.models import ChangeKind, ChangeRequest
+from releases.states import FINAL_STATES, Transition
+
+
+def apply_transition(
+    change_request: ChangeRequest,
+    transition: Transition,
+    event: ReleaseEvent,
+    *,
+    by: User,
+    outcome: str = "success",
+    private: dict[str, str] | None = None,
+    **data: Any,
+) -> Receipt:
+    """Apply one transition and record it.
+
+    Raises:
+        IllegalTransition: the transition is not allowed in the current state.
+    """
+    before = change_request.state
+    change_request.state = change_request.next_state(transition)
+    change_request.state_since = timezone.now()
+    if change_request.state in FINAL_STATES:
+        change_request.blocking = []
+        change_request.waiting_for = []
+        change_request.notices = []
+        change_request.held_by = []
+        change_request.held_until = None
+        change_request.check_again_at = None
+    change_request.save()
+    return record(
+        event,
+        subject=change_request,
+        by=by,
+        outcome=outcome,
+        private=private,
+        before=before,
+        after=str(change_request.state),
+        **data,
+    )
+
+
+def mark_deploying(change_request: ChangeRequest, *, by: User) -> None:
+    """Queued → deploying."""
+    change_request.check_again_at = None
+    apply_transition(change_request, Transition.START, ReleaseEvent.DEPLOYING, by=by)
+
+
+def mark_verifying(change_request: ChangeRequest, *, by: User) -> None:
+    """Deploying → verifying."""
+    apply_transition(change_request, Transition.VERIFY, ReleaseEvent.VERIFYING, by=by)
+
+
+def mark_deployed(change_request: ChangeRequest, *, by: User, what: str) -> None:
+    """Verifying → deployed. A rollback marks the requests it replaced as rolled back.
+
+    Args:
+        what: a description of what was verified, such as "2 workloads run the approved digests".
+    """
+    if change_request.kind == ChangeKind.ROLLBACK:
+        _mark_rolled_back(change_request, by=by)
+    change_request.deployed_at = timezone.now()
+    apply_transition(
+        change_request,
+        Transition.FINISH,
+        ReleaseEvent.DEPLOYED,
+        by=by,
+        environment=change_request.environment.name,
+        release=change_request.release.version,
+        content_digest=change_request.release.content_digest,
+        what=what,
+    )
+    open_review(change_request, by=by)
+
+
+def mark_failed(change_request: ChangeRequest, *, by: User, why: str) -> None:
+    """Deploying or verifying → failed, with the error that the target reported."""
+    apply_transition(
+        change_request, Transition.FAIL, ReleaseEvent.FAILED, by=by, outcome="failure", why=why
+    )
+    open_review(change_request, by=by)
+
+
+def mark_aborted(change_request: ChangeRequest, *, by: User, why: str) -> None:
+    """Deploying or verifying → aborted by freeze. The change itself did not fail."""
+    apply_transition(
+        change_request, Transition.ABORT, ReleaseEvent.ABORTED, by=by, outcome="failure", why=why
+    )
+
+
+def mark_errored(change_request: ChangeRequest, *, by: User, why: str) -> None:
+    """Deploying or verifying → errored: the result is unknown."""
+    apply_transition(
+        change_request, Transition.GIVE_UP, ReleaseEvent.ERRORED, by=by, outcome="error", why=why
+    )
+    open_review(change_request, by=by)
+
+
+def _mark_rolled_back(change_request: ChangeRequest, *, by: User) -> None:
+    """Mark the replaced requests. Redeploying the same content rolls nothing back."""
+    numbers = set(_find_replaced_requests(change_request))
+    if change_request.takes_back_id is not None or numbers:
+        pin_environment(change_request, by=by)
+    replaced = ChangeRequest.objects.filter(pk__in=numbers, state="deployed").order_by("number")
+    for request in replaced.select_for_update(of=("self",)):
+        apply_transition(
+            request,
+            Transition.ROLL_BACK,
+            ReleaseEvent.ROLLED_BACK,
+            by=by,
+            by_request=change_request.label,
+        )
+
+
+def _find_replaced_requests(rollback: ChangeRequest) -> Iterator[int]:
+    """Yield, per artifact, the consecutive requests that deployed the content being replaced."""
+    deployed = ChangeRequest.objects.filter(
+        environment=rollback.environment_id, deployed_at__isnull=False
+    ).order_by("-deployed_at", "-number")
+    for version in rollback.release.artifact_versions.all():
+        with_artifact = deployed.filter(release__artifact_versions__artifact=version.artifact_id)
+        last = with_artifact.values_list(
+            "release__content_digest", "release__artifact_versions__digest"
+        ).first()
+        if last is None or last[1] == version.digest:
+            continue
+        others = with_artifact.exclude(release__content_digest=last[0])
+        before = others.values_list("deployed_at", flat=True).first()
+        consecutive = with_artifact.filter(deployed_at__gt=before) if before else with_artifact
+        yield from consecutive.values_list("number", flat=True)

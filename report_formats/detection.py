@@ -1,0 +1,95 @@
+"""Detects the kind of a report that was uploaded without one."""
+
+from collections.abc import Sequence
+from typing import BinaryIO, Final
+
+from report_formats.discovery import get_uploadable_kinds
+from report_formats.errors import EvidenceRejected
+from report_formats.kind import Kind
+from report_formats.parsing.bounded_read import truncate_line
+from report_formats.parsing.json_values import iter_objects
+from report_formats.port import Facts
+from report_formats.sniffing import ReportPreview, preview_report
+
+# Common unsupported formats and the supported alternative for each. XML is matched by its root
+# element, and JSON by the fields of the document or of its first entry.
+_UNSUPPORTED_FORMATS: Final[tuple[tuple[str | frozenset[str], str, str], ...]] = (
+    ("checkstyle", "a Checkstyle report", "the tool's SARIF output"),
+    ("pmd", "a PMD report", "the tool's SARIF output"),
+    ("BugCollection", "a SpotBugs report", "the tool's SARIF output"),
+    (
+        frozenset({"filePath", "messages"}),
+        "an ESLint report",
+        "the output of @microsoft/eslint-formatter-sarif",
+    ),
+    (
+        frozenset({"results", "errors", "paths"}),
+        "a Semgrep report",
+        "the output of semgrep --sarif",
+    ),
+    (
+        frozenset({"results", "errors", "metrics"}),
+        "a Bandit report",
+        "the output of bandit -f sarif",
+    ),
+    (
+        frozenset({"RuleID", "Secret"}),
+        "a Gitleaks report",
+        "the output of gitleaks --report-format sarif",
+    ),
+    (frozenset({"Issues", "Report"}), "a golangci-lint report", "the tool's SARIF output"),
+    (
+        frozenset({"buildDefinition"}),
+        "provenance without its in-toto statement",
+        "the builder's .intoto.jsonl file",
+    ),
+    (
+        frozenset({"builder", "buildType"}),
+        "provenance without its in-toto statement",
+        "the builder's .intoto.jsonl file",
+    ),
+)
+
+
+def detect_report_kind(stream: BinaryIO, *, limit: int, also: Sequence[Kind] = ()) -> Kind:
+    """Return the only kind that matches the report.
+
+    Args:
+        also: kinds to consider in addition to those defined in code.
+
+    Raises:
+        EvidenceRejected: no kind or more than one kind matches.
+    """
+    preview = preview_report(stream, limit=limit)
+    matches = [kind for kind in (*get_uploadable_kinds(), *also) if kind.looks_like(preview)]
+    if len(matches) == 1:
+        return matches[0]
+    if matches:
+        names = " or ".join(kind.kind for kind in matches)
+        raise EvidenceRejected.for_field(
+            "kind", f"This report could be of kind {names}. Specify the kind."
+        )
+    raise EvidenceRejected.for_field("kind", _format_unknown_kind_error(preview))
+
+
+def _format_unknown_kind_error(preview: ReportPreview) -> str:
+    for signature, format_name, alternative in _UNSUPPORTED_FORMATS:
+        if (
+            preview.root == signature
+            if isinstance(signature, str)
+            else signature <= _get_first_object(preview).keys()
+        ):
+            return f"This is {format_name}, which is not supported. Upload {alternative} instead."
+    if preview.members and all(
+        isinstance(value, int | float) for value in preview.members.values()
+    ):
+        return "This looks like a metrics report. If it is, specify the kind metrics."
+    description = (
+        f"XML report (root element {truncate_line(preview.root, 60)})" if preview.root else "report"
+    )
+    return f"Cannot detect the kind of this {description}. Specify the kind, such as junit or coverage."
+
+
+def _get_first_object(preview: ReportPreview) -> Facts:
+    """Return the fields of the document, or of its first entry if it is a list."""
+    return preview.members or next(iter_objects(preview.document), {})

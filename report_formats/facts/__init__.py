@@ -1,0 +1,1 @@
+"""Values that several evidence kinds normalize: severities, licenses, digests."""

@@ -1,0 +1,1 @@
+"""Built-in evidence kinds, one module each. They are discovered automatically."""

@@ -1,0 +1,113 @@
+"""Parser for Ansible runs recorded with `ANSIBLE_STDOUT_CALLBACK=ansible.posix.json`.
+
+The report contains task arguments, which can include passwords, so the file is not stored. Format
+source: `plugins/callback/json.py`.
+"""
+
+from collections.abc import Iterator, Sequence
+from typing import BinaryIO, Final
+
+from common.canonical import Json
+from report_formats.errors import EvidenceRejected
+from report_formats.gate_presets import Preset
+from report_formats.kind import Kind, Row, as_list, as_mapping
+from report_formats.outcomes import EvidenceOutcome
+from report_formats.parsing.bounded_read import truncate_line
+from report_formats.parsing.json_values import get_text, iter_objects, to_float
+from report_formats.parsing.strict_json import read_tool_json
+from report_formats.port import Facts, Parsed
+from report_formats.sniffing import ReportPreview
+
+MAX_REPORT_BYTES: Final = 32 * 1024 * 1024
+_MAX_FAILED_TASKS: Final = 50
+_COUNT_FACTS: Final = ("changed", "failures", "unreachable", "rescued")
+
+
+class Ansible(Kind):
+    """The `ansible` evidence kind: host and task counts of a playbook run."""
+
+    kind = "ansible"
+    version = "1"
+    title = "Ansible run"
+    report = "Ansible report"
+    hint = "Ansible: results of a playbook run or check"
+    facts = {
+        "hosts": "number of targeted hosts",
+        "changed_hosts": "number of hosts with changes",
+        "changed": "number of tasks that made changes",
+        "failures": "number of failed tasks",
+        "unreachable": "number of unreachable hosts",
+        "rescued": "number of failures handled by a rescue block",
+        "failed_tasks": "the first 50 failed tasks, with their hosts",
+    }
+    presets = (
+        Preset(
+            "playbook-ran",
+            "The playbook succeeded on every host",
+            "evidence.failures == 0 && evidence.unreachable == 0",
+        ),
+        Preset("nothing-changes", "The playbook makes no changes", "evidence.changed == 0"),
+    )
+    first_facts = ("hosts", "changed_hosts", *_COUNT_FACTS)
+    columns = ("Task", "Host")
+
+    def looks_like(self, look: ReportPreview) -> bool:
+        return {"plays", "stats"} <= look.members.keys()
+
+    def parse(self, stream: BinaryIO, *, limit: int) -> Parsed:
+        report = as_mapping(read_tool_json(stream, limit=min(limit, MAX_REPORT_BYTES)))
+        if not {"plays", "stats"} <= report.keys():
+            raise EvidenceRejected(
+                "The file is not an Ansible JSON report. Run Ansible with "
+                "ANSIBLE_STDOUT_CALLBACK=ansible.posix.json."
+            )
+        hosts = list(map(as_mapping, as_mapping(report["stats"]).values()))
+        totals = {name: sum(_get_count(host, name) for host in hosts) for name in _COUNT_FACTS}
+        facts: dict[str, Json] = {
+            "hosts": len(hosts),
+            "changed_hosts": sum(_get_count(host, "changed") > 0 for host in hosts),
+            **totals,
+            "failed_tasks": list(_iter_failed_tasks(report))[:_MAX_FAILED_TASKS],
+        }
+        outcome, summary = _evaluate_outcome(len(hosts), totals)
+        name = get_text(next(iter_objects(report["plays"]), {}), "play", "name")
+        return Parsed(
+            outcome,
+            facts,
+            summary,
+            truncate_line(name, 200),
+            holds_secrets=True,
+            subjects=list(as_mapping(report["stats"])),
+        )
+
+    def rows(self, facts: Facts) -> Sequence[Row]:
+        return [
+            Row(str(failure["task"]), str(failure["host"]))
+            for failure in map(as_mapping, as_list(facts["failed_tasks"]))
+        ]
+
+
+def _get_count(host: Facts, name: str) -> int:
+    return int(to_float(host.get(name)) or 0)
+
+
+def _iter_failed_tasks(report: Facts) -> Iterator[dict[str, Json]]:
+    """Yield the task and host of each failure. Messages are omitted because they can contain passwords."""
+    for play in iter_objects(report.get("plays")):
+        for task in iter_objects(play.get("tasks")):
+            for host, result in as_mapping(task.get("hosts")).items():
+                host_result = as_mapping(result)
+                if host_result.get("failed") is True or host_result.get("unreachable") is True:
+                    yield {
+                        "task": truncate_line(get_text(task, "task", "name"), 200),
+                        "host": truncate_line(host, 200),
+                    }
+
+
+def _evaluate_outcome(hosts: int, totals: dict[str, int]) -> tuple[EvidenceOutcome, str]:
+    if not hosts:
+        return EvidenceOutcome.INCONCLUSIVE, "The playbook matched no hosts."
+    parts = [f"{totals[name]} {name}" for name in _COUNT_FACTS if totals[name]]
+    summary = f"{hosts} host{'s'[: hosts > 1]}: {', '.join(parts) or 'nothing changed'}."
+    has_failures = totals["failures"] or totals["unreachable"]
+    return EvidenceOutcome.FAIL if has_failures else EvidenceOutcome.PASS, summary

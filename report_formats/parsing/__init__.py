@@ -1,0 +1,1 @@
+"""Size-limited, strict parsing of untrusted JSON, YAML and XML."""

@@ -1,0 +1,31 @@
+"""Decorator that pauses garbage collection while a report is parsed.
+
+Python runs the collector after many allocations. While a large report is parsed, that takes up to
+half of the time and frees nothing.
+"""
+
+import gc
+from collections.abc import Callable
+from functools import wraps
+from typing import ParamSpec, TypeVar
+
+_P = ParamSpec("_P")
+_T = TypeVar("_T")
+
+
+def without_garbage_collection(function: Callable[_P, _T]) -> Callable[_P, _T]:
+    """Disable garbage collection while the decorated function runs.
+
+    This affects the whole process. If two threads are parsing, collection resumes when the first
+    one finishes.
+    """
+
+    @wraps(function)
+    def wrapper(*args: _P.args, **kwargs: _P.kwargs) -> _T:
+        gc.disable()
+        try:
+            return function(*args, **kwargs)
+        finally:
+            gc.enable()
+
+    return wrapper

@@ -1,0 +1,59 @@
+"""The minimal interface of an evidence parser."""
+
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass
+from typing import BinaryIO, Protocol, TypeAlias
+
+from common.canonical import Json
+from report_formats.outcomes import EvidenceOutcome
+
+Facts: TypeAlias = Mapping[str, Json]
+
+
+@dataclass(frozen=True, slots=True)
+class Parsed:
+    """The result of parsing a report.
+
+    Attributes:
+        outcome: the report's own result. Gates decide what it means for a release.
+        facts: the data that gate expressions read as `evidence`: JSON with finite numbers and no
+            NUL.
+        summary: one sentence for display.
+        name: the suite, tool or job name in the report; empty if it has none.
+        about: digests (`sha256:…`) of the image that the report describes, if it names one.
+        holds_secrets: whether such files often contain secrets, in which case the file is not
+            stored.
+        also: other kinds that can read additional data from the same file.
+        ran: per-item results in a kind-specific encoding, for kinds whose facts have only totals.
+        tools: the programs that wrote the report (for VEX, the authors); empty if unknown.
+        subjects: the items checked, such as a directory or resource addresses; empty if unknown.
+            A report replaces another only if tools and subjects match.
+    """
+
+    outcome: EvidenceOutcome
+    facts: Facts
+    summary: str
+    name: str = ""
+    ran: bytes = b""
+    about: tuple[str, ...] = ()
+    holds_secrets: bool = False
+    also: tuple[str, ...] = ()
+    tools: Collection[str] = ()
+    subjects: Collection[str] = ()
+
+
+class Parser(Protocol):
+    """Parser for one evidence kind. Change `version` whenever the same file would yield different facts.
+
+    A parser can subclass `report_formats.kind.Kind` for more features, but does not have to.
+    """
+
+    @property
+    def kind(self) -> str: ...
+
+    @property
+    def version(self) -> str: ...
+
+    def parse(self, stream: BinaryIO, *, limit: int) -> Parsed:
+        """Parse at most `limit` bytes. Raise EvidenceRejected if they are not a report of this kind."""
+        ...

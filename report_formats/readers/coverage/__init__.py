@@ -1,0 +1,1 @@
+"""Readers for test coverage formats."""

@@ -1,0 +1,1 @@
+"""Readers for Evidently reports."""

@@ -1,0 +1,150 @@
+"""Determines which tests of earlier reports still count after a later report is uploaded.
+
+Unnamed reports are distinguished by their tests, and each test counts with its latest result. The
+shards of a run therefore add up, and rerunning only the failed tests replaces only those.
+"""
+
+import struct
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import dataclass, field, replace
+from functools import lru_cache
+from hashlib import blake2b
+from typing import Final
+
+from report_formats.readers.junit.summary import CaseResult, Verdict
+
+MAX_RENAMED_TESTS: Final = 5
+"""Up to this many tests may all have been renamed at once.
+
+A larger suite with no test in common is treated as a shard.
+"""
+
+_HEADER_STRUCT: Final = struct.Struct("<ddQ")
+_ENTRY_STRUCT: Final = struct.Struct("<QB")
+_FLAKY_FLAG: Final = 4
+_LOCATION_FLAG: Final = 8
+
+
+@dataclass(frozen=True, slots=True)
+class RunRecord:
+    """The tests that a report ran.
+
+    Attributes:
+        started_at, ended_at: Unix timestamps, or 0 if the report has none.
+        suite: hash of the name of a single suite with a non-default name; otherwise 0.
+        location_ids: hashes of the names of the classes and modules that contain tests.
+    """
+
+    started_at: float = 0
+    ended_at: float = 0
+    suite: int = 0
+    tests: Sequence[CaseResult] = ()
+    location_ids: Collection[int] = field(default_factory=frozenset)
+
+    @classmethod
+    def deserialize(cls, raw: bytes) -> "RunRecord":
+        if not raw:
+            return cls()
+        started_at, ended_at, suite = _HEADER_STRUCT.unpack_from(raw)
+        entries = list(_ENTRY_STRUCT.iter_unpack(raw[_HEADER_STRUCT.size :]))
+        return cls(
+            started_at=started_at,
+            ended_at=ended_at,
+            suite=suite,
+            tests=[
+                CaseResult(id_, Verdict(flags & 3), bool(flags & _FLAKY_FLAG))
+                for id_, flags in entries
+                if flags < _LOCATION_FLAG
+            ],
+            location_ids=frozenset(id_ for id_, flags in entries if flags >= _LOCATION_FLAG),
+        )
+
+    @classmethod
+    def merge(cls, runs: Sequence["RunRecord"]) -> "RunRecord":
+        """Merge the records of a report's files."""
+        start_times = [record.started_at for record in runs if record.started_at]
+        return cls(
+            started_at=min(start_times, default=0),
+            ended_at=max(record.ended_at for record in runs),
+            tests=[test for record in runs for test in record.tests],
+            location_ids=frozenset[int]().union(*(record.location_ids for record in runs)),
+        )
+
+    def serialize(self) -> bytes:
+        pack = _ENTRY_STRUCT.pack
+        tests = [
+            pack(id_, verdict | is_flaky * _FLAKY_FLAG) for id_, verdict, is_flaky in self.tests
+        ]
+        places = [pack(location_id, _LOCATION_FLAG) for location_id in sorted(self.location_ids)]
+        return b"".join(
+            (_HEADER_STRUCT.pack(self.started_at, self.ended_at, self.suite), *tests, *places)
+        )
+
+    def overlaps(self, other: "RunRecord") -> bool:
+        """Return whether the runs overlapped, as matrix jobs do and a rerun cannot.
+
+        Records with the same start time are the same report uploaded twice.
+        """
+        if not (self.started_at and other.started_at) or self.started_at == other.started_at:
+            return False
+        return self.started_at < other.ended_at and other.started_at < self.ended_at
+
+
+def compute_test_id(*names: str) -> int:
+    """Return a 64-bit ID for a test (from suite, class and name), or for a class or module."""
+    hasher = _hash_prefix(names[:-1]).copy()
+    hasher.update(names[-1].encode())
+    return int.from_bytes(hasher.digest())
+
+
+@lru_cache(maxsize=4096)
+def _hash_prefix(names: tuple[str, ...]) -> blake2b:
+    """Return the hash state for a name prefix. Thousands of tests share a suite and class."""
+    return blake2b("".join(f"{name}\0" for name in names).encode(), digest_size=8)
+
+
+def remove_superseded_tests(earlier: Sequence[RunRecord], later: RunRecord) -> Iterator[RunRecord]:
+    """Yield each earlier record with only the tests that still count, which may be none.
+
+    All records must belong to reports with the same name, or to unnamed reports.
+    """
+    remaining = dict(enumerate(earlier))
+    rerun_ids = {test.id for test in later.tests}
+    # A rerun of a test replaces it in one report only. Prefer reports in which it failed.
+    for index in sorted(
+        remaining,
+        key=lambda position: _count_failures_among(earlier[position], rerun_ids),
+        reverse=True,
+    ):
+        previous = earlier[index]
+        if not previous.overlaps(later):
+            remaining[index] = _apply_rerun(previous, later, rerun_ids)
+            rerun_ids -= {test.id for test in previous.tests}
+    yield from remaining.values()
+
+
+def _count_failures_among(runs: RunRecord, ids: Collection[int]) -> int:
+    return sum(test.verdict.is_failure and test.id in ids for test in runs.tests)
+
+
+def _apply_rerun(previous: RunRecord, later: RunRecord, rerun_ids: Collection[int]) -> RunRecord:
+    remaining = [
+        test
+        for test in previous.tests
+        # A class or module that failed to start is resolved once its tests have run.
+        if test.id not in rerun_ids
+        and not (test.verdict.is_failure and test.id in later.location_ids)
+    ]
+    if len(remaining) == len(previous.tests):
+        was_renamed = (
+            previous.suite and previous.suite == later.suite and len(remaining) <= MAX_RENAMED_TESTS
+        )
+        return replace(previous, tests=()) if was_renamed else previous
+    if _has_passes(previous.tests) and not _has_passes(remaining):
+        # Every passed test ran again, so this is a full rerun and the missing tests were deleted.
+        return replace(previous, tests=())
+    return replace(previous, tests=remaining)
+
+
+def _has_passes(tests: Collection[CaseResult]) -> bool:
+    return any(test.verdict == Verdict.PASSED for test in tests)

@@ -1,0 +1,1 @@
+"""Readers for SARIF logs and GitLab security reports."""

@@ -1,0 +1,159 @@
+"""Reader for CycloneDX 1.2 to 1.7 in JSON and XML (`schema/bom-1.*.schema.json`, `bom-1.*.xsd`)."""
+
+from collections.abc import Iterator
+from typing import Final
+
+from common.canonical import Json
+from report_formats.facts.image_digests import extract_image_digests, extract_purl_digests
+from report_formats.kind import as_list, as_mapping
+from report_formats.parsing.json_values import get_text, get_text_fields, iter_objects
+from report_formats.parsing.xml_tree import Element
+from report_formats.port import Facts
+from report_formats.readers.sbom.base import Bom, Component
+
+_MAX_DEPTH: Final = 32
+NAMESPACE: Final = "http://cyclonedx.org/schema/bom/"
+
+
+def recognizes(document: Json) -> bool:
+    """Return whether the document is a CycloneDX BOM, with or without components."""
+    return as_mapping(document).get("bomFormat") == "CycloneDX"
+
+
+def read(document: Json) -> Bom:
+    """Parse the BOM, excluding the root component and components of type `file`."""
+    bom = as_mapping(document)
+    root_component = as_mapping(as_mapping(bom.get("metadata")).get("component"))
+    all_components = [*iter_components(bom), *iter_components(root_component)]
+    non_files = [entry for entry in all_components if entry.get("type") != "file"]
+    delivered = [entry for entry in non_files if entry.get("scope") != "excluded"]
+    return Bom(
+        "cyclonedx",
+        get_text(bom, "specVersion"),
+        [_parse_component(entry) for entry in delivered],
+        sum(
+            len(as_list(entry.get("dependsOn"))) for entry in iter_objects(bom.get("dependencies"))
+        ),
+        len(non_files) - len(delivered),
+        len(as_list(bom.get("vulnerabilities"))),
+        get_text(root_component, "name"),
+        extract_purl_digests(get_text(root_component, "purl"))
+        or extract_image_digests(
+            [f"@{get_text(root_component, 'version')}", get_text(root_component, "name")]
+        ),
+    )
+
+
+def iter_components(parent: Facts, levels: int = _MAX_DEPTH) -> Iterator[Facts]:
+    """Yield the components of a BOM or component, including nested ones."""
+    for component in iter_objects(parent.get("components")) if levels else ():
+        yield component
+        if "components" in component:
+            yield from iter_components(component, levels - 1)
+
+
+def _parse_component(component: Facts) -> Component:
+    group, name, version, purl = get_text_fields(component, "group", "name", "version", "purl")
+    return Component(
+        f"{group}/{name}" if group else name,
+        version,
+        purl,
+        tuple(_iter_licenses(component)),
+        bool(
+            component.get("supplier") or component.get("publisher") or component.get("manufacturer")
+        ),
+    )
+
+
+def _iter_licenses(component: Facts) -> Iterator[str]:
+    for entry in iter_objects(component.get("licenses")):
+        license_text = (
+            get_text(entry, "expression")
+            or get_text(entry, "license", "id")
+            or get_text(entry, "license", "name")
+        )
+        if license_text:
+            yield license_text
+
+
+def from_xml(root: Element) -> Json:
+    """Convert the XML form to the JSON form. Only the fields that Gatehouse reads are converted."""
+    metadata = root.first("metadata")
+    return {
+        "bomFormat": "CycloneDX",
+        "specVersion": root.namespace.removeprefix(NAMESPACE),
+        "metadata": {"component": _convert_xml_component(metadata.first("component"))},
+        "components": _convert_xml_components(root),
+        "dependencies": [
+            {
+                "ref": dependency.attributes.get("ref", ""),
+                "dependsOn": [child.name for child in dependency.children],
+            }
+            for dependency in root.first("dependencies").children
+        ],
+        "vulnerabilities": [
+            *map(_convert_xml_vulnerability, root.first("vulnerabilities").children),
+            *_iter_nested_vulnerabilities(root.first("components"), _MAX_DEPTH),
+        ],
+    }
+
+
+def _convert_xml_components(parent: Element, levels: int = _MAX_DEPTH) -> list[Json]:
+    if not levels:
+        return []
+    return [
+        _convert_xml_component(child, levels)
+        for child in parent.first("components").iter_children("component")
+    ]
+
+
+def _convert_xml_component(component: Element, levels: int = _MAX_DEPTH) -> dict[str, Json]:
+    names = ("group", "name", "version", "purl", "scope", "publisher")
+    license_elements = component.first("licenses").children
+    return {
+        **{name: component.find_text(name) for name in names},
+        "type": component.attributes.get("type", ""),
+        "bom-ref": component.attributes.get("bom-ref", ""),
+        "supplier": component.find_text("supplier", "name"),
+        "licenses": [
+            {"expression": element.text.strip()}
+            if element.name == "expression"
+            else {"license": {"id": element.find_text("id"), "name": element.find_text("name")}}
+            for element in license_elements
+        ],
+        "components": _convert_xml_components(component, levels - 1),
+    }
+
+
+def _iter_nested_vulnerabilities(components: Element, levels: int) -> Iterator[Json]:
+    """Yield the vulnerabilities nested in components, as the extension for CycloneDX 1.2 lists them."""
+    for component in components.children if levels else ():
+        yield from map(_convert_xml_vulnerability, component.first("vulnerabilities").children)
+        yield from _iter_nested_vulnerabilities(component.first("components"), levels - 1)
+
+
+def _convert_xml_vulnerability(vulnerability: Element) -> Json:
+    affected = [target.find_text("ref") for target in vulnerability.first("affects").children]
+    if "ref" in vulnerability.attributes:
+        affected.append(vulnerability.attributes["ref"])
+    return {
+        "id": vulnerability.find_text("id"),
+        "ratings": [
+            {
+                "severity": rating.find_text("severity"),
+                "score": rating.find_text("score") or rating.find_text("score", "base"),
+                "method": rating.find_text("method"),
+            }
+            for rating in vulnerability.first("ratings").children
+        ],
+        "affects": [{"ref": ref} for ref in affected],
+        "references": [
+            {"id": reference.find_text("id")}
+            for reference in vulnerability.first("references").children
+        ],
+        "analysis": {
+            "state": vulnerability.find_text("analysis", "state"),
+            "justification": vulnerability.find_text("analysis", "justification"),
+            "detail": vulnerability.find_text("analysis", "detail"),
+        },
+    }

@@ -1,0 +1,87 @@
+"""Scanner-independent representation of a vulnerability report."""
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+from common.canonical import Json
+from report_formats.facts.severity import parse_severity
+
+UNKNOWN_SEVERITY = "unknown"
+"""The severity of a finding with no rating or score. It is not the same as `low`."""
+
+
+class PackageFinding(NamedTuple):
+    """One known vulnerability in one package.
+
+    Attributes:
+        is_exploited: whether the scanner lists it as exploited in the wild.
+        epss: probability of exploitation within 30 days, from 0 to 1.
+    """
+
+    id: str
+    package: str
+    version: str = ""
+    severity: str = UNKNOWN_SEVERITY
+    aliases: tuple[str, ...] = ()
+    purl: str = ""
+    score: float | None = None
+    fixed_in: str = ""
+    is_exploited: bool = False
+    epss: float | None = None
+
+
+@dataclass(slots=True)
+class VulnerabilityScan:
+    """The results of one vulnerability scan.
+
+    Attributes:
+        suppressed: number of findings that the scanner ignored; None if the format omits them.
+        packages: number of scanned packages; None if unknown.
+        inconclusive_reason: a message if an empty list of findings proves nothing.
+        failure: an error message if the scan did not finish.
+        reports_exploited: whether the scanner checks for known exploited vulnerabilities.
+        reports_fixes: whether the format shows which findings have a fixed version.
+        declared: the scanner's own totals by severity, if the format has them.
+        subjects: the scan targets, if the format names them.
+        secrets: number of secrets found in files; None if the scanner does not look for them.
+        also: other kinds that can read the same report.
+        about: digests of the scanned image.
+    """
+
+    tool: str
+    findings: Sequence[PackageFinding] = ()
+    suppressed: int | None = None
+    packages: int | None = None
+    inconclusive_reason: str = ""
+    failure: str = ""
+    database_at: str = ""
+    reports_exploited: bool = False
+    reports_fixes: bool = True
+    declared: Mapping[str, Json] = field(default_factory=dict)
+    subjects: Sequence[str] = ()
+    about: tuple[str, ...] = ()
+    secrets: int | None = None
+    also: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class ScannerReader:
+    """Reader for one report format.
+
+    Attributes:
+        recognizes: returns whether a document is in this format. It must not match any other
+            format.
+    """
+
+    name: str
+    recognizes: Callable[[Json], bool] = field(repr=False)
+    read: Callable[[Json], VulnerabilityScan] = field(repr=False)
+
+
+def pick_severity(*ratings: Json) -> str:
+    """Return the severity of the first valid rating or score, or `unknown`."""
+    for rating in ratings:
+        if level := parse_severity(rating):
+            return level
+    return UNKNOWN_SEVERITY

@@ -1,0 +1,88 @@
+"""Reader for CycloneDX 1.4 to 1.7 `vulnerabilities`, from Grype, Trivy or Dependency-Track."""
+
+from collections.abc import Iterator, Mapping
+from typing import Final
+
+from common.canonical import Json
+from report_formats.facts.image_digests import strip_tag_and_digest
+from report_formats.facts.severity import SEVERITIES, parse_cvss_2_severity, parse_severity
+from report_formats.kind import as_list, as_mapping
+from report_formats.parsing.json_values import get_text, iter_objects, to_float
+from report_formats.port import Facts
+from report_formats.readers.sbom.cyclonedx import iter_components, read
+from report_formats.readers.vulnerabilities.base import (
+    UNKNOWN_SEVERITY,
+    PackageFinding,
+    ScannerReader,
+    VulnerabilityScan,
+)
+
+# Analysis states that suppress a vulnerability (`impactAnalysisState` in the specification).
+_SUPPRESSED_STATES: Final = frozenset(
+    {"resolved", "resolved_with_pedigree", "false_positive", "not_affected"}
+)
+
+
+def _recognizes(document: Json) -> bool:
+    bom = as_mapping(document)
+    return bom.get("bomFormat") == "CycloneDX" and "vulnerabilities" in bom
+
+
+def _read(document: Json) -> VulnerabilityScan:
+    bom = as_mapping(document)
+    components = {get_text(component, "bom-ref"): component for component in iter_components(bom)}
+    vulnerabilities = list(iter_objects(bom.get("vulnerabilities")))
+    active = [
+        vulnerability
+        for vulnerability in vulnerabilities
+        if get_text(vulnerability, "analysis", "state") not in _SUPPRESSED_STATES
+    ]
+    return VulnerabilityScan(
+        "CycloneDX",
+        [
+            finding
+            for vulnerability in active
+            for finding in _iter_findings(vulnerability, components)
+        ],
+        suppressed=len(vulnerabilities) - len(active),
+        packages=len(components) or None,
+        inconclusive_reason=""
+        if components or vulnerabilities
+        else "The document lists no components or vulnerabilities.",
+        about=read(document).about,
+        reports_fixes=False,
+        subjects=[name]
+        if (name := strip_tag_and_digest(get_text(bom, "metadata", "component", "name")))
+        else [],
+    )
+
+
+def _get_rating_severity(rating: Facts) -> str | None:
+    by_score = parse_cvss_2_severity if rating.get("method") == "CVSSv2" else parse_severity
+    return parse_severity(rating.get("severity")) or by_score(rating.get("score"))
+
+
+def _iter_findings(
+    vulnerability: Facts, components: Mapping[str, Facts]
+) -> Iterator[PackageFinding]:
+    ratings = list(iter_objects(vulnerability.get("ratings")))
+    scores = [score for rating in ratings if (score := to_float(rating.get("score"))) is not None]
+    severities = set(map(_get_rating_severity, ratings))
+    for affected in list(iter_objects(vulnerability.get("affects"))) or [{}]:
+        reference = get_text(affected, "ref")
+        component = components.get(reference, {})
+        yield PackageFinding(
+            get_text(vulnerability, "id"),
+            get_text(component, "name") or reference,
+            get_text(component, "version"),
+            next((severity for severity in SEVERITIES if severity in severities), UNKNOWN_SEVERITY),
+            aliases=tuple(
+                get_text(alias, "id")
+                for alias in iter_objects(as_list(vulnerability.get("references")))
+            ),
+            purl=get_text(component, "purl"),
+            score=max(scores, default=None),
+        )
+
+
+READER: Final = ScannerReader("CycloneDX with vulnerabilities", _recognizes, _read)

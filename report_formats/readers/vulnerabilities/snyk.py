@@ -1,0 +1,82 @@
+"""Reader for `snyk test --json`, for one or several projects.
+
+Snyk lists a vulnerability once for each dependency path.
+"""
+
+from collections.abc import Iterator
+from typing import Final
+
+from common.canonical import Json
+from report_formats.kind import as_list, as_mapping
+from report_formats.parsing.json_values import get_text, get_text_list, iter_objects, to_float
+from report_formats.port import Facts
+from report_formats.readers.vulnerabilities.base import (
+    PackageFinding,
+    ScannerReader,
+    VulnerabilityScan,
+    pick_severity,
+)
+
+
+def _is_project(document: Json) -> bool:
+    members = as_mapping(document)
+    return "ok" in members and ("vulnerabilities" in members or "error" in members)
+
+
+def _recognizes(document: Json) -> bool:
+    if isinstance(document, list):
+        return bool(document) and all(map(_is_project, document))
+    return _is_project(document)
+
+
+def _read(document: Json) -> VulnerabilityScan:
+    projects = list(iter_objects(document if isinstance(document, list) else [document]))
+    subjects = [_format_subject(project) for project in projects]
+    # `snyk container test` lists application packages separately from OS packages.
+    projects += [app for project in projects for app in iter_objects(project.get("applications"))]
+    errors = [get_text(project, "error") for project in projects if "error" in project]
+    if any(map(_fails_without_findings, projects)):
+        errors.append("a project is marked as not ok, but no finding is listed for it.")
+    dependency_count = sum(
+        int(to_float(project.get("dependencyCount")) or 0) for project in projects
+    )
+    return VulnerabilityScan(
+        "Snyk",
+        [finding for project in projects for finding in _iter_findings(project)],
+        suppressed=sum(
+            len(as_list(as_mapping(project.get("filtered")).get("ignore"))) for project in projects
+        ),
+        packages=dependency_count,
+        subjects=list(filter(None, subjects)),
+        inconclusive_reason="" if dependency_count else "Snyk scanned no dependencies.",
+        failure=f"Snyk failed: {errors[0] or 'no reason given'}" if errors else "",
+    )
+
+
+def _format_subject(project: Facts) -> str:
+    return f"{get_text(project, 'projectName')} {get_text(project, 'displayTargetFile')}".strip()
+
+
+def _fails_without_findings(project: Facts) -> bool:
+    parts = (project, *iter_objects(project.get("applications")))
+    return project.get("ok") is False and not any(part.get("vulnerabilities") for part in parts)
+
+
+def _iter_findings(project: Facts) -> Iterator[PackageFinding]:
+    for vulnerability in iter_objects(project.get("vulnerabilities")):
+        if vulnerability.get("type") == "license":
+            continue
+        yield PackageFinding(
+            get_text(vulnerability, "id"),
+            get_text(vulnerability, "packageName") or get_text(vulnerability, "name"),
+            get_text(vulnerability, "version"),
+            # `severityWithCritical` is in reports from before Snyk introduced the critical level.
+            pick_severity(vulnerability.get("severityWithCritical"), vulnerability.get("severity")),
+            aliases=get_text_list(as_mapping(vulnerability.get("identifiers")).get("CVE")),
+            score=to_float(vulnerability.get("cvssScore")),
+            fixed_in=", ".join(get_text_list(vulnerability.get("fixedIn"))),
+            epss=to_float(as_mapping(vulnerability.get("epssDetails")).get("probability")),
+        )
+
+
+READER: Final = ScannerReader("Snyk", _recognizes, _read)

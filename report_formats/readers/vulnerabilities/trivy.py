@@ -1,0 +1,107 @@
+"""Reader for `trivy image --format json`: schema 2 (`pkg/types/report.go`) and the older list."""
+
+from collections.abc import Iterator
+from typing import Final
+
+from common.canonical import Json
+from report_formats.errors import EvidenceRejected
+from report_formats.facts.image_digests import extract_image_digests, strip_tag_and_digest
+from report_formats.kind import as_list, as_mapping
+from report_formats.parsing.json_values import get_text, get_text_fields, iter_objects
+from report_formats.port import Facts
+from report_formats.readers.vulnerabilities.base import (
+    PackageFinding,
+    ScannerReader,
+    VulnerabilityScan,
+    pick_severity,
+)
+
+# Result classes that contain packages. The others contain secrets or misconfigurations.
+_PACKAGE_CLASSES: Final = frozenset({"os-pkgs", "lang-pkgs"})
+_FINDING_FIELDS: Final = (
+    "VulnerabilityID", "PkgName", "InstalledVersion", "Severity", "FixedVersion", "Status",
+)  # fmt: skip
+_CLUSTER_REPORT_FIELDS: Final = ("Resources", "Findings", "Vulnerabilities")
+
+
+def is_package_scan(document: Json) -> bool:
+    """Return False if the report contains only configuration results."""
+    results = list(iter_objects(as_mapping(document).get("Results")))
+    return not results or any(result.get("Class") != "config" for result in results)
+
+
+def _recognizes(document: Json) -> bool:
+    if isinstance(document, list):
+        return bool(document) and all("Target" in as_mapping(result) for result in document)
+    report = as_mapping(document)
+    return ("SchemaVersion" in report and is_package_scan(document)) or (
+        "ClusterName" in report and any(name in report for name in _CLUSTER_REPORT_FIELDS)
+    )
+
+
+def _read(document: Json) -> VulnerabilityScan:
+    report = as_mapping(document)
+    if "ClusterName" in report:
+        raise EvidenceRejected(
+            "This Trivy report covers a whole cluster. Upload a scan of a single artifact version."
+        )
+    results = list(iter_objects(report.get("Results") if report else document))
+    package_results = [result for result in results if _is_package_result(result)]
+    empty_reason = "" if package_results else "Trivy scanned no packages."
+    if as_mapping(as_mapping(report.get("Metadata")).get("OS")).get("EOSL"):
+        empty_reason = (
+            "The image's distribution is end-of-life, so its vulnerabilities are no longer "
+            "reported."
+        )
+    return VulnerabilityScan(
+        "Trivy",
+        [finding for result in package_results for finding in _iter_findings(result)],
+        suppressed=sum(
+            len(as_list(result.get("ExperimentalModifiedFindings"))) for result in results
+        ),
+        packages=sum(len(as_list(result.get("Packages"))) for result in package_results) or None,
+        inconclusive_reason=empty_reason,
+        secrets=sum(len(as_list(result.get("Secrets"))) for result in results),
+        also=("config_checks",)
+        if any(result.get("Class") == "config" for result in results)
+        else (),
+        subjects=get_scan_targets(report),
+        # `ImageID` is not used: it is the digest of the image config, not of the manifest.
+        about=extract_image_digests(as_list(as_mapping(report.get("Metadata")).get("RepoDigests"))),
+    )
+
+
+def get_scan_targets(report: Facts) -> list[str]:
+    """Return the scan targets: an image with its architecture, or a directory."""
+    name = get_text(report, "ArtifactName")
+    if report.get("ArtifactType") == "container_image":
+        name = f"{strip_tag_and_digest(name)} {get_text(report, 'Metadata', 'ImageConfig', 'architecture')}"
+    elif name == ".":
+        # "." does not identify a directory, so use the files found in it.
+        return [get_text(result, "Target") for result in iter_objects(report.get("Results"))]
+    return [name] if name else []
+
+
+def _is_package_result(result: Facts) -> bool:
+    # Results have no class before schema 2.
+    return str(result.get("Class", "os-pkgs")) in _PACKAGE_CLASSES
+
+
+def _iter_findings(result: Facts) -> Iterator[PackageFinding]:
+    for entry in iter_objects(result.get("Vulnerabilities")):
+        vulnerability_id, package, version, rating, fixed_in, status = get_text_fields(
+            entry, *_FINDING_FIELDS
+        )
+        if status != "not_affected":
+            purl = get_text(entry, "PkgIdentifier", "PURL")
+            yield PackageFinding(
+                vulnerability_id,
+                package,
+                version,
+                pick_severity(rating),
+                purl=purl,
+                fixed_in=fixed_in,
+            )
+
+
+READER: Final = ScannerReader("Trivy", _recognizes, _read)

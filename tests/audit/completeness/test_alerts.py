@@ -1,0 +1,70 @@
+"""An alarm is raised once, recorded, and stays open until it is lifted."""
+
+import pytest
+from django.db import DatabaseError, connection, transaction
+from django.utils import timezone
+
+from audit.integrity.alerts import (
+    get_open_integrity_alerts,
+    raise_integrity_alert,
+    resolve_integrity_alert,
+)
+from audit.integrity.models import Alarm, IntegrityAlertKind, VerificationRun
+from audit.models import Event
+
+pytestmark = pytest.mark.django_db
+
+
+def events():
+    return list(Event.objects.order_by("pk").values_list("type", "facts__outcome"))
+
+
+def test_an_alarm_leaves_an_event():
+    raise_integrity_alert(IntegrityAlertKind.WITNESS, "It holds more.", about="w1")
+    assert events() == [("audit.alarm_raised", "failure")]
+    assert [alarm.sentence for alarm in get_open_integrity_alerts()] == ["It holds more."]
+
+
+def test_the_same_alarm_again_changes_its_sentence_only():
+    raise_integrity_alert(IntegrityAlertKind.WITNESS, "It holds 7.", about="w1")
+    raise_integrity_alert(IntegrityAlertKind.WITNESS, "It holds 9.", about="w1")
+    assert [alarm.sentence for alarm in get_open_integrity_alerts()] == ["It holds 9."]
+    assert len(events()) == 1
+
+
+def test_alarms_about_two_things_are_two():
+    raise_integrity_alert(IntegrityAlertKind.WITNESS, "It holds 7.", about="w1")
+    raise_integrity_alert(IntegrityAlertKind.WITNESS, "It holds 7.", about="w2")
+    raise_integrity_alert(IntegrityAlertKind.SILENCE, "Nothing happened.")
+    assert len(get_open_integrity_alerts()) == 3
+
+
+def test_a_lifted_alarm_says_why_and_may_be_raised_again():
+    raise_integrity_alert(IntegrityAlertKind.WITNESS, "It holds 7.", about="w1")
+    resolve_integrity_alert(IntegrityAlertKind.WITNESS, "It cosigned 8.", about="w1")
+    assert get_open_integrity_alerts() == []
+    assert Alarm.objects.get().lifted_because == "It cosigned 8."
+    raise_integrity_alert(IntegrityAlertKind.WITNESS, "It holds 9.", about="w1")
+    assert [kind for kind, _ in events()] == [
+        "audit.alarm_raised",
+        "audit.alarm_lifted",
+        "audit.alarm_raised",
+    ]
+
+
+def test_to_lift_what_is_not_raised_is_nothing():
+    resolve_integrity_alert(IntegrityAlertKind.WITNESS, "It cosigned 8.", about="w1")
+    assert events() == []
+
+
+@pytest.mark.parametrize("statement", ["UPDATE {} SET ok = true", "DELETE FROM {}"])
+def test_what_a_verification_found_cannot_be_changed(statement):
+    VerificationRun.objects.create(
+        origin="o", started_at=timezone.now(), ok=False, size=1, root="", checkpoints=0
+    )
+    with (
+        pytest.raises(DatabaseError, match="append-only"),
+        transaction.atomic(),
+        connection.cursor() as cursor,
+    ):
+        cursor.execute(statement.format("audit_verificationrun"))

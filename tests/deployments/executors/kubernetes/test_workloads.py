@@ -1,0 +1,109 @@
+"""Whatever kind of workload runs an image: it is told the approved one, watched, compared and seen."""
+
+import httpx
+import pytest
+
+from deployments.clients import manifests
+from deployments.clients.cluster import Workload, WorkloadKind
+from deployments.errors import InvalidTarget
+from deployments.observation.display import get_live_states
+from deployments.observation.namespace_watch import WatchIntervals
+from deployments.runner.watcher import WatcherProcess
+from tests.deployments.scenario import NAMESPACE, run
+from tests.support.wait import wait_for
+
+BEFORE = f"registry.example.com/payments-api@sha256:{'b' * 64}"
+PATHS = {
+    "StatefulSet": "apps/v1/namespaces/{}/statefulsets",
+    "DaemonSet": "apps/v1/namespaces/{}/daemonsets",
+    "Rollout": "argoproj.io/v1alpha1/namespaces/{}/rollouts",
+    "CronJob": "batch/v1/namespaces/{}/cronjobs",
+}
+
+
+def template(image):
+    labels = {"app": "api"}
+    return {
+        "metadata": {"labels": labels},
+        "spec": {"containers": [{"name": "app", "image": image}]},
+    }
+
+
+def make(api, kind, image=BEFORE):
+    """The workload as somebody's chart put it there."""
+    path = f"{api.url}/apis/{PATHS[kind].format(NAMESPACE)}"
+    version = path.partition("/apis/")[2].partition("/namespaces")[0]
+    spec = {"selector": {"matchLabels": {"app": "api"}}, "template": template(image)}
+    if kind in {"StatefulSet", "Rollout"}:
+        spec["replicas"] = 2
+    if kind == "CronJob":
+        job = {"template": template(image)}
+        job["template"]["spec"]["restartPolicy"] = "Never"
+        spec = {"schedule": "0 3 * * *", "jobTemplate": {"spec": job}}
+    body = {"apiVersion": version, "kind": kind, "metadata": {"name": "api"}, "spec": spec}
+    answer = httpx.post(path, json=body, params={"fieldManager": "helm"})
+    assert answer.status_code == 201, answer.text
+    return f"{path}/api"
+
+
+def images_of(path):
+    spec = httpx.get(path).json()["spec"]
+    spec = spec.get("jobTemplate", {}).get("spec", spec)
+    return [each["image"] for each in spec["template"]["spec"]["containers"]]
+
+
+@pytest.mark.parametrize("kind", PATHS)
+def test_it_is_told_what_was_approved_and_runs_it(ground, api, kind):
+    ground.on_cluster(api.url)
+    ground.bind(workload_kind=kind, adopt=True)
+    path = make(api, kind)
+    version = ground.version(uri="oci://registry.example.com/payments-api")
+    deployment = run(ground.request(version))
+    assert deployment.state == "succeeded", deployment.reason
+    assert images_of(path) == [f"registry.example.com/payments-api@{version.digest}"]
+    if kind != "CronJob":
+        watcher = WatcherProcess(intervals=WatchIntervals(watch=1))
+
+        def seen():
+            watcher.run_once()
+            images = get_live_states([ground.staging.pk])[ground.staging.pk].images
+            return {(each.workload_kind, each.digest) for each in images}
+
+        wait_for(lambda: seen() == {(kind, version.digest)})
+        watcher.stop_watches()
+
+
+@pytest.mark.parametrize("kind", ["StatefulSet", "CronJob"])
+def test_what_is_not_there_is_not_made_up(ground, api, kind):
+    ground.on_cluster(api.url)
+    ground.bind(workload_kind=kind)
+    request = ground.asked(ground.version())
+    assert request.state == "blocked"
+    assert "is not in the cluster" in " ".join(request.blocking)
+
+
+def test_a_kind_that_nobody_knows_is_refused(payments):
+    with pytest.raises(InvalidTarget):
+        payments.bind(artifact="other", workload="other", workload_kind="Gadget")
+
+
+def test_where_containers_are_one_value_nothing_of_them_is_lost():
+    """Argo Rollouts before 1.9 defines them so: whoever applies one container replaces all."""
+    ours = {"name": "app", "image": BEFORE, "env": [{"name": "LOG", "value": "info"}]}
+    sidecar = {"name": "proxy", "image": "envoy:1", "securityContext": {"runAsUser": 7}}
+    owned = {"f:spec": {"f:template": {"f:spec": {"f:containers": {}}}}}
+    live = {
+        "metadata": {
+            "resourceVersion": "41",
+            "managedFields": [{"manager": "helm", "operation": "Update", "fieldsV1": owned}],
+        },
+        "spec": {"template": {"spec": {"containers": [ours, sidecar]}}},
+    }
+    workload = Workload(NAMESPACE, "api", WorkloadKind.ROLLOUT)
+    approved = f"registry.example.com/payments-api@sha256:{'c' * 64}"
+    body = manifests.build_manifest(workload, live, {"app": approved}, None)
+    assert body["spec"]["template"]["spec"]["containers"] == [{**ours, "image": approved}, sidecar]
+    assert body["metadata"]["resourceVersion"] == "41"
+    assert manifests.get_restorable_security_contexts(WorkloadKind.ROLLOUT, live) == {
+        "proxy": {"runAsUser": 7}
+    }

@@ -1,0 +1,121 @@
+"""A deployment is reported as rolled back only when the previous version runs again."""
+
+import pytest
+from django.utils import timezone
+
+from audit.models import Event
+from deployments.clients.cluster import Workload, WorkloadKind
+from deployments.executors.kubernetes import timeouts
+from deployments.live_state.deployed_versions import get_deployed_state
+from deployments.runner.deploy import run_deployment
+from releases.models import ChangeKind
+from tests.deployments.executors.kubernetes.test_workloads import make
+from tests.deployments.scenario import NAMESPACE, call, run
+from tests.support.wait import wait_for
+
+STATEFUL_SET = Workload(NAMESPACE, "api", WorkloadKind.STATEFUL_SET)
+
+
+def deploy_good_release(ground, api, kind):
+    ground.on_cluster(api.url)
+    if kind == "InferenceService":
+        ground.bind_model()
+        version = ground.model()
+    else:
+        ground.bind(workload_kind=kind, adopt=True)
+        if kind != "Deployment":
+            make(api, kind)
+        version = ground.version()
+    deployment = run(ground.request(version))
+    assert deployment.state == "succeeded", deployment.reason
+    return version
+
+
+def request_crashing_release(ground, api):
+    version = ground.version()
+    api.fault("crash_loop", digest=version.digest)
+    return ground.request(version)
+
+
+def stateful_pods(api):
+    containers = api.port.running_digests(STATEFUL_SET).containers
+    return {pod.pod: (pod.image.rpartition("@")[2], pod.ready) for pod in containers}
+
+
+def deleted_pods():
+    events = Event.objects.filter(type="deployments.pod_deleted")
+    return sorted(event.facts["data"]["pod"] for event in events)
+
+
+def test_stateful_set_rollback_deletes_the_crashing_pod(ground, api):
+    good = deploy_good_release(ground, api, "StatefulSet")
+    deployment = run(request_crashing_release(ground, api))
+    assert deployment.reason.endswith("What ran before was put back.")
+    assert stateful_pods(api) == {"api-0": (good.digest, True), "api-1": (good.digest, True)}
+    assert deleted_pods() == ["api-1"]
+    assert run(ground.request(ground.version())).state == "succeeded"
+
+
+def test_stateful_set_rollback_reports_the_command_when_deletion_is_denied(ground, api):
+    deploy_good_release(ground, api, "StatefulSet")
+    api.fault("error", status=403, method="DELETE")
+    deployment = run(request_crashing_release(ground, api))
+    assert deployment.state == "failed"
+    assert "api could not be put back" in deployment.reason
+    assert "kubectl delete pod api-1 --namespace payments" in deployment.reason
+    assert not Event.objects.filter(type="deployments.put_back").exists()
+    assert get_deployed_state(ground.staging.pk).doubts
+
+
+def test_rollback_request_replaces_stateful_set_pods_that_crashed_after_deployment(ground, api):
+    good = deploy_good_release(ground, api, "StatefulSet")
+    good_release = good.releases.get()
+    bad = ground.version()
+    assert run(ground.request(bad)).state == "succeeded"
+    api.fault("crash_loop", digest=bad.digest)
+    call("DELETE", f"{api.url}/api/v1/namespaces/{NAMESPACE}/pods/api-0").raise_for_status()
+    wait_for(lambda: api.port.rollout(STATEFUL_SET).problems)
+    deployment = run(ground.request(release=good_release, kind=ChangeKind.ROLLBACK))
+    assert deployment.state == "succeeded", deployment.reason
+    assert stateful_pods(api) == {"api-0": (good.digest, True), "api-1": (good.digest, True)}
+    assert deleted_pods() == ["api-0"]
+
+
+def test_previous_version_that_no_longer_starts_is_not_rolled_back(ground, api, monkeypatch):
+    monkeypatch.setattr(timeouts, "MAX_ROLLBACK_SECONDS", 6)
+    good = deploy_good_release(ground, api, "DaemonSet")
+    change_request = request_crashing_release(ground, api)
+    # The node no longer has the previous image, and the registry has lost it.
+    api.fault("image_pull", digest=good.digest, message="manifest unknown")
+    deployment = run(change_request)
+    assert "api could not be put back" in deployment.reason
+    assert "manifest unknown" in deployment.reason
+    assert get_deployed_state(ground.staging.pk).doubts
+
+
+@pytest.mark.parametrize(
+    "kind", ["Deployment", "StatefulSet", "DaemonSet", "Rollout", "InferenceService"]
+)
+def test_rollback_that_times_out_is_not_reported_as_done(ground, api, monkeypatch, kind):
+    deploy_good_release(ground, api, kind)
+    version = ground.model() if kind == "InferenceService" else ground.version()
+    api.fault("never_ready", digest=version.digest)
+    api.fault("model_load", address=version.uri)
+    change_request = ground.request(version)
+    run_deployment(change_request.number, worker="celery@one")
+    workload = Workload(
+        NAMESPACE, ground.staging.target.bindings.get().workload, WorkloadKind(kind)
+    )
+    if kind == "InferenceService":
+        wait_for(lambda: version.uri in str(api.port.get_backends(workload)))
+    else:
+        wait_for(lambda: version.digest in str(api.port.running_digests(workload)))
+    api.pause(paused=True)
+    monkeypatch.setattr(timeouts, "MAX_ROLLBACK_SECONDS", 1)
+    change_request.deployments.update(give_up_at=timezone.now(), try_again_at=None)
+    deployment = run(change_request)
+    assert deployment.state == "failed"
+    assert "did not complete within 1 seconds" in deployment.reason
+    assert "was put back" not in deployment.reason
+    assert deployment.steps.get(verb="put_back").state == "failed"
+    assert get_deployed_state(ground.staging.pk).doubts

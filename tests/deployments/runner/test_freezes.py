@@ -1,0 +1,34 @@
+"""A freeze that begins while a change is carried out: it is finished or put back, as the freeze says."""
+
+import pytest
+
+from deployments.executors.work import Work
+from devkit.foreground import deploy_and_wait
+from releases.actions.create_period import create_period
+from tests import factories
+from tests.deployments.scenario import run, steps_of
+
+
+@pytest.mark.parametrize(
+    ("under_way", "state"), [("finish", "deployed"), ("put_back", "aborted_by_freeze")]
+)
+def test_what_is_under_way_when_a_freeze_begins(payments, api, monkeypatch, under_way, state):
+    first, second = payments.version(), payments.version()
+    run(payments.request(first))
+    change_request = payments.request(second)
+    begin = Work.begin
+
+    def freeze_it_meanwhile(work, step):
+        begin(work, step)
+        if step.verb == "roll_out":
+            about = {"name": "Incident", "reason": "Stop.", "projects": [payments.project]}
+            create_period("freeze", **about, under_way=under_way, by=factories.person("priya"))
+
+    monkeypatch.setattr(Work, "begin", freeze_it_meanwhile)
+    deploy_and_wait(change_request.number, worker="celery@one")
+    change_request.refresh_from_db()
+    deployment = change_request.deployments.get()
+    assert change_request.state == state
+    assert deployment.by_freeze is (state == "aborted_by_freeze")
+    assert (("put_back", "done") in steps_of(deployment)) is deployment.by_freeze
+    assert api.digests() == {(first if deployment.by_freeze else second).digest}

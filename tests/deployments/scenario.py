@@ -1,0 +1,279 @@
+"""What a carry-out needs: a payments project on a cluster, and change requests in the queue.
+
+Nobody has to sign here (the policy has no approval rules); how one gets into the queue is tried elsewhere.
+"""
+
+import time
+from dataclasses import dataclass
+from functools import cached_property, partial
+
+import httpx
+from django.utils import timezone
+
+from catalog.models import Environment, Project, get_system_user
+from deployments.actions.add_binding import BindingSpec, add_binding
+from deployments.actions.create_cluster import create_cluster
+from deployments.actions.set_target import TargetSpec, set_target
+from deployments.clients.cluster import RunningDigests, Workload, WorkloadKind, WorkloadState
+from deployments.clients.connection import ClusterConnection
+from deployments.clients.kubernetes import connect
+from deployments.models import Cluster, Deployment
+from deployments.runner.dry_run import dry_run
+from devkit.foreground import deploy_and_wait
+from releases.actions.activate_policy import activate_policy
+from releases.actions.create_policy import create_policy
+from releases.actions.create_release import create_release
+from releases.actions.publish_policy import publish_policy
+from releases.actions.save_policy_version import save_policy_version
+from releases.actions.submit import submit
+from releases.models import ChangeRequest, Release
+from tests import factories
+
+NAMESPACE = "payments"
+NOBODY_SIGNS = {
+    "schema": "gatehouse.policy/v1",
+    "gates": [],
+    "approvals": [],
+    "separation_of_duties": {"unknown_authors": "allow"},
+}
+
+
+call = partial(httpx.request, verify=False)
+"""For the sandbox cluster, which speaks plain HTTP: reading certificates takes longer than its answer."""
+
+
+@dataclass
+class Ground:
+    """Everything by name; ``staging`` is where things are put."""
+
+    project: Project
+    staging: Environment
+    production: Environment
+    count: int = 0
+
+    @classmethod
+    def make(cls) -> "Ground":
+        project = factories.staffed_project("payments")
+        ground = cls(project, *project.environments.order_by("position"))
+        ground.policy("nobody-signs")
+        return ground
+
+    @classmethod
+    def there(cls) -> "Ground":
+        """The one that `make` made, as nobody has looked at it yet."""
+        project = Project.objects.get(slug="payments")
+        return cls(project, *project.environments.order_by("position"))
+
+    def policy(self, name: str, **changes) -> None:
+        """Put a policy in force in both environments."""
+        admin = factories.admin()
+        policy = create_policy(name=name, by=admin)
+        draft = save_policy_version(policy, document={**NOBODY_SIGNS, **changes}, by=admin)
+        version = publish_policy(draft, by=admin)
+        for environment in (self.staging, self.production):
+            activate_policy(environment, version, by=admin)
+
+    @cached_property
+    def oskar(self):
+        """The project's administrator."""
+        return factories.person("oskar")
+
+    def reached_by(self, executor: str, environment=None, **more):
+        spec = TargetSpec(executor=executor, **more)
+        return set_target(environment or self.staging, spec, by=self.oskar)
+
+    def cluster(self, url: str) -> Cluster:
+        found = Cluster.objects.filter(name="sandbox").first()
+        return found or create_cluster("sandbox", server=url, by=get_system_user())
+
+    def on_cluster(self, url: str, environment=None, namespace=NAMESPACE, **more):
+        return self.reached_by(
+            "kubernetes", environment, cluster=self.cluster(url), namespace=namespace, **more
+        )
+
+    def bind(self, artifact="payments-api", workload="api", environment=None, **more):
+        version = factories.version(self.project, artifact, f"0.0.{self._next()}")
+        spec = BindingSpec(**{"workload": workload, "container": "app", **more})
+        return add_binding(environment or self.staging, version.artifact, spec, by=self.oskar)
+
+    def bind_model(self, artifact="fraud-model", workload="fraud", environment=None, **more):
+        version = factories.version(self.project, artifact, f"0.0.{self._next()}", kind="model")
+        wanted = {"workload": workload, "model_format": "sklearn", "canary_hold_seconds": 0}
+        spec = BindingSpec(workload_kind="InferenceService", **{**wanted, **more})
+        return add_binding(environment or self.staging, version.artifact, spec, by=self.oskar)
+
+    def model(self, artifact="fraud-model", version="", **fields):
+        label = version or f"1.0.{self._next()}"
+        fields.setdefault("uri", f"s3://models/{artifact}/{label}")
+        return factories.version(self.project, artifact, label, kind="model", **fields)
+
+    def version(self, artifact="payments-api", version="", **fields):
+        return factories.version(self.project, artifact, version or f"1.0.{self._next()}", **fields)
+
+    def request(self, *versions, environment=None, **more) -> ChangeRequest:
+        """A change request that may go, for a release of these versions."""
+        change_request = self.asked(*versions, environment=environment, **more)
+        assert change_request.state not in {"blocked", "awaiting_approval"}, change_request.blocking
+        return change_request
+
+    def sealed(self, *versions) -> Release:
+        """A release of these versions."""
+        return create_release(
+            self.project,
+            version=f"2026.{self._next()}",
+            artifact_versions=[version.pk for version in versions],
+            by=factories.admin(),
+        )
+
+    def asked(self, *versions, environment=None, release=None, **more) -> ChangeRequest:
+        """A change request wherever it stands then."""
+        release = release or self.sealed(*(versions or (self.version(),)))
+        change_request = submit(
+            release,
+            environment or self.staging,
+            **{"reason": "the spring release", "by": factories.person("priya"), **more},
+        )
+        return self.looked_at(change_request.number)
+
+    def looked_at(self, number) -> ChangeRequest:
+        """The change request once its target was asked."""
+        dry_run(number)
+        change_request = ChangeRequest.objects.get(pk=number)
+        while change_request.state == "checking":  # a live worker asks
+            time.sleep(0.05)
+            change_request.refresh_from_db()
+        return change_request
+
+    def _next(self) -> int:
+        self.count += 1
+        return self.count
+
+
+def run(change_request: ChangeRequest, worker: str = "celery@one") -> Deployment | None:
+    """Carry it out as far as it goes, in this thread, and read what came of it."""
+    deploy_and_wait(change_request.number, worker=worker)
+    change_request.refresh_from_db()
+    return change_request.deployments.first()
+
+
+def steps_of(deployment: Deployment) -> list[tuple[str, str]]:
+    return [(step.verb, step.state) for step in deployment.steps.all()]
+
+
+def abandon(deployment: Deployment) -> None:
+    """As if its worker had been dead for longer than a lease."""
+    Deployment.objects.filter(pk=deployment.pk).update(lease_until=timezone.now())
+
+
+@dataclass
+class Api:
+    """The sandbox cluster, looked at past the portal."""
+
+    url: str
+
+    def fault(self, kind: str, **more) -> str:
+        answer = call("POST", f"{self.url}/sandbox/v1/faults", json={"kind": kind, **more})
+        assert answer.status_code == 201, answer.text
+        return answer.json()["id"]
+
+    def lift(self) -> None:
+        call("DELETE", f"{self.url}/sandbox/v1/faults").raise_for_status()
+
+    def pause(self, *, paused: bool) -> None:
+        call("PUT", f"{self.url}/sandbox/v1/controller", json={"paused": paused}).raise_for_status()
+
+    def forget(self) -> None:
+        """Let the API server forget its history: watches from before now are refused."""
+        call("POST", f"{self.url}/sandbox/v1/compact").raise_for_status()
+
+    def namespace(self, name: str = NAMESPACE, labels: dict[str, str] | None = None) -> None:
+        """Make the namespace, or give the one that is there these labels."""
+        body = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}}
+        answer = call("POST", f"{self.url}/api/v1/namespaces", json=body)
+        assert answer.status_code in {201, 409}, answer.text
+        if labels:
+            call(
+                "PATCH",
+                f"{self.url}/api/v1/namespaces/{name}",
+                json={"metadata": {"labels": labels}},
+                headers={"content-type": "application/merge-patch+json"},
+            ).raise_for_status()
+
+    def without_namespace(self, name: str) -> None:
+        """Take a namespace away, and wait until it is gone."""
+        address = f"{self.url}/api/v1/namespaces/{name}"
+        call("DELETE", address).raise_for_status()
+        while call("GET", address).status_code != 404:
+            time.sleep(0.05)
+
+    def quota(self, **hard: int) -> None:
+        """Let the project's namespace take no more than that."""
+        spec = {"hard": {name: str(most) for name, most in hard.items()}}
+        body = {
+            "apiVersion": "v1",
+            "kind": "ResourceQuota",
+            "metadata": {"name": "small"},
+            "spec": spec,
+        }
+        path = f"/api/v1/namespaces/{NAMESPACE}/resourcequotas"
+        call("POST", f"{self.url}{path}", json=body).raise_for_status()
+
+    def spec(self, name: str = "api") -> dict:
+        """A Deployment's spec, as the cluster has it."""
+        path = f"/apis/apps/v1/namespaces/{NAMESPACE}/deployments/{name}"
+        return call("GET", f"{self.url}{path}").raise_for_status().json()["spec"]
+
+    def by_kubectl(self, name: str, image: str, manager: str = "kubectl", replicas: int = 2):
+        """A Deployment that somebody else put there, or took over, by server-side apply."""
+        labels = {"app.kubernetes.io/name": name}
+        body = {
+            "apiVersion": "apps/v1",
+            "kind": "Deployment",
+            "metadata": {"name": name, "namespace": NAMESPACE},
+            "spec": {
+                "replicas": replicas,
+                "selector": {"matchLabels": labels},
+                "template": {
+                    "metadata": {"labels": labels},
+                    "spec": {"containers": [{"name": "app", "image": image}]},
+                },
+            },
+        }
+        answer = call(
+            "PATCH",
+            f"{self.url}/apis/apps/v1/namespaces/{NAMESPACE}/deployments/{name}",
+            params={"fieldManager": manager, "force": "true"},
+            json=body,
+            headers={"content-type": "application/apply-patch+yaml"},
+        )
+        assert answer.status_code in {200, 201}, answer.text
+
+    @cached_property
+    def port(self):
+        return connect(ClusterConnection(server=self.url))
+
+    def workload(self, name: str = "api") -> WorkloadState:
+        return self.port.current(Workload(NAMESPACE, name))
+
+    def service(self, name: str = "fraud") -> dict:
+        """The InferenceService, as the cluster has it."""
+        path = f"/apis/serving.kserve.io/v1beta1/namespaces/{NAMESPACE}/inferenceservices/{name}"
+        answer = call("GET", f"{self.url}{path}")
+        return answer.json() if answer.status_code == 200 else {}
+
+    def serves(self, name: str = "fraud") -> set[str]:
+        """The addresses of the models that the service's pods have loaded, as they stay."""
+        workload = Workload(NAMESPACE, name, WorkloadKind.INFERENCE_SERVICE)
+        pods = self.port.get_backends(workload).pods
+        return {each.storage_uri for each in pods if each.ready and not each.terminating}
+
+    def running(self, name: str = "api") -> RunningDigests:
+        return self.port.running_digests(Workload(NAMESPACE, name))
+
+    def digests(self, name: str = "api", container: str = "app") -> set[str | None]:
+        """What every pod of the workload that is ready and stays runs as."""
+        return {
+            each.digest
+            for each in self.running(name).containers
+            if each.container == container and each.ready and not each.terminating
+        }

@@ -1,0 +1,15 @@
+import pytest
+
+from tests.devkit.sandbox_cluster.support import Bench, Sandbox
+
+
+@pytest.fixture
+def sandbox():
+    sandbox = Sandbox()
+    yield sandbox
+    sandbox.stop()
+
+
+@pytest.fixture
+def bench():
+    return Bench()

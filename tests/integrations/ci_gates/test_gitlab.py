@@ -1,0 +1,123 @@
+"""GitLab's deployment approvals: we look for what is blocked, approve it and start its job."""
+
+import pytest
+
+from audit.models import Event
+from integrations.ci_gates.actions.connect import connect_ci_system
+from integrations.ci_gates.models import GateRequest
+from integrations.ci_gates.notifier_job import JOB
+from integrations.ci_gates.processing import process_gate_connection
+
+COMMIT = "9f31" * 10
+PROJECT = "/api/v4/projects/acme%2Fpayments"
+
+
+@pytest.fixture
+def gate(world, secrets, forge):
+    (secrets / "bot").write_text("glpat-1\n")
+    blocked = {
+        "id": 42,
+        "status": "blocked",
+        "ref": "main",
+        "sha": COMMIT,
+        "environment": {"id": 9, "name": "staging"},
+        "deployable": {
+            "id": 664,
+            "web_url": "https://gitlab.example.com/acme/payments/-/jobs/664",
+            "pipeline": {"id": 36},
+        },
+    }
+    forge.answers[f"GET {PROJECT}/deployments"] = (200, [blocked])
+    forge.answers[f"POST {PROJECT}/deployments/42/approval"] = (201, {"status": "approved"})
+    forge.answers[f"POST {PROJECT}/jobs/664/play"] = (200, {})
+    return connect_ci_system(
+        world.project,
+        system="gitlab",
+        url=forge.url,
+        account="acme/payments",
+        credentials="bot",
+        by=world.oskar,
+    )
+
+
+def test_a_blocked_deployment_is_approved_and_its_job_played(world, gate, forge):
+    request = world.request(world.release(world.version(commit=COMMIT)))
+    assert gate.pk in JOB.get_due_ids()
+    process_gate_connection(gate.pk)
+    assert GateRequest.objects.get().state == "waiting"
+    world.signed(request)
+    process_gate_connection(gate.pk)
+    (said,) = forge.said(f"POST {PROJECT}/deployments/42/approval")
+    assert said["status"] == "approved" and request.label in said["comment"]
+    assert forge.said(f"POST {PROJECT}/jobs/664/play") == [{}]
+    assert {headers["private-token"] for _, headers, _ in forge.calls} == {"glpat-1"}
+    assert gate.pk not in JOB.get_due_ids()
+
+
+def test_what_was_rejected_is_rejected_there(world, gate, forge):
+    request = world.request(world.release(world.version(commit=COMMIT)))
+    process_gate_connection(gate.pk)
+    world.rejected(request)
+    process_gate_connection(gate.pk)
+    (said,) = forge.said(f"POST {PROJECT}/deployments/42/approval")
+    assert said["status"] == "rejected"
+    assert forge.said(f"POST {PROJECT}/jobs/664/play") == []
+
+
+def test_a_list_of_blocked_deployments_is_read_whole_however_long(world, gate, forge):
+    _, (one,) = forge.answers[f"GET {PROJECT}/deployments"]
+    told = {**one["deployable"], "commit": {"message": "Every job repeats its commit. " * 100}}
+    many = [{**one, "id": number, "deployable": told} for number in range(50)]
+    assert len(str(many)) > 2 * 64 * 1024
+    forge.answers[f"GET {PROJECT}/deployments"] = (200, many)
+    process_gate_connection(gate.pk)
+    gate.refresh_from_db()
+    assert (gate.trouble, GateRequest.objects.count()) == ("", 50)
+
+
+APPROVAL = f"POST {PROJECT}/deployments/42/approval"
+PLAY = f"POST {PROJECT}/jobs/664/play"
+
+
+def test_branch_name_does_not_select_a_change_request(world, gate, forge):
+    request = world.signed(world.request(world.release(world.version(commit="a" * 40))))
+    _, (blocked,) = forge.answers[f"GET {PROJECT}/deployments"]
+    blocked["ref"] = f"fix/{request.label}-followup"
+    process_gate_connection(gate.pk)
+    assert (forge.said(APPROVAL), forge.said(PLAY)) == ([], [])
+
+
+def test_bot_without_permission_is_reported_and_retried(world, gate, forge):
+    world.signed(world.request(world.release(world.version(commit=COMMIT))))
+    message = "You don't have permission to approve this deployment."
+    forge.answers[APPROVAL] = (400, {"message": message})
+    process_gate_connection(gate.pk)
+    gate.refresh_from_db()
+    question = GateRequest.objects.get()
+    assert (question.state, question.has_claimed) == ("waiting", False)
+    assert message in gate.trouble and "may approve deployments to staging" in gate.trouble
+    assert not Event.objects.filter(type="deployment_gates.opened").exists()
+
+    forge.answers[APPROVAL] = (201, {})
+    process_gate_connection(gate.pk)
+    gate.refresh_from_db()
+    assert (GateRequest.objects.get().state, gate.trouble) == ("approved", "")
+    assert forge.said(PLAY) == [{}]
+
+
+def test_cancelled_deployment_frees_the_approval(world, gate, forge):
+    world.signed(world.request(world.release(world.version(commit=COMMIT))))
+    forge.answers[APPROVAL] = (400, {"message": "This deployment is not waiting for approvals."})
+    process_gate_connection(gate.pk)
+    question = GateRequest.objects.get()
+    assert (question.state, question.has_claimed) == ("expired", False)
+
+
+def test_retry_after_failed_play_does_not_approve_twice(world, gate, forge):
+    world.signed(world.request(world.release(world.version(commit=COMMIT))))
+    forge.answers[PLAY] = (503, {})
+    process_gate_connection(gate.pk)
+    forge.answers[PLAY] = (200, {})
+    process_gate_connection(gate.pk)
+    assert (len(forge.said(APPROVAL)), len(forge.said(PLAY))) == (1, 2)
+    assert GateRequest.objects.get().state == "approved"

@@ -1,0 +1,66 @@
+"""The recipes of docs/integrations/ci-gates.md, sent the way each system sends them."""
+
+import json
+import re
+from pathlib import Path
+from urllib.parse import urlsplit
+
+import pytest
+import yaml
+
+from releases.actions.remove_period import remove_period
+from tests import factories
+from tests.integrations.ci_gates.test_clearance import freeze
+from tests.support.api_clients import client_of
+
+MANUAL = (Path(__file__).parents[3] / "docs/integrations/ci-gates.md").read_text(encoding="utf-8")
+
+
+def recipe(heading):
+    return yaml.safe_load(re.search(rf"## {heading}\n.*?```yaml\n(.*?)```", MANUAL, re.DOTALL)[1])
+
+
+@pytest.fixture
+def api(world):
+    return client_of(factories.service_account(world.project).user, ["read", "changes"])
+
+
+@pytest.fixture
+def change(world):
+    return world.signed(world.request(environment=world.production))
+
+
+def post(api, url, body, values):
+    for placeholder, value in values.items():
+        body = body.replace(placeholder, value)
+    return api.post(urlsplit(url).path, json.loads(body))
+
+
+def test_spinnaker_waits_for_the_end_of_a_freeze_and_reports(api, change):
+    gate, result = recipe("Spinnaker")["webhook"]["preconfigured"]
+    values = {"${execution.id}": "01HZX", "${parameterValues['changeRequest']}": change.label}
+    period = freeze()
+    location = post(api, gate["url"], gate["payload"], values)["Location"]
+    status = gate["statusJsonPath"].removeprefix("$.")
+    assert (
+        api.get(location).json()[status] not in gate["successStatuses"] + gate["terminalStatuses"]
+    )
+    remove_period(period, reason="Done.", by=factories.admin())
+    assert api.get(location).json()[status] == gate["successStatuses"]
+    assert post(api, result["url"], result["payload"], values).json()["state"] == "succeeded"
+
+
+def test_argo_rollouts_waits_for_the_end_of_a_freeze(api, change):
+    (metric,) = recipe("Argo Rollouts")["metrics"]
+    assert metric["count"] > metric["inconclusiveLimit"]
+    web = metric["provider"]["web"]
+
+    def measure(run):
+        values = {"{{args.run}}": run, "{{args.change-request}}": change.label}
+        return f'result == "{post(api, web["url"], web["body"], values).json()["decision"]}"'
+
+    period = freeze()
+    assert measure("5f7c") not in (metric["successCondition"], metric["failureCondition"])
+    remove_period(period, reason="Done.", by=factories.admin())
+    assert measure("5f7c") == metric["successCondition"]
+    assert measure("9d2a") == metric["failureCondition"]

@@ -1,0 +1,28 @@
+"""A project in which things happen, a receiver, and its secrets."""
+
+import pytest
+
+
+@pytest.fixture
+def world(kept_world):
+    return kept_world
+
+
+@pytest.fixture
+def receiver():
+    from tests.deployments.webhook_receiver import Receiver  # noqa: PLC0415 -- needs Django
+
+    receiver = Receiver()
+    yield receiver
+    receiver.stop()
+
+
+@pytest.fixture
+def secrets(tmp_path, settings, receiver):
+    """The directory of secrets: one that signs, and the address of a chat channel."""
+    directory = tmp_path / "secrets"
+    directory.mkdir()
+    (directory / "signing").write_text("whsec_Z2F0ZWhvdXNlLXRlc3QtdmVjdG9yLTI0Yg==\n")
+    (directory / "chat").write_text(f"{receiver.url}\n")
+    settings.NOTIFICATION_SECRETS_DIR = str(directory)
+    return directory

@@ -1,0 +1,194 @@
+"""A real MLflow server that asks who one is, with its files in a bucket: what an account is shown there."""
+
+import os
+import subprocess
+import time
+import uuid
+from pathlib import Path
+
+import boto3
+import httpx
+import pytest
+from moto.server import ThreadedMotoServer
+
+from devkit.launcher.mlflow import MlflowServer, generate_webhook_key
+from devkit.launcher.ports import free_port
+from models_registry.models import DigestBasis
+from tests.mlflow.conftest import PYTHON, START_SECONDS
+from tests.models_registry.scenario import MLMODEL, Lab
+from tests.support.mlflow_writer import Writer
+
+pytestmark = pytest.mark.slow
+
+ADMIN = ("admin", "a-long-password-1")
+KEYS = {"AWS_ACCESS_KEY_ID": "key", "AWS_SECRET_ACCESS_KEY": "secret"}
+AUTH = """
+[mlflow]
+default_permission = NO_PERMISSIONS
+database_uri = sqlite:///{home}/auth.db
+admin_username = {0}
+admin_password = {1}
+authorization_function = mlflow.server.auth:authenticate_request_basic_auth
+"""
+
+
+@pytest.fixture(scope="module")
+def bucket():
+    """An S3 server on loopback with the bucket ``models``."""
+    server = ThreadedMotoServer("127.0.0.1", 0, verbose=False)
+    server.start()
+    host, port = server.get_host_and_port()
+    s3 = boto3.client(
+        "s3",
+        endpoint_url=f"http://{host}:{port}",
+        aws_access_key_id=KEYS["AWS_ACCESS_KEY_ID"],
+        aws_secret_access_key=KEYS["AWS_SECRET_ACCESS_KEY"],
+        region_name="us-east-1",
+    )
+    s3.create_bucket(Bucket="models")
+    yield s3
+    server.stop()
+
+
+@pytest.fixture(scope="module")
+def guarded(bucket, tmp_path_factory):
+    """The server's address."""
+    if not PYTHON:
+        pytest.skip("Needs a real MLflow server:  make test-mlflow")
+    home = tmp_path_factory.mktemp("guarded")
+    (home / "auth.ini").write_text(AUTH.format(*ADMIN, home=home))
+    server = MlflowServer(Path(PYTHON), home, free_port(), generate_webhook_key())
+    more = {
+        **KEYS,
+        "AWS_DEFAULT_REGION": "us-east-1",
+        "MLFLOW_S3_ENDPOINT_URL": bucket.meta.endpoint_url,
+        "MLFLOW_AUTH_CONFIG_PATH": str(home / "auth.ini"),
+        "MLFLOW_FLASK_SERVER_SECRET_KEY": uuid.uuid4().hex,
+    }
+    command = [
+        *server.command(),
+        "--app-name",
+        "basic-auth",
+        "--default-artifact-root",
+        "s3://models/root",
+    ]
+    with (home / "log").open("wb") as log:
+        process = subprocess.Popen(
+            command,
+            env=server.build_client_environment(os.environ) | more,
+            stdout=log,
+            stderr=log,
+            cwd=home,
+        )
+    deadline = time.monotonic() + START_SECONDS
+    while not server.is_ready():
+        assert process.poll() is None, (home / "log").read_text()
+        assert time.monotonic() < deadline, "MLflow did not start in time."
+        time.sleep(0.2)
+    yield server.url
+    process.terminate()
+    process.wait(30)
+
+
+@pytest.fixture
+def anna(guarded):
+    writer = Writer(guarded)
+    writer.http.auth = ADMIN
+    yield writer
+    writer.close()
+
+
+@pytest.fixture
+def granted(anna):
+    """A function that makes an account with READ on the things named, and returns its secret."""
+
+    def grant(**things):
+        name = f"gatehouse-{uuid.uuid4().hex[:8]}"
+        anna.call("POST", "users/create", username=name, password="a-long-password-2")
+        for kind, resource in things.items():
+            answer = anna.http.post(
+                "/api/3.0/mlflow/users/permissions/grant",
+                json={
+                    "username": name,
+                    "resource_type": kind,
+                    "resource_id": resource,
+                    "permission": "READ",
+                },
+            )
+            answer.raise_for_status()
+        return f"{name}:a-long-password-2"
+
+    return grant
+
+
+@pytest.fixture
+def trained(anna, bucket):
+    """A registered model whose run put its files into the bucket."""
+    name = f"credit-{uuid.uuid4().hex[:8]}"
+    anna.model(name)
+    run_id = anna.run()
+    folder = f"root/0/{run_id}/artifacts/model"
+    bucket.put_object(Bucket="models", Key=f"{folder}/MLmodel", Body=MLMODEL.encode())
+    bucket.put_object(Bucket="models", Key=f"{folder}/data/model.skops", Body=b"weights")
+    anna.version(name, source=f"s3://models/{folder}", run_id=run_id)
+    return name
+
+
+@pytest.fixture
+def lab_of(db, guarded, settings, tmp_path):
+    """A function that reads one model of the server with a secret."""
+    settings.OUTGOING_ALLOWED_HOSTS = ["127.0.0.1"]
+    settings.MLFLOW_CREDENTIALS_DIR = str(tmp_path)
+
+    def make(name, secret):
+        (tmp_path / "credit.mlflow").write_text(secret)
+        return Lab.make(guarded, name_pattern=f"{name}*", credentials="credit.mlflow")
+
+    return make
+
+
+def test_a_model_from_s3_gets_a_digest_over_its_files(lab_of, trained, granted):
+    lab = lab_of(trained, granted(registered_model=trained, experiment="0"))
+    assert lab.sync().sentence == "Compared: 1 new versions."
+    version = lab.version(trained)
+    assert version.digest_basis == DigestBasis.FILES
+    assert [file["path"] for file in version.files] == ["MLmodel", "data/model.skops"]
+    assert version.trained_by == "anna"
+
+
+def test_an_account_that_may_read_the_model_alone_takes_it_in(lab_of, trained, granted):
+    lab = lab_of(trained, granted(registered_model=trained))
+    assert lab.sync().sentence == "Compared: 1 new versions."
+    version = lab.version(trained)
+    assert version.digest_basis == DigestBasis.RECORD
+    assert "with 403: Permission denied" in version.digest_sentence
+    assert "sklearn" in version.flavours
+    assert version.remarks[0].startswith("MLflow shows no run")
+
+
+def test_to_such_an_account_a_deleted_model_is_not_called_deleted(lab_of, trained, granted, anna):
+    lab = lab_of(trained, granted(registered_model=trained))
+    lab.sync()
+    anna.delete_model(trained)
+    state = lab.sync()
+    assert state.result == "succeeded"
+    assert f"is no longer shown {trained}" in state.sentence
+    assert lab.findings == []
+
+
+def test_a_wrong_password_ends_the_sync_in_mlflows_own_words(lab_of, trained):
+    state = lab_of(trained, "nobody:wrong").sync()
+    assert state.result == "refused"
+    assert "with 401: You are not authenticated." in state.sentence
+
+
+def test_a_model_that_may_not_be_read_is_refused_as_one_that_does_not_exist(
+    trained, granted, guarded
+):
+    name, password = granted().split(":")
+    with httpx.Client(base_url=guarded, auth=(name, password), trust_env=False) as http:
+        answers = {
+            http.get("/api/2.0/mlflow/registered-models/get", params={"name": each}).status_code
+            for each in (trained, "nothing")
+        }
+    assert answers == {403}

@@ -1,0 +1,264 @@
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from datetime import timedelta
+
+import pytest
+from django.db import OperationalError, connection
+from django.test.client import encode_multipart
+from django.utils import timezone
+
+from audit.models import Event
+from catalog.actions.create_project import create_project
+from catalog.models import ApiToken, ArtifactVersion, Project
+from portal.api import stored_responses
+from portal.models import IdempotencyKey
+from portal.tasks import forget_idempotency_keys
+from tests.portal.api.test_permissions import WRITES
+from tests.support.api_scenario import JUNIT, upload
+from tests.support.sample_objects import furnish
+
+PROJECTS = "/api/v1/projects/"
+BODY = {"slug": "new", "name": "New", "risk_tier": "low"}
+
+
+def post(client, path, body, key="k-1", **more):
+    return client.post(path, body, headers={"Idempotency-Key": key}, **more)
+
+
+def test_the_same_call_is_done_once_and_answered_the_same(world):
+    admin = world.as_("admin")
+    first, second = post(admin, PROJECTS, BODY), post(admin, PROJECTS, BODY)
+    assert (first.status_code, second.status_code) == (201, 201)
+    assert first.content == second.content
+    assert second["Content-Type"] == first["Content-Type"]
+    assert "Idempotency-Replayed" not in first
+    assert second["Idempotency-Replayed"] == "true"
+    assert Project.objects.filter(slug="new").count() == 1
+
+
+def test_another_body_or_another_address_under_the_same_key_is_422(world):
+    admin = world.as_("admin")
+    post(admin, PROJECTS, BODY)
+    for path, body in [(PROJECTS, {**BODY, "slug": "other"}), ("/api/v1/teams/", BODY)]:
+        answer = post(admin, path, body)
+        assert (answer.status_code, answer.json()["code"]) == (422, "idempotency_key_reused")
+    assert not Project.objects.filter(slug="other").exists()
+
+
+def test_a_key_belongs_to_its_account(world):
+    post(world.as_("admin"), PROJECTS, BODY)
+    answer = post(world.as_("vera"), PROJECTS, BODY)
+    assert answer.status_code == 403
+    assert "Idempotency-Replayed" not in answer
+
+
+def test_no_refusal_is_kept(world):
+    ci, wanted = world.ci, world.version_body()
+    sealed = {"version": "1", "artifact_versions": [world.version()["id"] + 1]}
+    for path, body, status in [
+        (PROJECTS, BODY, 403),
+        (world.at("releases/"), {"version": "1"}, 400),
+        (world.at("releases/"), sealed, 400),
+        ("/api/v1/projects/nowhere/releases/", sealed, 404),
+    ]:
+        assert post(ci, path, body).status_code == status
+    assert not IdempotencyKey.objects.exists()
+    # What was missing comes, and the very same call is done.
+    ci.post(world.at("artifact-versions/"), wanted)
+    assert post(ci, world.at("releases/"), sealed).status_code == 201
+
+
+def test_a_refusal_that_an_older_version_kept_is_not_given_again(world):
+    from tests import factories  # noqa: PLC0415 -- only here
+
+    row = {"path": PROJECTS, "method": "POST", "body_sha256": "0" * 64, "status": 409}
+    IdempotencyKey.objects.create(
+        account=factories.admin(), key="k-1", claimed_at=timezone.now(), **row
+    )
+    assert post(world.as_("admin"), PROJECTS, BODY).status_code == 201
+    assert post(world.as_("admin"), PROJECTS, BODY)["Idempotency-Replayed"] == "true"
+
+
+def test_what_failed_on_our_side_may_be_tried_again(world, monkeypatch):
+    admin = world.as_("admin")
+    with monkeypatch.context() as broken:
+        broken.setattr("catalog.api.projects.create_project", lambda **_: 1 / 0)
+        assert post(admin, PROJECTS, BODY).status_code == 500
+    assert post(admin, PROJECTS, BODY).status_code == 201
+
+
+@pytest.mark.parametrize("key", ["", "x" * 256, "two words", "é"])
+def test_a_key_that_is_none_is_refused(world, key):
+    answer = post(world.as_("admin"), PROJECTS, BODY, key.encode().decode("latin-1"))
+    assert answer.status_code == 400
+    assert "Idempotency-Key" in answer.json()["errors"]
+
+
+def test_without_a_good_token_nothing_is_kept(nobody):
+    assert post(nobody, PROJECTS, BODY).status_code == 401
+    nobody.credentials(HTTP_AUTHORIZATION="Bearer gh_" + "x" * 43)
+    assert post(nobody, PROJECTS, BODY).status_code == 401
+    assert not IdempotencyKey.objects.exists()
+
+
+def test_a_session_may_use_keys_too(world, nobody):
+    from tests import factories  # noqa: PLC0415 -- only here
+
+    nobody.force_login(factories.admin())
+    assert post(nobody, PROJECTS, BODY).status_code == 201
+    assert post(nobody, PROJECTS, BODY)["Idempotency-Replayed"] == "true"
+
+
+@pytest.mark.django_db(transaction=True)
+def test_while_the_first_is_being_answered_the_second_is_told_to_wait(world, monkeypatch):
+    admin, again = world.as_("admin"), []
+
+    def slowly(**fields):
+        again.append(in_a_thread(lambda: post(admin, PROJECTS, BODY)))
+        return create_project(**fields)
+
+    monkeypatch.setattr("catalog.api.projects.create_project", slowly)
+    assert post(admin, PROJECTS, BODY).status_code == 201
+    [answer] = again
+    assert (answer.status_code, answer.json()["code"]) == (409, "still_in_progress")
+    assert answer["Retry-After"]
+
+
+def in_a_thread(call):
+    """What another process of the portal would answer."""
+
+    def apart():
+        try:
+            return call()
+        finally:
+            connection.close()
+
+    with ThreadPoolExecutor(1) as pool:
+        return pool.submit(apart).result()
+
+
+@pytest.mark.django_db(transaction=True)
+@pytest.mark.slow
+def test_every_change_and_the_key_it_was_asked_with_are_of_one_transaction(world):
+    """So that whenever a process dies, both are there or neither."""
+    names, admin = furnish(world), world.as_("admin")
+    done = set()
+    for name, (method, address, body) in reversed(WRITES.items()):  # what ends things comes late
+        if method != "POST":
+            continue
+        newest = Event.objects.latest("id").pk
+        answer = post(admin, f"/api/v1/{address.format(**names)}", body, name)
+        if answer.status_code >= 400:
+            continue
+        of_key = "SELECT xmin::text::bigint FROM portal_idempotencykey WHERE key = %s"
+        with connection.cursor() as cursor:
+            cursor.execute(of_key, [name])
+            [transaction] = cursor.fetchone()
+        events = Event.objects.filter(pk__gt=newest).values_list("xid", flat=True)
+        assert {int(xid) % 2**32 for xid in events} <= {transaction}, name
+        done.add(name)
+    assert len(done) > 30
+    assert {"artifact_version_evidence_add", "change_requests_open", "releases_seal"} <= done
+
+
+def test_keys_are_forgotten_after_a_day(world):
+    from tests import factories  # noqa: PLC0415 -- only here
+
+    old = timezone.now() - timedelta(hours=25)
+    row = {"path": PROJECTS, "method": "POST", "body_sha256": "0" * 64, "status": 201}
+    IdempotencyKey.objects.create(account=factories.admin(), key="k-1", claimed_at=old, **row)
+    assert post(world.as_("admin"), PROJECTS, BODY).status_code == 201, (
+        "a day old is as good as gone"
+    )
+    IdempotencyKey.objects.update(claimed_at=old)
+    forget_idempotency_keys()
+    assert not IdempotencyKey.objects.exists()
+
+
+def test_a_token_is_not_kept_with_the_answer(world):
+    body = {
+        "name": "x",
+        "scopes": ["read"],
+        "expires_at": (timezone.now() + timedelta(days=1)).isoformat(),
+    }
+    path = f"/api/v1/service-accounts/{world.machine.user.username}/tokens/"
+    oskar = world.as_("oskar")
+    before = ApiToken.objects.count()
+    first, second = post(oskar, path, body), post(oskar, path, body)
+    assert first.json()["token"].startswith("gh_")
+    assert second.json() == first.json() | {"token": None}
+    assert ApiToken.objects.count() == before + 1
+    kept = b"".join(bytes(row.body) for row in IdempotencyKey.objects.all())
+    assert first.json()["token"].encode() not in kept
+
+
+def test_an_upload_is_hashed_and_still_arrives(world):
+    path = f"/api/v1/artifact-versions/{world.version()['id']}/evidence/"
+    send = lambda: post(  # noqa: E731 -- the stream is used up each time
+        world.ci, path, {"kind": "junit", "file": upload(JUNIT)}, format="multipart"
+    )
+    first, second = send(), send()
+    assert first.status_code == 201
+    assert second.content == first.content
+    assert second["Idempotency-Replayed"] == "true"
+
+
+@pytest.mark.parametrize("size", [10, 256 * 1024 - 60, 600_000])
+def test_an_upload_sent_again_is_the_same_call_whatever_stands_between_its_parts(world, size):
+    path = f"/api/v1/artifact-versions/{world.version()['id']}/evidence/"
+
+    def send(boundary, report):
+        form = encode_multipart(boundary, {"kind": "junit", "file": upload(report)})
+        return post(world.ci, path, form, content_type=f"multipart/form-data; boundary={boundary}")
+
+    report = JUNIT + b" " * size
+    first, second = (
+        send("------------------------1a2b", report),
+        send("----------------3c4d5e6f", report),
+    )
+    assert (first.status_code, second.status_code) == (201, 201)
+    assert second.content == first.content
+    assert second["Idempotency-Replayed"] == "true"
+    assert send("------------------------1a2b", report + b" ").status_code == 422
+
+
+def test_an_upload_that_no_call_takes_is_413_before_it_is_kept(world, settings):
+    settings.EVIDENCE_MAX_BYTES = 1000
+    path = f"/api/v1/artifact-versions/{world.version()['id']}/evidence/"
+    huge = {"kind": "junit", "file": upload(b"x" * 3_200_000)}
+    answer = post(world.ci, path, huge, format="multipart")
+    assert (answer.status_code, answer.json()["code"]) == (413, "too_large")
+
+
+@pytest.mark.django_db(transaction=True)
+def test_an_answer_that_cannot_be_kept_undoes_the_call(world, monkeypatch):
+    def refuse(*_):
+        raise OperationalError("away")
+
+    with monkeypatch.context() as broken:
+        broken.setattr(stored_responses, "store_response", refuse)
+        assert post(world.as_("admin"), PROJECTS, BODY).status_code == 503
+    assert not Project.objects.filter(slug="new").exists()
+    assert post(world.as_("admin"), PROJECTS, BODY).status_code == 201
+
+
+@pytest.mark.django_db(transaction=True)
+def test_of_many_at_once_with_one_key_one_is_done(world):
+    body = world.version_body()
+    client, path = world.ci, world.at("artifact-versions/")
+    done, start = [], threading.Barrier(6)
+
+    def call():
+        start.wait()
+        done.append(post(client, path, body).status_code)
+        connection.close()
+
+    threads = [threading.Thread(target=call) for _ in range(6)]
+    for thread in threads:
+        thread.start()
+    for thread in threads:
+        thread.join()
+    assert 201 in done
+    assert set(done) <= {201, 409}
+    assert ArtifactVersion.objects.count() == 1
+    assert Event.objects.filter(type="catalog.artifact_version_registered").count() == 1

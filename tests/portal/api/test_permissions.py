@@ -1,0 +1,484 @@
+"""Every write: no token 401, the wrong role 403, another project's thing 404, a token that only reads 403."""
+
+import pytest
+
+from portal.api.openapi import load_schema
+from tests import factories
+
+DAY = "2099-01-01T00:00:00Z"
+SIGNED = {"statement_digest": f"sha256:{'0' * 64}", "comment": "no"}
+PERIOD = {
+    "name": "Closing",
+    "reason": "The books are closed.",
+    "starts_at": DAY,
+    "projects": ["payments"],
+}
+
+# operation → (address, body, who may see the thing: a member of the project, or everybody)
+IN_PROJECT = {
+    "trusts_add": (
+        "POST",
+        "service-accounts/payments-ci/trusts/",
+        {"issuer": "https://gitlab.com", "claims": {"project_id": "1", "namespace_id": "2"}},
+    ),
+    "trusts_end": ("POST", "service-accounts/payments-ci/trusts/{trust}/end/", None),
+    "projects_change": ("PATCH", "projects/payments/", {"name": "Pay"}),
+    "environments_create": (
+        "POST",
+        "projects/payments/environments/",
+        {"name": "dev", "tier": "development"},
+    ),
+    "environments_change": (
+        "PATCH",
+        "projects/payments/environments/staging/",
+        {"tier": "testing"},
+    ),
+    "config_changes_approve": (
+        "POST",
+        "config-changes/{config_change}/approve/",
+        {"comment": "ok"},
+    ),
+    "config_changes_reject": ("POST", "config-changes/{config_change}/reject/", {"comment": "no"}),
+    "members_create": ("POST", "projects/payments/members/", {"user": "olga", "role": "viewer"}),
+    "members_end": ("DELETE", "members/{membership}/", None),
+    "service_accounts_create": ("POST", "projects/payments/service-accounts/", {"username": "bot"}),
+    "service_accounts_deactivate": ("POST", "service-accounts/payments-ci/deactivate/", None),
+    "service_account_tokens_issue": (
+        "POST",
+        "service-accounts/payments-ci/tokens/",
+        {"name": "x", "scopes": ["read"], "expires_at": DAY},
+    ),
+    "tokens_revoke": ("POST", "tokens/{token}/revoke/", None),
+    "artifact_versions_register": (
+        "POST",
+        "projects/payments/artifact-versions/",
+        {"artifact": "a", "kind": "image", "version": "1", "digest": factories.digest("a")},
+    ),
+    "artifact_version_evidence_add": (
+        "POST",
+        "artifact-versions/{version}/evidence/",
+        {"kind": "metrics", "document": {"coverage": 1}},
+    ),
+    "release_evidence_add": (
+        "POST",
+        "releases/{release}/evidence/",
+        {"kind": "metrics", "document": {"coverage": 1}},
+    ),
+    "model_cards_save": ("PUT", "artifact-versions/{carded}/card/", {"content": {"task": "x"}}),
+    "model_cards_import": (
+        "POST",
+        "artifact-versions/{carded}/card/import/",
+        {"document": {"model_details": {"overview": "new"}}},
+    ),
+    "model_cards_review": ("POST", "artifact-versions/{carded}/card/reviews/", {"revision": 1}),
+    "releases_seal": (
+        "POST",
+        "projects/payments/releases/",
+        {"version": "2", "artifact_versions": [1]},
+    ),
+    "releases_bar": ("POST", "releases/{release}/bar/", {"reason": "bad"}),
+    "artifact_versions_bar": ("POST", "artifact-versions/{version}/bar/", {"reason": "bad"}),
+    "bars_lift": ("POST", "bars/{bar}/lift/", {"reason": "mended"}),
+    "change_requests_open": (
+        "POST",
+        "projects/payments/change-requests/",
+        {"release": "2026.2", "environment": "production", "reason": "why not"},
+    ),
+    "change_requests_approve": ("POST", "change-requests/{number}/approve/", SIGNED),
+    "change_requests_reject": ("POST", "change-requests/{number}/reject/", SIGNED),
+    "change_requests_withdraw": ("POST", "change-requests/{number}/withdraw/", {}),
+    "environment_policy_activate": (
+        "PUT",
+        "projects/payments/environments/staging/policy/",
+        {"policy": "standard", "version": 1},
+    ),
+    "targets_set": (
+        "PUT",
+        "projects/payments/environments/staging/target/",
+        {"executor": "manual"},
+    ),
+    "bindings_add": (
+        "POST",
+        "projects/payments/environments/staging/target/bindings/",
+        {"artifact": "payments-api", "workload": "api", "container": "api"},
+    ),
+    "bindings_remove": (
+        "DELETE",
+        "projects/payments/environments/staging/target/bindings/1/",
+        None,
+    ),
+    "access_reviews_open": ("POST", "projects/payments/access-reviews/", {"owner": "oskar"}),
+    "access_reviews_decide": (
+        "POST",
+        "access-reviews/{review}/decide/",
+        {"decisions": [{"right": "x", "verdict": "keep"}]},
+    ),
+    "access_reviews_sign": ("POST", "access-reviews/{review}/sign/", {"digest": "sha256:0"}),
+    "deployments_attest": ("POST", "deployments/{deployment}/attest/", {"result": "succeeded"}),
+    "model_registries_create": (
+        "POST",
+        "projects/payments/model-registries/",
+        {"name": "second", "tracking_url": "https://mlflow.example.com"},
+    ),
+    "model_registries_change": ("PATCH", "model-registries/{registry}/", {"name_pattern": "a*"}),
+    "model_registries_sync": ("POST", "model-registries/{registry}/sync/", None),
+    "model_findings_settle": ("POST", "model-findings/{finding}/settle/", {"comment": "known"}),
+    "environments_roll_back": (
+        "POST",
+        "projects/payments/environments/staging/rollback/",
+        {"reason": "it fails"},
+    ),
+    "environments_unpin": (
+        "POST",
+        "projects/payments/environments/staging/unpin/",
+        {"reason": "mended"},
+    ),
+    "repositories_create": (
+        "POST",
+        "projects/payments/repositories/",
+        {"address": "https://github.com/acme/other"},
+    ),
+    "repositories_delete": ("DELETE", "repositories/{repository}/", None),
+    "signal_sources_create": (
+        "POST",
+        "signal-sources/",
+        {"name": "grafana", "kind": "grafana", "project": "payments"},
+    ),
+    "signal_sources_end": ("DELETE", "signal-sources/prometheus/", None),
+    "findings_accept": ("POST", "findings/{found}/accept/", {"reason": "known"}),
+    "findings_restore": ("POST", "findings/{found}/restore/", {"reason": "strange"}),
+    "findings_adopt": ("POST", "findings/{found}/adopt/", {"reason": "better"}),
+    "retraining_triggers_create": (
+        "POST",
+        "projects/payments/retraining-triggers/",
+        {
+            "kind": "webhook",
+            "address": "https://train.example.com/",
+            "secret": "payments",
+            "parameters": {"data": "1"},
+        },
+    ),
+    "retraining_triggers_change": (
+        "PATCH",
+        "retraining-triggers/{trigger}/",
+        {"cooldown_seconds": 1},
+    ),
+    "retraining_requests_create": (
+        "POST",
+        "models/{model}/retraining-requests/",
+        {"reason": "drift"},
+    ),
+    "retraining_requests_withdraw": (
+        "POST",
+        "retraining-requests/{retraining}/withdraw/",
+        {"comment": "no"},
+    ),
+    "retraining_requests_clear": (
+        "POST",
+        "retraining-requests/{retraining}/clear/",
+        {"has_begun": True, "comment": "seen"},
+    ),
+    "model_alias_choose": (
+        "PUT",
+        "projects/payments/environments/staging/model-alias/",
+        {"alias": "candidate"},
+    ),
+    "absences_name_deputy": (
+        "POST",
+        "absences/{absence}/deputies/",
+        {"membership": 1, "person": "sofia"},
+    ),
+    "absences_end": ("POST", "absences/{absence}/end/", None),
+    "artifact_versions_add_authors": (
+        "POST",
+        "artifact-versions/{version}/authors/",
+        {"authors": [{"name": "Dana", "email": "dana@example.com"}]},
+    ),
+    "change_requests_override": (
+        "POST",
+        "change-requests/{number}/override/",
+        {"reason": "It is urgent."},
+    ),
+    "change_requests_review": (
+        "POST",
+        "change-requests/{number}/review/",
+        {"outcome": "accepted", "notes": "Fine."},
+    ),
+    "change_requests_waive": (
+        "POST",
+        "change-requests/{number}/waivers/",
+        {"gate": "tests", "reason": "The runner is down.", "expires_at": DAY},
+    ),
+    "waivers_end": ("POST", "waivers/{waiver}/end/", {"reason": "mended"}),
+    "change_windows_change": ("PATCH", "change-windows/{window}/", {"name": "Night"}),
+    "change_windows_lift": ("POST", "change-windows/{window}/lift/", {"reason": "over"}),
+    "freezes_change": ("PATCH", "freezes/{freeze}/", {"name": "Closing"}),
+    "freezes_lift": ("POST", "freezes/{freeze}/lift/", {"reason": "over"}),
+    "environments_retire": (
+        "POST",
+        "projects/payments/environments/staging/retire/",
+        {"reason": "nobody uses it"},
+    ),
+    "environments_reinstate": ("POST", "projects/payments/environments/staging/reinstate/", {}),
+    "environments_rename": (
+        "POST",
+        "projects/payments/environments/staging/rename/",
+        {"name": "other"},
+    ),
+    "projects_archive": ("POST", "projects/payments/archive/", {"reason": "it has ended"}),
+    "projects_unarchive": ("POST", "projects/payments/unarchive/", {}),
+    "environments_lock": (
+        "POST",
+        "projects/payments/environments/staging/lock/",
+        {"reason": "a test of load"},
+    ),
+    "environments_unlock": ("POST", "projects/payments/environments/staging/unlock/", {}),
+    "gates_connect": (
+        "POST",
+        "projects/payments/gates/",
+        {"system": "gitlab", "url": "https://gitlab.example.com", "account": "acme/payments"},
+    ),
+    "gates_disconnect": ("DELETE", "gates/{gate}/", None),
+    "gates_ask": (
+        "POST",
+        "projects/payments/environments/staging/gate/",
+        {"run": "7", "commit": "a" * 40},
+    ),
+    "gates_report_result": (
+        "POST",
+        "projects/payments/environments/staging/gate/result/",
+        {"run": "7", "result": "succeeded"},
+    ),
+    "trusted_signers_add": (
+        "POST",
+        "projects/payments/trusted-signers/",
+        {"name": "release", "issuer": "https://ci.example", "identity": "nightly"},
+    ),
+    "trusted_signers_remove": (
+        "DELETE",
+        "projects/payments/trusted-signers/{signer}/",
+        None,
+    ),
+    "service_accounts_add_identity": (
+        "POST",
+        "service-accounts/payments-ci/identities/",
+        {"kind": "email", "value": "ci@example.com"},
+    ),
+    "service_accounts_remove_identity": (
+        "DELETE",
+        "service-accounts/payments-ci/identities/{of_machine}/",
+        None,
+    ),
+    "subscriptions_create": (
+        "POST",
+        "subscriptions/",
+        {"channel": "slack", "secret": "chat", "events": ["deployed"], "project": "payments"},
+    ),
+    "subscriptions_change": ("PATCH", "subscriptions/{subscription}/", {"events": ["failed"]}),
+    "subscriptions_test": ("POST", "subscriptions/{subscription}/test/", None),
+    "subscriptions_confirm": ("POST", "subscriptions/{subscription}/confirm/", None),
+    "subscriptions_end": ("DELETE", "subscriptions/{subscription}/", None),
+    "deliveries_send_again": ("POST", "deliveries/{delivery}/send-again/", None),
+}
+OF_THE_PORTAL = {
+    "change_windows_set": ("POST", "change-windows/", PERIOD),
+    "freezes_import": ("POST", "freezes/import/", {"calendar": "x", "projects": ["payments"]}),
+    "freezes_set": ("POST", "freezes/", PERIOD),
+    "evidence_kinds_save": (
+        "POST",
+        "evidence-kinds/",
+        {"definition": {"name": "licences"}, "examples": ["{}"]},
+    ),
+    "projects_create": ("POST", "projects/", {"slug": "new", "name": "New", "risk_tier": "low"}),
+    "teams_create": ("POST", "teams/", {"slug": "crew", "name": "Crew"}),
+    "teams_add_member": ("POST", "teams/team/members/", {"user": "tom"}),
+    "teams_remove_member": ("DELETE", "teams/team/members/tom/", None),
+    "roles_create": (
+        "POST",
+        "roles/",
+        {"slug": "r", "title": "R", "permissions": ["view_project"]},
+    ),
+    "roles_change": ("PATCH", "roles/custom/", {"title": "Other"}),
+    "people_create": ("POST", "people/", {"username": "newcomer"}),
+    "people_change": ("PATCH", "people/tom/", {"full_name": "Tim"}),
+    "people_deactivate": ("POST", "people/tom/deactivate/", None),
+    "people_reactivate": ("POST", "people/tom/reactivate/", None),
+    "people_portal_permissions": ("PUT", "people/tom/portal-permissions/", {"permissions": []}),
+    "people_add_identity": ("POST", "people/tom/identities/", {"kind": "scm_login", "value": "tb"}),
+    "people_remove_identity": ("DELETE", "people/tom/identities/{identity}/", None),
+    "erasures_request": ("POST", "people/tom/erasure/", {"basis": "withdrawn"}),
+    "erasures_confirm": ("POST", "privacy/erasures/1/confirm/", None),
+    "erasures_withdraw": ("POST", "privacy/erasures/1/withdraw/", None),
+    "holds_place": (
+        "POST",
+        "privacy/holds/",
+        {"kind": "subject", "about": "tom", "reason": "matter 12"},
+    ),
+    "holds_lift": ("POST", "privacy/holds/1/lift/", None),
+    "retention_set": ("PUT", "privacy/retention/addresses/", {"days": 90}),
+    "secret_bindings_create": ("POST", "secret-bindings/", {"name": "chat", "directory": "gates"}),
+    "secret_bindings_revoke": ("POST", "secret-bindings/1/revoke/", None),
+    "baseline_policies_activate": (
+        "POST",
+        "baseline-policies/",
+        {"policy": "standard", "version": 1},
+    ),
+    "baseline_policies_remove": ("DELETE", "baseline-policies/standard/", None),
+    "baseline_policies_replay": ("POST", "baseline-policies/standard/replay/", {"version": 1}),
+    "policies_create": ("POST", "policies/", {"name": "strict"}),
+    "policy_versions_save": ("POST", "policies/standard/versions/", {"gates": []}),
+    "policy_versions_publish": ("POST", "policies/standard/versions/1/publish/", None),
+    "audit_destinations_create": (
+        "POST",
+        "audit/destinations/",
+        {"name": "other", "kind": "file", "file_name": "other.jsonl"},
+    ),
+    "audit_destinations_change": (
+        "PATCH",
+        "audit/destinations/{destination}/",
+        {"format": "ocsf"},
+    ),
+    "audit_destinations_remove": ("DELETE", "audit/destinations/{destination}/", None),
+    "audit_destinations_pause": (
+        "POST",
+        "audit/destinations/{destination}/pause/",
+        {"why": "why not"},
+    ),
+    "audit_destinations_resume": ("POST", "audit/destinations/{destination}/resume/", None),
+    "audit_destinations_replay": (
+        "POST",
+        "audit/destinations/{destination}/replay/",
+        {"from_index": 0},
+    ),
+    "audit_destinations_test": ("POST", "audit/destinations/{destination}/test/", None),
+    "audit_dead_letters_send_again": (
+        "POST",
+        "audit/destinations/{destination}/dead-letters/send-again/",
+        {},
+    ),
+    "audit_dead_letters_dismiss": (
+        "POST",
+        "audit/destinations/{destination}/dead-letters/dismiss/",
+        {"why": "no"},
+    ),
+    "audit_views_save": ("POST", "audit/views/", {"name": "Denied", "filter": {}}),
+    "audit_views_replace": ("PUT", "audit/views/{view}/", {"name": "Other", "filter": {}}),
+    "audit_views_rename": ("PATCH", "audit/views/{view}/", {"name": "Other"}),
+    "audit_views_delete": ("DELETE", "audit/views/{view}/", None),
+    "clusters_create": ("POST", "clusters/", {"name": "east"}),
+    "audit_packs_request": ("POST", "audit/packs/", {"project": "payments"}),
+}
+READING = {"audit_packs_request"}  # a pack holds what its reader may read, and no more
+OF_ONES_OWN = {
+    "deliveries_send_again",
+    "subscriptions_change",
+    "subscriptions_confirm",
+    "subscriptions_end",
+    "subscriptions_test",
+}
+"""What only its owner and those who manage the project see."""
+WITHOUT_ROLE = {
+    "change_requests_comment": "whoever sees it may ask",
+    "change_requests_check": "nothing is kept of the question",
+    "absences_announce": "everybody says when they are away themselves",
+    "gate_calls_take": "the signature of the CI system is the permission",
+    "ci_tokens_exchange": "the CI's signature is the permission",
+    "my_tokens_issue": "everybody issues their own",
+    "deployments_report": "the token of the call is the permission",
+    "mlflow_webhooks_take": "MLflow's signature is the permission",
+    "signals_take": "the source's token is the permission",
+}
+WRITES = IN_PROJECT | OF_THE_PORTAL
+
+
+@pytest.fixture
+def furnished(world):
+    """One of everything, and how to name it."""
+    from tests.support.sample_objects import furnish  # noqa: PLC0415 -- only here
+
+    return furnish(world)
+
+
+def send(client, call, names):
+    method, address, body = call
+    path = f"/api/v1/{address.format(**names)}"
+    return (
+        client.generic(method, path, b"")
+        if body is None
+        else getattr(client, method.lower())(path, body)
+    )
+
+
+def test_every_write_of_the_api_is_tried_here():
+    written = {
+        operation["operationId"]
+        for path in load_schema()["paths"].values()
+        for method, operation in path.items()
+        if method != "get"
+    }
+    assert written == WRITES.keys() | WITHOUT_ROLE.keys()
+
+
+def test_nobody_writes_without_a_token(world, furnished, nobody):
+    for name, call in WRITES.items():
+        answer = send(nobody, call, furnished)
+        assert (answer.status_code, name) == (401, name)
+        assert answer.json()["code"] == "not_authenticated"
+
+
+def test_a_token_that_only_reads_writes_nothing(world, furnished):
+    reader = world.as_("admin", "read")
+    for name, call in WRITES.items():
+        if name in READING:
+            continue
+        answer = send(reader, call, furnished)
+        assert (answer.status_code, name) == (403, name)
+        assert answer.json()["required_scope"] in {
+            "admin",
+            "artifacts",
+            "releases",
+            "changes",
+            "approve",
+        }
+
+
+def test_the_wrong_role_may_see_and_not_write(world, furnished):
+    for name, call in WRITES.items():
+        answer = send(world.as_("vera"), call, furnished)
+        refused = (404, "not_found") if name in OF_ONES_OWN else (403, "not_permitted")
+        assert (answer.status_code, answer.json()["code"], name) == (*refused, name)
+
+
+def test_what_belongs_to_another_project_is_not_there(world, furnished):
+    for name, call in IN_PROJECT.items():
+        answer = send(world.as_("olga"), call, furnished)
+        assert (answer.status_code, answer.json()["code"], name) == (404, "not_found", name)
+
+
+def test_a_body_that_is_no_object_is_refused_by_name(world, furnished):
+    admin = world.as_("admin")
+    for name, call in WRITES.items():
+        if call[2] and name != "policy_versions_save":
+            answer = send(admin, (*call[:2], ["not", "an", "object"]), furnished)
+            assert (answer.status_code, name) == (400, name)
+
+
+def test_a_field_that_nobody_knows_is_refused_by_name(world, furnished):
+    admin = world.as_("admin")
+    for name, call in WRITES.items():
+        if call[2] and name != "policy_versions_save":
+            answer = send(admin, (*call[:2], {**call[2], "surprise": 1}), furnished)
+            assert (answer.status_code, name) == (400, name)
+            assert "surprise" in answer.json()["errors"], name
+
+
+@pytest.mark.slow
+def test_no_refused_call_left_anything_behind(world, furnished):
+    from audit.models import Event  # noqa: PLC0415 -- only here
+
+    before = Event.objects.count()
+    for call in WRITES.values():
+        send(world.as_("vera"), call, furnished)
+    for call in IN_PROJECT.values():
+        send(world.as_("olga"), call, furnished)
+    assert Event.objects.count() == before

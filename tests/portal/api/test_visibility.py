@@ -1,0 +1,101 @@
+"""What hand-written statements let through is what the querysets let through."""
+
+from datetime import timedelta
+
+import pytest
+from django.utils import timezone
+
+from catalog.access.project_permissions import get_project_permissions
+from catalog.access.visible_project import find_project_with_permissions, find_visible_project
+from catalog.models import Environment, EnvironmentUserObjectPermission, Project, User
+from catalog.models import ProjectUserObjectPermission as Grant
+from catalog.permissions import (
+    ENVIRONMENT_PERMISSIONS,
+    PROJECT_PERMISSIONS,
+    ROLE_ONLY_PERMISSIONS,
+    has_permission,
+    is_administrator,
+)
+from tests import factories
+
+
+@pytest.fixture
+def people(world):
+    """Everybody there is, one of them with a role that ended an hour ago, one deactivated."""
+    _ = world.project, world.other_project, world.machine
+    factories.person("olga")
+    Grant.objects.filter(user__username="vera").update(
+        expires_at=timezone.now() - timedelta(hours=1)
+    )
+    User.objects.filter(username="ines").update(is_active=False)
+    return list(User.objects.all())
+
+
+def test_a_project_is_found_by_those_to_whom_it_is_visible(people):
+    for user in (user for user in people if user.is_active):
+        for project in Project.objects.all():
+            visible = Project.objects.visible_to(user).filter(pk=project.pk).exists()
+            assert (find_visible_project(project.slug, caller=user) is not None) == visible, user
+
+
+def test_a_verb_is_allowed_to_those_who_hold_it(people):
+    for user in (user for user in people if user.is_active and not is_administrator(user)):
+        for project in Project.objects.all():
+            for permission in PROJECT_PERMISSIONS:
+                permissions = Grant.objects.held_by(user, permission.codename)
+                expected = permissions.filter(content_object=project).exists()
+                assert has_permission(user, permission, project) == expected, (user, permission)
+        for environment in Environment.objects.all():
+            for permission in ENVIRONMENT_PERMISSIONS:
+                permissions = EnvironmentUserObjectPermission.objects.held_by(
+                    user, permission.codename
+                )
+                expected = permissions.filter(content_object=environment).exists()
+                assert has_permission(user, permission, environment) == expected, (user, permission)
+
+
+def test_who_is_deactivated_is_allowed_nothing_although_their_session_says_otherwise(people):
+    stale = next(user for user in people if user.username == "ines")
+    stale.is_active = True
+    project = Project.objects.get(slug="payments")
+    assert not any(has_permission(stale, permission, project) for permission in PROJECT_PERMISSIONS)
+
+
+def test_what_is_held_is_what_the_querysets_say(people):
+    for user in (user for user in people if user.is_active):
+        for project in Project.objects.all():
+            permissions = get_project_permissions(project, user)
+            for permission in PROJECT_PERMISSIONS - ROLE_ONLY_PERMISSIONS:
+                assert permissions.has(permission) == has_permission(user, permission, project), (
+                    user,
+                    permission,
+                )
+            for environment in project.environments.all():
+                for permission in ENVIRONMENT_PERMISSIONS:
+                    expected = has_permission(user, permission, environment)
+                    assert permissions.has(permission, environment.pk) == expected, (
+                        user,
+                        permission,
+                    )
+
+
+def test_a_project_and_what_is_held_there_are_read_together(people):
+    for user in (user for user in people if user.is_active):
+        for project in Project.objects.all():
+            found = find_project_with_permissions(project.slug, caller=user)
+            visible = Project.objects.visible_to(user).filter(pk=project.pk).exists()
+            assert found == ((project, get_project_permissions(project, user)) if visible else None)
+
+
+def test_visible_projects_are_those_with_a_live_view_permission(people):
+    for user in (user for user in people if not user.is_superuser):
+        grants = Grant.objects.held_by(user, "view_project")
+        expected = {grant.content_object for grant in grants}
+        assert set(Project.objects.visible_to(user)) == expected, user
+
+
+def test_deactivated_user_sees_no_project_with_a_stale_user_object(people):
+    stale = next(user for user in people if user.username == "ines")
+    stale.is_active = True
+    assert not Project.objects.visible_to(stale).exists()
+    assert find_visible_project("payments", caller=stale) is None

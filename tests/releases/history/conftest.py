@@ -1,0 +1,26 @@
+import pytest
+
+
+@pytest.fixture
+def ground(kept_ground):
+    """Staging is deployed manually and needs no approvals."""
+    kept_ground.reached_by("manual")
+    return kept_ground
+
+
+@pytest.fixture
+def deploy(ground):
+    """Deploy versions, a release or an existing change request to staging."""
+    from deployments.actions.submit_manual_result import submit_manual_result  # noqa: PLC0415 -- needs Django
+    from tests import factories  # noqa: PLC0415 -- needs Django
+    from tests.deployments.scenario import run  # noqa: PLC0415 -- needs Django
+
+    def _deploy(*versions, request=None, result="succeeded", **fields):
+        request = request or ground.request(*versions, **fields)
+        submit_manual_result(
+            run(request).pk, result=result, comment="done", by=factories.person("priya")
+        )
+        request.refresh_from_db()
+        return request
+
+    return _deploy

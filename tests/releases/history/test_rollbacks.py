@@ -1,0 +1,150 @@
+"""Only a return to an earlier good state is a rollback."""
+
+import io
+from datetime import timedelta
+
+import pytest
+from django.utils import timezone
+
+from catalog.errors import InvalidInput, InvalidState
+from catalog.models import get_system_user
+from deployments.actions.submit_manual_result import submit_manual_result
+from deployments.live_state.rollback import roll_back
+from releases.actions.add_evidence import add_evidence
+from releases.actions.reevaluate import reevaluate
+from releases.simulation.dry_run import simulate_change_request
+from tests import factories
+from tests.deployments.scenario import run
+from tests.releases.scenario import TESTS_PASS, junit
+
+
+def rollback(ground, **fields):
+    return roll_back(ground.staging, reason="It fails.", by=factories.person("priya"), **fields)
+
+
+@pytest.mark.parametrize("undone_by", ["rollback", "promotion", "emergency"])
+def test_undone_release_is_not_a_rollback_target(ground, deploy, undone_by):
+    good, bad = deploy(), deploy()
+    back = deploy(release=good.release, kind=undone_by, incident="INC-1")
+    with pytest.raises(InvalidInput, match=f"rolled back by {back.label}"):
+        ground.asked(release=bad.release, kind="rollback")
+    with pytest.raises(InvalidState):
+        rollback(ground)
+    check = simulate_change_request(
+        bad.release, ground.staging, kind="rollback", by=factories.person("priya")
+    )
+    assert "earlier good state" in check.blocking[0]
+
+
+def test_new_label_and_release_do_not_hide_rolled_back_content(ground, deploy):
+    good, broken = deploy(), ground.version()
+    deploy(broken)
+    deploy(release=good.release, kind="rollback")
+    relabelled = ground.version(version="0.0.1", digest=broken.digest)
+    with pytest.raises(InvalidInput, match="earlier good state"):
+        ground.asked(relabelled, kind="rollback")
+
+
+def test_rollback_skips_bad_content_that_was_deployed_in_two_releases(ground, deploy):
+    good, broken = deploy(), ground.version()
+    deploy(broken, ground.version("worker"))
+    twice = [deploy(broken), deploy(broken)]
+    deploy(request=rollback(ground, artifact="payments-api"))
+    for request in twice:
+        request.refresh_from_db()
+        assert request.state == "rolled_back"
+    deploy(kind="emergency", incident="INC-1")
+    assert rollback(ground).release == good.release
+    with pytest.raises(InvalidState, match="no such artifact"):
+        rollback(ground, artifact="unknown")
+
+
+def test_queued_rollback_is_blocked_when_history_moves_past_its_target(ground, deploy):
+    oldest, middle, _ = deploy(), deploy(), deploy()
+    first = ground.request(release=oldest.release, kind="rollback")
+    second = ground.request(release=middle.release, kind="rollback")
+    deploy(request=first)
+    assert run(second) is None
+    assert second.state == "blocked"
+    assert f"rolled back by {first.label}" in " ".join(second.blocking)
+
+
+def test_current_release_is_a_rollback_target_only_after_a_failed_deployment(ground, deploy):
+    current = deploy()
+    with pytest.raises(InvalidInput, match="already deployed"):
+        ground.asked(release=current.release, kind="rollback")
+    failed = run(ground.request())
+    submit_manual_result(
+        failed.pk, result="failed", comment="It crashed.", by=factories.person("priya")
+    )
+    assert ground.asked(release=current.release, kind="rollback").state == "queued"
+
+
+def test_content_deployed_again_by_a_regular_change_is_a_good_state_again(ground, deploy):
+    good, suspect = deploy(), deploy()
+    deploy(release=good.release, kind="rollback")
+    deploy(release=suspect.release, kind="emergency", incident="INC-1")
+    deploy(kind="emergency", incident="INC-1")
+    assert rollback(ground).release == suspect.release
+
+
+def test_release_that_reverted_one_artifact_can_be_rolled_back_as_a_whole(ground, deploy):
+    values = ground.version("values", kind="file")
+    deploy(ground.version(), values)
+    good = deploy(ground.version(), ground.version("values", kind="file"))
+    bad = deploy(ground.version(), values)
+    assert deploy(request=rollback(ground)).release == good.release
+    with pytest.raises(InvalidInput, match="earlier good state"):
+        ground.asked(release=bad.release, kind="rollback")
+
+
+def test_environment_page_offers_only_earlier_good_states(ground, deploy, client):
+    oldest, good, bad = deploy(), deploy(), deploy()
+    deploy(request=rollback(ground))
+    client.force_login(factories.person("priya"))
+    page = client.get("/projects/payments/environments/staging/").content.decode()
+    offered = [f"release={request.release_id}&amp;" in page for request in (oldest, good, bad)]
+    assert offered == [True, False, False]
+
+
+def test_failed_rollback_can_be_retried(ground, deploy):
+    good, _ = deploy(), deploy()
+    deploy(request=rollback(ground), result="failed")
+    assert deploy(request=rollback(ground)).release == good.release
+
+
+@pytest.fixture
+def later(monkeypatch):
+    """Move the clock four days ahead."""
+    now = timezone.now
+    return lambda: monkeypatch.setattr(timezone, "now", lambda: now() + timedelta(days=4))
+
+
+def upload(version, report, **fields):
+    stream = io.BytesIO(report)
+    add_evidence(version, kind="junit", stream=stream, by=factories.person("priya"), **fields)
+
+
+@pytest.mark.parametrize("limit", ["max_age_hours", "valid_until"])
+def test_expired_evidence_warns_on_a_rollback_and_blocks_a_promotion(ground, deploy, later, limit):
+    version, by_age = ground.version(), limit == "max_age_hours"
+    upload(version, junit(), valid_until=None if by_age else timezone.now() + timedelta(days=1))
+    good, _ = deploy(version), deploy()
+    ground.policy("fresh", gates=[TESTS_PASS | ({"max_age_hours": 72} if by_age else {})])
+    later()
+    assert ground.asked(version).state == "blocked"
+    back = ground.asked(release=good.release, kind="rollback")
+    result = back.gate_results.get(name="tests")
+    assert (back.state, result.outcome) == ("queued", "warn")
+    assert "Expired evidence does not block a rollback" in result.detail
+
+
+def test_missing_or_failing_evidence_still_blocks_a_rollback(ground, deploy, later):
+    version = ground.version()
+    good, _ = deploy(version), deploy()
+    ground.policy("fresh", gates=[TESTS_PASS | {"max_age_hours": 72}])
+    back = ground.asked(release=good.release, kind="rollback")
+    assert back.state == "blocked"
+    upload(version, junit(failed=1))
+    later()
+    assert reevaluate(back.number, by=get_system_user()).state == "blocked"

@@ -1,0 +1,136 @@
+"""Standard changes are classified by semantic version and by the history of the digest."""
+
+from functools import partial
+
+import pytest
+
+from catalog.models import get_system_user
+from releases.actions.approve import approve
+from releases.actions.reevaluate import reevaluate
+from releases.actions.reject import reject
+from releases.contents.version_order import is_prerelease
+from tests import factories
+from tests.releases.scenario import ENGINEERING, SECURITY
+
+PATCH = {"largest_jump": "patch"}
+
+
+@pytest.fixture
+def ground(ground):
+    """Versions have a known author, because any warning rules out a standard change."""
+    ground.version = partial(ground.version, authors=[{"email": factories.person("ines").email}])
+    return ground
+
+
+def allow(ground, standard=PATCH, approvals=(SECURITY,)):
+    rollback = {"approvals": []}
+    ground.policy("standard", standard=standard, approvals=list(approvals), rollback=rollback)
+
+
+def reasons(request):
+    assert request.state == "awaiting_approval"
+    return " ".join(request.notices)
+
+
+def reject_request(request):
+    digest = request.statement.digest
+    reject(request.number, statement_digest=digest, comment="No.", by=factories.person("sofia"))
+
+
+@pytest.mark.parametrize(
+    ("deployed", "requested", "reason"),
+    [
+        ("1.4.1", "v1.4.2", None),
+        ("1.4.2-rc.1", "1.4.2", None),
+        ("1.4.1", "1.4.2+build.5", None),
+        ("1.4.2", "1.4.2-rc.1", "is a pre-release"),
+        ("1.4.1", "1.4.2-rc.1", "is a pre-release"),
+        ("1.4.1", "1.4.2.7", "more than a patch step"),
+        ("1234567", "1234567-1", "more than a patch step"),
+    ],
+)
+def test_version_labels(ground, deploy, deployed, requested, reason):
+    deploy(ground.version(version=deployed))
+    allow(ground)
+    request = ground.asked(ground.version(version=requested))
+    assert request.state == "queued" if reason is None else reason in reasons(request)
+
+
+def test_numeric_commit_hash_is_not_a_major_version(ground, deploy):
+    deploy(ground.version(version="1234567"))
+    allow(ground, {"largest_jump": "major"})
+    assert "more than a major step" in reasons(ground.asked(ground.version(version="7654321")))
+
+
+def test_prerelease_needs_approvers_without_a_version_condition(ground, deploy):
+    deploy()
+    allow(ground, {"max_artifacts": 1})
+    assert "is a pre-release" in reasons(ground.asked(ground.version(version="2.0.0rc1")))
+
+
+def test_prerelease_labels_of_other_schemes():
+    assert all(map(is_prerelease, ["1.4.2.dev1", "1.4.2b1", "1.4.2.RC1", "1.4.2.0-SNAPSHOT"]))
+    assert not any(map(is_prerelease, ["1.4.2.post1", "2026.01.5", "3b1a9c1", "1.4.2.RELEASE"]))
+
+
+@pytest.mark.parametrize("how", ["rolled back", "failed", "rejected"])
+def test_adverse_history_follows_the_digest_to_a_new_label(ground, deploy, how):
+    good, bad = deploy(ground.version(version="1.4.1")), ground.version(version="1.4.2")
+    allow(ground)
+    if how == "rejected":
+        earlier = ground.asked(bad, ground.version("worker"))
+        reject_request(earlier)
+    else:
+        earlier = deploy(bad, result="failed" if how == "failed" else "succeeded")
+    if how == "rolled back":
+        deploy(release=good.release, kind="rollback")
+    for version in (bad, ground.version(version="1.4.3", digest=bad.digest)):
+        assert f"{earlier.label} ({how})" in reasons(ground.asked(version))
+    assert ground.asked(ground.version(version="1.4.4")).state in {"queued", "scheduled"}
+
+
+def test_rejection_in_another_environment_does_not_count(ground, deploy):
+    deploy(ground.version(version="1.4.1"))
+    allow(ground)
+    patch = ground.version(version="1.4.2")
+    reject_request(ground.asked(patch, environment=ground.production))
+    assert ground.asked(patch).state == "queued"
+
+
+def test_old_content_under_a_higher_label_needs_approvers(ground, deploy):
+    old = ground.version(version="1.4.0")
+    deploy(old)
+    deploy(ground.version(version="1.4.1"))
+    allow(ground)
+    request = ground.asked(ground.version(version="1.4.2", digest=old.digest))
+    assert "later replaced" in reasons(request)
+
+
+def test_second_label_does_not_shrink_a_version_jump(ground, deploy):
+    deployed = ground.version(version="1.4.1")
+    deploy(deployed)
+    allow(ground)
+    disguised = ground.version(version="1.4.2", digest=ground.version(version="2.0.0").digest)
+    assert "same digest as 2.0.0" in reasons(ground.asked(disguised))
+    stepping_stone = ground.version(version="3.0.0", digest=deployed.digest)
+    assert "relabels the deployed version" in reasons(ground.asked(stepping_stone))
+
+
+def test_rejection_of_the_same_content_stops_a_queued_standard_change(ground, deploy):
+    deploy(ground.version(version="1.4.1"))
+    allow(ground)
+    patch = ground.version(version="1.4.2")
+    queued = ground.request(patch)
+    reject_request(ground.asked(patch, ground.version("worker")))
+    assert "(rejected)" in reasons(reevaluate(queued.number, by=get_system_user()))
+
+
+def test_approval_survives_another_reason_why_the_change_is_not_standard(ground, deploy):
+    deploy(ground.version(version="1.4.1"))
+    allow(ground, approvals=(SECURITY, ENGINEERING))
+    minor = ground.version(version="1.5.0")
+    waiting = ground.asked(minor)
+    approve(waiting.number, statement_digest=waiting.statement.digest, by=factories.person("sofia"))
+    reject_request(ground.asked(minor))
+    assert "(rejected)" in reasons(reevaluate(waiting.number, by=get_system_user()))
+    assert waiting.approvals.get().voided_at is None

@@ -1,0 +1,199 @@
+"""Bills of materials: the same facts from every form, and licences that are judged as a whole."""
+
+import io
+import json
+
+import pytest
+
+from releases.gates.checks import LicenseCheck, UnknownLicenseAction
+from releases.gates.gate import Gate, GateItem, OnFail
+from releases.gates.licenses import evaluate_licenses
+from releases.states import GateVerdict
+from report_formats import EvidenceRejected
+from report_formats.kinds.sbom import Sbom
+from report_formats.outcomes import EvidenceOutcome
+
+KIND = Sbom()
+IMAGE = GateItem("api", "image", "1", f"sha256:{'a' * 64}")
+DIGEST = "sha256:" + "b" * 64
+_PURL = "pkg:npm/left@1"
+_SPDX_3 = "https://spdx.org/rdf/3.0.1/spdx-context.jsonld"
+
+# An image with one component under "MIT OR GPL-3.0-only", in each form.
+FORMS = {
+    "cyclonedx": {
+        "bomFormat": "CycloneDX",
+        "specVersion": "1.6",
+        "metadata": {"component": {"name": "api", "purl": f"pkg:oci/api@{DIGEST}"}},
+        "components": [
+            {
+                "type": "library",
+                "name": "left",
+                "version": "1",
+                "purl": _PURL,
+                "licenses": [{"expression": "MIT OR GPL-3.0"}],
+            },
+            {"type": "file", "name": "/bin/left"},
+            {"type": "library", "name": "builder", "scope": "excluded"},
+        ],
+    },
+    "cyclonedx in xml": f"""<?xml version="1.0"?><bom xmlns="http://cyclonedx.org/schema/bom/1.5">
+        <metadata><component><name>api</name><purl>pkg:oci/api@{DIGEST}</purl></component></metadata>
+        <components><component type="library"><name>left</name><version>1</version>
+        <licenses><expression>MIT OR GPL-3.0</expression></licenses><purl>{_PURL}</purl></component>
+        </components>
+        </bom>""",
+    "spdx 2.3": {
+        "spdxVersion": "SPDX-2.3",
+        "documentDescribes": ["SPDXRef-image"],
+        "packages": [
+            {
+                "SPDXID": "SPDXRef-image",
+                "name": "api",
+                "externalRefs": [
+                    {"referenceType": "purl", "referenceLocator": f"pkg:oci/api@{DIGEST}"}
+                ],
+            },
+            {
+                "SPDXID": "SPDXRef-left",
+                "name": "left",
+                "versionInfo": "1",
+                "licenseConcluded": "NOASSERTION",
+                "licenseDeclared": "MIT OR GPL-3.0",
+                "externalRefs": [{"referenceType": "purl", "referenceLocator": _PURL}],
+            },
+        ],
+    },
+    "spdx 3": {
+        "@context": _SPDX_3,
+        "@graph": [
+            {"type": "SpdxDocument", "rootElement": ["urn:api"]},
+            {
+                "type": "software_Package",
+                "spdxId": "urn:api",
+                "name": "api",
+                "software_packageUrl": f"pkg:oci/api@{DIGEST}",
+            },
+            {
+                "type": "software_Package",
+                "spdxId": "urn:left",
+                "name": "left",
+                "software_packageVersion": "1",
+                "software_packageUrl": _PURL,
+            },
+            {
+                "type": "simplelicensing_LicenseExpression",
+                "spdxId": "urn:both",
+                "simplelicensing_licenseExpression": "MIT OR GPL-3.0",
+            },
+            {
+                "type": "Relationship",
+                "relationshipType": "hasDeclaredLicense",
+                "from": "urn:left",
+                "to": ["urn:both"],
+            },
+        ],
+    },
+    "syft": {
+        "descriptor": {"name": "syft"},
+        "schema": {"version": "16"},
+        "source": {"name": "api", "metadata": {"repoDigests": [f"registry/api@{DIGEST}"]}},
+        "artifacts": [
+            {
+                "name": "left",
+                "version": "1",
+                "purl": _PURL,
+                "licenses": [{"value": "MIT OR GPL-3.0", "spdxExpression": "MIT OR GPL-3.0"}],
+            }
+        ],
+    },
+}
+
+
+def read(document):
+    raw = document if isinstance(document, str) else json.dumps(document)
+    return KIND.parse(io.BytesIO(raw.encode()), limit=10**7)
+
+
+@pytest.mark.parametrize("document", FORMS.values(), ids=FORMS)
+def test_every_form_says_the_same(document):
+    parsed = read(document)
+    assert parsed.outcome is EvidenceOutcome.PASS
+    assert parsed.about == (DIGEST,)
+    assert parsed.facts["components"] == 1
+    assert parsed.facts["licenses"] == {"MIT": 1, "GPL-3.0-only": 1}
+    assert parsed.facts["expressions"] == [
+        {"expression": "MIT OR GPL-3.0-only", "components": 1, "packages": [_PURL]}
+    ]
+
+
+@pytest.mark.parametrize(
+    "document",
+    [
+        {"bomFormat": "CycloneDX", "components": []},
+        {"spdxVersion": "SPDX-2.3"},
+        {"@context": _SPDX_3, "@graph": []},
+    ],
+)
+def test_a_bill_without_a_component_is_no_pass(document):
+    assert read(document).outcome is EvidenceOutcome.INCONCLUSIVE
+
+
+def test_another_context_could_mean_anything():
+    with pytest.raises(EvidenceRejected, match="names could mean anything"):
+        read({"@context": "https://example.org/spdx", "@graph": []})
+
+
+def test_flaws_beside_the_components_are_named():
+    flawed = {**FORMS["cyclonedx"], "vulnerabilities": [{"id": "CVE-1"}]}
+    assert "1 vulnerability too" in read(flawed).summary
+
+
+def under(*licenses, **rule):
+    components = [
+        {
+            "type": "library",
+            "name": f"p{number}",
+            "purl": f"pkg:npm/%40acme/p{number}@1",
+            "licenses": [{"license": {"name": each}}] if each else [],
+        }
+        for number, each in enumerate(licenses)
+    ]
+    facts = read({"bomFormat": "CycloneDX", "components": components}).facts
+    asked = LicenseCheck(**rule)
+    gate = Gate("licences", licenses=asked, on_fail=OnFail(rule.pop("on_fail", "block")))
+    return evaluate_licenses(gate, asked, IMAGE, facts)
+
+
+@pytest.mark.parametrize(
+    ("licence", "verdict"),
+    [
+        ("MIT OR GPL-3.0-only", "pass"),
+        ("MIT AND GPL-3.0-only", "fail"),
+        ("GPL-2.0+", "fail"),
+        ("GPL-2.0-only WITH Classpath-exception-2.0", "pass"),
+        ("GPL-2.0-only WITH GCC-exception-2.0", "fail"),
+        ("Apache License, Version 2.0", "inconclusive"),
+        ("", "inconclusive"),
+        ("MIT OR", "inconclusive"),
+    ],
+)
+def test_the_whole_expression_decides(licence, verdict):
+    rule = {"deny": ("GPL-*",), "allow": ("GPL-2.0-only WITH Classpath-exception-2.0", "MIT")}
+    assert under(licence, **rule).outcome == verdict
+
+
+def test_a_licence_that_is_not_on_the_list_is_denied():
+    assert under("MIT", "Zlib", allow=("MIT",)).outcome is GateVerdict.FAIL
+
+
+def test_unknown_licences_pass_where_the_policy_says_so():
+    assert under("", "in-house", unknown=UnknownLicenseAction.ALLOW).outcome is GateVerdict.PASS
+
+
+def test_an_exception_holds_for_the_package_it_names_only():
+    excepted = ("pkg:npm/%40acme/p0",)
+    assert under("GPL-3.0-only", deny=("GPL-*",), excepted=excepted).outcome is GateVerdict.PASS
+    said = under("GPL-3.0-only", "GPL-3.0-only", deny=("GPL-*",), excepted=excepted)
+    assert said.outcome is GateVerdict.FAIL
+    assert "GPL-3.0-only is denied: pkg:npm/%40acme/p1@1" in said.sentence

@@ -1,0 +1,76 @@
+"""A report whose kind nobody said: found out, or refused with what to do."""
+
+import io
+
+import pytest
+
+from report_formats import EvidenceRejected
+from report_formats.detection import detect_report_kind
+from report_formats.discovery import get_uploadable_kinds
+from report_formats.sniffing import preview_report
+
+LIMIT = 10**6
+REPORTS = {
+    "api_changes": b'[{"id": "api-removed", "text": "removed", "level": 3}]',
+    "ansible": b'{"plays": [], "stats": {}}',
+    "manifest_diff": b'[{"kind": "Service", "name": "api", "changeType": "ADD"}]',
+    "scorecard": b'{"scorecard": {}, "checks": [], "score": 7}',
+    "web_quality": b'{"lighthouseVersion": "12", "categories": {}}',
+    "config_checks": b'{"check_type": "kubernetes", "summary": {}}',
+    "load": b'{"Total": {"sampleCount": 200, "errorCount": 1, "pct2ResTime": 30}}',
+    "llm_eval": b'{"results": {}, "versions": {}, "n-shot": {}}',
+    "model_tests": b'{"type": "SuiteResult", "results": []}',
+    "quality_gate": b'{"projectStatus": {"status": "OK", "conditions": []}}',
+    "coverage": b"\xef\xbb\xbfSF:a.c\nDA:1,1\n",
+    "datasets": b'{"schema": "gatehouse.datasets/v1", "datasets": []}',
+    "dvc": b"schema: '2.0'\nstages:\n  prepare: {}\n",
+    "evidently": b'{"metrics": [], "tests": []}',
+    "fairness": b'{"schema": "gatehouse.fairness/v1", "slices": []}',
+    "great_expectations": b'{"success": true, "statistics": {}, "results": []}',
+    "junit": '<?xml version="1.0" encoding="UTF-16"?><testsuites/>'.encode("utf-16"),
+    "metrics": b'{"schema": "gatehouse.metrics/v1", "auc": 1}',
+    "sarif": b'{"version": "2.1.0", "runs": []}',
+    "sbom": b'<bom xmlns="http://cyclonedx.org/schema/bom/1.6"/>',
+    "plan": b'{"format_version": "1.2", "resource_changes": []}',
+    "provenance": b'{"_type": "https://in-toto.io/Statement/v1", "predicateType": "x"}',
+    "image_index": b'{"schemaVersion": 2, "manifests": []}',
+    "vex": b'{"@context": "https://openvex.dev/ns/v0.2.0", "statements": []}',
+    "vulnerabilities": b'{"type": "auditSummary", "data": {}}\n{"type": "auditAdvisory", "data": {}}\n',
+}
+
+
+@pytest.mark.parametrize("kind", REPORTS)
+def test_a_report_looks_like_its_kind_and_like_no_other(kind):
+    look = preview_report(io.BytesIO(REPORTS[kind]), limit=LIMIT)
+    assert [each.kind for each in get_uploadable_kinds() if each.looks_like(look)] == [kind]
+
+
+def test_every_kind_is_recognised():
+    assert REPORTS.keys() == {kind.kind for kind in get_uploadable_kinds()}
+
+
+def test_the_report_is_read_from_its_beginning_afterwards():
+    stream = io.BytesIO(REPORTS["sarif"])
+    assert detect_report_kind(stream, limit=LIMIT).kind == "sarif"
+    assert stream.tell() == 0
+
+
+@pytest.mark.parametrize(
+    ("raw", "words"),
+    [
+        (b'{"auc": 0.8}', "kind metrics, your own numbers"),
+        (b"hello", "Say which it is"),
+        (b"PK\x03\x04\x14", "This is a ZIP archive. Unpack it"),
+        (b'[{"filePath": "a.js", "messages": []}]', "formatter-sarif"),
+        (b'{"a": 1} and more', "not JSON: Extra data (line 1, column 10)"),
+        (b'<!DOCTYPE pmd SYSTEM "x"><pmd/>', "its SARIF output"),
+        (
+            b'{"version": "1", "runs": [], "success": true, "run_results": {}}',
+            "great_expectations or sarif",
+        ),
+    ],
+)
+def test_what_looks_like_none_or_like_two_is_refused_with_what_to_do(raw, words):
+    with pytest.raises(EvidenceRejected) as refused:
+        detect_report_kind(io.BytesIO(raw), limit=LIMIT)
+    assert words in refused.value.message

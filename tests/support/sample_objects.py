@@ -1,0 +1,211 @@
+"""One of everything in the payments project, and the name of each for the addresses that lead to it."""
+
+from datetime import timedelta
+from uuid import UUID
+
+from django.db import transaction
+from django.utils import timezone
+
+from assurance.access.actions.open_review import open_access_review
+from assurance.destinations.actions.create import create_destination
+from assurance.packs.request import request_pack
+from assurance.packs.scope import PackScope
+from assurance.saved_views.actions import save_view
+from audit.models import Event
+from audit.recording.record import record
+from audit.streaming.spec import DestinationSpec
+from catalog.actions.add_identity import add_identity
+from catalog.actions.create_absence import create_absence
+from catalog.actions.create_role import create_role
+from catalog.actions.create_team import create_team
+from catalog.actions.update_environment import update_environment
+from catalog.models import ApiToken, Identity, Membership, get_system_user
+from deployments.audit_events import DeploymentEvent
+from deployments.models import Deployment
+from integrations.alerts.actions.create_source import create_alert_source
+from integrations.ci_gates.actions.connect import connect_ci_system
+from integrations.ci_identity.actions.create_trust import create_trust
+from integrations.git_providers.actions.add_repository import add_repository
+from integrations.notifications.actions.queue_test_message import queue_test_message
+from integrations.notifications.actions.subscribe import subscribe
+from models_registry.actions.request_retraining import request_retraining
+from models_registry.actions.set_trigger import TriggerSpec, create_trigger
+from models_registry.models import Finding, FindingKind
+from models_registry.sync.findings import open_model_finding
+from releases.actions.add_quarantine import add_quarantine
+from releases.actions.add_trusted_signer import add_trusted_signer
+from releases.actions.create_period import create_period
+from releases.actions.save_card import save_model_card
+from releases.actions.waive import waive_gate
+from releases.models import Evidence
+from tests import factories
+from tests.catalog.protection.helpers import proposed
+from tests.models_registry.scenario import model_of
+from tests.support.api_scenario import ApiWorld
+from tests.support.oidc_issuer import Signer
+
+
+def furnish(world: ApiWorld) -> dict[str, object]:
+    """Fill the world; return what its things are called in addresses."""
+    world.policy()
+    world.as_("admin").put(world.at("environments/staging/target/"), {"executor": "manual"})
+    asked = world.request()
+    factories.person("olga")
+    admin = factories.admin()
+    create_team(slug="team", name="Team", by=admin)
+    create_role(slug="custom", title="C", permissions=["view_project"], by=admin)
+    environment = world.project.environments.get(name="staging")
+    now = timezone.now()
+    with transaction.atomic():
+        deployment = Deployment.objects.create(
+            change_request_id=asked["number"],
+            environment=environment,
+            give_up_at=now,
+            lease_until=now,
+        )
+        record(DeploymentEvent.STARTED, subject=deployment, by=get_system_user(), worker="worker")
+    finding = _model_finding(world.project)
+    create_alert_source(name="prometheus", kind="alertmanager", project=world.project, by=admin)
+    wanted = DestinationSpec(name="siem", kind="file", file_name="audit.jsonl")
+    destination = create_destination(wanted, by=admin)
+    told = subscribe(
+        channel="slack", secret="chat", events=["deployed"], project=world.project, by=admin
+    )
+    retraining = _retraining_of(finding.model)
+    event = Event.objects.filter(project="payments").first()
+    return {
+        "registry": finding.model.registry_id,
+        "model": finding.model.pk,
+        "trigger": retraining.trigger.pk,
+        "retraining": retraining.pk,
+        "finding": finding.pk,
+        "found": _found_in(environment).pk,
+        "review": open_access_review(world.project, owner=admin, by=admin).pk,
+        "membership": Membership.objects.get(project=world.project, user__username="tom").pk,
+        "token": ApiToken.objects.filter(user=world.machine.user).first().pk,
+        "version": world.version()["id"],
+        "signer": add_trusted_signer(
+            world.project, name="ci", issuer="https://ci.example", identity="release", by=admin
+        ).pk,
+        "bar": add_quarantine(
+            factories.version(world.project, "leaky"), reason="It leaks.", by=admin
+        ).pk,
+        "absence": _absence().pk,
+        "subscription": told.pk,
+        "delivery": queue_test_message(told.pk, by=admin).pk,
+        "gate": connect_ci_system(world.project, system="pipeline", by=admin).pk,
+        "repository": add_repository(
+            world.project, address="https://github.com/acme/payments", by=admin
+        ).pk,
+        "of_machine": _identity_of(world.machine.user).pk,
+        "waiver": _waiver(world).pk,
+        "freeze": _period(world.project, "freeze").pk,
+        "window": _period(world.project, "window").pk,
+        "carded": _carded(world.project).pk,
+        "evidence": Evidence.objects.first().pk,
+        "release": asked["release"]["id"],
+        "sealed": asked["release"]["version"],
+        "trust": _trust(world).pk,
+        "number": asked["number"],
+        "deployment": deployment.pk,
+        "destination": destination.pk,
+        "view": save_view("Mine", "", by=admin).pk,
+        "identity": Identity.objects.filter(user__username="tom").first().pk,
+        "pack": request_pack(PackScope(project="payments"), by=admin).pk,
+        "event": event.pk,
+        "uid": event.uid,
+        "stream": event.stream,
+        "config_change": _config_change(world.project).pk,
+    }
+
+
+def _config_change(project):
+    """A pending proposal to turn off the protection of production."""
+    production, oskar = project.environments.get(name="production"), factories.person("oskar")
+    update_environment(production, protected=True, by=oskar)
+    return proposed(lambda: update_environment(production, protected=False, by=oskar))
+
+
+def _absence():
+    """Somebody of the project is away."""
+    tom, now = factories.person("tom"), timezone.now()
+    return create_absence(tom, starts_at=now, ends_at=now + timedelta(days=1), by=tom)
+
+
+def _identity_of(machine):
+    """A name under which the project's machine commits."""
+    return add_identity(machine, kind="email", value="bot@example.com", by=factories.admin())
+
+
+def _trust(world):
+    """A repository whose jobs may act as the project's machine."""
+    return create_trust(
+        world.machine,
+        issuer="https://agent.buildkite.com",
+        claims=dict.fromkeys(["organization_id", "pipeline_id"], str(UUID(int=7))),
+        keys={"keys": [Signer(curve=True).public]},
+        by=factories.admin(),
+    )
+
+
+def _waiver(world):
+    """A gate that nothing has satisfied, waived."""
+    untested = world.request(world.release(tested=False))
+    until = timezone.now() + timedelta(days=1)
+    by = factories.person("sofia")
+    return waive_gate(untested["number"], gate="tests", reason="payments", expires_at=until, by=by)
+
+
+def _period(project, kind):
+    """A freeze or a change window, that holds nothing here."""
+    times = {
+        "starts_at": timezone.now() + timedelta(days=60),
+        "ends_at": timezone.now() + timedelta(days=61),
+    }
+    about = {
+        "name": "Closing",
+        "reason": "For payments.",
+        "projects": [project],
+        "tiers": ["testing"],
+    }
+    return create_period(kind, **about, **times, by=factories.admin())
+
+
+def _carded(project):
+    """A model version with a card."""
+    version = factories.version(project, "scorer", kind="model")
+    save_model_card(version, {"task": "classification"}, by=factories.admin())
+    return version
+
+
+def _model_finding(project):
+    """Something changed in the project's model registry."""
+    sentence, by = "It was deleted in MLflow.", factories.admin()
+    model = model_of(project)
+    with transaction.atomic():
+        return open_model_finding(model, FindingKind.MODEL_DELETED, sentence, by=by)
+
+
+def _found_in(environment):
+    """Something is wrong about what runs there."""
+    with transaction.atomic():
+        sentence = "kubectl-set set api/app to another image."
+        found = Finding.objects.create(
+            project=environment.project,
+            environment=environment,
+            kind="changed_by_hand",
+            place="api/app",
+            sentence=sentence,
+        )
+        record(
+            DeploymentEvent.FINDING_OPENED, subject=environment, by=get_system_user(), what=sentence
+        )
+    return found
+
+
+def _retraining_of(model):
+    """The model is to be trained again."""
+    admin = factories.admin()
+    spec = TriggerSpec(kind="webhook", address="https://t.example.com/", secret="payments")
+    create_trigger(model.registry.project, model, spec, by=admin)
+    return request_retraining(model, reason="drift", by=admin)
