@@ -106,7 +106,7 @@ def _set_up(host: Machine, options: argparse.Namespace, *, serving: bool) -> Ben
 
 
 def _run_benchmark(name: str, context: BenchmarkContext) -> list[report.Row]:
-    module = importlib.import_module(f"benchmarks.questions.{name}")
+    module = importlib.import_module(f"benchmarks.scenarios.{name}")
     # Stop each benchmark's processes afterwards, so they take no CPU from the next one.
     with _report_progress(name), ExitStack() as processes:
         scoped_context = replace(context, machine=replace(context.machine, processes=processes))

@@ -44,7 +44,7 @@ def load_dataset(machine: Machine, size: int) -> Dataset:
             "migrate", "--verbosity", "0", "--run-syncdb",
             DJANGO_SETTINGS_MODULE="benchmarks.baseline.settings",
         )  # fmt: skip
-        seeded = _run_seed(machine, "benchmarks.people", "benchmarks.settings")
+        seeded = _run_seed(machine, "benchmarks.seed", "benchmarks.settings")
         baseline = _run_seed(machine, "benchmarks.baseline.seed", "benchmarks.baseline.settings")
         _multiply(machine, seeded["pattern"], size)
     return Dataset(

@@ -202,7 +202,7 @@ def has_global_permission(user: User, permission: GlobalPermission) -> bool:
 
 def get_permitted_environment_ids(user: User, permission: Permission) -> QuerySet[Any, int]:
     """Return a subquery for the IDs of the environments where the user has the permission."""
-    grants = EnvironmentUserObjectPermission.objects.held_by(user, permission.codename)
+    grants = EnvironmentUserObjectPermission.objects.granted_to(user, permission.codename)
     return grants.values_list("content_object_id", flat=True)
 
 

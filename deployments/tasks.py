@@ -79,7 +79,7 @@ def sweep() -> None:
     """Recover stalled work: lost messages, expired leases, due retries and overdue results."""
     with use_origin(Origin("worker")):
         # A live worker renews its lease within this time.
-        Deployment.objects.from_a_later_clock().update(
+        Deployment.objects.with_skewed_lease().update(
             lease_until=get_lease_expiry(), try_again_at=None
         )
         for number in find_unclaimed_requests():
@@ -90,7 +90,7 @@ def sweep() -> None:
             "pk", flat=True
         ):
             enqueue_auto_rollback(deployment_id)
-        for target_id in TargetTest.objects.forgotten().values_list("pk", flat=True):
+        for target_id in TargetTest.objects.stale().values_list("pk", flat=True):
             enqueue_task(CONNECTION_TEST_TASK, target_id)
         for deployment_id in Deployment.objects.overdue().values_list("pk", flat=True):
             time_out_deployment(deployment_id)

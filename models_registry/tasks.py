@@ -95,7 +95,7 @@ def sweep() -> None:
         AliasOrder.objects.waiting().values_list("model__registry_id", flat=True)
     ):
         enqueue_alias_orders(registry_id)
-    mismatched = ModelVersion.objects.in_doubt().filter(model__registry__in=active)
+    mismatched = ModelVersion.objects.due_for_recheck().filter(model__registry__in=active)
     for version_id in mismatched.order_by("confirmed_at").values_list("pk", flat=True)[:20]:
         enqueue_version_check(version_id)
     purge_deliveries()

@@ -227,7 +227,7 @@ def _get_membership_grants(
     project: Project, places: Sequence[EnvironmentRules]
 ) -> Iterator[AccessGrant]:
     memberships = (
-        Membership.objects.live()
+        Membership.objects.active()
         .filter(project=project)
         .select_related("user", "team", "role", "created_by")
         .prefetch_related("environments", "team__members")

@@ -18,6 +18,8 @@ def get_reviewable_projects(user: User) -> list[Project]:
     reach = get_audit_scope(user)
     if reach.is_global or is_administrator(user):
         return list(Project.objects.order_by("slug"))
-    managed = ProjectUserObjectPermission.objects.held_by(user, Permission.MANAGE_MEMBERS.codename)
+    managed = ProjectUserObjectPermission.objects.granted_to(
+        user, Permission.MANAGE_MEMBERS.codename
+    )
     condition = Q(slug__in=reach.projects) | Q(pk__in=managed.values("content_object_id"))
     return list(Project.objects.filter(condition).order_by("slug"))

@@ -74,7 +74,7 @@ def _query_audit_permissions(user: User) -> tuple[bool, list[str]]:
     global_grants = PermissionRow.objects.filter(
         Q(user=user) | Q(group__user=user), codename=codename, content_type__app_label="catalog"
     )
-    grants = ProjectUserObjectPermission.objects.held_by(user, Permission.VIEW_AUDIT.codename)
+    grants = ProjectUserObjectPermission.objects.granted_to(user, Permission.VIEW_AUDIT.codename)
     slugs = ArraySubquery(grants.values("content_object__slug"))
     row: tuple[bool, list[str]] = User.objects.values_list(Exists(global_grants), slugs).get(
         pk=user.pk

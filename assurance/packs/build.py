@@ -62,7 +62,7 @@ def build_evidence_pack(pack_id: int, *, worker: str) -> Pack | None:
 @transaction.atomic(durable=True)
 def claim_pack(pack_id: int, *, worker: str) -> Pack | None:
     """Acquire the pack's lease. Return None if the pack is finished or already leased."""
-    pack = Pack.objects.forgotten().select_for_update(skip_locked=True).filter(pk=pack_id).first()
+    pack = Pack.objects.claimable().select_for_update(skip_locked=True).filter(pk=pack_id).first()
     if pack is None:
         return None
     Lease(pack, BUILD_LEASE_DURATION).acquire(

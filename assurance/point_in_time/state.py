@@ -124,7 +124,7 @@ def _validate_time(environment: Environment, history: EventHistory) -> None:
         raise InvalidInput.for_field(
             "time", f"{_format_time(at)} is in the future. Choose an earlier time."
         )
-    entries = Event.objects.of_stream(environment.audit_stream)
+    entries = Event.objects.for_stream(environment.audit_stream)
     added = entries.values_list("recorded_at", flat=True).first()
     if added is not None and added <= at:
         return

@@ -34,13 +34,13 @@ POPULATIONS: Final[Sequence[ReconciliationCheck]] = [
     ),
     RowCountCheck(
         "Model findings",
-        lambda: select_streams(Finding.objects.of_models(), "model", "model_id"),
+        lambda: select_streams(Finding.objects.for_models(), "model", "model_id"),
         [ModelEvent.FOUND],
     ),
     RowCountCheck(
         "Resolved model findings",
         lambda: select_streams(
-            Finding.objects.of_models().filter(state=FindingState.SETTLED), "model", "model_id"
+            Finding.objects.for_models().filter(state=FindingState.SETTLED), "model", "model_id"
         ),
         [ModelEvent.FINDING_SETTLED],
     ),

@@ -29,5 +29,5 @@ def build(self: Any, pack_id: int) -> None:
 @shared_task(name="audit.sweep_packs", soft_time_limit=60)
 def sweep() -> None:
     """Re-enqueue packs that no worker is building."""
-    for pack_id in Pack.objects.forgotten().values_list("pk", flat=True)[:20]:
+    for pack_id in Pack.objects.claimable().values_list("pk", flat=True)[:20]:
         enqueue_pack_build(pack_id)

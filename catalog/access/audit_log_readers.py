@@ -43,6 +43,6 @@ def get_audit_scope(user: User | AnonymousUser) -> AuditScope:
     if has_global_permission(user, GlobalPermission.VIEW_GLOBAL_AUDIT):
         slugs = Project.objects.order_by("slug").values_list("slug", flat=True)
         return AuditScope(is_global=True, projects=tuple(slugs))
-    grants = ProjectUserObjectPermission.objects.held_by(user, Permission.VIEW_AUDIT.codename)
+    grants = ProjectUserObjectPermission.objects.granted_to(user, Permission.VIEW_AUDIT.codename)
     slugs = grants.order_by("content_object__slug").values_list("content_object__slug", flat=True)
     return AuditScope(is_global=False, projects=tuple(slugs))

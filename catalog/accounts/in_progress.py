@@ -86,7 +86,7 @@ def find_unfinished_work(initiator: Initiator) -> list[WorkItem]:
 def stop_pending_work(initiator: Initiator, *, subject: Any, by: User) -> list[WorkItem]:
     """Stop the work that has not started, record an audit event, and return the stopped items."""
     pending = [item for item in find_unfinished_work(initiator) if not item.has_begun]
-    stopped = [item for item in pending if item.stop(why=initiator.stop_reason, by=by)]
+    stopped = [item for item in pending if item.stop(reason=initiator.stop_reason, by=by)]
     if stopped:
         names = [item.name for item in stopped]
         is_personal = initiator.token is None and initiator.account.is_person

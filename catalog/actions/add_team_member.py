@@ -35,7 +35,7 @@ def add_team_member(team: Team, person: User, *, by: User) -> Team:
     if team.members.filter(pk=person.pk).exists():
         raise AlreadyExists(f"{person.display_name} is already a member of the team {team.slug}.")
     review_team_member(team, person)
-    team.members.upload_evidence(person)
+    team.members.add(person)
     sync_grants(*lock_projects(get_team_project_ids(team)))
     record(
         CatalogEvent.TEAM_MEMBER_ADDED,

@@ -37,7 +37,9 @@ def create_absence(person: User, *, starts_at: datetime, ends_at: datetime, by: 
             "ends_at",
             "The end must be in the future, after the start, and within a year of the start.",
         )
-    if Absence.objects.ahead().filter(person=person, starts_at__lt=ends_at, ends_at__gt=starts_at):
+    if Absence.objects.current_or_upcoming().filter(
+        person=person, starts_at__lt=ends_at, ends_at__gt=starts_at
+    ):
         raise InvalidInput.for_field(
             "starts_at", "This period overlaps an existing absence. End that absence first."
         )

@@ -37,7 +37,7 @@ def set_global_permissions(person: User, *, permissions: Iterable[str], by: User
     if requested == before:
         return person
     person.user_permissions.remove(*(rows[name] for name in before - requested))
-    person.user_permissions.upload_evidence(*(rows[name] for name in requested - before))
+    person.user_permissions.add(*(rows[name] for name in requested - before))
     record(
         CatalogEvent.GLOBAL_PERMISSIONS_CHANGED,
         subject=person,

@@ -33,7 +33,7 @@ class ConfigChangeQuerySet(models.QuerySet["ConfigChange"]):
         """Return changes in the user's projects, and organization-wide ones that concern the user."""
         if user.is_superuser and user.is_active:
             return self
-        grants = EnvironmentUserObjectPermission.objects.held_by(user, "activate_policy")
+        grants = EnvironmentUserObjectPermission.objects.granted_to(user, "activate_policy")
         governed = ConfigChange.objects.filter(environments__in=grants.values("content_object_id"))
         concerned = (
             models.Q(proposed_by=user)

@@ -53,7 +53,7 @@ def _affected_by_role(
 
 def _lock_active_memberships(condition: Q) -> list[Membership]:
     """Return the memberships, with their projects locked so that protection cannot start meanwhile."""
-    memberships = Membership.objects.live().filter(condition)
+    memberships = Membership.objects.active().filter(condition)
     lock_projects(memberships.values_list("project_id", flat=True))
     relevant = memberships.filter(project__environments__protected=True).distinct()
     return list(relevant.select_related("project", "role").prefetch_related("environments"))

@@ -32,7 +32,7 @@ def find_authors(proposer: User) -> set[int]:
 
 def _with_delegations(user_ids: set[int]) -> set[int]:
     """Add the absent users that these users stand in for, and every delegate of either group."""
-    delegations = Deputy.objects.filter(absence__in=Absence.objects.ahead())
+    delegations = Deputy.objects.filter(absence__in=Absence.objects.current_or_upcoming())
     absent = delegations.filter(person__in=user_ids).values_list("absence__person", flat=True)
     principals = user_ids | set(absent)
     delegates = delegations.filter(absence__person__in=principals).values_list("person", flat=True)

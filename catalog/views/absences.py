@@ -78,7 +78,7 @@ def build_absence_cover(
 
 def get_active_memberships(projects: Any) -> Any:
     """Return the active memberships of the projects, with their users and teams."""
-    memberships = Membership.objects.live().filter(project__in=projects)
+    memberships = Membership.objects.active().filter(project__in=projects)
     return memberships.select_related("user", "team", "role", "project").prefetch_related(
         "team__members"
     )
@@ -91,7 +91,7 @@ class MyAbsencesPage(Page):
 
     def get_context(self) -> dict[str, Any]:
         """List the user's current and upcoming absences, and who can approve instead."""
-        own_absences = Absence.objects.ahead().filter(person=self.caller)
+        own_absences = Absence.objects.current_or_upcoming().filter(person=self.caller)
         is_member = Q(memberships__user=self.caller, memberships__ended_at=None)
         projects = Project.objects.filter(is_member)
         covers = build_absence_cover(
@@ -136,7 +136,11 @@ class ProjectAbsencesPage(ProjectPage):
         member_ids |= {
             member.pk for role in roles if role.team for member in role.team.members.all()
         }
-        absences = Absence.objects.ahead().filter(person__in=member_ids).select_related("person")
+        absences = (
+            Absence.objects.current_or_upcoming()
+            .filter(person__in=member_ids)
+            .select_related("person")
+        )
         return build_absence_cover(absences.prefetch_related("deputies__person"), roles)
 
     def get_context(self) -> dict[str, Any]:

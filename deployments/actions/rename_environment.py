@@ -118,4 +118,4 @@ def _is_name_referenced(environment: Environment, name: str) -> bool:
 
 def _find_restrictions(environment: Environment, name: str) -> QuerySet[Period]:
     in_project = Q(project_ids=[]) | Q(project_ids__contains=[environment.project_id])
-    return Period.objects.standing().filter(in_project, environment_names__contains=[name])
+    return Period.objects.active().filter(in_project, environment_names__contains=[name])

@@ -176,7 +176,7 @@ class EnvironmentView(Endpoint):
 def _serialize_environment(environment: Environment) -> dict[str, Any]:
     state = get_deployed_state(environment.pk)
     at = timezone.now()
-    lock = Lock.objects.standing(at).filter(environment=environment).select_related("locked_by")
+    lock = Lock.objects.active(at).filter(environment=environment).select_related("locked_by")
     pinned = get_active_pin(environment)
     return {
         **EnvironmentSerializer(environment).data,

@@ -39,7 +39,7 @@ def get_unresolved_findings(environment: Environment) -> Sequence[Finding]:
 
 def get_finding_history(finding: Finding, *, may_read_log: bool) -> list[TimelineEntry]:
     """Return the finding's timeline from its subject's audit stream. Runs two queries."""
-    events = Event.objects.of_stream(finding.subject.audit_stream).filter(
+    events = Event.objects.for_stream(finding.subject.audit_stream).filter(
         facts__data__finding=finding.pk
     )
     return [

@@ -44,7 +44,7 @@ def end_unreported_run(environment_id: int) -> None:
     While nothing is queued, a slow run or a person can still report the result.
     """
     overdue = find_unreported().filter(environment=environment_id)
-    queue = ChangeRequest.objects.waiting_for_carry_out().filter(environment=environment_id)
+    queue = ChangeRequest.objects.queued().filter(environment=environment_id)
     pk = overdue.values_list("pk", flat=True).first()
     if pk is None or not queue.exists():
         return

@@ -42,7 +42,7 @@ def enqueue_environment_reevaluation(environment_id: int) -> None:
 
 def enqueue_next_deployment(environment_id: int) -> None:
     """Enqueue the first request in the environment's queue."""
-    waiting = ChangeRequest.objects.waiting_for_carry_out().filter(environment_id=environment_id)
+    waiting = ChangeRequest.objects.queued().filter(environment_id=environment_id)
     number = waiting.values_list("number", flat=True).first()
     if number is not None:
         enqueue_deployment(number)
@@ -61,9 +61,7 @@ def find_unclaimed_requests() -> Iterator[int]:
     is being deployed there or a pipeline run has not reported in time.
     """
     yield from Deployment.objects.abandoned().values_list("change_request_id", flat=True)
-    waiting = ChangeRequest.objects.waiting_for_carry_out().exclude(
-        environment_id__in=_busy_environments()
-    )
+    waiting = ChangeRequest.objects.queued().exclude(environment_id__in=_busy_environments())
     heads: dict[int, int] = {}
     for environment_id, number in waiting.values_list("environment_id", "number"):
         heads.setdefault(environment_id, number)
@@ -81,7 +79,7 @@ def get_models_to_deploy(number: int) -> QuerySet[ModelVersion]:
 
     Versions from a disabled registry are excluded, because it must not be contacted.
     """
-    queued = ChangeRequest.objects.waiting_for_carry_out().filter(pk=number)
+    queued = ChangeRequest.objects.queued().filter(pk=number)
     releases = queued.exclude(environment_id__in=_busy_environments()).values("release_id")
     return ModelVersion.objects.filter(
         artifact_version__releases__in=releases, model__registry__is_active=True

@@ -13,7 +13,7 @@ def get_release_data_reports(releases: Collection[int]) -> Mapping[int, list[Evi
     An empty latest report is omitted, and still supersedes earlier ones.
     """
     reports: dict[int, list[Evidence]] = defaultdict(list)
-    rows = Evidence.objects.counting().filter(release__in=releases, kind__in=DATA_KINDS)
+    rows = Evidence.objects.current().filter(release__in=releases, kind__in=DATA_KINDS)
     for row in rows.order_by("release_id", "kind", "-id"):
         if row.release_id and is_conclusive(row):
             reports[row.release_id].append(row)

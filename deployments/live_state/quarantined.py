@@ -28,7 +28,7 @@ def get_quarantines_by_environment(
     environment_states = list(states)
     digests = {digest for _, state in environment_states for digest in state.barred}
     quarantines = (
-        list(Bar.objects.standing().filter(digest__in=digests).order_by("pk")) if digests else []
+        list(Bar.objects.active().filter(digest__in=digests).order_by("pk")) if digests else []
     )
     return {
         environment.pk: [
@@ -50,7 +50,7 @@ def find_quarantined_environments(
 
     If nothing is quarantined, this runs one query and does not call ``projects``.
     """
-    digests = set(Bar.objects.standing().values_list("digest", flat=True))
+    digests = set(Bar.objects.active().values_list("digest", flat=True))
     if not digests:
         return []
     content = Q(content_digest__in=digests) | Q(artifact_versions__digest__in=digests)

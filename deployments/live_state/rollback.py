@@ -18,7 +18,7 @@ MAX_CANDIDATE_RELEASES: Final = 50
 
 def get_active_pin(environment: Environment) -> Pin | None:
     """Return the environment's active rollback pin, if any."""
-    pins = Pin.objects.holding().filter(environment=environment)
+    pins = Pin.objects.active().filter(environment=environment)
     return pins.select_related("change_request__release").first()
 
 

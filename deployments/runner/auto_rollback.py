@@ -22,7 +22,7 @@ def submit_auto_rollback(deployment_id: int) -> None:
         return
     failed, environment = deployment.change_request, deployment.environment
     try:
-        if not ChangeRequest.objects.arrived_since(failed).exists():
+        if not ChangeRequest.objects.deployed_since(failed).exists():
             submit(
                 _release_before(failed),
                 environment,

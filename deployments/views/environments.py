@@ -119,7 +119,7 @@ class EnvironmentPage(BaseEnvironmentPage):
         """Return the requests in progress, and the rollback that pinned the environment. Runs one query."""
         requests = ChangeRequest.objects.filter(environment=self.environment)
         waiting = requests.filter(state__in=ACTIVE_STATES).order_by("-number")[:MAX_OPEN_REQUESTS]
-        rollback = Pin.objects.holding().filter(environment=self.environment)
+        rollback = Pin.objects.active().filter(environment=self.environment)
         numbers = waiting.values("pk").union(rollback.values("change_request"))
         rows = list(
             requests.filter(pk__in=numbers)

@@ -101,7 +101,7 @@ def _find_candidate_trusts(unverified: Claims) -> list[Trust]:
     issuer = unverified.get("iss")
     if not isinstance(issuer, str) or not identities or "\x00" in issuer:
         return []
-    rows = Trust.objects.standing().filter(
+    rows = Trust.objects.active().filter(
         issuer=issuer, identity__in={identity["identity"] for identity in identities}
     )
     rows = rows.select_related("account__user", "account__project").order_by("id")

@@ -28,7 +28,7 @@ class RepositorySyncJob:
         now = timezone.now()
         open_requests = ChangeRequest.objects.open().filter(project=OuterRef("project"))
         new_requests = open_requests.filter(requested_at__gt=OuterRef("looked_at"))
-        rows = Repository.objects.standing().filter(
+        rows = Repository.objects.active().filter(
             Repository.unleased_condition(), Repository.backoff_elapsed_condition()
         )
         due = rows.filter(

@@ -98,7 +98,7 @@ def _get_missing_ranges(repository: Repository) -> Iterator[tuple[str, str]]:
             for request in open_requests
             for version in built.get(request.release_id, ())
         ),
-        list(repository.project.repositories.standing()),
+        list(repository.project.repositories.active()),
     )
     ranges = dict.fromkeys(
         (step.base, step.head) for step in steps if step.repository == repository

@@ -105,7 +105,7 @@ def queue_deliveries(contexts: Collection[EventContext]) -> None:
 
 def _get_personal_subscriptions(user_ids: set[int]) -> dict[int, Subscription]:
     """Return each user's personal subscription by user ID, creating missing ones."""
-    existing = Subscription.objects.standing().filter(
+    existing = Subscription.objects.active().filter(
         only_mine=True, channel="email", owner__in=user_ids
     )
     by_owner = {
@@ -136,7 +136,7 @@ def build_personal_subscription(user: User) -> Subscription:
 
 def _get_project_subscriptions(projects: Collection[str | None]) -> list[Subscription]:
     return list(
-        Subscription.objects.standing()
+        Subscription.objects.active()
         .filter(Q(project=None) | Q(project__slug__in=[project for project in projects if project]))
         .filter(only_mine=False)
         .select_related("owner", "project")

@@ -38,7 +38,7 @@ class SubscriptionQuerySet(models.QuerySet["Subscription"]):
         """Return the user's own in projects they can see, and all of the projects they manage."""
         if is_administrator(user):
             return self.filter(Q(only_mine=False) | Q(owner=user))
-        managed = ProjectUserObjectPermission.objects.held_by(user, "manage_project")
+        managed = ProjectUserObjectPermission.objects.granted_to(user, "manage_project")
         accessible = Q(project__in=get_visible_project_ids(user)) | (
             Q(project=None) & PERSONAL_EMAIL_FILTER
         )

@@ -67,7 +67,7 @@ def _get_orphaned_subscriptions() -> SubscriptionQuerySet:
     is_member = ProjectUserObjectPermission.objects.with_permission(
         Permission.VIEW_PROJECT.codename
     ).filter(user=OuterRef("author_id"), content_object=OuterRef("project"))
-    running = Subscription.objects.standing().filter(paused_at=None).exclude(PERSONAL_EMAIL_FILTER)
+    running = Subscription.objects.active().filter(paused_at=None).exclude(PERSONAL_EMAIL_FILTER)
     return running.annotate(author_id=Coalesce("destination_set_by", "owner")).filter(
         ~Exists(is_admin), ~Exists(is_member)
     )

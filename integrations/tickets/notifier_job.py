@@ -19,7 +19,7 @@ class TicketPollingJob:
 
     def discover_work(self) -> None:
         """Create polling state for new ticket gate subscriptions."""
-        new = Subscription.objects.standing().filter(
+        new = Subscription.objects.active().filter(
             channel__in=get_ticket_gate_channels(), decides=None
         )
         DecidingSystem.objects.bulk_create(

@@ -122,7 +122,7 @@ def _get_origin(by: User, *, for_monitor: bool) -> Origin:
 def _get_active_trigger(model: RegisteredModel) -> RetrainingTrigger:
     if model.gone_at is not None:
         raise InvalidRetrainingState(f"Cannot retrain {model} because it was deleted in MLflow.")
-    trigger = RetrainingTrigger.objects.of_model(model)
+    trigger = RetrainingTrigger.objects.get_for_model(model)
     if trigger is None:
         raise NoTrigger(
             f"{model} has no retraining trigger. Ask a project administrator to configure a "

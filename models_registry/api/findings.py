@@ -96,7 +96,7 @@ class ResolveFindingView(Endpoint):
     )
     def post(self, request: Request, pk: int) -> Response:
         """Requires ``manage_project``. Does not undo the change in MLflow."""
-        visible = Finding.objects.of_models().visible_to(self.caller).filter(pk=pk)
+        visible = Finding.objects.for_models().visible_to(self.caller).filter(pk=pk)
         finding = get_or_not_found(visible, f"no model finding {pk}")
         resolved = resolve_model_finding(
             finding, **self.validate_body(SettlementSerializer), by=self.caller

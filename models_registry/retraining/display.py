@@ -113,7 +113,7 @@ def build_retraining_summary(
         row.model = model
         if row.version:
             row.version.model = model
-    trigger = RetrainingTrigger.objects.of_model(model)
+    trigger = RetrainingTrigger.objects.get_for_model(model)
     may_manage = permissions.has(Permission.MANAGE_PROJECT)
     return RetrainingSummary(
         model=model,

@@ -62,7 +62,7 @@ def find_environment_by_alias(model: RegisteredModel, alias: str) -> Environment
 
 def get_last_alias_order(model: RegisteredModel, alias: str) -> AliasOrder | None:
     """Return the latest order for the alias that reached MLflow or may have."""
-    orders = AliasOrder.objects.perhaps_carried_out().filter(model=model, alias=alias)
+    orders = AliasOrder.objects.possibly_applied().filter(model=model, alias=alias)
     return orders.order_by("-pk").first()
 
 

@@ -101,7 +101,7 @@ class ResolveFindingPage(PageAction, ModelPage):
 
     @cached_property
     def finding(self) -> Finding:
-        visible = Finding.objects.of_models().visible_to(self.caller)
+        visible = Finding.objects.for_models().visible_to(self.caller)
         related = visible.select_related("model__registry__project", "model__artifact")
         return get_object_or_404(related, pk=self.kwargs["pk"])
 

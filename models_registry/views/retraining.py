@@ -213,7 +213,7 @@ class ModelTriggerPage(TriggerPage):
 
     def get_override_note(self) -> str:
         """Return a note about the default trigger that this trigger overrides, if any."""
-        default_trigger = RetrainingTrigger.objects.of_model(self.model)
+        default_trigger = RetrainingTrigger.objects.get_for_model(self.model)
         if (
             default_trigger is None
             or default_trigger == self.trigger

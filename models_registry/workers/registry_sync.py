@@ -309,7 +309,7 @@ def _set_alias(client: ModelRegistry, order: AliasOrder) -> None:
     version = order.version
     version.model = order.model
     digest, project = version.digest, order.model.registry.project_id
-    if Bar.objects.standing().for_digests([digest], project).exists():
+    if Bar.objects.active().for_digests([digest], project).exists():
         raise RegistryRejected(f"{version} is quarantined.")
     name = get_current_model_name(client, order.model)
     if mismatch := describe_version_mismatch(client, version, name):

@@ -92,7 +92,9 @@ class SetupState:
     def users_by_role(self) -> dict[str, set[int]]:
         """The IDs of the users who have each role, directly or through a team."""
         users_by_role: dict[str, set[int]] = defaultdict(set)
-        rows = Membership.objects.live().filter(project=self.project).select_related("role", "user")
+        rows = (
+            Membership.objects.active().filter(project=self.project).select_related("role", "user")
+        )
         for membership in rows.prefetch_related("team__members"):
             members = membership.team.members.all() if membership.team else [membership.user]
             users_by_role[membership.role.slug] |= {

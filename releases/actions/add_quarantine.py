@@ -52,7 +52,7 @@ def add_quarantine(
         ),
         barred_by=by,
     )
-    duplicates = Bar.objects.standing().filter(
+    duplicates = Bar.objects.active().filter(
         digest=quarantine.digest, project=project, everywhere=everywhere
     )
     if existing := duplicates.first():

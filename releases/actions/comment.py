@@ -118,7 +118,7 @@ def _is_resolved_by(parent: Comment, by: User) -> bool:
         return False
     if parent.person_id is not None:
         return by.pk == parent.person_id
-    memberships = Membership.objects.live().filter(
+    memberships = Membership.objects.active().filter(
         project=parent.change_request.project_id, role=parent.role_id
     )
     return memberships.filter(user=by).exists() or memberships.filter(team__members=by).exists()

@@ -73,7 +73,7 @@ def import_freezes(content: bytes, *, zone: str, by: User, **scope: Any) -> Impo
 
 def _get_imported_freezes(scope: Mapping[str, Any]) -> list[Period]:
     return list(
-        Period.objects.standing()
+        Period.objects.active()
         .filter(
             Q(over_at=None) | Q(over_at__gt=timezone.now()),
             taken_with__isnull=False,

@@ -108,7 +108,7 @@ def _allows_superseding(evaluation: Evaluation) -> bool:
 
 def _find_newer_superset(change_request: ChangeRequest) -> int | None:
     """Return a newer queued request that contains a version of every artifact in this one."""
-    queued = ChangeRequest.objects.waiting_for_carry_out().filter(
+    queued = ChangeRequest.objects.queued().filter(
         environment=change_request.environment_id, number__gt=change_request.number
     )
     if change_request.kind != ChangeKind.PROMOTION:  # it was queued ahead of promotions on purpose

@@ -32,7 +32,7 @@ def remove_period(period: Period, *, reason: str, together: bool = False, by: Us
     """
     lock_calendar_exclusive()
     period = lock_row(period)
-    others = Period.objects.taken_beside(period).order_by("pk") if together else ()
+    others = Period.objects.from_same_import(period).order_by("pk") if together else ()
     periods = [period, *others]
     for removed in periods:
         require_calendar_permission(removed.project_ids, by)

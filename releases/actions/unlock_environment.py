@@ -27,7 +27,7 @@ def unlock_environment(environment: Environment, *, reason: str = "", by: User) 
     require_permission(Permission.DEPLOY, by, environment)
     clean_reason = check_text("reason", reason, max_length=2000).strip()
     now = timezone.now()
-    lock = Lock.objects.standing(now).filter(environment=environment).first()
+    lock = Lock.objects.active(now).filter(environment=environment).first()
     if lock is None:
         raise NotLocked(f"{environment} is not locked.")
     lock.unlocked_at, lock.unlocked_by = now, by

@@ -28,7 +28,7 @@ def unpin_environment(environment: Environment, *, reason: str, by: User) -> Pin
     """
     environment = lock_row(environment)
     require_permission(Permission.DEPLOY, by, environment)
-    pinned = Pin.objects.holding().filter(environment=environment).first()
+    pinned = Pin.objects.active().filter(environment=environment).first()
     if pinned is None:
         raise InvalidState(f"{environment} is not pinned.")
     reason = check_text("reason", reason, max_length=MAX_REASON_LENGTH).strip()

@@ -91,7 +91,7 @@ class PeriodEndpoint(Endpoint):
     request_serializer: ClassVar[type[NewPeriodSerializer]]
 
     def get_visible_periods(self) -> Any:
-        return Period.objects.as_seen_by(self.caller).filter(kind=self.kind)
+        return Period.objects.with_visible_scope(self.caller).filter(kind=self.kind)
 
     def get_period(self, pk: int) -> Period:
         period: Period = get_or_not_found(

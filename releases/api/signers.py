@@ -77,7 +77,7 @@ class SignersView(Endpoint):
     )
     def get(self, request: Request, slug: str) -> Response:
         """Sorted newest first."""
-        trusted = TrustedSigner.objects.standing().filter(project=self.get_project(slug))
+        trusted = TrustedSigner.objects.active().filter(project=self.get_project(slug))
         return self.list_response(
             trusted.select_related("added_by").order_by("-id"), SignerSerializer
         )
@@ -111,7 +111,7 @@ class SignerView(Endpoint):
     )
     def delete(self, request: Request, slug: str, pk: int) -> Response:
         """Requires ``manage_project``. Signatures that were already verified remain valid."""
-        trusted = TrustedSigner.objects.standing().filter(project=self.get_project(slug))
+        trusted = TrustedSigner.objects.active().filter(project=self.get_project(slug))
         remove_trusted_signer(
             get_or_not_found(trusted.filter(pk=pk), f"no trusted signer {pk}"), by=self.caller
         )

@@ -140,7 +140,7 @@ def _get_own_memberships(
     """Return the active memberships that cover the environment, without delegated ones, by id."""
     delegated = {row.membership for row in delegations.rows}
     memberships = (
-        Membership.objects.live()
+        Membership.objects.active()
         .filter(project_id=environment.project_id)
         .select_related("role")
         .prefetch_related("environments", "team__members")
@@ -178,7 +178,7 @@ def _find_delegation_pairs(
 def _get_absences(people: Iterable[int]) -> dict[int, list[AbsenceSpan]]:
     """Return the users' current and future absences; one query."""
     away: dict[int, list[AbsenceSpan]] = defaultdict(list)
-    rows = Absence.objects.ahead().filter(person__in=list(people))
+    rows = Absence.objects.current_or_upcoming().filter(person__in=list(people))
     for person, starts, ends in rows.values_list("person", "starts_at", "ends_at"):
         away[person].append((starts, ends))
     return away

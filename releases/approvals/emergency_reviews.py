@@ -64,7 +64,9 @@ def _choose_reviewer(change_request: ChangeRequest) -> User | None:
     involvement, now = review_involvement(change_request), timezone.now()
     owed = Count("reviews_owed", filter=Q(reviews_owed__reviewed_at=None))
     away = Exists(
-        Absence.objects.ahead().filter(person=OuterRef("pk"), starts_at__lte=timezone.now())
+        Absence.objects.current_or_upcoming().filter(
+            person=OuterRef("pk"), starts_at__lte=timezone.now()
+        )
     )
     candidates = approvers.annotate(owed=owed, away=away).order_by("away", "owed", "pk")
     uninvolved = [person for person in candidates if not involvement.reason(person.pk, now)]

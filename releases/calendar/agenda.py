@@ -158,7 +158,7 @@ def load_agenda(
 def _get_periods(
     user: User, since: datetime, projects: list[int] | None, tier: str
 ) -> list[Period]:
-    rows = Period.objects.as_seen_by(user).filter(
+    rows = Period.objects.with_visible_scope(user).filter(
         Q(over_at=None) | Q(over_at__gt=since), Q(lifted_at=None) | Q(lifted_at__gt=since)
     )
     if projects is not None:

@@ -127,7 +127,7 @@ def _check_environments(period: Period) -> None:
     """Reject unknown environment names, which would silently restrict nothing."""
     if not period.environment_names:
         return
-    environments = Environment.objects.called(period.environment_names)
+    environments = Environment.objects.with_names(period.environment_names)
     if period.project_ids:
         environments = environments.filter(project__in=period.project_ids)
     missing = sorted(

@@ -77,6 +77,6 @@ def get_calendar_access(user: User) -> CalendarAccess:
     projects = Project.objects.order_by("name")
     if not is_administrator(user):
         codename = Permission.MANAGE_CALENDAR.codename
-        grants = ProjectUserObjectPermission.objects.held_by(user, codename)
+        grants = ProjectUserObjectPermission.objects.granted_to(user, codename)
         projects = projects.filter(pk__in=grants.values("content_object_id"))
     return CalendarAccess(user, projects)

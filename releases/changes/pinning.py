@@ -11,7 +11,7 @@ from releases.models import ChangeRequest, Pin
 def pin_environment(rollback: ChangeRequest, *, by: User) -> Pin:
     """Pin the environment to the rollback's release, replacing any earlier pin."""
     environment = rollback.environment
-    Pin.objects.holding().filter(environment=environment).update(ended_at=timezone.now())
+    Pin.objects.active().filter(environment=environment).update(ended_at=timezone.now())
     pinned = Pin.objects.create(environment=environment, change_request=rollback)
     record(
         ReleaseEvent.PINNED,

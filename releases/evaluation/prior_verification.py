@@ -41,7 +41,7 @@ def check_prior_verification(
     verified = {
         name: (environment_id, since)
         for today, former, environment_id, since in ChangeRequest.objects.filter(
-            environment__in=Environment.objects.called(requires.verified_in),
+            environment__in=Environment.objects.with_names(requires.verified_in),
             project_id=change_request.project_id,
             release__content_digest=release.content_digest,
             state=ChangeRequestState.DEPLOYED,

@@ -90,7 +90,7 @@ def _get_active_waivers(
     condition = Q(change_request=change_request.pk, artifact_version=None) | Q(
         environment=change_request.environment_id, artifact_version__in=versions
     )
-    return list(Waiver.objects.standing(at).filter(condition).order_by("-expires_at", "-pk"))
+    return list(Waiver.objects.active(at).filter(condition).order_by("-expires_at", "-pk"))
 
 
 def _apply_waiver(

@@ -125,7 +125,7 @@ def _read_stored(report: Evidence) -> Parsed:
 
 
 def _get_sibling_reports(evidence: Evidence) -> EvidenceQuerySet:
-    reports = Evidence.objects.counting().filter(kind=evidence.kind).exclude(pk=evidence.pk)
+    reports = Evidence.objects.current().filter(kind=evidence.kind).exclude(pk=evidence.pk)
     if evidence.artifact_version_id:
         return reports.about_content([evidence.artifact_version_id])
     return reports.filter(release=evidence.release_id)

@@ -20,7 +20,7 @@ An outdated copy is safe: it only lacks authorities and logs that were added sin
 def get_project_trusts(project: Project) -> list[SignerTrust]:
     """Return the project's active trusted signers; one query."""
     return [
-        build_trust(signer) for signer in TrustedSigner.objects.standing().filter(project=project)
+        build_trust(signer) for signer in TrustedSigner.objects.active().filter(project=project)
     ]
 
 

@@ -8,7 +8,7 @@ from releases.models import ChangeKind, ChangeRequest
 def find_superseding_request(change_request: ChangeRequest) -> str | None:
     """Return the label of the deployed change request that makes an automatic rollback obsolete."""
     if change_request.takes_back is not None:
-        later = ChangeRequest.objects.arrived_since(change_request.takes_back)
+        later = ChangeRequest.objects.deployed_since(change_request.takes_back)
         newest = later.order_by("deployed_at").last()
         return newest.label if newest else None
     if (

@@ -190,7 +190,7 @@ class Period(models.Model):
             condition &= models.Q(environment__tier__in=self.tiers)
         if self.environment_names:
             condition &= models.Q(
-                environment__in=Environment.objects.called(self.environment_names)
+                environment__in=Environment.objects.with_names(self.environment_names)
             )
         return condition
 

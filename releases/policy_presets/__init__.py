@@ -29,7 +29,7 @@ def get_or_create_preset_policy(name: str, *, by: User) -> PolicyVersion:
     Raises:
         NotPermitted: ``by`` may not edit policies.
     """
-    existing = PolicyVersion.objects.offered().filter(policy__name=name).first()
+    existing = PolicyVersion.objects.latest_published().filter(policy__name=name).first()
     if existing is not None:
         return existing
     preset = get_policy_presets()[name]

@@ -48,7 +48,7 @@ def find_prerequisite_rules(
 def _calendar_rules(environment: Environment) -> Iterator[ScopedRule]:
     """Include future freezes, and past windows, which keep an environment closed."""
     periods = list(
-        Period.objects.standing().filter(
+        Period.objects.active().filter(
             Q(kind=PeriodKind.WINDOW) | Q(over_at=None) | Q(over_at__gt=timezone.now()),
             Q(project_ids=[]) | Q(project_ids__contains=[environment.project_id]),
             Q(tiers=[]) | Q(tiers__contains=[environment.tier]),

@@ -45,7 +45,7 @@ def find_release_quarantines(
     """Return all quarantines on the release, including removed ones, oldest first; one query."""
     names = {version.digest: str(version) for version in versions}
     names[release.content_digest] = f"Release {release.version}"
-    quarantines = Bar.objects.on(names.keys(), release.project_id).order_by("pk")
+    quarantines = Bar.objects.for_digests(names.keys(), release.project_id).order_by("pk")
     return [
         QuarantineMatch(names[quarantine.digest], quarantine, release.project_id)
         for quarantine in quarantines
@@ -54,7 +54,7 @@ def find_release_quarantines(
 
 def find_version_quarantines(version: ArtifactVersion) -> list[QuarantineMatch]:
     """Return the active quarantines on one version; one query."""
-    quarantines = Bar.objects.standing().for_digests([version.digest], version.artifact.project_id)
+    quarantines = Bar.objects.active().for_digests([version.digest], version.artifact.project_id)
     return [
         QuarantineMatch(str(version), quarantine, version.artifact.project_id)
         for quarantine in quarantines.order_by("pk")
@@ -101,7 +101,7 @@ def is_quarantined_expression(release: str = "") -> Expression:
 
 def _has_active_quarantine(digest: OuterRef, project: OuterRef) -> Exists:
     in_scope = Q(everywhere=True) | Q(project=project)
-    return Exists(Bar.objects.standing().filter(in_scope, digest=digest))
+    return Exists(Bar.objects.active().filter(in_scope, digest=digest))
 
 
 def requests_containing_digest(digest: str) -> Q:

@@ -219,7 +219,7 @@ def _load_verification_times(
         return {}
     ended = ChangeRequest.objects.filter(
         project=environment.project_id,
-        environment__in=Environment.objects.called(environment_names),
+        environment__in=Environment.objects.with_names(environment_names),
         release__content_digest__in=digests,
         deployed_at__isnull=False,
     )

@@ -54,7 +54,7 @@ class ArtifactsPage(ProjectPage):
         annotated = versions.select_related("artifact", "registered_by").annotate(
             reports=Count("evidence", distinct=True),
             barred=Exists(
-                Bar.objects.standing().for_digests([OuterRef("digest")], self.project.pk)  # type: ignore[list-item]  # a reference
+                Bar.objects.active().for_digests([OuterRef("digest")], self.project.pk)  # type: ignore[list-item]  # a reference
             ),
         )
         return {

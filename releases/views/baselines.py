@@ -31,7 +31,7 @@ class BaselinesPage(Page):
     def get_context(self) -> dict[str, Any]:
         """List the active baselines and their scopes."""
         visibility = BaselineVisibility(self.caller)
-        newest = dict(PolicyVersion.objects.offered().values_list("policy", "number"))
+        newest = dict(PolicyVersion.objects.latest_published().values_list("policy", "number"))
         return {
             "crumbs": [("Policies", reverse("releases:policies"))],
             "rows": [
@@ -112,7 +112,9 @@ class EditBaseline(PageAction):
     def _get_initial(self) -> dict[str, Any]:
         name = self.request.GET.get("policy", "").replace("\0", "")
         initial = {
-            "policy_version": PolicyVersion.objects.offered().filter(policy__name=name).first()
+            "policy_version": PolicyVersion.objects.latest_published()
+            .filter(policy__name=name)
+            .first()
         }
         current = BaselinePolicy.objects.active().filter(policy__name=name).first()
         if current is None:

@@ -382,7 +382,7 @@ class ModelCardsPage(Page):
         return rows
 
     def _build_rows(self, versions: list[ArtifactVersion]) -> list[dict[str, Any]]:
-        grants = ProjectUserObjectPermission.objects.held_by(
+        grants = ProjectUserObjectPermission.objects.granted_to(
             self.caller, Permission.EDIT_MODEL_CARD.codename
         )
         editable_project_ids = set(grants.values_list("content_object_id", flat=True))

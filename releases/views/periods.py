@@ -108,7 +108,7 @@ class PeriodPage(Page):
 
     @cached_property
     def period(self) -> Period:
-        period = Period.objects.as_seen_by(self.caller).filter(pk=self.kwargs["pk"]).first()
+        period = Period.objects.with_visible_scope(self.caller).filter(pk=self.kwargs["pk"]).first()
         if period is None:
             raise Http404("Freeze or change window not found.")
         return period
@@ -145,7 +145,7 @@ class PeriodPage(Page):
 
     def get_removal_form(self, data: Any = None) -> RemovePeriodForm:
         """Return the removal form, which can also remove freezes from the same import."""
-        return RemovePeriodForm(data, others=Period.objects.taken_beside(self.period).count())
+        return RemovePeriodForm(data, others=Period.objects.from_same_import(self.period).count())
 
 
 class EditPeriod(FormPage, PeriodPage):

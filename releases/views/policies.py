@@ -201,7 +201,7 @@ class ChoosePolicy(FormPage, BaseEnvironmentPage):
 
     def get_form(self, data: Any = None) -> forms.Form:
         """List the latest published version of each policy."""
-        offered = PolicyVersion.objects.offered().order_by("policy__title")
+        offered = PolicyVersion.objects.latest_published().order_by("policy__title")
         return ChoosePolicyForm(data, offered=offered)
 
     def get_context(self) -> dict[str, Any]:

@@ -24,7 +24,7 @@ class SignersPage(ProjectPage):
         return reverse("releases:signers", args=[self.project.slug])
 
     def get_context(self) -> dict[str, Any]:
-        trusted = TrustedSigner.objects.standing().filter(project=self.project)
+        trusted = TrustedSigner.objects.active().filter(project=self.project)
         may_manage = self.permissions.has(Permission.MANAGE_PROJECT)
         return {
             **super().get_context(),

@@ -60,7 +60,7 @@ def test_absences_list_only_delegates_in_visible_projects(world, lending, lena):
     for document in (listed, ended):
         assert [row["project"] for row in document["deputies"]] == ["lending"]
     assert ended["ended_at"]
-    assert not Membership.objects.live().filter(user=world.olga).exists()
+    assert not Membership.objects.active().filter(user=world.olga).exists()
 
 
 def test_a_shared_freeze_masks_environments_of_hidden_projects(world, lending, lena):

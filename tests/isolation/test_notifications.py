@@ -50,7 +50,7 @@ def add_list(world, by):
 
 
 def remove(user):
-    for membership in Membership.objects.live().filter(user=user):
+    for membership in Membership.objects.active().filter(user=user):
         end_membership(membership, by=factories.admin())
 
 

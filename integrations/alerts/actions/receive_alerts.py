@@ -29,7 +29,7 @@ def authenticate_source(name: str, token: str) -> SignalSource:
     Raises:
         UnknownSender: the name or the token is wrong.
     """
-    source = SignalSource.objects.standing().filter(name=name).first()
+    source = SignalSource.objects.active().filter(name=name).first()
     expected_digest = source.digest if source else hash_token("")
     if not compare_digest(expected_digest, hash_token(token)) or source is None:
         raise UnknownAlertSource("The alert source name or token is invalid.")

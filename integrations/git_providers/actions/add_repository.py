@@ -49,7 +49,7 @@ def add_repository(
             "address", "Enter the repository's URL, such as https://github.com/acme/payments."
         )
     _validate(url, forge, secret, tickets)
-    if project.repositories.standing().filter(address__iexact=url).exists():
+    if project.repositories.active().filter(address__iexact=url).exists():
         raise AlreadyExists(f"{url} is already a repository of this project.")
     repository = Repository.objects.create(
         project=project,

@@ -69,7 +69,7 @@ class RepositoriesView(Endpoint):
     )
     def get(self, request: Request, slug: str) -> Response:
         """Includes the connection status of each repository."""
-        rows = self.get_project(slug).repositories.standing()
+        rows = self.get_project(slug).repositories.active()
         return self.list_response(rows.select_related("project"), RepositorySerializer)
 
     @api_operation(

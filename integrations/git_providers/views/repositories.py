@@ -25,7 +25,7 @@ class RepositoriesPage(FormPage, ProjectPage):
     def get_context(self) -> dict[str, Any]:
         """List the repositories with their connection status."""
         providers = get_git_providers()
-        repositories = list(self.project.repositories.standing())
+        repositories = list(self.project.repositories.active())
         return {
             **super().get_context(),
             "repositories": [

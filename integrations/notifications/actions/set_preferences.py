@@ -28,7 +28,7 @@ def set_notification_preferences(*, events: Sequence[str], pace: str, by: User) 
             "Service accounts cannot receive personal notifications. Use a webhook instead."
         )
     user = lock_row(by)
-    existing = Subscription.objects.standing().filter(owner=user, only_mine=True, channel="email")
+    existing = Subscription.objects.active().filter(owner=user, only_mine=True, channel="email")
     subscription = existing.first() or build_personal_subscription(user)
     subscription.events, subscription.pace = list(events), pace
     validate_subscription(subscription)

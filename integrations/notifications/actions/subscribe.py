@@ -66,7 +66,7 @@ def subscribe(  # noqa: PLR0913 -- keyword-only form fields
     else:
         require_can_add_destination(project, by)
     validate_subscription(subscription)
-    if Subscription.objects.standing().filter(owner=by).count() >= MAX_SUBSCRIPTIONS:
+    if Subscription.objects.active().filter(owner=by).count() >= MAX_SUBSCRIPTIONS:
         raise InvalidState(
             f"You have reached the limit of {MAX_SUBSCRIPTIONS} subscriptions. End one before you add another."
         )

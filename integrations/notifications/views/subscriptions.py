@@ -39,7 +39,7 @@ class PreferencesPage(FormPage):
     @cached_property
     def personal_subscription(self) -> Subscription:
         """The user's personal subscription, or the default one."""
-        existing = Subscription.objects.standing().filter(
+        existing = Subscription.objects.active().filter(
             owner=self.caller, only_mine=True, channel="email"
         )
         return existing.first() or build_personal_subscription(self.caller)

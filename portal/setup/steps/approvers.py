@@ -78,7 +78,7 @@ class ApproversStep(SetupStep):
             user = User.objects.filter(kind=UserKind.PERSON, username=fields[field]).first()
             if user is None:
                 raise InvalidInput.for_field(field, "No user has this username.")
-            memberships = Membership.objects.live().filter(user=user, role__slug__in=rule.roles)
+            memberships = Membership.objects.active().filter(user=user, role__slug__in=rule.roles)
             slug = memberships.values_list("role__slug", flat=True).first() or rule.roles[0]
             role = Role.objects.get(slug=slug)
             if user.pk not in state.users_by_role[slug]:
@@ -111,7 +111,7 @@ def _get_approver_ids(rule: ApprovalRule, state: SetupState) -> frozenset[int]:
 
 def _suggest_approver(rule: ApprovalRule, state: SetupState, suggested: set[str]) -> str:
     """Return the user who has the role in the most other projects and is not already suggested."""
-    memberships = Membership.objects.live().filter(
+    memberships = Membership.objects.active().filter(
         role__slug__in=rule.roles, user__kind=UserKind.PERSON, user__is_active=True
     )
     memberships = memberships.exclude(user__in=_get_approver_ids(rule, state) | {state.caller.pk})

@@ -97,7 +97,7 @@ class PipelineStep(SetupStep):
             account = create_service_account(
                 state.project, username=name, description="CI pipeline", by=state.caller
             )
-        if not account.user.memberships.live().filter(project=state.project).exists():
+        if not account.user.memberships.active().filter(project=state.project).exists():
             role = Role.objects.get(slug=_CI_ROLE)
             grant_membership(state.project, role=role, user=account.user, by=state.caller)
         kind = fields["system"]

@@ -24,7 +24,9 @@ class PolicyForm(forms.Form):
 
     def __init__(self, state: SetupState, data: Any = None) -> None:
         super().__init__(data)
-        offered = {version.policy.name: version for version in PolicyVersion.objects.offered()}
+        offered = {
+            version.policy.name: version for version in PolicyVersion.objects.latest_published()
+        }
         for index, environment in enumerate(state.environments):
             if not state.permissions.has(Permission.ACTIVATE_POLICY, environment.pk):
                 continue
@@ -67,7 +69,7 @@ class PolicyStep(SetupStep):
         if (
             state.environments
             and not messages
-            and not _build_choices(PolicyVersion.objects.offered(), state)
+            and not _build_choices(PolicyVersion.objects.latest_published(), state)
         ):
             messages = [
                 "No policy is published yet. Ask a user who can edit policies to create one."
@@ -86,7 +88,7 @@ class PolicyStep(SetupStep):
             if not kind:
                 continue
             version = (
-                PolicyVersion.objects.offered().get(pk=chosen)
+                PolicyVersion.objects.latest_published().get(pk=chosen)
                 if kind == "version"
                 else get_or_create_preset_policy(chosen, by=state.caller)
             )

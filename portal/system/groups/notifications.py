@@ -39,7 +39,7 @@ def _check_notifications() -> Iterator[Component]:
 
 
 def _find_paused() -> Iterator[Component]:
-    for subscription in Subscription.objects.standing().exclude(paused_at=None)[:MAX_ROWS]:
+    for subscription in Subscription.objects.active().exclude(paused_at=None)[:MAX_ROWS]:
         yield Component(
             name=f"Subscription {subscription.pk} ({subscription.channel})",
             status=ComponentStatus.BAD,
@@ -51,7 +51,7 @@ def _find_paused() -> Iterator[Component]:
 def _find_failing() -> Iterator[Component]:
     """Yield recipients that are being retried. Personal email uses one server, so it is one row."""
     waiting = Delivery.objects.filter(state=DeliveryState.WAITING).values("subscription")
-    failing = Subscription.objects.standing().filter(failures__gt=0, pk__in=waiting)
+    failing = Subscription.objects.active().filter(failures__gt=0, pk__in=waiting)
     if personal := failing.filter(only_mine=True).first():
         next_step = (
             "Check the mail server and its settings. Pending messages are retried automatically."

@@ -23,7 +23,7 @@ MAX_WAIT: Final = timedelta(minutes=5)
 
 def _check_queues() -> Iterator[Component]:
     yield from _check_task_queues()
-    queued = ChangeRequest.objects.waiting_for_carry_out().order_by("state_since")
+    queued = ChangeRequest.objects.queued().order_by("state_since")
     oldest = queued.values_list("number", "state_since").first()
     if oldest:
         number, since = oldest

@@ -161,7 +161,7 @@ def load_version_data(
     records = ModelVersion.objects.filter(artifact_version__in=ids).select_related("model")
     by_version = {record.artifact_version_id: record for record in records}
     rows = (
-        Evidence.objects.counting()
+        Evidence.objects.current()
         .with_labels()
         .about_content(ids)
         .filter(kind__in={*_KINDS, *kinds})

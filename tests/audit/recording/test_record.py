@@ -122,7 +122,7 @@ def test_eight_writers_leave_no_gap_and_no_number_twice_in_the_order_of_their_ti
 
     with ThreadPoolExecutor(8) as pool:
         list(pool.map(work, range(8)))
-    events = list(Event.objects.of_stream("thing/1"))
+    events = list(Event.objects.for_stream("thing/1"))
     assert [event.stream_seq for event in events] == list(range(1, 97))
     assert [event.recorded_at for event in events] == sorted(e.recorded_at for e in events)
     assert Stream.objects.get().last_seq == 96

@@ -230,7 +230,7 @@ class ChangeRules(DeploymentRules):
         sealed = pick(self.releases, index)
         if sealed is None:
             return
-        if quarantine := Bar.objects.standing().filter(digest=sealed.version.digest).first():
+        if quarantine := Bar.objects.active().filter(digest=sealed.version.digest).first():
             assert self.act("selin", remove_quarantine, quarantine, reason="A false positive.")
             self.ledger.quarantined.remove(sealed.build)
         else:

@@ -130,7 +130,7 @@ class ConfigurationRules(CalendarRules):
         ledger, project = self.ledger, self.company.project
         roles, user = ledger.roles[name], self.company.users[name]
         if "security" in roles:
-            membership = Membership.objects.live().get(user=user, role__slug="security")
+            membership = Membership.objects.active().get(user=user, role__slug="security")
             self.edit(
                 "oskar", end_membership, membership,
                 needs_review=False, record=lambda: roles.discard("security"),

@@ -38,7 +38,7 @@ class DelegationRules(ChangeRules):
         absence = self.act(absent, create_absence, users[absent], starts_at=now, ends_at=ends_at)
         if absence is None:
             return
-        membership = Membership.objects.live().get(user=users[absent], role__slug=role)
+        membership = Membership.objects.active().get(user=users[absent], role__slug=role)
         try:
             is_named = self.act(
                 "oskar", assign_delegate, absence, membership, person=users[delegate]
@@ -56,7 +56,9 @@ class DelegationRules(ChangeRules):
     def end_delegation(self, index):
         if delegation := pick(self.ledger.delegations, index):
             absent = delegation.absent
-            for absence in Absence.objects.ahead().filter(person=self.company.users[absent]):
+            for absence in Absence.objects.current_or_upcoming().filter(
+                person=self.company.users[absent]
+            ):
                 self.act(absent, end_absence, absence)
             self.ledger.delegations = [
                 one for one in self.ledger.delegations if one.absent != absent

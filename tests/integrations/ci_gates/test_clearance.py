@@ -189,7 +189,7 @@ def test_urgent_request_goes_to_the_front(world, kind):
     promotion = approved(world)
     fields = {"release": good.release} if kind == "rollback" else {"incident": "INC-7"}
     urgent = approved(world, kind=kind, **fields)
-    assert list(ChangeRequest.objects.waiting_for_carry_out()) == [urgent, promotion]
+    assert list(ChangeRequest.objects.queued()) == [urgent, promotion]
     assert list(find_unclaimed_requests()) == [urgent.number]
     assert check_clearance(promotion).blocked_by == urgent.number
     assert claim_deployment(promotion.number, worker="one") is None

@@ -43,7 +43,7 @@ def test_a_repository_is_let_in_and_out_again(world, browse, issuer):
     }
     assert "repository_id=777" in answer.content.decode()
     oskar.post(at(world, f"{row.pk}/end/"))
-    assert not Trust.objects.standing().exists()
+    assert not Trust.objects.active().exists()
 
 
 def test_a_name_for_a_number_is_refused_where_it_was_typed(world, browse, issuer):

@@ -209,4 +209,4 @@ def test_who_manages_the_project_names_and_forgets_its_repositories(world):
     with pytest.raises(AlreadyExists):
         add_repository(world.project, address="https://github.com/Acme/API", by=world.oskar)
     remove_repository(named.pk, by=world.oskar)
-    assert not world.project.repositories.standing()
+    assert not world.project.repositories.active()

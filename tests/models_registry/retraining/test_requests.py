@@ -142,8 +142,8 @@ def test_a_model_without_its_own_trigger_has_its_projects(bench):
     whole = create_trigger(
         project, None, spec_of(bench.tool, "airflow", "credit"), by=factories.admin()
     )
-    assert RetrainingTrigger.objects.of_model(bench.model) == bench.trigger
-    assert RetrainingTrigger.objects.of_model(model_of(project, "fraud")) == whole
+    assert RetrainingTrigger.objects.get_for_model(bench.model) == bench.trigger
+    assert RetrainingTrigger.objects.get_for_model(model_of(project, "fraud")) == whole
 
 
 def test_a_model_that_was_deleted_is_not_trained_again(bench):

@@ -131,7 +131,7 @@ def test_unreadable_files_block_the_deployment_until_they_are_back(queued, stand
     standin.faults.clear()
     standin.files.update(files)
     ModelVersion.objects.update(confirmed_at=timezone.now() - timedelta(minutes=2))
-    verify_model_versions(ModelVersion.objects.in_doubt())
+    verify_model_versions(ModelVersion.objects.due_for_recheck())
     assert reevaluate(request.number, by=get_system_user()).state == "queued"
 
 

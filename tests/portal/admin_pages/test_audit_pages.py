@@ -189,7 +189,7 @@ def test_an_erased_name_is_said_to_be_erased(payments, browse):
 
 def test_the_neighbours_of_an_event_are_those_of_its_stream(payments, browse):
     stream = payments.audit_stream
-    first, second, third = Event.objects.of_stream(stream)[:3]
+    first, second, third = Event.objects.for_stream(stream)[:3]
     page = browse("audrey").get(reverse("audit:event", args=[second.pk])).context
     assert page["previous"] == reverse("audit:event", args=[first.pk])
     assert page["next"] == reverse("audit:event", args=[third.pk])

@@ -42,7 +42,7 @@ def frozen():
     """Return when each freeze of January starts, as day and UTC hour."""
     return sorted(
         f"{span.starts:%d %H}"
-        for period in Period.objects.standing()
+        for period in Period.objects.active()
         for span in get_occurrences(period, JANUARY, JANUARY + timedelta(days=31))
     )
 

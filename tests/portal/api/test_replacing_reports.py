@@ -67,7 +67,7 @@ def call(request, send):
 
     def run(files, **fields):
         hashes = {name: hashlib.sha256(content).hexdigest() for name, content in files.items()}
-        known = set(Evidence.objects.counting().values_list("sha256", flat=True))
+        known = set(Evidence.objects.current().values_list("sha256", flat=True))
         for name, content in files.items():
             if request.param == "current client":
                 fields |= {"sent_with": " ".join(hashes.values()), "path": name}
@@ -79,7 +79,7 @@ def call(request, send):
 
 
 def fact(name):
-    [merged] = merge_reports(list(Evidence.objects.counting()))
+    [merged] = merge_reports(list(Evidence.objects.current()))
     return merged.facts[name]
 
 
@@ -88,15 +88,15 @@ def test_files_of_one_call_never_replace_each_other(call, fields):
     call({"api.sarif": sarif(1), "web.sarif": sarif(0)}, **fields)
     assert fact("high") == 1
     call({"api.sarif": sarif(1), "web.sarif": sarif(0, run=2)}, **fields)
-    assert (fact("high"), Evidence.objects.counting().count()) == (1, 2)
+    assert (fact("high"), Evidence.objects.current().count()) == (1, 2)
     call({"api.sarif": sarif(0, run=3), "web.sarif": sarif(0, run=4)}, **fields)
-    assert (fact("high"), Evidence.objects.counting().count()) == (0, 2)
+    assert (fact("high"), Evidence.objects.current().count()) == (0, 2)
 
 
 def test_repeated_call_with_new_file_names_replaces_the_old_call(call):
     call({"a-1.sarif": sarif(1), "b-1.sarif": sarif(0)})
     call({"a-2.sarif": sarif(0, run=2), "b-2.sarif": sarif(0, run=3)})
-    assert [report.file_name for report in Evidence.objects.counting()] == [
+    assert [report.file_name for report in Evidence.objects.current()] == [
         "a-2.sarif",
         "b-2.sarif",
     ]

@@ -47,7 +47,7 @@ def test_a_verb_is_allowed_to_those_who_hold_it(people):
                 assert has_permission(user, permission, project) == expected, (user, permission)
         for environment in Environment.objects.all():
             for permission in ENVIRONMENT_PERMISSIONS:
-                permissions = EnvironmentUserObjectPermission.objects.held_by(
+                permissions = EnvironmentUserObjectPermission.objects.granted_to(
                     user, permission.codename
                 )
                 expected = permissions.filter(content_object=environment).exists()

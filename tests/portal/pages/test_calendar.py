@@ -206,7 +206,7 @@ def test_what_came_from_one_calendar_is_lifted_together(world, as_):
     why = {"reason": "We are open on these days.", "together": "on"}
     answer = client.post(f"/calendar/{one.pk}/lift/", why, follow=True)
     assert "They are lifted." in said(answer)
-    assert list(Period.objects.standing()) == [alone]
+    assert list(Period.objects.active()) == [alone]
     for each in (one, *others):
         assert (
             Event.objects.filter(stream=each.audit_stream, type="releases.period_lifted").count()

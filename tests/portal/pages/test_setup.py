@@ -269,7 +269,7 @@ def test_a_machine_made_by_hand_gets_the_role_that_its_token_needs(own):
     machine = factories.service_account(project, "orders-ci", role="")
     for _ in range(2):
         assert own("pipeline", system="github").context["token"]
-    held = machine.user.memberships.live().filter(project=project)
+    held = machine.user.memberships.active().filter(project=project)
     assert [each.role.slug for each in held] == ["ci"]
 
 

@@ -172,9 +172,9 @@ def test_a_bar_everywhere_holds_in_other_projects_and_one_of_a_project_does_not(
     here = free.version()
     there = factories.version(lending, "payments-api", digest=here.digest)
     add_quarantine(here, reason=WHY, by=free.priya)
-    assert not Bar.objects.standing().for_digests([there.digest], lending.pk).exists()
+    assert not Bar.objects.active().for_digests([there.digest], lending.pk).exists()
     add_quarantine(here, reason=WHY, everywhere=True, by=free.admin)
-    assert Bar.objects.standing().for_digests([there.digest], lending.pk).exists()
+    assert Bar.objects.active().for_digests([there.digest], lending.pk).exists()
 
 
 def test_an_evaluation_takes_the_same_few_queries_with_many_bars(free):

@@ -40,7 +40,7 @@ def again(request):
 
 
 def types_of(request):
-    return list(Event.objects.of_stream(request.audit_stream).values_list("type", flat=True))
+    return list(Event.objects.for_stream(request.audit_stream).values_list("type", flat=True))
 
 
 def test_a_tested_release_awaits_approval(scene):
@@ -380,7 +380,7 @@ def test_every_step_is_a_sentence_in_order(scene):
     request = scene.request()
     sign(request, scene.tom, "fine by me")
     sign(request, scene.sofia)
-    events = attach_descriptions(Event.objects.of_stream(request.audit_stream))
+    events = attach_descriptions(Event.objects.for_stream(request.audit_stream))
     assert [event.type for event in events] == [
         "releases.submitted",
         "releases.checking",

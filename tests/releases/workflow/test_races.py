@@ -52,7 +52,7 @@ def signing(request, by):
 
 
 def events_of(request, kind):
-    return Event.objects.of_stream(request.audit_stream).filter(type=kind).count()
+    return Event.objects.for_stream(request.audit_stream).filter(type=kind).count()
 
 
 def test_two_people_who_approve_at_once_meet_the_quorum_once(shared_scene):

@@ -47,7 +47,7 @@ def delegate(scene, principal, role, to):
     absence = principal.absences.ahead().first() or create_absence(
         principal, starts_at=now, ends_at=now + timedelta(days=3), by=principal
     )
-    membership = Membership.objects.live().get(user=principal, role__slug=role)
+    membership = Membership.objects.active().get(user=principal, role__slug=role)
     assign_delegate(absence, membership, person=to, by=scene.admin)
     return absence
 

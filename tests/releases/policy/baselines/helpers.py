@@ -15,7 +15,7 @@ def add_baseline(scene, name="org", *, scope=None, **document):
 
 def make_editor(username):
     user, _ = User.objects.get_or_create(username=username)
-    user.user_permissions.upload_evidence(Permission.objects.get(codename="edit_policies"))
+    user.user_permissions.add(Permission.objects.get(codename="edit_policies"))
     return user
 
 

@@ -1,0 +1,17 @@
+import django.contrib.postgres.fields
+from django.db import migrations, models
+
+
+class Migration(migrations.Migration):
+
+    dependencies = [
+        ('ci_identity', '0001_initial'),
+    ]
+
+    operations = [
+        migrations.AlterField(
+            model_name='trust',
+            name='scopes',
+            field=django.contrib.postgres.fields.ArrayField(base_field=models.CharField(choices=[('read', 'Read'), ('artifacts', 'Register artifact versions and add evidence'), ('releases', 'Create releases'), ('changes', 'Submit and withdraw change requests'), ('approve', 'Approve and reject'), ('admin', 'Manage projects, users, policies and service accounts')], max_length=20), size=None),
+        ),
+    ]
