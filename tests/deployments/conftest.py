@@ -8,13 +8,13 @@ def ground(kept_ground):
 
 @pytest.fixture
 def shared_ground(transactional_db, kept_ground):
-    """The ground where threads and workers see each other's commits."""
+    """The scenario with real commits, so that threads and workers see each other's changes."""
     return kept_ground
 
 
 @pytest.fixture
 def api(sandbox_cluster):
-    """The sandbox cluster past the portal, with the project's namespace."""
+    """Direct access to the sandbox cluster, with the project's namespace created."""
     from tests.deployments.scenario import Api  # noqa: PLC0415 -- needs Django
 
     api = Api(sandbox_cluster.url)
@@ -24,7 +24,7 @@ def api(sandbox_cluster):
 
 @pytest.fixture
 def payments(ground, api):
-    """The ground with staging on the sandbox cluster and one binding: payments-api runs in api."""
+    """The scenario with staging on the sandbox cluster and payments-api bound to the workload api."""
     ground.on_cluster(api.url)
     ground.bind()
     return ground

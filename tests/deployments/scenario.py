@@ -1,6 +1,6 @@
-"""What a carry-out needs: a payments project on a cluster, and change requests in the queue.
+"""Shared scenario for deployment tests: a payments project, a sandbox cluster and queued requests.
 
-Nobody has to sign here (the policy has no approval rules); how one gets into the queue is tried elsewhere.
+The policy has no approval rules. The approval workflow is tested in tests/releases.
 """
 
 import time
@@ -39,12 +39,12 @@ NOBODY_SIGNS = {
 
 
 call = partial(httpx.request, verify=False)
-"""For the sandbox cluster, which speaks plain HTTP: reading certificates takes longer than its answer."""
+"""Send a request to the sandbox cluster. It uses plain HTTP, and loading CA certificates is slow."""
 
 
 @dataclass
 class Ground:
-    """Everything by name; ``staging`` is where things are put."""
+    """The payments project and its environments. Methods default to ``staging``."""
 
     project: Project
     staging: Environment
@@ -60,12 +60,12 @@ class Ground:
 
     @classmethod
     def there(cls) -> "Ground":
-        """The one that `make` made, as nobody has looked at it yet."""
+        """Load the scenario that an earlier call created, using fresh model instances."""
         project = Project.objects.get(slug="payments")
         return cls(project, *project.environments.order_by("position"))
 
     def policy(self, name: str, **changes) -> None:
-        """Put a policy in force in both environments."""
+        """Activate a policy in both environments."""
         admin = factories.admin()
         policy = create_policy(name=name, by=admin)
         draft = save_policy_version(policy, document={**NOBODY_SIGNS, **changes}, by=admin)
@@ -83,8 +83,8 @@ class Ground:
         return set_target(environment or self.staging, spec, by=self.oskar)
 
     def cluster(self, url: str) -> Cluster:
-        found = Cluster.objects.filter(name="sandbox").first()
-        return found or create_cluster("sandbox", server=url, by=get_system_user())
+        existing = Cluster.objects.filter(name="sandbox").first()
+        return existing or create_cluster("sandbox", server=url, by=get_system_user())
 
     def on_cluster(self, url: str, environment=None, namespace=NAMESPACE, **more):
         return self.reached_by(
@@ -98,8 +98,8 @@ class Ground:
 
     def bind_model(self, artifact="fraud-model", workload="fraud", environment=None, **more):
         version = factories.version(self.project, artifact, f"0.0.{self._next()}", kind="model")
-        wanted = {"workload": workload, "model_format": "sklearn", "canary_hold_seconds": 0}
-        spec = BindingSpec(workload_kind="InferenceService", **{**wanted, **more})
+        defaults = {"workload": workload, "model_format": "sklearn", "canary_hold_seconds": 0}
+        spec = BindingSpec(workload_kind="InferenceService", **{**defaults, **more})
         return add_binding(environment or self.staging, version.artifact, spec, by=self.oskar)
 
     def model(self, artifact="fraud-model", version="", **fields):
@@ -111,13 +111,13 @@ class Ground:
         return factories.version(self.project, artifact, version or f"1.0.{self._next()}", **fields)
 
     def request(self, *versions, environment=None, **more) -> ChangeRequest:
-        """A change request that may go, for a release of these versions."""
+        """Submit a change request for these versions and assert that it needs no fix or approval."""
         change_request = self.asked(*versions, environment=environment, **more)
         assert change_request.state not in {"blocked", "awaiting_approval"}, change_request.blocking
         return change_request
 
     def sealed(self, *versions) -> Release:
-        """A release of these versions."""
+        """Create a release of these versions."""
         return create_release(
             self.project,
             version=f"2026.{self._next()}",
@@ -126,7 +126,7 @@ class Ground:
         )
 
     def asked(self, *versions, environment=None, release=None, **more) -> ChangeRequest:
-        """A change request wherever it stands then."""
+        """Submit a change request, perform its dry run and return it in any resulting state."""
         release = release or self.sealed(*(versions or (self.version(),)))
         change_request = submit(
             release,
@@ -136,10 +136,10 @@ class Ground:
         return self.looked_at(change_request.number)
 
     def looked_at(self, number) -> ChangeRequest:
-        """The change request once its target was asked."""
+        """Perform the dry run and return the refreshed change request."""
         dry_run(number)
         change_request = ChangeRequest.objects.get(pk=number)
-        while change_request.state == "checking":  # a live worker asks
+        while change_request.state == "checking":  # a live worker has claimed the dry run
             time.sleep(0.05)
             change_request.refresh_from_db()
         return change_request
@@ -150,7 +150,7 @@ class Ground:
 
 
 def run(change_request: ChangeRequest, worker: str = "celery@one") -> Deployment | None:
-    """Carry it out as far as it goes, in this thread, and read what came of it."""
+    """Advance the deployment as far as possible in this thread and return it."""
     deploy_and_wait(change_request.number, worker=worker)
     change_request.refresh_from_db()
     return change_request.deployments.first()
@@ -161,20 +161,20 @@ def steps_of(deployment: Deployment) -> list[tuple[str, str]]:
 
 
 def abandon(deployment: Deployment) -> None:
-    """As if its worker had been dead for longer than a lease."""
+    """Expire the deployment's lease, as if its worker had died."""
     Deployment.objects.filter(pk=deployment.pk).update(lease_until=timezone.now())
 
 
 @dataclass
 class Api:
-    """The sandbox cluster, looked at past the portal."""
+    """Direct access to the sandbox cluster, bypassing Gatehouse."""
 
     url: str
 
     def fault(self, kind: str, **more) -> str:
-        answer = call("POST", f"{self.url}/sandbox/v1/faults", json={"kind": kind, **more})
-        assert answer.status_code == 201, answer.text
-        return answer.json()["id"]
+        response = call("POST", f"{self.url}/sandbox/v1/faults", json={"kind": kind, **more})
+        assert response.status_code == 201, response.text
+        return response.json()["id"]
 
     def lift(self) -> None:
         call("DELETE", f"{self.url}/sandbox/v1/faults").raise_for_status()
@@ -183,14 +183,14 @@ class Api:
         call("PUT", f"{self.url}/sandbox/v1/controller", json={"paused": paused}).raise_for_status()
 
     def forget(self) -> None:
-        """Let the API server forget its history: watches from before now are refused."""
+        """Compact the API server's history so that watches from earlier revisions expire."""
         call("POST", f"{self.url}/sandbox/v1/compact").raise_for_status()
 
     def namespace(self, name: str = NAMESPACE, labels: dict[str, str] | None = None) -> None:
-        """Make the namespace, or give the one that is there these labels."""
+        """Create the namespace if it is missing, and set its labels."""
         body = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}}
-        answer = call("POST", f"{self.url}/api/v1/namespaces", json=body)
-        assert answer.status_code in {201, 409}, answer.text
+        response = call("POST", f"{self.url}/api/v1/namespaces", json=body)
+        assert response.status_code in {201, 409}, response.text
         if labels:
             call(
                 "PATCH",
@@ -200,15 +200,15 @@ class Api:
             ).raise_for_status()
 
     def without_namespace(self, name: str) -> None:
-        """Take a namespace away, and wait until it is gone."""
-        address = f"{self.url}/api/v1/namespaces/{name}"
-        call("DELETE", address).raise_for_status()
-        while call("GET", address).status_code != 404:
+        """Delete a namespace and wait until it is gone."""
+        url = f"{self.url}/api/v1/namespaces/{name}"
+        call("DELETE", url).raise_for_status()
+        while call("GET", url).status_code != 404:
             time.sleep(0.05)
 
     def quota(self, **hard: int) -> None:
-        """Let the project's namespace take no more than that."""
-        spec = {"hard": {name: str(most) for name, most in hard.items()}}
+        """Set a resource quota on the project's namespace."""
+        spec = {"hard": {name: str(limit) for name, limit in hard.items()}}
         body = {
             "apiVersion": "v1",
             "kind": "ResourceQuota",
@@ -219,12 +219,12 @@ class Api:
         call("POST", f"{self.url}{path}", json=body).raise_for_status()
 
     def spec(self, name: str = "api") -> dict:
-        """A Deployment's spec, as the cluster has it."""
+        """Return the live spec of a Deployment."""
         path = f"/apis/apps/v1/namespaces/{NAMESPACE}/deployments/{name}"
         return call("GET", f"{self.url}{path}").raise_for_status().json()["spec"]
 
     def by_kubectl(self, name: str, image: str, manager: str = "kubectl", replicas: int = 2):
-        """A Deployment that somebody else put there, or took over, by server-side apply."""
+        """Create or take over a Deployment by server-side apply as another field manager."""
         labels = {"app.kubernetes.io/name": name}
         body = {
             "apiVersion": "apps/v1",
@@ -239,14 +239,14 @@ class Api:
                 },
             },
         }
-        answer = call(
+        response = call(
             "PATCH",
             f"{self.url}/apis/apps/v1/namespaces/{NAMESPACE}/deployments/{name}",
             params={"fieldManager": manager, "force": "true"},
             json=body,
             headers={"content-type": "application/apply-patch+yaml"},
         )
-        assert answer.status_code in {200, 201}, answer.text
+        assert response.status_code in {200, 201}, response.text
 
     @cached_property
     def port(self):
@@ -256,24 +256,24 @@ class Api:
         return self.port.current(Workload(NAMESPACE, name))
 
     def service(self, name: str = "fraud") -> dict:
-        """The InferenceService, as the cluster has it."""
+        """Return the live InferenceService, or an empty dict if it does not exist."""
         path = f"/apis/serving.kserve.io/v1beta1/namespaces/{NAMESPACE}/inferenceservices/{name}"
-        answer = call("GET", f"{self.url}{path}")
-        return answer.json() if answer.status_code == 200 else {}
+        response = call("GET", f"{self.url}{path}")
+        return response.json() if response.status_code == 200 else {}
 
     def serves(self, name: str = "fraud") -> set[str]:
-        """The addresses of the models that the service's pods have loaded, as they stay."""
+        """Return the storage URIs of the models in the service's ready, non-terminating pods."""
         workload = Workload(NAMESPACE, name, WorkloadKind.INFERENCE_SERVICE)
         pods = self.port.get_backends(workload).pods
-        return {each.storage_uri for each in pods if each.ready and not each.terminating}
+        return {pod.storage_uri for pod in pods if pod.ready and not pod.terminating}
 
     def running(self, name: str = "api") -> RunningDigests:
         return self.port.running_digests(Workload(NAMESPACE, name))
 
     def digests(self, name: str = "api", container: str = "app") -> set[str | None]:
-        """What every pod of the workload that is ready and stays runs as."""
+        """Return the digests that the workload's ready, non-terminating pods are running."""
         return {
-            each.digest
-            for each in self.running(name).containers
-            if each.container == container and each.ready and not each.terminating
+            status.digest
+            for status in self.running(name).containers
+            if status.container == container and status.ready and not status.terminating
         }

@@ -1,4 +1,4 @@
-"""An outside executor on loopback: keeps what it is sent and answers as it is told."""
+"""A webhook executor on loopback that records requests and returns configured responses."""
 
 import threading
 from dataclasses import dataclass, field
@@ -7,7 +7,10 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 @dataclass
 class Receiver:
-    """`url`; `received` holds (headers, body); `answers` are used up, the last one stays."""
+    """An HTTP server that records each request in `received` as (headers, body).
+
+    Responses are consumed in order, and the last one repeats.
+    """
 
     received: list[tuple[dict[str, str], bytes]] = field(default_factory=list)
     answers: list[tuple[int, dict[str, str], bytes]] = field(
@@ -33,7 +36,7 @@ class Receiver:
                 self.end_headers()
                 self.wfile.write(text)
 
-            do_GET = do_POST  # noqa: N815 -- the server's own name
+            do_GET = do_POST  # noqa: N815 -- name required by BaseHTTPRequestHandler
 
             def log_message(self, *args):
                 pass
