@@ -10,9 +10,10 @@
                 └── content, policy, evidence,                    failed · errored ┤            rolled_back
                     approver eligibility or time changed         aborted_by_freeze ┘
 
-An approved request is ``scheduled`` while something blocks its start (``releases.blockers.start_check``), and ``queued``
-once it may start. ``failed`` is a confirmed failure, while ``errored`` means that the result is unknown.
-Transitions that are not in the table are rejected; a test covers all of them.
+An approved request is ``scheduled`` while something blocks its start
+(``releases.blockers.start_check``), and ``queued`` once it may start. ``failed`` is a confirmed
+failure, while ``errored`` means that the result is unknown. Transitions that are not in the table
+are rejected; a test covers all of them.
 """
 
 from django.db.models import TextChoices

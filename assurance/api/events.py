@@ -108,7 +108,10 @@ class EventsView(GenericAPIView[Event]):
             OpenApiParameter(
                 "page_size",
                 int,
-                description=f"Events per page. The default is {DEFAULT_PAGE_SIZE} and the maximum is {MAX_PAGE_SIZE}.",
+                description=(
+                    f"Events per page. The default is {DEFAULT_PAGE_SIZE} and the maximum is "
+                    f"{MAX_PAGE_SIZE}."
+                ),
             ),
         ],
         responses={200: EventPageSerializer},

@@ -71,7 +71,8 @@ def _escape_formula_sql(name: str) -> str:
     first, last = _SAFE_RANGE
     return (
         f"CASE WHEN ascii({name}) BETWEEN {first} AND {last} THEN {name}"
-        f" WHEN ascii({name}) IN ({_ALWAYS_ESCAPED}) OR (ascii({name}) IN ({_MAYBE_ESCAPED}) AND {name} ~ '{_FORMULA}')"
+        f" WHEN ascii({name}) IN ({_ALWAYS_ESCAPED}) OR (ascii({name}) IN ({_MAYBE_ESCAPED}) "
+        f"AND {name} ~ '{_FORMULA}')"
         f" THEN chr({ord(_ESCAPE_CHAR)}) || {name} ELSE {name} END"
     )
 

@@ -21,7 +21,8 @@ _DESCRIBE_MEMBERSHIP_SQL: Final = (
 )
 
 _MEMBERSHIPS_IN_TABLE: Final = f"""
-SELECT whose, string_agg({_DESCRIBE_MEMBERSHIP_SQL}, ', ' ORDER BY {_DESCRIBE_MEMBERSHIP_SQL} COLLATE "C") FROM (
+SELECT whose, string_agg({_DESCRIBE_MEMBERSHIP_SQL}, ', ' ORDER BY
+    {_DESCRIBE_MEMBERSHIP_SQL} COLLATE "C") FROM (
     SELECT p.slug || ': ' || coalesce(u.pseudonym, 'team ' || t.slug) AS whose, r.slug AS role,
         (SELECT string_agg(e.name, ' ' ORDER BY e.name COLLATE "C")
             FROM catalog_membership_environments l JOIN catalog_environment e ON e.id = l.environment_id
@@ -60,7 +61,8 @@ WITH said AS (
             AND e.role = c.facts #>> '{{data,first_role}}'
             AND NOT EXISTS (SELECT FROM given g WHERE g.number = e.number))
 )
-SELECT project || ': ' || who, string_agg({_DESCRIBE_MEMBERSHIP_SQL}, ', ' ORDER BY {_DESCRIBE_MEMBERSHIP_SQL} COLLATE "C")
+SELECT project || ': ' || who, string_agg({_DESCRIBE_MEMBERSHIP_SQL}, ', ' ORDER BY
+    {_DESCRIBE_MEMBERSHIP_SQL} COLLATE "C")
 FROM live GROUP BY 1
 """
 

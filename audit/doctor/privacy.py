@@ -44,5 +44,8 @@ def check_personal_data() -> DoctorResult:
     return build_result(
         "personal data",
         problems,
-        success_message=f"PRIVACY_KEY decrypts all {keys} subject keys{outdated_text}. Erased subjects have no key.",
+        success_message=(
+            f"PRIVACY_KEY decrypts all {keys} subject keys{outdated_text}. Erased subjects have "
+            "no key."
+        ),
     )

@@ -55,7 +55,9 @@ def check_audited_tables() -> DoctorResult:
     return build_result(
         "watched tables",
         problems,
-        success_message=f"Changes to {', '.join(AUDITED_TABLES)} without an audit event are rejected at commit.",
+        success_message=(
+            f"Changes to {', '.join(AUDITED_TABLES)} without an audit event are rejected at commit."
+        ),
     )
 
 

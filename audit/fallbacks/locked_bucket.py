@@ -177,7 +177,10 @@ class LockedBucket:
             str(error.response.get("Error", {}).get("Message", "")),
         )
         explanation = _ERROR_EXPLANATIONS.get(code, "returned an error")
-        return f"{self._label} {explanation} ({_get_http_status(error)} {code}: {message[:_MAX_ERROR_LENGTH]})."
+        return (
+            f"{self._label} {explanation} ({_get_http_status(error)} {code}: "
+            f"{message[:_MAX_ERROR_LENGTH]})."
+        )
 
 
 _ERROR_EXPLANATIONS: Final = {

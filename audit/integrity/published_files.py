@@ -76,7 +76,8 @@ class PublishedFilesCheck:
         )
         self._complaints.add(
             "published entries",
-            f"The published {tile.path} differs from the database at entry {tile.index * TILE_WIDTH + offset}.",
+            f"The published {tile.path} differs from the database at entry "
+            f"{tile.index * TILE_WIDTH + offset}.",
         )
 
     def _read(self, tile: Tile) -> bytes | None:

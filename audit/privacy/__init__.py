@@ -1,1 +1,1 @@
-"""Personal data in the audit log: encryption, erasure, legal holds and retention (docs/administration/privacy.md)."""
+"""Personal data in the audit log: encryption, erasure, legal holds and retention."""

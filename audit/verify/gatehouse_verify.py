@@ -2185,7 +2185,8 @@ class HistoryReplay:
         if self._unknown_creator_count:
             report.limit(
                 "separation of duties",
-                f"For {self._unknown_creator_count} approvals, the event that created the release is not in the pack.",
+                f"For {self._unknown_creator_count} approvals, the event that created the "
+                "release is not in the pack.",
             )
         if self.truncated_streams:
             report.limit(
@@ -2693,7 +2694,8 @@ class PopulationChecks(PackFiles):
         if self.changed_after_checkpoint:
             self.report.limit(
                 "change requests",
-                f"{len(self.changed_after_checkpoint)} change requests changed after the checkpoint, and those "
+                f"{len(self.changed_after_checkpoint)} change requests changed after the "
+                "checkpoint, and those "
                 f"changes cannot be verified: {', '.join(sorted(self.changed_after_checkpoint)[:20])}.",
             )
 
@@ -3243,7 +3245,8 @@ class TimestampChecks(PackFiles):
                 "time stamps",
                 "The timestamp authority's signatures were not verified. Verify them with "
                 "trusted root certificates: openssl ts -verify -CAfile ROOTS -data "
-                f"{TIMESTAMPED_DIR}{max(sizes)}/checkpoint.body -in {TIMESTAMPED_DIR}{max(sizes)}/checkpoint.tsr",
+                f"{TIMESTAMPED_DIR}{max(sizes)}/checkpoint.body -in "
+                f"{TIMESTAMPED_DIR}{max(sizes)}/checkpoint.tsr",
             )
         else:
             self.report.limit(

@@ -86,7 +86,10 @@ class _Handler(BaseHTTPRequestHandler):
 
     def _not_found(self) -> None:
         self.close_connection = True
-        text = f"Use POST {ADD_CHECKPOINT_PATH} to request a cosignature or GET / to list the latest checkpoints.\n"
+        text = (
+            f"Use POST {ADD_CHECKPOINT_PATH} to request a cosignature or GET / to list the latest "
+            "checkpoints.\n"
+        )
         self._send(Reply(HTTPStatus.NOT_FOUND, text))
 
     def _send(self, reply: Reply) -> None:

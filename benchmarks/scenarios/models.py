@@ -90,7 +90,8 @@ def _measure_syncs(
     )  # fmt: skip
     yield Row(
         "MLflow: sync without changes / first import: time",
-        _format_seconds([first]), _format_seconds(idle.ours), _median(idle.ours) / first.seconds, at_most=1 / 30,
+        _format_seconds([first]), _format_seconds(idle.ours), _median(idle.ours) / first.seconds,
+        at_most=1 / 30,
     )  # fmt: skip
 
 

@@ -51,7 +51,8 @@ def measure(context: BenchmarkContext) -> Iterator[Row]:
         plain, context.polling(context.ours, unchanged, expect=304), context.rounds
     )
     yield Row(
-        "verdict unchanged (304) / DRF retrieve", format_rate(not_modified.baseline), format_rate(not_modified.ours),
+        "verdict unchanged (304) / DRF retrieve", format_rate(not_modified.baseline),
+        format_rate(not_modified.ours),
         not_modified.rate_ratio, at_least=3,
     )  # fmt: skip
     bare = context.polling(context.baseline, Request("/bare/"))

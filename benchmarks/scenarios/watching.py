@@ -56,7 +56,8 @@ def measure(context: BenchmarkContext) -> Iterator[Row]:
     time.sleep(_IDLE_SECONDS)
     written = _count_rows() - before
     yield Row(
-        f"snapshots, findings and events in {_IDLE_SECONDS:g} s without a change", "none", str(written), written,
+        f"snapshots, findings and events in {_IDLE_SECONDS:g} s without a change", "none",
+        str(written), written,
         at_most=0,
     )  # fmt: skip
     assert ground.staging.pk

@@ -35,7 +35,8 @@ def set_retention(name: str, *, days: int | None, by: User) -> RetentionClass:
     if days is not None and not MIN_RETENTION_DAYS <= days <= MAX_RETENTION_DAYS:
         raise InvalidInput.for_field(
             "days",
-            f"Enter {MIN_RETENTION_DAYS} to {MAX_RETENTION_DAYS} days, or leave it empty to retain the data indefinitely.",
+            f"Enter {MIN_RETENTION_DAYS} to {MAX_RETENTION_DAYS} days, or leave it empty to "
+            "retain the data indefinitely.",
         )
     if days != current.days:
         RetentionPeriod.objects.update_or_create(

@@ -70,7 +70,9 @@ class AbsencesView(Endpoint):
     )
     def get(self, request: Request) -> Response:
         """Returns current and upcoming absences of the users in your projects."""
-        return self.list_response(_get_visible_absences(self).ahead(), AbsenceSerializer)
+        return self.list_response(
+            _get_visible_absences(self).current_or_upcoming(), AbsenceSerializer
+        )
 
     @api_operation(
         "absences",

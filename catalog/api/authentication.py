@@ -25,7 +25,7 @@ if TYPE_CHECKING:
         APIView,
     )  # avoids a cycle: DRF imports this module from its settings
 
-INVALID_TOKEN_MESSAGE: Final = (
+INVALID_CREDENTIALS_MESSAGE: Final = (
     "The bearer token is invalid. It is unknown, expired or revoked, or its account is deactivated."
 )
 _CACHE_ATTRIBUTE: Final = "token_account"
@@ -71,11 +71,11 @@ def authenticate_bearer_token(authorization: str) -> tuple[User, ApiToken] | Non
     if scheme.lower() != "bearer":
         return None
     if not TOKEN_PATTERN.fullmatch(plaintext.strip()):
-        raise AuthenticationFailed(INVALID_TOKEN_MESSAGE)
+        raise AuthenticationFailed(INVALID_CREDENTIALS_MESSAGE)
     now = timezone.now()
     token = _find_usable_token(hash_token(plaintext.strip()), now)
     if token is None:
-        raise AuthenticationFailed(INVALID_TOKEN_MESSAGE)
+        raise AuthenticationFailed(INVALID_CREDENTIALS_MESSAGE)
     _update_last_used(token, now)
     return token.user, token
 
@@ -113,7 +113,7 @@ def recheck_token(request: Request) -> None:
     """Raise ``AuthenticationFailed`` if the token expired or was revoked during a long-polling request."""
     token = request.auth
     if isinstance(token, ApiToken) and not ApiToken.objects.usable().filter(pk=token.pk).exists():
-        raise AuthenticationFailed(INVALID_TOKEN_MESSAGE)
+        raise AuthenticationFailed(INVALID_CREDENTIALS_MESSAGE)
 
 
 def _update_last_used(token: ApiToken, now: datetime) -> None:

@@ -117,9 +117,8 @@ def own_times(message: object) -> str:
 @register.filter
 def linked(message: object) -> SafeString:
     """Escape a message and link every change request number in it."""
-    return mark_safe(
-        _CHANGE_REQUEST_NUMBER.sub(_render_request_link, conditional_escape(str(message)))
-    )  # noqa: S308 -- escaped first
+    html = _CHANGE_REQUEST_NUMBER.sub(_render_request_link, conditional_escape(str(message)))
+    return mark_safe(html)  # noqa: S308 -- escaped first
 
 
 def _render_request_link(match: re.Match[str]) -> str:

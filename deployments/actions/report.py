@@ -11,7 +11,7 @@ from deployments.executors.callback import callback_token, hash_token
 from deployments.lifecycle.results import record_result, validate_result
 from deployments.models import Deployment
 
-_INVALID_TOKEN_MESSAGE = (
+_INVALID_CALLBACK_MESSAGE = (
     "The token does not match this deployment. Send the callback token from the webhook request "
     "unchanged."
 )
@@ -30,10 +30,10 @@ def report_result(deployment_id: int, token: str, *, result: str, comment: str =
         InvalidInput: the result or the comment is invalid.
     """
     if not Deployment.objects.filter(pk=deployment_id).exists():
-        raise InvalidCallbackToken(_INVALID_TOKEN_MESSAGE)
+        raise InvalidCallbackToken(_INVALID_CALLBACK_MESSAGE)
     deployment = Deployment.objects.lock_with_request(deployment_id)
     if not _token_matches(deployment, token):
-        raise InvalidCallbackToken(_INVALID_TOKEN_MESSAGE)
+        raise InvalidCallbackToken(_INVALID_CALLBACK_MESSAGE)
     if not deployment.callback_digest or deployment.is_finished:
         raise NotAwaitingResult(
             f"The {deployment.audit_object['label']} is {deployment.get_state_display().lower()}. "

@@ -110,6 +110,7 @@ def _validate_target(target: Target, executor: Executor) -> None:
     if not MIN_TIMEOUT_SECONDS <= target.timeout_seconds <= executor.longest_seconds:
         raise InvalidTarget.for_field(
             "timeout_seconds",
-            f"Enter a timeout from {MIN_TIMEOUT_SECONDS} to {executor.longest_seconds} seconds for this executor.",
+            f"Enter a timeout from {MIN_TIMEOUT_SECONDS} to {executor.longest_seconds} "
+            "seconds for this executor.",
         )
     executor.check(target)

@@ -101,7 +101,8 @@ def _require_free_port(port: int) -> None:
     process = ports.find_listening_process(port)
     owner = f" by {process.name()} (pid {process.pid})" if process else ""
     raise StartupError(
-        f"Port {port} is in use{owner}. Choose another port:  {format_command('run', port=ports.next_free_port(port))}"
+        f"Port {port} is in use{owner}. Choose another port:  "
+        f"{format_command('run', port=ports.next_free_port(port))}"
     )
 
 

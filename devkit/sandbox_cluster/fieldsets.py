@@ -54,8 +54,12 @@ def flatten(body: Object, *, custom: bool) -> FlatFields:
 
 
 def _flatten(
-    value: Any, path: Path, names: tuple[str, ...], flat: FlatFields, custom: bool
-) -> None:  # noqa: FBT001 -- recursion
+    value: Any,
+    path: Path,
+    names: tuple[str, ...],
+    flat: FlatFields,
+    custom: bool,  # noqa: FBT001 -- recursion
+) -> None:
     if isinstance(value, dict) and value and not schema.is_atomic_map(names, custom=custom):
         for name, inner in value.items():
             _flatten(inner, (*path, ("f", name)), (*names, name), flat, custom)

@@ -183,7 +183,8 @@ def select_runtime(predictor: Object) -> str:
     storage_uri = get_storage_uri(predictor)
     if re.search(r"\w+?://", storage_uri) and not storage_uri.startswith(SUPPORTED_SCHEMES):
         raise InvalidPredictorError(
-            f"StorageURI not supported: storageUri, must be one of: [{', '.join(SUPPORTED_SCHEMES)}] or match "
+            "StorageURI not supported: storageUri, must be one of: "
+            f"[{', '.join(SUPPORTED_SCHEMES)}] or match "
             "https://{}.blob.core.windows.net/{}/{} or be an absolute or relative local path. StorageUri "
             f"[{storage_uri}] is not supported"
         )

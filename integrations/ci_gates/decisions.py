@@ -75,7 +75,10 @@ def _apply_clearance(gate_request: GateRequest, request: ChangeRequest) -> GateM
     if not clearance.granted:
         text = " ".join(clearance.reasons)
         if clearance.blocked_by:
-            text += f" See {build_absolute_url(get_change_request_url(clearance.blocked_by))} for the blocker."
+            text += (
+                f" See {build_absolute_url(get_change_request_url(clearance.blocked_by))} for the "
+                "blocker."
+            )
         if clearance.is_final:
             return GateMatch(text, request, approved=False, audit_text=clearance.reasons[-1])
         return GateMatch(f"{request.label}: {text}", request)

@@ -149,7 +149,7 @@ def _describe_jwt_error(error: Exception) -> str:
     messages: dict[type[Exception], str] = {
         jwt.ExpiredSignatureError: "it has expired. Request a new one, and check for clock skew.",
         jwt.ImmatureSignatureError: "it was issued in the future. Check for clock skew.",
-        jwt.InvalidAudienceError: f"the audience is wrong. Request a token with the audience {get_audience()}.",
+        jwt.InvalidAudienceError: f"the audience is wrong. Request a token for {get_audience()}.",
         jwt.InvalidSignatureError: "the signature does not match the issuer's key.",
         jwt.InvalidAlgorithmError: "the signing algorithm is not allowed for this issuer.",
     }

@@ -912,7 +912,8 @@ class CiSystem:
 
 
 CI_SYSTEMS = (
-    CiSystem("GitHub Actions", "GITHUB_ACTIONS", tag="{GITHUB_REF}", commit="{GITHUB_SHA}", run="{GITHUB_RUN_ID}",
+    CiSystem("GitHub Actions", "GITHUB_ACTIONS", tag="{GITHUB_REF}", commit="{GITHUB_SHA}",
+        run="{GITHUB_RUN_ID}",
        home="{GITHUB_SERVER_URL}/{GITHUB_REPOSITORY}",
        build="{GITHUB_SERVER_URL}/{GITHUB_REPOSITORY}/actions/runs/{GITHUB_RUN_ID}"),
     CiSystem("GitLab", "GITLAB_CI", tag="refs/tags/{CI_COMMIT_TAG}", commit="{CI_COMMIT_SHA}",

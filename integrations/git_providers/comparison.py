@@ -73,7 +73,9 @@ def compare_commits(
             merged = _find_pull_requests(provider, client, added.commits)
         except (ResourceNotFound, AccessDenied):
             merged = []
-            result.missing = f"{result.missing} Cannot read {provider.pull_request_term}s from {provider.title}.".strip()
+            result.missing = (
+                f"{result.missing} Cannot read {provider.pull_request_term}s from {provider.title}."
+            ).strip()
         result.merged = [
             _serialize_reference(pull_request.name, pull_request.title, pull_request.url)
             for pull_request in merged

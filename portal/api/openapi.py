@@ -107,7 +107,7 @@ class BearerTokenScheme(OpenApiAuthenticationExtension):  # type: ignore[no-unty
     name = "token"
 
     def get_security_definition(self, auto_schema: Any) -> dict[str, str]:
-        return {"type": "http", "scheme": "bearer", "bearerFormat": "gh_ followed by 43 characters"}
+        return {"type": "http", "scheme": "bearer", "bearerFormat": "gh_ and 43 characters"}
 
 
 def add_common_responses(result: dict[str, Any], **_hook_arguments: object) -> dict[str, Any]:

@@ -251,4 +251,7 @@ def _format_approver(approver: Mapping[str, str]) -> str:
     """Return the approver's name and, if they are absent, their return date."""
     if "away_until" not in approver:
         return approver["name"]
-    return f"{approver['name']} (away until {format_local_time(datetime.fromisoformat(approver['away_until']))})"
+    return (
+        f"{approver['name']} (away until "
+        f"{format_local_time(datetime.fromisoformat(approver['away_until']))})"
+    )

@@ -80,7 +80,8 @@ def _describe_blocked(detail: ChangeRequestDetail) -> NextStep:
 def _describe_awaiting_approval(detail: ChangeRequestDetail) -> NextStep:
     if detail.viewer.pk in detail.change_request.waiting_for:
         text = (
-            f"{describe_needed_approval(detail.change_request, detail.viewer)} Review the changes, then approve "
+            f"{describe_needed_approval(detail.change_request, detail.viewer)} Review the "
+            "changes, then approve "
             "or reject the request."
         )
         return NextStep(
@@ -323,7 +324,8 @@ def _get_deployment_reason(detail: ChangeRequestDetail) -> str:
     return detail.deployment.reason if detail.deployment else ""
 
 
-_FINAL_STATE_HANDLERS: Final[dict[ChangeRequestState, Callable[[ChangeRequestDetail], tuple[str, str, str]]]] = {
+_Describe = Callable[[ChangeRequestDetail], tuple[str, str, str]]
+_FINAL_STATE_HANDLERS: Final[dict[ChangeRequestState, _Describe]] = {
     _State.REJECTED: _describe_rejected,
     _State.FAILED: _describe_failed,
     _State.ERRORED: _describe_errored,

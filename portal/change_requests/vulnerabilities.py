@@ -177,7 +177,8 @@ def _describe_waivers(detail: ChangeRequestDetail, item: ReleaseItem, kind: Kind
         gate.waiver for gate in detail.gates if gate.name in names and gate.item_id == item.pk
     )
     return " ".join(
-        f"Waived by {waiver.waived_by.display_name} until {format_local_time(waiver.expires_at)}: {waiver.reason}"
+        f"Waived by {waiver.waived_by.display_name} until "
+        f"{format_local_time(waiver.expires_at)}: {waiver.reason}"
         for waiver in waivers
         if waiver
     )

@@ -35,7 +35,8 @@ def _get_cells(request: ChangeRequest) -> Sequence[Any]:
         request.number, request.project.slug, request.environment.name, request.environment.tier,
         request.release.version, request.kind, request.state, request.state_since,
         request.requested_by.display_name, request.requested_at, request.reason,
-        _format_reviewers(request, "approved"), _format_reviewers(request, "rejected"), request.not_before, request.deployed_at,
+        _format_reviewers(request, "approved"), _format_reviewers(request, "rejected"),
+        request.not_before, request.deployed_at,
     ]  # fmt: skip
 
 

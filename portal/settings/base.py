@@ -12,8 +12,8 @@ BASE_DIR = Path(__file__).resolve().parent.parent.parent
 ASSETS_DIR = BASE_DIR / "portal" if (BASE_DIR / "portal" / "templates").is_dir() else BASE_DIR
 
 SECRET_KEY = env_str("SECRET_KEY")
-# Encrypts the keys for personal data (docs/administration/privacy.md). To rotate, list several keys separated by
-# whitespace: the first encrypts, and all can decrypt.
+# Encrypts the keys for personal data (docs/administration/privacy.md). To rotate, list several keys
+# separated by whitespace: the first encrypts, and all can decrypt.
 PRIVACY_KEY = env_str("PRIVACY_KEY")
 DEBUG = False
 ALLOWED_HOSTS = env_list("ALLOWED_HOSTS", default="localhost,127.0.0.1,[::1]")
@@ -289,7 +289,8 @@ UNDER_WAY = [
     "catalog.accounts.token_revocation.find_issued_tokens",
 ]
 
-# The transparency log (docs/administration/witnesses.md). The signer and sequencer read these variables directly.
+# The transparency log (docs/administration/witnesses.md). The signer and sequencer read these
+# variables directly.
 LOG_ROOT = Path(env_str("LOG_ROOT", default=str(BASE_DIR / ".gatehouse" / "log")))
 DATABASE_SIGNER_URL = env_str("DATABASE_SIGNER_URL", default="")
 # A tlog-policy file that lists the witnesses and their quorum. Empty disables witnessing.
@@ -383,15 +384,16 @@ CARRY_OUT_STEADY_SECONDS = env_int("CARRY_OUT_STEADY_SECONDS", default=10)
 # A directory of signing secrets for webhook executors. Deployment targets refer to them by file
 # name.
 WEBHOOK_SECRETS_DIR = env_str("WEBHOOK_SECRETS_DIR", default="")
-# Audit log streaming (docs/integrations/siem.md): a directory of secrets and certificates for destinations. Only
-# the streamer reads it, and only the streamer writes JSON Lines files to STREAMING_ROOT.
+# Audit log streaming (docs/integrations/siem.md): a directory of secrets and certificates for
+# destinations. Only the streamer reads it, and only the streamer writes JSON Lines files to
+# STREAMING_ROOT.
 STREAMING_SECRETS_DIR = env_str("STREAMING_SECRETS_DIR", default=WEBHOOK_SECRETS_DIR)
 # A directory of CI tokens and webhook secrets for retraining triggers.
 RETRAINING_SECRETS_DIR = env_str("RETRAINING_SECRETS_DIR", default=WEBHOOK_SECRETS_DIR)
 # A directory of chat webhook URLs and webhook signing secrets (docs/integrations/notifications.md).
 NOTIFICATION_SECRETS_DIR = env_str("NOTIFICATION_SECRETS_DIR", default=WEBHOOK_SECRETS_DIR)
-# A directory of secrets for verifying requests from CI systems (docs/integrations/ci-gates.md). Read by the web
-# process.
+# A directory of secrets for verifying requests from CI systems (docs/integrations/ci-gates.md).
+# Read by the web process.
 GATE_SECRETS_DIR = env_str("GATE_SECRETS_DIR", default=NOTIFICATION_SECRETS_DIR)
 # Who may bind a secret file that is unused and not named after a project (docs/administration/secrets.md).
 SECRETS_FIRST_USE = env_choice(

@@ -169,7 +169,10 @@ class Approve(DecisionView):
         """Report whether more approvals are required."""
         if change_request.state == ChangeRequestState.AWAITING_APPROVAL:
             return f"You approved {change_request.label}. More approvals are required."
-        return f"You approved {change_request.label}. All approval rules are met: {describe_deployment_start(change_request)}."
+        return (
+            f"You approved {change_request.label}. All approval rules are met: "
+            f"{describe_deployment_start(change_request)}."
+        )
 
 
 class Reject(DecisionView):

@@ -16,6 +16,7 @@ from assurance.monitoring.sample import MetricSample
 from catalog.permissions import is_administrator
 from catalog.views.page import Page
 from portal.system.component import Component, ComponentGroup, ComponentStatus
+from portal.system.metric_labels import get_metric_label
 from portal.system.registry import get_component_groups
 
 log = structlog.get_logger(__name__)
@@ -80,7 +81,7 @@ def _collect_samples() -> Iterator[MetricSample]:
         for component in _check_group(group).components:
             values[component.name] = max(values.get(component.name, 0), _SEVERITY[component.status])
         for name, value in values.items():
-            labels = {"group": group.title, "part": name}
+            labels = {"group": get_metric_label(group.title), "part": get_metric_label(name)}
             yield MetricSample(
                 "gatehouse_part_trouble",
                 "Component status: 0 healthy, 1 unknown, 2 failing.",

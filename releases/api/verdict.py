@@ -103,7 +103,7 @@ def poll_verdict(
 
 
 def wait_for_dry_run(number: int, *, caller: User) -> bool:
-    """Wait briefly for a running dry run (``releases.evaluation.target_dry_run``) and return whether it finished.
+    """Wait briefly for a running dry run and return whether it finished.
 
     Supports clients that approve immediately after submitting, which worked before dry runs were
     added.

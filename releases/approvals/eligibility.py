@@ -1,7 +1,7 @@
 """Who may approve a change request, and for which rule.
 
-``releases.approvals.duties.involvement`` decides who is excluded. A delegate approves with the delegated role and in
-the place of the absent person where a rule names them or their team.
+``releases.approvals.duties.involvement`` decides who is excluded. A delegate approves with the
+delegated role and in the place of the absent person where a rule names them or their team.
 """
 
 from collections import defaultdict

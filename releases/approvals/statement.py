@@ -50,8 +50,8 @@ def build_statement(
 
     The deployed versions are part of it, and may change while approvals are collected. The current
     statement is reused as long as nothing else differs and it covers the remaining change; see
-    ``releases.contents.version_changes``. Legacy statements lack the deployed versions, so those of the last evaluation
-    are used.
+    ``releases.contents.version_changes``. Legacy statements lack the deployed versions, so those of
+    the last evaluation are used.
     """
     fields = _build_base_fields(
         change_request, policies.version, gates

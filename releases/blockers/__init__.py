@@ -2,8 +2,8 @@
 
 Usually nothing blocks, so all sources are checked in one query, and only those that match load
 details. Calendar restrictions (``calendar``) are checked separately, because one freeze may start
-when another ends. Code that ends a blocker marks the affected requests (``releases.changes.reevaluation``), so
-that they continue immediately.
+when another ends. Code that ends a blocker marks the affected requests
+(``releases.changes.reevaluation``), so that they continue immediately.
 """
 
 from collections.abc import Iterator

@@ -55,7 +55,10 @@ def describe_stale_report(
     kind: str, item: GateItem, at: datetime, hours: int, name: str = ""
 ) -> str:
     age = "1 hour" if hours == 1 else f"{hours} hours"
-    return f"{describe_report(kind, item, name)} is from {_format_time(at)}, older than the {age} this gate accepts."
+    return (
+        f"{describe_report(kind, item, name)} is from {_format_time(at)}, older than the {age} "
+        "this gate accepts."
+    )
 
 
 def describe_missing_parts(kind: str, item: GateItem, check: str, numbers: Sequence[int]) -> str:

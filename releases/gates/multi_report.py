@@ -115,7 +115,10 @@ def _suggest_reruns(reports: Sequence[GateReport]) -> str:
     if not names or len(reports) == 1:
         return ""
     more = f" and {len(names) - _MAX_LISTED} more" if len(names) > _MAX_LISTED else ""
-    return f"Fix {', '.join(names[:_MAX_LISTED])}{more} and upload it again; the new report replaces the old one."
+    return (
+        f"Fix {', '.join(names[:_MAX_LISTED])}{more} and upload it again; the new report replaces "
+        "the old one."
+    )
 
 
 def _describe_sources(reports: Sequence[GateReport]) -> str:

@@ -124,7 +124,8 @@ def normalize_rule(text: str, starts_at: datetime, zone: str) -> str:
     unknown = sorted(parts.keys() - _SUPPORTED_PARTS)
     if unknown:
         _reject_rule(
-            f"The rule part {unknown[0][:20]} is not supported. Supported parts: {', '.join(sorted(_SUPPORTED_PARTS))}."
+            f"The rule part {unknown[0][:20]} is not supported. Supported parts: "
+            f"{', '.join(sorted(_SUPPORTED_PARTS))}."
         )
     if parts.get("FREQ") not in _FREQUENCIES:
         _reject_rule(f"The rule must contain FREQ={' or FREQ='.join(_FREQUENCIES)}.")

@@ -95,7 +95,8 @@ def _normalize_expression(license_text: str) -> str:
     except Exception:  # noqa: BLE001 -- it raises AttributeError and others for texts such as "MIT OR"
         parsed = None
     if parsed is None or any(" " in id_ and " WITH " not in id_ for id_ in _collect_ids(parsed)):
-        return f"{_CUSTOM_LICENSE_PREFIX}{_INVALID_ID_CHARACTERS.sub('-', text).strip('-')[:100] or 'unnamed'}"
+        name = _INVALID_ID_CHARACTERS.sub("-", text).strip("-")[:100] or "unnamed"
+        return f"{_CUSTOM_LICENSE_PREFIX}{name}"
     return str(parsed.render())
 
 

@@ -146,7 +146,9 @@ def _parse_slices(entries: Json, undefined: list[str]) -> list[_Slice]:
     for group in slices:
         if (group.attribute, group.value) in seen:
             raise EvidenceRejected(
-                f"The slice {truncate_line(group.attribute, 60)}={truncate_line(group.value, 60)} is listed twice."
+                "The slice "
+                f"{truncate_line(group.attribute, 60)}={truncate_line(group.value, 60)} is "
+                "listed twice."
             )
         seen.add((group.attribute, group.value))
     return slices

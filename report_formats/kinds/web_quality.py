@@ -78,7 +78,10 @@ class WebQuality(Kind):
         name = truncate_line(requested_url, 200)
         error = as_mapping(report.get("runtimeError"))
         if error and error.get("code") != "NO_ERROR":
-            summary = f"Lighthouse could not load the page: {get_text(error, 'message') or get_text(error, 'code')}"
+            summary = (
+                "Lighthouse could not load the page: "
+                f"{get_text(error, 'message') or get_text(error, 'code')}"
+            )
             return Parsed(EvidenceOutcome.ERROR, facts, truncate_line(summary, 400), name)
         if not measured:
             return Parsed(

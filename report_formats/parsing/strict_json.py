@@ -174,7 +174,8 @@ def _reject_constant(name: str) -> NoReturn:
 def _parse_strict_int(digits: str) -> int:
     if _is_too_large(digits):
         raise EvidenceRejected(
-            f"The report has the integer {truncate_line(digits, 30)}, which is outside the range ±{MAX_SAFE_INTEGER}."
+            f"The report has the integer {truncate_line(digits, 30)}, which is outside the "
+            f"range ±{MAX_SAFE_INTEGER}."
         )
     return int(digits)
 

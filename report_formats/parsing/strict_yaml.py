@@ -92,7 +92,8 @@ class _DocumentBuilder:
             )
         if tag := getattr(event, "tag", None):
             raise EvidenceRejected(
-                f"{self.subject} uses the YAML tag {truncate_line(str(tag), 60)} ({position}). Tags are not supported."
+                f"{self.subject} uses the YAML tag {truncate_line(str(tag), 60)} "
+                f"({position}). Tags are not supported."
             )
         if len(self.stack) > MAX_DEPTH:
             raise EvidenceRejected(
@@ -128,7 +129,8 @@ class _DocumentBuilder:
             )
         if value in mapping:
             raise EvidenceRejected(
-                f"{self.subject} has the key {truncate_line(value, 60)} twice in one mapping ({self._format_line(event)})."
+                f"{self.subject} has the key {truncate_line(value, 60)} twice in one mapping "
+                f"({self._format_line(event)})."
             )
         return value
 

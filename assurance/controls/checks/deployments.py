@@ -80,7 +80,8 @@ FROM changes c
         WHERE (r.artifact_version_id = ANY ({labels_sql("v.id")}) OR r.release_id = c.release_id)
             AND r.added_at <= c.at)) e (found)
 WHERE c.tier = 'production' OR EXISTS (
-    SELECT FROM releases_gateresult g WHERE g.change_request_id = c.number AND g.name <> '{KNOWN_AUTHORS_GATE}')
+    SELECT FROM releases_gateresult g WHERE g.change_request_id = c.number
+        AND g.name <> '{KNOWN_AUTHORS_GATE}')
 GROUP BY c.about, c.key, c.label, c.at
 """
 

@@ -48,7 +48,8 @@ ORDER BY d.id
 
 _WITHOUT_APPROVAL: Final = f"""
 WITH {CHANGES_IN_SCOPE_CTE}, {_STARTED}
-SELECT d.id AS deployment, 'CR-' || c.number AS change_request, c.project, {_ENVIRONMENT_NAME} AS environment, cr.kind,
+SELECT d.id AS deployment, 'CR-' || c.number AS change_request, c.project, {_ENVIRONMENT_NAME}
+    AS environment, cr.kind,
     d.state, d.started_at, s.uid AS event, s.idx AS leaf_index
 FROM chosen c
     JOIN releases_changerequest cr ON cr.number = c.number

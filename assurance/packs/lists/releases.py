@@ -449,7 +449,7 @@ SOURCE: Final = PopulationSource(
                 JOIN releases_release r ON r.id = cr.release_id
                 JOIN releases_approval a ON a.change_request_id = c.number
                 WHERE {no_self_approval.VALID_APPROVAL_SQL.format("a")}
-                    AND {no_self_approval.SELF_APPROVAL_SQL.format(signature="a", change="cr", release="r")}""",
+                  AND {no_self_approval.SELF_APPROVAL_SQL.format(signature="a", change="cr", release="r")}""",
         ),
     ),
     streams=_STREAMS,

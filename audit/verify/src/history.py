@@ -423,7 +423,8 @@ class HistoryReplay:
         if self._unknown_creator_count:
             report.limit(
                 "separation of duties",
-                f"For {self._unknown_creator_count} approvals, the event that created the release is not in the pack.",
+                f"For {self._unknown_creator_count} approvals, the event that created the "
+                "release is not in the pack.",
             )
         if self.truncated_streams:
             report.limit(

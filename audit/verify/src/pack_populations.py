@@ -61,7 +61,8 @@ class PopulationChecks(PackFiles):
         if self.changed_after_checkpoint:
             self.report.limit(
                 "change requests",
-                f"{len(self.changed_after_checkpoint)} change requests changed after the checkpoint, and those "
+                f"{len(self.changed_after_checkpoint)} change requests changed after the "
+                "checkpoint, and those "
                 f"changes cannot be verified: {', '.join(sorted(self.changed_after_checkpoint)[:20])}.",
             )
 

@@ -32,7 +32,8 @@ class TimestampChecks(PackFiles):
                 "time stamps",
                 "The timestamp authority's signatures were not verified. Verify them with "
                 "trusted root certificates: openssl ts -verify -CAfile ROOTS -data "
-                f"{TIMESTAMPED_DIR}{max(sizes)}/checkpoint.body -in {TIMESTAMPED_DIR}{max(sizes)}/checkpoint.tsr",
+                f"{TIMESTAMPED_DIR}{max(sizes)}/checkpoint.body -in "
+                f"{TIMESTAMPED_DIR}{max(sizes)}/checkpoint.tsr",
             )
         else:
             self.report.limit(

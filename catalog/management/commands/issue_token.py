@@ -45,7 +45,10 @@ class Command(BaseCommand):
             "--days",
             type=float,
             default=DEFAULT_LIFETIME_DAYS,
-            help=f"days until the token expires (default: {DEFAULT_LIFETIME_DAYS}, maximum: {MAX_TOKEN_LIFETIME.days})",
+            help=(
+                f"days until the token expires (default: {DEFAULT_LIFETIME_DAYS}, maximum: "
+                f"{MAX_TOKEN_LIFETIME.days})"
+            ),
         )
         parser.add_argument(
             "--name",

@@ -162,7 +162,8 @@ class ImagePlacement:
                 work.suspend(step, f"Waiting for {_format_pod_names(outdated or unreported)}.")
             self._reject_unapproved(outdated)
             raise TransientError(
-                f"The cluster has not reported the image digest of {_format_pod_names(unreported or outdated)}."
+                "The cluster has not reported the image digest of "
+                f"{_format_pod_names(unreported or outdated)}."
             )
         return len({container.pod for container in containers})
 

@@ -1,7 +1,7 @@
 """Send the signed deployment webhook.
 
-The message follows Standard Webhooks (``common/http/webhook_signing.py``). Its ID stays the same across retries,
-so that the receiver can deduplicate it.
+The message follows Standard Webhooks (``common/http/webhook_signing.py``). Its ID stays the same
+across retries, so that the receiver can deduplicate it.
 """
 
 from http import HTTPStatus

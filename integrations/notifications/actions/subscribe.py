@@ -68,7 +68,8 @@ def subscribe(  # noqa: PLR0913 -- keyword-only form fields
     validate_subscription(subscription)
     if Subscription.objects.active().filter(owner=by).count() >= MAX_SUBSCRIPTIONS:
         raise InvalidState(
-            f"You have reached the limit of {MAX_SUBSCRIPTIONS} subscriptions. End one before you add another."
+            f"You have reached the limit of {MAX_SUBSCRIPTIONS} subscriptions. End one before "
+            "you add another."
         )
     bind_secret(get_channel(channel).secret_ref(subscription), field="secret", by=by)
     subscription.save(force_insert=True)

@@ -85,7 +85,8 @@ def _build_message_blocks(message: Message) -> list[dict[str, Any]]:
 def _build_digest_blocks(messages: Sequence[Message]) -> list[dict[str, Any]]:
     lines = [
         _build_section(
-            f"<{message.url}|{escape_mrkdwn(message.title)}>\n{escape_mrkdwn(truncate_text(message.text, 300))}"
+            f"<{message.url}|{escape_mrkdwn(message.title)}>\n"
+            f"{escape_mrkdwn(truncate_text(message.text, 300))}"
         )
         for message in messages[:_MAX_DIGEST_ITEMS]
     ]

@@ -1,7 +1,7 @@
 """Generic trigger that sends a signed POST request.
 
-Follows Standard Webhooks (``common/http/webhook_signing.py``) and adds ``Idempotency-Key``. Retries reuse the ID
-and receivers must process each ID once, so retries are safe.
+Follows Standard Webhooks (``common/http/webhook_signing.py``) and adds ``Idempotency-Key``. Retries
+reuse the ID and receivers must process each ID once, so retries are safe.
 """
 
 from datetime import datetime

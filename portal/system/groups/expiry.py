@@ -68,5 +68,7 @@ GROUP: Final = ComponentGroup(
     title="Certificates and tokens",
     position=90,
     check=_check_expiry,
-    empty_message="No certificates are mounted, and no service account token in use expires within two weeks.",
+    empty_message=(
+        "No certificates are mounted, and no service account token in use expires within two weeks."
+    ),
 )

@@ -194,7 +194,10 @@ def describe_emergency_rules(policy: Policy) -> list[str]:
         sentences.append("An incident must be specified.")
     return [
         *sentences,
-        f"A user who was not involved must review the change within {_format_hours(emergency.review_within_hours)}.",
+        (
+            "A user who was not involved must review the change within "
+            f"{_format_hours(emergency.review_within_hours)}."
+        ),
     ]
 
 
@@ -297,7 +300,8 @@ def _describe_threshold(threshold: MetricThreshold) -> str:
     parts = []
     if threshold.threshold is not None:
         parts.append(
-            f"{'at least' if threshold.greater_is_better else 'at most'} {format_decimal(threshold.threshold)}"
+            f"{'at least' if threshold.greater_is_better else 'at most'} "
+            f"{format_decimal(threshold.threshold)}"
         )
     if threshold.min_absolute_change is not None:
         parts.append(

@@ -10,7 +10,7 @@ from report_formats.kind import as_mapping
 from report_formats.parsing.json_values import get_text, iter_objects
 from report_formats.port import Facts
 
-_SECRET_DETECTION: Final = "secret_detection"
+_SECRET_DETECTION: Final = "secret_detection"  # noqa: S105 -- a scan type
 _CODE_SCAN_TYPES: Final = frozenset(
     {"sast", "dast", "api_fuzzing", "coverage_fuzzing", _SECRET_DETECTION}
 )

@@ -29,7 +29,7 @@ from integrations.outbound.client import send_request
 from releases.changes.list_rows import get_change_request_url
 
 _MAX_MESSAGE_LENGTH: Final = 1000
-_SETUP_TOKEN: Final = "test-token"
+_SETUP_TOKEN: Final = "test-token"  # noqa: S105 -- Terraform's fixed placeholder
 _TASK_ENDED_STATUSES: Final = (401, 404, 422)
 """The token has expired, or the task already has a result."""
 
