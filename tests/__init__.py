@@ -1,1 +1,1 @@
-"""The tests. A test's name is the rule it holds."""
+"""The test suite. Each test is named after the behavior that it checks."""

@@ -1,7 +1,7 @@
-"""Real servers for every test session, and the fixtures that stand on them.
+"""Start PostgreSQL and Valkey for the test session, and define the shared fixtures.
 
-`pytest_configure` runs before pytest-django loads Django, because the settings must know where the
-servers are. pytest-xdist's workers share the servers of the session; each has its own database.
+`pytest_configure` runs before pytest-django loads Django, because the settings need the server
+addresses. pytest-xdist workers share the session's servers, and each has its own database.
 """
 
 import gc
@@ -20,7 +20,7 @@ from tests.support.services import Services
 _SERVICES = pytest.StashKey[Services]()
 _FILE = pytest.StashKey[Path]()
 
-# A deadline for one example measures the machine; a test's own time limit is `timeout`.
+# Per-example deadlines depend on machine load. Tests are limited by `timeout` instead.
 hypothesis.settings.register_profile("steady", deadline=None)
 hypothesis.settings.load_profile("steady")
 
@@ -30,8 +30,8 @@ def pytest_configure(config):
     if "PYTEST_XDIST_WORKER" not in os.environ:
         if "portal.settings.base" in sys.modules:
             raise pytest.UsageError(
-                "The settings were loaded before the servers that they name: unset "
-                "DJANGO_SETTINGS_MODULE, and give --cov a directory (devkit/launcher)."
+                "Django settings were loaded before the test servers started. Unset "
+                "DJANGO_SETTINGS_MODULE, and pass a directory to --cov (such as devkit/launcher)."
             )
         config.stash[_SERVICES] = services = Services.start()
         services.announce()
@@ -85,7 +85,7 @@ def pytest_unconfigure(config):
 
 @pytest.fixture(scope="session")
 def django_db_setup(django_test_environment, django_db_blocker):
-    """Create this process's database; it goes with the session's server."""
+    """Create this process's database. It is removed with the session's server."""
     from tests.support import database, row_order  # noqa: PLC0415 -- needs Django
     from tests.support.cached_fixtures import kept  # noqa: PLC0415 -- needs Django
 
@@ -100,7 +100,7 @@ def django_db_setup(django_test_environment, django_db_blocker):
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_setup(item):
-    """Let each file begin as it does when it is run alone, and check for required programs."""
+    """Reset the database between test files, and check for required programs."""
     if item.path != item.config.stash.get(_FILE, item.path):
         from tests.support.cached_fixtures import kept  # noqa: PLC0415 -- needs Django
 
@@ -113,7 +113,7 @@ def pytest_runtest_setup(item):
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_fixture_setup(fixturedef, request):
-    """Before pytest-django begins a test's transaction, begin the one around it."""
+    """Open the cached fixture's transaction before pytest-django opens the test's."""
     if fixturedef.argname == "_django_db_helper":
         from tests.support.cached_fixtures import kept  # noqa: PLC0415 -- needs Django
 
@@ -123,7 +123,7 @@ def pytest_fixture_setup(fixturedef, request):
 
 @pytest.fixture
 def kept_payments(db):
-    """payments with the whole cast, made once for several tests; the test may change it as it likes."""
+    """The payments project with all sample users. Cached, and safe for the test to modify."""
     from catalog.models import Project  # noqa: PLC0415 -- needs Django
     from tests.support.cached_fixtures import kept  # noqa: PLC0415 -- needs Django
 
@@ -133,7 +133,7 @@ def kept_payments(db):
 
 @pytest.fixture
 def kept_world(db):
-    """The project of the pages' tests, made once for several of them."""
+    """The cached sample project for page tests."""
     from tests.portal.pages.sample_project import World  # noqa: PLC0415 -- needs Django
     from tests.support.cached_fixtures import kept  # noqa: PLC0415 -- needs Django
 
@@ -143,7 +143,7 @@ def kept_world(db):
 
 @pytest.fixture
 def kept_ground(db):
-    """What a carry-out needs, made once for several tests."""
+    """The cached scenario for deployment tests."""
     from tests.deployments.scenario import Ground  # noqa: PLC0415 -- needs Django
     from tests.support.cached_fixtures import kept  # noqa: PLC0415 -- needs Django
 
@@ -151,8 +151,8 @@ def kept_ground(db):
     return Ground.there()
 
 
-def _kept_fixture(name: str):
-    """Define a fixture for a maker in `tests.support.cached_fixtures.MAKERS`."""
+def _define_cached_fixture(name: str):
+    """Define a fixture for an entry in `tests.support.cached_fixtures.FACTORIES`."""
 
     def fixture(db):
         from tests.support.cached_fixtures import kept  # noqa: PLC0415 -- needs Django
@@ -162,15 +162,15 @@ def _kept_fixture(name: str):
     return pytest.fixture(fixture, name=name)
 
 
-kept_scene = _kept_fixture("kept_scene")
-kept_cards = _kept_fixture("kept_cards")
-kept_site = _kept_fixture("kept_site")
-kept_credit = _kept_fixture("kept_credit")
+kept_scene = _define_cached_fixture("kept_scene")
+kept_cards = _define_cached_fixture("kept_cards")
+kept_site = _define_cached_fixture("kept_site")
+kept_credit = _define_cached_fixture("kept_credit")
 
 
 @pytest.fixture(autouse=True)
 def _empty_cache():
-    """Throttles, cached sessions and remembered keys of one test are not the next one's."""
+    """Keep throttles, cached sessions and cached keys from leaking between tests."""
     from django.core.cache import cache  # noqa: PLC0415 -- needs Django
 
     from assurance.integrity import banner  # noqa: PLC0415 -- needs Django
@@ -179,15 +179,15 @@ def _empty_cache():
     from audit.status.restore_detection import check_not_restored  # noqa: PLC0415 -- needs Django
 
     cache.clear()
-    banner.CACHE_SECONDS = 3600  # or a slow test counts its query among those of a page
-    check_not_restored.cached_until = float("inf")  # as between two looks
+    banner.CACHE_SECONDS = 3600  # or its query is added to a page's count in slow tests
+    check_not_restored.cached_until = float("inf")  # as between two checks
     subject_keys.evict_subject_keys()
     recent_reads.clear_local_reads()
 
 
 @pytest.fixture(scope="module")
 def _worker(tmp_path_factory):
-    # Not for the session: a worker that lives on takes what the tests of other modules queue.
+    # Not session-scoped, because the worker would consume tasks queued by other modules.
     from tests.support.worker import Worker  # noqa: PLC0415 -- needs Django
 
     worker = Worker(tmp_path_factory.mktemp("worker") / "worker.log")
@@ -204,7 +204,7 @@ def live_worker(_worker, transactional_db):
     if not _worker.alive:
         _worker.start()
     yield _worker
-    # A message that a killed worker held stays unacknowledged for longer than anybody wants to wait.
+    # A killed worker's message stays unacknowledged for too long to wait for it.
     if not _worker.wait_until_idle(seconds=5):
         _worker.kill()
         empty_queues()
@@ -212,8 +212,8 @@ def live_worker(_worker, transactional_db):
 
 @pytest.fixture
 def sandbox_cluster(tmp_path):
-    """A sandbox cluster of the test's own: `url`, `port`, `kill()`."""
-    from tests.support.cluster import SandboxProcess  # noqa: PLC0415 -- only for those who ask
+    """A sandbox cluster for this test only: `url`, `port`, `kill()`."""
+    from tests.support.cluster import SandboxProcess  # noqa: PLC0415 -- rarely needed
 
     cluster = SandboxProcess.start(tmp_path / "sandbox-cluster.log")
     yield cluster
@@ -236,21 +236,21 @@ def browser():
 
 @pytest.fixture
 def page(browser, live_server):
-    """A page of a fresh browser profile; relative addresses are the live server's.
+    """A page in a new browser profile. Relative URLs resolve against the live server.
 
-    A script error or a refusal of the content security policy fails the test.
+    A script error or a Content Security Policy violation fails the test.
     """
     context = browser.new_context(base_url=live_server.url, reduced_motion="reduce")
     context.set_default_timeout(30_000)
     page = context.new_page()
-    complaints = []
-    page.on("pageerror", lambda error: complaints.append(str(error)))
+    errors = []
+    page.on("pageerror", lambda error: errors.append(str(error)))
     page.on(
         "console",
         lambda message: (
-            complaints.append(message.text) if "Content Security Policy" in message.text else None
+            errors.append(message.text) if "Content Security Policy" in message.text else None
         ),
     )
     yield page
     context.close()
-    assert complaints == []
+    assert errors == []

@@ -1,4 +1,4 @@
-"""What the tests stand on: servers, databases, a worker, the sandbox cluster, a browser.
+"""Test infrastructure: servers, databases, a worker, the sandbox cluster and a browser.
 
-Also a Django app (see `flush`), so that transactional tests can put the database back.
+Also a Django app that overrides `flush`, so that transactional tests can restore the database.
 """

@@ -1,4 +1,4 @@
-"""Callers of the REST API, each with a token."""
+"""REST API clients that authenticate with a token."""
 
 from datetime import timedelta
 
@@ -10,7 +10,7 @@ from catalog.models import ApiToken, TokenScope
 
 
 def token_for(user, scopes=tuple(TokenScope.values), **fields):
-    """A token's plain text; the row is made directly, since how it came to be is not the point."""
+    """Create an API token directly in the database and return its plain text."""
     plain, prefix, digest = generate_token()
     fields = {"name": "test", "expires_at": timezone.now() + timedelta(days=1)} | fields
     ApiToken.objects.create(

@@ -1,4 +1,4 @@
-"""The payments project as clients of the REST API see it: each of the cast with a token, and CI."""
+"""The payments project with a REST API client for each sample user and for CI."""
 
 from dataclasses import dataclass, field
 from functools import cached_property
@@ -37,7 +37,7 @@ POLICY = {
 
 @dataclass
 class ApiWorld:
-    """``world.as_("priya").get(world.at("releases/"))``."""
+    """Usage: ``world.client_for("priya").get(world.at("releases/"))``."""
 
     project: Project = field(default_factory=factories.staffed_project)
     clients: dict[tuple, APIClient] = field(default_factory=dict)
@@ -52,7 +52,7 @@ class ApiWorld:
         return factories.service_account(self.project)
 
     def as_(self, username: str, *scopes: str) -> APIClient:
-        """A client of one of the cast, or of the administrator; with all scopes unless some are given."""
+        """Return a client for a sample user or the administrator, with all scopes by default."""
         key = (username, *scopes)
         if key not in self.clients:
             user = factories.admin() if username == "admin" else factories.person(username)
@@ -84,27 +84,27 @@ class ApiWorld:
         }
 
     def version(self, **changes) -> dict:
-        answer = self.ci.post(self.at("artifact-versions/"), self.version_body(**changes))
-        assert answer.status_code == 201, answer.content
-        return answer.json()
+        response = self.ci.post(self.at("artifact-versions/"), self.version_body(**changes))
+        assert response.status_code == 201, response.content
+        return response.json()
 
     def release(self, *versions: dict, tested: bool = True) -> dict:
         versions = versions or (self.version(),)
         for version in versions if tested else ():
-            answer = self.ci.post(
+            response = self.ci.post(
                 f"/api/v1/artifact-versions/{version['id']}/evidence/",
                 {"kind": "junit", "file": upload(JUNIT)},
                 format="multipart",
             )
-            assert answer.status_code == 201, answer.content
+            assert response.status_code == 201, response.content
         self.count += 1
         body = {
             "version": f"2026.{self.count}",
             "artifact_versions": [version["id"] for version in versions],
         }
-        answer = self.ci.post(self.at("releases/"), body)
-        assert answer.status_code == 201, answer.content
-        return answer.json()
+        response = self.ci.post(self.at("releases/"), body)
+        assert response.status_code == 201, response.content
+        return response.json()
 
     def policy(self, name: str = "standard", environment: str = "staging", **changes) -> dict:
         admin = self.as_("admin")
@@ -113,10 +113,10 @@ class ApiWorld:
         assert saved.status_code == 201, saved.content
         number = saved.json()["version"]
         admin.post(f"/api/v1/policies/{name}/versions/{number}/publish/")
-        wanted = {"policy": name, "version": number}
-        answer = admin.put(self.at(f"environments/{environment}/policy/"), wanted)
-        assert answer.status_code == 200, answer.content
-        return answer.json()
+        assignment = {"policy": name, "version": number}
+        response = admin.put(self.at(f"environments/{environment}/policy/"), assignment)
+        assert response.status_code == 200, response.content
+        return response.json()
 
     def request(self, release: dict | None = None, **changes) -> dict:
         body = {
@@ -126,9 +126,9 @@ class ApiWorld:
             "reason": "the spring release",
             **changes,
         }
-        answer = self.ci.post(self.at("change-requests/"), body)
-        assert answer.status_code == 201, answer.content
-        return answer.json()
+        response = self.ci.post(self.at("change-requests/"), body)
+        assert response.status_code == 201, response.content
+        return response.json()
 
 
 def upload(content: bytes, name: str = "report.xml"):

@@ -1,4 +1,4 @@
-"""The app that brings the tests' own `flush`."""
+"""The app that provides the test suite's `flush` command."""
 
 from django.apps import AppConfig
 

@@ -1,4 +1,4 @@
-"""Writers of events past Django, and a sequencer that works while one waits."""
+"""Helpers that write audit events with raw SQL, and run the sequencer and signer in-process."""
 
 import os
 from contextlib import contextmanager
@@ -22,7 +22,7 @@ BODY = (
 
 
 def url(role):
-    """The address of this process's test database, as a role or as the superuser."""
+    """Return the URL of this process's test database for a role or the superuser."""
     app = os.environ["DATABASE_URL"]
     return app.replace("gatehouse_app", f"gatehouse_{role}" if role != "postgres" else role)
 
@@ -34,7 +34,7 @@ def connected(role, **options):
 
 
 def write(stream="thing/1", times=1, role="app"):
-    """Commit events, one transaction for all."""
+    """Commit events in a single transaction."""
     with connected(role) as connection, connection.transaction():
         for number in range(times):
             insert(connection, stream, number)
@@ -46,41 +46,41 @@ def insert(connection, stream, number=0):
 
 
 def sequence(limit=5000):
-    """Put everything that is committed into the tree; return how much that was."""
+    """Add all committed events to the Merkle tree and return their number."""
     with connected("sequencer") as connection:
         ensure_origin(connection, ORIGIN)
-        done = 0
-        while taken := sequence_batch(connection, limit):
-            done += taken
-        return done
+        total = 0
+        while count := sequence_batch(connection, limit):
+            total += count
+        return total
 
 
 def rows(statement, *values, role="postgres"):
     with connected(role) as connection:
-        found = connection.execute(statement, values or None)
-        return found.fetchall() if found.description is not None else []
+        cursor = connection.execute(statement, values or None)
+        return cursor.fetchall() if cursor.description is not None else []
 
 
 class Signing:
-    """A signer with its key, its memory and its log in a directory of the test."""
+    """A signer whose key, state file and log are in a temporary directory."""
 
-    def __init__(self, home, *more_keys):
+    def __init__(self, home, *extra_keys):
         self.home, self.root = home, home / "log"
         self.state_file, self.key_file = home / "state.json", home / "signer.key"
         self.key = SigningKey.generate(ORIGIN)
-        self.use(self.key, *more_keys)
+        self.use(self.key, *extra_keys)
         self.signer = self.again()
 
     def use(self, *keys):
-        self.key_file.write_text("".join(f"{key.written}\n" for key in keys))
+        self.key_file.write_text("".join(f"{key.encoded}\n" for key in keys))
 
     def again(self, **options):
-        """A signer that was just started."""
+        """Return a newly started signer."""
         self.signer = Signer(self.root, self.state_file, KeyFile(self.key_file), **options)
         return self.signer
 
     def sign(self):
-        """Sign what is in the tree; return whether anything was new."""
+        """Sign the current tree and return whether it had grown."""
         with connect(url("signer")) as connection:
             return self.signer.step(connection)
 
@@ -94,7 +94,7 @@ class Signing:
 
     @property
     def environment(self):
-        """What a signer's process is told."""
+        """The environment variables for a signer process."""
         return {
             "LOG_ROOT": str(self.root),
             "SIGNER_STATE_FILE": str(self.state_file),

@@ -1,4 +1,4 @@
-"""Headless Chromium, driven by Playwright; the browser is Debian's, never a downloaded one."""
+"""Headless Chromium for Playwright. Uses the system's browser and never downloads one."""
 
 import shutil
 from pathlib import Path
@@ -9,7 +9,7 @@ from tests.support.suites import require
 
 CANDIDATES = ("chromium", "chromium-browser", "google-chrome")
 FLAGS = [
-    "--no-sandbox",  # root in a container cannot have Chromium's own sandbox
+    "--no-sandbox",  # Chromium's sandbox does not work as root in a container
     "--disable-dev-shm-usage",
     "--disable-gpu",
     "--no-proxy-server",
@@ -20,13 +20,13 @@ _RUN_AXE = """async () => (await axe.run(document, {resultTypes: ["violations"]}
 
 
 def executable() -> str:
-    """The browser's path. Without a browser, the test fails in CI and is skipped elsewhere."""
-    found = next(filter(None, map(shutil.which, CANDIDATES)), None)
-    require(found, reason="Chromium is not installed: apt-get install chromium")
-    return found
+    """Return the browser's path. If it is missing, the test fails in CI and is skipped elsewhere."""
+    path = next(filter(None, map(shutil.which, CANDIDATES)), None)
+    require(path, reason="Chromium is not installed: apt-get install chromium")
+    return path
 
 
 def axe_violations(page) -> list[str]:
-    """What axe finds wrong with the page as it is now, one sentence each."""
+    """Return one message for each accessibility violation that axe finds on the page."""
     page.evaluate(_AXE.read_text(encoding="utf-8"))
     return page.evaluate(_RUN_AXE)

@@ -1,8 +1,8 @@
-"""What many tests begin with, made once and there for each of them as if it were new.
+"""Database fixtures that are created once and reused by many tests.
 
-It is made in a transaction that outlives the test; each test runs in a savepoint of it and is undone, as
-is `setUpTestData` of Django's own classes. It is all one transaction to the database, as it is when a test
-makes everything itself. A test that commits gets the same rows from a snapshot instead.
+A fixture is created in a transaction that outlives the test. Each test runs in a savepoint that is
+rolled back, as with Django's `setUpTestData`. The database sees a single transaction, just as if
+the test had created the rows itself. A test that commits gets the same rows from a snapshot.
 """
 
 import copy
@@ -23,65 +23,65 @@ MAKERS = {
     "kept_site": "tests.catalog.protection.site:Site",
     "kept_credit": "tests.models_registry.scenario:Lab.make_project",
 }
-"""What makes it, by the fixture that gives it."""
+"""The factory for each fixture name."""
 
-SECONDS = 15
-"""After so long it is made anew: `now()` in the database is when the transaction began."""
+MAX_AGE_SECONDS = 15
+"""Fixtures are recreated after this time, because `now()` in SQL is the transaction's start."""
 
-COMMITS = {"transactional_db", "live_server", "django_db_reset_sequences"}
+COMMITTING_FIXTURES = {"transactional_db", "live_server", "django_db_reset_sequences"}
 
 
 class Kept:
-    """At most one thing is kept at a time, for this process."""
+    """Caches at most one fixture at a time in this process."""
 
     def __init__(self) -> None:
-        self.name, self.since = "", 0.0
+        self.name, self.created_at = "", 0.0
         self.snapshots = {}
-        """For tests that commit: when each snapshot was saved, and the maker's result."""
+        """For tests that commit: when each snapshot was saved, and the factory's result."""
         self.restored = ""
         """The snapshot that the current test starts from."""
-        self.has_counted = False
-        """Whether tests were undone whose numbers no undoing takes back, such as that of CR-1."""
+        self.sequences_advanced = False
+        """Whether rolled-back tests may have advanced sequences, such as change request numbers."""
 
     def prepare(self, item) -> None:
-        """Before the test's own transaction begins: have what it wants, and nothing else."""
-        self.has_counted = not commits(item)
-        wanted = next(filter(MAKERS.get, item.fixturenames), "")
+        """Set up only the fixture that the test needs, before its transaction starts."""
+        self.sequences_advanced = not commits(item)
+        name = next(filter(MAKERS.get, item.fixturenames), "")
         self.restored = ""
         if commits(item):
             self.give_up()
-            if wanted:
-                self._restore(wanted)
-        elif wanted != self.name or not self._is_sound():
+            if name:
+                self._restore(name)
+        elif name != self.name or not self._is_valid():
             self.give_up()
-            if wanted:
-                self._make(wanted)
+            if name:
+                self._make(name)
 
     def _restore(self, name: str) -> None:
-        """Commit the rows of ``name``: from its snapshot, or by running its maker if that is too old."""
-        if name in self.snapshots and time.monotonic() < self.snapshots[name][0] + SECONDS:
+        """Commit a fixture's rows from its snapshot, or from its factory if the snapshot is stale."""
+        if name in self.snapshots and time.monotonic() < self.snapshots[name][0] + MAX_AGE_SECONDS:
             database.restore(name)
         else:
             database.restore()
-            made = make(name)
+            result = make(name)
             database.save(name)
-            self.snapshots[name] = time.monotonic(), made
+            self.snapshots[name] = time.monotonic(), result
         self.restored = name
 
-    def _is_sound(self) -> bool:
+    def _is_valid(self) -> bool:
         return not self.name or (
-            time.monotonic() < self.since + SECONDS
+            time.monotonic() < self.created_at + MAX_AGE_SECONDS
             and self.connection is connections["default"]
             and not self.connection.closed_in_transaction
         )
 
     def _make(self, name: str) -> None:
         self.atomic = transaction.atomic()
-        self.atomic._from_testcase = True  # durable blocks may be inside it
+        self.atomic._from_testcase = True  # allows nested durable blocks
         self.atomic.__enter__()
         self.connection = connections["default"]
-        self.name, self.since = name, time.monotonic()
-        self.made = make(name)
+        self.name, self.created_at = name, time.monotonic()
+        self.result = make(name)
         self.connection.check_constraints()
         self.connection.run_on_commit.clear()
 
@@ -93,22 +93,22 @@ class Kept:
             transaction.set_rollback(True)
             self.atomic.__exit__(None, None, None)
         else:
-            # Since a browser was started this thread runs an event loop, and Django gives it another.
+            # Playwright started an event loop in this thread, so Django uses a new connection.
             self.connection.in_atomic_block = False
             self.connection.close()
 
     def count_from_one(self) -> None:
-        """Between two files: what one of them finds does not depend on those that this process ran before."""
-        if self.has_counted:
+        """Reset the sequences between files, so that results do not depend on file order."""
+        if self.sequences_advanced:
             self.give_up()
             database.restore()
-            self.has_counted = False
+            self.sequences_advanced = False
 
     def ensure(self, name: str):
-        """Return the test's own copy of the maker's result; run the maker now if it is not kept."""
+        """Return a copy of the factory's result, running the factory if it is not cached."""
         if self.restored == name:
             return copy.deepcopy(self.snapshots[name][1])
-        return copy.deepcopy(self.made) if self.name == name else make(name)
+        return copy.deepcopy(self.result) if self.name == name else make(name)
 
 
 def make(name: str):
@@ -120,10 +120,14 @@ def make(name: str):
 
 
 def commits(item) -> bool:
-    """Whether pytest-django empties the database after the test instead of undoing it."""
+    """Return whether pytest-django flushes the database after the test instead of rolling back."""
     marker = item.get_closest_marker("django_db")
     transactional, reset_sequences, *_ = validate_django_db(marker) if marker else (False, False)
-    return transactional or reset_sequences or bool(COMMITS.intersection(item.fixturenames))
+    return (
+        transactional
+        or reset_sequences
+        or bool(COMMITTING_FIXTURES.intersection(item.fixturenames))
+    )
 
 
 kept = Kept()

@@ -1,14 +1,14 @@
-"""docs/integrations/ci-pipelines.md as a pipeline: its commands as they are typed there, run by a shell."""
+"""Run the shell commands from docs/integrations/ci-pipelines.md as a pipeline."""
 
 import re
 import subprocess
 from dataclasses import dataclass
 from pathlib import Path
 
-TODAYS = Path(__file__).parents[2] / "docs" / "integrations" / "ci-pipelines.md"
+CURRENT_GUIDE = Path(__file__).parents[2] / "docs" / "integrations" / "ci-pipelines.md"
 
-# What a pipeline has besides the portal.
-STAND_INS = """
+# Fakes for the other tools that a pipeline calls.
+FAKE_TOOLS = """
 crane() { echo sha256:1111111111111111111111111111111111111111111111111111111111111111; }
 git() { [ "$1" = rev-parse ] || printf 'Wanda Wood <wanda@example.com>\\n'; }
 """
@@ -26,21 +26,21 @@ THE_WAY = (
     "Seal the release",
     "Ask for the environment",
 )
-"""The sections that take a build to its change request."""
+"""The sections of the 5b7fbe4 guide that lead from a build to a change request."""
 
 
 @dataclass(frozen=True)
 class Guide:
-    """The guide of today, or of a released version."""
+    """The current CI guide, or that of a released version."""
 
-    path: Path = TODAYS
+    path: Path = CURRENT_GUIDE
 
     @property
     def text(self) -> str:
         return self.path.read_text(encoding="utf-8")
 
     def commands(self, *headings: str) -> str:
-        """All that is to be typed in these sections."""
+        """Return all shell commands in the given sections."""
         return "\n".join(block for heading in headings for block in self.blocks(heading))
 
     def blocks(self, heading: str) -> list[str]:
@@ -49,7 +49,7 @@ class Guide:
 
     @property
     def beginning(self) -> str:
-        """What all the other commands expect; the test's addresses stand for the example's."""
+        """The guide's setup block, without the variables that the test provides."""
         block = re.search(r"```sh\n(GATEHOUSE_URL=.*?)```", self.text, re.DOTALL).group(1)
         return re.sub(
             r"^(GATEHOUSE_URL|GATEHOUSE_TOKEN|PROJECT)=.*\n", "", block, flags=re.MULTILINE
@@ -59,10 +59,10 @@ class Guide:
 def run(
     *script: str, cwd: Path, shell: tuple[str, ...] = ("sh",), **settings: str
 ) -> subprocess.CompletedProcess:
-    """Run a pipeline; ``settings`` are its variables."""
+    """Run a shell script with ``settings`` as environment variables."""
     return subprocess.run(
         shell,
-        input="\n".join([STAND_INS, *script]),
+        input="\n".join([FAKE_TOOLS, *script]),
         text=True,
         cwd=cwd,
         env={"PATH": "/usr/local/bin:/usr/bin:/bin", "NO_PROXY": "*", **SETTINGS, **settings},

@@ -1,4 +1,4 @@
-"""The sandbox cluster in a process of its own, as `make run` starts it."""
+"""Run the sandbox cluster in a separate process, as `make run` does."""
 
 import re
 import subprocess
@@ -12,7 +12,7 @@ CHECKOUT = Path(__file__).resolve().parent.parent.parent
 
 @dataclass
 class SandboxProcess:
-    """`url` is the API server's address; `kill()` makes it unreachable."""
+    """`url` is the API server's URL. `kill()` makes it unreachable."""
 
     url: str
     process: subprocess.Popen
@@ -22,15 +22,15 @@ class SandboxProcess:
         cls, log: Path, port: int = 0, *arguments: str, module: str = "devkit.sandbox_cluster"
     ) -> "SandboxProcess":
         command = [sys.executable, "-m", module, "--port", str(port), *arguments]
-        with log.open("ab") as told:
+        with log.open("ab") as log_file:
             process = subprocess.Popen(
-                command, stdout=subprocess.PIPE, stderr=told, cwd=CHECKOUT, text=True
+                command, stdout=subprocess.PIPE, stderr=log_file, cwd=CHECKOUT, text=True
             )
         for line in process.stdout:
-            if found := re.search(r"https?://[^\s/]+", line):
-                # Somebody must read on, or the pipe fills and the cluster stands still.
+            if match := re.search(r"https?://[^\s/]+", line):
+                # Keep reading, or the pipe fills up and blocks the cluster.
                 threading.Thread(target=_drain, args=[process.stdout], daemon=True).start()
-                return cls(found.group(), process)
+                return cls(match.group(), process)
         raise RuntimeError(f"The sandbox cluster did not start:\n{log.read_text()}")
 
     @property

@@ -1,7 +1,7 @@
-"""The test databases: migrated once as the owner, copied per pytest-xdist worker.
+"""Test databases: migrated once as the owner, then copied for each pytest-xdist worker.
 
-The copy keeps what the migrations seeded in a schema of its own, so that `restore()` can put the
-database back to the moment after `migrate` (the audit tables refuse TRUNCATE to everybody else).
+Each copy stores the rows seeded by migrations in a separate schema, so that `restore()` can reset
+it to its state after `migrate`. The audit tables reject a plain TRUNCATE.
 """
 
 import fcntl
@@ -19,13 +19,13 @@ from devkit.launcher.postgres import PostgresServer
 from tests.support import migration_cache
 from tests.support.migration_cache import TEMPLATE
 
-TRIES = 5
+MAX_ATTEMPTS = 5
 
 _SNAPSHOT = (Path(__file__).parent / "snapshot.sql").read_bytes()
 
 
 def server() -> PostgresServer:
-    """The session's server, as `tests.support.services` announced it."""
+    """Return the session's server, which `tests.support.services` started."""
     return PostgresServer(
         data=Path(os.environ["TEST_HOME"]) / "postgres",
         sockets=Path(os.environ["TEST_POSTGRES_SOCKETS"]),
@@ -42,10 +42,10 @@ def create() -> None:
     with (Path(os.environ["TEST_HOME"]) / "template.lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         with server().superuser() as superuser:
-            seen = superuser.execute(
+            cursor = superuser.execute(
                 "SELECT datname FROM pg_database WHERE datname = ANY(%s)", [[TEMPLATE, name()]]
             )
-            present = {row[0] for row in seen}
+            present = {row[0] for row in cursor}
             if TEMPLATE not in present:
                 _create_template()
             if name() not in present:
@@ -59,14 +59,14 @@ def create() -> None:
 def _create_template() -> None:
     unfinished = f"{TEMPLATE}_unfinished"
     server().prepare(unfinished)
-    usual = dict(connection.settings_dict)
+    original = dict(connection.settings_dict)
     connection.close()
     connection.settings_dict.update(NAME=unfinished, USER="gatehouse_owner")
     try:
         call_command("migrate", interactive=False, verbosity=0)
     finally:
         connection.close()
-        connection.settings_dict.update(usual)
+        connection.settings_dict.update(original)
     with server().superuser(unfinished) as superuser:
         superuser.execute(_SNAPSHOT)
     with server().superuser() as superuser:
@@ -100,12 +100,12 @@ def restore(snapshot: str = "migrated") -> None:
     Retries after a deadlock with a request that is still running in another thread, and when the
     test has terminated the connection.
     """
-    for tried in range(1, TRIES + 1):
+    for attempt in range(1, MAX_ATTEMPTS + 1):
         try:
             _superuser().execute("SELECT test_support.restore(%s)", [snapshot])
         except psycopg.OperationalError as error:
             disconnect()
-            if tried == TRIES or isinstance(error, psycopg.errors.LockNotAvailable):
+            if attempt == MAX_ATTEMPTS or isinstance(error, psycopg.errors.LockNotAvailable):
                 raise
         else:
             return

@@ -1,4 +1,4 @@
-"""What the log says when names and texts go; whoever removes some without it is refused at commit."""
+"""Record the audit events that the database requires when personal data is removed."""
 
 from audit.audit_events import PrivacyEvent
 from audit.recording.log_subject import AuditLogSubject
@@ -7,7 +7,7 @@ from tests.audit.conftest import Somebody
 
 
 def say_pruned():
-    """Inside the transaction of the removal."""
+    """Call this in the transaction that removes the data."""
     record(
         PrivacyEvent.PRUNED,
         subject=AuditLogSubject(),
@@ -19,7 +19,7 @@ def say_pruned():
 
 
 def say_erased(subject):
-    """Before the subject's key is destroyed."""
+    """Call this before destroying the subject's key."""
     record(
         PrivacyEvent.ERASED,
         subject=AuditLogSubject(),

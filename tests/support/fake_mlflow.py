@@ -1,7 +1,7 @@
-"""A stand-in for MLflow's tracking server, for the ordinary tests: its REST interface over real HTTP.
+"""A fake MLflow tracking server that serves the REST API over HTTP.
 
-tests/models_registry/test_contract.py holds it to what the real server answers; `make test-mlflow` runs
-the same tests against both. Faults are switched on by ``standin.faults``.
+The MLflow contract tests compare it with a real server, and `make test-mlflow` runs the same tests
+against both. Add a function to ``faults`` to inject a failure.
 """
 
 import base64
@@ -15,23 +15,23 @@ from urllib.parse import parse_qs, parse_qsl, unquote, urlsplit
 
 API = "/api/2.0/mlflow/"
 FILES = "/api/2.0/mlflow-artifacts/artifacts"
-OF_VERSION = "/model-versions/get-artifact"
+VERSION_ARTIFACT = "/model-versions/get-artifact"
 PROXIED = "mlflow-artifacts:/"
 REDACTED = {"source": "REDACTED-SOURCE-PATH", "run_id": "REDACTED-RUN-ID", "user_id": None}
 
 
-class Refused(Exception):
+class MlflowError(Exception):
     def __init__(self, status, code, message):
         super().__init__(message)
         self.status, self.code = status, code
 
 
-def absent(message):
-    return Refused(404, "RESOURCE_DOES_NOT_EXIST", message)
+def not_found(message):
+    return MlflowError(404, "RESOURCE_DOES_NOT_EXIST", message)
 
 
 def invalid(message):
-    return Refused(400, "INVALID_PARAMETER_VALUE", message)
+    return MlflowError(400, "INVALID_PARAMETER_VALUE", message)
 
 
 class StandIn:
@@ -43,18 +43,18 @@ class StandIn:
         self.deleted = set()
         self.runs = {}
         self.logged_models = {}
-        """By id: every metric that a run logged on it."""
+        """The metrics that runs logged, by model ID."""
         self.experiments = {"0": "Default"}
         self.root = PROXIED.rstrip("/")
-        """Where runs and logged models keep their files, such as ``s3://models``."""
+        """The artifact root of runs and logged models, such as ``s3://models``."""
         self.files = {}
-        """By path where MLflow keeps them itself, else by address."""
+        """Keyed by path for proxied artifacts, and by URI otherwise."""
         self.calls = []
         self.authorizations = []
         self.faults = []
-        """Functions (call, parameters) → answer or None; the first that answers instead wins."""
+        """Functions (call, parameters) → response or None. The first response replaces the real one."""
         self.after = []
-        """Functions (call, parameters), called when an answer is composed and before it is sent."""
+        """Functions (call, parameters) that run after a response is built and before it is sent."""
         self.lock = threading.RLock()
         self._clock = int(time.time() * 1000)
         self.server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
@@ -76,24 +76,24 @@ class StandIn:
         self._clock = max(self._clock + 1, int(time.time() * 1000))
         return self._clock
 
-    # ── answers ─────────────────────────────────────────────────────────────────────────────────
+    # ── request handling ────────────────────────────────────────────────────────────────────────
 
-    def answer(self, method, call, asked):
+    def answer(self, method, call, params):
         name = f"{method} {call}"
         if name.startswith("GET logged-models/"):
             with self.lock:
                 model_id, _, rest = unquote(call.partition("/")[2]).partition("/")
                 if rest:
-                    return list_of_logged_model(self, model_id, asked)
+                    return list_logged_model_artifacts(self, model_id, params)
                 return get_logged_model(self, model_id)
         if name not in _CALLS:
-            raise Refused(404, "ENDPOINT_NOT_FOUND", f"No such call: {name}")
+            raise MlflowError(404, "ENDPOINT_NOT_FOUND", f"No such call: {name}")
         with self.lock:
-            return _CALLS[name](self, asked)
+            return _CALLS[name](self, params)
 
     def model(self, name):
         if name not in self.models:
-            raise absent(f"Registered Model with name={name} not found")
+            raise not_found(f"Registered Model with name={name} not found")
         return self.models[name]
 
     def version(self, name, number):
@@ -101,20 +101,20 @@ class StandIn:
             raise invalid(f"Parameter 'version' must be an integer, got '{number}'.")
         key = (name, int(number))
         if key not in self.versions or key in self.deleted:
-            raise absent(f"Model Version (name={name}, version={number}) not found")
+            raise not_found(f"Model Version (name={name}, version={number}) not found")
         return self.versions[key]
 
     def versions_of(self, name):
-        return [row for key, row in self.living() if key[0] == name]
+        return [row for key, row in self.live_versions() if key[0] == name]
 
-    def living(self):
+    def live_versions(self):
         return [(key, row) for key, row in self.versions.items() if key not in self.deleted]
 
 
-def shown_model(standin, row):
+def serialize_model(standin, row):
     newest = {}
     for version in standin.versions_of(row["name"]):
-        newest[version["current_stage"]] = shown_version(version)
+        newest[version["current_stage"]] = serialize_version(version)
     return without_empty(
         {
             **{key: row[key] for key in ("name", "creation_timestamp", "last_updated_timestamp")},
@@ -128,10 +128,10 @@ def shown_model(standin, row):
     )
 
 
-def shown_version(row):
-    shown = {**row, "version": str(row["version"]), "tags": pairs(row["tags"])}
-    shown.pop("model_id", None)
-    return {key: value for key, value in shown.items() if value not in ([], None)}
+def serialize_version(row):
+    data = {**row, "version": str(row["version"]), "tags": pairs(row["tags"])}
+    data.pop("model_id", None)
+    return {key: value for key, value in data.items() if value not in ([], None)}
 
 
 def without_empty(row):
@@ -146,15 +146,15 @@ def mapping(rows):
     return {row["key"]: row.get("value", "") for row in rows or []}
 
 
-def page(rows, asked, most, key):
-    """MLflow's paging: the token is an offset into the sorted list."""
-    start = offset_of(asked.get("page_token") or "")
-    size = int(asked.get("max_results") or most)
-    shown = rows[start : start + size]
-    answer = {key: shown} if shown else {}
+def page(rows, params, default_size, key):
+    """Paginate as MLflow does: the token is an offset into the sorted list."""
+    start = offset_of(params.get("page_token") or "")
+    size = int(params.get("max_results") or default_size)
+    items = rows[start : start + size]
+    response = {key: items} if items else {}
     if start + size < len(rows):
-        answer["next_page_token"] = token_of(start + size)
-    return answer
+        response["next_page_token"] = token_of(start + size)
+    return response
 
 
 def token_of(offset):
@@ -168,8 +168,8 @@ def offset_of(token):
         raise invalid("Invalid page token, could not base64-decode") from error
 
 
-def name_in(asked, key="name"):
-    name = asked.get(key) or ""
+def parse_name(params, key="name"):
+    name = params.get(key) or ""
     if not name:
         raise invalid(f"Missing value for required parameter '{key}'.")
     if "/" in name or ":" in name:
@@ -177,8 +177,8 @@ def name_in(asked, key="name"):
     return name
 
 
-def filtered_name(asked):
-    text = (asked.get("filter") or "").strip()
+def filtered_name(params):
+    text = (params.get("filter") or "").strip()
     if not text:
         return None
     left, _, right = text.partition("=")
@@ -186,10 +186,10 @@ def filtered_name(asked):
     return right.strip()[1:-1]
 
 
-def create_model(standin, asked):
-    name = name_in(asked)
+def create_model(standin, params):
+    name = parse_name(params)
     if name in standin.models:
-        raise Refused(
+        raise MlflowError(
             400, "RESOURCE_ALREADY_EXISTS", f"Registered Model (name={name}) already exists."
         )
     now = standin.now()
@@ -197,24 +197,24 @@ def create_model(standin, asked):
         "name": name,
         "creation_timestamp": now,
         "last_updated_timestamp": now,
-        "description": asked.get("description", ""),
-        "tags": mapping(asked.get("tags")),
+        "description": params.get("description", ""),
+        "tags": mapping(params.get("tags")),
         "aliases": {},
     }
-    return {"registered_model": shown_model(standin, standin.models[name])}
+    return {"registered_model": serialize_model(standin, standin.models[name])}
 
 
-def get_model(standin, asked):
-    return {"registered_model": shown_model(standin, standin.model(asked.get("name", "")))}
+def get_model(standin, params):
+    return {"registered_model": serialize_model(standin, standin.model(params.get("name", "")))}
 
 
-def search_models(standin, asked):
-    rows = [shown_model(standin, standin.models[name]) for name in sorted(standin.models)]
-    return page(rows, asked, 100, "registered_models")
+def search_models(standin, params):
+    rows = [serialize_model(standin, standin.models[name]) for name in sorted(standin.models)]
+    return page(rows, params, 100, "registered_models")
 
 
-def rename_model(standin, asked):
-    row, new = standin.model(asked["name"]), name_in(asked, "new_name")
+def rename_model(standin, params):
+    row, new = standin.model(params["name"]), parse_name(params, "new_name")
     del standin.models[row["name"]]
     for key in [key for key in standin.versions if key[0] == row["name"]]:
         version = standin.versions.pop(key)
@@ -223,16 +223,16 @@ def rename_model(standin, asked):
             standin.deleted.remove(key)
             standin.deleted.add((new, key[1]))
     standin.models[new] = {**row, "name": new}
-    return {"registered_model": shown_model(standin, standin.models[new])}
+    return {"registered_model": serialize_model(standin, standin.models[new])}
 
 
-def update_model(standin, asked):
-    standin.model(asked["name"])["description"] = asked.get("description", "")
-    return get_model(standin, asked)
+def update_model(standin, params):
+    standin.model(params["name"])["description"] = params.get("description", "")
+    return get_model(standin, params)
 
 
-def delete_model(standin, asked):
-    name = standin.model(asked["name"])["name"]
+def delete_model(standin, params):
+    name = standin.model(params["name"])["name"]
     del standin.models[name]
     for key in [key for key in standin.versions if key[0] == name]:
         del standin.versions[key]
@@ -240,24 +240,24 @@ def delete_model(standin, asked):
     return {}
 
 
-def set_model_tag(standin, asked):
-    standin.model(asked["name"])["tags"][asked["key"]] = asked["value"]
+def set_model_tag(standin, params):
+    standin.model(params["name"])["tags"][params["key"]] = params["value"]
     return {}
 
 
-def set_alias(standin, asked):
-    standin.version(asked["name"], asked["version"])
-    standin.model(asked["name"])["aliases"][asked["alias"]] = int(asked["version"])
+def set_alias(standin, params):
+    standin.version(params["name"], params["version"])
+    standin.model(params["name"])["aliases"][params["alias"]] = int(params["version"])
     return {}
 
 
-def delete_alias(standin, asked):
-    standin.model(asked["name"])["aliases"].pop(asked["alias"], None)
+def delete_alias(standin, params):
+    standin.model(params["name"])["aliases"].pop(params["alias"], None)
     return {}
 
 
-def create_version(standin, asked):
-    name, now = standin.model(asked["name"])["name"], standin.now()
+def create_version(standin, params):
+    name, now = standin.model(params["name"])["name"], standin.now()
     number = max((key[1] for key in standin.versions if key[0] == name), default=0) + 1
     standin.versions[name, number] = {
         "name": name,
@@ -265,35 +265,37 @@ def create_version(standin, asked):
         "creation_timestamp": now,
         "last_updated_timestamp": now,
         "current_stage": "None",
-        "description": asked.get("description", ""),
-        "source": asked["source"],
-        "run_id": asked.get("run_id", ""),
+        "description": params.get("description", ""),
+        "source": params["source"],
+        "run_id": params.get("run_id", ""),
         "status": "READY",
-        "tags": mapping(asked.get("tags")),
-        "run_link": asked.get("run_link", ""),
+        "tags": mapping(params.get("tags")),
+        "run_link": params.get("run_link", ""),
     }
-    return {"model_version": shown_version(standin.versions[name, number])}
+    return {"model_version": serialize_version(standin.versions[name, number])}
 
 
-def get_version(standin, asked):
-    row = standin.version(asked["name"], asked["version"])
-    held = standin.models[row["name"]]["aliases"]
-    aliases = [alias for alias, number in held.items() if number == row["version"]]
-    return {"model_version": {**shown_version(row), **({"aliases": aliases} if aliases else {})}}
+def get_version(standin, params):
+    row = standin.version(params["name"], params["version"])
+    model_aliases = standin.models[row["name"]]["aliases"]
+    aliases = [alias for alias, number in model_aliases.items() if number == row["version"]]
+    return {
+        "model_version": {**serialize_version(row), **({"aliases": aliases} if aliases else {})}
+    }
 
 
-def search_versions(standin, asked):
-    only = filtered_name(asked)
+def search_versions(standin, params):
+    only = filtered_name(params)
     rows = [
-        shown_version(row)
-        for key, row in sorted(standin.living())
+        serialize_version(row)
+        for key, row in sorted(standin.live_versions())
         if only is None or key[0] == only
     ]
-    return page(rows, asked, 10_000, "model_versions")
+    return page(rows, params, 10_000, "model_versions")
 
 
-def delete_version(standin, asked):
-    row = standin.version(asked["name"], asked["version"])
+def delete_version(standin, params):
+    row = standin.version(params["name"], params["version"])
     row |= REDACTED
     aliases = standin.models[row["name"]]["aliases"]
     for alias in [alias for alias, number in aliases.items() if number == row["version"]]:
@@ -302,25 +304,25 @@ def delete_version(standin, asked):
     return {}
 
 
-def update_version(standin, asked):
-    row = standin.version(asked["name"], asked["version"])
-    row["description"] = asked.get("description", "")
-    return {"model_version": shown_version(row)}
+def update_version(standin, params):
+    row = standin.version(params["name"], params["version"])
+    row["description"] = params.get("description", "")
+    return {"model_version": serialize_version(row)}
 
 
-def set_version_tag(standin, asked):
-    standin.version(asked["name"], asked["version"])["tags"][asked["key"]] = asked["value"]
+def set_version_tag(standin, params):
+    standin.version(params["name"], params["version"])["tags"][params["key"]] = params["value"]
     return {}
 
 
-def transition(standin, asked):
-    row = standin.version(asked["name"], asked["version"])
-    row["current_stage"] = asked["stage"]
-    return {"model_version": shown_version(row)}
+def transition(standin, params):
+    row = standin.version(params["name"], params["version"])
+    row["current_stage"] = params["stage"]
+    return {"model_version": serialize_version(row)}
 
 
-def download_uri(standin, asked):
-    source = standin.version(asked["name"], asked["version"])["source"]
+def download_uri(standin, params):
+    source = standin.version(params["name"], params["version"])["source"]
     if source.startswith("models:/m-"):
         source = f"{standin.root}/0/models/{source.removeprefix('models:/')}/artifacts"
     return {"artifact_uri": source}
@@ -330,33 +332,33 @@ def key_of(uri):
     return uri.removeprefix(PROXIED)
 
 
-def create_experiment(standin, asked):
+def create_experiment(standin, params):
     key = str(len(standin.experiments))
-    standin.experiments[key] = asked["name"]
+    standin.experiments[key] = params["name"]
     return {"experiment_id": key}
 
 
-def search_experiments(standin, asked):
+def search_experiments(standin, params):
     rows = [
         {"experiment_id": key, "name": name, "lifecycle_stage": "active"}
         for key, name in standin.experiments.items()
     ]
-    return page(rows, asked, 1000, "experiments")
+    return page(rows, params, 1000, "experiments")
 
 
-def create_run(standin, asked):
+def create_run(standin, params):
     run_id = uuid.uuid4().hex
-    tags = mapping(asked.get("tags"))
+    tags = mapping(params.get("tags"))
     standin.runs[run_id] = {
         "info": {
             "run_uuid": run_id,
             "run_id": run_id,
-            "experiment_id": asked.get("experiment_id", "0"),
-            "run_name": asked.get("run_name", ""),
-            "user_id": asked.get("user_id", tags.get("mlflow.user", "")),
+            "experiment_id": params.get("experiment_id", "0"),
+            "run_name": params.get("run_name", ""),
+            "user_id": params.get("user_id", tags.get("mlflow.user", "")),
             "status": "RUNNING",
-            "start_time": int(asked.get("start_time") or standin.now()),
-            "artifact_uri": f"{standin.root}/{asked.get('experiment_id', '0')}/{run_id}/artifacts",
+            "start_time": int(params.get("start_time") or standin.now()),
+            "artifact_uri": f"{standin.root}/{params.get('experiment_id', '0')}/{run_id}/artifacts",
             "lifecycle_stage": "active",
         },
         "tags": tags,
@@ -364,22 +366,22 @@ def create_run(standin, asked):
         "metrics": {},
         "datasets": [],
     }
-    return {"run": shown_run(standin.runs[run_id])}
+    return {"run": serialize_run(standin.runs[run_id])}
 
 
-def shown_run(row):
-    held = without_empty(
+def serialize_run(row):
+    data = without_empty(
         {
-            "metrics": [shown_metric(each) for each in row["metrics"].values()],
+            "metrics": [serialize_metric(metric) for metric in row["metrics"].values()],
             "params": pairs(row["params"]),
             "tags": pairs(row["tags"]),
         }
     )
     inputs = {"dataset_inputs": row["datasets"]} if row["datasets"] else {}
-    return {"info": row["info"], "data": held, "inputs": inputs}
+    return {"info": row["info"], "data": data, "inputs": inputs}
 
 
-def shown_metric(row):
+def serialize_metric(row):
     value = row["value"]
     return {
         **row,
@@ -389,43 +391,45 @@ def shown_metric(row):
     }
 
 
-def run_of(standin, asked):
-    run_id = asked.get("run_id", "")
+def run_of(standin, params):
+    run_id = params.get("run_id", "")
     if run_id not in standin.runs:
-        raise absent(f"Run with id={run_id} not found")
+        raise not_found(f"Run with id={run_id} not found")
     return standin.runs[run_id]
 
 
-def get_run(standin, asked):
-    return {"run": shown_run(run_of(standin, asked))}
+def get_run(standin, params):
+    return {"run": serialize_run(run_of(standin, params))}
 
 
-def search_runs(standin, asked):
-    wanted = {each.strip().strip("'") for each in asked["filter"].partition("(")[2][:-1].split(",")}
+def search_runs(standin, params):
+    run_ids = {
+        item.strip().strip("'") for item in params["filter"].partition("(")[2][:-1].split(",")
+    }
     rows = [
-        shown_run(row)
+        serialize_run(row)
         for run_id, row in standin.runs.items()
-        if run_id in wanted and row["info"]["experiment_id"] in asked["experiment_ids"]
+        if run_id in run_ids and row["info"]["experiment_id"] in params["experiment_ids"]
     ]
-    return page(rows, asked, 1000, "runs")
+    return page(rows, params, 1000, "runs")
 
 
-def log_batch(standin, asked):
-    row = run_of(standin, asked)
-    row["tags"] |= mapping(asked.get("tags"))
-    row["params"] |= mapping(asked.get("params"))
-    for metric in asked.get("metrics", []):
+def log_batch(standin, params):
+    row = run_of(standin, params)
+    row["tags"] |= mapping(params.get("tags"))
+    row["params"] |= mapping(params.get("params"))
+    for metric in params.get("metrics", []):
         if metric.get("model_id"):
-            value = 0 if metric["value"] == "NaN" else metric["value"]  # as MLflow keeps it
-            kept = {
+            value = 0 if metric["value"] == "NaN" else metric["value"]  # MLflow stores NaN as 0
+            stored = {
                 **metric,
                 "value": value,
-                "run_id": asked["run_id"],
+                "run_id": params["run_id"],
                 "step": int(metric["step"]),
             }
-            standin.logged_models[metric["model_id"]].append(kept)
-        kept = row["metrics"].get(metric["key"])
-        if kept is None or int(kept["step"]) <= int(metric.get("step", 0)):
+            standin.logged_models[metric["model_id"]].append(stored)
+        stored = row["metrics"].get(metric["key"])
+        if stored is None or int(stored["step"]) <= int(metric.get("step", 0)):
             row["metrics"][metric["key"]] = {
                 "key": metric["key"],
                 "value": metric["value"],
@@ -435,53 +439,53 @@ def log_batch(standin, asked):
     return {}
 
 
-def create_logged_model(standin, asked):
+def create_logged_model(standin, params):
     model_id = f"m-{uuid.uuid4().hex}"
     standin.logged_models[model_id] = []
     info = {
         "model_id": model_id,
-        "experiment_id": asked["experiment_id"],
-        "name": asked.get("name"),
+        "experiment_id": params["experiment_id"],
+        "name": params.get("name"),
     }
     return {"model": {"info": info, "data": {}}}
 
 
 def get_logged_model(standin, model_id):
     if model_id not in standin.logged_models:
-        raise absent(f"Logged model with ID '{model_id}' not found.")
+        raise not_found(f"Logged model with ID '{model_id}' not found.")
     metrics = standin.logged_models[model_id]
     return {
         "model": {"info": {"model_id": model_id}, "data": {"metrics": metrics} if metrics else {}}
     }
 
 
-def list_of_logged_model(standin, model_id, asked):
+def list_logged_model_artifacts(standin, model_id, params):
     get_logged_model(standin, model_id)
     root = f"{standin.root}/0/models/{model_id}/artifacts"
-    return listed_below(standin, root, asked.get("artifact_directory_path", ""))
+    return list_folder(standin, root, params.get("artifact_directory_path", ""))
 
 
-def list_of_run(standin, asked):
-    root = run_of(standin, asked)["info"]["artifact_uri"]
-    return listed_below(standin, root, asked.get("path", ""))
+def list_run_artifacts(standin, params):
+    root = run_of(standin, params)["info"]["artifact_uri"]
+    return list_folder(standin, root, params.get("path", ""))
 
 
-def listed_below(standin, root, folder):
-    """What a run or a logged model has in a folder, by paths below its root."""
-    listed = listed_files(standin, f"{key_of(root)}/{folder}".rstrip("/"))
+def list_folder(standin, root, folder):
+    """List a folder of a run or logged model, with paths relative to its root."""
+    listing = list_files(standin, f"{key_of(root)}/{folder}".rstrip("/"))
     prefix = f"{folder}/" if folder else ""
-    files = [{**each, "path": f"{prefix}{each['path']}"} for each in listed.get("files", [])]
+    files = [{**entry, "path": f"{prefix}{entry['path']}"} for entry in listing.get("files", [])]
     return {"root_uri": root, **({"files": files} if files else {})}
 
 
-def log_inputs(standin, asked):
-    run_of(standin, asked)["datasets"] += asked["datasets"]
+def log_inputs(standin, params):
+    run_of(standin, params)["datasets"] += params["datasets"]
     return {}
 
 
-def update_run(standin, asked):
-    row = run_of(standin, asked)
-    row["info"] |= {key: asked[key] for key in ("status", "end_time") if key in asked}
+def update_run(standin, params):
+    row = run_of(standin, params)
+    row["info"] |= {key: params[key] for key in ("status", "end_time") if key in params}
     return {"run_info": row["info"]}
 
 
@@ -507,7 +511,7 @@ _CALLS = {
     "GET experiments/search": search_experiments,
     "POST logged-models": create_logged_model,
     "POST runs/create": create_run,
-    "GET artifacts/list": list_of_run,
+    "GET artifacts/list": list_run_artifacts,
     "GET runs/get": get_run,
     "POST runs/search": search_runs,
     "POST runs/log-batch": log_batch,
@@ -516,18 +520,18 @@ _CALLS = {
 }
 
 
-def listed_files(standin, folder):
-    found = {}
+def list_files(standin, folder):
+    entries = {}
     prefix = f"{folder}/" if folder else ""
     for path, content in standin.files.items():
         if path.startswith(prefix):
             first, _, rest = path.removeprefix(prefix).partition("/")
-            found[first] = (
+            entries[first] = (
                 {"path": first, "is_dir": True}
                 if rest
                 else {"path": first, "is_dir": False, "file_size": len(content)}
             )
-    return {"files": [found[name] for name in sorted(found)]} if found else {}
+    return {"files": [entries[name] for name in sorted(entries)]} if entries else {}
 
 
 class Handler(BaseHTTPRequestHandler):
@@ -547,81 +551,84 @@ class Handler(BaseHTTPRequestHandler):
             self.api(parts, body)
         elif parts.path.startswith(FILES):
             self.artifact(parts, body)
-        elif parts.path == OF_VERSION:
+        elif parts.path == VERSION_ARTIFACT:
             self.file_of_version(dict(parse_qsl(parts.query)))
         else:
-            self.say(404, b"Not Found", "text/plain")
+            self.send_body(404, b"Not Found", "text/plain")
 
-    do_GET = do_POST = do_PATCH = do_DELETE = do_PUT = handle_any  # noqa: N815 -- as http.server calls them
+    do_GET = do_POST = do_PATCH = do_DELETE = do_PUT = handle_any  # noqa: N815 -- http.server's names
 
     def api(self, parts, body):
         call = parts.path.removeprefix(API)
-        asked = {key: values[-1] for key, values in parse_qs(parts.query).items()}
+        params = {key: values[-1] for key, values in parse_qs(parts.query).items()}
         if body:
-            asked |= json.loads(body)
-        self.standin.calls.append((call, asked))
+            params |= json.loads(body)
+        self.standin.calls.append((call, params))
         self.standin.authorizations.append(self.headers.get("authorization"))
-        if self.faulty(call, asked):
+        if self.inject_fault(call, params):
             return
         try:
-            status, answer = 200, self.standin.answer(self.command, call, asked)
-        except Refused as refusal:
-            status, answer = refusal.status, {"error_code": refusal.code, "message": str(refusal)}
-        for each in list(self.standin.after):
-            each(call, asked)
-        self.say(status, json.dumps(answer, indent=2).encode())
+            status, response = 200, self.standin.answer(self.command, call, params)
+        except MlflowError as error:
+            status, response = error.status, {"error_code": error.code, "message": str(error)}
+        for callback in list(self.standin.after):
+            callback(call, params)
+        self.send_body(status, json.dumps(response, indent=2).encode())
 
     def artifact(self, parts, body):
         path = unquote(parts.path.removeprefix(FILES)).strip("/")
         self.standin.calls.append(("artifacts", path or parts.query))
-        if self.faulty("artifacts", {"path": path}):
+        if self.inject_fault("artifacts", {"path": path}):
             return
         files = self.standin.files
         if self.command == "PUT":
             files[path] = body
-            self.say(200, b"{}")
+            self.send_body(200, b"{}")
         elif not path:
             folder = parse_qs(parts.query).get("path", [""])[0]
-            listed = listed_files(self.standin, str(PurePosixPath(folder)))
-            self.say(200, json.dumps(listed).encode())
+            listing = list_files(self.standin, str(PurePosixPath(folder)))
+            self.send_body(200, json.dumps(listing).encode())
         elif path in files:
-            self.say(200, files[path], "application/octet-stream")
+            self.send_body(200, files[path], "application/octet-stream")
         else:
             message = f"No such artifact: '{path}'"
-            answer = {"error_code": "RESOURCE_DOES_NOT_EXIST", "message": message}
-            self.say(404, json.dumps(answer).encode())
+            response = {"error_code": "RESOURCE_DOES_NOT_EXIST", "message": message}
+            self.send_body(404, json.dumps(response).encode())
 
-    def file_of_version(self, asked):
-        self.standin.calls.append(("file", asked))
-        if self.faulty("file", asked):
+    def file_of_version(self, params):
+        self.standin.calls.append(("file", params))
+        if self.inject_fault("file", params):
             return
         try:
-            root = download_uri(self.standin, asked)["artifact_uri"]
-        except Refused as refusal:
-            answer = {"error_code": refusal.code, "message": str(refusal)}
-            self.say(refusal.status, json.dumps(answer).encode())
+            root = download_uri(self.standin, params)["artifact_uri"]
+        except MlflowError as error:
+            response = {"error_code": error.code, "message": str(error)}
+            self.send_body(error.status, json.dumps(response).encode())
             return
-        content = self.standin.files.get(f"{key_of(root)}/{asked['path']}")
+        content = self.standin.files.get(f"{key_of(root)}/{params['path']}")
         if content is None:
-            # The store's own client fails, and MLflow says so as an error of its own.
-            answer = {"error_code": "INTERNAL_ERROR", "message": f"No such file: {asked['path']}"}
-            self.say(500, json.dumps(answer).encode())
+            # MLflow reports a failure of the artifact store's client as an internal error.
+            response = {
+                "error_code": "INTERNAL_ERROR",
+                "message": f"No such file: {params['path']}",
+            }
+            self.send_body(500, json.dumps(response).encode())
         else:
-            self.say(200, content, "application/octet-stream")
+            self.send_body(200, content, "application/octet-stream")
 
-    def faulty(self, call, asked):
+    def inject_fault(self, call, params):
         for fault in list(self.standin.faults):
-            instead = fault(call, asked)
-            if instead == "close":
+            override = fault(call, params)
+            if override == "close":
                 self.close_connection = True
                 self.connection.close()
                 return True
-            if instead is not None:
-                self.say(*instead)
+            if override is not None:
+                self.send_body(*override)
                 return True
         return False
 
-    def say(self, status, content, kind="application/json", location=""):
+    def send_body(self, status, content, kind="application/json", location=""):
         self.send_response(status)
         if location:
             self.send_header("location", location)

@@ -1,4 +1,4 @@
-"""Another system's REST API on loopback: answers by method and path, and keeps what it is asked."""
+"""A fake REST API on loopback that responds by method and path, and records requests."""
 
 import json
 import threading
@@ -6,30 +6,31 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 
 class Forge:
-    """``answers["POST /path"] = (status, what is written as JSON)``; everything else is 404.
+    """Set ``responses["POST /path"] = (status, JSON body)``. Other requests get a 404.
 
-    A third item is its headers. An answer to the path with its query goes before that to the path alone.
+    An optional third item holds the headers. An entry with a query string takes precedence over one
+    without.
     """
 
     def __init__(self):
         self.answers, self.calls = {}, []
-        forge = self
+        api = self
 
         class Handler(BaseHTTPRequestHandler):
             def answer(self):
                 body = self.rfile.read(int(self.headers.get("content-length") or 0))
                 headers = {name.lower(): value for name, value in self.headers.items()}
-                said = json.loads(body) if body else None
-                forge.calls.append((f"{self.command} {self.path}", headers, said))
+                payload = json.loads(body) if body else None
+                api.calls.append((f"{self.command} {self.path}", headers, payload))
                 path = self.path.partition("?")[0]
-                answers = forge.answers
+                answers = api.answers
                 answer = answers.get(f"{self.command} {self.path}") or answers.get(
                     f"{self.command} {path}", (404, {})
                 )
-                status, found, *more = answer
-                text = json.dumps(found).encode()
+                status, data, *extra = answer
+                text = json.dumps(data).encode()
                 self.send_response(status)
-                for name, value in (more[0] if more else {}).items():
+                for name, value in (extra[0] if extra else {}).items():
                     self.send_header(name, value)
                 if status != 204:
                     self.send_header("content-length", str(len(text)))
@@ -51,7 +52,7 @@ class Forge:
         return f"http://127.0.0.1:{self.server.server_address[1]}"
 
     def said(self, call):
-        """The bodies that came with a call, such as ``POST /path``."""
+        """Return the request bodies received for a call such as ``POST /path``."""
         return [body for name, _, body in self.calls if name.partition("?")[0] == call]
 
     def stop(self):

@@ -1,8 +1,9 @@
-"""Stand-ins for the tools that begin a training, held to the interfaces that they document.
+"""Fakes of the tools that start training runs, following their documented APIs.
 
-Each is a real HTTP server on loopback in threads of its own. ``faults`` are used up by the calls that begin
-something: ``500`` and ``html`` answer instead of doing it, ``lost`` does it and breaks the connection off,
-``500-after`` does it and answers 500, ``hang`` does it and never answers. A fault may be an answer itself.
+Each is an HTTP server on loopback. Every request that starts a run consumes one entry of
+``faults``: ``500`` and ``html`` respond without starting it, ``lost`` starts it and drops the
+connection, ``500-after`` starts it and responds with 500, and ``hang`` starts it and never
+responds. A fault can also be a response tuple.
 """
 
 import base64
@@ -17,12 +18,12 @@ PAGE = "<!DOCTYPE html><html><title>Sign in</title><body>Sign in</body></html>"
 NOW = datetime.now
 
 
-def stamp(moment=None):
-    return (moment or NOW(UTC)).strftime("%Y-%m-%dT%H:%M:%SZ")
+def stamp(timestamp=None):
+    return (timestamp or NOW(UTC)).strftime("%Y-%m-%dT%H:%M:%SZ")
 
 
 class Tool:
-    """``url`` is the server's; ``begun`` what was begun, in order; ``calls`` are (method, path)."""
+    """Base class. ``started`` lists the started runs in order, ``calls`` the (method, path) pairs."""
 
     path = "/"
     secret = "s3cret"
@@ -68,23 +69,23 @@ class Tool:
         body = http.rfile.read(length)
         self.calls.append((http.command, parts.path))
         headers = {key.lower(): value for key, value in http.headers.items()}
-        fault = instead = ""
-        if self.begins(http.command, parts.path) and self.faults:
+        fault = override = ""
+        if self.is_start_request(http.command, parts.path) and self.faults:
             fault = self.faults.pop(0)
         if isinstance(fault, tuple):
-            fault, instead = "", fault
-        if instead:
-            answer = instead
+            fault, override = "", fault
+        if override:
+            answer = override
         elif fault in {"500", "html", "redirect", "429"}:
             answer = {
                 "500": (500, {"message": "boom"}),
                 "html": (200, PAGE),
-                "redirect": (302, "", {"location": "http://169.254.169.254/latest/"}),
+                "redirect": (302, "", {"location": f"{self.url}/elsewhere"}),
                 "429": (429, {"message": "slow down"}),
             }[fault]
         else:
-            asked = dict(parse_qsl(parts.query))
-            answer = self.answer(http.command, parts.path, asked, headers, body)
+            params = dict(parse_qsl(parts.query))
+            answer = self.answer(http.command, parts.path, params, headers, body)
         if fault == "500-after":
             answer = (500, {"message": "boom"})
         if fault == "hang":
@@ -94,12 +95,12 @@ class Tool:
             return
         self.send(http, *answer)
 
-    def send(self, http, status, body="", more=None):
+    def send(self, http, status, body="", headers=None):
         is_page = isinstance(body, str)
         content = (body if is_page else json.dumps(body)).encode()
         http.send_response(status)
         kind = "text/html;charset=utf-8" if is_page else "application/json"
-        sent = {"content-type": kind, "content-length": str(len(content)), **(more or {})}
+        sent = {"content-type": kind, "content-length": str(len(content)), **(headers or {})}
         for name, value in sent.items():
             http.send_header(name, value)
         http.end_headers()
@@ -109,7 +110,7 @@ class Tool:
         self.next += 1
         return self.next
 
-    def begins(self, method, path):
+    def is_start_request(self, method, path):
         return method == "POST"
 
 
@@ -118,7 +119,7 @@ def basic(pair):
 
 
 class Airflow(Tool):
-    """``version`` 3 serves /api/v2 and gives tokens, 2 serves /api/v1 and takes user and password."""
+    """Version 3 serves /api/v2 and issues tokens. Version 2 serves /api/v1 with basic auth."""
 
     secret = "robot:pass"
 
@@ -128,14 +129,14 @@ class Airflow(Tool):
         self.path = f"/api/v{version - 1}/dags/train_credit"
         self.runs = {}
 
-    def begins(self, method, path):
+    def is_start_request(self, method, path):
         return method == "POST" and path.endswith("/dagRuns")
 
     def state(self, state):
         for run in self.runs.values():
             run["state"] = state
 
-    def answer(self, method, path, asked, headers, body):
+    def answer(self, method, path, params, headers, body):
         if path == "/auth/token" and self.version == 3:
             good = json.loads(body) == {"username": "robot", "password": "pass"}
             given = (201, {"access_token": "jwt-1"})
@@ -152,23 +153,23 @@ class Airflow(Tool):
         run = self.runs.get(path.rpartition("/")[2])
         return (200, run) if run else (404, {"detail": "The DagRun was not found"})
 
-    def make(self, asked):
+    def make(self, params):
         known = {"dag_run_id", "conf"} | ({"logical_date"} if self.version == 3 else set())
-        if self.version == 3 and "logical_date" not in asked:
+        if self.version == 3 and "logical_date" not in params:
             missing = {"type": "missing", "loc": ["body", "logical_date"], "msg": "Field required"}
             return 422, {"detail": [missing]}
-        if asked.keys() - known:
+        if params.keys() - known:
             return 422, {"detail": [{"msg": "Extra inputs are not permitted"}]}
-        if asked["dag_run_id"] in self.runs:
+        if params["dag_run_id"] in self.runs:
             return 409, {"detail": {"reason": "Unique constraint violation"}}
-        run = {"dag_run_id": asked["dag_run_id"], "conf": asked["conf"], "state": "queued"}
-        self.runs[asked["dag_run_id"]] = run
-        self.begun.append(asked["conf"]["gatehouse_retraining_request"])
+        run = {"dag_run_id": params["dag_run_id"], "conf": params["conf"], "state": "queued"}
+        self.runs[params["dag_run_id"]] = run
+        self.begun.append(params["conf"]["gatehouse_retraining_request"])
         return 200, run
 
 
 class GitHub(Tool):
-    """``run_name`` holds the input with the request's id; ``names_runs`` is false on older servers."""
+    """``run_name``: titles include the request ID. Older servers do not return run details."""
 
     path = "/repos/acme/credit/actions/workflows/train.yml"
 
@@ -179,38 +180,38 @@ class GitHub(Tool):
         self.inputs = {"gatehouse_retraining_request", "gatehouse_model", "data"}
         self.runs = []
 
-    def answer(self, method, path, asked, headers, body):
+    def answer(self, method, path, params, headers, body):
         if headers.get("authorization") != f"Bearer {self.secret}":
             return 401, {"message": "Bad credentials", "status": "401"}
         if path == f"{self.path}/dispatches" and method == "POST":
             return self.dispatch(json.loads(body))
         if path == f"{self.path}/runs":
-            since = asked["created"].removeprefix(">=")
+            since = params["created"].removeprefix(">=")
             runs = [
                 run
                 for run in self.runs
-                if run["event"] == asked["event"] and run["created_at"] >= since
+                if run["event"] == params["event"] and run["created_at"] >= since
             ]
-            shown = list(reversed(runs))[: int(asked["per_page"])]
-            return 200, {"total_count": len(runs), "workflow_runs": shown}
+            page = list(reversed(runs))[: int(params["per_page"])]
+            return 200, {"total_count": len(runs), "workflow_runs": page}
         if path.startswith("/repos/acme/credit/actions/runs/"):
             number = path.rpartition("/")[2]
-            found = [run for run in self.runs if str(run["id"]) == number]
-            return (200, found[0]) if found else (404, {"message": "Not Found"})
+            matches = [run for run in self.runs if str(run["id"]) == number]
+            return (200, matches[0]) if matches else (404, {"message": "Not Found"})
         return 404, {"message": "Not Found", "status": "404"}
 
-    def dispatch(self, asked):
-        if "return_run_details" in asked and not self.knows_details:
+    def dispatch(self, params):
+        if "return_run_details" in params and not self.knows_details:
             return 422, {
                 "message": 'Invalid request.\n\n"return_run_details" is not a permitted key.'
             }
-        if asked["ref"] != "main":
-            return 422, {"message": f"No ref found for: {asked['ref']}"}
-        if strange := sorted(asked["inputs"].keys() - self.inputs):
-            return 422, {"message": f"Unexpected inputs provided: {json.dumps(strange)}"}
-        run = self.run(asked["inputs"]["gatehouse_retraining_request"])
-        self.begun.append(asked["inputs"]["gatehouse_retraining_request"])
-        if not asked.get("return_run_details"):
+        if params["ref"] != "main":
+            return 422, {"message": f"No ref found for: {params['ref']}"}
+        if unknown := sorted(params["inputs"].keys() - self.inputs):
+            return 422, {"message": f"Unexpected inputs provided: {json.dumps(unknown)}"}
+        run = self.run(params["inputs"]["gatehouse_retraining_request"])
+        self.begun.append(params["inputs"]["gatehouse_retraining_request"])
+        if not params.get("return_run_details"):
             return 204, ""
         return 200, {
             "workflow_run_id": run["id"],
@@ -218,12 +219,12 @@ class GitHub(Tool):
             "html_url": run["html_url"],
         }
 
-    def run(self, own_id=""):
+    def run(self, request_id=""):
         number = self.number()
         run = {
             "id": number,
             "name": "Train",
-            "display_title": f"Retrain {own_id}" if self.run_name and own_id else "Train",
+            "display_title": f"Retrain {request_id}" if self.run_name and request_id else "Train",
             "event": "workflow_dispatch",
             "status": "queued",
             "conclusion": None,
@@ -239,7 +240,10 @@ class GitHub(Tool):
 
 
 class GitLab(Tool):
-    """Takes an access token, and ``trigger_token`` for beginning only. ``names_runs``: by the request."""
+    """Accepts an access token, or ``trigger_token`` for starting pipelines only.
+
+    With ``names_runs``, pipelines are named after the retraining request.
+    """
 
     path = "/api/v4/projects/42"
     secret = "glpat-1"
@@ -250,7 +254,7 @@ class GitLab(Tool):
         self.pipelines, self.shows_variables, self.names_runs = [], True, True
         self.inputs = {"gatehouse_retraining_request", "gatehouse_model", "data"}
 
-    def answer(self, method, path, asked, headers, body):
+    def answer(self, method, path, params, headers, body):
         if path == f"{self.path}/trigger/pipeline":
             fields = dict(parse_qsl(body.decode()))
             if fields.pop("token", "") != self.trigger_token:
@@ -261,44 +265,46 @@ class GitLab(Tool):
         if headers.get("private-token") != self.secret:
             return 401, {"message": "401 Unauthorized"}
         if path == f"{self.path}/pipeline" and method == "POST":
-            wanted = json.loads(body)
-            given = {each["key"]: each["value"] for each in wanted.get("variables", [])}
-            return self.make(wanted["ref"], given, "api", wanted.get("inputs", {}))
+            payload = json.loads(body)
+            given = {
+                variable["key"]: variable["value"] for variable in payload.get("variables", [])
+            }
+            return self.make(payload["ref"], given, "api", payload.get("inputs", {}))
         if path == f"{self.path}/pipelines":
-            found = [
-                self.shown(each)
-                for each in reversed(self.pipelines)
-                if each["source"] == asked["source"]
-                and each["ref"] == asked["ref"]
-                and each["updated_at"] >= asked["updated_after"]
+            matches = [
+                self.shown(pipeline)
+                for pipeline in reversed(self.pipelines)
+                if pipeline["source"] == params["source"]
+                and pipeline["ref"] == params["ref"]
+                and pipeline["updated_at"] >= params["updated_after"]
             ]
-            return 200, found[: int(asked["per_page"])]
+            return 200, matches[: int(params["per_page"])]
         return self.one(path)
 
     def one(self, path):
-        for each in self.pipelines:
-            if path == f"{self.path}/pipelines/{each['id']}":
-                return 200, self.shown(each)
-            if path == f"{self.path}/pipelines/{each['id']}/variables":
+        for pipeline in self.pipelines:
+            if path == f"{self.path}/pipelines/{pipeline['id']}":
+                return 200, self.shown(pipeline)
+            if path == f"{self.path}/pipelines/{pipeline['id']}/variables":
                 if not self.shows_variables:
                     return 403, {"message": "403 Forbidden"}
-                pairs = each["variables"].items()
+                pairs = pipeline["variables"].items()
                 return 200, [
                     {"key": key, "value": value, "variable_type": "env_var"} for key, value in pairs
                 ]
         return 404, {"message": "404 Not Found"}
 
     def make(self, ref, variables, source, inputs=()):
-        if strange := sorted(set(inputs) - self.inputs):
-            return 400, {"message": {"base": [f"Unknown input arguments: {strange[0]}"]}}
+        if unknown := sorted(set(inputs) - self.inputs):
+            return 400, {"message": {"base": [f"Unknown input arguments: {unknown[0]}"]}}
         if ref != "main":
             return 400, {"message": {"base": ["Reference not found"]}}
         number = self.number()
-        own_id = dict(inputs).get("gatehouse_retraining_request")
+        request_id = dict(inputs).get("gatehouse_retraining_request")
         self.pipelines.append(
             {
                 "id": number,
-                "name": f"Retrain {own_id}" if own_id and self.names_runs else None,
+                "name": f"Retrain {request_id}" if request_id and self.names_runs else None,
                 "ref": ref,
                 "source": source,
                 "status": "created",
@@ -307,19 +313,19 @@ class GitLab(Tool):
                 "variables": variables,
             }
         )
-        self.begun.append(own_id or variables["GATEHOUSE_RETRAINING_REQUEST"])
+        self.begun.append(request_id or variables["GATEHOUSE_RETRAINING_REQUEST"])
         return 201, self.shown(self.pipelines[-1])
 
     def shown(self, pipeline):
         return {key: value for key, value in pipeline.items() if key != "variables"}
 
     def state(self, status):
-        for each in self.pipelines:
-            each["status"] = status
+        for pipeline in self.pipelines:
+            pipeline["status"] = status
 
 
 class Jenkins(Tool):
-    """Knows itself by another host's name, as behind a proxy. A password needs a crumb, a token none."""
+    """Reports another hostname, as if behind a proxy. Passwords need a crumb, tokens do not."""
 
     path = "/ci/job/models/job/train-credit"
     secret = "robot:api-token"
@@ -329,10 +335,10 @@ class Jenkins(Tool):
     def __init__(self):
         super().__init__()
         self.declared = {"GATEHOUSE_RETRAINING_REQUEST", "GATEHOUSE_MODEL", "DATA"}
-        """Parameters as the job knows them: those of its Jenkinsfile only since its first build."""
+        """The job's parameters. Those in a Jenkinsfile are known only after the first build."""
         self.queue, self.builds, self.gone = [], [], set()
 
-    def answer(self, method, path, asked, headers, body):
+    def answer(self, method, path, params, headers, body):
         given = headers.get("authorization")
         if given not in {basic(self.secret), basic(self.password)}:
             return 401, "<html><body>Unauthorized</body></html>"
@@ -363,11 +369,11 @@ class Jenkins(Tool):
 
     def enqueue(self, given):
         if not self.declared:
-            # ParameterizedJobMixIn.doBuildWithParameters throws; the page names a place in the log.
+            # ParameterizedJobMixIn.doBuildWithParameters throws, and the page shows a log ID.
             return 500, "<html>A problem occurred. Logging ID=1</html>"
         number = self.number()
-        kept = {name: value for name, value in given.items() if name in self.declared}
-        pairs = [{"name": name, "value": value} for name, value in kept.items()]
+        accepted = {name: value for name, value in given.items() if name in self.declared}
+        pairs = [{"name": name, "value": value} for name, value in accepted.items()]
         self.queue.append(
             {
                 "id": number,
@@ -382,7 +388,7 @@ class Jenkins(Tool):
         return 201, "", {"location": f"{self.inside}/queue/item/{number}/"}
 
     def start(self):
-        """Let everything that waits in the queue be built."""
+        """Start a build for every queued item."""
         for item in self.queue:
             if "executable" not in item:
                 number = len(self.builds) + 1
@@ -392,7 +398,7 @@ class Jenkins(Tool):
                 self.builds.append(build | {"result": None, "timestamp": item["inQueueSince"]})
 
     def forget(self):
-        """Let the queue items be gone, as five minutes later."""
+        """Expire the queue items, as Jenkins does after five minutes."""
         self.gone |= {item["id"] for item in self.queue if "executable" in item}
 
     def end(self, result):
@@ -401,7 +407,7 @@ class Jenkins(Tool):
 
 
 class Receiver(Tool):
-    """Takes signed webhooks; carries out each id once, as it is asked to."""
+    """Receives signed webhooks and starts one run per idempotency key."""
 
     path = "/train"
     secret = "whsec_" + base64.b64encode(b"0123456789abcdef0123456789abcdef").decode()
@@ -410,9 +416,9 @@ class Receiver(Tool):
         super().__init__()
         self.received = []
 
-    def answer(self, method, path, asked, headers, body):
+    def answer(self, method, path, params, headers, body):
         self.received.append((headers, json.loads(body)))
-        own_id = headers["idempotency-key"]
-        if own_id not in self.begun:
-            self.begun.append(own_id)
+        request_id = headers["idempotency-key"]
+        if request_id not in self.begun:
+            self.begun.append(request_id)
         return 202, {"taken": True}

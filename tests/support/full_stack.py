@@ -1,6 +1,6 @@
-"""The whole portal in processes of its own, so that any of them may be killed: servers, web, worker, beat.
+"""A complete Gatehouse installation in separate processes, each of which a test can kill.
 
-Its servers are nobody else's: what a test does to it happens to no other test's server.
+It has its own PostgreSQL and Valkey, so faults do not affect other tests.
 """
 
 import os
@@ -28,9 +28,9 @@ from tests.support import migration_cache
 
 CHECKOUT = Path(__file__).resolve().parent.parent.parent
 DATABASE = "test_main"
-"""As portal/settings/test.py calls it outside pytest-xdist's workers."""
+"""The name that portal/settings/test.py uses outside pytest-xdist workers."""
 
-# Ends everything when the write end of its standard input closes: also when pytest is killed.
+# Kills all processes when its standard input closes, even if pytest itself is killed.
 _WATCH = (
     "cat >/dev/null; for pid in {home}/pids/*; do kill -KILL -- -$(basename $pid); done 2>/dev/null; "
     "sleep 0.3; rm -rf {places}"
@@ -49,16 +49,16 @@ class House:
     cluster_port: int
     processes: dict[str, subprocess.Popen] = field(default_factory=dict)
     pipes: list[subprocess.Popen] = field(default_factory=list)
-    told: dict[str, int] = field(default_factory=dict)
-    """How long each one's log was when it was started."""
+    log_offsets: dict[str, int] = field(default_factory=dict)
+    """The length of each process's log when the process was started."""
 
     @classmethod
     def at_a_new_place(cls) -> "House":
-        """Nothing runs yet but the watcher; `close()` ends what was started."""
+        """Create the directories and start only the watcher. `close()` stops all processes."""
         home = Path(tempfile.mkdtemp(prefix="gatehouse-house-"))
         (home / "pids").mkdir()
-        # What the portal commits is with the operating system then (synchronous_commit is its own):
-        # it outlives every process, and the machine is not part of these tests.
+        # Gatehouse sets synchronous_commit itself, so its commits reach the operating system and
+        # survive any process. These tests do not simulate a machine crash.
         postgres = PostgresServer(
             data=postgres_identity().data_directory(home),
             sockets=postgres_identity().socket_directory(home),
@@ -70,7 +70,7 @@ class House:
         return house
 
     def set_up(self) -> None:
-        """Start the servers and migrate; the portal's own processes are started by name."""
+        """Start the servers and migrate. Start Gatehouse's own processes with `start()`."""
         migration_cache.lay_out(self.postgres)
         is_empty = self.postgres.initialize()
         self.valkey.configure()
@@ -88,13 +88,13 @@ class House:
         )  # fmt: skip
 
     def _watch(self) -> None:
-        places = {str(self.home), str(self.postgres.sockets), str(self.postgres.data.parent)}
-        watch = _WATCH.format(home=self.home, places=" ".join(map(shlex.quote, places)))
+        directories = {str(self.home), str(self.postgres.sockets), str(self.postgres.data.parent)}
+        watch = _WATCH.format(home=self.home, places=" ".join(map(shlex.quote, directories)))
         self.watcher = subprocess.Popen(
             ["sh", "-c", watch], stdin=subprocess.PIPE, start_new_session=True
         )
 
-    # ── where it is ──────────────────────────────────────────────────────────────────────────────
+    # ── URLs and paths ───────────────────────────────────────────────────────────────────────────
 
     @property
     def url(self) -> str:
@@ -110,7 +110,7 @@ class House:
 
     @property
     def environment(self) -> dict[str, str]:
-        own = {
+        overrides = {
             "TEST_HOME": str(self.home),
             "TEST_POSTGRES_SOCKETS": str(self.postgres.sockets),
             "TEST_VALKEY_URL": self.valkey.url(0).rpartition("/")[0],
@@ -118,7 +118,7 @@ class House:
             "PYTHONUNBUFFERED": "1",
         }
         shared = {k: v for k, v in os.environ.items() if k != "PYTEST_XDIST_WORKER"}
-        return shared | own
+        return shared | overrides
 
     @cached_property
     def rows(self) -> "Rows":
@@ -134,19 +134,19 @@ class House:
 
     @contextmanager
     def here(self) -> Iterator[None]:
-        """Let this thread's Django look into this house's database."""
+        """Point this thread's Django connection at the installation's database."""
         from django.db import connection  # noqa: PLC0415 -- needs Django
 
-        usual = dict(connection.settings_dict)
+        original = dict(connection.settings_dict)
         connection.close()
         connection.settings_dict.update(HOST=str(self.postgres.sockets), NAME=DATABASE)
         try:
             yield
         finally:
             connection.close()
-            connection.settings_dict.update(usual)
+            connection.settings_dict.update(original)
 
-    # ── its processes ────────────────────────────────────────────────────────────────────────────
+    # ── processes ────────────────────────────────────────────────────────────────────────────────
 
     def command(self, name: str) -> list[str]:
         celery = [sys.executable, *_QUIET, "-m", "celery", "-A", "portal"]
@@ -171,7 +171,7 @@ class House:
                 return [*celery, "worker", "-n", f"{name}@house", *queues]
 
     def start(self, *names: str) -> None:
-        """Start what does not run, and wait until each answers."""
+        """Start the processes that are not running, and wait until they are ready."""
         new = [name for name in names if not self.alive(name)]
         for name in new:
             self._launch(name)
@@ -181,8 +181,8 @@ class House:
     def _launch(self, name: str) -> None:
         if name == "postgres":
             self.postgres.clear_stale_lock()
-        self.told[name] = len(self.log(name))
-        # Through a pipe, so that a limit on the size of files is none on what it tells.
+        self.log_offsets[name] = len(self.log(name))
+        # Log through a pipe, so that a file size limit on the process does not affect its log.
         with (self.home / f"{name}.log").open("ab") as log:
             pipe = subprocess.Popen(
                 ["cat"], stdin=subprocess.PIPE, stdout=log, start_new_session=True
@@ -198,34 +198,34 @@ class House:
 
     def _wait_for(self, name: str, seconds: float = 60) -> None:
         deadline = time.monotonic() + seconds
-        while not self._answers(name):
+        while not self._is_ready(name):
             if name == "postgres" and not self.alive(name):
-                self._launch(name)  # the killed one's last children still held its memory
+                self._launch(name)  # children of the killed server still held its shared memory
             elif not self.alive(name) or time.monotonic() > deadline:
                 raise RuntimeError(f"{name} did not start:\n{self.log(name)}")
             time.sleep(0.05)
 
-    def _answers(self, name: str) -> bool:
+    def _is_ready(self, name: str) -> bool:
         match name:
             case "postgres":
                 return self.postgres._is_ready()
             case "valkey":
                 return _pings(self.broker)
             case "cluster":
-                return _answers(f"{self.cluster}/version")
+                return _responds(f"{self.cluster}/version")
             case "web":
-                return _answers(f"{self.url}/livez")
+                return _responds(f"{self.url}/livez")
             case "beat":
                 return True
             case _:
-                return f"{name}@house ready." in self.log(name)[self.told[name] :]
+                return f"{name}@house ready." in self.log(name)[self.log_offsets[name] :]
 
     def alive(self, name: str) -> bool:
         process = self.processes.get(name)
         return process is not None and process.poll() is None
 
     def kill(self, *names: str, with_children: bool = True) -> None:
-        """kill -9, of the whole group or of the first process alone."""
+        """Send SIGKILL to the process group, or only to its leader."""
         for name in names:
             process = self.processes[name]
             (os.killpg if with_children else os.kill)(process.pid, signal.SIGKILL)
@@ -241,7 +241,7 @@ class House:
         (self.home / "pids" / str(process.pid)).unlink(missing_ok=True)
 
     def freeze(self, name: str) -> None:
-        """It hangs: it is there and answers nothing."""
+        """Suspend the process, so that it exists but does not respond."""
         os.killpg(self.processes[name].pid, signal.SIGSTOP)
 
     def thaw(self, name: str) -> None:
@@ -249,7 +249,7 @@ class House:
             os.killpg(self.processes[name].pid, signal.SIGCONT)
 
     def send(self, task: str, *args: object) -> None:
-        """Send a message as the portal or beat does."""
+        """Queue a task as the web process or Celery beat would."""
         with self.celery.connection_for_write(self.valkey.url(0)) as connection:
             self.celery.send_task(task, args=args, connection=connection)
 
@@ -260,12 +260,12 @@ class House:
         return app
 
     def sweep(self) -> None:
-        """Do what beat does, more often."""
+        """Queue the periodic sweeps without waiting for Celery beat."""
         self.send("releases.sweep")
         self.send("deployments.sweep")
 
     def close(self) -> None:
-        """End everything, the servers last."""
+        """Stop all processes, the database and broker last."""
         servers = {"postgres", "valkey"}
         self._end([name for name in self.processes if name not in servers])
         self._end([name for name in self.processes if name in servers])
@@ -287,7 +287,7 @@ class House:
 
 
 class Rows:
-    """The tables past the portal: what is committed, whoever answers."""
+    """Direct SQL access to committed rows, which works even when Gatehouse is down."""
 
     def __init__(self, house: House) -> None:
         self.house = house
@@ -303,21 +303,21 @@ class Rows:
         return self.one("SELECT state FROM releases_changerequest WHERE number = %s", number)
 
     def events(self, number: int) -> list[str]:
-        """The types of the change request's events, in their order."""
+        """Return the change request's event types in order."""
         statement = "SELECT type FROM audit_event WHERE stream = %s ORDER BY stream_seq"
         return [row[0] for row in self.all(statement, f"change-request/{number}")]
 
     def counts(self) -> dict[str, int]:
-        """Rows per table of the portal."""
+        """Return the row count of each table."""
         tables = self.all(
             "SELECT relname FROM pg_class JOIN pg_namespace n ON n.oid = relnamespace "
             "WHERE relkind = 'r' AND nspname = 'public' ORDER BY relname"
         )
-        counted = (f"SELECT '{name}', count(*) FROM \"{name}\"" for (name,) in tables)  # noqa: S608 -- the database's own names
+        counted = (f"SELECT '{name}', count(*) FROM \"{name}\"" for (name,) in tables)  # noqa: S608 -- names from pg_class
         return dict(self.all(" UNION ALL ".join(counted)))
 
     def let_time_pass(self, number: int) -> None:
-        """Make a deployment as old as one whose target nobody waits for any longer."""
+        """Move the deployment's deadline one hour into the past."""
         with psycopg.connect(self.house.postgres.url("postgres", DATABASE)) as connection:
             connection.execute(
                 "UPDATE deployments_deployment SET give_up_at = give_up_at - interval '1 hour' "
@@ -333,7 +333,7 @@ def _pings(client: "redis.Redis") -> bool:
         return False
 
 
-def _answers(url: str) -> bool:
+def _responds(url: str) -> bool:
     try:
         return httpx.get(url, timeout=2).status_code < 500
     except httpx.HTTPError:

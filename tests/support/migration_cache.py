@@ -1,8 +1,8 @@
-"""A migrated PostgreSQL, kept for the next test session of the same migrations.
+"""Cache a migrated PostgreSQL data directory between test sessions.
 
-Running all migrations takes longer than most files of tests. What they made is copied to
-``.gatehouse/test-postgres/`` under a digest of everything that decides it; a session that finds its digest
-there begins with a copy.
+Running all migrations takes longer than most test files. The result is copied to
+``.gatehouse/test-postgres/`` under a digest of its inputs, and later sessions with the same digest
+start from that copy.
 """
 
 import hashlib
@@ -13,10 +13,10 @@ from pathlib import Path
 from devkit.launcher.postgres import PostgresServer
 
 CHECKOUT = Path(__file__).resolve().parents[2]
-KEPT = CHECKOUT / ".gatehouse" / "test-postgres"
-AT_MOST = 6
+CACHE_ROOT = CHECKOUT / ".gatehouse" / "test-postgres"
+MAX_ENTRIES = 6
 TEMPLATE = "test_template"
-DECIDED_BY = (
+INPUTS = (
     "*/migrations/*.py",
     "*/*/migrations/*.py",
     "*/sql/**/*.sql",
@@ -29,36 +29,36 @@ DECIDED_BY = (
 
 
 def lay_out(server: PostgresServer) -> None:
-    """Put the kept data where ``server`` looks for it; without any, it makes its own."""
-    kept = _place()
-    if kept.is_dir() and not server.identity.is_nobody:
+    """Copy the cached data directory, if there is one, to where ``server`` expects it."""
+    cached = _get_cache_path()
+    if cached.is_dir() and not server.identity.is_nobody:
         for directory in (server.data.parent, server.sockets):
             server.identity.create(directory)
-        shutil.copytree(kept, server.data)
-        os.utime(kept)
+        shutil.copytree(cached, server.data)
+        os.utime(cached)
 
 
 def keep(server: PostgresServer) -> None:
-    """Copy the data of ``server``, in which nobody writes now."""
-    kept = _place()
-    if kept.exists() or server.identity.is_nobody:
+    """Cache the data directory of ``server``, which must be idle."""
+    cached = _get_cache_path()
+    if cached.exists() or server.identity.is_nobody:
         return
     with server.superuser() as superuser:
         superuser.execute("CHECKPOINT")
-    unfinished = kept.with_name(f"{kept.name}.{os.getpid()}")
+    unfinished = cached.with_name(f"{cached.name}.{os.getpid()}")
     shutil.copytree(server.data, unfinished, ignore=shutil.ignore_patterns("postmaster.*"))
     try:
-        unfinished.rename(kept)
-    except OSError:  # another session was first
+        unfinished.rename(cached)
+    except OSError:  # another session cached it first
         shutil.rmtree(unfinished)
-    for old in sorted(KEPT.iterdir(), key=lambda each: each.stat().st_mtime)[:-AT_MOST]:
+    for old in sorted(CACHE_ROOT.iterdir(), key=lambda path: path.stat().st_mtime)[:-MAX_ENTRIES]:
         shutil.rmtree(old, ignore_errors=True)
 
 
-def _place() -> Path:
+def _get_cache_path() -> Path:
     digest = hashlib.sha256()
-    for pattern in DECIDED_BY:
+    for pattern in INPUTS:
         for path in sorted(CHECKOUT.glob(pattern)):
             digest.update(f"{path.relative_to(CHECKOUT)} {path.stat().st_size}\n".encode())
             digest.update(path.read_bytes())
-    return KEPT / digest.hexdigest()[:20]
+    return CACHE_ROOT / digest.hexdigest()[:20]

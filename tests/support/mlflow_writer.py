@@ -1,4 +1,4 @@
-"""Writes to MLflow's REST interface, the stand-in's or a real server's: what a data scientist does there."""
+"""Create test data through the REST API of a fake or real MLflow server."""
 
 import ssl
 import time
@@ -7,7 +7,7 @@ import httpx
 
 
 class Writer:
-    """A data scientist at an MLflow server."""
+    """Makes the MLflow calls that a data scientist's client would."""
 
     def __init__(self, url):
         self.url = url
@@ -20,29 +20,29 @@ class Writer:
 
     def call(self, method, call, **body):
         options = {"params": body} if method == "GET" else {"json": body}
-        answer = self.http.request(method, f"/api/2.0/mlflow/{call}", **options)
-        answer.raise_for_status()
-        return answer.json()
+        response = self.http.request(method, f"/api/2.0/mlflow/{call}", **options)
+        response.raise_for_status()
+        return response.json()
 
-    def model(self, name, **more):
-        return self.call("POST", "registered-models/create", name=name, **more)
+    def model(self, name, **fields):
+        return self.call("POST", "registered-models/create", name=name, **fields)
 
     def run(
-        self, *, user="anna", tags=(), params=(), metrics=(), datasets=(), finished=True, **more
+        self, *, user="anna", tags=(), params=(), metrics=(), datasets=(), finished=True, **fields
     ):
         now = int(time.time() * 1000)
-        named = [{"key": "mlflow.user", "value": user}] if user else []
-        named += [{"key": key, "value": value} for key, value in dict(tags).items()]
-        made = self.call(
+        run_tags = [{"key": "mlflow.user", "value": user}] if user else []
+        run_tags += [{"key": key, "value": value} for key, value in dict(tags).items()]
+        created = self.call(
             "POST",
             "runs/create",
-            experiment_id=more.pop("experiment_id", "0"),
+            experiment_id=fields.pop("experiment_id", "0"),
             user_id=user,
             start_time=now,
-            tags=named,
-            **more,
+            tags=run_tags,
+            **fields,
         )
-        run_id = made["run"]["info"]["run_id"]
+        run_id = created["run"]["info"]["run_id"]
         self.call(
             "POST",
             "runs/log-batch",
@@ -57,14 +57,14 @@ class Writer:
         return run_id
 
     def logged_model(self, run_id):
-        """A model of MLflow 3, which runs can measure."""
-        made = self.call(
+        """Create an MLflow 3 logged model, on which runs can log metrics."""
+        created = self.call(
             "POST", "logged-models", experiment_id="0", name="model", source_run_id=run_id
         )
-        return made["model"]["info"]["model_id"]
+        return created["model"]["info"]["model_id"]
 
     def measure(self, run_id, model_id, *metrics, dataset=None):
-        """Log (name, value, step) on a logged model, on data of that name and digest."""
+        """Log (name, value, step) metrics on a logged model. ``dataset`` is (name, digest)."""
         now = int(time.time() * 1000)
         data = dict(zip(("dataset_name", "dataset_digest"), dataset or (), strict=False))
         rows = [
@@ -82,16 +82,16 @@ class Writer:
             end_time=int(time.time() * 1000),
         )
 
-    def version(self, name, *, source="s3://models/nothing", run_id="", **more):
-        body = {"name": name, "source": source, **more}
+    def version(self, name, *, source="s3://models/nothing", run_id="", **fields):
+        body = {"name": name, "source": source, **fields}
         if run_id:
             body["run_id"] = run_id
-        made = self.call("POST", "model-versions/create", **body)
-        return int(made["model_version"]["version"])
+        created = self.call("POST", "model-versions/create", **body)
+        return int(created["model_version"]["version"])
 
     def file(self, path, content):
-        answer = self.http.put(f"/api/2.0/mlflow-artifacts/artifacts/{path}", content=content)
-        answer.raise_for_status()
+        response = self.http.put(f"/api/2.0/mlflow-artifacts/artifacts/{path}", content=content)
+        response.raise_for_status()
 
     def alias(self, name, alias, version):
         self.call("POST", "registered-models/alias", name=name, alias=alias, version=str(version))

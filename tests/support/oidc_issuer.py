@@ -1,4 +1,4 @@
-"""A CI that vouches for its jobs: discovery, keys and signed tokens, on loopback."""
+"""A fake CI OIDC issuer on loopback, with discovery, keys and signed tokens."""
 
 import json
 import time
@@ -14,7 +14,7 @@ AUDIENCE = "https://gatehouse.example.com"
 
 
 class Signer:
-    """A key pair with the id under which its public half is shown."""
+    """A key pair and its key ID."""
 
     def __init__(self, kid="one", *, curve=False):
         self.kid = kid
@@ -39,28 +39,31 @@ class Signer:
 
 
 class Issuer:
-    """``issuer.token(repository_id="777")``; ``keys`` are those that it shows, ``job`` is who asks it."""
+    """Usage: ``issuer.token(repository_id="777")``.
+
+    ``keys`` are the published keys. ``job`` holds the claims of tokens requested over HTTP.
+    """
 
     def __init__(self):
         self.signer = Signer()
         self.keys = [self.signer.public]
-        self.asked = 0
+        self.request_count = 0
         self.is_away = False
         self.job = {}
         issuer = self
 
         class Handler(BaseHTTPRequestHandler):
             def do_GET(self):
-                if self.path.startswith("/mint"):  # as GitHub's runner is asked
-                    asked = parse_qs(urlsplit(self.path).query)
-                    return self._say(
-                        {"value": issuer.token(**issuer.job, aud=asked["audience"][0])}
+                if self.path.startswith("/mint"):  # like the token endpoint of a GitHub runner
+                    query = parse_qs(urlsplit(self.path).query)
+                    return self._send_json(
+                        {"value": issuer.token(**issuer.job, aud=query["audience"][0])}
                     )
-                issuer.asked += 1
+                issuer.request_count += 1
                 document = {"issuer": issuer.url, "jwks_uri": f"{issuer.url}/keys"}
-                return self._say({"keys": issuer.keys} if self.path == "/keys" else document)
+                return self._send_json({"keys": issuer.keys} if self.path == "/keys" else document)
 
-            def _say(self, document):
+            def _send_json(self, document):
                 body = json.dumps(document).encode()
                 self.send_response(503 if issuer.is_away else 200)
                 self.send_header("Content-Length", str(len(body)))
@@ -68,20 +71,20 @@ class Issuer:
                 self.wfile.write(body)
 
             def log_message(self, *_):
-                """Say nothing."""
+                """Suppress request logging."""
 
         self.server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
         self.url = f"http://127.0.0.1:{self.server.server_port}"
         Thread(target=self.server.serve_forever, args=(0.02,), daemon=True).start()
 
     def claims(self, **claims):
-        """Claims of now; None takes one away."""
+        """Return currently valid claims. Pass None to omit a claim."""
         now = int(time.time())
-        usual = {
+        defaults = {
             "iss": self.url, "aud": AUDIENCE, "sub": "job", "jti": str(uuid.uuid4()),
             "iat": now, "nbf": now - 600, "exp": now + 300,
         }  # fmt: skip
-        return {name: value for name, value in {**usual, **claims}.items() if value is not None}
+        return {name: value for name, value in {**defaults, **claims}.items() if value is not None}
 
     def token(self, signer=None, **claims):
         return (signer or self.signer).sign(self.claims(**claims))

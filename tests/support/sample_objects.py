@@ -1,4 +1,4 @@
-"""One of everything in the payments project, and the name of each for the addresses that lead to it."""
+"""Create one object of every type in the payments project, for tests that visit every URL."""
 
 from datetime import timedelta
 from uuid import UUID
@@ -46,10 +46,10 @@ from tests.support.oidc_issuer import Signer
 
 
 def furnish(world: ApiWorld) -> dict[str, object]:
-    """Fill the world; return what its things are called in addresses."""
+    """Create the objects and return their URL arguments by name."""
     world.policy()
     world.as_("admin").put(world.at("environments/staging/target/"), {"executor": "manual"})
-    asked = world.request()
+    change_request = world.request()
     factories.person("olga")
     admin = factories.admin()
     create_team(slug="team", name="Team", by=admin)
@@ -58,7 +58,7 @@ def furnish(world: ApiWorld) -> dict[str, object]:
     now = timezone.now()
     with transaction.atomic():
         deployment = Deployment.objects.create(
-            change_request_id=asked["number"],
+            change_request_id=change_request["number"],
             environment=environment,
             give_up_at=now,
             lease_until=now,
@@ -66,9 +66,9 @@ def furnish(world: ApiWorld) -> dict[str, object]:
         record(DeploymentEvent.STARTED, subject=deployment, by=get_system_user(), worker="worker")
     finding = _model_finding(world.project)
     create_alert_source(name="prometheus", kind="alertmanager", project=world.project, by=admin)
-    wanted = DestinationSpec(name="siem", kind="file", file_name="audit.jsonl")
-    destination = create_destination(wanted, by=admin)
-    told = subscribe(
+    spec = DestinationSpec(name="siem", kind="file", file_name="audit.jsonl")
+    destination = create_destination(spec, by=admin)
+    subscription = subscribe(
         channel="slack", secret="chat", events=["deployed"], project=world.project, by=admin
     )
     retraining = _retraining_of(finding.model)
@@ -79,7 +79,7 @@ def furnish(world: ApiWorld) -> dict[str, object]:
         "trigger": retraining.trigger.pk,
         "retraining": retraining.pk,
         "finding": finding.pk,
-        "found": _found_in(environment).pk,
+        "found": _drift_finding(environment).pk,
         "review": open_access_review(world.project, owner=admin, by=admin).pk,
         "membership": Membership.objects.get(project=world.project, user__username="tom").pk,
         "token": ApiToken.objects.filter(user=world.machine.user).first().pk,
@@ -91,8 +91,8 @@ def furnish(world: ApiWorld) -> dict[str, object]:
             factories.version(world.project, "leaky"), reason="It leaks.", by=admin
         ).pk,
         "absence": _absence().pk,
-        "subscription": told.pk,
-        "delivery": queue_test_message(told.pk, by=admin).pk,
+        "subscription": subscription.pk,
+        "delivery": queue_test_message(subscription.pk, by=admin).pk,
         "gate": connect_ci_system(world.project, system="pipeline", by=admin).pk,
         "repository": add_repository(
             world.project, address="https://github.com/acme/payments", by=admin
@@ -101,12 +101,12 @@ def furnish(world: ApiWorld) -> dict[str, object]:
         "waiver": _waiver(world).pk,
         "freeze": _period(world.project, "freeze").pk,
         "window": _period(world.project, "window").pk,
-        "carded": _carded(world.project).pk,
+        "carded": _model_with_card(world.project).pk,
         "evidence": Evidence.objects.first().pk,
-        "release": asked["release"]["id"],
-        "sealed": asked["release"]["version"],
+        "release": change_request["release"]["id"],
+        "sealed": change_request["release"]["version"],
         "trust": _trust(world).pk,
-        "number": asked["number"],
+        "number": change_request["number"],
         "deployment": deployment.pk,
         "destination": destination.pk,
         "view": save_view("Mine", "", by=admin).pk,
@@ -127,18 +127,18 @@ def _config_change(project):
 
 
 def _absence():
-    """Somebody of the project is away."""
+    """Create an absence for a project member."""
     tom, now = factories.person("tom"), timezone.now()
     return create_absence(tom, starts_at=now, ends_at=now + timedelta(days=1), by=tom)
 
 
-def _identity_of(machine):
-    """A name under which the project's machine commits."""
-    return add_identity(machine, kind="email", value="bot@example.com", by=factories.admin())
+def _identity_of(user):
+    """Add a commit identity to the project's service account."""
+    return add_identity(user, kind="email", value="bot@example.com", by=factories.admin())
 
 
 def _trust(world):
-    """A repository whose jobs may act as the project's machine."""
+    """Create an OIDC trust for the project's service account."""
     return create_trust(
         world.machine,
         issuer="https://agent.buildkite.com",
@@ -149,7 +149,7 @@ def _trust(world):
 
 
 def _waiver(world):
-    """A gate that nothing has satisfied, waived."""
+    """Create a waiver for a gate that has no evidence."""
     untested = world.request(world.release(tested=False))
     until = timezone.now() + timedelta(days=1)
     by = factories.person("sofia")
@@ -157,40 +157,40 @@ def _waiver(world):
 
 
 def _period(project, kind):
-    """A freeze or a change window, that holds nothing here."""
+    """Create a freeze or change window that blocks nothing in this scenario."""
     times = {
         "starts_at": timezone.now() + timedelta(days=60),
         "ends_at": timezone.now() + timedelta(days=61),
     }
-    about = {
+    fields = {
         "name": "Closing",
         "reason": "For payments.",
         "projects": [project],
         "tiers": ["testing"],
     }
-    return create_period(kind, **about, **times, by=factories.admin())
+    return create_period(kind, **fields, **times, by=factories.admin())
 
 
-def _carded(project):
-    """A model version with a card."""
+def _model_with_card(project):
+    """Create a model version with a model card."""
     version = factories.version(project, "scorer", kind="model")
     save_model_card(version, {"task": "classification"}, by=factories.admin())
     return version
 
 
 def _model_finding(project):
-    """Something changed in the project's model registry."""
+    """Create a finding for the project's model registry."""
     sentence, by = "It was deleted in MLflow.", factories.admin()
     model = model_of(project)
     with transaction.atomic():
         return open_model_finding(model, FindingKind.MODEL_DELETED, sentence, by=by)
 
 
-def _found_in(environment):
-    """Something is wrong about what runs there."""
+def _drift_finding(environment):
+    """Create a drift finding for the environment."""
     with transaction.atomic():
         sentence = "kubectl-set set api/app to another image."
-        found = Finding.objects.create(
+        finding = Finding.objects.create(
             project=environment.project,
             environment=environment,
             kind="changed_by_hand",
@@ -200,11 +200,11 @@ def _found_in(environment):
         record(
             DeploymentEvent.FINDING_OPENED, subject=environment, by=get_system_user(), what=sentence
         )
-    return found
+    return finding
 
 
 def _retraining_of(model):
-    """The model is to be trained again."""
+    """Create a retraining request for the model."""
     admin = factories.admin()
     spec = TriggerSpec(kind="webhook", address="https://t.example.com/", secret="payments")
     create_trigger(model.registry.project, model, spec, by=admin)

@@ -1,4 +1,4 @@
-"""A PostgreSQL and a Valkey for one test session, gone without a trace when it ends or dies."""
+"""PostgreSQL and Valkey for one test session, removed when the session exits or is killed."""
 
 import os
 import shlex
@@ -13,7 +13,7 @@ from devkit.launcher.unprivileged import postgres_identity
 from devkit.launcher.valkey import ValkeyServer
 from tests.support import migration_cache
 
-# Ends the servers when the write end of its standard input closes: also when pytest is killed.
+# Stops the servers when its standard input closes, even if pytest itself is killed.
 _WATCH = "cat >/dev/null; kill -QUIT {postgres}; kill -KILL {valkey}; sleep 0.2; rm -rf {places}"
 
 
@@ -42,9 +42,9 @@ class Services:
             server = subprocess.Popen(postgres.command(), stderr=log, start_new_session=True)
         with (home / "valkey.log").open("wb") as log:
             broker = subprocess.Popen(valkey.command(), stdout=log, start_new_session=True)
-        places = {str(home), str(postgres.sockets), str(postgres.data.parent)}
+        directories = {str(home), str(postgres.sockets), str(postgres.data.parent)}
         watch = _WATCH.format(
-            postgres=server.pid, valkey=broker.pid, places=" ".join(map(shlex.quote, places))
+            postgres=server.pid, valkey=broker.pid, places=" ".join(map(shlex.quote, directories))
         )
         watcher = subprocess.Popen(
             ["sh", "-c", watch], stdin=subprocess.PIPE, start_new_session=True
@@ -54,7 +54,7 @@ class Services:
         return cls(home, postgres, valkey, [server, broker], watcher)
 
     def announce(self) -> None:
-        """Tell this process, its pytest-xdist workers and their children where the servers are."""
+        """Export the server addresses to this process, pytest-xdist workers and their children."""
         os.environ["TEST_HOME"] = str(self.home)
         os.environ["TEST_POSTGRES_SOCKETS"] = str(self.postgres.sockets)
         os.environ["TEST_VALKEY_URL"] = self.valkey.url(0).rpartition("/")[0]

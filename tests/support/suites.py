@@ -1,6 +1,6 @@
-"""Which suite a test belongs to, and what happens when a program that it needs is missing.
+"""Assign tests to suites, and handle missing external programs.
 
-`make test` leaves out the tests marked `slow`; `make test-all` runs them too.
+`make test` leaves out the tests marked `slow`. `make test-all` includes them.
 """
 
 import os

@@ -1,4 +1,4 @@
-"""Past the triggers, as the tables' owner or a superuser can go."""
+"""Bypass database triggers, as the table owner or a superuser can."""
 
 from contextlib import contextmanager
 
@@ -7,9 +7,9 @@ MODES = {"O": "ENABLE", "A": "ENABLE ALWAYS", "R": "ENABLE REPLICA", "D": "DISAB
 
 @contextmanager
 def unguarded(connection, *tables, asleep="USER"):
-    """Let the tables' triggers sleep; afterwards each is as it was, so that later tests find the same.
+    """Disable the tables' triggers, then restore each one's previous mode.
 
-    With ``asleep="ALL"`` foreign keys sleep as well.
+    Pass ``disable="ALL"`` to disable foreign keys too.
     """
     before = connection.execute(
         "SELECT tgrelid::regclass::text, tgname, tgenabled::text FROM pg_trigger"

@@ -1,17 +1,18 @@
-"""A cache whose server is away."""
+"""Simulate an outage of the cache server."""
 
 from django.core.cache import cache
 from django.core.cache.backends.locmem import LocMemCache
 
 import portal.runtime.cache
 from common.circuit_breaker import CircuitBreaker
+from tests.support.closed_port import CLOSED_PORT
 
 
 def take_the_cache_away(settings, monkeypatch):
-    """From here on, seen by a process that remembers nothing of its own."""
+    """Make the cache unreachable and reset this process's fallback state."""
     monkeypatch.setattr(portal.runtime.cache, "_breaker", CircuitBreaker())
     LocMemCache("tries", {}).clear()
     default = settings.CACHES["default"]
-    settings.CACHES = {"default": default | {"LOCATION": "redis://127.0.0.1:1/0"}}
+    settings.CACHES = {"default": default | {"LOCATION": f"redis://127.0.0.1:{CLOSED_PORT}/0"}}
     cache.set("away", 1)
     assert cache.get("away") is None

@@ -1,4 +1,4 @@
-"""A real Celery worker in a process of its own, on the test's database and broker."""
+"""A real Celery worker in a separate process, using the test's database and broker."""
 
 import os
 import signal
@@ -15,17 +15,17 @@ from portal.celery import app
 
 CHECKOUT = Path(__file__).resolve().parent.parent.parent
 QUEUES = ("default", "carry_out")
-QUIET_LOOKS = 4
+IDLE_POLLS = 4
 
 
 def environment(**extra: str) -> dict[str, str]:
-    """The environment in which a child process finds this test's database, broker and evidence."""
+    """Return environment variables that give a child process this test's settings."""
     return os.environ | {"DJANGO_SETTINGS_MODULE": "portal.settings.test"} | extra
 
 
 @dataclass
 class Worker:
-    """`kill()` is kill -9 of the whole worker; `start()` begins another one."""
+    """`kill()` sends SIGKILL to the whole worker. `start()` starts another one."""
 
     log: Path
     concurrency: int = 2
@@ -50,9 +50,11 @@ class Worker:
         while time.monotonic() < deadline:
             if process.poll() is not None:
                 raise RuntimeError(f"The worker did not start:\n{self.log.read_text()}")
-            if any(name in reply for answer in app.control.ping(timeout=0.3) for reply in answer):
+            if any(
+                name in reply for response in app.control.ping(timeout=0.3) for reply in response
+            ):
                 return
-        raise RuntimeError(f"The worker did not answer within 60 s:\n{self.log.read_text()}")
+        raise RuntimeError(f"The worker did not respond within 60 s:\n{self.log.read_text()}")
 
     @property
     def alive(self) -> list[subprocess.Popen]:
@@ -74,24 +76,24 @@ class Worker:
                 process.wait()
 
     def wait_until_idle(self, seconds: float = 30) -> bool:
-        """Wait until nothing is queued or running; say whether that came to pass.
+        """Wait until no task is queued or running, and return False on timeout.
 
-        kombu takes a message from its queue before it notes it as unacknowledged: in between it is
-        in neither place, so that one look is not enough.
+        kombu removes a message from its queue before marking it as unacknowledged. In between, the
+        message is in neither place, so a single poll is not enough.
         """
         deadline = time.monotonic() + seconds
-        quiet = 0
+        idle_polls = 0
         with redis.Redis.from_url(settings.CELERY_BROKER_URL) as broker:
             while time.monotonic() < deadline:
                 busy = broker.hlen("unacked") or any(map(broker.llen, QUEUES))
-                quiet = 0 if busy else quiet + 1
-                if quiet == QUIET_LOOKS:
+                idle_polls = 0 if busy else idle_polls + 1
+                if idle_polls == IDLE_POLLS:
                     return True
                 time.sleep(0.05)
         return False
 
 
 def empty_queues() -> None:
-    """Forget every message: what one test left over must not run in the next."""
+    """Delete all messages, so that one test's tasks do not run in the next."""
     with redis.Redis.from_url(settings.CELERY_BROKER_URL) as broker:
         broker.delete(*QUEUES, "unacked", "unacked_index")

@@ -199,12 +199,12 @@ def test_where_two_machines_trust_a_job_it_says_which_project_it_means(exchange,
 
 
 def test_keys_are_kept_while_the_issuer_is_away_and_not_asked_for_at_every_call(exchange, issuer):
-    asked = issuer.asked
+    asked = issuer.request_count
     issuer.is_away = True
     assert [exchange(issuer.token(**JOB)).status_code for _ in range(3)] == [201] * 3
     for _ in range(3):
         exchange(Signer("new").sign(issuer.claims(**JOB)))
-    assert issuer.asked <= asked + 1
+    assert issuer.request_count <= asked + 1
 
 
 def test_an_issuer_that_was_never_reached_is_told_from_a_refusal(exchange, issuer):

@@ -1,6 +1,6 @@
-"""`flush` for transactional tests: back to the moment after `migrate`.
+"""`flush` for transactional tests: restore the database to its state after `migrate`.
 
-Django's own would TRUNCATE the audit tables, which refuse it, and would lose what migrations seed.
+Django's version uses TRUNCATE, which the audit tables reject, and loses rows seeded by migrations.
 """
 
 from django.core.management.commands import flush
