@@ -196,7 +196,6 @@ def require_global_permission(permission: GlobalPermission, user: User) -> None:
 
 
 def has_global_permission(user: User, permission: GlobalPermission) -> bool:
-    """Return whether the user has the global permission."""
     return is_administrator(user) or (user.is_active and user.has_perm(permission.value))
 
 

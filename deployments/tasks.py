@@ -46,7 +46,6 @@ def dry_run(number: int) -> None:
 
 @shared_task(name=CONNECTION_TEST_TASK, soft_time_limit=90)
 def run_connection_test_task(target_id: int) -> None:
-    """Run a target's pending connection test."""
     # A test also probes the hosts of the target's checks, so it must not count against the target's limit.
     run_external_call(f"test:{target_endpoint(Q(pk=target_id))}", run_pending_test, target_id)
 

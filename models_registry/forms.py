@@ -158,7 +158,6 @@ class TriggerForm(forms.Form):
 
     @staticmethod
     def get_initial_data(trigger: RetrainingTrigger | None) -> dict[str, Any]:
-        """Return the initial form data for a trigger."""
         if trigger is None:
             return {}
         current = {name: getattr(trigger, name) for name in ("kind", "address", "ref", "secret")}

@@ -154,7 +154,6 @@ class AccessGrant:
 
     @property
     def permission_labels(self) -> list[str]:
-        """The labels of the effective permissions."""
         return [
             label
             for codename, label in PERMISSION_LABELS.items()

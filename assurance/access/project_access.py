@@ -107,7 +107,6 @@ class ReviewProgress:
 
 
 def get_review_progress(review: AccessReview) -> ReviewProgress:
-    """Combine the review with the project's current access."""
     decisions = review.decisions.select_related("account", "decided_by")
     return ReviewProgress(
         review,

@@ -130,7 +130,6 @@ def get_unique_checks(controls: Iterable[Control]) -> list[Check]:
 def build_control_results(
     controls: Iterable[Control], by_name: Mapping[str, CheckResult]
 ) -> list[ControlResult]:
-    """Group check results by control."""
     return [
         ControlResult(control=control, results=[by_name[check.name] for check in control.checks])
         for control in controls
@@ -144,7 +143,6 @@ def run_checks(
     whole: bool,
     shown: int = DEFAULT_EXCEPTION_LIMIT,
 ) -> Mapping[str, CheckResult]:
-    """Run the checks and return their results by name."""
     return parse_check_rows(
         checks, query_check_rows(checks, scope.parameters, shown=shown), whole=whole
     )

@@ -243,7 +243,6 @@ def destination_remove(request: HttpRequest, pk: int) -> HttpResponse:
 def _run_action(
     request: HttpRequest, pk: int, action: Callable[[], Any], success_message: str
 ) -> HttpResponse:
-    """Run an action and return to the destination's page with a success or error message."""
     dest = _get_destination(request, pk)
     try:
         action()

@@ -16,7 +16,6 @@ def paginate_matches(
     after: int | None = None,
     before: int | None = None,
 ) -> LogPage:
-    """Return one page of the matching events."""
     if matches.words is None:
         return get_event_page(matches.parts, oldest_first=oldest_first, after=after, before=before)
     backwards = before is not None and after is None

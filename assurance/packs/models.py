@@ -91,7 +91,6 @@ class Pack(models.Model):
 
     @property
     def file_name(self) -> str:
-        """The download file name."""
         return f"gatehouse-pack-{self.pk}.zip"
 
     @property

@@ -95,7 +95,6 @@ def add_sample(
     number: int,
     streams: Sequence[str],
 ) -> SampledChange:
-    """Add all files of one sampled change to the archive."""
     label = f"CR-{number}"
     params = {"streams": list(streams), "size": log.size}
     indexes = [row[0] for row in snapshot.all(_OF_STREAMS, params)]

@@ -82,7 +82,6 @@ class Archive:
         self._own: list[BinaryIO] = []
 
     def add(self, name: str, data: bytes) -> None:
-        """Add a file from memory."""
         start = self._shared.tell()
         writer = MemberWriter(self._shared)
         writer.write(data)
@@ -98,7 +97,6 @@ class Archive:
         self._register(writer.finish(name, 0), member_spool)
 
     def copy(self, name: str, stream: IO[bytes]) -> None:
-        """Add a file from a stream."""
         with self.open_member(name) as writer:
             while chunk := stream.read(_CHUNK):
                 writer.write(chunk)

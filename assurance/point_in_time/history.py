@@ -71,7 +71,6 @@ def get_event_data(event: Event) -> dict[str, Any]:
 
 
 def get_event_object_id(event: Event) -> Any:
-    """Return the key of the event's object."""
     return get_facts_section(event.facts, "object").get("id")
 
 

@@ -62,7 +62,6 @@ class ReconciliationResult:
 
     @property
     def sentence(self) -> str:
-        """A description of the result."""
         return self.as_finding().sentence
 
     def as_finding(self) -> DoctorResult:

@@ -42,7 +42,6 @@ CHECKS: Sequence[Callable[[], DoctorResult]] = (
 
 
 def run_doctor_checks() -> list[DoctorResult]:
-    """Run every check and return the results."""
     with transaction.atomic(), connection.cursor() as cursor:
         # Checking a large log takes longer than the default statement timeout allows.
         cursor.execute("SET LOCAL statement_timeout = '10min'")

@@ -28,7 +28,6 @@ def build_result(name: str, problems: Sequence[str], *, success_message: str) ->
 def fetch_rows(
     query: LiteralString, *parameters: str | int | list[str] | list[int]
 ) -> list[tuple[Any, ...]]:
-    """Run a query and return all rows."""
     with connection.cursor() as cursor:
         cursor.execute(query, parameters or None)
         result: list[tuple[Any, ...]] = cursor.fetchall()

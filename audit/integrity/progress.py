@@ -27,7 +27,6 @@ def with_progress(entries: Iterator[LeafRow], total: int) -> Iterator[LeafRow]:
 
 
 def clear_progress() -> None:
-    """Clear the stored progress."""
     cache.delete(_CACHE_KEY)
 
 

@@ -29,7 +29,6 @@ def get_unreviewed_rejections() -> QuerySet[RefusedEntry]:
 
 
 def describe_rejection(rejection: RefusedEntry) -> str:
-    """Describe a rejected entry and the reason for its rejection."""
     event = rejection.event
     return (
         f"Event {event.pk} ({event.stream} #{event.stream_seq}, recorded by {event.db_user} at "

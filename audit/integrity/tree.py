@@ -50,7 +50,6 @@ class TreeCheck:
         self._entries: list[bytes] = []
 
     def run(self, entries: Iterable[LeafRow]) -> RecomputedTree:
-        """Check all entries and return the recomputed tree."""
         expected = 0
         for leaf in entries:
             if leaf.idx != expected:

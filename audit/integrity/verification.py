@@ -58,7 +58,6 @@ class LogVerificationResult:
 
     @property
     def ok(self) -> bool:
-        """Whether the verification passed."""
         return not self.findings
 
 

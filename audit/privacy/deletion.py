@@ -94,12 +94,10 @@ def build_erasure_listing(taken: Iterable[ErasedCommitment]) -> bytes:
 
 
 def compress_listing(listing: bytes) -> bytes:
-    """Compress a listing for storage."""
     return gzip.compress(listing, mtime=0)
 
 
 def decompress_listing(compressed: bytes) -> bytes:
-    """Decompress a stored listing."""
     return gzip.decompress(compressed) if compressed else b""
 
 

@@ -37,18 +37,15 @@ class RetentionClass:
 
     @property
     def period(self) -> str:
-        """The retention period as text."""
         return format_retention_period(self.days)
 
 
 def format_retention_period(days: int | None) -> str:
-    """Format a retention period for display."""
     return "indefinite" if days is None else f"{days} days"
 
 
 @cache
 def get_default_retention_classes() -> Sequence[RetentionClass]:
-    """Return the retention classes with their default periods."""
     definitions = json.loads(_DEFAULTS_FILE.read_text(encoding="utf-8"))["classes"]
     return tuple(
         RetentionClass(

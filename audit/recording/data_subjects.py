@@ -32,7 +32,6 @@ class PersonalText(str):
 
 
 def personal_text(user: DataSubject, value: str) -> PersonalText:
-    """Tag a text as the user's personal data."""
     return PersonalText(value, user.pseudonym)
 
 

@@ -28,7 +28,6 @@ _current: ContextVar[Origin] = ContextVar("audit_origin", default=_SYSTEM)
 
 
 def current_origin() -> Origin:
-    """Return the origin of the current request."""
     return _current.get()
 
 

@@ -99,5 +99,4 @@ def rebuild_tree(origin: str, incarnation: int) -> Frontier:
 
 
 def get_stream_names() -> list[str]:
-    """Return the names of all streams."""
     return [stream for (stream,) in execute("SELECT stream FROM audit_stream")]

@@ -39,7 +39,6 @@ def find_entry_error(entry: bytes) -> str | None:
 
 
 def is_valid_stream_name(name: str) -> bool:
-    """Return whether the stream name is valid."""
     return _STREAM_PATTERN.fullmatch(name) is not None
 
 

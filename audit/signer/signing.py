@@ -142,7 +142,6 @@ class Signer:
             )
 
     def _read_published(self, head: TreeHead) -> Checkpoint | None:
-        """Return the published checkpoint if a current key signed it."""
         try:
             raw = (self._directory(head) / CHECKPOINT_FILE).read_bytes()
             keys = [key.verifier for key in self._named_keys(head)]

@@ -28,7 +28,6 @@ class KeyUse:
 
     @property
     def key(self) -> VerifierKey:
-        """The public key."""
         return VerifierKey.parse(self.vkey)
 
 
@@ -55,7 +54,6 @@ class SignerState:
 
     @property
     def checkpoint(self) -> Checkpoint:
-        """The signed checkpoint."""
         return Checkpoint(self.origin, self.edge.size, self.edge.root())
 
     def is_key_authorized(self, vkey: str) -> bool:

@@ -100,7 +100,6 @@ def attach_sealing(events: Sequence[Event]) -> None:
 
 
 def get_log_files() -> LogFiles:
-    """Return the published files of the current log."""
     incarnation = Tree.objects.values_list("incarnation", flat=True).get()
     return LogFiles(get_log_path(Path(settings.LOG_ROOT), incarnation))
 

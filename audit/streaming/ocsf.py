@@ -48,7 +48,6 @@ _USER_TYPE: Final = {"person": 1, "service": 99, "system": 3}
 
 
 def build_ocsf_event(sealed: SealedEntry) -> dict[str, Any]:
-    """Return the entry as an OCSF event."""
     body = sealed.body
     event_type = str(body["type"])
     class_uid, activity, activity_name = _classify(event_type)

@@ -123,7 +123,6 @@ def build_checkpoint_record(origin: str, size: int, note: str, record_format: st
 
 
 def build_test_record(record_id: str, origin: str, record_format: str) -> Record:
-    """Build a record that is marked as a test."""
     facts = {
         "test": True,
         "origin": origin,

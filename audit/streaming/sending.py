@@ -117,7 +117,6 @@ class DeliverySession:
         return self._send_batch()
 
     def release(self) -> None:
-        """Release the lease."""
         self._lease.release()
 
     # Batches

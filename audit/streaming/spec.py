@@ -57,7 +57,6 @@ class DestinationSpec:
 
     @classmethod
     def from_destination(cls, destination: Destination) -> Self:
-        """Return a destination's current configuration."""
         return cls(**{name: getattr(destination, name) for name in CONFIGURABLE_FIELDS})
 
     def with_changes(self, changes: dict[str, Any]) -> Self:

@@ -164,7 +164,6 @@ class SigningKey:
 
     @property
     def verifier(self) -> VerifierKey:
-        """The public key."""
         return VerifierKey(self.name, self.type, self._key().public_key().public_bytes_raw())
 
     def sign(self, text: str, *, at: int = 0) -> bytes:
@@ -190,7 +189,6 @@ class SigningKey:
 
 
 def _build_signed_message(kind: SignatureType, name: str, text: str, time: int) -> bytes:
-    """Return the bytes that a key of this type signs."""
     match kind:
         case SignatureType.ED25519:
             return text.encode()
@@ -213,7 +211,6 @@ def _build_signed_message(kind: SignatureType, name: str, text: str, time: int) 
 
 
 def _prefix_length(text: str) -> bytes:
-    """Return the text prefixed with its length in one byte."""
     data = text.encode()
     if len(data) > 255:  # noqa: PLR2004 -- the largest one-byte length
         raise MalformedDocument(f"The name {text[:40]}… is longer than 255 bytes.")

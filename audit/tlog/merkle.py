@@ -69,7 +69,6 @@ class Frontier:
         self.size = size
 
     def root(self) -> bytes:
-        """Return the current root hash."""
         return fold_subtrees(self.hashes)
 
 

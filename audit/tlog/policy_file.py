@@ -43,12 +43,10 @@ class Policy:
 
     @property
     def log_keys(self) -> list[VerifierKey]:
-        """The keys of the logs."""
         return [log.key for log in self.logs]
 
     @property
     def witness_keys(self) -> list[VerifierKey]:
-        """The keys of the witnesses."""
         return [witness.key for witness in self.witnesses.values()]
 
     def is_satisfied_by(self, cosigners: Collection[VerifierKey]) -> bool:

@@ -152,7 +152,6 @@ class TreeEdge:
             raise ValueError(f"The partial tiles do not match a tree of size {size}.")
 
     def copy(self) -> "TreeEdge":
-        """Return an independent copy."""
         return TreeEdge(self.size, self.levels)
 
     def extend(self, leaves: Iterable[bytes]) -> Iterator[tuple[Tile, bytes]]:
@@ -178,7 +177,6 @@ class TreeEdge:
                 yield Tile(level, index, len(hashes)), b"".join(hashes)
 
     def root(self) -> bytes:
-        """Return the current root hash."""
         return fold_subtrees([node for level in reversed(self.levels) for node in _frontier(level)])
 
 

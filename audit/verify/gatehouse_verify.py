@@ -160,7 +160,6 @@ def tile_path(level: int | str, index: int, width: int = TILE_WIDTH) -> str:
 
 
 def decode_bundle(bundle: bytes) -> list[bytes]:
-    """Return the entries of a bundle."""
     entries, offset, end = [], 0, len(bundle)
     while offset + 2 <= end:
         stop = offset + 2 + (bundle[offset] << 8 | bundle[offset + 1])
@@ -247,7 +246,6 @@ class Key:
 
     @classmethod
     def parse(cls, text: str) -> Key:
-        """Parse a verifier key."""
         parts = text.strip().split("+", 2)
         if len(parts) != 3 or not parts[0]:
             raise CheckFailed(f"{text!r:.80} is not a valid verifier key.")
@@ -380,7 +378,6 @@ class Checkpoint:
 
     @classmethod
     def from_text(cls, text: str) -> Checkpoint:
-        """Parse a checkpoint."""
         lines = text.split("\n")
         if len(lines) < 4 or lines[-1] or not lines[0]:
             raise CheckFailed(
@@ -651,7 +648,6 @@ class ZipSource:
         return _ZipMemberReader(self._zip, self._members[name])  # type: ignore[return-value]  # the part of a stream that is used
 
     def close(self) -> None:
-        """Close the archive."""
         self._zip.close()
 
 
@@ -708,7 +704,6 @@ def open_source(path: str) -> Source:
 
 
 def close_sources() -> None:
-    """Close all open sources."""
     for source in _opened.values():
         source.close()
     _opened.clear()
@@ -1143,7 +1138,6 @@ class Policy:
 
     @classmethod
     def parse(cls, raw: bytes) -> Policy:
-        """Parse a policy file."""
         policy = cls()
         for number, line in enumerate(raw.decode("utf-8", "surrogateescape").split("\n"), 1):
             tokens = line.split()
@@ -1370,7 +1364,6 @@ def report_canonical_check(report: Report, *, forms: bool) -> None:
 
 
 def verify_proof(report: Report, path: str, entry: str | None, trust: TrustRoots) -> None:
-    """Verify an inclusion proof and its entry."""
     if entry is None:
         raise MissingInput("Pass the entry file with --entry EVENT.json.")
     keys = trust.log_keys or (trust.policy.logs if trust.policy else [])
@@ -1592,7 +1585,6 @@ _CLOCK_TOLERANCE = timedelta(minutes=5)
 
 
 def cell_matches(column: str, cell: str, expected: str) -> bool:
-    """Return whether a cell matches the expected value."""
     if expected in (cell, _WILDCARD):
         return True
     if not column.endswith("_at") or not cell or not expected:
@@ -1817,7 +1809,6 @@ class Change:
 
     @property
     def requester(self) -> Any:
-        """The requester's pseudonym."""
         return self.body["actor"]["id"]
 
     @property
@@ -3297,7 +3288,6 @@ class TimestampChecks(PackFiles):
         )
 
     def _read_required(self, name: str) -> bytes:
-        """Read a file that is required to verify a timestamp."""
         if not self.source.has(name):
             raise CheckFailed(f"{name} is missing.")
         return read_file(self.source, name)

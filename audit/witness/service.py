@@ -62,7 +62,6 @@ class Witness:
 
     @property
     def keys(self) -> list[VerifierKey]:
-        """The witness's public keys."""
         return [key.verifier for key in self._keys]
 
     def add_checkpoint(self, raw: bytes) -> Reply:

@@ -128,7 +128,6 @@ def _check_member(project: Project, user: User | None, team: Team | None) -> Non
 
 
 def _is_service_account_of(user: User, project: Project) -> bool:
-    """Return whether the user is one of the project's service accounts."""
     return project.service_accounts.filter(user=user).exists()
 
 

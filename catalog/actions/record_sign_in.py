@@ -26,7 +26,6 @@ def record_sign_in(person: User, *, time_zone: str = "") -> None:
 
 @transaction.atomic(durable=True)
 def record_sign_out(person: User) -> None:
-    """Record a sign-out."""
     record(CatalogEvent.SIGNED_OUT, subject=person, by=person)
 
 

@@ -63,7 +63,6 @@ def validate_authors(value: Any) -> tuple[list[dict[str, str]], FieldErrors]:
 
 
 def format_authors(authors: Sequence[Mapping[str, str]]) -> str:
-    """Format the authors as one line."""
     return ", ".join(
         " ".join(author[field] for field in (*_AUTHOR_FIELDS, "mlflow") if field in author)
         for author in authors

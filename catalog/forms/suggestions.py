@@ -19,7 +19,6 @@ class DatalistInput(TextInput):
     def render(
         self, name: str, value: Any, attrs: dict[str, Any] | None = None, renderer: Any = None
     ) -> SafeString:
-        """Render the input and its datalist."""
         list_id = f"{(attrs or {}).get('id', name)}-suggestions"
         control = super().render(
             name, value, {**(attrs or {}), "list": list_id, "autocomplete": "off"}, renderer

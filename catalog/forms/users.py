@@ -175,7 +175,6 @@ class TeamMemberForm(forms.Form):
             field.suggest(User.objects.filter(kind=UserKind.PERSON))
 
     def clean_user(self) -> User:
-        """Return the selected user."""
         users = User.objects.filter(kind=UserKind.PERSON)
         user = users.filter(username=self.cleaned_data["user"]).first()
         if user is None:

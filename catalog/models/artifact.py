@@ -128,7 +128,6 @@ class ArtifactVersion(models.Model):
 
     @property
     def audit_stream(self) -> str:
-        """The audit stream of this version and its evidence."""
         return f"artifact-version/{self.pk}"
 
     @property
@@ -143,5 +142,4 @@ class ArtifactVersion(models.Model):
 
     @property
     def audit_project(self) -> str:
-        """The project's slug."""
         return self.artifact.project.slug

@@ -130,7 +130,6 @@ class ConfigChange(models.Model):
 
     @property
     def audit_stream(self) -> str:
-        """The audit stream of this change."""
         return f"config-change/{self.pk}"
 
     @property

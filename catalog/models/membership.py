@@ -28,7 +28,6 @@ class Team(models.Model):
 
     @property
     def audit_stream(self) -> str:
-        """The audit stream of this team."""
         return f"team/{self.pk}"
 
     @property
@@ -38,7 +37,6 @@ class Team(models.Model):
 
     @property
     def audit_project(self) -> None:
-        """Teams are shared by all projects."""
         return
 
 
@@ -59,7 +57,6 @@ class Role(models.Model):
 
     @property
     def audit_stream(self) -> str:
-        """The audit stream of this role."""
         return f"role/{self.pk}"
 
     @property
@@ -69,7 +66,6 @@ class Role(models.Model):
 
     @property
     def audit_project(self) -> None:
-        """Roles are shared by all projects."""
         return
 
 

@@ -113,7 +113,6 @@ class Project(models.Model):
 
     @property
     def audit_stream(self) -> str:
-        """The audit stream of this project."""
         return f"project/{self.pk}"
 
     @property
@@ -123,7 +122,6 @@ class Project(models.Model):
 
     @property
     def audit_project(self) -> str:
-        """The project's slug."""
         return self.slug
 
 
@@ -242,7 +240,6 @@ class Environment(models.Model):
 
     @property
     def audit_stream(self) -> str:
-        """The audit stream of this environment."""
         return f"environment/{self.pk}"
 
     @property
@@ -252,7 +249,6 @@ class Environment(models.Model):
 
     @property
     def audit_project(self) -> str:
-        """The project's slug."""
         return self.project.slug
 
 

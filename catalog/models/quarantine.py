@@ -104,7 +104,6 @@ class Bar(models.Model):
 
     @property
     def audit_stream(self) -> str:
-        """The audit stream of this quarantine."""
         return f"bar/{self.pk}"
 
     @property

@@ -80,7 +80,6 @@ class User(AbstractUser):
 
     @property
     def audit_stream(self) -> str:
-        """The audit stream of this account."""
         return f"account/{self.pseudonym}"
 
     @property

@@ -53,7 +53,6 @@ class RuleSource(Protocol):
 
 
 def load_rule_source() -> RuleSource:
-    """Load the module."""
     return cast("RuleSource", import_module(settings.ENVIRONMENT_RULES))
 
 

@@ -79,7 +79,6 @@ class SecretBinding(models.Model):
 
     @property
     def audit_stream(self) -> str:
-        """The audit stream of this binding."""
         return f"secret-binding/{self.pk}"
 
     @property

@@ -51,7 +51,6 @@ class BindingsPage(Page):
         }
 
     def get_success_url(self) -> str:
-        """Return this page's URL."""
         return reverse("secrets:bindings")
 
 
@@ -61,7 +60,6 @@ class CreateBinding(PageAction, BindingsPage):
     form_class = BindingForm
 
     def perform_action(self, fields: dict[str, Any]) -> str:
-        """Create the binding."""
         return f"Bound {create_binding(**fields, by=self.caller)}."
 
 
@@ -69,5 +67,4 @@ class RevokeBinding(PageAction, BindingsPage):
     """``/secrets/<pk>/revoke/``."""
 
     def perform_action(self, fields: dict[str, Any]) -> str:
-        """Revoke the binding."""
         return f"Revoked {revoke_binding(self.kwargs['pk'], by=self.caller)}."

@@ -130,7 +130,6 @@ class ProjectAbsencesPage(ProjectPage):
     tab = "catalog:project-members"
 
     def get_absences(self) -> list[AbsenceCover]:
-        """Return the absences of the project's members."""
         roles = list(get_active_memberships([self.project]))
         member_ids = {role.user_id for role in roles if role.user_id}
         member_ids |= {

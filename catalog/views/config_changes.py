@@ -73,7 +73,6 @@ class ConfigChangePage(Page):
         return context
 
     def get_success_url(self) -> str:
-        """Return the URL of the diff."""
         return self.change.get_absolute_url()
 
 
@@ -98,7 +97,6 @@ class RejectConfigChange(PageAction, ConfigChangePage):
     form_class = DecisionForm
 
     def perform_action(self, fields: dict[str, Any]) -> str:
-        """Reject the change."""
         reject_config_change(self.change, **fields, by=self.caller)
         return "The change was closed without being applied."
 

@@ -27,7 +27,6 @@ class Page(LoginRequiredMixin, View):
 
     @property
     def caller(self) -> User:
-        """The signed-in user."""
         user = self.request.user
         if not isinstance(user, User):
             raise TypeError("Pages require an authenticated user.")
@@ -44,7 +43,6 @@ class Page(LoginRequiredMixin, View):
             return permission_denied(request, PermissionDenied(error.message))
 
     def get_context(self) -> dict[str, Any]:
-        """Return the template context."""
         return {}
 
     def get_success_url(self) -> str:
@@ -52,7 +50,6 @@ class Page(LoginRequiredMixin, View):
         raise NotImplementedError
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
-        """Render the page."""
         return self.render_page()
 
     def render_page(self, status: int = HTTPStatus.OK, **overrides: Any) -> HttpResponse:

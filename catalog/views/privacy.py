@@ -89,7 +89,6 @@ class SetRetentionPage(FormPage):
     form_class = RetentionForm
 
     def get_form(self, data: Any = None) -> forms.Form:
-        """Return the form with the current retention period."""
         matches = (
             data_class
             for data_class in get_retention_classes()
@@ -144,7 +143,6 @@ class ErasurePage(Page):
 
     @cached_property
     def erasure(self) -> Erasure:
-        """The erasure in the URL."""
         require_privacy_access(self.caller)
         return get_object_or_404(_get_erasures(), pk=self.kwargs["pk"])
 

@@ -117,7 +117,6 @@ class ProjectPage(Page):
 
     @cached_property
     def permissions(self) -> ProjectPermissions:
-        """The current user's permissions in the project."""
         project = self.project
         return self._loaded_permissions or get_project_permissions(project, self.caller)
 
@@ -132,7 +131,6 @@ class ProjectPage(Page):
         return self.project.name, reverse("portal:project", args=[self.project.slug])
 
     def get_context(self) -> dict[str, Any]:
-        """Return the context shared by all project pages."""
         return {
             "project": self.project,
             "permissions": self.permissions,
@@ -224,7 +222,6 @@ class BaseEnvironmentPage(ProjectPage):
 
     @cached_property
     def project(self) -> Project:
-        """The project of the environment."""
         return self.environment.project
 
     @property
@@ -233,11 +230,9 @@ class BaseEnvironmentPage(ProjectPage):
 
     @property
     def environment_url(self) -> str:
-        """The URL of the environment's page."""
         return reverse("deployments:environment", args=[self.project.slug, self.environment.name])
 
     def get_context(self) -> dict[str, Any]:
-        """Return the context shared by all environment pages."""
         return {**super().get_context(), "environment": self.environment}
 
 

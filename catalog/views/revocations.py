@@ -78,12 +78,10 @@ class TokenPage(Page):
 
     @property
     def can_revoke(self) -> bool:
-        """Whether the user can revoke the token."""
         return True
 
     @cached_property
     def token(self) -> ApiToken:
-        """The token in the URL."""
         rows = self.tokens.select_related("user", "created_by")
         return get_object_or_404(rows, pk=self.kwargs["pk"])
 
@@ -206,12 +204,10 @@ class BaseDeactivatePage(FormPage):
 
     @property
     def target_account(self) -> User:
-        """The account to deactivate."""
         raise NotImplementedError
 
     @cached_property
     def unfinished_work(self) -> WorkSummary:
-        """The account's unfinished work."""
         return summarize_work(Initiator(self.target_account), self.caller)
 
     def get_form(self, data: Any = None) -> forms.Form:

@@ -57,7 +57,6 @@ class RolePage(Page):
 
     @cached_property
     def role(self) -> Role:
-        """The role in the URL."""
         return get_object_or_404(Role, slug=self.kwargs["slug"])
 
     def get_success_url(self) -> str:

@@ -80,7 +80,6 @@ class ServiceAccountPage(Page):
 
     @cached_property
     def account(self) -> ServiceAccount:
-        """The service account in the URL."""
         visible = ServiceAccount.objects.visible_to(self.caller)
         accounts = visible.select_related("user", "project", "created_by")
         return get_object_or_404(accounts, user__username=self.kwargs["username"])

@@ -41,7 +41,6 @@ class TeamPage(Page):
 
     @cached_property
     def team(self) -> Team:
-        """The team in the URL."""
         return get_object_or_404(Team, slug=self.kwargs["slug"])
 
     def get_success_url(self) -> str:

@@ -52,7 +52,6 @@ class UserListPage(Page):
     template_name = "catalog/users/list.html"
 
     def get_context(self) -> dict[str, Any]:
-        """List users by username."""
         filter_form = UserFilterForm(self.request.GET or None)
         users = User.objects.filter(kind=UserKind.PERSON)
         if filter_form.is_bound:
@@ -74,7 +73,6 @@ class UserPage(Page):
 
     @cached_property
     def person(self) -> User:
-        """The user in the URL."""
         users = User.objects.filter(kind=UserKind.PERSON)
         return get_object_or_404(users, username=self.kwargs["username"])
 

@@ -74,7 +74,6 @@ def _send(task: str, key: int, expires: int | datetime | None, eta: datetime | N
 
 @cache
 def _get_producer_pool() -> Any:
-    """Return this process's producer pool."""
     connection = current_app.connection_for_write(
         transport_options={
             "socket_timeout": BROKER_TIMEOUT_SECONDS,

@@ -15,7 +15,6 @@ _COMMON_FIELDS: Final = frozenset({"kind", "name", "minutes"})
 
 @cache
 def get_check_kinds() -> dict[str, CheckKind]:
-    """Return the check kinds by name."""
     loaded = [module.KIND for module in load_modules(kinds)]
     return {kind.name: kind for kind in sorted(loaded, key=lambda kind: kind.name)}
 

@@ -24,7 +24,6 @@ _CONTAINERS = {"initContainers": "initContainerStatuses", "containers": "contain
 
 
 def parse_workload_state(workload: Workload, live: Object) -> WorkloadState:
-    """Parse a workload object into its state."""
     metadata, spec, status = live["metadata"], live["spec"], live.get("status") or {}
     pod = get_pod_template(workload.kind, live)["spec"]
     return WorkloadState(

@@ -187,7 +187,6 @@ def latest_revision(live: Object) -> str:
 
 
 def get_predictor_status(live: Object) -> Object:
-    """Return the predictor's component status."""
     components = (live.get("status") or {}).get("components") or {}
     status: Object = components.get("predictor") or {}
     return status
@@ -250,6 +249,5 @@ def _is_route_accepted(route: Object) -> bool:
 
 
 def get_annotations(body: Mapping[str, Any]) -> Mapping[str, str]:
-    """Return an object's annotations."""
     annotations: Mapping[str, str] = body["metadata"].get("annotations") or {}
     return annotations

@@ -24,7 +24,6 @@ _CONTAINERS = ("containers", "initContainers")
 
 
 def get_workload_path(workload: Workload) -> str:
-    """Return a workload's API path."""
     return f"{get_collection_path(workload.kind, workload.namespace)}/{workload.name}"
 
 

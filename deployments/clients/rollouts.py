@@ -30,7 +30,6 @@ _MAX_WARNINGS = 5
 
 
 def get_deployment_status(live: Object) -> RolloutStatus:
-    """Return a Deployment's rollout status from the object alone."""
     metadata, spec, status = live["metadata"], live["spec"], live.get("status") or {}
     rollout = RolloutStatus(
         phase=RolloutPhase.PROGRESSING,

@@ -121,7 +121,6 @@ def with_stuck_pods(rollout: RolloutStatus, live: Object, pods: list[Object]) ->
 
 
 def get_daemon_set_status(live: Object) -> RolloutStatus:
-    """Return a DaemonSet's rollout status."""
     status = live.get("status") or {}
     rollout = _initial_status(
         live,

@@ -45,11 +45,9 @@ class TargetField:
         )
 
     def in_request(self) -> serializers.Field[Any, Any, Any, Any]:
-        """Return the serializer field for requests."""
         return StrictCharField(max_length=self.longest, required=False, allow_blank=True)
 
     def in_answer(self) -> serializers.Field[Any, Any, Any, Any]:
-        """Return the serializer field for responses."""
         return serializers.CharField(**self._response_options())
 
     def _response_options(self) -> dict[str, Any]:
@@ -68,7 +66,6 @@ class TargetField:
         return ""
 
     def of(self, target: Target) -> Any:
-        """Return the target's value."""
         if self._has_column:
             return getattr(target, self.name)
         return target.options.get(self.name, self.empty)

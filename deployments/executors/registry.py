@@ -21,7 +21,6 @@ def get_executors() -> dict[str, Executor]:
 
 
 def get_executor(target: Target) -> Executor:
-    """Return the target's executor."""
     return get_executor_by_kind(target.executor)
 
 

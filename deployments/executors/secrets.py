@@ -15,7 +15,6 @@ def signing_ref(target: Target) -> SecretRef:
 
 
 def credentials_ref(cluster: Cluster, project_id: int | None) -> SecretRef:
-    """Return a cluster's credentials as used by a project."""
     return SecretRef(SecretSource.KUBERNETES, cluster.credentials, project_id, cluster.server)
 
 

@@ -130,7 +130,6 @@ class Work:
 
     @property
     def is_past_deadline(self) -> bool:
-        """Whether the deployment's deadline has passed."""
         return timezone.now() >= self.deployment.give_up_at
 
     @property
@@ -140,11 +139,9 @@ class Work:
         return any(step.verb == StepType.APPLY and step.state in states for step in self.steps)
 
     def step(self, verb: StepType) -> DeploymentStep:
-        """Return the only step of this type."""
         return next(step for step in self.steps if step.verb == verb)
 
     def open(self, verb: StepType) -> list[DeploymentStep]:
-        """Return the incomplete steps of this type."""
         return [step for step in self.steps if step.verb == verb and step.is_open]
 
     # The lease

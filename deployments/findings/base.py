@@ -52,7 +52,6 @@ class FindingKind:
     can_adopt: bool = False
 
     def severity(self, context: DetectionContext) -> Severity:
-        """Return the finding's severity in this environment."""
         return Severity.CRITICAL if context.is_production else Severity.HIGH
 
     def detect(self, context: DetectionContext) -> Iterator[DetectedProblem]:

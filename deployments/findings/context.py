@@ -65,7 +65,6 @@ class DetectionContext:
 
     @cached_property
     def bound(self) -> list[BindingState]:
-        """The state of every binding."""
         return [self._build_binding_state(binding) for binding in self.bindings]
 
     def _build_binding_state(self, binding: WorkloadBinding) -> BindingState:

@@ -49,7 +49,6 @@ def get_finding_history(finding: Finding, *, may_read_log: bool) -> list[Timelin
 
 
 def get_finding_title(finding: Finding) -> str:
-    """Return the title of the finding's kind."""
     kind = get_finding_kinds().get(finding.kind)
     return kind.title if kind else str(finding.get_kind_display())
 

@@ -22,7 +22,6 @@ def open_finding(
     facts: Mapping[str, Any],
     owner: User | None = None,
 ) -> Finding:
-    """Create a finding for an environment."""
     finding = Finding.objects.create(
         project=environment.project,
         environment=environment,

@@ -111,7 +111,6 @@ class DatasetUsage:
 
     @property
     def prepared(self) -> list[DatasetVersion]:
-        """The derived dataset versions."""
         return [state for state in self.states if state.made_from]
 
 

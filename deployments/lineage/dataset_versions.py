@@ -84,7 +84,6 @@ def get_digest_forms(digest: str) -> frozenset[str]:
 
 
 def get_all_digest_forms(states: Iterable[DatasetVersion]) -> frozenset[str]:
-    """Return every form of the versions' digests."""
     return frozenset(form for state in states for form in get_digest_forms(state.digest))
 
 

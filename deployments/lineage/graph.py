@@ -155,12 +155,10 @@ class Graph:
     remarks: Sequence[str]
 
     def nodes_of_kind(self, kind: NodeKind) -> list[Node]:
-        """Return the nodes of a kind."""
         return [node for node in self.nodes if node.kind == kind]
 
 
 def build_graph(lineage: LineageData) -> Graph:
-    """Build the graph."""
     edges = list(dict.fromkeys(_edges(lineage)))
     live = _find_live_nodes(lineage, edges)
     levels = _levels(lineage, edges)

@@ -118,7 +118,6 @@ _Slot = str | tuple[str, str, int]
 
 
 def layout_graph(graph: Graph) -> GraphLayout:
-    """Compute the graph's layout."""
     nodes = {node.id: node for node in graph.nodes}
     chains = [_get_edge_slots(edge, nodes) for edge in graph.edges]
     columns = _reduce_crossings(_columns(graph, chains), chains)

@@ -118,7 +118,6 @@ class _Item(NamedTuple):
 
     @property
     def was_applied(self) -> bool:
-        """Whether the deployment applied the artifact."""
         return self.kind == ArtifactKind.IMAGE or self.was_compared
 
     @property
@@ -194,7 +193,6 @@ class DeployedState:
 
     @property
     def by_artifact(self) -> dict[str, DeployedVersion]:
-        """The deployed versions by artifact name."""
         return {version.artifact: version for version in self.runs}
 
     @property

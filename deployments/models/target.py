@@ -53,7 +53,6 @@ class Cluster(models.Model):
 
     @property
     def audit_project(self) -> None:
-        """Clusters are shared by all projects."""
         return
 
 

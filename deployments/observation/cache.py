@@ -42,7 +42,6 @@ class NamespaceCache:
         """Counts watch events for workloads. Each one may be progress of a rollout."""
 
     def replace(self, kind: str, objects: Mapping[str, ObservedPod | ObservedWorkload]) -> None:
-        """Replace all objects of a kind."""
         with self._lock:
             self._errors.pop(kind, None)
             self._objects[kind] = dict(objects)
@@ -61,7 +60,6 @@ class NamespaceCache:
             self._on_change()
 
     def mark_unknown(self, kind: str, reason: str) -> None:
-        """Mark the objects of a kind as unknown."""
         with self._lock:
             self._errors[kind] = reason
         self._on_change()

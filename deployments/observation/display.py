@@ -42,7 +42,6 @@ def get_live_states(environments: Iterable[int]) -> dict[int, LiveState]:
 
 
 def live_state_from_snapshot(snapshot: Snapshot, *, is_watched: bool = True) -> LiveState:
-    """Convert a snapshot to a live state."""
     reason = snapshot.why_not if not snapshot.is_known else "" if is_watched else NO_WATCHER
     environment = snapshot.environment
     if environment.retired_at or watched_location(getattr(environment, "target", None)) is None:

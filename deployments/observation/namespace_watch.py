@@ -60,7 +60,6 @@ class NamespaceWatch:
         self.cache = NamespaceCache(self.kinds, self.on_change)
 
     def start(self) -> None:
-        """Start the watch threads."""
         for kind in (POD, *sorted(self.kinds)):
             name = f"watch-{self.namespace}-{kind}"
             threading.Thread(target=self._watch_kind, args=[kind], name=name, daemon=True).start()

@@ -100,7 +100,6 @@ def format_location(kind: str, workload: str, container: str = "") -> str:
 
 
 def parse_pod(live: Object) -> ObservedPod:
-    """Summarize a pod object."""
     metadata = live["metadata"]
     phase = (live.get("status") or {}).get("phase")
     ended = phase in {"Succeeded", "Failed"}

@@ -136,7 +136,6 @@ class WatcherProcess:
                 watched.last_recorded = result
 
     def stop_watches(self) -> None:
-        """Stop watching all targets."""
         for watched in self._watched.values():
             watched.watch.stop()
         self._watched.clear()

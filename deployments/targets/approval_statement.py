@@ -38,7 +38,6 @@ def get_statement_target(environment: Environment) -> Document:
 
 
 def describe_signed_target(signed: Mapping[str, Any]) -> str:
-    """Describe the target in an approval statement of any age."""
     if signed["executor"] == NO_EXECUTOR:
         return "no deployment target"
     return get_executor_by_kind(signed["executor"]).signed_in_words(signed)

@@ -195,7 +195,6 @@ class EnvironmentPage(BaseEnvironmentPage):
         }
 
     def _calendar_context(self, *, may_lock: bool) -> dict[str, Any]:
-        """Return the calendar blockers and the lock."""
         now = timezone.now()
         calendar = load_environment_calendar(self.environment, at=now)
         return {

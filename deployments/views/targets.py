@@ -50,7 +50,6 @@ class SetTarget(FormPage, BaseEnvironmentPage):
     form_class = TargetForm
 
     def get_form(self, data: Any = None) -> TargetForm:
-        """Prefill the form with the current target."""
         target = Target.objects.filter(environment=self.environment).first()
         if target is None:
             return TargetForm(data)

@@ -49,7 +49,6 @@ class ControlPlane:
 
     @property
     def url(self) -> str:
-        """The API server URL."""
         return f"https://127.0.0.1:{self.port}"
 
     @property

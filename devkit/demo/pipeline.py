@@ -77,7 +77,6 @@ class Pipeline:
             )
 
     def create_release(self, version: str, *items: ArtifactVersion, notes: str = "") -> Release:
-        """Create a release."""
         return create_release(
             self.project,
             version=version,
@@ -106,7 +105,6 @@ def approve_as(request: ChangeRequest, user: User, comment: str = "") -> None:
 
 
 def reject_as(request: ChangeRequest, user: User, comment: str) -> None:
-    """Reject the request."""
     reject(
         request.number, statement_digest=_get_statement_digest(request), comment=comment, by=user
     )

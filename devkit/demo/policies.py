@@ -147,7 +147,6 @@ POLICY_DOCUMENTS: dict[str, tuple[str, dict[str, Any]]] = {
 
 
 def publish_policies(*, by: User) -> dict[str, PolicyVersion]:
-    """Create and publish all demo policies."""
     published = {}
     for name, (title, document) in POLICY_DOCUMENTS.items():
         policy = create_policy(name=name, title=title, by=by)

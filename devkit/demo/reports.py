@@ -25,7 +25,6 @@ def build_junit(suite: str, *, failing: str = "") -> bytes:
 
 
 def build_metrics(**values: Any) -> bytes:
-    """Return a metrics document."""
     return json.dumps(values).encode()
 
 

@@ -43,7 +43,6 @@ def create_retraining_trigger(project: Project, *, by: User) -> RetrainingTrigge
 def start_retraining(
     model: RegisteredModel, reason: str, pipeline: int, *, by: User
 ) -> RetrainingRequest:
-    """Request retraining and record that the pipeline has started."""
     request = request_retraining(model, reason=reason, by=by)
     if claim_retraining(request.pk, holder=_HOLDER) is None:
         raise RuntimeError(

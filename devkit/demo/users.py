@@ -58,7 +58,6 @@ DEMO_USERS = (
 
 
 def create_admin() -> User:
-    """Create the demo administrator."""
     return create_user(
         username="admin",
         full_name="Ada Nilsson",
@@ -91,7 +90,6 @@ def create_users(admin: User) -> dict[str, User]:
 
 
 def assign_roles(payments: Project, credit: Project, users: dict[str, User]) -> None:
-    """Assign each user's roles in both projects."""
     roles = {role.slug: role for role in Role.objects.all()}
     for demo_user in DEMO_USERS:
         for project, slugs in ((payments, demo_user.payments), (credit, demo_user.credit)):

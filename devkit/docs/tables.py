@@ -13,7 +13,6 @@ from report_formats.discovery import get_uploadable_kinds
 
 
 def render_roles() -> str:
-    """Return the built-in roles."""
     rows = ((role.title, f"`{role.slug}`", role.description) for role in BUILT_IN_ROLES)
     return format_table(("Role", "Slug", "Description"), rows)
 

@@ -39,7 +39,6 @@ class StopRequested(BaseException):
 
 
 def print_status(message: str) -> None:
-    """Print a progress message."""
     # Use a single write, because several threads may print at once.
     sys.stdout.write(f"gatehouse: {message}\n")
     sys.stdout.flush()

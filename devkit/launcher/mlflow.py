@@ -43,7 +43,6 @@ class MlflowServer:
 
     @property
     def url(self) -> str:
-        """The tracking URL."""
         return f"http://127.0.0.1:{self.port}"
 
     def command(self) -> list[str]:

@@ -44,12 +44,10 @@ class Monitors:
 
     @property
     def url(self) -> str:
-        """The Prometheus URL."""
         return f"http://127.0.0.1:{self.prometheus_port}"
 
     @property
     def alertmanager_url(self) -> str:
-        """The Alertmanager URL."""
         return f"http://127.0.0.1:{self.alertmanager_port}"
 
     @property

@@ -251,7 +251,6 @@ def _check_container(container: Object, field_path: str, seen: set[str]) -> list
 
 
 def get_immutable_spec(pod: Object) -> Object:
-    """Return the immutable part of a pod's spec."""
     spec = clone(pod.get("spec") or {})
     for name in ("activeDeadlineSeconds", "tolerations", "terminationGracePeriodSeconds"):
         spec.pop(name, None)

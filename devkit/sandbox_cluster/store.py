@@ -212,7 +212,6 @@ class Store:
     # Change notifications
 
     def wake(self) -> None:
-        """Wake all listeners."""
         for listener in self._listeners:
             listener.set()
 

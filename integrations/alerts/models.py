@@ -74,7 +74,6 @@ class SignalSource(models.Model):
 
     @property
     def audit_stream(self) -> str:
-        """The audit stream of this source."""
         return f"signal-source/{self.pk}"
 
     @property
@@ -84,7 +83,6 @@ class SignalSource(models.Model):
 
     @property
     def audit_project(self) -> str | None:
-        """The project's slug."""
         return self.project.slug if self.project else None
 
 

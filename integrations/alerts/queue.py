@@ -8,5 +8,4 @@ REACT_TASK: Final = "signals.react"
 
 
 def enqueue_reaction(alert_id: int) -> None:
-    """Enqueue the automatic reaction to an alert."""
     enqueue.enqueue_task(REACT_TASK, alert_id)

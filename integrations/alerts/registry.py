@@ -9,7 +9,6 @@ from integrations.alerts.base import AlertSourceType
 
 @cache
 def get_source_types() -> dict[str, AlertSourceType]:
-    """Return the source types by name."""
     source_types = [module.SOURCE for module in load_modules(sources) if hasattr(module, "SOURCE")]
     return {
         source_type.name: source_type

@@ -60,7 +60,6 @@ class GateConnection(LeasedConnection):
 
     @property
     def audit_stream(self) -> str:
-        """The audit stream of this connection."""
         return f"gate-connection/{self.pk}"
 
     @property
@@ -70,7 +69,6 @@ class GateConnection(LeasedConnection):
 
     @property
     def audit_project(self) -> str:
-        """The project's slug."""
         return self.project.slug
 
 

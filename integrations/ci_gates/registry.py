@@ -10,6 +10,5 @@ from integrations.ci_gates.base import CiSystemAdapter
 
 @cache
 def get_ci_systems() -> Mapping[str, CiSystemAdapter]:
-    """Return the CI system adapters by name."""
     adapters = [module.SYSTEM for module in load_subpackage_modules(systems, "system")]
     return {adapter.name: adapter for adapter in sorted(adapters, key=lambda adapter: adapter.name)}

@@ -82,7 +82,6 @@ def _replace_artifact_commits(
     artifact: str,
     repository: str,
 ) -> list[Commit]:
-    """Return the commit list with the artifact's commits replaced by the provider's."""
     by_id = {
         commit["id"]: Commit(commit["id"], commit["title"], repository, [artifact])
         for commit in replacements

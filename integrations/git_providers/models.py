@@ -59,7 +59,6 @@ class Repository(LeasedConnection):
 
     @property
     def audit_stream(self) -> str:
-        """The audit stream of this repository."""
         return f"repository/{self.pk}"
 
     @property
@@ -69,7 +68,6 @@ class Repository(LeasedConnection):
 
     @property
     def audit_project(self) -> str:
-        """The project's slug."""
         return self.project.slug
 
 

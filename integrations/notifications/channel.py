@@ -89,7 +89,6 @@ class Channel(ABC):
 
 
 def get_digest_title(messages: Sequence[Message]) -> str:
-    """Return the title of a single message or of a digest."""
     if len(messages) == 1:
         return messages[0].title
     projects = sorted({message.project for message in messages if message.project})

@@ -31,7 +31,6 @@ class EventContext:
 
     @property
     def data(self) -> Mapping[str, Any]:
-        """The event's data fields."""
         return get_facts_section(self.event.facts, "data")
 
     @property
@@ -85,10 +84,8 @@ def to_single_line(text: str) -> str:
 
 
 def truncate_text(text: str, max_length: int = MAX_TEXT_LENGTH) -> str:
-    """Truncate the text with an ellipsis."""
     return text if len(text) <= max_length else f"{text[: max_length - 1]}…"
 
 
 def build_absolute_url(path: str) -> str:
-    """Return the absolute URL of a path."""
     return f"{settings.PUBLIC_URL.rstrip('/')}{path}"

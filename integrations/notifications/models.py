@@ -144,7 +144,6 @@ class Subscription(models.Model):
 
     @property
     def audit_stream(self) -> str:
-        """The audit stream of this subscription."""
         return f"subscription/{self.pk}"
 
     @property

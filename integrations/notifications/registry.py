@@ -39,5 +39,4 @@ def get_types_by_event() -> Mapping[str, tuple[NotificationType, ...]]:
 
 
 def get_default_type_names() -> list[str]:
-    """Return the names of the notification types that are enabled by default."""
     return [name for name, kind in get_notification_types().items() if kind.is_default]

@@ -149,7 +149,6 @@ class SubscriptionSender:
             self._record_success(pending, response)
 
     def release(self) -> None:
-        """Release the lease."""
         self._lease.release()
 
     def _select_deliveries(self, channel: Channel) -> list[Delivery]:
@@ -319,7 +318,6 @@ class SubscriptionSender:
 
 
 def build_test_message(delivery: Delivery) -> Message:
-    """Build the test message."""
     return Message(
         id=delivery.message_id,
         kind=TEST_KIND,

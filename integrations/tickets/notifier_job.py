@@ -40,7 +40,6 @@ class TicketPollingJob:
         return [system.pk for system in systems if get_gated_requests(system.subscription).exists()]
 
     def run(self, pk: int, *, worker: str) -> None:
-        """Poll one system."""
         poll_ticket_system(pk)
 
 

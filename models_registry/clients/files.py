@@ -70,7 +70,6 @@ def list_version_files(transport: Transport, version: VersionLocation) -> list[R
 
 
 def read_file(transport: Transport, version: VersionLocation, path: str) -> Iterator[bytes]:
-    """Yield the bytes of one file."""
     params = {"name": version.model, "version": str(version.number), "path": path}
     yield from transport.stream(_DOWNLOAD_PATH, params)
 

@@ -68,7 +68,6 @@ class MlflowVersionPage:
 
     @cached_property
     def versions(self) -> Sequence[RemoteVersion]:
-        """The parsed versions on this page."""
         return [
             parse_model_version(row) for row in get_object_list(self.document, "model_versions")
         ]
@@ -120,7 +119,6 @@ class MlflowRegistry:
             yield page
 
     def versions_of(self, name: str) -> list[RemoteVersion]:
-        """Return all versions of one model."""
         if '"' in name:  # MLflow filters cannot escape a double quote
             pages = self.version_pages()
             return [version for page in pages for version in page.versions if version.model == name]

@@ -309,7 +309,6 @@ def parse_epoch_millis(value: object) -> datetime | None:
 
 
 def compute_fingerprint(value: object) -> str:
-    """Return a digest of a JSON value."""
     options = orjson.OPT_SORT_KEYS | orjson.OPT_NON_STR_KEYS
     return hashlib.blake2b(orjson.dumps(value, option=options), digest_size=16).hexdigest()
 

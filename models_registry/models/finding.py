@@ -143,7 +143,6 @@ class Finding(models.Model):
 
     @property
     def subject(self) -> RegisteredModel | Environment:
-        """The affected model or environment."""
         return self.model or self.environment  # type: ignore[return-value]  # one of them is there
 
     @property

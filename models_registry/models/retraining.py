@@ -118,7 +118,6 @@ class RetrainingTrigger(models.Model):
 
     @property
     def tool(self) -> str:
-        """The tool's name."""
         return TOOL_NAMES[TriggerKind(self.kind)]
 
     @property

@@ -207,7 +207,6 @@ class ModelVersion(models.Model):
 
     @property
     def audit_stream(self) -> str:
-        """The audit stream for this version."""
         return f"model-version/{self.pk}"
 
     @property

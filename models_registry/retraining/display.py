@@ -87,7 +87,6 @@ class RetrainingSummary:
 
     @property
     def past(self) -> list[RequestItem]:
-        """The requests that have ended."""
         return self.newest[1:] if self.open else self.newest
 
     @property
@@ -131,7 +130,6 @@ def get_retraining_badge(row: RetrainingRequest) -> Badge:
 
 
 def get_retraining_steps(row: RetrainingRequest) -> list[ProgressStep]:
-    """Return the request's progress steps with their states."""
     state = RetrainingState(row.state)
     names = ("Requested", f"Started in {row.trigger.tool}", "Training", "Version registered")
     if state in _PHASES:

@@ -141,7 +141,6 @@ def supersede_alias_order(order: AliasOrder, alias: str) -> None:
 
 
 def is_model_version(version: ArtifactVersion) -> bool:
-    """Return whether an artifact version came from a model registry."""
     return ModelVersion.objects.filter(artifact_version=version).exists()
 
 

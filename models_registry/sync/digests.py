@@ -105,7 +105,6 @@ def build_unreadable_scan(client: ModelRegistry, version: VersionLocation, reaso
 
 
 def compute_files_digest(files: list[dict[str, Any]]) -> str:
-    """Return the digest of a model by its files."""
     return _digest({"model": "gatehouse.model-files/v1", "files": files})
 
 

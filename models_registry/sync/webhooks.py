@@ -72,7 +72,6 @@ def verify_delivery(headers: Mapping[str, str], body: bytes, secret: str) -> Del
 
 
 def build_webhook_url(registry: Registry, base_url: str) -> str:
-    """Return the registry's webhook URL."""
     return f"{base_url}/api/v1/mlflow-webhooks/{registry.webhook_key}/"
 
 

@@ -92,7 +92,6 @@ class ModelPage(Page):
         }
 
     def get_resolve_form(self, finding: Finding) -> ResolveFindingForm:
-        """Return the form for the finding's resolve dialog."""
         return ResolveFindingForm(finding)
 
 

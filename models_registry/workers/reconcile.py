@@ -95,7 +95,6 @@ class RegistryReconciler:
             self._detect_deleted_versions()
 
     def sync_model(self, name: str) -> None:
-        """Sync one model and its versions."""
         if not matches_patterns(name, self.registry.name_pattern):
             return
         remote_model = self._fetch_model(name)

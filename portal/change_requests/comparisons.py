@@ -12,7 +12,6 @@ from releases.model_review.comparison.version_data import load_version_data
 
 
 def build_comparison_panels(detail: ChangeRequestDetail) -> list[ComparisonPanel]:
-    """Return the comparison panels for the page."""
     name = detail.change_request.environment.name
     return [
         build_comparison_panel(comparison, name) for comparison in compare_with_champions(detail)

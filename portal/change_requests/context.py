@@ -55,7 +55,6 @@ SLOW_POLL_TRIGGER: Final = "every 5s"
 
 
 def build_page_context(detail: ChangeRequestDetail) -> dict[str, Any]:
-    """Return the context of the full page."""
     rows = build_diff_rows(detail)
     return {
         **build_live_context(detail),

@@ -61,7 +61,6 @@ class DecisionPanel:
 
 
 def compute_checksum(text: str) -> str:
-    """Return a short checksum of the text."""
     return f"{crc32(text.encode()):08x}"
 
 

@@ -145,7 +145,6 @@ def get_other_reviews(detail: ChangeRequestDetail) -> list[ApprovalRow]:
 
 
 def summarize_approvals(detail: ChangeRequestDetail) -> str:
-    """Summarize the given and required approvals."""
     given = sum(rule["given"] for rule in detail.rules)
     required = sum(rule["required"] for rule in detail.rules)
     return f"{given} of {required} {'approval' if required == 1 else 'approvals'}"

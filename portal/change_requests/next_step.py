@@ -49,7 +49,6 @@ class NextStep:
 
 
 def get_next_step(detail: ChangeRequestDetail) -> NextStep:
-    """Return the next step for the viewer."""
     state = ChangeRequestState(detail.change_request.state)
     step = _STATE_HANDLERS.get(state)
     return step(detail) if step else _describe_checking(detail)

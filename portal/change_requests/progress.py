@@ -60,7 +60,6 @@ class StepRow:
 
 
 def build_phases(detail: ChangeRequestDetail) -> tuple[Phase, ...]:
-    """Return all phases with their status."""
     state = ChangeRequestState(detail.change_request.state)
     current_index = _get_phase_index(detail, state)
     captions = _get_phase_details(detail)

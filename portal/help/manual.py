@@ -43,7 +43,6 @@ class Section:
 
     @property
     def url(self) -> str:
-        """The URL of the heading."""
         return f"{page_url(self.page)}#{self.anchor}"
 
     @property
@@ -65,18 +64,15 @@ class ManualPage:
 
     @property
     def url(self) -> str:
-        """The URL of the page."""
         return page_url(self.name)
 
 
 def page_url(name: str) -> str:
-    """Return the URL of a page."""
     return reverse("portal:help") if name == INDEX else reverse("portal:help-page", args=[name])
 
 
 @cache
 def load_pages() -> dict[str, ManualPage]:
-    """Return all pages by name."""
     return {page.name: page for page in map(_render_page, sorted(ROOT.rglob("*.md")))}
 
 

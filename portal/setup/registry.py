@@ -10,6 +10,5 @@ from portal.setup.step import SetupStep
 
 @cache
 def get_setup_steps() -> Sequence[SetupStep]:
-    """Return the steps in order."""
     discovered = [module.STEP for module in load_modules(steps)]
     return sorted(discovered, key=lambda step: step.position)

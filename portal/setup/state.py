@@ -61,7 +61,6 @@ class SetupState:
 
     @cached_property
     def rules(self) -> list[tuple[ApprovalRule, ...]]:
-        """The approval rules of each environment."""
         return [policy.approvals for policy in self.combined_policies.values()]
 
     @property

@@ -49,7 +49,6 @@ class ChangeRequestPage(Page):
 
     @property
     def number(self) -> int:
-        """The change request number in the URL."""
         return int(self.kwargs["number"])
 
     def load_detail(self) -> ChangeRequestDetail:
@@ -100,7 +99,6 @@ class DecisionView(PageAction, ChangeRequestPage):
     decision: ClassVar[ApprovalDecision]
 
     def get_form_class(self, request: HttpRequest) -> type[DecisionForm]:
-        """Return the class of the submitted form."""
         return DecisionForm
 
     def decide(self, statement_digest: str, comment: str) -> ChangeRequest:
@@ -128,7 +126,6 @@ class DecisionView(PageAction, ChangeRequestPage):
         return redirect(self.get_success_url())
 
     def get_success_message(self, change_request: ChangeRequest) -> str:
-        """Return the success message."""
         raise NotImplementedError
 
     def render_with_errors(self, form: DecisionForm, status: int, **overrides: Any) -> HttpResponse:

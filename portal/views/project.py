@@ -344,7 +344,6 @@ def add_restriction_notices(
 def build_environment_notices(
     environment: Environment, state: DeployedState
 ) -> list[dict[str, str]]:
-    """Return the warnings for an environment."""
     target: Target | None = getattr(environment, "target", None)
     if target is None:
         return [

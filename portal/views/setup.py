@@ -73,7 +73,6 @@ class SubmitStep(PageAction, SetupPage):
 
     @cached_property
     def step(self) -> SetupStep:
-        """The step in the URL."""
         match = next(
             (candidate for candidate in get_setup_steps() if candidate.name == self.kwargs["step"]),
             None,

@@ -151,7 +151,6 @@ def build_request_row(
 
 @lru_cache(maxsize=4096)
 def get_change_request_url(number: int) -> str:
-    """Return the URL of a change request's page."""
     return reverse("portal:change-request", args=[number])
 
 

@@ -9,7 +9,6 @@ RECHECK_VERSION_TASK = "deployments.judge_version"
 
 
 def enqueue_deployment(number: int) -> None:
-    """Enqueue the deployment of the change request."""
     enqueue_task(DEPLOY_TASK, number)
 
 

@@ -101,7 +101,6 @@ def find_skipped_version_authors(steps: Iterable[VersionChange]) -> list[AuthorC
 
 
 def _get_deployed_version_id(step: VersionChange) -> int | None:
-    """Return the ID of the version that is known to be deployed."""
     certain = next((deployed.version for deployed in step.present if deployed.is_certain), None)
     if certain is not None and certain.digest == step.to.digest:
         return step.to.pk

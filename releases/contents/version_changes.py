@@ -45,7 +45,6 @@ class VersionChange:
         ]
 
     def is_downgrade_from(self, present: DeployedVersion) -> bool:
-        """Return whether replacing this version is a downgrade."""
         return present in self.replaced and is_newer(present.version, self.to)
 
 

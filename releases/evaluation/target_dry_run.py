@@ -63,7 +63,6 @@ def get_target_dry_run(change_request: ChangeRequest, target: Mapping[str, Any])
 
 
 def get_dry_run_blockers(change_request: ChangeRequest, dry_run: DryRun) -> list[str]:
-    """Return the blockers that result from the dry run."""
     is_optional = change_request.kind != ChangeKind.PROMOTION
     if not dry_run.obstacle or (dry_run.result == DryRunResult.NO_ANSWER and is_optional):
         return []

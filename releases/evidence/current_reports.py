@@ -68,7 +68,6 @@ class CurrentReports:
 
     @cached_property
     def gate_inputs(self) -> Sequence[GateReport]:
-        """The reports as gate inputs."""
         is_only = len(self.rows) == 1 and not self.missing
         return [
             _build_gate_report(
@@ -170,7 +169,6 @@ def _load_runs(rows: Iterable[Evidence]) -> Mapping[int, bytes]:
 
 
 def merge_reports(rows: Sequence[Evidence]) -> Sequence[Parsed]:
-    """Merge reports of one kind."""
     ran = _load_runs(rows)
     results = [replace(get_effective_results(row), ran=ran.get(row.pk, b"")) for row in rows]
     return get_evidence_kind(rows[0].kind).together(results) if len(results) > 1 else results

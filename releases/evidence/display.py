@@ -128,7 +128,6 @@ def describe_replaced(evidence: Evidence) -> str:
 
 
 def get_kind_title(kind: str) -> str:
-    """Return the display name of an evidence kind."""
     return get_evidence_kind(kind).title
 
 

@@ -25,7 +25,6 @@ def get_project_trusts(project: Project) -> list[SignerTrust]:
 
 
 def build_trust(signer: TrustedSigner) -> SignerTrust:
-    """Convert one signer."""
     return SignerTrust(
         signer.name,
         signer.public_key,

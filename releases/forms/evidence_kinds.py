@@ -65,5 +65,4 @@ class EvidenceKindForm(forms.Form):
 
 
 def format_json(document: Any) -> str:
-    """Format JSON for editing."""
     return json.dumps(document, indent=2, ensure_ascii=False)

@@ -31,7 +31,6 @@ SAMPLE_POLICY_PATH: Final = Path(__file__).parent / "starting_policy.json"
 
 
 def format_policy_json(document: Any) -> str:
-    """Format a policy document as JSON for editing."""
     return json.dumps(order_policy_fields(document), indent=2, ensure_ascii=False)
 
 

@@ -21,7 +21,6 @@ class UserChoiceField(forms.ModelChoiceField):  # type: ignore[type-arg]  # not 
 
 
 def get_users_with_permission(permission: Permission, project: Project) -> "QuerySet[User]":
-    """Return the users who have the permission in the project."""
     grants = ProjectUserObjectPermission.objects.with_permission(permission.codename)
     return User.objects.filter(
         pk__in=grants.filter(content_object=project).values("user_id"),

@@ -25,7 +25,6 @@ _VARIABLE_LABELS: Final = {
 
 
 def report_name(kind: str) -> str:
-    """Return the display name of a report of that kind."""
     return get_evidence_kind(kind).report
 
 

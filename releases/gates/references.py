@@ -69,7 +69,6 @@ def find_references(expression: str) -> tuple[Reference, ...]:
 
 @lru_cache(maxsize=1024)
 def reads_variable(expression: str, root: str) -> bool:
-    """Return whether the expression references the variable."""
     return any(reference.root == root for reference in find_references(expression))
 
 

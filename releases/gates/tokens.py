@@ -45,7 +45,6 @@ def tokenize_expression(expression: str) -> tuple[Token, ...]:
 
 
 def find_closing_bracket(tokens: Sequence[Token], opening: int) -> int:
-    """Return the index of the bracket that closes the one at `opening`."""
     depth = 0
     for index in range(opening, len(tokens)):
         if tokens[index].text in _OPENING and tokens[index].kind == "sign":

@@ -111,7 +111,6 @@ class DeploymentHistory:
         return {pk for pk, digest in digests.items() if digest != self.current_digest(pk)}
 
     def was_deployed(self, content_digest: str) -> bool:
-        """Return whether a release with this content digest was deployed."""
         return any(deployment.content_digest == content_digest for deployment in self._deployments)
 
     def undone(self, digests: Mapping[int, str]) -> dict[int, DeployedChange]:

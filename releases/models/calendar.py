@@ -177,7 +177,6 @@ class Period(models.Model):
 
     @property
     def tier_names(self) -> list[str]:
-        """The display names of its tiers."""
         return [str(Tier(tier).label) for tier in self.tiers]
 
     @property
@@ -212,7 +211,6 @@ class Period(models.Model):
 
 class LockQuerySet(models.QuerySet["Lock"]):
     def active(self, at: Any) -> "LockQuerySet":
-        """Return the locks that are active at that time."""
         return self.filter(
             models.Q(until=None) | models.Q(until__gt=at), unlocked_at=None, locked_at__lte=at
         )

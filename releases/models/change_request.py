@@ -257,7 +257,6 @@ class ChangeRequest(models.Model):
 
     @property
     def is_final(self) -> bool:
-        """Whether the request has ended."""
         return self.state in FINAL_STATES
 
     def next_state(self, transition: Transition) -> ChangeRequestState:

@@ -35,7 +35,6 @@ class Policy(models.Model):
 
     @property
     def audit_project(self) -> None:
-        """Policies are shared by all projects."""
         return
 
 
@@ -99,7 +98,6 @@ class PolicyVersion(models.Model):
 
     @property
     def audit_project(self) -> None:
-        """Policies are shared by all projects."""
         return
 
 

@@ -138,7 +138,6 @@ class _AddEvidence(PageAction):
         return EvidenceForm(data, self.request.FILES if data is not None else None)
 
     def get_subject(self) -> ArtifactVersion | Release:
-        """Return the artifact version or release to attach evidence to."""
         raise NotImplementedError
 
     def perform_action(self, fields: dict[str, Any]) -> str:

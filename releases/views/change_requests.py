@@ -53,7 +53,6 @@ class ChangeRequestsPage(ProjectPage):
 def build_request_list_context(
     page: Page, requests: "QuerySet[ChangeRequest]", filter_form: RequestFilter
 ) -> dict[str, Any]:
-    """Return the template context for one page of a filtered change request list."""
     result_page: KeysetPage[Any] = paginate(
         _filter_requests(requests, filter_form),
         page.request,

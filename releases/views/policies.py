@@ -150,7 +150,6 @@ class PolicyPage(Page):
         }
 
     def activate_form(self, data: Any = None) -> ActivatePolicyForm:
-        """Return the form that activates the version."""
         visible = Environment.objects.visible_to(self.caller)
         return ActivatePolicyForm(
             data, visible=visible, offered=self.get_activatable_environments()

@@ -28,12 +28,10 @@ class _QuarantineFormPage(FormPage):
 
     @property
     def subject(self) -> Release | ArtifactVersion:
-        """The release or artifact version to quarantine."""
         raise NotImplementedError
 
     @property
     def subject_url(self) -> str:
-        """The URL of the subject's page."""
         raise NotImplementedError
 
     def get_form(self, data: Any = None) -> forms.Form:

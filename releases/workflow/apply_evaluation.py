@@ -172,7 +172,6 @@ def _store_evaluation(change_request: ChangeRequest, evaluation: Evaluation) -> 
 def build_gate_results(
     evaluation: Evaluation, change_request: ChangeRequest | None = None
 ) -> list[GateResult]:
-    """Return unsaved gate results for the evaluation."""
     return [
         GateResult(
             change_request=change_request,

@@ -57,13 +57,11 @@ def apply_transition(
 
 
 def mark_deploying(change_request: ChangeRequest, *, by: User) -> None:
-    """Queued → deploying."""
     change_request.check_again_at = None
     apply_transition(change_request, Transition.START, ReleaseEvent.DEPLOYING, by=by)
 
 
 def mark_verifying(change_request: ChangeRequest, *, by: User) -> None:
-    """Deploying → verifying."""
     apply_transition(change_request, Transition.VERIFY, ReleaseEvent.VERIFYING, by=by)
 
 

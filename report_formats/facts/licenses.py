@@ -38,12 +38,10 @@ def build_license_expression(licenses: tuple[str, ...]) -> str:
 
 
 def extract_license_ids(expression: str) -> tuple[str, ...]:
-    """Return the identifiers of all licenses in the expression."""
     return _collect_ids(_parse_expression(expression))
 
 
 def is_spdx_license(license_id: str) -> bool:
-    """Return whether the license is on the SPDX license list."""
     return license_id.partition(" WITH ")[0] in _get_spdx_ids()
 
 

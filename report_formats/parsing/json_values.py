@@ -29,7 +29,6 @@ def get_text_fields(fields: Facts, *names: str) -> list[str]:
 
 
 def get_text_list(value: Json) -> tuple[str, ...]:
-    """Return the strings in a list."""
     return tuple(item for item in as_list(value) if isinstance(item, str))
 
 

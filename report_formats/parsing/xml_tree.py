@@ -26,7 +26,6 @@ class Element:
     namespace: str = ""
 
     def iter_children(self, name: str) -> Iterator["Element"]:
-        """Yield the children with the given name."""
         return (child for child in self.children if child.name == name)
 
     def first(self, *path: str) -> "Element":

@@ -35,7 +35,6 @@ class LockEntry:
     files: int | None = None
 
     def facts(self) -> dict[str, Json]:
-        """Return the entry as facts for gates."""
         algorithm = ALGORITHMS[self.algorithm]
         fields: dict[str, Json] = {
             "name": self.path,

@@ -53,7 +53,6 @@ def load_public_key(pem: str) -> PublicKey:
 
 
 def is_valid_signature(key: PublicKey, signature: bytes, message: bytes) -> bool:
-    """Return whether `signature` is a valid signature of `message` by `key`."""
     try:
         if isinstance(key, ed25519.Ed25519PublicKey):
             key.verify(signature, message)

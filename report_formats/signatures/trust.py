@@ -51,7 +51,6 @@ class VerifiedSigner:
     claims: Mapping[str, str] = field(default_factory=dict)
 
     def as_facts(self) -> dict[str, str]:
-        """Return the signer as facts for gates."""
         return {
             "trust": self.trust,
             "identity": self.identity,

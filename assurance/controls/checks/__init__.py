@@ -17,7 +17,6 @@ SOURCES: Final[Sequence[CheckSource]] = (
 
 @cache
 def get_all_checks() -> Mapping[str, Check]:
-    """Return all checks by name."""
     return {check.name: check for source in SOURCES for check in source.checks}
 
 

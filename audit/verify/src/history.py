@@ -55,7 +55,6 @@ class Change:
 
     @property
     def requester(self) -> Any:
-        """The requester's pseudonym."""
         return self.body["actor"]["id"]
 
     @property

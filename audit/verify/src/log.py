@@ -70,7 +70,6 @@ def report_canonical_check(report: Report, *, forms: bool) -> None:
 
 
 def verify_proof(report: Report, path: str, entry: str | None, trust: TrustRoots) -> None:
-    """Verify an inclusion proof and its entry."""
     if entry is None:
         raise MissingInput("Pass the entry file with --entry EVENT.json.")
     keys = trust.log_keys or (trust.policy.logs if trust.policy else [])

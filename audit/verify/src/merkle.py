@@ -90,7 +90,6 @@ def tile_path(level: int | str, index: int, width: int = TILE_WIDTH) -> str:
 
 
 def decode_bundle(bundle: bytes) -> list[bytes]:
-    """Return the entries of a bundle."""
     entries, offset, end = [], 0, len(bundle)
     while offset + 2 <= end:
         stop = offset + 2 + (bundle[offset] << 8 | bundle[offset + 1])

@@ -34,7 +34,6 @@ class Key:
 
     @classmethod
     def parse(cls, text: str) -> Key:
-        """Parse a verifier key."""
         parts = text.strip().split("+", 2)
         if len(parts) != 3 or not parts[0]:
             raise CheckFailed(f"{text!r:.80} is not a valid verifier key.")
@@ -167,7 +166,6 @@ class Checkpoint:
 
     @classmethod
     def from_text(cls, text: str) -> Checkpoint:
-        """Parse a checkpoint."""
         lines = text.split("\n")
         if len(lines) < 4 or lines[-1] or not lines[0]:
             raise CheckFailed(

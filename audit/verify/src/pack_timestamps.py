@@ -84,7 +84,6 @@ class TimestampChecks(PackFiles):
         )
 
     def _read_required(self, name: str) -> bytes:
-        """Read a file that is required to verify a timestamp."""
         if not self.source.has(name):
             raise CheckFailed(f"{name} is missing.")
         return read_file(self.source, name)

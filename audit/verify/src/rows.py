@@ -189,7 +189,6 @@ _CLOCK_TOLERANCE = timedelta(minutes=5)
 
 
 def cell_matches(column: str, cell: str, expected: str) -> bool:
-    """Return whether a cell matches the expected value."""
     if expected in (cell, _WILDCARD):
         return True
     if not column.endswith("_at") or not cell or not expected:

@@ -135,7 +135,6 @@ class ZipSource:
         return _ZipMemberReader(self._zip, self._members[name])  # type: ignore[return-value]  # the part of a stream that is used
 
     def close(self) -> None:
-        """Close the archive."""
         self._zip.close()
 
 
@@ -192,7 +191,6 @@ def open_source(path: str) -> Source:
 
 
 def close_sources() -> None:
-    """Close all open sources."""
     for source in _opened.values():
         source.close()
     _opened.clear()

@@ -21,7 +21,6 @@ class Policy:
 
     @classmethod
     def parse(cls, raw: bytes) -> Policy:
-        """Parse a policy file."""
         policy = cls()
         for number, line in enumerate(raw.decode("utf-8", "surrogateescape").split("\n"), 1):
             tokens = line.split()

@@ -19,13 +19,11 @@ class Command(BaseCommand):
     help = "Create a superuser. Prompts for the password, or reads one line from standard input."
 
     def add_arguments(self, parser: ArgumentParser) -> None:
-        """Define the command's arguments."""
         parser.add_argument("username")
         parser.add_argument("--email", default="")
         parser.add_argument("--full-name", default="")
 
     def handle(self, *args: Any, **options: Any) -> None:
-        """Create the account."""
         try:
             with use_origin(Origin("command")):
                 create_user(

@@ -30,7 +30,6 @@ class Command(BaseCommand):
     )
 
     def add_arguments(self, parser: ArgumentParser) -> None:
-        """Define the command's arguments."""
         parser.add_argument("account", help="username of the user or service account")
         parser.add_argument(
             "--scope",
@@ -57,7 +56,6 @@ class Command(BaseCommand):
         )
 
     def handle(self, *args: Any, **options: Any) -> None:
-        """Issue the token."""
         account = User.objects.filter(username=options["account"]).first()
         if account is None:
             raise CommandError(f"Account {options['account']!r} does not exist.")

@@ -34,7 +34,6 @@ def _serialize_binding(binding: WorkloadBinding) -> Document:
 
 
 def describe_statement_target(document: Mapping[str, Any]) -> str:
-    """Describe the target in an approval statement."""
     bound = "; ".join(
         f"{binding['artifact']} runs in {_format_workload(binding)}"
         for binding in document["bindings"]

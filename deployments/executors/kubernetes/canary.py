@@ -130,7 +130,6 @@ def _update_hold_timer(work: Work, step: DeploymentStep, *, has_share: bool) -> 
 
 
 def _time_since_last_poll(step: DeploymentStep) -> timedelta:
-    """Return the time since the last recorded poll."""
     last_poll = step.record.get(_LAST_POLL_KEY)
     return timezone.now() - datetime.fromisoformat(last_poll) if last_poll else timedelta.max
 

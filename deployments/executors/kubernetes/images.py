@@ -95,7 +95,6 @@ class ImagePlacement:
         *,
         dry_run: bool = False,
     ) -> Sequence[str]:
-        """Apply the images by digest."""
         state = cluster.apply(
             self.workload,
             self.images,
@@ -133,7 +132,6 @@ class ImagePlacement:
     def status(
         self, cluster: ServingCluster, before: PreviousState, annotations: Annotations
     ) -> RolloutStatus:
-        """Return the rollout status."""
         return cluster.rollout(
             self.workload, patience=get_start_grace_period(), steady=get_stability_period()
         )

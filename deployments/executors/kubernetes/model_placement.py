@@ -99,7 +99,6 @@ class ModelPlacement:
             )
 
     def uses_canary(self, before: PreviousState) -> bool:
-        """Return whether the new model is deployed as a canary."""
         return bool(before["canary"])
 
     # Applying
@@ -169,7 +168,6 @@ class ModelPlacement:
     def status(
         self, cluster: ServingCluster, before: PreviousState, annotations: Annotations
     ) -> RolloutStatus:
-        """Return the rollout status of the new model."""
         return cluster.serving_rollout(
             self.workload,
             self.desired_predictor(before, annotations),
@@ -180,7 +178,6 @@ class ModelPlacement:
     def promotion_status(
         self, cluster: ServingCluster, before: PreviousState, annotations: Annotations
     ) -> RolloutStatus:
-        """Return the rollout status of the promoted model."""
         return cluster.serving_rollout(
             self.workload,
             self.desired_predictor(before, annotations),

@@ -36,7 +36,6 @@ def reconcile(cluster: Cluster, service: Object, status: Object, predictor: str)
 
 
 def remove(cluster: Cluster, service: Object) -> None:
-    """Delete the service's route."""
     for route in cluster.store.owned_by(HTTP_ROUTE, service):
         garbage_collector.remove(cluster.store, HTTP_ROUTE, route)
 

@@ -133,7 +133,6 @@ def build_knative_status(
 
 
 def build_stopped_status(service: Object) -> Object:
-    """Return the status of a stopped service."""
     conditions = {"Ready": ("False", "Stopped", ""), "Stopped": ("True", "", "")}
     return {
         "deploymentMode": inference.get_mode(service),

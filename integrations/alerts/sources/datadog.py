@@ -33,7 +33,6 @@ class Datadog(AlertSourceType):
 }"""
 
     def parse(self, body: AlertPayload, mapping: Mapping[str, str]) -> Sequence[IncomingAlert]:
-        """Return the payload's single alert."""
         if "$" in f"{body.get('cycle', '')}{body.get('transition', '')}":
             raise InvalidAlertPayload(
                 "The payload contains an unexpanded variable. Check its spelling."

@@ -40,7 +40,6 @@ class WeightsAndBiases(AlertSourceType):
     signature_header = "X-Wandb-Signature"
 
     def parse(self, body: AlertPayload, mapping: Mapping[str, str]) -> Sequence[IncomingAlert]:
-        """Return the payload's single alert."""
         fields = to_string_dict(body)
         if not (fields.get("event") and fields.get("project")):
             raise InvalidAlertPayload(

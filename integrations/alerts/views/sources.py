@@ -23,7 +23,6 @@ Breadcrumbs = list[tuple[str, str]]
 
 
 def get_webhook_url(name: str) -> str:
-    """Return the webhook URL of a source."""
     return f"{settings.PUBLIC_URL.rstrip('/')}/api/v1/signals/{name}/"
 
 
@@ -51,7 +50,6 @@ class NewAlertSourcePage(FormPage):
 
     @cached_property
     def source(self) -> AlertSourceType:
-        """The source type in the URL."""
         source_type = get_source_types().get(self.kwargs["kind"])
         if source_type is None:
             raise Http404

@@ -30,7 +30,6 @@ class TrustListPage(Page):
 
     @cached_property
     def account(self) -> ServiceAccount:
-        """The service account in the URL."""
         visible = ServiceAccount.objects.visible_to(self.caller).select_related("user", "project")
         return get_object_or_404(visible, user__username=self.kwargs["username"])
 

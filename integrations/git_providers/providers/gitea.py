@@ -48,7 +48,6 @@ class Gitea(GitProvider):
         return CommitRange(commits[:MAX_COMMITS], len(commits))
 
     def fetch_commit(self, client: RepositoryClient, commit: str) -> Any:
-        """Fetch a commit by SHA."""
         return client.get(
             f"/git/commits/{commit}", files="false", verification="false", stat="false"
         )

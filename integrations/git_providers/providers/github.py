@@ -59,7 +59,6 @@ class GitHub(GitProvider):
         return CommitRange(payload[::-1], count)
 
     def fetch_commit(self, client: RepositoryClient, commit: str) -> Any:
-        """Fetch a commit by SHA."""
         return client.get(f"/commits/{commit}")
 
     def fetch_merged_pull_requests(

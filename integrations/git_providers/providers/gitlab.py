@@ -46,7 +46,6 @@ class GitLab(GitProvider):
         return {"private-token": token} if token else {}
 
     def fetch_commit_range(self, client: RepositoryClient, base: str, head: str) -> CommitRange:
-        """Fetch all commits in one request."""
         payload = client.get("/repository/compare", **{"from": base, "to": head})
         commits = [
             ProviderCommit(
@@ -59,13 +58,11 @@ class GitLab(GitProvider):
         return CommitRange(commits[::-1][:MAX_COMMITS], len(commits))
 
     def fetch_commit(self, client: RepositoryClient, commit: str) -> Any:
-        """Fetch a commit by SHA."""
         return client.get(f"/repository/commits/{commit}")
 
     def fetch_merged_pull_requests(
         self, client: RepositoryClient, since: str
     ) -> Iterable[MergedPullRequest]:
-        """List merged merge requests."""
         params = {
             "state": "merged",
             "order_by": "updated_at",

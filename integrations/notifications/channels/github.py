@@ -84,7 +84,6 @@ class GitHubStatus(Channel):
         )
 
     def write_status(self, subscription: Subscription, request: ChangeRequest, commit: str) -> None:
-        """Write the status of one commit."""
         call_repository_api(subscription, f"/statuses/{commit}", build_commit_status(request))
 
 
@@ -100,7 +99,6 @@ def call_repository_api(
 
 
 def build_commit_status(request: ChangeRequest) -> dict[str, str]:
-    """Return the commit status payload for a change request."""
     state = ChangeRequestState(request.state)
     description = f"{request.label}: {summarize_blockers(request) or state.label}"
     return {

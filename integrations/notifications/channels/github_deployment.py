@@ -47,7 +47,6 @@ class GitHubDeployment(GitHubStatus):
         )
 
     def write_status(self, subscription: Subscription, request: ChangeRequest, commit: str) -> None:
-        """Add the status to the commit's deployment."""
         status = {
             "state": _GITHUB_STATES[request.state],
             "log_url": build_absolute_url(get_change_request_url(request.number)),

@@ -33,7 +33,6 @@ class RequestBlocked(ChangeRequestNotification):
         return f"{context.subject} {context.event.recorded_at:%Y-%m-%d}"
 
     def is_still_relevant(self, context: EventContext, user_id: int | None) -> bool:
-        """Relevant while the request is blocked."""
         return context.request is not None and context.request.state == ChangeRequestState.BLOCKED
 
     def get_headline(self, request: ChangeRequest) -> str:

@@ -22,7 +22,6 @@ class EmergencyChangeNotification(ChangeRequestNotification):
     verb = "emergency"
 
     def applies_to(self, context: EventContext) -> bool:
-        """Apply to emergency changes only."""
         return context.request is not None and context.request.kind == ChangeKind.EMERGENCY
 
     def get_recipient_ids(self, context: EventContext) -> Collection[int]:

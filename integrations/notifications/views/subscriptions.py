@@ -45,7 +45,6 @@ class PreferencesPage(FormPage):
         return existing.first() or build_personal_subscription(self.caller)
 
     def get_form(self, data: Any = None) -> forms.Form:
-        """Prefill the current preferences."""
         return PreferencesForm(
             data,
             initial={
@@ -92,7 +91,6 @@ class NewSubscriptionPage(FormPage):
 
     @cached_property
     def channel(self) -> Channel:
-        """The channel in the URL."""
         channel = get_channels().get(self.kwargs["channel"])
         if channel is None:
             raise Http404
@@ -122,7 +120,6 @@ class SubscriptionPage(Page):
 
     @cached_property
     def subscription(self) -> Subscription:
-        """The subscription in the URL."""
         visible = Subscription.objects.visible_to(self.caller)
         related = visible.select_related("owner", "project", "environment")
         subscription = related.filter(pk=self.kwargs["pk"]).first()
@@ -158,7 +155,6 @@ class ConfirmSubscriptionAction(PageAction, SubscriptionPage):
     """``/account/notifications/<pk>/confirm/``."""
 
     def perform_action(self, fields: dict[str, Any]) -> str:
-        """Resume the subscription."""
         confirm_subscription(self.subscription.pk, by=self.caller)
         return "Subscription confirmed. Queued messages are being sent."
 

@@ -61,7 +61,6 @@ class AirflowTrigger:
         return _build_run_ref(order)
 
     def get_status(self, order: TrainingJob, run_ref: RunRef) -> RunStatus:
-        """Return the run's state."""
         dag_run = self._get_run(_build_client(order), order)
         if dag_run is None:
             return RunStatus(RunPhase.FAILED, "The run was deleted in Airflow.", run_ref)

@@ -87,7 +87,6 @@ class GitHubTrigger:
         )
 
     def get_status(self, order: TrainingJob, run_ref: RunRef) -> RunStatus:
-        """Return the run's status."""
         client = _build_client(order)
         repository = order.address.partition("/actions/workflows/")[0]
         response = client.get(f"{repository}/actions/runs/{run_ref.run_id}")

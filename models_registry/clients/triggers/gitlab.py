@@ -82,7 +82,6 @@ class GitLabTrigger:
         }
 
     def get_status(self, order: TrainingJob, run_ref: RunRef) -> RunStatus:
-        """Return the pipeline's status."""
         client = _build_client(order)
         response = client.get(f"{order.address}/pipelines/{run_ref.run_id}")
         if response.status == HTTPStatus.NOT_FOUND:
@@ -115,7 +114,6 @@ class GitLabInputsTrigger(GitLabTrigger):
         return RunLookup()
 
     def build_payload(self, order: TrainingJob) -> dict[str, Any]:
-        """Return the inputs for the new pipeline."""
         builtin_inputs = {INPUT: order.own_id, "gatehouse_model": order.model}
         return {"inputs": {**order.parameters, **builtin_inputs}}
 
@@ -132,7 +130,6 @@ class GitLabTokenTrigger:
         return RunLookup(doubt="A GitLab trigger token cannot list pipelines.")
 
     def begin(self, order: TrainingJob) -> RunRef:
-        """Trigger the pipeline."""
         client = ToolClient(self.name)
         fields = {"token": order.secret, "ref": order.ref}
         fields |= {f"variables[{key}]": value for key, value in _build_variables(order).items()}

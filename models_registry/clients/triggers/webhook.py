@@ -38,7 +38,6 @@ class WebhookTrigger:
         return RunLookup()
 
     def begin(self, order: TrainingJob) -> RunRef:
-        """Send the webhook."""
         body = orjson.dumps(_build_payload(order))
         timestamp = str(int(timezone.now().timestamp()))
         try:

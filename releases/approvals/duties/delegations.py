@@ -84,7 +84,6 @@ def _delegates(project_id: int) -> QuerySet[Any]:
 
 
 def load_delegations(project_id: int) -> Delegations:
-    """Return the project's delegations in one query."""
     return Delegations(
         [
             Delegation(

@@ -60,7 +60,6 @@ def build_card_groups(content: Mapping[str, Any]) -> list[DisplayGroup]:
 
 
 def get_card_badges(card: ModelCard) -> list[Badge]:
-    """Return the card's status badges."""
     now = timezone.now()
     badges = [
         Badge(label="Complete", tone="good", icon="circle-check")

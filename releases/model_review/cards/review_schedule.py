@@ -19,7 +19,6 @@ def get_review_interval_months(risk_tier: str) -> int:
 
 
 def get_default_review_date(risk_tier: str, *, after: datetime) -> datetime:
-    """Return the default date of the next review."""
     return _add_months(after, get_review_interval_months(risk_tier))
 
 

@@ -81,7 +81,6 @@ def can_own_card(account: User, version: ArtifactVersion) -> bool:
 
 
 def get_current_revision(card: ModelCard | None) -> CardRevision | None:
-    """Return the card's current revision."""
     if card is None:
         return None
     revision = card.revisions.select_related("owner").get(number=card.revision)
@@ -90,7 +89,6 @@ def get_current_revision(card: ModelCard | None) -> CardRevision | None:
 
 
 def is_unchanged(revision: CardRevision | None, draft: CardDraft) -> bool:
-    """Return whether the draft is identical to the revision."""
     if revision is None:
         return False
     owner_id = draft.owner.pk if draft.owner else None

@@ -71,7 +71,6 @@ class Dataset:
 
     @property
     def strongest(self) -> DatasetDigest:
-        """The strongest digest."""
         return self.pins[0]
 
     @property

@@ -47,7 +47,6 @@ class ComparisonEvaluator:
     def evaluate(
         self, gate: Gate, item: GateItem, version: ArtifactVersion
     ) -> ComparisonGateResult:
-        """Evaluate a comparison or reproducibility gate for one item."""
         challenger_data = self.version_data[version.pk]
         if gate.compare is None:
             requirements = gate.reproducibility

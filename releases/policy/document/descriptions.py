@@ -65,7 +65,6 @@ class PolicySection:
 
 
 def order_policy_fields(document: Any) -> Any:
-    """Return the document with its fields in the conventional order."""
     if isinstance(document, Mapping):
         known = [name for name in _FIELD_ORDER if name in document]
         rest = [name for name in document if name not in _FIELD_ORDER]
@@ -76,12 +75,10 @@ def order_policy_fields(document: Any) -> Any:
 
 
 def describe_gates(policy: Policy) -> list[PolicySection]:
-    """Describe the gates."""
     return [_describe_gate(gate) for gate in policy.gates]
 
 
 def describe_approval_rules(policy: Policy) -> list[PolicySection]:
-    """Describe the approval rules."""
     return [
         PolicySection(
             "Approval rule", rule.name, rule.title or rule.name, (describe_approvers(rule),)
@@ -152,7 +149,6 @@ def describe_promotion_requirements(policy: Policy) -> list[str]:
 
 
 def describe_standard_changes(policy: Policy) -> list[str]:
-    """Describe the conditions for standard changes."""
     standard = policy.standard
     if standard is None:
         return []
@@ -172,7 +168,6 @@ def describe_standard_changes(policy: Policy) -> list[str]:
 
 
 def describe_rollback_rules(policy: Policy) -> list[str]:
-    """Describe the approval rules for rollbacks."""
     rules = policy.rollback or ()
     lines = [f"{rule.title or rule.name}: {describe_approvers(rule)}" for rule in rules]
     lines = lines or ["No approval is required."]
@@ -182,7 +177,6 @@ def describe_rollback_rules(policy: Policy) -> list[str]:
 
 
 def describe_emergency_rules(policy: Policy) -> list[str]:
-    """Describe the rules for emergency changes."""
     emergency = policy.emergency
     sentences = []
     if emergency.approvals is not None:

@@ -59,7 +59,6 @@ class PromotionRequirement:
     """Identifies the baseline that the requirement comes from."""
 
     def gate_name(self, environment: str) -> str:
-        """Return the name of the gate that checks the requirement for one environment."""
         return f"{self.prefix}verified in {environment}"
 
 

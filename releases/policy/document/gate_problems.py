@@ -34,7 +34,6 @@ _COMMON_FACTS: Final = ("signed_by", "form", "made_at")
 def find_gate_problems(
     gates: Collection[Gate], known_evidence_kinds: Collection[str] | None
 ) -> Iterator[PolicyProblem]:
-    """Yield the problems of each gate."""
     for index, gate in enumerate(gates):
         path = f"$.gates[{index}]"
         yield from _check_evidence(path, gate, known_evidence_kinds)

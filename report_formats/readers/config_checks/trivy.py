@@ -20,7 +20,6 @@ _SUMMARY_FIELDS: Final = {"passed": "Successes", "failed": "Failures", "skipped"
 
 
 def iter_config_results(document: Json) -> Iterator[Facts]:
-    """Yield the results of class `config`."""
     report = as_mapping(document)
     if "SchemaVersion" in report:
         yield from (

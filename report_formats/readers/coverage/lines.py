@@ -31,7 +31,6 @@ class LineCoverage:
         self._branches[file][location] = (max(covered, previous[0]), max(total, previous[1]))
 
     def counts(self) -> dict[str, CoverageCounts]:
-        """Return the coverage counts by file."""
         return {
             file: CoverageCounts(
                 len(lines),

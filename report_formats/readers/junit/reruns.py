@@ -61,7 +61,6 @@ class RunRecord:
 
     @classmethod
     def merge(cls, runs: Sequence["RunRecord"]) -> "RunRecord":
-        """Merge the records of a report's files."""
         start_times = [record.started_at for record in runs if record.started_at]
         return cls(
             started_at=min(start_times, default=0),

@@ -15,7 +15,6 @@ _FORMATS: Final[tuple[tuple[Callable[[Json], bool], Callable[[Json], LoadTestRes
 
 
 def is_load_report(document: Json) -> bool:
-    """Return whether the document is in a supported load test format."""
     return any(recognizes(document) for recognizes, _ in _FORMATS)
 
 

@@ -45,7 +45,6 @@ _GROUPED_DIGITS: Final = re.compile(r"[1-9]\d{0,2}[.,]\d{3}")
 
 
 def is_locust(document: Json) -> bool:
-    """Return whether the document is the output of `locust --json`."""
     first = next(iter_objects(document), {})
     return {"num_requests", "num_failures"} <= first.keys()
 
@@ -152,7 +151,6 @@ def read_csv_report(content: str) -> LoadTestResult:
 
 
 def is_csv_header(line: str) -> bool:
-    """Return whether the line is the header of a Locust or JMeter CSV file."""
     names = {
         _normalize_column_name(name) for delimiter in _DELIMITERS for name in line.split(delimiter)
     }

@@ -23,7 +23,6 @@ def is_gitlab_code_scan(document: Json) -> bool:
 
 
 def contains_detected_secrets(document: Json) -> bool:
-    """Return whether the report contains the detected secrets themselves."""
     return get_text(document, "scan", "type") == _SECRET_DETECTION
 
 

@@ -10,7 +10,6 @@ _FORMATS: Final = (cyclonedx, spdx, spdx_3, syft)
 
 
 def is_bom(document: Json) -> bool:
-    """Return whether the document is in a supported SBOM format."""
     return any(reader.recognizes(document) for reader in _FORMATS)
 
 

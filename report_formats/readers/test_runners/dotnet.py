@@ -138,7 +138,6 @@ def read_xunit(root: Element) -> RunnerReport:
 
 
 def read_trx(root: Element) -> RunnerReport:
-    """Parse a TRX `<TestRun>`."""
     classes = {
         unit.attributes.get("id", ""): unit.first("TestMethod").attributes.get("className", "")
         for unit in root.first("TestDefinitions").children

@@ -19,7 +19,6 @@ _VERDICTS: Final = {
 
 
 def read_robot(root: Element) -> RunnerReport:
-    """Parse a `<robot>` document."""
     suite = root.first("suite")
     seconds = (
         parse_duration_seconds({"time": suite.first("status").attributes.get("elapsed", "")}) or 0

@@ -10,7 +10,6 @@ _FORMATS: Final = (openvex, csaf, cyclonedx)
 
 
 def is_vex_document(document: Json) -> bool:
-    """Return whether the document is in a supported VEX format."""
     return any(candidate.recognizes(document) for candidate in _FORMATS)
 
 

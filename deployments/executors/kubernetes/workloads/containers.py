@@ -64,7 +64,6 @@ class ContainerWorkload(BoundWorkload):
         versions: Versions,
         model_versions: ModelVersions,
     ) -> ImagePlacement:
-        """Combine the bindings of all of the workload's containers."""
         return ImagePlacement(
             workload=Workload(target.namespace, bindings[0].workload, self.kind),
             images={

@@ -76,7 +76,6 @@ class InferenceServiceWorkload(BoundWorkload):
         versions: Versions,
         model_versions: ModelVersions,
     ) -> ModelPlacement:
-        """Build the placement from the service's single binding."""
         (binding,) = bindings
         version = versions[binding.artifact_id]
         model = model_versions.get(version.pk)

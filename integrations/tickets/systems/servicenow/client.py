@@ -70,7 +70,6 @@ class ServiceNowClient:
             ) from error
 
     def update_change(self, sys_id: str, columns: Mapping[str, Any]) -> None:
-        """Update columns of a change."""
         self._call("PATCH", f"/api/sn_chg_rest/change/{quote(sys_id, safe='')}", dict(columns))
 
     def _call(self, method: str, path: str, body: Any) -> Any:
