@@ -1,4 +1,4 @@
-"""A client of the REST API as CI and people would write it: HTTP, a token, nothing else."""
+"""A minimal REST API client that uses only HTTP and a token, like a CI pipeline."""
 
 from typing import Any
 
@@ -6,7 +6,7 @@ import httpx
 
 
 class Caller:
-    """Somebody with a token."""
+    """An API client authenticated with one token. Asserts each response's status code."""
 
     def __init__(self, server: str, token: str) -> None:
         self.http = httpx.Client(
@@ -18,8 +18,8 @@ class Caller:
     def get(self, path: str, status: int = 200, **query: Any) -> Any:
         return self._checked(self.http.get(path, params=query), status)
 
-    def post(self, path: str, body: Any = None, status: int = 201, **more: Any) -> Any:
-        return self._checked(self.http.post(path, json=body, **more), status)
+    def post(self, path: str, body: Any = None, status: int = 201, **kwargs: Any) -> Any:
+        return self._checked(self.http.post(path, json=body, **kwargs), status)
 
     def put(self, path: str, body: Any, status: int = 200) -> Any:
         return self._checked(self.http.put(path, json=body), status)
@@ -29,8 +29,8 @@ class Caller:
         return self._checked(self.http.post(path, data={"kind": kind}, files=files), status)
 
     @staticmethod
-    def _checked(answer: httpx.Response, status: int) -> Any:
-        assert answer.status_code == status, (
-            f"{answer.request.method} {answer.request.url} → {answer.status_code}: {answer.text}"
+    def _checked(response: httpx.Response, status: int) -> Any:
+        assert response.status_code == status, (
+            f"{response.request.method} {response.request.url} → {response.status_code}: {response.text}"
         )
-        return answer.json() if answer.content else None
+        return response.json() if response.content else None

@@ -1,4 +1,4 @@
-"""A firm that begins with an administrator's token and sets itself up through the API."""
+"""A sample company that is configured through the API, starting from an administrator's token."""
 
 import hashlib
 import time
@@ -36,7 +36,7 @@ PRODUCTION = {
         {"name": "risk", "roles": ["risk"], "required": 1},
     ],
 }
-PEOPLE = {
+ROLES_BY_USERNAME = {
     "dana": "developer",
     "tom": "developer",
     "sofia": "security",
@@ -48,7 +48,7 @@ PEOPLE = {
 
 @dataclass
 class Firm:
-    """Callers by name, and what CI does."""
+    """API clients by username, and helpers for the steps of a CI pipeline."""
 
     server: str
     cluster: str
@@ -61,14 +61,14 @@ class Firm:
             raise AttributeError(name) from None
 
     def found(self) -> "Firm":
-        """Set up people, project, environments, targets and policies, all over HTTP."""
+        """Create the users, project, environments, targets and policies over HTTP."""
         self.callers["admin"] = Caller(self.server, factories.token(factories.admin()))
         admin = self.admin
         admin.post("projects/", {"slug": "payments", "name": "Payments", "risk_tier": "high"})
         for position, name in enumerate(("staging", "production"), start=1):
-            place = {"name": name, "tier": name, "position": position}
-            admin.post("projects/payments/environments/", place)
-        for username, role in PEOPLE.items():
+            environment = {"name": name, "tier": name, "position": position}
+            admin.post("projects/payments/environments/", environment)
+        for username, role in ROLES_BY_USERNAME.items():
             person = {
                 "username": username,
                 "full_name": username.title(),
@@ -122,7 +122,7 @@ class Firm:
             self.admin.put(f"{environment}target/", target)
 
     def bind(self) -> None:
-        """Bind both images in both environments; artifacts exist once CI has registered one."""
+        """Bind both images in both environments. CI must have registered the artifacts first."""
         for name in ("staging", "production"):
             for artifact in ("payments-api", "payments-worker"):
                 binding = {
@@ -141,7 +141,7 @@ class Firm:
         return httpx.get(f"{self.cluster}/api/v1/namespaces/{namespace}/pods").json()["items"]
 
     def running(self, namespace: str) -> set[str]:
-        """The digests of the containers that run and are ready."""
+        """Return the image digests of the running, ready containers."""
         return {
             status["imageID"].rpartition("@")[2]
             for pod in self.pods(namespace)
@@ -151,7 +151,7 @@ class Firm:
         }
 
     def build(self, artifact: str, version: str, fault: str = "") -> dict[str, Any]:
-        """Register an image that Dana wrote."""
+        """Register an image authored by Dana."""
         seed = hashlib.sha256(f"{artifact}:{version}".encode()).hexdigest()
         return self.ci.post(
             "projects/payments/artifact-versions/",
@@ -171,7 +171,7 @@ class Firm:
         )
 
     def release(self, version: str, fault: str = "", *, metrics: bool = True) -> dict[str, Any]:
-        """Build both images, upload their reports and seal them."""
+        """Build both images, upload their reports and create a release."""
         images = [
             self.build("payments-api", version, fault),
             self.build("payments-worker", version),
@@ -181,8 +181,8 @@ class Firm:
             self.ci.upload(path, "junit", junit())
             if metrics:
                 self.measure(image)
-        sealed = {"version": version, "artifact_versions": [i["id"] for i in images], "notes": ""}
-        return {**self.ci.post("projects/payments/releases/", sealed), "images": images}
+        body = {"version": version, "artifact_versions": [i["id"] for i in images], "notes": ""}
+        return {**self.ci.post("projects/payments/releases/", body), "images": images}
 
     def measure(self, image: dict[str, Any]) -> dict[str, Any]:
         document = {"coverage": 87.5, "critical": 0}
@@ -191,33 +191,33 @@ class Firm:
         )
 
     def ask(self, release: dict[str, Any], environment: str) -> dict[str, Any]:
-        asked = {
+        body = {
             "release": release["version"],
             "environment": environment,
             "kind": "promotion",
             "reason": f"{release['version']} for {environment}",
         }
-        return self.ci.post("projects/payments/change-requests/", asked)
+        return self.ci.post("projects/payments/change-requests/", body)
 
     def sign(self, number: int, *names: str, status: int = 200) -> Any:
         self.once_people_are_asked(number)
         for name in names:
             digest = self.callers[name].get(f"change-requests/{number}/")["statement_digest"]
-            signed = {"statement_digest": digest, "comment": f"{name} has read it"}
-            answer = self.callers[name].post(
-                f"change-requests/{number}/approve/", signed, status=status
+            body = {"statement_digest": digest, "comment": f"{name} has read it"}
+            response = self.callers[name].post(
+                f"change-requests/{number}/approve/", body, status=status
             )
-        return answer
+        return response
 
     def once_people_are_asked(self, number: int) -> None:
-        """Wait until the target has said that it would take the release."""
+        """Wait until the dry run has finished and the request leaves the checking state."""
         for _ in range(300):
             if self.ci.get(f"change-requests/{number}/")["state"] != "checking":
                 return
             time.sleep(0.1)
 
     def verdict(self, number: int, wait: float = 25) -> dict[str, Any]:
-        """Poll as CI does until it is done."""
+        """Poll the verdict like a CI job until it is final."""
         for _ in range(4):
             verdict = self.ci.get(f"change-requests/{number}/verdict/", wait=wait)
             if verdict["done"]:

@@ -1,4 +1,4 @@
-"""The approver's five minutes in Chromium: sign in, find, read, approve, watch it arrive."""
+"""An approver's workflow in Chromium: sign in, review, approve and follow the deployment."""
 
 import re
 
@@ -21,9 +21,9 @@ def firm(live_server, live_worker, sandbox_cluster):
 
 
 def sign_in(page, username):
-    account = User.objects.get(username=username)
-    account.set_password(PASSWORD)
-    account.save(update_fields=["password"])
+    user = User.objects.get(username=username)
+    user.set_password(PASSWORD)
+    user.save(update_fields=["password"])
     page.goto("/accounts/login/")
     page.fill("input[name=login]", username)
     page.fill("input[name=password]", PASSWORD)
@@ -31,7 +31,7 @@ def sign_in(page, username):
 
 
 @pytest.mark.parametrize("width", [1440, 390])
-def test_an_approver_finds_reads_signs_and_watches_it_arrive(firm, page, width):
+def test_approver_reviews_approves_and_follows_deployment(firm, page, width):
     page.set_viewport_size({"width": width, "height": 900})
     release = firm.release("1.0.0")
     firm.bind()
@@ -39,7 +39,7 @@ def test_an_approver_finds_reads_signs_and_watches_it_arrive(firm, page, width):
     firm.sign(number, "tom")
 
     sign_in(page, "sofia")
-    expect(page.get_by_role("heading", level=1)).to_have_text("What waits for you")
+    expect(page.get_by_role("heading", level=1)).to_have_text("Inbox")
     assert axe_violations(page) == []
     page.get_by_role("link", name=re.compile("Review")).first.click()
 
@@ -50,18 +50,18 @@ def test_an_approver_finds_reads_signs_and_watches_it_arrive(firm, page, width):
 
     page.locator("textarea[name=comment]:visible").first.fill("The scan is clean.")
     page.get_by_role("button", name="Approve").click()
-    # Nobody reloads: the page follows the carry-out by itself.
+    # The page follows the deployment without a reload.
     expect(page.get_by_text(re.compile("^Deployed$")).first).to_be_visible(timeout=30_000)
     expect(page.get_by_text("The scan is clean.").first).to_be_visible()
     assert axe_violations(page) == []
     assert firm.running("payments-staging") == {image["digest"] for image in release["images"]}
 
 
-def test_an_author_is_told_before_trying(firm, page):
+def test_author_sees_why_they_cannot_approve(firm, page):
     release = firm.release("1.0.0")
     firm.bind()
     number = firm.ask(release, "staging")["number"]
     sign_in(page, "dana")
     page.goto(f"/change-requests/CR-{number}/")
-    expect(page.get_by_text(re.compile("wrote a commit")).first).to_be_visible()
+    expect(page.get_by_text(re.compile("authored a commit")).first).to_be_visible()
     expect(page.get_by_role("button", name="Approve")).to_have_count(0)

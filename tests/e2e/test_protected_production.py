@@ -1,4 +1,4 @@
-"""A pipeline ships to protected production under a baseline, and two roles approve in Chromium."""
+"""A pipeline deploys to protected production under a baseline; two roles approve in Chromium."""
 
 import subprocess
 import sys

@@ -1,4 +1,4 @@
-"""The main road over HTTP: a real server, a real worker, the sandbox cluster, and nothing but the API."""
+"""The release workflow through the API, with a real server, worker and sandbox cluster."""
 
 import time
 
@@ -16,31 +16,33 @@ def firm(live_server, live_worker, sandbox_cluster):
     firm.close()
 
 
-def until(condition, seconds=20):
+def wait_until(condition, seconds=20):
     deadline = time.monotonic() + seconds
     while time.monotonic() < deadline:
-        if found := condition():
-            return found
+        if result := condition():
+            return result
         time.sleep(0.1)
-    raise AssertionError("It did not come to pass in time.")
+    raise AssertionError("Timed out waiting for the condition.")
 
 
-def test_a_release_goes_from_ci_to_production_signed_by_three_functions(firm):
+def test_release_reaches_production_after_three_groups_approve(firm):
     first = firm.release("1.0.0", metrics=False)
     firm.bind()
-    asked = firm.ask(first, "staging")
-    number = asked["number"]
-    assert asked["state"] == "blocked"
-    assert {gate["name"]: gate["outcome"] for gate in asked["gates"]}["coverage"] == "inconclusive"
-    assert any("metrics" in sentence for sentence in asked["blocking"])
+    request = firm.ask(first, "staging")
+    number = request["number"]
+    assert request["state"] == "blocked"
+    assert {gate["name"]: gate["outcome"] for gate in request["gates"]}[
+        "coverage"
+    ] == "inconclusive"
+    assert any("metrics" in message for message in request["blocking"])
 
-    # Uploading what is missing re-evaluates by itself.
+    # Uploading the missing evidence reevaluates the request automatically.
     for image in first["images"]:
         firm.measure(image)
-    waiting = until(
+    waiting = wait_until(
         lambda: (
-            (now := firm.ci.get(f"change-requests/{number}/"))["state"] == "awaiting_approval"
-            and now
+            (current := firm.ci.get(f"change-requests/{number}/"))["state"] == "awaiting_approval"
+            and current
         )
     )
     assert [(rule["name"], rule["missing"]) for rule in waiting["rules"]] == [
@@ -48,38 +50,38 @@ def test_a_release_goes_from_ci_to_production_signed_by_three_functions(firm):
         ("security", 1),
     ]
 
-    # The author holds the role and is refused with the reason; an outsider sees nothing.
-    refused = firm.sign(number, "dana", status=403)
-    assert "wrote a commit" in refused["detail"]
+    # The author has the role but is denied with a reason. A non-member gets a 404.
+    error = firm.sign(number, "dana", status=403)
+    assert "authored a commit" in error["detail"]
     firm.olga.get(f"change-requests/{number}/", status=404)
 
     firm.sign(number, "tom", "sofia")
     assert firm.verdict(number)["decision"] == "deployed"
-    wanted = {image["digest"] for image in first["images"]}
-    assert firm.running("payments-staging") == wanted
+    digests = {image["digest"] for image in first["images"]}
+    assert firm.running("payments-staging") == digests
 
     promoted = firm.ask(first, "production")["number"]
     firm.sign(promoted, "tom", "sofia")
     assert firm.verdict(promoted, wait=0)["decision"] == "pending"
     firm.sign(promoted, "rashid")
     assert firm.verdict(promoted)["decision"] == "deployed"
-    assert firm.running("payments-production") == wanted
+    assert firm.running("payments-production") == digests
 
     environment = firm.ci.get("projects/payments/environments/production/")
-    assert wanted <= {
-        digest for digest in str(environment).replace("'", " ").split() if digest in wanted
+    assert digests <= {
+        digest for digest in str(environment).replace("'", " ").split() if digest in digests
     }
 
 
-def test_production_waits_for_staging(firm):
+def test_production_is_blocked_until_release_is_verified_in_staging(firm):
     release = firm.release("1.0.0")
     firm.bind()
-    asked = firm.ask(release, "production")
-    assert asked["state"] == "blocked"
-    assert "has not been deployed to staging" in " ".join(asked["blocking"])
+    request = firm.ask(release, "production")
+    assert request["state"] == "blocked"
+    assert "has not been deployed to staging" in " ".join(request["blocking"])
 
 
-def test_an_image_that_cannot_start_fails_and_what_ran_before_still_runs(firm):
+def test_crashing_image_fails_and_previous_release_is_restored(firm):
     good = firm.release("1.0.0")
     firm.bind()
     number = firm.ask(good, "staging")["number"]
@@ -93,11 +95,11 @@ def test_an_image_that_cannot_start_fails_and_what_ran_before_still_runs(firm):
     assert verdict["decision"] == "failed"
     assert firm.ci.get(f"change-requests/{number}/")["state"] == "failed"
     assert "CrashLoopBackOff" in " ".join(verdict["reasons"])
-    wanted = {image["digest"] for image in good["images"]}
-    until(lambda: firm.running("payments-staging") == wanted)
+    digests = {image["digest"] for image in good["images"]}
+    wait_until(lambda: firm.running("payments-staging") == digests)
 
 
-def test_the_log_tells_the_story_in_order(firm):
+def test_audit_log_records_the_request_lifecycle_in_order(firm):
     release = firm.release("1.0.0")
     firm.bind()
     number = firm.ask(release, "staging")["number"]
@@ -105,7 +107,7 @@ def test_the_log_tells_the_story_in_order(firm):
     firm.verdict(number)
     page = firm.admin.get("audit/events/", stream=f"change-request/{number}")
     types = [event["type"] for event in page["results"]]
-    road = [
+    lifecycle = [
         "releases.submitted",
         "releases.awaiting_approval",
         "releases.approved",
@@ -115,7 +117,7 @@ def test_the_log_tells_the_story_in_order(firm):
         "releases.verifying",
         "releases.deployed",
     ]
-    assert [kind for kind in dict.fromkeys(types) if kind in road] == road
+    assert [kind for kind in dict.fromkeys(types) if kind in lifecycle] == lifecycle
     assert [event["stream_seq"] for event in page["results"]] == list(range(1, len(types) + 1))
-    sentences = [event["sentence"] for event in page["results"]]
-    assert any(sentence.startswith("Tom approved CR-") for sentence in sentences)
+    messages = [event["sentence"] for event in page["results"]]
+    assert any(message.startswith("Tom approved CR-") for message in messages)

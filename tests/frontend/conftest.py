@@ -14,24 +14,25 @@ def axe_source():
 
 
 @pytest.fixture(scope="module")
-def address():
+def gallery_url():
     with gallery.served() as url:
         yield url
 
 
 @pytest.fixture
-def complaints():
-    """What the browser's console said: policy violations, errors."""
+def console_errors():
+    """Collect the browser's console errors, including CSP violations."""
     return []
 
 
 @pytest.fixture
-def page(browser, complaints):
+def page(browser, console_errors):
     context = browser.new_context(viewport={"width": 1440, "height": 900})
-    opened = context.new_page()
-    opened.on(
-        "console", lambda said: complaints.append(said.text) if said.type == "error" else None
+    new_page = context.new_page()
+    new_page.on(
+        "console",
+        lambda message: console_errors.append(message.text) if message.type == "error" else None,
     )
-    opened.on("pageerror", lambda error: complaints.append(str(error)))
-    yield opened
+    new_page.on("pageerror", lambda error: console_errors.append(str(error)))
+    yield new_page
     context.close()

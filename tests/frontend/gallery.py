@@ -1,8 +1,8 @@
-"""Every component with the values of an ordinary day, for the eye and for the checks of this folder.
+"""A gallery of all UI components with sample data, for visual review and browser tests.
+
+To save a screenshot of each page at two widths in both themes (requires Chromium), run:
 
     python -m tests.frontend.gallery FOLDER
-
-writes a picture of each page at two widths in both themes into FOLDER; it needs Chromium.
 """
 
 import functools
@@ -25,7 +25,7 @@ ROOT = Path(__file__).resolve().parents[2]
 PAGES = ("change_request", "inbox", "project", "parts", "sign_in", "missing")
 WIDTHS = (1440, 390)
 THEMES = ("light", "dark")
-POLICY = (
+CSP = (
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; font-src 'self'; "
     "connect-src 'self'; form-action 'self'; frame-ancestors 'none'; base-uri 'none'"
 )
@@ -36,29 +36,30 @@ def render(name: str) -> str:
         dirs=[ROOT / "templates", ROOT / "tests" / "frontend" / "gallery"],
         libraries={"ui": "catalog.templatetags.ui", "static": "django.templatetags.static"},
     )
-    given = getattr(values, name, dict)
-    context = given() | {
+    build_context = getattr(values, name, dict)
+    context = build_context() | {
         "now": values.NOW,
         "navigation": values.navigation(),
         "csrf_token": "x",
-        "form": values.Anybody(),
+        "form": values.SignInForm(),
     }
     source = {"sign_in": "sign_in.html", "missing": "404.html"}.get(name, f"{name}.html")
     return engine.get_template(source).render(Context(context))
 
 
 class Handler(http.server.SimpleHTTPRequestHandler):
-    """Serves the pages and static/ under the policy that the portal sends."""
+    """Serves the gallery pages and static/ with Gatehouse's Content Security Policy."""
 
     def do_GET(self) -> None:
         name = urlsplit(self.path).path.strip("/")
         if name not in PAGES:
+            self.path = self.path.removeprefix("/static")
             super().do_GET()
             return
         body = render(name).encode()
         self.send_response(200)
         self.send_header("Content-Type", "text/html; charset=utf-8")
-        self.send_header("Content-Security-Policy", POLICY)
+        self.send_header("Content-Security-Policy", CSP)
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
         self.wfile.write(body)
@@ -68,8 +69,8 @@ class Handler(http.server.SimpleHTTPRequestHandler):
 
 
 @contextmanager
-def served() -> Iterator[str]:
-    handler = functools.partial(Handler, directory=str(ROOT / "portal"))
+def serve() -> Iterator[str]:
+    handler = functools.partial(Handler, directory=str(ROOT / "static"))
     server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), handler)
     thread = threading.Thread(target=server.serve_forever, daemon=True)
     thread.start()
@@ -81,9 +82,11 @@ def served() -> Iterator[str]:
         server.server_close()
 
 
-def picture(folder: Path) -> None:
-    with served() as address, sync_playwright() as play:
-        browser = play.chromium.launch(executable_path="/usr/bin/chromium", args=["--no-sandbox"])
+def save_screenshots(folder: Path) -> None:
+    with serve() as url, sync_playwright() as playwright:
+        browser = playwright.chromium.launch(
+            executable_path="/usr/bin/chromium", args=["--no-sandbox"]
+        )
         for width in WIDTHS:
             for theme in THEMES:
                 page = browser.new_page(
@@ -91,7 +94,7 @@ def picture(folder: Path) -> None:
                 )
                 page.on("console", lambda message: sys.stdout.write(f"{message.text}\n"))
                 for name in PAGES:
-                    page.goto(f"{address}/{name}/")
+                    page.goto(f"{url}/{name}/")
                     page.screenshot(path=folder / f"{name}-{width}-{theme}.png", full_page=True)
                 page.close()
         browser.close()
@@ -104,4 +107,4 @@ if __name__ == "__main__":
     django.setup()
     target = Path(sys.argv[1])
     target.mkdir(parents=True, exist_ok=True)
-    picture(target)
+    save_screenshots(target)

@@ -1,4 +1,4 @@
-"""The values of an ordinary day that the gallery shows."""
+"""Sample data for the component gallery."""
 
 import functools
 from datetime import UTC, datetime, timedelta
@@ -27,13 +27,13 @@ class Decision(forms.Form):
     comment = forms.CharField(
         widget=forms.Textarea(attrs={"rows": 3}),
         required=False,
-        help_text="A rejection needs one; an approval may have one.",
+        help_text="Required to reject, optional to approve.",
     )
 
 
 class Filter(forms.Form):
     q = forms.CharField(
-        label="Words", required=False, widget=forms.TextInput(attrs={"type": "search"})
+        label="Search", required=False, widget=forms.TextInput(attrs={"type": "search"})
     )
     project = forms.ChoiceField(
         choices=[("", "All projects"), ("payments", "Payments")], required=False
@@ -42,10 +42,10 @@ class Filter(forms.Form):
 
 
 class Account(forms.Form):
-    name = forms.SlugField(help_text="Lower case, digits and hyphens.")
+    name = forms.SlugField(help_text="Lowercase letters, digits and hyphens.")
     kind = forms.ChoiceField(choices=[("ci", "CI"), ("sync", "Sync")])
     scopes = forms.MultipleChoiceField(
-        choices=[("evidence", "Upload evidence"), ("release", "Seal releases")],
+        choices=[("evidence", "Upload evidence"), ("release", "Create releases")],
         widget=forms.CheckboxSelectMultiple,
     )
     expires = forms.BooleanField(label="Expires after 90 days", required=False)
@@ -78,13 +78,13 @@ def change_request() -> dict[str, Any]:
         "phases": [
             Thing(name="Submitted", state="done", detail="09:12"),
             Thing(name="Checks", state="done", detail="5 of 5 pass"),
-            Thing(name="Approvals", state="current", detail="2 of 4 signed"),
+            Thing(name="Approvals", state="current", detail="2 of 4 approvals"),
             Thing(name="Deploy", state="waiting"),
             Thing(name="Verify", state="waiting"),
         ],
         "blocking": [
-            "No coverage report has arrived for payments-api 4.12.0. Upload one to this artifact version.",
-            "Security needs one more signature: Ada Nwosu or Tom Berger.",
+            "No coverage report for payments-api 4.12.0. Upload one to this artifact version.",
+            "Security needs 1 more approval: Ada Nwosu or Tom Berger.",
         ],
         "rows": [
             Thing(
@@ -125,23 +125,23 @@ def change_request() -> dict[str, Any]:
                 change="changed",
                 old="84.1 %",
                 new="86.7 %",
-                new_detail="2.6 points more",
+                new_detail="up 2.6 points",
             ),
             Thing(name="fraud-score", kind="model", change="removed", old="version 12", new=""),
         ],
         "gates": [
             Thing(
-                name="Coverage is at least 80 %",
+                name="Coverage is at least 80%",
                 outcome="inconclusive",
-                detail="No evidence of kind coverage stands for payments-api 4.12.0.",
+                detail="No coverage report for payments-api 4.12.0.",
                 remedy="Upload a coverage report for this version.",
                 expression="evidence.coverage.line_rate >= 0.80",
             ),
             Thing(
-                name="No critical finding",
+                name="No critical findings",
                 outcome="fail",
                 detail="The scan found 1 critical finding: CVE-2026-1187 in libxml2.",
-                remedy="Ship a version without it, or ask Risk for a waiver.",
+                remedy="Fix the vulnerability, or request a waiver from Risk.",
                 evidence_url="/",
                 evidence_label="Trivy report",
             ),
@@ -153,7 +153,7 @@ def change_request() -> dict[str, Any]:
                 evidence_label="CR-9",
             ),
             Thing(
-                name="Licences are allowed",
+                name="Licenses are allowed",
                 outcome="waived",
                 detail="GPL-3.0 in receipt-renderer.",
                 waived_by="Ines Okafor",
@@ -173,13 +173,13 @@ def change_request() -> dict[str, Any]:
                 required=2,
                 given=2,
                 missing=0,
-                sentence="2 of Engineering",
+                sentence="2 approvals from Engineering",
                 signatures=[
                     Thing(
                         name="Jonas Falk",
                         decision="approved",
                         created_at=NOW,
-                        comment="Read the diff of the acquirer client; retry budget is right.",
+                        comment="Reviewed the acquirer client changes. The retry budget is correct.",
                     ),
                     Thing(name="Priya Raman", decision="approved", created_at=NOW),
                 ],
@@ -195,20 +195,18 @@ def change_request() -> dict[str, Any]:
                         name="Tom Berger",
                         decision="approved",
                         created_at=NOW,
-                        invalidation_reason="The scan report changed after this signature.",
+                        invalidation_reason="The scan report changed after this approval.",
                     ),
                 ],
                 excluded=[
                     Thing(name="Marta Lindqvist", reason="Requested this change."),
-                    Thing(
-                        name="Sam Ortiz", reason="Wrote commit 4fe21c0, which is in this release."
-                    ),
+                    Thing(name="Sam Ortiz", reason="Authored commit 4fe21c0 in this release."),
                 ],
             ),
             Thing(name="Product owner", required=1, given=0, missing=1, eligible=[]),
         ],
         "steps": [
-            Thing(name="Take the environment", state="done", seconds=1, detail=""),
+            Thing(name="Lock the environment", state="done", seconds=1, detail=""),
             Thing(
                 name="Apply the manifests",
                 state="done",
@@ -225,7 +223,7 @@ def change_request() -> dict[str, Any]:
         ],
         "entries": [
             Thing(
-                sentence="Marta Lindqvist asked to put payments 4.12.0 on production.",
+                sentence="Marta Lindqvist requested deployment of payments 4.12.0 to production.",
                 when=NOW,
                 state="submitted",
                 actor="Marta Lindqvist",
@@ -234,7 +232,7 @@ def change_request() -> dict[str, Any]:
                 seal="sealed",
             ),
             Thing(
-                sentence="Five gates were evaluated: 3 let through, 2 hold up.",
+                sentence="Five gates were evaluated: 3 passed, 2 failed.",
                 when=NOW,
                 state="blocked",
                 actor="Gatehouse",
@@ -246,7 +244,7 @@ def change_request() -> dict[str, Any]:
                 sentence="Jonas Falk approved for Engineering.",
                 when=NOW,
                 state="approved",
-                detail="Read the diff of the acquirer client; retry budget is right.",
+                detail="Reviewed the acquirer client changes. The retry budget is correct.",
                 url="/",
                 number=4186,
                 seal="recorded",
@@ -280,7 +278,7 @@ def inbox() -> dict[str, Any]:
                 project="Payments",
                 release="4.12.0",
                 environment="production",
-                ask="Security waits for your signature.",
+                ask="Needs your approval for Security.",
                 risk="high",
                 action_label="Review",
             ),
@@ -290,7 +288,7 @@ def inbox() -> dict[str, Any]:
                 project="Credit scoring",
                 release="2026.11.3",
                 environment="staging",
-                ask="Risk and compliance waits for your signature.",
+                ask="Needs your approval for Risk and compliance.",
                 kind="emergency",
                 action_label="Review",
             ),
@@ -300,7 +298,7 @@ def inbox() -> dict[str, Any]:
                 project="Payments",
                 release="4.13.0-rc.1",
                 environment="staging",
-                ask="Your request is blocked: no coverage report has arrived.",
+                ask="No coverage report for payments-api 4.13.0-rc.1.",
                 requested_by="ci-payments",
                 requested_by_kind="service",
             ),
@@ -334,7 +332,7 @@ def project() -> dict[str, Any]:
             Thing(label="Environments", url="/", is_current=True, count=None),
             Thing(label="Releases", url="/", is_current=False, count=18),
             Thing(label="Artifacts", url="/", is_current=False, count=4),
-            Thing(label="People", url="/", is_current=False, count=14),
+            Thing(label="Members", url="/", is_current=False, count=14),
         ],
         "environments": [
             card(
@@ -361,7 +359,7 @@ def project() -> dict[str, Any]:
                 notices=[
                     Thing(
                         tone="bad",
-                        text="payments-worker runs an image that nobody approved, since 11:02.",
+                        text="payments-worker has been running an unapproved image since 11:02.",
                         title="",
                         icon="",
                     )
@@ -377,7 +375,7 @@ def project() -> dict[str, Any]:
                     Thing(
                         tone="warn",
                         title="Frozen until Monday 08:00",
-                        text="Year-end close. Ask Ines Okafor.",
+                        text="Year-end close. Contact Ines Okafor.",
                         icon="snowflake",
                     )
                 ],
@@ -436,7 +434,7 @@ def parts() -> dict[str, Any]:
                 sha256=OTHER,
                 received_at=NOW,
                 received_from="ci-payments",
-                problem="The document is not JSON: it ends after 18 bytes.",
+                problem="The report is not valid JSON: unexpected end after 18 bytes.",
                 valid_until=NOW,
                 is_expired=True,
             ),
@@ -447,8 +445,8 @@ def parts() -> dict[str, Any]:
     }
 
 
-class Anybody(forms.Form):
-    login = forms.CharField(label="Name or e-mail")
+class SignInForm(forms.Form):
+    login = forms.CharField(label="Username or email")
     password = forms.CharField(
         widget=forms.PasswordInput(attrs={"autocomplete": "current-password"})
     )
@@ -460,9 +458,9 @@ def navigation() -> Thing:
         ("Inbox", "inbox"),
         ("Projects", "stack-2"),
         ("Policies", "scale"),
-        ("Audit", "history"),
-        ("People", "users"),
-        ("Machines", "robot"),
+        ("Audit log", "history"),
+        ("Users", "users"),
+        ("Service accounts", "robot"),
     ]
     return Thing(
         main=[

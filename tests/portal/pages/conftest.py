@@ -8,18 +8,18 @@ def world(kept_world):
 
 @pytest.fixture
 def shared_world(transactional_db, kept_world):
-    """The world that a live server sees."""
+    """The sample project, visible to a live server."""
     return kept_world
 
 
 @pytest.fixture
 def as_(client):
-    """The test client, signed in as one of the cast."""
+    """Return a function that signs the test client in as the given user."""
 
     from tests import factories  # noqa: PLC0415 -- needs Django
 
-    def signed_in(username):
+    def sign_in(username):
         client.force_login(factories.person(username))
         return client
 
-    return signed_in
+    return sign_in

@@ -1,6 +1,6 @@
-"""A project as it is after some weeks: what its pages show. Built through the actions, like everything else.
+"""A sample project for page tests, built through the actions.
 
-The environments are reached by hand, so that a deployment's end is one call.
+Its environments use manual deployment, so one call completes a deployment.
 """
 
 import io
@@ -51,7 +51,7 @@ FAILED = (
 
 @dataclass
 class World:
-    """Everything by name. ``priya`` asks, ``tom`` and ``sofia`` sign, ``omar`` carries out."""
+    """The sample project. ``priya`` requests, ``tom`` and ``sofia`` approve, ``omar`` deploys."""
 
     project: Project
     staging: Environment
@@ -71,7 +71,7 @@ class World:
 
     @classmethod
     def there(cls) -> "World":
-        """The one that `make` made, as nobody has looked at it yet."""
+        """Load the project that `make` created, with fresh model instances."""
         project = Project.objects.get(slug="payments")
         return cls(project, *project.environments.order_by("position"))
 
@@ -92,11 +92,13 @@ class World:
         self.count += 1
         return factories.version(self.project, artifact, f"1.{self.count}.0", **fields)
 
-    def evidence(self, about, report=PASSED):
+    def evidence(self, subject, report=PASSED):
         kind = "metrics" if isinstance(report, dict) else "junit"
         raw = json.dumps(report).encode() if isinstance(report, dict) else report
         stream = io.BytesIO(raw)
-        return add_evidence(about, kind=kind, stream=stream, file_name=f"{kind}.xml", by=self.priya)
+        return add_evidence(
+            subject, kind=kind, stream=stream, file_name=f"{kind}.xml", by=self.priya
+        )
 
     def release(self, *versions, tested: bool = True) -> Release:
         versions = versions or (self.version(),)
@@ -111,11 +113,11 @@ class World:
             by=factories.admin(),
         )
 
-    def request(self, release: Release = None, environment=None, **more) -> ChangeRequest:
+    def request(self, release: Release = None, environment=None, **kwargs) -> ChangeRequest:
         return submit(
             release or self.release(),
             environment or self.staging,
-            **{"reason": "The spring release.", "by": self.priya, **more},
+            **{"reason": "The spring release.", "by": self.priya, **kwargs},
         )
 
     def signed(self, change_request: ChangeRequest, *usernames: str) -> ChangeRequest:

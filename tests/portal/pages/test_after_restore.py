@@ -1,4 +1,4 @@
-"""The page on which somebody confirms what runs after a restore."""
+"""The page for confirming the live state after a database restore."""
 
 import html
 
@@ -14,8 +14,8 @@ from tests import factories
 PAGE, CONFIRM = reverse("portal:after-restore"), reverse("portal:confirm-what-runs")
 
 
-def said(answer):
-    return " ".join(html.unescape(answer.content.decode()).split())
+def page_text(response):
+    return " ".join(html.unescape(response.content.decode()).split())
 
 
 @pytest.fixture
@@ -25,26 +25,30 @@ def restored(world):
         raise_integrity_alert(IntegrityAlertKind.RESTORED, RESTORE_ALERT_MESSAGE)
 
 
-def test_every_page_leads_administrators_to_it(restored, as_):
-    page = said(as_("admin").get("/"))
+def test_restore_banner_links_administrators_to_the_recovery_page(restored, as_):
+    page = page_text(as_("admin").get("/"))
     assert "The database was restored" in page
     assert f'href="{PAGE}"' in page
-    assert "Confirm what runs" not in said(as_("priya").get("/"))
+    assert "Confirm live state" not in page_text(as_("priya").get("/"))
 
 
-def test_a_confirmation_lets_changes_be_carried_out_again(world, restored, as_):
+def test_confirmation_resumes_deployments(world, restored, as_):
     client = as_("admin")
     waiting = world.request()
-    assert "I know what runs" in said(client.get(PAGE))
-    assert waiting.label in said(client.get(PAGE))  # no recovery says what happened to it since
-    answer = client.post(CONFIRM, follow=True)
-    assert answer.redirect_chain == [(PAGE, 302)]
-    assert "but for those that newer work has overtaken" in said(answer)
+    assert "Confirm live state</button>" in page_text(client.get(PAGE))
+    assert waiting.label in page_text(
+        client.get(PAGE)
+    )  # listed because no recovery data shows whether it was deployed
+    response = client.post(CONFIRM, follow=True)
+    assert response.redirect_chain == [(PAGE, 302)]
+    assert "Superseded change requests were withdrawn" in page_text(response)
     assert get_open_integrity_alerts() == []
-    assert "No restore waits" in said(client.post(CONFIRM, follow=True))
+    assert "No restore is awaiting confirmation of the live state." in page_text(
+        client.post(CONFIRM, follow=True)
+    )
 
 
-def test_nobody_else_sees_it(restored, as_):
+def test_recovery_page_is_hidden_from_other_users(restored, as_):
     for username in ("oskar", "sofia"):
         assert as_(username).get(PAGE).status_code == 404
         assert as_(username).post(CONFIRM).status_code == 404

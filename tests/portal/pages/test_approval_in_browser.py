@@ -1,4 +1,4 @@
-"""The approver's steps in Chromium: the page says what to do, axe finds nothing, it follows by itself."""
+"""Approval pages in Chromium: workflow, accessibility and live updates."""
 
 import re
 from datetime import timedelta
@@ -24,9 +24,9 @@ PHONE = {"width": 390, "height": 844}
 
 @pytest.fixture
 def sign_in(page, live_server):
-    """Open a page as one of the cast, without the sign-in form."""
+    """Return a function that signs the browser in as a user, bypassing the sign-in form."""
 
-    def signed_in(username, size=DESKTOP):
+    def sign_in_as(username, size=DESKTOP):
         client = Client()
         client.force_login(factories.person(username))
         cookie = client.cookies["sessionid"].value
@@ -34,7 +34,7 @@ def sign_in(page, live_server):
         page.set_viewport_size(size)
         return page
 
-    return signed_in
+    return sign_in_as
 
 
 @pytest.fixture
@@ -50,13 +50,13 @@ def open_request(page, change_request):
 
 @pytest.mark.parametrize("size", [DESKTOP, PHONE], ids=["desktop", "phone"])
 @pytest.mark.parametrize("theme", ["light", "dark"])
-def test_axe_finds_nothing_on_the_pages_of_auditors(size, theme, shared_world, waiting, sign_in):
+def test_auditor_pages_are_accessible(size, theme, shared_world, waiting, sign_in):
     review = open_access_review(
         shared_world.project, owner=factories.person("oskar"), by=factories.admin()
     )
     page = sign_in("oskar", size)
     page.emulate_media(color_scheme=theme)
-    for address in [
+    for url in [
         "/audit/compliance/",
         "/audit/compliance/soc2/CC8.1/",
         "/audit/compliance/soc2/CC6.4/",
@@ -65,18 +65,18 @@ def test_axe_finds_nothing_on_the_pages_of_auditors(size, theme, shared_world, w
         "/projects/payments/access/",
         f"/access-reviews/{review.pk}/",
     ]:
-        page.goto(address)
-        assert axe_violations(page) == [], address
+        page.goto(url)
+        assert axe_violations(page) == [], url
 
 
 @pytest.mark.parametrize("size", [DESKTOP, PHONE], ids=["desktop", "phone"])
 @pytest.mark.parametrize("theme", ["light", "dark"])
-def test_axe_finds_nothing_on_the_pages_of_a_project(size, theme, shared_world, waiting, sign_in):
+def test_project_pages_are_accessible(size, theme, shared_world, waiting, sign_in):
     shared_world.rejected(shared_world.request())
     version = waiting.release.items.get().artifact_version_id
     page = sign_in("priya", size)
     page.emulate_media(color_scheme=theme)
-    for address in [
+    for url in [
         "/",
         "/projects/",
         "/projects/payments/",
@@ -91,23 +91,23 @@ def test_axe_finds_nothing_on_the_pages_of_a_project(size, theme, shared_world, 
         f"/change-requests/{waiting.label}/",
         "/search/?q=2026",
     ]:
-        page.goto(address)
-        assert axe_violations(page) == [], address
+        page.goto(url)
+        assert axe_violations(page) == [], url
         width = page.evaluate("document.documentElement.scrollWidth")
-        assert width <= size["width"], f"{address} is wider than the screen"
+        assert width <= size["width"], f"{url} is wider than the screen"
 
 
 @pytest.mark.parametrize("size", [DESKTOP, PHONE], ids=["desktop", "phone"])
-def test_somebody_approves_from_the_inbox(size, shared_world, waiting, sign_in):
+def test_user_approves_from_the_inbox(size, shared_world, waiting, sign_in):
     shared_world.signed(waiting, "tom")
     page = sign_in("sofia", size)
     page.goto("/")
     page.get_by_role("link", name=re.compile("Review")).click()
-    expect(page.get_by_role("heading", name="Your decision")).to_be_visible()
+    expect(page.get_by_role("heading", name="Your review")).to_be_visible()
     page.get_by_label("Comment").fill("Read the diff.")
     assert axe_violations(page) == []
     page.get_by_role("button", name="Approve").click()
-    expect(page.get_by_text("every rule is met")).to_be_visible()
+    expect(page.get_by_text("All approval rules are met: ")).to_be_visible()
     expect(page.get_by_text("Read the diff.").first).to_be_visible()
     assert axe_violations(page) == []
     waiting.refresh_from_db()
@@ -115,20 +115,20 @@ def test_somebody_approves_from_the_inbox(size, shared_world, waiting, sign_in):
 
 
 @pytest.mark.parametrize("size", [DESKTOP, PHONE], ids=["desktop", "phone"])
-def test_a_rejection_asks_for_its_reason_and_then_is_final(size, waiting, sign_in):
+def test_rejection_requires_a_reason_and_is_final(size, waiting, sign_in):
     page = sign_in("sofia", size)
     open_request(page, waiting)
     page.get_by_role("button", name="Reject", exact=True).click()
-    expect(page.get_by_role("alert")).to_contain_text("Say why")
+    expect(page.get_by_role("alert")).to_contain_text("Enter a reason for the rejection")
     assert axe_violations(page) == []
     page.get_by_label("Comment").fill("Not before the audit.")
     page.get_by_role("button", name="Reject", exact=True).click()
-    expect(page.get_by_text("Sofia Marino rejected it")).to_be_visible()
+    expect(page.get_by_text("Rejected by Sofia Marino")).to_be_visible()
     assert axe_violations(page) == []
     assert ChangeRequest.objects.get(pk=waiting.pk).state == "rejected"
 
 
-def test_the_page_follows_the_deployment_without_being_loaded_again(shared_world, waiting, sign_in):
+def test_page_follows_the_deployment_without_a_reload(shared_world, waiting, sign_in):
     page = sign_in("sofia")
     open_request(page, waiting)
     page.get_by_label("Comment").fill("half a sen")
@@ -142,22 +142,22 @@ def test_the_page_follows_the_deployment_without_being_loaded_again(shared_world
     deployment = waiting.deployments.get()
     submit_manual_result(deployment.pk, result="succeeded", comment="", by=shared_world.omar)
     expect(page.locator("#cr-state")).to_contain_text("Deployed", timeout=15_000)
-    expect(page.locator("#cr-decision")).to_contain_text("Nothing to decide any more")
+    expect(page.locator("#cr-decision")).to_contain_text("Review closed")
     expect(page.locator("#cr-live")).not_to_have_attribute("hx-trigger", re.compile("."))
     assert axe_violations(page) == []
 
 
-def test_the_keyboard_alone_is_enough_to_sign(waiting, sign_in):
+def test_user_can_approve_with_the_keyboard(waiting, sign_in):
     page = sign_in("sofia")
     open_request(page, waiting)
     page.get_by_label("Comment").focus()
     page.keyboard.type("By hand.")
     page.keyboard.press("Tab")
     page.keyboard.press("Enter")
-    expect(page.get_by_text("Others have to sign as well.")).to_be_visible()
+    expect(page.get_by_text("More approvals are required.")).to_be_visible()
 
 
-def test_a_filter_changes_the_list_in_place(shared_world, waiting, sign_in):
+def test_filter_updates_the_list_in_place(shared_world, waiting, sign_in):
     page = sign_in("sofia")
     page.goto("/projects/payments/change-requests/")
     expect(page.get_by_role("heading", level=2)).to_have_count(2)
@@ -166,10 +166,10 @@ def test_a_filter_changes_the_list_in_place(shared_world, waiting, sign_in):
     expect(page).to_have_url(re.compile("state=awaiting_approval"))
 
 
-def test_on_a_phone_the_month_begins_with_today(shared_world, sign_in):
-    about = {"name": "Year end", "reason": "The books are closed."}
+def test_mobile_calendar_starts_with_today(shared_world, sign_in):
+    details = {"name": "Year end", "reason": "The books are closed."}
     since, priya = timezone.now() - timedelta(days=40), factories.person("priya")
-    create_period("freeze", **about, starts_at=since, projects=[shared_world.project], by=priya)
+    create_period("freeze", **details, starts_at=since, projects=[shared_world.project], by=priya)
     page = sign_in("priya", PHONE)
     page.goto("/calendar/")
     today = page.locator(".gh-day-today")
@@ -178,21 +178,22 @@ def test_on_a_phone_the_month_begins_with_today(shared_world, sign_in):
     assert today.bounding_box()["y"] == min(day.bounding_box()["y"] for day in days)
 
 
-def test_a_long_name_makes_no_month_wider_than_its_window(shared_world, sign_in):
+def test_long_window_name_does_not_overflow_the_calendar(shared_world, sign_in):
     midnight = timezone.now().replace(hour=0, minute=0, second=0, microsecond=0)
     times = {"starts_at": midnight + timedelta(hours=7), "ends_at": midnight + timedelta(hours=27)}
-    about = {"name": "Outside the nightly batch of all the branches", "reason": "It is busy then."}
-    where = {"projects": [shared_world.project], "by": factories.person("priya")}
-    create_period("window", **about, **times, **where, recurrence="FREQ=DAILY")
+    details = {
+        "name": "Outside the nightly batch of all the branches",
+        "reason": "It is busy then.",
+    }
+    scope = {"projects": [shared_world.project], "by": factories.person("priya")}
+    create_period("window", **details, **times, **scope, recurrence="FREQ=DAILY")
     page = sign_in("priya")
     page.goto("/calendar/")
     assert page.evaluate("document.documentElement.scrollWidth - window.innerWidth") <= 0
 
 
 @pytest.mark.parametrize("size", [DESKTOP, PHONE], ids=["desktop", "phone"])
-def test_the_release_of_this_morning_does_not_undo_the_hotfix_of_this_afternoon(
-    shared_world, sign_in, size
-):
+def test_approval_of_an_older_release_warns_about_undoing_a_hotfix(shared_world, sign_in, size):
     shared_world.deployed()
     tonight = timezone.now() + timedelta(hours=8)
     release = shared_world.request(not_before=tonight)
@@ -202,12 +203,14 @@ def test_the_release_of_this_morning_does_not_undo_the_hotfix_of_this_afternoon(
     hotfix = shared_world.deployed().release.items.get().artifact_version
 
     page.get_by_role("button", name="Approve").click()
-    expect(page.get_by_text("Nothing was signed")).to_be_visible()
-    expect(page.get_by_text(f"Since you looked, what runs there (now {hotfix})")).to_be_visible()
-    expect(page.get_by_text("This goes back to what is older")).to_be_visible()
+    expect(page.get_by_text("Your review was not saved")).to_be_visible()
+    expect(
+        page.get_by_text(f"Since your review, the deployed versions (now {hotfix})")
+    ).to_be_visible()
+    expect(page.get_by_text("This is a downgrade")).to_be_visible()
     assert axe_violations(page) == []
 
     page.get_by_role("button", name="Approve").click()
-    expect(page.get_by_text("Others have to sign as well")).to_be_visible()
+    expect(page.get_by_text("More approvals are required")).to_be_visible()
     release.refresh_from_db()
-    assert release.state == "awaiting_approval"  # Tom signed something else
+    assert release.state == "awaiting_approval"  # Tom approved the previous statement

@@ -1,4 +1,4 @@
-"""A release manager's Friday in Chromium: nothing goes out any more, and one repair must."""
+"""A release manager creates a freeze in Chromium and overrides it for an urgent fix."""
 
 import pytest
 from django.test import Client
@@ -11,7 +11,7 @@ pytestmark = [pytest.mark.browser, pytest.mark.slow]
 
 
 @pytest.mark.parametrize("width", [1440, 390], ids=["desktop", "phone"])
-def test_nothing_goes_out_but_the_repair(width, shared_world, page, live_server):
+def test_freeze_can_be_created_and_overridden(width, shared_world, page, live_server):
     repair = shared_world.request()
     client = Client()
     client.force_login(factories.person("priya"))
@@ -20,20 +20,20 @@ def test_nothing_goes_out_but_the_repair(width, shared_world, page, live_server)
     page.set_viewport_size({"width": width, "height": 900})
 
     page.goto("/calendar/")
-    page.get_by_role("link", name="Freeze", exact=True).click()
+    page.get_by_role("link", name="New freeze", exact=True).click()
     page.get_by_label("Name").fill("Weekend")
     page.get_by_label("Reason").fill("Nobody is here to repair it.")
     page.get_by_label("Payments").check()
-    page.get_by_role("button", name="Freeze").click()
+    page.get_by_role("button", name="Create freeze").click()
     expect(page.get_by_role("heading", name="Weekend")).to_be_visible()
 
     shared_world.signed(repair, "tom", "sofia")
     page.goto(f"/change-requests/{repair.label}/")
-    expect(page.get_by_text("The freeze Weekend holds staging").first).to_be_visible()
-    page.get_by_role("button", name="Let it through").click()
-    page.get_by_label("Why it cannot wait").fill("Nobody can pay.")
-    page.get_by_role("dialog").get_by_role("button", name="Let it through").click()
-    expect(page.get_by_text("Let through by Priya").first).to_be_visible()
+    expect(page.get_by_text("The freeze Weekend blocks staging").first).to_be_visible()
+    page.get_by_role("button", name="Override freeze").click()
+    page.get_by_role("dialog").get_by_label("Reason").fill("Nobody can pay.")
+    page.get_by_role("dialog").get_by_role("button", name="Override freeze").click()
+    expect(page.get_by_text("Restriction overridden by Priya").first).to_be_visible()
 
     page.goto("/calendar/")
     assert axe_violations(page) == []

@@ -21,78 +21,82 @@ FORMER_PAGES = """
 """
 
 
-def routes(resolver, name=""):
-    for each in resolver.url_patterns:
-        if hasattr(each, "url_patterns"):
-            yield from routes(each, f"{each.namespace}:" if each.namespace else name)
-        elif each.name:
-            yield f"{name}{each.name}"
+def list_routes(resolver, name=""):
+    for pattern in resolver.url_patterns:
+        if hasattr(pattern, "url_patterns"):
+            yield from list_routes(pattern, f"{pattern.namespace}:" if pattern.namespace else name)
+        elif pattern.name:
+            yield f"{name}{pattern.name}"
 
 
-def test_every_link_within_the_manual_leads_to_a_page_and_a_heading_that_are_there():
+def test_manual_links_point_to_existing_pages_and_headings():
     anchors = {
         name: set(re.findall(r'<h\d id="([^"]+)"', page.html))
         for name, page in load_pages().items()
     }
     assert len(anchors) > 40
-    lost = [
+    broken = [
         (name, page, anchor)
-        for name, each in load_pages().items()
-        for page, anchor in LINK.findall(each.html)
+        for name, source in load_pages().items()
+        for page, anchor in LINK.findall(source.html)
         if (page or INDEX) not in anchors or (anchor and anchor not in anchors[page or INDEX])
     ]
-    assert lost == []
+    assert broken == []
 
 
-def test_every_page_of_the_portal_leads_to_a_part_of_the_manual_that_is_there():
-    known = set(routes(get_resolver()))
-    assert [each for each in HELP_TOPICS if not any(name.startswith(each) for name in known)] == []
-    for place in HELP_TOPICS.values():
-        name, _, anchor = place.partition("#")
+def test_help_topics_map_existing_routes_to_existing_sections():
+    route_names = set(list_routes(get_resolver()))
+    assert [
+        pattern
+        for pattern in HELP_TOPICS
+        if not any(name.startswith(pattern) for name in route_names)
+    ] == []
+    for topic in HELP_TOPICS.values():
+        name, _, anchor = topic.partition("#")
         assert name in load_pages()
-        assert not anchor or f'id="{anchor}"' in load_pages()[name].html, place
+        assert not anchor or f'id="{anchor}"' in load_pages()[name].html, topic
     assert help_for("deployments:findings") == "/help/guides/drift/#findings"
     assert help_for("nothing") == "/help/"
 
 
-def test_words_are_found_where_they_are_explained():
+def test_search_ranks_the_explaining_page_first():
     assert search("compensating control")[0].page == "reference/glossary"
     assert search("change window")[0].page == "guides/calendar"
-    rollout = next(each for each in search("rollout") if each.page == "reference/glossary")
+    rollout = next(section for section in search("rollout") if section.page == "reference/glossary")
     assert rollout.excerpt.startswith("… Rollout The replacement of")
     assert search("") == search("never written anywhere") == []
 
 
 @pytest.mark.django_db
-def test_the_manual_is_read_and_searched_in_the_portal(world, as_):
+def test_manual_can_be_read_and_searched_in_the_ui(world, as_):
     client = as_("tom")
     page = client.get("/").content.decode()
     assert 'href="/help/guides/approvals/"' in page
     assert "Separation of duties" in client.get("/help/guides/approvals/").content.decode()
-    found = client.get("/help/", {"q": "<b>freeze"}).content.decode()
-    assert "&lt;b&gt;freeze" in found
-    assert "<b>freeze" not in found
+    results = client.get("/help/", {"q": "<b>freeze"}).content.decode()
+    assert "&lt;b&gt;freeze" in results
+    assert "<b>freeze" not in results
     assert client.get("/help/nowhere/").status_code == 404
     assert client.get("/help/../settings/").status_code == 404
 
 
-def test_axe_finds_nothing_in_the_manual(page, shared_world, live_server, client):
+def test_manual_pages_are_accessible(page, shared_world, live_server, client):
     client.force_login(shared_world.priya)
     cookie = client.cookies["sessionid"].value
     page.context.add_cookies([{"name": "sessionid", "value": cookie, "url": live_server.url}])
-    for address in ("/help/", "/help/reference/evidence-formats/", "/help/?q=freeze"):
-        page.goto(address)
+    for url in ("/help/", "/help/reference/evidence-formats/", "/help/?q=freeze"):
+        page.goto(url)
         assert axe_violations(page) == []
 
 
-def test_the_search_finds_signs_as_they_are_written():
+def test_search_matches_punctuation_literally():
     assert search("drift.columns.<name>")
 
 
 def test_navigation_lists_every_topic_once():
-    listed = [page.name for topics in load_navigation().values() for page in topics]
+    listed_names = [page.name for topics in load_navigation().values() for page in topics]
     topics = [name for name in load_pages() if "/" in name and not name.startswith("adr/")]
-    assert sorted(listed) == sorted(topics)
+    assert sorted(listed_names) == sorted(topics)
 
 
 @pytest.mark.django_db

@@ -1,4 +1,4 @@
-"""The inbox is the one place: whatever concerns somebody stands there until it is done."""
+"""The inbox lists each user's tasks and open requests until they are done."""
 
 from datetime import timedelta
 
@@ -17,14 +17,21 @@ from tests.support.browser import axe_violations
 COMMITS_OF_TOM = [{"name": "Tom Becker", "email": "tom@example.com"}]
 
 
-def inbox(username):
-    """Return the labels under the headings."""
-    found = load_inbox(factories.person(username), 0)
-    return {each.section.title: [request.label for request in each.rows] for each in found.sections}
+def get_sections(username):
+    """Return the user's request labels by section title."""
+    result = load_inbox(factories.person(username), 0)
+    return {
+        section.section.title: [request.label for request in section.rows]
+        for section in result.sections
+    }
 
 
-def sentence(username, request):
-    rows = [row for each in load_inbox(factories.person(username), 0).sections for row in each.rows]
+def get_row_message(username, request):
+    rows = [
+        row
+        for section in load_inbox(factories.person(username), 0).sections
+        for row in section.rows
+    ]
     return next(row.ask for row in rows if row.label == request.label)
 
 
@@ -33,58 +40,64 @@ def pipeline(world):
     return factories.service_account(world.project).user
 
 
-def test_a_task_by_hand_stands_in_the_inbox_of_those_who_may_do_it(world, as_):
+def test_manual_deployment_appears_in_deployers_inbox(world, as_):
     request = world.request()
     deployment = world.begun(request)
-    assert inbox("omar") == {"To carry out by hand": [request.label]}
+    assert get_sections("omar") == {"Manual deployments": [request.label]}
     assert count_pending_tasks(world.omar) == 1
     text = as_("omar").get("/").content.decode()
-    assert "Carry out" in text
-    assert "say how it went until" in text
-    assert "To carry out by hand" not in inbox("vera") | inbox("sofia")
+    assert ">Deploy<" in text
+    assert "report the result by" in text
+    assert "Manual deployments" not in get_sections("vera") | get_sections("sofia")
     submit_manual_result(deployment.pk, result="succeeded", by=world.omar)
-    assert inbox("omar") == {}
+    assert get_sections("omar") == {}
     assert count_pending_tasks(world.omar) == 0
 
 
-def test_what_somebody_signed_stays_until_the_others_have(world):
+def test_approved_request_stays_in_progress_for_its_approver(world):
     request = world.signed(world.request(), "sofia")
-    assert inbox("sofia") == {"On its way": [request.label]}
-    assert sentence("sofia", request) == "You have signed. Waits for Engineering."
+    assert get_sections("sofia") == {"In progress": [request.label]}
+    assert (
+        get_row_message("sofia", request)
+        == "You approved this request. Awaiting approval from Engineering."
+    )
     world.signed(request, "tom")
-    assert inbox("sofia") == {"On its way": [request.label]}
+    assert get_sections("sofia") == {"In progress": [request.label]}
 
 
-def test_what_a_pipeline_asked_for_stands_with_those_whose_commits_are_in_it(world, pipeline):
+def test_pipeline_request_appears_in_commit_authors_inbox(world, pipeline):
     factories.member("dana", world.project, "developer")
     version = world.version(authors=COMMITS_OF_TOM)
     waiting = world.request(world.release(version), by=pipeline)
     blocked = world.request(
         world.release(world.version(authors=COMMITS_OF_TOM), tested=False), by=pipeline
     )
-    assert inbox("tom") == {"Yours, and stuck": [blocked.label], "On its way": [waiting.label]}
-    assert "No JUnit report" in sentence("tom", blocked)
-    assert inbox("priya") == {"On its way": [waiting.label]}, "she uploaded its report"
-    assert inbox("vera") == {}
+    assert get_sections("tom") == {
+        "Blocked requests": [blocked.label],
+        "In progress": [waiting.label],
+    }
+    assert "No JUnit report" in get_row_message("tom", blocked)
+    assert get_sections("priya") == {"In progress": [waiting.label]}, "she uploaded its report"
+    assert get_sections("vera") == {}
     world.rejected(waiting)
-    assert inbox("tom") == {"Yours, and stuck": [blocked.label, waiting.label]}
-    assert sentence("tom", waiting) == "Not before the audit."
+    assert get_sections("tom") == {"Blocked requests": [blocked.label, waiting.label]}
+    assert get_row_message("tom", waiting) == "Not before the audit."
 
 
-def test_a_scheduled_change_says_when_it_begins(world):
+def test_scheduled_request_shows_its_start_time(world):
     request = world.signed(world.request(not_before=timezone.now() + timedelta(days=2)))
-    assert "It may begin at" in sentence("sofia", request)
+    assert "Scheduled to start at" in get_row_message("sofia", request)
 
 
-def test_nothing_stands_in_the_inbox_twice(world):
+def test_request_appears_in_only_one_section(world):
     world.deployed(), world.begun(world.request()), world.request(), world.rejected(world.request())
     world.request(world.release(tested=False))
     for username in ("priya", "tom", "sofia", "omar", "admin"):
-        shown = [label for labels in inbox(username).values() for label in labels]
-        assert len(shown) == len(set(shown)), username
+        listed_labels = [label for labels in get_sections(username).values() for label in labels]
+        assert len(listed_labels) == len(set(listed_labels)), username
 
 
-def test_a_section_more_is_one_file_more(world, tmp_path, monkeypatch):
+def test_new_section_needs_only_one_module(world, tmp_path, monkeypatch):
     (tmp_path / "everything.py").write_text(
         "from portal.inbox.section import Section\n"
         "class Everything(Section):\n"
@@ -98,35 +111,37 @@ def test_a_section_more_is_one_file_more(world, tmp_path, monkeypatch):
     get_inbox_sections.cache_clear()
     try:
         request = world.request()
-        assert inbox("vera") == {"Everything": [request.label]}
+        assert get_sections("vera") == {"Everything": [request.label]}
         assert count_pending_tasks(world.vera) == 1
     finally:
         get_inbox_sections.cache_clear()
 
 
-def test_an_open_inbox_is_told_what_is_new_and_only_that(world, as_):
+def test_inbox_poll_returns_204_until_the_inbox_changes(world, as_):
     client = as_("sofia")
     page = client.get("/")
     assert "no-store" in page["Cache-Control"]
-    asked = page.content.decode().partition('hx-get="')[2].partition('"')[0].replace("&amp;", "&")
-    assert client.get(asked).status_code == 204
+    poll_url = (
+        page.content.decode().partition('hx-get="')[2].partition('"')[0].replace("&amp;", "&")
+    )
+    assert client.get(poll_url).status_code == 204
     request = world.request()
-    text = client.get(asked).content.decode()
+    text = client.get(poll_url).content.decode()
     assert "<title>(1) Inbox" in text
     assert request.label in text
     assert 'id="gh-waiting" hx-swap-oob="true"' in text
 
 
-def test_an_inbox_without_such_a_page_shows_its_first(world, as_):
+def test_invalid_page_number_shows_the_first_page(world, as_):
     request = world.request()
-    for asked in ("99", "x", "-1", "0", "²", "9" * 50):
-        assert request.label in as_("sofia").get("/", {"page": asked}).content.decode()
+    for page_number in ("99", "x", "-1", "0", "²", "9" * 50):
+        assert request.label in as_("sofia").get("/", {"page": page_number}).content.decode()
     assert as_("sofia").get(reverse("portal:live-inbox")).status_code == 200
 
 
 @pytest.mark.browser
 @pytest.mark.slow
-def test_an_inbox_is_right_when_somebody_goes_back_to_it_and_while_it_is_open(shared_world, page):
+def test_inbox_updates_after_back_navigation_and_while_open(shared_world, page):
     first = shared_world.request()
     page.goto("/")
     page.fill("input[name=login]", "sofia")
@@ -134,11 +149,13 @@ def test_an_inbox_is_right_when_somebody_goes_back_to_it_and_while_it_is_open(sh
     page.press("input[name=password]", "Enter")
     page.get_by_role("link", name=f"Review {first.label}").click()
     page.get_by_role("button", name="Approve").click()
-    expect(page.get_by_text("Others have to sign as well.")).to_be_visible()
+    expect(page.get_by_text("More approvals are required.")).to_be_visible()
     page.go_back()
     page.go_back()
-    expect(page.get_by_text("Nothing waits for you")).to_be_visible()
-    expect(page.get_by_text("You have signed. Waits for Engineering.")).to_be_visible()
+    expect(page.get_by_text("No pending tasks")).to_be_visible()
+    expect(
+        page.get_by_text("You approved this request. Awaiting approval from Engineering.")
+    ).to_be_visible()
     assert axe_violations(page) == []
 
     second = shared_world.request()

@@ -1,4 +1,4 @@
-"""The pages of lineage: read, refused, the same cost at any size, and in Chromium with axe."""
+"""Lineage pages: content, access control, query counts and accessibility."""
 
 import io
 from itertools import product
@@ -25,23 +25,23 @@ PIPELINE = lock(ONE) + (
 )
 
 
-class Stage:
-    """What ``recorded`` asks of a scene."""
+class ScenarioAdapter:
+    """The scenario attributes that ``recorded`` requires."""
 
     def __init__(self, world):
         self.project, self.admin, self.count = world.project, factories.admin(), world.count
 
 
-def trained(world, **record):
+def create_trained_model(world, **record):
     version = world.version("credit", kind="model")
-    known = recorded(
-        Stage(world), version, run_id=f"{version.pk:032}", run_name="night run", **record
+    model_version = recorded(
+        ScenarioAdapter(world), version, run_id=f"{version.pk:032}", run_name="night run", **record
     )
     add_evidence(version, kind="dvc", stream=io.BytesIO(PIPELINE), by=world.priya)
-    return version, known
+    return version, model_version
 
 
-def addresses(version, record):
+def lineage_urls(version, record):
     return [
         f"/artifact-versions/{version.pk}/lineage/",
         f"/model-versions/{record.pk}/lineage/",
@@ -49,59 +49,59 @@ def addresses(version, record):
     ]
 
 
-def test_the_graph_is_read_from_left_to_right(world, as_):
-    version, record = trained(world)
+def test_graph_orders_nodes_from_datasets_to_deployments(world, as_):
+    version, record = create_trained_model(world)
     done = world.deployed(world.request(world.release(version, world.version())))
-    page = as_("vera").get(addresses(version, record)[1]).content.decode()
+    page = as_("vera").get(lineage_urls(version, record)[1]).content.decode()
     order = ["data/loans.parquet", "data/features", "night run", done.release.version]
-    places = [page.index(f">{name}<") for name in order]
-    assert places == sorted(places)
-    assert done.label in page[places[-1] :]
+    positions = [page.index(f">{name}<") for name in order]
+    assert positions == sorted(positions)
+    assert done.label in page[positions[-1] :]
     assert "from data/features, data/unnamed.csv" in page
     assert "no digest" in page
-    assert "Serves now" in page
+    assert "Serving" in page
     assert reverse("releases:release", args=["payments", done.release.version]) in page
 
 
-def test_the_page_of_a_model_version_leads_to_its_lineage(world, as_):
-    version, record = trained(world)
+def test_model_version_page_links_to_its_lineage(world, as_):
+    version, record = create_trained_model(world)
     page = as_("vera").get(f"/model-versions/{record.pk}/").content.decode()
-    assert f'href="{addresses(version, record)[1]}"' in page
-    assert "nowhere" in page
+    assert f'href="{lineage_urls(version, record)[1]}"' in page
+    assert '<dt>Deployed to</dt> <dd> <span class="gh-quiet">not deployed' in " ".join(page.split())
 
 
-def test_outsiders_see_none_of_it(world, as_):
-    for address in addresses(*trained(world)):
-        assert as_("olga").get(address).status_code == 404, address
+def test_non_member_gets_404(world, as_):
+    for url in lineage_urls(*create_trained_model(world)):
+        assert as_("olga").get(url).status_code == 404, url
 
 
 @pytest.mark.slow
-def test_lineage_costs_the_same_with_more_in_it(world, as_):
-    version, record = trained(world)
+def test_lineage_query_count_is_constant(world, as_):
+    version, record = create_trained_model(world)
     client = as_("vera")
     world.deployed(world.request(world.release(version, world.version())))
-    few = [cost(client, address) for address in addresses(version, record)]
+    few = [cost(client, url) for url in lineage_urls(version, record)]
     for number in range(3):
         world.deployed(world.request(world.release(version, world.version(f"part-{number}"))))
-    assert [cost(client, address) for address in addresses(version, record)] == few
+    assert [cost(client, url) for url in lineage_urls(version, record)] == few
     assert max(few) <= 16
 
 
 @pytest.mark.browser
-def test_axe_finds_nothing_on_the_pages_of_lineage(shared_world, sign_in):
-    """One world for both sizes and both themes: to make one costs more than to look at it."""
-    version, record = trained(shared_world)
+def test_lineage_pages_are_accessible(shared_world, sign_in):
+    """Check both sizes and themes in one test, because the setup is slower than the checks."""
+    version, record = create_trained_model(shared_world)
     release = shared_world.release(version, shared_world.version())
     shared_world.deployed(shared_world.request(release))
-    _, graph, environment = addresses(version, record)
+    _, graph, environment = lineage_urls(version, record)
     for size, theme in product((DESKTOP, PHONE), ("light", "dark")):
         page = sign_in("vera", size)
         page.emulate_media(color_scheme=theme)
-        for address in (graph, environment):
-            page.goto(address)
-            assert axe_violations(page) == [], address
+        for url in (graph, environment):
+            page.goto(url)
+            assert axe_violations(page) == [], url
             width = page.evaluate("document.documentElement.scrollWidth")
-            assert width <= size["width"], f"{address} is wider than the screen"
+            assert width <= size["width"], f"{url} is wider than the screen"
         page.goto(graph)
         link = page.locator(".gh-node a").first
         link.focus()

@@ -1,4 +1,4 @@
-"""Nobody's first page is a dead end; lists say what runs and what is wrong; people are asked for by name."""
+"""Inbox quick links, the project and finding lists, and looking up users by name."""
 
 import pytest
 from django.urls import reverse
@@ -9,78 +9,78 @@ from catalog.actions.update_user import update_user
 from deployments.findings.transitions import close_finding, open_finding
 from models_registry.models import Severity
 from tests import factories
-from tests.portal.pages.test_quarantine import said
+from tests.portal.pages.test_quarantine import page_text
 from tests.portal.pages.test_query_counts import cost
 
-SAID = "It keeps restarting."
+MESSAGE = "It keeps restarting."
 
 
-def found_in(environment, place="api/app"):
-    wrong = {"severity": Severity.HIGH, "sentence": SAID, "facts": {}}
-    return open_finding(environment, "degraded", place=place, **wrong)
+def open_degraded_finding(environment, place="api/app"):
+    fields = {"severity": Severity.HIGH, "sentence": MESSAGE, "facts": {}}
+    return open_finding(environment, "degraded", place=place, **fields)
 
 
 @pytest.fixture
-def wrong(world):
-    """Something that runs in staging otherwise than it should."""
-    return found_in(world.staging)
+def finding(world):
+    """Open a finding in staging."""
+    return open_degraded_finding(world.staging)
 
 
-def leads(client):
-    return [lead.route for lead in client.get("/").context.get("leads", ())]
+def get_quick_links(client):
+    return [link.route for link in client.get("/").context.get("leads", ())]
 
 
-def test_an_inbox_without_work_leads_to_what_somebody_with_these_rights_comes_for(world, as_):
-    assert leads(as_("audrey"))[:3] == ["audit:events", "audit:compliance", "audit:packs"]
-    assert "audit:events" not in leads(as_("vera"))
-    assert leads(as_("vera"))[0] == "catalog:projects"
+def test_empty_inbox_shows_quick_links_for_the_users_permissions(world, as_):
+    assert get_quick_links(as_("audrey"))[:3] == ["audit:events", "audit:compliance", "audit:packs"]
+    assert "audit:events" not in get_quick_links(as_("vera"))
+    assert get_quick_links(as_("vera"))[0] == "catalog:projects"
 
 
-def test_an_administrator_is_led_to_how_the_portal_is(world, client):
+def test_administrator_gets_a_quick_link_to_system_status(world, client):
     client.force_login(factories.admin())
-    assert leads(client)[0] == "portal:system"
+    assert get_quick_links(client)[0] == "portal:system"
 
 
-def test_whoever_has_work_sees_the_work_alone(world, as_):
+def test_quick_links_are_hidden_when_tasks_are_pending(world, as_):
     world.request()
-    assert leads(as_("sofia")) == []
+    assert get_quick_links(as_("sofia")) == []
 
 
-def test_the_list_of_projects_says_what_runs_in_each_environment(world, as_, wrong):
+def test_project_list_shows_the_release_in_each_environment(world, as_, finding):
     done = world.deployed()
-    page = said(as_("vera").get("/projects/"))
+    page = page_text(as_("vera").get("/projects/"))
     assert f"staging</a> {done.release.version}" in page
     assert "1 finding" in page
-    assert "nothing yet" in page
+    assert "(no release)" in page
 
 
-def test_findings_are_listed_with_what_became_of_them(world, as_, wrong):
-    address = reverse("deployments:findings")
-    assert SAID in said(as_("vera").get(address))
-    assert SAID not in said(as_("vera").get(address, {"state": "over"}))
-    close_finding(wrong, "It runs again.")
-    assert "Nothing is found" in said(as_("vera").get(address))
-    assert SAID in said(as_("vera").get(address, {"state": "over"}))
-    assert "Nothing is found" in said(as_("olga").get(address, {"state": "any"}))
-    assert as_("vera").get(address, {"project": "nothing"}).status_code == 200
+def test_findings_can_be_filtered_by_state(world, as_, finding):
+    url = reverse("deployments:findings")
+    assert MESSAGE in page_text(as_("vera").get(url))
+    assert MESSAGE not in page_text(as_("vera").get(url, {"state": "over"}))
+    close_finding(finding, "It runs again.")
+    assert "No findings" in page_text(as_("vera").get(url))
+    assert MESSAGE in page_text(as_("vera").get(url, {"state": "over"}))
+    assert "No findings" in page_text(as_("olga").get(url, {"state": "any"}))
+    assert as_("vera").get(url, {"project": "nothing"}).status_code == 200
 
 
-def test_the_list_of_findings_costs_the_same_with_more_on_it(world, as_, wrong):
-    address = reverse("deployments:findings")
-    few = cost(as_("vera"), address)
+def test_finding_list_query_count_is_constant(world, as_, finding):
+    url = reverse("deployments:findings")
+    few = cost(as_("vera"), url)
     for number in range(5):
-        found_in(world.staging, f"api/{number}")
-    assert cost(as_("vera"), address) == few
+        open_degraded_finding(world.staging, f"api/{number}")
+    assert cost(as_("vera"), url) == few
 
 
-def test_the_log_is_asked_for_a_person_by_name(world):
-    def asked(typed):
-        form = EventFilter(AuditScope(is_global=True, projects=()), {"person": typed})
+def test_audit_log_filter_resolves_users_by_name(world):
+    def resolve(name):
+        form = EventFilter(AuditScope(is_global=True, projects=()), {"person": name})
         return form.cleaned_data["person"] if form.is_valid() else form.errors["person"][0]
 
-    for typed in ("tom", "Tom Becker", "tom becker", world.tom.pseudonym):
-        assert asked(typed) == world.tom.pseudonym
-    assert "nobody is called so" in asked("Tom Bombadil")
+    for name in ("tom", "Tom Becker", "tom becker", world.tom.pseudonym):
+        assert resolve(name) == world.tom.pseudonym
+    assert "No user has that name" in resolve("Tom Bombadil")
     update_user(factories.person("vera"), full_name="Tom Becker", by=factories.admin())
-    assert "Several people are called so" in asked("Tom Becker")
-    assert asked("tom") == world.tom.pseudonym
+    assert "Several users have that name" in resolve("Tom Becker")
+    assert resolve("tom") == world.tom.pseudonym

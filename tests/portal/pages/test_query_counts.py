@@ -1,4 +1,4 @@
-"""A page costs the same number of queries however much there is."""
+"""Page query counts do not grow with the amount of data."""
 
 import pytest
 from django.db import connection
@@ -6,34 +6,34 @@ from django.test.utils import CaptureQueriesContext
 from django.urls import reverse
 
 FEW, MANY = 2, 10
-LIMIT = 8
-_LEFT_OUT = ("django_session", 'FROM "catalog_user" WHERE "catalog_user"."id" =', "SAVEPOINT")
+MAX_QUERIES = 8
+_EXCLUDED = ("django_session", 'FROM "catalog_user" WHERE "catalog_user"."id" =', "SAVEPOINT")
 
 
-def cost(client, address, left_out=_LEFT_OUT) -> int:
-    """Queries; those for the session and whoever is signed in are left out unless told otherwise."""
-    client.get(address)  # whatever a process remembers, it remembers now
-    with CaptureQueriesContext(connection) as seen:
-        assert client.get(address).status_code in {200, 286}, address
-    return sum(not any(word in query["sql"] for word in left_out) for query in seen)
+def cost(client, url, left_out=_EXCLUDED) -> int:
+    """Count a page's queries, by default excluding those for the session and current user."""
+    client.get(url)  # warm the in-process caches
+    with CaptureQueriesContext(connection) as queries:
+        assert client.get(url).status_code in {200, 286}, url
+    return sum(not any(word in query["sql"] for word in left_out) for query in queries)
 
 
 @pytest.fixture
-def costs(world, as_):
-    """The pages' costs with a few things and with many, as (few, many) by route."""
+def measure_queries(world, as_):
+    """Return a function that measures query counts by page, as (small data, large data)."""
 
     def measure(username, pages):
         client = as_(username)
-        grow(world, FEW)
-        few = {name: cost(client, address) for name, address in pages().items()}
-        grow(world, MANY)
-        many = {name: cost(client, address) for name, address in pages().items()}
+        add_requests(world, FEW)
+        few = {name: cost(client, url) for name, url in pages().items()}
+        add_requests(world, MANY)
+        many = {name: cost(client, url) for name, url in pages().items()}
         return {name: (few[name], many[name]) for name in few}
 
     return measure
 
 
-def grow(world, number):
+def add_requests(world, number):
     for _ in range(number):
         world.deployed(world.request(world.release(world.version(), world.version("worker"))))
         world.request()
@@ -43,7 +43,7 @@ def grow(world, number):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("username", ["priya", "tom"])
-def test_no_page_asks_more_often_when_there_is_more(username, world, costs):
+def test_page_query_counts_are_constant(username, world, measure_queries):
     done = world.deployed()
     slug, version = world.project.slug, done.release.items.get().artifact_version
 
@@ -66,32 +66,32 @@ def test_no_page_asks_more_often_when_there_is_more(username, world, costs):
             "new-release": reverse("releases:new-release", args=[slug]),
         }
 
-    found = costs(
+    counts = measure_queries(
         username, pages if username == "priya" else lambda: dict(list(pages().items())[:-1])
     )
-    assert {name: pair for name, pair in found.items() if pair[0] != pair[1]} == {}
-    assert {name: pair for name, pair in found.items() if pair[1] > LIMIT} == {}
+    assert {name: pair for name, pair in counts.items() if pair[0] != pair[1]} == {}
+    assert {name: pair for name, pair in counts.items() if pair[1] > MAX_QUERIES} == {}
 
 
 @pytest.mark.slow
-def test_the_page_of_a_change_request_costs_the_same_with_more_on_it(world, as_):
+def test_change_request_query_count_is_constant(world, as_):
     client = as_("tom")
     small = world.request(world.release())
     versions = [world.version(f"part-{number}") for number in range(8)]
     large = world.request(world.release(*versions))
     world.signed(large, "sofia")
     world.deployed()
-    addresses = [reverse("portal:change-request", args=[each.number]) for each in (small, large)]
-    few, many = (cost(client, address) for address in addresses)
+    urls = [reverse("portal:change-request", args=[request.number]) for request in (small, large)]
+    few, many = (cost(client, url) for url in urls)
     assert few == many
-    assert many <= LIMIT
+    assert many <= MAX_QUERIES
 
 
 @pytest.mark.slow
-def test_the_pages_people_work_with_take_eight_queries_with_session_and_person(world, as_):
+def test_main_pages_use_at_most_eight_queries_including_session_and_user(world, as_):
     client = as_("priya")
     waiting, done = world.request(), world.deployed()
-    addresses = ["/", "/change-requests/", reverse("portal:project", args=[world.project.slug])]
-    addresses += [reverse("portal:change-request", args=[each.number]) for each in (waiting, done)]
-    for address in addresses:
-        assert cost(client, address, left_out=()) <= LIMIT, address
+    urls = ["/", "/change-requests/", reverse("portal:project", args=[world.project.slug])]
+    urls += [reverse("portal:change-request", args=[request.number]) for request in (waiting, done)]
+    for url in urls:
+        assert cost(client, url, left_out=()) <= MAX_QUERIES, url

@@ -1,4 +1,4 @@
-"""Every page renders for somebody with a role, and is not there for somebody without."""
+"""Project pages render for members and return 404 for non-members."""
 
 import pytest
 from django.urls import reverse
@@ -8,7 +8,7 @@ from tests import factories
 
 @pytest.fixture
 def pages(world):
-    """Every page of the project by its address."""
+    """Return the URLs of the project's pages."""
     done = world.deployed(world.request(world.release(world.version(), world.version("worker"))))
     world.rejected(world.request())
     waiting = world.request(done.release, world.production)
@@ -30,61 +30,61 @@ def pages(world):
     ]
 
 
-OF_EVERYBODY = ["portal:inbox", "portal:search", "catalog:projects", "portal:changes"]
+GLOBAL_ROUTES = ["portal:inbox", "portal:search", "catalog:projects", "portal:changes"]
 
 
 @pytest.mark.parametrize("username", ["vera", "tom", "sofia", "priya", "oskar", "audrey"])
-def test_a_page_is_there_for_every_role_of_the_project(username, pages, as_):
+def test_project_pages_render_for_every_role(username, pages, as_):
     client = as_(username)
-    for address in pages:
-        assert client.get(address).status_code in {200, 286}, address
+    for url in pages:
+        assert client.get(url).status_code in {200, 286}, url
 
 
-def test_a_page_of_a_project_is_not_there_for_an_outsider(pages, as_):
+def test_project_pages_return_404_for_a_non_member(pages, as_):
     client = as_("olga")
-    for address in pages:
-        assert client.get(address).status_code == 404, address
+    for url in pages:
+        assert client.get(url).status_code == 404, url
 
 
-def test_whoever_has_not_signed_in_is_led_to_the_sign_in_and_back(pages, client):
-    for address in [*pages, *map(reverse, OF_EVERYBODY)]:
-        answer = client.get(address)
-        assert answer.status_code == 302, address
-        assert answer["Location"].startswith("/accounts/login/?next="), address
+def test_anonymous_user_is_redirected_to_sign_in_with_next_url(pages, client):
+    for url in [*pages, *map(reverse, GLOBAL_ROUTES)]:
+        response = client.get(url)
+        assert response.status_code == 302, url
+        assert response["Location"].startswith("/accounts/login/?next="), url
 
 
-@pytest.mark.parametrize("route", OF_EVERYBODY)
+@pytest.mark.parametrize("route", GLOBAL_ROUTES)
 @pytest.mark.parametrize("username", ["olga", "tom"])
-def test_the_pages_over_all_projects_are_there_for_everybody(route, username, world, as_):
+def test_global_pages_render_for_every_user(route, username, world, as_):
     world.request()
-    answer = as_(username).get(reverse(route))
-    assert answer.status_code == 200
-    assert ("2026." in answer.content.decode()) == (
+    response = as_(username).get(reverse(route))
+    assert response.status_code == 200
+    assert ("2026." in response.content.decode()) == (
         username == "tom" and route not in {"portal:search", "catalog:projects"}
     )
 
 
 @pytest.mark.parametrize("address", ["/change-requests/CR-1{0}/", "/change-requests/cr-1{0}/"])
-def test_a_change_request_that_is_not_there_is_404(address, world, as_):
-    assert as_("tom").get(address.format("9" * 17)).status_code == 404
+def test_unknown_change_request_returns_404(url, world, as_):
+    assert as_("tom").get(url.format("9" * 17)).status_code == 404
 
 
-def test_a_number_without_its_letters_is_the_same_page(world, as_):
+def test_change_request_url_works_without_the_prefix(world, as_):
     number = world.request().number
     client = as_("vera")
     assert client.get(f"/change-requests/{number}/").status_code == 200
     assert client.get(f"/change-requests/CR-{number}/").status_code == 200
 
 
-def test_raw_evidence_is_saved_and_never_shown(world, as_):
+def test_raw_evidence_is_served_as_an_attachment(world, as_):
     evidence = world.evidence(world.version())
-    answer = as_("vera").get(reverse("releases:evidence-raw", args=[evidence.pk]))
-    assert answer["Content-Disposition"].startswith("attachment")
-    assert answer["Content-Type"] == "application/octet-stream"
-    assert b"".join(answer.streaming_content).startswith(b"<testsuite")
+    response = as_("vera").get(reverse("releases:evidence-raw", args=[evidence.pk]))
+    assert response["Content-Disposition"].startswith("attachment")
+    assert response["Content-Type"] == "application/octet-stream"
+    assert b"".join(response.streaming_content).startswith(b"<testsuite")
     assert as_("olga").get(reverse("releases:evidence-raw", args=[evidence.pk])).status_code == 404
 
 
-def test_a_superuser_without_projects_is_told_to_begin_with_one(db, client):
+def test_superuser_without_projects_is_prompted_to_create_one(db, client):
     client.force_login(factories.admin())
-    assert "Begin with a project" in client.get("/").content.decode()
+    assert "Create your first project" in client.get("/").content.decode()

@@ -1,4 +1,4 @@
-"""A team drops what its pipeline left: it sees what each file was taken for, mends one, and goes on."""
+"""Uploading reports and editing policies in Chromium."""
 
 import json
 
@@ -16,12 +16,12 @@ from tests.support.browser import axe_violations
 pytestmark = [pytest.mark.browser, pytest.mark.slow]
 
 
-def sent(name, raw):
+def file_payload(name, raw):
     data = raw if isinstance(raw, bytes) else json.dumps(raw).encode()
     return {"name": name, "mimeType": "application/octet-stream", "buffer": data}
 
 
-def signed_in(page, live_server, username):
+def sign_in(page, live_server, username):
     client = Client()
     client.force_login(factories.person(username))
     cookie = client.cookies["sessionid"].value
@@ -29,7 +29,7 @@ def signed_in(page, live_server, username):
     return page
 
 
-def test_a_folder_of_reports_is_sorted_by_itself(shared_world, page, live_server):
+def test_report_kinds_are_detected_on_upload(shared_world, page, live_server):
     key = KeySigner()
     add_trusted_signer(
         shared_world.project,
@@ -38,37 +38,37 @@ def test_a_folder_of_reports_is_sorted_by_itself(shared_world, page, live_server
         by=factories.person("oskar"),
     )
     version = shared_world.version()
-    page = signed_in(page, live_server, "tom")
+    page = sign_in(page, live_server, "tom")
     page.goto(f"/artifact-versions/{version.pk}/")
     reports = [
-        sent("unit.xml", FAILED),
-        sent("lcov.info", b"SF:a.c\nDA:1,1\nend_of_record\n"),
-        sent("provenance.json", key.sign(statement(version.digest))),
-        sent("notes.txt", b"hello"),
+        file_payload("unit.xml", FAILED),
+        file_payload("lcov.info", b"SF:a.c\nDA:1,1\nend_of_record\n"),
+        file_payload("provenance.json", key.sign(statement(version.digest))),
+        file_payload("notes.txt", b"hello"),
     ]
     page.get_by_label("Files", exact=True).set_input_files(reports)
-    page.get_by_role("button", name="Add them").click()
-    taken = page.get_by_role("region", name="What the files were taken for, table")
-    expect(taken.get_by_role("row", name="unit.xml")).to_contain_text("Test results")
-    expect(taken.get_by_role("row", name="unit.xml")).to_contain_text("1 failed")
-    expect(taken.get_by_role("row", name="lcov.info")).to_contain_text("100 % of 1 lines")
-    expect(taken.get_by_role("row", name="notes.txt")).to_contain_text("not taken")
-    expect(taken.get_by_text("Signed by release pipeline")).to_be_visible()
+    page.get_by_role("button", name="Upload reports").click()
+    results = page.get_by_role("region", name="Upload results table")
+    expect(results.get_by_role("row", name="unit.xml")).to_contain_text("Test results")
+    expect(results.get_by_role("row", name="unit.xml")).to_contain_text("1 failed")
+    expect(results.get_by_role("row", name="lcov.info")).to_contain_text("100% of 1 lines")
+    expect(results.get_by_role("row", name="notes.txt")).to_contain_text("Not imported")
+    expect(results.get_by_text("Signed by release pipeline")).to_be_visible()
     assert axe_violations(page) == []
-    page.get_by_label("Files", exact=True).set_input_files([sent("unit.xml", PASSED)])
-    page.get_by_role("button", name="Add them").click()
-    expect(taken.get_by_role("row", name="unit.xml")).not_to_contain_text("failed")
+    page.get_by_label("Files", exact=True).set_input_files([file_payload("unit.xml", PASSED)])
+    page.get_by_role("button", name="Upload reports").click()
+    expect(results.get_by_role("row", name="unit.xml")).not_to_contain_text("failed")
 
 
-def test_names_of_facts_are_offered_while_a_gate_is_written(shared_world, page, live_server):
+def test_policy_editor_suggests_fact_names(shared_world, page, live_server):
     client = Client()
     client.force_login(factories.admin())
     client.post("/policies/-/new/", {"name": "clicked", "title": "Clicked"})
     cookie = client.cookies["sessionid"].value
     page.context.add_cookies([{"name": "sessionid", "value": cookie, "url": live_server.url}])
-    for address in ("/policies/clicked/edit/", "/evidence-kinds/", "/evidence-kinds/-/new/"):
-        page.goto(address)
-        assert axe_violations(page) == [], address
+    for url in ("/policies/clicked/edit/", "/evidence-kinds/", "/evidence-kinds/-/new/"):
+        page.goto(url)
+        assert axe_violations(page) == [], url
     page.goto("/policies/clicked/edit/")
     editor = page.get_by_role("textbox", name="Document")
     editor.fill('{"gates": [{"name": "c", "evidence": "coverage", "expression": "')
@@ -76,26 +76,24 @@ def test_names_of_facts_are_offered_while_a_gate_is_written(shared_world, page, 
     page.get_by_role("button", name="line_percent").first.click()
     assert editor.input_value().endswith("evidence.line_percent")
     editor.fill('{"schema": "gatehouse.policy/v1", "gates": [], "approvals": []}')
-    page.get_by_text("a change goes on as soon as the gates let it through").wait_for()
+    page.get_by_text("Changes proceed as soon as their gates pass").wait_for()
     assert axe_violations(page) == []
 
 
-def test_times_are_set_without_json_and_what_was_typed_as_json_stays(
-    shared_world, page, live_server
-):
-    signed_in(page, live_server, factories.admin().username)
+def test_time_limit_fields_preserve_json_edits(shared_world, page, live_server):
+    sign_in(page, live_server, factories.admin().username)
     page.goto("/policies/payments-standard/edit/")
     editor = page.get_by_role("textbox", name="Document")
     editor.fill(json.dumps({**POLICY, "request_ttl_hours": 100}))
-    page.get_by_text("Where it ran before, and how long things last").click()
-    page.get_by_label("Verified before in").fill("Testing; staging")
-    page.get_by_label("a signature runs out").fill("-1")
-    page.get_by_role("button", name="Save as a draft").click()
-    expect(page.locator("#draft")).to_contain_text("Hours after which a signature runs out: ")
-    page.get_by_label("a signature runs out").fill("5")
-    expect(page.locator("#draft")).to_contain_text("An approval runs out after 5 hours")
+    page.get_by_text("Prerequisite environments and time limits").click()
+    page.get_by_label("Require prior verification in").fill("Testing; staging")
+    page.get_by_label("Approval expiry (hours)").fill("-1")
+    page.get_by_role("button", name="Save draft").click()
+    expect(page.locator("#draft")).to_contain_text("Approval expiry (hours): ")
+    page.get_by_label("Approval expiry (hours)").fill("5")
+    expect(page.locator("#draft")).to_contain_text("An approval expires after 5 hours")
     assert axe_violations(page) == []
-    page.get_by_role("button", name="Save as a draft").click()
+    page.get_by_role("button", name="Save draft").click()
     page.wait_for_url(lambda url: "edit" not in url)
     times = {"request_ttl_hours": 100, "approval_ttl_hours": 5}
     before = {"requires": {"verified_in": ["testing", "staging"]}}

@@ -1,4 +1,4 @@
-"""An environment is retired and a project archived in their settings, and brought back there."""
+"""Retiring environments and archiving projects in their settings, and restoring them."""
 
 import html
 
@@ -8,69 +8,71 @@ from releases.actions.withdraw import withdraw
 from releases.models import ChangeRequest
 from releases.states import OPEN_STATES
 
-WHY = {"reason": "The customer has left."}
+REASON = {"reason": "The customer has left."}
 
 
-def said(answer):
-    return " ".join(html.unescape(answer.content.decode()).split())
+def page_text(response):
+    return " ".join(html.unescape(response.content.decode()).split())
 
 
-def nothing_under_way(world):
+def withdraw_open_requests(world):
     for request in ChangeRequest.objects.filter(state__in=OPEN_STATES):
         withdraw(request.number, comment="Not any more.", by=world.priya)
 
 
-def test_an_environment_is_retired_and_used_again(world, as_):
-    nothing_under_way(world)
-    client, at = as_("oskar"), [world.project.slug, "staging"]
-    page = reverse("deployments:environment", args=at)
-    assert "Retire this environment?" in said(
-        client.get(reverse("catalog:environment-settings", args=at))
+def test_environment_can_be_retired_and_restored(world, as_):
+    withdraw_open_requests(world)
+    client, url_args = as_("oskar"), [world.project.slug, "staging"]
+    page = reverse("deployments:environment", args=url_args)
+    assert "Retire this environment?" in page_text(
+        client.get(reverse("catalog:environment-settings", args=url_args))
     )
-    refused = client.post(reverse("deployments:retire", args=at), {"reason": ""})
-    assert (refused.status_code, "This field is required." in said(refused)) == (422, True)
-    done = client.post(reverse("deployments:retire", args=at), WHY, follow=True)
-    assert "staging is retired. Its history stays." in said(done)
-    assert "This environment is retired" in said(client.get(page))
-    assert "New change request" not in said(as_("admin").get(page))
-    overview = said(as_("tom").get(reverse("portal:project", args=at[:1])))
+    invalid = client.post(reverse("deployments:retire", args=url_args), {"reason": ""})
+    assert (invalid.status_code, "This field is required." in page_text(invalid)) == (422, True)
+    response = client.post(reverse("deployments:retire", args=url_args), REASON, follow=True)
+    assert "staging was retired. Its history is kept." in page_text(response)
+    assert "This environment is retired" in page_text(client.get(page))
+    assert "New change request" not in page_text(as_("admin").get(page))
+    overview = page_text(as_("tom").get(reverse("portal:project", args=url_args[:1])))
     assert "Retired:" in overview
-    back = as_("oskar").post(reverse("deployments:reinstate", args=at), follow=True)
-    assert "staging is in use again." in said(back)
-    assert "This environment is retired" not in said(client.get(page))
+    restored = as_("oskar").post(reverse("deployments:reinstate", args=url_args), follow=True)
+    assert "staging was reinstated." in page_text(restored)
+    assert "This environment is retired" not in page_text(client.get(page))
 
 
-def test_a_project_is_archived_and_goes_on(world, as_):
-    at = [world.project.slug]
-    page, projects = reverse("portal:project", args=at), reverse("catalog:projects")
-    nothing_under_way(world)
-    done = as_("oskar").post(reverse("deployments:archive", args=at), WHY, follow=True)
-    assert "is archived. Everything in it can still be read." in said(done)
-    shown = said(as_("tom").get(page))
-    assert "This project is archived" in shown
-    assert "New change request" not in shown
+def test_project_can_be_archived_and_unarchived(world, as_):
+    url_args = [world.project.slug]
+    page, projects = reverse("portal:project", args=url_args), reverse("catalog:projects")
+    withdraw_open_requests(world)
+    response = as_("oskar").post(reverse("deployments:archive", args=url_args), REASON, follow=True)
+    assert "was archived and is now read-only." in page_text(response)
+    text = page_text(as_("tom").get(page))
+    assert "This project is archived" in text
+    assert "New change request" not in text
     link = f'href="{page}"'
     assert link not in as_("tom").get(projects).content.decode()
     assert link in as_("tom").get(f"{projects}?archived=yes").content.decode()
-    assert as_("tom").post(reverse("deployments:unarchive", args=at)).status_code == 403
-    assert "goes on where it stood" in said(
-        as_("oskar").post(reverse("deployments:unarchive", args=at), follow=True)
+    assert as_("tom").post(reverse("deployments:unarchive", args=url_args)).status_code == 403
+    assert "was unarchived." in page_text(
+        as_("oskar").post(reverse("deployments:unarchive", args=url_args), follow=True)
     )
     assert link in as_("tom").get(projects).content.decode()
 
 
-def test_what_is_under_way_is_named_where_somebody_retires(world, as_):
+def test_retiring_an_environment_fails_and_lists_open_requests(world, as_):
     request = world.request()
-    at = [world.project.slug, request.environment.name]
-    answer = as_("oskar").post(reverse("deployments:retire", args=at), WHY)
-    assert answer.status_code == 409
-    assert f"{request.label} did not come to an end yet" in said(answer)
+    url_args = [world.project.slug, request.environment.name]
+    response = as_("oskar").post(reverse("deployments:retire", args=url_args), REASON)
+    assert response.status_code == 409
+    assert f"Still in progress: {request.label}" in page_text(response)
 
 
-def test_nobody_is_led_on_to_a_retired_environment(world, as_):
+def test_promotion_to_a_retired_environment_is_not_offered(world, as_):
     done = world.deployed()
     page = reverse("portal:change-request", args=[done.number])
-    onward = f"environment={world.production.pk}"
-    assert onward in as_("priya").get(page).content.decode()
-    as_("oskar").post(reverse("deployments:retire", args=[world.project.slug, "production"]), WHY)
-    assert onward not in as_("priya").get(page).content.decode()
+    promotion_query = f"environment={world.production.pk}"
+    assert promotion_query in as_("priya").get(page).content.decode()
+    as_("oskar").post(
+        reverse("deployments:retire", args=[world.project.slug, "production"]), REASON
+    )
+    assert promotion_query not in as_("priya").get(page).content.decode()

@@ -1,4 +1,4 @@
-"""Artifacts that are released one by one: each has its own history in an environment."""
+"""Artifacts that are released separately each have their own history in an environment."""
 
 from importlib import import_module
 
@@ -16,11 +16,11 @@ from releases.models import ChangeRequest
 from tests.assurance.point_in_time.test_point_in_time import at, ran
 
 
-def shipped(world, *artifacts):
+def deploy(world, *artifacts):
     return world.deployed(world.request(world.release(*map(world.version, artifacts))))
 
 
-def restore(world, request):
+def revert_drift(world, request):
     """Deploy the current release again, after it drifted."""
     fields = {"place": "api", "sentence": "Changed.", "severity": Severity.CRITICAL, "facts": {}}
     with transaction.atomic():
@@ -28,77 +28,81 @@ def restore(world, request):
     return world.deployed(world.request(request.release, kind="rollback"))
 
 
-def rolled_back():
+def get_rolled_back():
     return list(ChangeRequest.objects.filter(state="rolled_back").order_by("number"))
 
 
 @pytest.mark.slow
-def test_what_is_seldom_released_runs_on_however_much_else_arrives(world):
-    seldom = shipped(world, "worker")
+def test_rarely_released_artifact_stays_in_the_deployed_state(world):
+    rare = deploy(world, "worker")
     for _ in range(22):
-        last = shipped(world, "payments-api")
-    runs = {each.artifact: each.number for each in get_deployed_state(world.staging.pk).runs}
-    assert runs == {"worker": seldom.number, "payments-api": last.number}
+        last = deploy(world, "payments-api")
+    runs = {run.artifact: run.number for run in get_deployed_state(world.staging.pk).runs}
+    assert runs == {"worker": rare.number, "payments-api": last.number}
     assert set(ran(at(world))) == set(runs)
     assert Deployment.objects.filter(replaced_by=None).count() == 2
 
 
 @pytest.mark.slow
-def test_the_past_reads_the_same_marked_by_deployments_by_the_upgrade_or_not_at_all(world):
+def test_history_is_the_same_with_runtime_migrated_or_no_replacement_marks(world):
     for artifacts in ("ab", "a", "c", "b", "a", "abc", "b"):
-        shipped(world, *(f"part-{each}" for each in artifacts))
+        deploy(world, *(f"part-{artifact}" for artifact in artifacts))
 
-    def past():
+    def get_history():
         ids = [None, *Deployment.objects.values_list("pk", flat=True)]
-        return [get_deployed_state(world.staging.pk, before=each) for each in ids]
+        return [get_deployed_state(world.staging.pk, before=deployment_id) for deployment_id in ids]
 
-    marks, marked = list(Deployment.objects.values_list("replaced_by")), past()
+    marks, marked = list(Deployment.objects.values_list("replaced_by")), get_history()
     Deployment.objects.update(replaced_by=None)
-    assert past() == marked
+    assert get_history() == marked
     with connection.cursor() as cursor:
         cursor.execute(import_module("deployments.migrations.0013_replaced_deployments").MARK)
     assert list(Deployment.objects.values_list("replaced_by")) == marks
 
 
 @pytest.mark.slow
-def test_the_way_back_passes_over_a_release_that_would_leave_the_bad_one_running(world):
-    good, _, bad = (shipped(world, each) for each in ("payments-api", "worker", "payments-api"))
-    back = world.deployed(roll_back(world.staging, reason="It fails.", by=world.priya))
-    assert back.release == good.release
-    assert rolled_back() == [bad]
+def test_rollback_skips_a_release_that_would_leave_the_bad_version_running(world):
+    good, _, bad = (
+        deploy(world, artifact) for artifact in ("payments-api", "worker", "payments-api")
+    )
+    rollback = world.deployed(roll_back(world.staging, reason="It fails.", by=world.priya))
+    assert rollback.release == good.release
+    assert get_rolled_back() == [bad]
 
 
-def test_a_rollback_marks_what_it_replaced_and_not_what_arrived_last(world):
-    good, bad, _ = (shipped(world, each) for each in ("payments-api", "payments-api", "worker"))
-    asked = roll_back(world.staging, reason="It fails.", artifact="payments-api", by=world.priya)
-    back = world.deployed(asked)
-    assert (back.release, rolled_back()) == (good.release, [bad])
-    assert ChangeRequestDetail.load(bad.number, world.priya).data.rolled_back_by == back.number
-    assert ChangeRequestDetail.load(back.number, world.priya).data.rolls_back == bad.number
+def test_rollback_marks_the_replaced_request_instead_of_the_latest(world):
+    good, bad, _ = (
+        deploy(world, artifact) for artifact in ("payments-api", "payments-api", "worker")
+    )
+    request = roll_back(world.staging, reason="It fails.", artifact="payments-api", by=world.priya)
+    rollback = world.deployed(request)
+    assert (rollback.release, get_rolled_back()) == (good.release, [bad])
+    assert ChangeRequestDetail.load(bad.number, world.priya).data.rolled_back_by == rollback.number
+    assert ChangeRequestDetail.load(rollback.number, world.priya).data.rolls_back == bad.number
 
 
-def test_restoring_one_artifact_rolls_no_other_back_and_pins_nothing(world):
-    approved, _ = shipped(world, "payments-api"), shipped(world, "worker")
-    restore(world, approved)
-    assert (rolled_back(), get_active_pin(world.staging)) == ([], None)
+def test_reverting_drift_does_not_roll_back_or_pin(world):
+    approved, _ = deploy(world, "payments-api"), deploy(world, "worker")
+    revert_drift(world, approved)
+    assert (get_rolled_back(), get_active_pin(world.staging)) == ([], None)
 
 
-def test_what_was_restored_and_then_rolled_back_is_rolled_back_from_its_first_arrival(world):
-    _, bad = shipped(world, "payments-api"), shipped(world, "payments-api")
-    restored = restore(world, bad)
+def test_rollback_marks_the_original_deployment_and_its_redeployment(world):
+    _, bad = deploy(world, "payments-api"), deploy(world, "payments-api")
+    restored = revert_drift(world, bad)
     world.deployed(roll_back(world.staging, reason="It fails.", by=world.priya))
-    assert rolled_back() == [bad, restored]
+    assert get_rolled_back() == [bad, restored]
 
 
-def test_a_release_that_only_adds_an_artifact_takes_no_other_back(world):
-    shipped(world, "payments-api")
-    same = shipped(world, "payments-api").release.artifact_versions.get()
+def test_release_that_only_adds_an_artifact_has_no_rollback_target(world):
+    deploy(world, "payments-api")
+    same = deploy(world, "payments-api").release.artifact_versions.get()
     world.deployed(world.request(world.release(same, world.version("worker"))))
     assert find_rollback_release(DeploymentHistory.load(world.staging.pk)) is None
 
 
-def test_an_older_version_of_what_is_bound_no_more_does_not_come_back(world):
-    arrived = [shipped(world, *each) for each in (("worker", "old"), ("old",), ("payments-api",))]
-    ids = [each.deployments.get().pk for each in arrived]
+def test_older_version_of_an_unbound_artifact_does_not_reappear(world):
+    deployed = [deploy(world, *item) for item in (("worker", "old"), ("old",), ("payments-api",))]
+    ids = [item.deployments.get().pk for item in deployed]
     bound = {"worker", "payments-api"}
     assert deployments_in_effect(world.staging.pk, bound=bound, since=ids[-1]) == set(ids)

@@ -1,4 +1,4 @@
-"""The set-up leads from a new project to a first release, and says at each step what is missing."""
+"""The setup wizard leads from a new project to its first release and shows what is missing."""
 
 import html
 
@@ -25,26 +25,26 @@ from releases.policy_presets import get_or_create_preset_policy, get_policy_pres
 from tests import factories
 
 
-def sent(field):
-    """Return what a browser sends; of a list that does not hold what is proposed, the first."""
+def submitted_value(field):
+    """Return the value a browser would submit: the initial value, or else the first choice."""
     value = field.value() or ""
     choices = [key for key, _ in getattr(field.field, "choices", ())]
     return value if not choices or value in choices else choices[0]
 
 
-def doing(client):
-    """Do a step with what its form proposes, and what is given instead."""
+def step_submitter(client):
+    """Return a function that submits a step with its initial values and any overrides."""
 
-    def do(name="", **instead):
+    def submit_step(name="", **overrides):
         page = client.get(reverse("portal:set-up", args=["orders"]))
         if not name:
             return page
-        [step] = [each for each in page.context["steps"] if each["step"].name == name]
-        usual = {field.html_name: sent(field) for field in step["form"]}
-        where = reverse("portal:set-up-step", args=["orders", name])
-        return client.post(where, usual | instead, follow=True)
+        [step] = [item for item in page.context["steps"] if item["step"].name == name]
+        initial = {field.html_name: submitted_value(field) for field in step["form"]}
+        url = reverse("portal:set-up-step", args=["orders", name])
+        return client.post(url, initial | overrides, follow=True)
 
-    return do
+    return submit_step
 
 
 @pytest.fixture
@@ -53,21 +53,21 @@ def set_up(db, as_):
     client = as_("admin")
     new = {"name": "Orders", "slug": "orders", "risk_tier": "medium"}
     client.post(reverse("catalog:new-project"), new)
-    return doing(client)
+    return step_submitter(client)
 
 
 @pytest.fixture
-def own(set_up, as_):
-    """The same by the project's own administrator, to whom the portal allows nothing else."""
+def set_up_as_owner(set_up, as_):
+    """Like `set_up`, but as a project administrator without global permissions."""
     factories.member("oskar", Project.objects.get(slug="orders"))
-    return doing(as_("oskar"))
+    return step_submitter(as_("oskar"))
 
 
-def published(name, *approvals, **more):
-    """Publish a version of the policy with these rules: a name and its roles, perhaps with more."""
+def publish_version(name, *approvals, **more):
+    """Publish a policy version. Each rule is a name, roles and optional extra fields."""
     rules = [
-        {"name": each, "title": "Review", "roles": roles, "required": 1} | dict(*more)
-        for each, roles, *more in approvals
+        {"name": rule_name, "title": "Review", "roles": roles, "required": 1} | dict(*more)
+        for rule_name, roles, *more in approvals
     ]
     document = get_policy_presets()["nobody-signs"]["document"] | {"approvals": rules} | more
     by = factories.admin()
@@ -76,85 +76,91 @@ def published(name, *approvals, **more):
     return publish_policy(save_policy_version(policy, document=document, by=by), by=by)
 
 
-def in_force(project="orders"):
-    found = PolicyActivation.objects.filter(ended_at=None, environment__project__slug=project)
-    return {each.environment.name: each.policy_version for each in found}
+def get_active_versions(project="orders"):
+    activations = PolicyActivation.objects.filter(ended_at=None, environment__project__slug=project)
+    return {activation.environment.name: activation.policy_version for activation in activations}
 
 
-def after(previous, version):
+def get_order_variant(previous, version):
     """Return the variant of a policy that the wizard made to enforce the promotion order."""
     variant = PolicyVersion.objects.get(policy__name=f"{version.policy.name}-after-{previous}")
     assert variant.document == version.document | {"requires": {"verified_in": [previous]}}
     return variant
 
 
-def put_in_force(version, *places, project="orders"):
-    for each in Project.objects.get(slug=project).environments.filter(name__in=places):
-        activate_policy(each, version, by=factories.admin())
+def activate_in(version, *names, project="orders"):
+    for environment in Project.objects.get(slug=project).environments.filter(name__in=names):
+        activate_policy(environment, version, by=factories.admin())
 
 
-def following(page):
-    return next(each["step"].name for each in page.context["steps"] if each["is_next"])
+def get_next_step(page):
+    return next(item["step"].name for item in page.context["steps"] if item["is_next"])
 
 
-def said(page):
+def page_text(page):
     return " ".join(html.unescape(page.content.decode()).split())
 
 
-def test_each_step_leads_to_the_next_until_the_pipeline_has_its_token(set_up):
-    assert following(set_up()) == "environments"
-    assert following(set_up("environments", reached="manual")) == "policy"
+def test_steps_advance_until_the_pipeline_has_a_token(set_up):
+    assert get_next_step(set_up()) == "environments"
+    assert get_next_step(set_up("environments", reached="manual")) == "policy"
     project = Project.objects.get(slug="orders")
-    assert [(each.name, each.tier) for each in project.environments.order_by("position")] == [
+    assert [
+        (environment.name, environment.tier)
+        for environment in project.environments.order_by("position")
+    ] == [
         ("staging", "staging"),
         ("production", "production"),
     ]
-    assert following(set_up("policy")) == "people"  # a small team's, where nothing else is in force
-    assert following(set_up("people")) == "pipeline"
-    answer = set_up("pipeline", system="github")
-    assert answer.context["token"].startswith("gh_")
-    assert "no-store" in answer["Cache-Control"]
-    assert "GATEHOUSE_TOKEN: ${{ secrets.GATEHOUSE_TOKEN }}" in answer.context["pipeline"]
-    assert "request staging" in answer.context["pipeline"]
-    assert answer.context["token"] not in said(set_up())
+    assert (
+        get_next_step(set_up("policy")) == "people"
+    )  # defaults to the small-team preset when no policy is active
+    assert get_next_step(set_up("people")) == "pipeline"
+    response = set_up("pipeline", system="github")
+    assert response.context["token"].startswith("gh_")
+    assert "no-store" in response["Cache-Control"]
+    assert "GATEHOUSE_TOKEN: ${{ secrets.GATEHOUSE_TOKEN }}" in response.context["pipeline"]
+    assert "request staging" in response.context["pipeline"]
+    assert response.context["token"] not in page_text(set_up())
     factories.version(project, "orders-api")
     page = set_up()
-    assert following(page) == "release" and "Seal the first release" in said(page)
+    assert get_next_step(page) == "release" and "Create release" in page_text(page)
 
 
-def test_what_cannot_work_is_not_called_done(set_up):
-    refused = set_up(
+def test_invalid_input_does_not_complete_a_step(set_up):
+    invalid = set_up(
         "environments", reached="manual", names="Stag ing", **{"tier_Stag ing": "staging"}
     )
-    assert refused.status_code == 422 and following(refused) == "environments"
+    assert invalid.status_code == 422 and get_next_step(invalid) == "environments"
     set_up("environments", reached="manual")
     set_up("policy")
-    refused = set_up("people", **{"for_developer_or_release-manager": "nobody-here"})
-    assert "There is no person of that user name." in said(refused)
-    assert following(set_up()) == "people"
+    invalid = set_up("people", **{"for_developer_or_release-manager": "nobody-here"})
+    assert "No user has this username." in page_text(invalid)
+    assert get_next_step(set_up()) == "people"
 
 
-def test_a_person_is_found_by_name(set_up):
+def test_approver_can_be_entered_by_full_name(set_up):
     set_up("environments", reached="manual")
     set_up("policy")
     person = factories.person("tom")
     set_up("people", **{"for_developer_or_release-manager": person.display_name})
-    assert following(set_up()) == "pipeline"
+    assert get_next_step(set_up()) == "pipeline"
 
 
-def test_who_may_not_manage_the_project_reads_how_far_it_is(set_up, as_):
+def test_viewer_can_see_progress_but_not_submit_steps(set_up, as_):
     project = Project.objects.get(slug="orders")
     factories.member("tom", project, "viewer")
     page = as_("tom").get(reverse("portal:set-up", args=["orders"]))
-    assert "Somebody who administers the project does this." in said(page)
-    where = reverse("portal:set-up-step", args=["orders", "environments"])
-    assert as_("tom").post(where, {"names": "x", "reached": "manual"}).status_code == 403
+    assert "A project administrator must complete this step." in page_text(page)
+    url = reverse("portal:set-up-step", args=["orders", "environments"])
+    assert as_("tom").post(url, {"names": "x", "reached": "manual"}).status_code == 403
 
 
-def test_every_policy_to_start_with_is_one_that_somebody_can_satisfy(db):
+def test_policy_presets_are_valid_and_created_once(db):
     roles = set(Role.objects.values_list("slug", flat=True))
     assert all(
-        not validate(each["document"], known_roles=roles) for each in get_policy_presets().values()
+        not validate(preset["document"], known_roles=roles)
+        for preset in get_policy_presets().values()
     )
     by = factories.admin()
     assert get_or_create_preset_policy("soc-2", by=by) == get_or_create_preset_policy(
@@ -179,117 +185,130 @@ def test_every_policy_to_start_with_is_one_that_somebody_can_satisfy(db):
         ("us-east-1", None),
     ],
 )
-def test_any_word_of_a_name_says_what_kind_of_place_it_is(name, tier):
+def test_tier_is_guessed_from_any_word_of_the_name(name, tier):
     assert guess_tier(name) == tier
 
 
-def test_a_projects_own_administrator_chooses_among_the_published_policies(own):
-    page = own("environments", reached="manual", names="staging, eu-prd")
-    assert "eu-prd (tier production): is served by hand." in said(page)
-    assert "No policy is published yet." in said(page)
-    first, _ = published("audited"), published("basic")
-    assert "Somebody who administers the project does this." not in said(own())
-    assert own("policy").status_code == 422  # nothing is chosen for anybody
-    assert in_force() == {}
-    places = Project.objects.get(slug="orders").environments.all()
-    own("policy", **{f"in_{each.pk}": f"version:{first.pk}" for each in places})
-    assert in_force() == {"staging": first, "eu-prd": after("staging", first)}
+def test_project_administrator_chooses_among_published_policies(set_up_as_owner):
+    page = set_up_as_owner("environments", reached="manual", names="staging, eu-prd")
+    assert "eu-prd (tier production): deployed manually." in page_text(page)
+    assert "No policy is published yet." in page_text(page)
+    first, _ = publish_version("audited"), publish_version("basic")
+    assert "A project administrator must complete this step." not in page_text(set_up_as_owner())
+    assert set_up_as_owner("policy").status_code == 422  # no policy is preselected
+    assert get_active_versions() == {}
+    environments = Project.objects.get(slug="orders").environments.all()
+    set_up_as_owner(
+        "policy", **{f"in_{environment.pk}": f"version:{first.pk}" for environment in environments}
+    )
+    assert get_active_versions() == {
+        "staging": first,
+        "eu-prd": get_order_variant("staging", first),
+    }
 
 
-def test_a_policy_in_force_stays_where_nobody_chooses_another(own):
-    own("environments", reached="manual")
-    other, old = published("audited"), published("basic")
-    put_in_force(old, "staging", "production")
-    published("basic", ("look", ["developer"]))
+def test_active_policy_is_kept_unless_another_is_chosen(set_up_as_owner):
+    set_up_as_owner("environments", reached="manual")
+    other, old = publish_version("audited"), publish_version("basic")
+    activate_in(old, "staging", "production")
+    publish_version("basic", ("look", ["developer"]))
     staging = Project.objects.get(slug="orders").environments.get(name="staging")
-    own("policy", **{f"in_{staging.pk}": f"version:{other.pk}"})
-    assert in_force() == {"staging": other, "production": old}
+    set_up_as_owner("policy", **{f"in_{staging.pk}": f"version:{other.pk}"})
+    assert get_active_versions() == {"staging": other, "production": old}
 
 
-def test_a_new_project_is_offered_the_newest_version_of_what_others_use(own):
-    own("environments", reached="manual")
-    published("audited")
-    put_in_force(published("basic"), "staging", "production", project="payments")
-    newest = published("basic", ("look", ["developer"]))
-    own("policy")
-    assert in_force() == {"staging": newest, "production": after("staging", newest)}
+def test_newest_version_of_the_most_used_policy_is_preselected(set_up_as_owner):
+    set_up_as_owner("environments", reached="manual")
+    publish_version("audited")
+    activate_in(publish_version("basic"), "staging", "production", project="payments")
+    newest = publish_version("basic", ("look", ["developer"]))
+    set_up_as_owner("policy")
+    assert get_active_versions() == {
+        "staging": newest,
+        "production": get_order_variant("staging", newest),
+    }
 
 
-def test_a_policy_for_models_is_not_what_a_new_project_is_offered_first(own):
-    own("environments", reached="manual")
+def test_model_policy_is_not_preselected(set_up_as_owner):
+    set_up_as_owner("environments", reached="manual")
     about_models = {"applies_to": {"kinds": ["model"]}, "evidence": "metrics"}
     gate = {"name": "auc", "expression": "evidence.auc > 0.7", **about_models}
     rule = ("look", ["developer"])
-    models = published("models", rule, gates=[gate])
-    put_in_force(models, "staging", "production", project="payments")
+    models = publish_version("models", rule, gates=[gate])
+    activate_in(models, "staging", "production", project="payments")
     other = factories.staffed_project("ledger")
-    put_in_force(published("basic", rule), "staging", "production", project=other.slug)
-    own("policy")
-    assert {each.policy.name for each in in_force().values()} == {"basic", "basic-after-staging"}
+    activate_in(publish_version("basic", rule), "staging", "production", project=other.slug)
+    set_up_as_owner("policy")
+    assert {version.policy.name for version in get_active_versions().values()} == {
+        "basic",
+        "basic-after-staging",
+    }
 
 
-def test_the_pipeline_brings_the_reports_that_the_first_environment_asks_for(own):
-    own("environments", reached="manual")
+def test_example_pipeline_uploads_the_reports_that_the_first_environment_requires(set_up_as_owner):
+    set_up_as_owner("environments", reached="manual")
     tests = {"name": "tests", "evidence": "junit", "expression": "evidence.failed == 0"}
-    plain, asking = published("plain"), published("asking", gates=[tests])
-    put_in_force(asking, "staging", "production")
-    assert "staging: Asking (asks for 1 report)" in said(own())
-    made = own("pipeline", system="shell").context
-    assert made["reports"] == "staging asks for: JUnit report"
-    assert "--report 'reports/*'" in made["pipeline"]
-    put_in_force(plain, "staging")
-    assert "--report" not in own("pipeline", system="shell").context["pipeline"]
+    plain, requiring = publish_version("plain"), publish_version("asking", gates=[tests])
+    activate_in(requiring, "staging", "production")
+    assert "staging: Asking (requires 1 report)" in page_text(set_up_as_owner())
+    context = set_up_as_owner("pipeline", system="shell").context
+    assert context["reports"] == "staging requires: JUnit report"
+    assert "--report 'reports/*'" in context["pipeline"]
+    activate_in(plain, "staging")
+    assert "--report" not in set_up_as_owner("pipeline", system="shell").context["pipeline"]
 
 
-def test_one_person_with_two_functions_is_not_enough_and_the_page_leads_to_the_members(own):
-    own("environments", reached="manual")
-    rules = ("first", ["developer"]), ("second", ["security"])  # of one title
-    put_in_force(published("two-eyes", *rules), "staging", "production")
+def test_user_with_two_roles_does_not_satisfy_two_rules(set_up_as_owner):
+    set_up_as_owner("environments", reached="manual")
+    rules = ("first", ["developer"]), ("second", ["security"])  # both have the same title
+    activate_in(publish_version("two-eyes", *rules), "staging", "production")
     project = Project.objects.get(slug="orders")
     factories.member("tom", project, "developer")
     factories.member("tom", project, "security")
-    page = own()
-    assert following(page) == "people"
-    assert "Rules first and second together need 2 different people" in said(page)
-    assert f'href="{reverse("catalog:project-members", args=["orders"])}"' in said(page)
-    assert "Give somebody else a role" in said(page)
+    page = set_up_as_owner()
+    assert get_next_step(page) == "people"
+    assert "Rules first and second together need 2 different approvers" in page_text(page)
+    assert f'href="{reverse("catalog:project-members", args=["orders"])}"' in page_text(page)
+    assert "Manage members" in page_text(page)
 
 
-def test_whoever_signs_already_is_not_proposed_as_the_second_person(own):
-    own("environments", reached="manual")
-    two = published("two-eyes", ("look", ["developer"], {"required": 2}))
-    put_in_force(two, "staging", "production")
+def test_existing_approver_is_not_suggested_as_the_second_approver(set_up_as_owner):
+    set_up_as_owner("environments", reached="manual")
+    two = publish_version("two-eyes", ("look", ["developer"], {"required": 2}))
+    activate_in(two, "staging", "production")
     factories.member("tom", Project.objects.get(slug="orders"))
     factories.member("wim", Project.objects.get(slug="payments"), "developer")
-    assert following(own("people")) == "pipeline"
+    assert get_next_step(set_up_as_owner("people")) == "pipeline"
 
 
-def test_a_machine_made_by_hand_gets_the_role_that_its_token_needs(own):
+def test_existing_service_account_gets_the_ci_role(set_up_as_owner):
     project = Project.objects.get(slug="orders")
-    machine = factories.service_account(project, "orders-ci", role="")
+    account = factories.service_account(project, "orders-ci", role="")
     for _ in range(2):
-        assert own("pipeline", system="github").context["token"]
-    held = machine.user.memberships.active().filter(project=project)
-    assert [each.role.slug for each in held] == ["ci"]
+        assert set_up_as_owner("pipeline", system="github").context["token"]
+    memberships = account.user.memberships.active().filter(project=project)
+    assert [membership.role.slug for membership in memberships] == ["ci"]
 
 
-def test_images_get_their_place_in_a_target_that_was_never_tested(own):
+def test_images_can_be_bound_to_an_untested_target(set_up_as_owner):
     create_cluster("sandbox", server="http://127.0.0.1:1", by=factories.admin())
-    own("environments")
-    TargetTest.objects.all().delete()  # as an upgrade finds targets that 0.1.0 set
+    set_up_as_owner("environments")
+    TargetTest.objects.all().delete()  # like a target that was configured in 0.1.0
     project = Project.objects.get(slug="orders")
     factories.version(project, "orders-api")
-    assert "staging (tier staging): is served on a cluster." in said(own())
-    assert "It is known where the images run." in said(own("release"))
-    assert all(each.target.bindings.count() == 1 for each in project.environments.all())
+    assert "staging (tier staging): deployed on a cluster." in page_text(set_up_as_owner())
+    assert "Bindings saved." in page_text(set_up_as_owner("release"))
+    assert all(
+        environment.target.bindings.count() == 1 for environment in project.environments.all()
+    )
 
 
-def test_tier_is_asked_for_when_the_name_does_not_settle_it(set_up):
+def test_tier_is_required_when_it_cannot_be_guessed(set_up):
     fields = {"reached": "manual", "names": "devices, us-east-1"}
-    asked = set_up("environments", **fields)
-    assert asked.status_code == 422
-    assert "Choose the tier of us-east-1" in said(asked)
-    assert "Choose the tier of devices" in said(asked)
+    response = set_up("environments", **fields)
+    assert response.status_code == 422
+    assert "Choose the tier of us-east-1" in page_text(response)
+    assert "Choose the tier of devices" in page_text(response)
     environments = Project.objects.get(slug="orders").environments
     assert not environments.exists()
     set_up("environments", **fields, **{"tier_devices": "staging", "tier_us-east-1": "production"})
@@ -301,29 +320,31 @@ def test_tier_is_asked_for_when_the_name_does_not_settle_it(set_up):
 
 def test_names_cannot_contradict_the_existing_order(set_up):
     set_up("environments", reached="manual")
-    refused = set_up("environments", reached="manual", names="testing, staging, production")
-    assert "The promotion order is staging, production." in said(refused)
+    invalid = set_up("environments", reached="manual", names="testing, staging, production")
+    assert "The promotion order is staging, production." in page_text(invalid)
     assert Project.objects.get(slug="orders").environments.count() == 2
 
 
 @pytest.mark.parametrize("popular", ["open", "small-team"])
 def test_policy_without_approvers_is_never_preselected_for_production(set_up, popular):
-    put_in_force(published(popular), "staging", "production", project="payments")
+    activate_in(publish_version(popular), "staging", "production", project="payments")
     set_up("environments", reached="manual")
-    answer = set_up("policy")
+    response = set_up("policy")
     if popular == "small-team":  # the usual preset was edited to have no approvers
-        assert (answer.status_code, in_force()) == (422, {})
+        assert (response.status_code, get_active_versions()) == (422, {})
     else:
-        assert in_force()["production"].document["approvals"]
+        assert get_active_versions()["production"].document["approvals"]
 
 
 def test_variant_of_another_project_is_not_reused_for_other_environment_names(set_up):
-    published("basic", ("look", ["developer"]))
-    variant = published("basic-after-qa", ("look", ["developer"]), requires={"verified_in": ["qa"]})
-    put_in_force(variant, "production", project="payments")
+    publish_version("basic", ("look", ["developer"]))
+    variant = publish_version(
+        "basic-after-qa", ("look", ["developer"]), requires={"verified_in": ["qa"]}
+    )
+    activate_in(variant, "production", project="payments")
     set_up("environments", reached="manual")
     set_up("policy")
-    assert in_force()["production"].policy.name == "basic-after-staging"
+    assert get_active_versions()["production"].policy.name == "basic-after-staging"
 
 
 @pytest.mark.slow
@@ -348,15 +369,15 @@ def test_order_is_enforced_and_the_first_deployment_protects_production(set_up):
 
 def test_production_can_be_protected_before_the_first_release(set_up):
     set_up("environments", reached="manual")
-    assert "production is protected." in said(set_up("protection"))
+    assert "production is protected." in page_text(set_up("protection"))
 
 
 @pytest.mark.slow
-def test_invalid_workload_can_be_corrected_and_the_script_names_the_image(own):
+def test_invalid_workload_can_be_corrected_and_the_script_names_the_image(set_up_as_owner):
     create_cluster("sandbox", server="http://127.0.0.1:1", by=factories.admin())
-    own("environments")
-    assert own("pipeline", image="shop", workload="Not Valid/app").status_code >= 400
-    script = own("pipeline", system="github", workload="shop/web").context["pipeline"]
+    set_up_as_owner("environments")
+    assert set_up_as_owner("pipeline", image="shop", workload="Not Valid/app").status_code >= 400
+    script = set_up_as_owner("pipeline", system="github", workload="shop/web").context["pipeline"]
     assert "register api.json --name shop\n" in script
     for environment in Project.objects.get(slug="orders").environments.all():
         binding = environment.target.bindings.get()

@@ -1,4 +1,4 @@
-"""A sharded test run with one failure, in Chromium: seen at the gate, found, mended by its own re-run."""
+"""A sharded test run in Chromium: one shard fails the gate until its rerun passes."""
 
 import re
 
@@ -15,13 +15,13 @@ pytestmark = [pytest.mark.browser, pytest.mark.slow]
 
 
 def shard(name, *, failed=False):
-    verdict = b'<failure message="0.30000000000000004 is not 0.3"/>' if failed else b""
-    case = b'<testcase classname="t" name="%b">%b</testcase>' % (name, verdict)
+    failure = b'<failure message="0.30000000000000004 is not 0.3"/>' if failed else b""
+    case = b'<testcase classname="t" name="%b">%b</testcase>' % (name, failure)
     return b'<testsuite name="pytest">%b</testsuite>' % case
 
 
 @pytest.fixture
-def page_of_priya(page, shared_world, live_server):
+def priya_page(page, shared_world, live_server):
     client = Client()
     client.force_login(shared_world.priya)
     cookie = client.cookies["sessionid"].value
@@ -29,8 +29,8 @@ def page_of_priya(page, shared_world, live_server):
     return page
 
 
-def test_one_failing_shard_holds_the_request_up_until_it_ran_again(shared_world, page_of_priya):
-    page, version = page_of_priya, shared_world.version()
+def test_failing_shard_blocks_the_request_until_it_is_rerun(shared_world, priya_page):
+    page, version = priya_page, shared_world.version()
     for number, name in enumerate((b"adds", b"rounds", b"divides")):
         shared_world.evidence(version, shard(name, failed=number == 1))
     request = shared_world.request(shared_world.release(version, tested=False))
@@ -48,16 +48,16 @@ def test_one_failing_shard_holds_the_request_up_until_it_ran_again(shared_world,
     expect(page.locator(".gh-report").first).to_contain_text("0.30000000000000004 is not 0.3")
     assert axe_violations(page) == []
 
-    page.get_by_text("One report, with its kind and name").click()
-    page.get_by_label("The report", exact=True).set_input_files(
+    page.get_by_text("Upload one report with a specific kind and name").click()
+    page.get_by_label("Report", exact=True).set_input_files(
         [
             {"name": "TEST-rounds.xml", "mimeType": "text/xml", "buffer": shard(b"rounds")},
             {"name": "TEST-unit.xml", "mimeType": "text/xml", "buffer": PASSED},
         ]
     )
-    page.get_by_role("button", name="Add it").click()
+    page.get_by_role("button", name="Upload report", exact=True).click()
     expect(page.locator(".gh-report").first).to_contain_text("2 files")
-    expect(page.get_by_text("Replaced by later reports")).to_be_visible()
+    expect(page.get_by_text("Superseded reports")).to_be_visible()
 
     reevaluate(request.number, by=get_system_user())
     page.goto(f"/change-requests/{request.label}/")

@@ -1,4 +1,4 @@
-"""Administrators see what does not work, in words, and what to do next."""
+"""The system status page shows administrators failing components and how to fix them."""
 
 from base64 import b64encode
 from datetime import timedelta
@@ -21,27 +21,34 @@ from portal.system.groups import backups, connections, expiry, notifications, pr
 from portal.tasks import heartbeat
 from portal.views import system
 from tests import factories
-from tests.portal.pages.test_quarantine import said
+from tests.portal.pages.test_quarantine import page_text
 
 PAGE = reverse("portal:system")
 
 
-def test_an_administrator_sees_every_kind_of_part(world, client):
+def test_administrator_sees_every_component_group(world, client):
     client.force_login(factories.admin())
-    answer = client.get(PAGE)
-    assert answer.status_code == 200
-    seen = {each.group.title: each.parts for each in answer.context["seen"]}
+    response = client.get(PAGE)
+    assert response.status_code == 200
+    groups = {result.group.title: result.components for result in response.context["seen"]}
     assert "Database" in {
-        part.name for part in seen["Processes"] if part.how == ComponentStatus.GOOD
+        component.name
+        for component in groups["Processes"]
+        if component.status == ComponentStatus.GOOD
     }
-    assert not [part for parts in seen.values() for part in parts if "stumbled" in part.sentence]
+    assert not [
+        component
+        for components in groups.values()
+        for component in components
+        if "status check failed" in component.message
+    ]
 
 
-def test_nobody_else_finds_the_page(world, as_):
+def test_page_is_hidden_from_other_users(world, as_):
     assert as_("oskar").get(PAGE).status_code == 404
 
 
-def test_a_part_that_nobody_can_look_at_hides_no_other(world, client, monkeypatch):
+def test_failing_check_does_not_hide_other_groups(world, client, monkeypatch):
     def broken():
         raise ZeroDivisionError
 
@@ -52,13 +59,13 @@ def test_a_part_that_nobody_can_look_at_hides_no_other(world, client, monkeypatc
     ]
     monkeypatch.setattr(system, "get_component_groups", lambda: groups)
     client.force_login(factories.admin())
-    text = said(client.get(PAGE))
-    assert "stumbled over a ZeroDivisionError" in text
+    text = page_text(client.get(PAGE))
+    assert "The status check failed with ZeroDivisionError" in text
     assert "Fine" in text
 
 
-def how(module):
-    return {part.name: part.how for part in module.GROUP.parts()}
+def get_statuses(module):
+    return {component.name: component.status for component in module.GROUP.check()}
 
 
 def certificate(days):
@@ -74,23 +81,23 @@ def certificate(days):
     return builder.public_key(key.public_key()).sign(key, None).public_bytes(Encoding.PEM)
 
 
-def test_a_certificate_that_ends_soon_is_named_also_inside_a_kubeconfig(db, settings, tmp_path):
+def test_expiring_certificate_is_reported_including_in_a_kubeconfig(db, settings, tmp_path):
     settings.KUBERNETES_CREDENTIALS_DIR = str(tmp_path)
     user = {"name": "us", "user": {"client-certificate-data": b64encode(certificate(3)).decode()}}
     (tmp_path / "east").write_text(yaml.safe_dump({"users": [user]}))
     (tmp_path / "ca.crt").write_bytes(certificate(-1) + certificate(400))
     (tmp_path / "token").write_text("no-data: [")
-    assert how(expiry) == {"Certificates": ComponentStatus.UNKNOWN}
+    assert get_statuses(expiry) == {"Certificates": ComponentStatus.UNKNOWN}
     heartbeat()
-    assert how(expiry) == {
+    assert get_statuses(expiry) == {
         "ca.crt (KUBERNETES_CREDENTIALS_DIR)": ComponentStatus.GOOD,
         "east (KUBERNETES_CREDENTIALS_DIR), user us": ComponentStatus.BAD,
     }
 
 
-@pytest.mark.parametrize(("days_old", "named"), [(80, 1), (0, 0)])
-def test_a_machines_token_that_ends_soon_is_named_unless_it_was_meant_to_be_short(
-    world, days_old, named
+@pytest.mark.parametrize(("days_old", "expected_count"), [(80, 1), (0, 0)])
+def test_expiring_service_account_token_is_reported_unless_short_lived(
+    world, days_old, expected_count
 ):
     create_service_account(world.project, username="builder", by=factories.admin())
     call_command("issue_token", "builder")
@@ -100,39 +107,39 @@ def test_a_machines_token_that_ends_soon_is_named_unless_it_was_meant_to_be_shor
         expires_at=now + timedelta(hours=1),
         last_used_at=now,
     )
-    assert sum("of builder" in name for name in how(expiry)) == named
+    assert sum("of builder" in name for name in get_statuses(expiry)) == expected_count
 
 
-def test_a_backup_counts_until_it_is_overdue_or_the_next_one_fails(db, settings):
-    assert how(backups) == {"Last backup": ComponentStatus.UNKNOWN}
+def test_backup_is_healthy_until_it_is_overdue_or_fails(db, settings):
+    assert get_statuses(backups) == {"Last backup": ComponentStatus.UNKNOWN}
     call_command("note_backup")
-    assert how(backups) == {"Last backup": ComponentStatus.GOOD}
+    assert get_statuses(backups) == {"Last backup": ComponentStatus.GOOD}
     settings.BACKUP_MAX_AGE_HOURS = 1e-9
-    assert how(backups) == {"Last backup": ComponentStatus.BAD}
+    assert get_statuses(backups) == {"Last backup": ComponentStatus.BAD}
     settings.BACKUP_MAX_AGE_HOURS = 26
     call_command("note_backup", "--failed")
-    assert how(backups) == {"Last backup": ComponentStatus.BAD}
+    assert get_statuses(backups) == {"Last backup": ComponentStatus.BAD}
 
 
-def test_a_schedule_that_stands_still_is_trouble(db):
-    assert how(processes)["Beat"] == ComponentStatus.BAD
+def test_beat_is_unhealthy_without_a_heartbeat(db):
+    assert get_statuses(processes)["Beat"] == ComponentStatus.BAD
     heartbeat()
-    assert how(processes)["Beat"] == ComponentStatus.GOOD
+    assert get_statuses(processes)["Beat"] == ComponentStatus.GOOD
 
 
-def test_a_receiver_that_fails_is_trouble_long_before_anything_is_given_up(world):
+def test_failing_subscription_is_unhealthy_before_deliveries_are_abandoned(world):
     hook = Subscription.objects.create(
         owner=world.oskar, channel="webhook", failures=1, trouble="It answered 503."
     )
     hook.deliveries.create(message_id="1", kind="test", due_at=timezone.now())
-    [part] = notifications.GROUP.check()
-    assert (part.status, part.message) == (ComponentStatus.BAD, "It answered 503.")
+    [component] = notifications.GROUP.check()
+    assert (component.status, component.message) == (ComponentStatus.BAD, "It answered 503.")
 
 
-def test_the_metrics_say_what_the_page_says(world, client):
-    address = 'https://forge.example/a"b'
+def test_metrics_report_the_same_statuses_as_the_page(world, client):
+    url = 'https://forge.example/a"b'
     Repository.objects.create(
-        project=world.project, address=address, created_by=world.oskar, failures=2
+        project=world.project, address=url, created_by=world.oskar, failures=2
     )
     lines = client.get("/metrics").content.decode().splitlines()
     assert 'gatehouse_part_trouble{group="Processes",part="Database"} 0.0' in lines
@@ -140,12 +147,12 @@ def test_the_metrics_say_what_the_page_says(world, client):
     assert rf'gatehouse_part_trouble{{group="{group}",part="forge.example/a\"b"}} 2.0' in lines
 
 
-def test_a_clock_that_is_set_back_lengthens_no_rest_but_a_wait_that_was_asked_for_holds(world):
+def test_clock_rollback_does_not_extend_the_poll_interval_but_backoff_still_applies(world):
     later = {
         "project": world.project,
         "created_by": world.oskar,
         "not_before": timezone.now() + timedelta(hours=1),
     }
-    rested = Repository.objects.create(address="https://forge.example/a", **later)
+    due = Repository.objects.create(address="https://forge.example/a", **later)
     Repository.objects.create(address="https://forge.example/b", failures=1, **later)
-    assert list(Repository.objects.filter(Repository.backoff_elapsed_condition())) == [rested]
+    assert list(Repository.objects.filter(Repository.backoff_elapsed_condition())) == [due]

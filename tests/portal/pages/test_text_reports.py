@@ -1,4 +1,4 @@
-"""Reports that are neither JSON nor XML: no parser has kept odd characters out of them."""
+"""Plain text reports, where no JSON or XML parser rejects control characters."""
 
 import io
 
@@ -22,9 +22,9 @@ LINES = "".join(f"DA:{line},0\n" for line in range(1, 12))
     ],
     ids=["JMeter", "lcov", "Go", "TAP"],
 )
-def test_a_nul_in_a_name_is_left_out(world, kind, text):
+def test_nul_characters_are_removed_from_names(world, kind, text):
     stream = io.BytesIO(text.encode())
-    kept = add_evidence(
+    evidence = add_evidence(
         world.version(), kind=kind, stream=stream, file_name="report", by=world.priya
     )
-    assert "pay" in str(kept.facts)
+    assert "pay" in str(evidence.facts)

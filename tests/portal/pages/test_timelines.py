@@ -1,4 +1,4 @@
-"""Everything that has a story tells it by one component, and each event says how it looks."""
+"""Timelines share one component, and each event type declares its own style."""
 
 from enum import EnumType
 
@@ -9,13 +9,13 @@ from audit.recording.event_types import EventName
 from catalog.templatetags.status_styles import STATUS_STYLES
 
 
-def test_every_event_looks_like_a_state_that_there_is():
+def test_every_event_style_is_a_known_status_style():
     assert get_event_enums()
     assert set(get_event_styles().values()) <= set(STATUS_STYLES)
 
 
-def test_a_new_event_brings_its_look_along(monkeypatch):
-    """Its own line is all that a timeline needs."""
+def test_new_event_type_provides_its_own_style(monkeypatch):
+    """The event's definition is all that a timeline needs."""
     monkeypatch.setattr("audit.reading.descriptions.get_event_enums", lambda: [_events()])
     get_event_styles.cache_clear()
     try:
@@ -35,20 +35,18 @@ def _events() -> EnumType:
 
 
 @pytest.mark.parametrize(
-    ("page", "said"),
+    ("page", "description"),
     [
         ("/projects/payments/", "created the project payments"),
         ("/projects/payments/environments/staging/", "added the environment"),
     ],
 )
-def test_projects_and_environments_tell_their_story_to_those_who_may_read_the_log(
-    world, as_, page, said
-):
+def test_project_and_environment_timelines_require_audit_log_access(world, as_, page, description):
     auditor = as_("audrey")
     timeline = f"{page}timeline/"
     assert f'hx-get="{timeline}"' in auditor.get(page).content.decode()
-    told = auditor.get(timeline).content.decode()
-    assert said in told
-    assert 'class="gh-timeline"' in told
+    text = auditor.get(timeline).content.decode()
+    assert description in text
+    assert 'class="gh-timeline"' in text
     assert timeline not in as_("vera").get(page).content.decode()
     assert as_("vera").get(timeline).status_code == 403

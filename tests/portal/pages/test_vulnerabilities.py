@@ -1,4 +1,4 @@
-"""An approver reads by name what scanners found, first what does not run there yet."""
+"""The change request page lists vulnerabilities, starting with those that are new."""
 
 import html
 import io
@@ -16,8 +16,8 @@ from releases.actions.waive import waive_gate
 from releases.models import Evidence
 
 
-def found(world, version, *flaws):
-    listed = [
+def add_scan(world, version, *findings):
+    entries = [
         {
             "VulnerabilityID": name,
             "PkgName": package,
@@ -25,72 +25,72 @@ def found(world, version, *flaws):
             "FixedVersion": "1.1",
             "Severity": severity,
         }
-        for name, package, severity in flaws
+        for name, package, severity in findings
     ]
     report = {
         "SchemaVersion": 2,
         "ArtifactName": "api",
         "ArtifactType": "container_image",
         "Results": [
-            {"Target": "api", "Class": "os-pkgs", "Type": "debian", "Vulnerabilities": listed}
+            {"Target": "api", "Class": "os-pkgs", "Type": "debian", "Vulnerabilities": entries}
         ],
     }
     stream = io.BytesIO(json.dumps(report).encode())
     add_evidence(version, kind="vulnerabilities", stream=stream, file_name="t.json", by=world.priya)
 
 
-OLD = ("CVE-2026-1001", "openssl", "HIGH")
-GONE = ("CVE-2026-1002", "zlib", "LOW")
-BAD = ("CVE-2026-1003", "<b>curl</b>", "CRITICAL")
-SMALL = ("TEMP-1", "bash", "LOW")
+EXISTING = ("CVE-2026-1001", "openssl", "HIGH")
+FIXED = ("CVE-2026-1002", "zlib", "LOW")
+CRITICAL = ("CVE-2026-1003", "<b>curl</b>", "CRITICAL")
+LOW = ("TEMP-1", "bash", "LOW")
 
 
-def page(client, request):
+def get_page(client, request):
     return client.get(reverse("portal:change-request", args=[request.number])).content.decode()
 
 
-def test_what_is_new_comes_first_and_the_worst_of_it_before_all(world, as_):
+def test_new_vulnerabilities_are_listed_by_severity(world, as_):
     first, second = world.version(), world.version()
-    found(world, first, OLD, GONE)
-    found(world, second, SMALL, OLD, BAD)
+    add_scan(world, first, EXISTING, FIXED)
+    add_scan(world, second, LOW, EXISTING, CRITICAL)
     before = world.request(world.release(first))
-    flaws = summarize_vulnerabilities(ChangeRequestDetail.load(before.number, world.tom))
-    assert [row.flaw.id for row in flaws.new] == [OLD[0], GONE[0]]
-    assert not flaws.has_comparison
+    summary = summarize_vulnerabilities(ChangeRequestDetail.load(before.number, world.tom))
+    assert [row.flaw.id for row in summary.new] == [EXISTING[0], FIXED[0]]
+    assert not summary.has_comparison
     world.deployed(before)
     request = world.request(world.release(second))
-    flaws = summarize_vulnerabilities(ChangeRequestDetail.load(request.number, world.tom))
-    assert [row.flaw.id for row in flaws.new] == [BAD[0], SMALL[0]]
-    assert (flaws.existing_count, flaws.fixed_count) == (1, 1)
-    shown = page(as_("tom"), request)
-    assert "2 new, 1 as in what runs, 1 gone" in " ".join(html.unescape(shown).split())
-    assert 'href="https://osv.dev/vulnerability/CVE-2026-1003"' in shown
-    assert "&lt;b&gt;curl&lt;/b&gt;" in shown
-    assert not re.search(r'href="[^"]*TEMP-1', shown)
+    summary = summarize_vulnerabilities(ChangeRequestDetail.load(request.number, world.tom))
+    assert [row.flaw.id for row in summary.new] == [CRITICAL[0], LOW[0]]
+    assert (summary.existing_count, summary.fixed_count) == (1, 1)
+    text = get_page(as_("tom"), request)
+    assert "2 new, 1 existing, 1 fixed" in " ".join(html.unescape(text).split())
+    assert 'href="https://osv.dev/vulnerability/CVE-2026-1003"' in text
+    assert "&lt;b&gt;curl&lt;/b&gt;" in text
+    assert not re.search(r'href="[^"]*TEMP-1', text)
 
 
-def test_nothing_is_said_where_nothing_was_scanned(world, as_):
-    assert "What scanners found" not in page(as_("tom"), world.request())
+def test_section_is_hidden_when_nothing_was_scanned(world, as_):
+    assert 'id="cr-flaws"' not in get_page(as_("tom"), world.request())
 
 
-def test_a_version_that_nobody_scanned_does_not_look_clean(world, as_):
+def test_unscanned_version_is_not_shown_as_clean(world, as_):
     first = world.version()
-    found(world, first, OLD)
+    add_scan(world, first, EXISTING)
     world.deployed(world.request(world.release(first)))
     request = world.request(world.release(world.version()))
-    flaws = summarize_vulnerabilities(ChangeRequestDetail.load(request.number, world.tom))
-    assert (flaws.unscanned, flaws.fixed_count, flaws.has_comparison) == (
-        ["payments-api (Known vulnerabilities)"],
+    summary = summarize_vulnerabilities(ChangeRequestDetail.load(request.number, world.tom))
+    assert (summary.unscanned, summary.fixed_count, summary.has_comparison) == (
+        ["payments-api (Vulnerabilities)"],
         0,
         False,
     )
-    assert "Not scanned" in page(as_("tom"), request)
+    assert "Not scanned" in get_page(as_("tom"), request)
 
 
-def excused(world, version, flaw, reason):
-    """Sofia says that a flaw does not matter."""
+def add_vex(world, version, vulnerability, reason):
+    """Upload a VEX statement from Sofia that marks a vulnerability as not applicable."""
     statement = {
-        "vulnerability": {"name": flaw},
+        "vulnerability": {"name": vulnerability},
         "products": [{"@id": f"pkg:oci/api@{version.digest}"}],
         "status": "not_affected",
         "justification": reason,
@@ -105,27 +105,29 @@ def excused(world, version, flaw, reason):
     return add_evidence(version, stream=stream, by=world.sofia)
 
 
-def test_what_is_excused_stands_after_the_others_with_whose_word_that_is(world, as_):
+def test_suppressed_vulnerabilities_are_listed_last_with_the_vex_author(world, as_):
     version = world.version()
-    found(world, version, BAD, SMALL)
-    excused(world, version, BAD[0], "component_not_present")
-    asks = {"evidence": "vulnerabilities", "expression": "evidence.critical == 0"}
-    world.policy("plain", gates=[{"name": "flaws", **asks}])
+    add_scan(world, version, CRITICAL, LOW)
+    add_vex(world, version, CRITICAL[0], "component_not_present")
+    gate = {"evidence": "vulnerabilities", "expression": "evidence.critical == 0"}
+    world.policy("plain", gates=[{"name": "flaws", **gate}])
     request = world.request(world.release(version))
-    assert "Excused by" not in page(as_("tom"), request)  # this policy takes no excuses
-    world.policy("lenient", gates=[{"name": "flaws", **asks, "excused_by": "vex"}])
+    assert "Suppressed by" not in get_page(
+        as_("tom"), request
+    )  # this policy ignores VEX statements
+    world.policy("lenient", gates=[{"name": "flaws", **gate, "excused_by": "vex"}])
     request = world.request(world.release(version))
-    flaws = summarize_vulnerabilities(ChangeRequestDetail.load(request.number, world.tom))
-    assert [row.flaw.id for row in flaws.new] == [SMALL[0], BAD[0]]
-    assert [row.flaw.id for row in flaws.unsuppressed] == [SMALL[0]]
-    assert "Excused by Sofia Marino: component not present." in page(as_("tom"), request)
+    summary = summarize_vulnerabilities(ChangeRequestDetail.load(request.number, world.tom))
+    assert [row.flaw.id for row in summary.new] == [LOW[0], CRITICAL[0]]
+    assert [row.flaw.id for row in summary.unsuppressed] == [LOW[0]]
+    assert "Suppressed by Sofia Marino: component not present." in get_page(as_("tom"), request)
 
 
-def test_an_excuse_that_has_run_out_is_none(world):
+def test_expired_vex_statement_suppresses_nothing(world):
     version = world.version()
-    found(world, version, BAD)
-    excuse = excused(world, version, BAD[0], "component_not_present")
-    Evidence.objects.filter(pk=excuse.pk).update(valid_until=timezone.now())
+    add_scan(world, version, CRITICAL)
+    vex = add_vex(world, version, CRITICAL[0], "component_not_present")
+    Evidence.objects.filter(pk=vex.pk).update(valid_until=timezone.now())
     gate = {"evidence": "vulnerabilities", "expression": "evidence.critical == 0"}
     world.policy("lenient", gates=[{"name": "flaws", **gate, "excused_by": "vex"}])
     request = world.request(world.release(version))
@@ -135,9 +137,9 @@ def test_an_excuse_that_has_run_out_is_none(world):
     )
 
 
-def test_what_a_waiver_lets_through_says_whose_it_is(world):
+def test_waived_vulnerabilities_show_who_granted_the_waiver(world):
     version = world.version()
-    found(world, version, BAD)
+    add_scan(world, version, CRITICAL)
     gate = {"evidence": "vulnerabilities", "expression": "evidence.critical == 0"}
     world.policy("strict", gates=[{"name": "flaws", **gate}])
     request = world.request(world.release(version))
@@ -145,8 +147,8 @@ def test_what_a_waiver_lets_through_says_whose_it_is(world):
     waive_gate(
         request.number, gate="flaws", reason="Nobody calls it.", expires_at=until, by=world.rashid
     )
-    [why] = summarize_vulnerabilities(
+    [reason] = summarize_vulnerabilities(
         ChangeRequestDetail.load(request.number, world.tom)
     ).suppressed
-    assert why.startswith("Let through by Rashid Haddad until ")
-    assert why.endswith(": Nobody calls it.")
+    assert reason.startswith("Waived by Rashid Haddad until ")
+    assert reason.endswith(": Nobody calls it.")
