@@ -1,4 +1,4 @@
-"""What tests begin with, built through the actions. The cast is always the same people."""
+"""Test data factories. They call the real actions and share one set of sample users (``CAST``)."""
 
 import hashlib
 from datetime import timedelta
@@ -31,9 +31,9 @@ CAST = {
 
 
 def admin() -> User:
-    """The portal's superuser."""
-    found = User.objects.filter(username="admin").first()
-    return found or create_user(
+    """Get or create the superuser."""
+    user = User.objects.filter(username="admin").first()
+    return user or create_user(
         username="admin",
         full_name="Admin",
         email="admin@example.com",
@@ -44,10 +44,10 @@ def admin() -> User:
 
 
 def person(username: str) -> User:
-    """One of the cast (or somebody new), without any role of their own doing."""
-    found = User.objects.filter(username=username).first()
+    """Get or create a user, without assigning a role."""
+    user = User.objects.filter(username=username).first()
     full_name = CAST.get(username, (username.title(), ""))[0]
-    return found or create_user(
+    return user or create_user(
         username=username,
         full_name=full_name,
         email=f"{username}@example.com",
@@ -58,36 +58,36 @@ def person(username: str) -> User:
 
 def project(slug: str = "payments", *, risk_tier: str = "high", environments=None) -> Project:
     """A project with staging (1) and production (2); ``environments`` is a list of (name, tier)."""
-    made = create_project(
+    new_project = create_project(
         slug=slug, name=slug.replace("-", " ").title(), risk_tier=risk_tier, by=admin()
     )
     path = [("staging", "staging"), ("production", "production")]
     for name, tier in path if environments is None else environments:
-        create_environment(made, name=name, tier=tier, by=admin())
-    return made
+        create_environment(new_project, name=name, tier=tier, by=admin())
+    return new_project
 
 
 def member(username: str, project: Project, role: str = "", **limits) -> User:
-    """Give one of the cast their role (or another one) in the project."""
-    somebody = person(username)
+    """Assign a role in the project to a user. The default is the user's role in ``CAST``."""
+    user = person(username)
     role = Role.objects.get(slug=role or CAST[username][1])
-    grant_membership(project, role=role, user=somebody, by=admin(), **limits)
-    return somebody
+    grant_membership(project, role=role, user=user, by=admin(), **limits)
+    return user
 
 
 def staffed_project(slug: str = "payments", **options) -> Project:
-    """A project in which each of the cast has their role."""
-    made = project(slug, **options)
+    """Create a project in which each user in ``CAST`` has their role."""
+    new_project = project(slug, **options)
     for username, (_, role) in CAST.items():
         if role:
-            member(username, made)
-    return made
+            member(username, new_project)
+    return new_project
 
 
 def service_account(
     project: Project, username: str = "payments-ci", role: str = "ci"
 ) -> ServiceAccount:
-    """A machine with a role in its project; ``.user`` is what acts."""
+    """Create a service account with a role in the project. Pass its ``.user`` to actions."""
     account = create_service_account(project, username=username, by=admin())
     if role:
         role = Role.objects.get(slug=role)
@@ -96,13 +96,13 @@ def service_account(
 
 
 def token(account: User, scopes=None, days: float = 30) -> str:
-    """A bearer token of the account, with every scope it can have unless told otherwise."""
-    signs = account.is_person
-    everything = [s for s in TokenScope.values if signs or s != TokenScope.APPROVE]
+    """Issue a bearer token for the account, by default with every scope that it can have."""
+    can_approve = account.is_person
+    all_scopes = [s for s in TokenScope.values if can_approve or s != TokenScope.APPROVE]
     _, plain = issue_token(
         account,
         name="tests",
-        scopes=everything if scopes is None else scopes,
+        scopes=all_scopes if scopes is None else scopes,
         expires_at=timezone.now() + timedelta(days=days),
         by=get_system_user(),
     )
@@ -110,12 +110,12 @@ def token(account: User, scopes=None, days: float = 30) -> str:
 
 
 def digest(text: str) -> str:
-    """A digest that stands for the text."""
+    """Return the SHA-256 digest of the text."""
     return f"sha256:{hashlib.sha256(text.encode()).hexdigest()}"
 
 
 def version(project: Project, artifact="payments-api", version="1.0.0", *, by=None, **fields):
-    """A container image's version, built by somebody outside the cast."""
+    """Register a container image version whose author is not in ``CAST``."""
     facts = {
         "kind": "image",
         "digest": digest(f"{artifact}:{version}"),

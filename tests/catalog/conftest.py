@@ -1,4 +1,4 @@
-"""What the catalog's tests begin with. Django is not loaded yet when pytest reads this file."""
+"""Fixtures for the catalog tests. Django is not loaded yet when pytest imports this file."""
 
 import pytest
 
@@ -17,7 +17,7 @@ def admin(make):
 
 @pytest.fixture
 def project(make):
-    """payments, with staging and production and nobody in it but its administrators."""
+    """The payments project, with staging and production and no members except its administrators."""
     return make.project()
 
 
@@ -29,7 +29,7 @@ def oskar(make, project):
 
 @pytest.fixture
 def events(db):
-    """The sentences recorded since the fixture was asked for."""
+    """Return a function that lists the descriptions of audit events recorded after fixture setup."""
     from audit.models import Event  # noqa: PLC0415 -- needs Django
     from audit.reading.descriptions import attach_descriptions  # noqa: PLC0415 -- needs Django
 
@@ -48,7 +48,7 @@ def role(db):
 
 @pytest.fixture
 def at_once():
-    """Call every function in a thread of its own, at the same moment; return results and errors."""
+    """Call functions concurrently, one thread each, and return their results or exceptions."""
     import threading  # noqa: PLC0415 -- only here
     from concurrent.futures import ThreadPoolExecutor  # noqa: PLC0415 -- only here
 
@@ -61,7 +61,7 @@ def at_once():
             try:
                 barrier.wait(timeout=10)
                 return function()
-            except Exception as error:  # noqa: BLE001 -- the test judges it
+            except Exception as error:  # noqa: BLE001 -- returned for the test to check
                 return error
             finally:
                 connection.close()

@@ -14,32 +14,32 @@ from catalog.models import ApiToken, TokenScope, User
 
 
 def issue_token(*arguments):
-    told, aside = StringIO(), StringIO()
-    call_command("issue_token", *arguments, stdout=told, stderr=aside)
-    assert aside.getvalue() == ""
-    return told.getvalue()
+    stdout, stderr = StringIO(), StringIO()
+    call_command("issue_token", *arguments, stdout=stdout, stderr=stderr)
+    assert stderr.getvalue() == ""
+    return stdout.getvalue()
 
 
-def test_the_token_and_nothing_else_is_printed(make, events):
+def test_issue_token_prints_only_the_token(make, events):
     tom = make.person("tom")
-    told = issue_token("tom")
-    assert told.endswith("\n")
-    assert TOKEN_PATTERN.fullmatch(told.strip())
+    output = issue_token("tom")
+    assert output.endswith("\n")
+    assert TOKEN_PATTERN.fullmatch(output.strip())
     token = ApiToken.objects.get()
-    assert (token.user, token.digest) == (tom, hash_token(told.strip()))
+    assert (token.user, token.digest) == (tom, hash_token(output.strip()))
     assert token.scopes == TokenScope.values
     assert abs(token.expires_at - timezone.now() - timedelta(days=90)) < timedelta(minutes=1)
     assert events()[-1].startswith("Gatehouse issued the token")
     assert Event.objects.latest("pk").facts["source"]["channel"] == "command"
 
 
-def test_a_machines_token_neither_signs_nor_administers(make, project):
+def test_service_account_token_omits_approve_and_admin_scopes(make, project):
     make.service_account(project)
     issue_token("payments-ci")
     assert ApiToken.objects.get().scopes == ["read", "artifacts", "releases", "changes"]
 
 
-def test_scopes_and_days_are_chosen(make, admin):
+def test_issue_token_accepts_scopes_days_and_name(make, admin):
     issue_token("admin", "--scope", "read", "--scope", "admin", "--days", "1", "--name", "a try")
     token = ApiToken.objects.get()
     assert (token.scopes, token.name) == (["read", "admin"], "a try")
@@ -47,34 +47,34 @@ def test_scopes_and_days_are_chosen(make, admin):
 
 
 @pytest.mark.parametrize("days", ["0", "-3", "367", "nan", "inf", "1e300"])
-def test_days_out_of_reach_are_refused(make, admin, days):
+def test_issue_token_rejects_days_out_of_range(make, admin, days):
     with pytest.raises(CommandError):
         issue_token("admin", f"--days={days}")
     assert not ApiToken.objects.exists()
 
 
-def test_an_unknown_account_is_refused(db):
+def test_issue_token_rejects_unknown_account(db):
     with pytest.raises(CommandError, match="There is no account 'nobody'"):
         issue_token("nobody")
 
 
-def test_the_portal_itself_gets_no_token(db):
-    with pytest.raises(CommandError, match="no tokens"):
+def test_issue_token_rejects_system_account(db):
+    with pytest.raises(CommandError, match="cannot have tokens"):
         issue_token("gatehouse")
 
 
-def test_the_first_superuser_is_made_with_an_event(db, monkeypatch, events):
+def test_create_admin_creates_superuser_and_records_event(db, monkeypatch, events):
     monkeypatch.setattr("sys.stdin", io.StringIO("three-quiet-harbours\n"))
-    told = StringIO()
-    call_command("create_admin", "root", "--email", "root@example.com", stdout=told)
-    assert told.getvalue() == "Created the superuser root.\n"
-    made = User.objects.get(username="root")
-    assert made.is_superuser
-    assert made.check_password("three-quiet-harbours")
+    output = StringIO()
+    call_command("create_admin", "root", "--email", "root@example.com", stdout=output)
+    assert output.getvalue() == "Created the superuser root.\n"
+    user = User.objects.get(username="root")
+    assert user.is_superuser
+    assert user.check_password("three-quiet-harbours")
     assert events() == ["Gatehouse created the account of root."]
 
 
-def test_a_weak_password_makes_no_superuser(db, monkeypatch):
+def test_create_admin_rejects_weak_password(db, monkeypatch):
     monkeypatch.setattr("sys.stdin", io.StringIO("root\n"))
     with pytest.raises(CommandError, match="too short"):
         call_command("create_admin", "root")

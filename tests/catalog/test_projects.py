@@ -1,4 +1,4 @@
-"""Projects and their path of environments."""
+"""Projects and their promotion paths."""
 
 import pytest
 
@@ -12,17 +12,17 @@ from catalog.errors import AlreadyExists, InvalidInput, NotPermitted
 from catalog.models import Membership, Project, get_system_user
 from catalog.permissions import Permission, has_permission
 
-GOOD = {"slug": "ledger", "name": "Ledger", "risk_tier": "low"}
+VALID_FIELDS = {"slug": "ledger", "name": "Ledger", "risk_tier": "low"}
 
 
 @pytest.fixture
 def priya(make, admin):
-    """Somebody who may add projects and is no superuser."""
+    """A user with the add_project permission who is not a superuser."""
     return set_global_permissions(make.person("priya"), permissions=["add_project"], by=admin)
 
 
-def test_whoever_creates_a_project_administers_it_and_signs_nothing_in_it(priya, events):
-    project = create_project(**GOOD, by=priya)
+def test_project_creator_becomes_admin_without_approval_rights(priya, events):
+    project = create_project(**VALID_FIELDS, by=priya)
     create_environment(project, name="staging", tier="staging", by=priya)
     assert Membership.objects.get(project=project).role.slug == "project-admin"
     assert has_permission(priya, Permission.MANAGE_MEMBERS, project)
@@ -33,26 +33,26 @@ def test_whoever_creates_a_project_administers_it_and_signs_nothing_in_it(priya,
     ]
 
 
-def test_the_portal_may_create_one_and_is_no_member(db):
-    project = create_project(**GOOD, by=get_system_user())
+def test_system_account_creates_project_without_membership(db):
+    project = create_project(**VALID_FIELDS, by=get_system_user())
     assert not project.memberships.exists()
 
 
-def test_without_add_project_nobody_does(make):
+def test_creating_project_requires_add_project(make):
     with pytest.raises(NotPermitted, match="create projects"):
-        create_project(**GOOD, by=make.person("tom"))
+        create_project(**VALID_FIELDS, by=make.person("tom"))
     assert not Project.objects.exists()
 
 
-def test_a_slug_is_taken_once(priya):
-    create_project(**GOOD, by=priya)
-    with pytest.raises(AlreadyExists) as refused:
-        create_project(**GOOD, by=priya)
-    assert list(refused.value.fields) == ["slug"]
-    assert "choose another slug" in refused.value.message
+def test_project_slug_is_unique(priya):
+    create_project(**VALID_FIELDS, by=priya)
+    with pytest.raises(AlreadyExists) as error:
+        create_project(**VALID_FIELDS, by=priya)
+    assert list(error.value.fields) == ["slug"]
+    assert "Choose another slug" in error.value.message
 
 
-WRONG = [
+INVALID_FIELDS = [
     ("slug", ""),
     ("slug", "Ledger"),
     ("slug", "-ledger"),
@@ -73,33 +73,33 @@ WRONG = [
 ]
 
 
-@pytest.mark.parametrize(("field", "value"), WRONG, ids=lambda value: repr(value)[:20])
-def test_a_field_that_does_not_fit_is_named(priya, field, value):
-    with pytest.raises(InvalidInput) as refused:
-        create_project(**{**GOOD, field: value}, by=priya)
-    assert list(refused.value.fields) == [field]
+@pytest.mark.parametrize(("field", "value"), INVALID_FIELDS, ids=lambda value: repr(value)[:20])
+def test_invalid_project_field_is_reported(priya, field, value):
+    with pytest.raises(InvalidInput) as error:
+        create_project(**{**VALID_FIELDS, field: value}, by=priya)
+    assert list(error.value.fields) == [field]
     assert not Project.objects.exists()
 
 
-def test_all_fields_that_do_not_fit_are_named_at_once(priya):
-    with pytest.raises(InvalidInput) as refused:
+def test_all_invalid_fields_are_reported_together(priya):
+    with pytest.raises(InvalidInput) as error:
         create_project(slug="A B", name="", risk_tier="x", by=priya)
-    assert list(refused.value.fields) == ["slug", "name", "risk_tier"]
+    assert list(error.value.fields) == ["slug", "name", "risk_tier"]
 
 
 @pytest.mark.django_db(transaction=True)
-def test_of_two_who_take_the_same_slug_at_once_one_gets_it(make, at_once):
+def test_concurrent_creation_with_same_slug_creates_one_project(make, at_once):
     admin = make.admin()
 
     def create():
-        return create_project(**GOOD, by=admin)
+        return create_project(**VALID_FIELDS, by=admin)
 
     results = at_once(create, create, create)
     assert sorted(type(r).__name__ for r in results) == ["AlreadyExists"] * 2 + ["Project"]
     assert Event.objects.filter(type="catalog.project_created").count() == 1
 
 
-def test_a_change_says_what_changed(project, oskar, events):
+def test_project_update_records_changed_fields(project, oskar, events):
     changed = update_project(project, name="Payments API", risk_tier="critical", by=oskar)
     assert (changed.name, changed.risk_tier) == ("Payments API", "critical")
     assert events() == [
@@ -110,20 +110,20 @@ def test_a_change_says_what_changed(project, oskar, events):
     ]
 
 
-def test_a_change_that_changes_nothing_leaves_no_event(project, oskar, events):
+def test_no_op_project_update_records_no_event(project, oskar, events):
     update_project(project, name=project.name, by=oskar)
     update_project(project, by=oskar)
     assert events() == []
 
 
-def test_a_change_that_does_not_fit_changes_nothing(project, oskar, events):
+def test_invalid_project_update_changes_nothing(project, oskar, events):
     with pytest.raises(InvalidInput):
         update_project(project, name="Fine", risk_tier="x", by=oskar)
     assert Project.objects.get().name == "Payments"
     assert events() == []
 
 
-def test_without_manage_project_nobody_changes_it(make, project):
+def test_changing_project_requires_manage_project(make, project):
     tom = make.member("tom", project)
     staging = project.environments.first()
     with pytest.raises(NotPermitted, match="change settings"):
@@ -134,7 +134,7 @@ def test_without_manage_project_nobody_changes_it(make, project):
         update_environment(staging, tier="development", by=tom)
 
 
-def test_an_environment_comes_last_unless_told_otherwise(project, oskar):
+def test_new_environment_is_last_by_default(project, oskar):
     assert create_environment(project, name="canary", tier="production", by=oskar).position == 3
     first = create_environment(project, name="dev", tier="development", position=0, by=oskar)
     assert first.position == 0
@@ -154,17 +154,17 @@ def test_an_environment_comes_last_unless_told_otherwise(project, oskar):
         ("position", True, InvalidInput),
     ],
 )
-def test_an_environments_field_that_does_not_fit_is_named(project, oskar, field, value, error):
+def test_invalid_environment_field_is_reported(project, oskar, field, value, error):
     facts = {"name": "canary", "tier": "production", "position": 7, field: value}
-    with pytest.raises(error) as refused:
+    with pytest.raises(error) as raised:
         create_environment(project, **facts, by=oskar)
-    assert list(refused.value.fields) == [field]
+    assert list(raised.value.fields) == [field]
 
 
 @pytest.fixture
 def path(make):
-    places = [(name, "testing") for name in "abcd"]
-    return make.project("path", environments=places)
+    environments = [(name, "testing") for name in "abcd"]
+    return make.project("path", environments=environments)
 
 
 def order(project):
@@ -175,14 +175,14 @@ def order(project):
     ("moved", "to", "result"),
     [("a", 3, "bcad"), ("d", 1, "dabc"), ("b", 3, "acbd"), ("c", 2, "acbd"), ("a", 9, "bcda")],
 )
-def test_an_environment_moves_as_in_a_list(path, admin, moved, to, result):
+def test_moving_environment_shifts_the_others(path, admin, moved, to, result):
     environment = path.environments.get(name=moved)
     assert update_environment(environment, position=to, by=admin).position == to
     assert order(path) == result
     assert path.environments.get(name=moved).position == to
 
 
-def test_a_move_is_told_with_the_path_that_came_of_it(path, admin, events):
+def test_moving_environment_records_new_path(path, admin, events):
     update_environment(path.environments.get(name="a"), position=3, tier="staging", by=admin)
     assert events() == [
         "Admin changed the environment path/a: tier from testing to staging, position from 1 to 3."
@@ -190,7 +190,7 @@ def test_a_move_is_told_with_the_path_that_came_of_it(path, admin, events):
     assert Event.objects.latest("pk").facts["data"]["path"] == ["b", "c", "a", "d"]
 
 
-def test_an_environment_that_does_not_change_leaves_no_event(path, admin, events):
+def test_no_op_or_invalid_environment_update_records_no_event(path, admin, events):
     environment = path.environments.get(name="a")
     update_environment(environment, position=1, tier="testing", by=admin)
     with pytest.raises(InvalidInput):

@@ -8,7 +8,7 @@ def scene(kept_scene):
 
 @pytest.fixture
 def shared_scene(transactional_db, kept_scene):
-    """The scene where several transactions see each other: races, triggers at commit."""
+    """The scenario with committed data, for tests of races and commit-time triggers."""
     return kept_scene
 
 

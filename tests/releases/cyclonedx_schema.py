@@ -1,4 +1,4 @@
-"""The published schema of CycloneDX 1.7, strictly: with formats, and nothing fetched."""
+"""Validate against the published CycloneDX 1.7 schema, offline and with format checks."""
 
 import hashlib
 import json
@@ -15,9 +15,9 @@ _BASE = "http://cyclonedx.org/schema/"
 @cache
 def validator() -> Draft7Validator:
     manifest = json.loads((FOLDER / "manifest.json").read_text())
-    for each in manifest["files"]:
-        digest = hashlib.sha256((FOLDER / each["path"]).read_bytes()).hexdigest()
-        assert digest == each["sha256"], each["path"]
+    for entry in manifest["files"]:
+        digest = hashlib.sha256((FOLDER / entry["path"]).read_bytes()).hexdigest()
+        assert digest == entry["sha256"], entry["path"]
     schemas = {path.name: json.loads(path.read_text()) for path in FOLDER.glob("*.schema.json")}
     registry = Registry().with_resources(
         (f"{_BASE}{name}", Resource.from_contents(schema)) for name, schema in schemas.items()

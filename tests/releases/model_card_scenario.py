@@ -1,4 +1,4 @@
-"""A credit model with people round it, for everything about model cards."""
+"""The scenario for model card tests: a credit model and the users who work on it."""
 
 from dataclasses import dataclass
 
@@ -48,24 +48,24 @@ CONTENT = {
 
 @dataclass
 class CardScene:
-    """``mei`` and ``lena`` train, ``viktor`` validates, ``ines`` owns the product, ``dana`` writes code."""
+    """The release scenario, plus two data scientists, a validator and a product owner."""
 
     scene: Scene
 
     def __getattr__(self, name: str) -> User:
-        return getattr(self.__dict__.get("scene"), name)  # no scene yet while it is being copied
+        return getattr(self.__dict__.get("scene"), name)  # "scene" is unset during copying
 
     def version(self, artifact: str = "credit-model") -> ArtifactVersion:
         return self.scene.version(artifact, kind="model")
 
-    def saved(self, version: ArtifactVersion = None, *, by: User = None, **more) -> CardRevision:
-        content = more.pop("content", CONTENT)
-        fields = {"owner": self.ines, "risk_tier": "high", **more}
+    def saved(self, version: ArtifactVersion = None, *, by: User = None, **options) -> CardRevision:
+        content = options.pop("content", CONTENT)
+        fields = {"owner": self.ines, "risk_tier": "high", **options}
         return save_model_card(version or self.version(), content, **fields, by=by or self.mei)
 
-    def reviewed(self, revision: CardRevision = None, **more) -> ModelCard:
+    def reviewed(self, revision: CardRevision = None, **options) -> ModelCard:
         card = (revision or self.saved()).card
-        review_model_card(card, revision=card.revision, **{"by": self.viktor, **more})
+        review_model_card(card, revision=card.revision, **{"by": self.viktor, **options})
         card.refresh_from_db()
         return card
 

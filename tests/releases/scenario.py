@@ -1,6 +1,6 @@
-"""A payments project with two environments, its people and policies: what most rules are tried on.
+"""The scenario for most release tests: a payments project with two environments, users and policies.
 
-Built through the same actions as everything else, so that the database's own rules hold here too.
+Releases, evidence and policies are created through the real actions, so database constraints apply.
 """
 
 import io
@@ -74,7 +74,7 @@ def digest(seed: object) -> str:
 
 @dataclass
 class Scene:
-    """Everything of the scene by name."""
+    """The scenario's objects. Users are attributes, such as ``scene.priya``."""
 
     project: Project
     staging: Environment
@@ -115,21 +115,23 @@ class Scene:
         by: User = None,
     ) -> ArtifactVersion:
         self.count += 1
-        thing, _ = Artifact.objects.get_or_create(
+        artifact_row, _ = Artifact.objects.get_or_create(
             project=self.project, name=artifact, defaults={"kind": kind}
         )
         return ArtifactVersion.objects.create(
-            artifact=thing,
+            artifact=artifact_row,
             version=f"1.{self.count}.0",
             digest=digest(f"{artifact}{self.count}"),
             authors=[{"name": "Dana", "email": "dana@example.com"}] if authors is None else authors,
             registered_by=by or self.ci,
         )
 
-    def evidence(self, about: Any, data: bytes | dict, kind: str = "", **more: Any) -> Evidence:
+    def evidence(
+        self, subject: Any, data: bytes | dict, kind: str = "", **options: Any
+    ) -> Evidence:
         raw = json.dumps(data).encode() if isinstance(data, dict) else data
         kind = kind or ("metrics" if isinstance(data, dict) else "junit")
-        return add_evidence(about, kind=kind, stream=io.BytesIO(raw), by=self.ci, **more)
+        return add_evidence(subject, kind=kind, stream=io.BytesIO(raw), by=self.ci, **options)
 
     def release(self, *versions: ArtifactVersion, by: User = None, tested: bool = True) -> Release:
         versions = versions or (self.version(),)
@@ -157,12 +159,12 @@ class Scene:
         return version
 
     def request(
-        self, release: Release = None, environment: Environment = None, **more: Any
+        self, release: Release = None, environment: Environment = None, **options: Any
     ) -> ChangeRequest:
         return submit(
             release or self.release(),
             environment or self.staging,
-            **{"reason": "the spring release", "by": self.ci, **more},
+            **{"reason": "the spring release", "by": self.ci, **options},
         )
 
 

@@ -1,4 +1,4 @@
-"""Signers of the tests' own: a key as cosign has one, and a pipeline with certificates as GitHub's are."""
+"""Test signers: a cosign-style key, and a pipeline with GitHub Actions-style certificates."""
 
 import base64
 import json
@@ -23,7 +23,7 @@ SLSA = "https://slsa.dev/provenance/v1"
 def statement(*digests, predicate=None, predicate_type=SLSA):
     return {
         "_type": "https://in-toto.io/Statement/v1",
-        "subject": [{"digest": {"sha256": each.removeprefix("sha256:")}} for each in digests],
+        "subject": [{"digest": {"sha256": digest.removeprefix("sha256:")}} for digest in digests],
         "predicateType": predicate_type,
         "predicate": predicate or {},
     }
@@ -38,7 +38,7 @@ def pae(payload):
 
 
 class KeySigner:
-    """`sign(statement)` returns an envelope."""
+    """Sign statements with a key pair. ``sign()`` returns a DSSE envelope."""
 
     def __init__(self):
         self.key = ec.generate_private_key(ec.SECP256R1())
@@ -47,8 +47,8 @@ class KeySigner:
             Encoding.PEM, PublicFormat.SubjectPublicKeyInfo
         ).decode()
 
-    def sign(self, said):
-        payload = json.dumps(said).encode()
+    def sign(self, document):
+        payload = json.dumps(document).encode()
         signature = self.key.sign(pae(payload), ec.ECDSA(hashes.SHA256()))
         return {
             "payloadType": TYPE,
@@ -57,33 +57,33 @@ class KeySigner:
         }
 
 
-def _name(common):
-    return x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, common)] if common else [])
+def _name(common_name):
+    return x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, common_name)] if common_name else [])
 
 
 class Pipeline:
-    """An authority that certifies a workflow for ten minutes, and one that stamps times."""
+    """A keyless signer: a CA that issues short-lived workflow certificates, and a timestamp authority."""
 
     def __init__(self, home):
-        self.stamps = Authority(home)
+        self.tsa = Authority(home)
         self.key = ec.generate_private_key(ec.SECP256R1())
         self.now = datetime.now(UTC)
-        self.top = (
+        self.ca_certificate = (
             self._certificate("Authority of the tests", self.key.public_key(), days=365)
             .add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True)
             .add_extension(_usage(signs_certificates=True), critical=True)
             .sign(self.key, hashes.SHA256())
         )
 
-    def _certificate(self, common, key, **life):
+    def _certificate(self, common_name, key, **lifetime):
         return (
             x509.CertificateBuilder()
-            .subject_name(_name(common))
+            .subject_name(_name(common_name))
             .issuer_name(_name("Authority of the tests"))
             .public_key(key)
             .serial_number(x509.random_serial_number())
             .not_valid_before(self.now - timedelta(minutes=5))
-            .not_valid_after(self.now + timedelta(**life))
+            .not_valid_after(self.now + timedelta(**lifetime))
             .add_extension(x509.SubjectKeyIdentifier.from_public_key(key), critical=False)
             .add_extension(
                 x509.AuthorityKeyIdentifier.from_issuer_public_key(self.key.public_key()),
@@ -93,17 +93,17 @@ class Pipeline:
 
     @property
     def root(self):
-        stamper = [
-            x509.load_pem_x509_certificate((self.stamps.home / name).read_bytes())
+        tsa_chain = [
+            x509.load_pem_x509_certificate((self.tsa.home / name).read_bytes())
             for name in ("tsa.pem", "root.pem")
         ]
         return {
-            "certificateAuthorities": [{"certChain": _chain(self.top)}],
-            "timestampAuthorities": [{"certChain": _chain(*stamper)}],
+            "certificateAuthorities": [{"certChain": _chain(self.ca_certificate)}],
+            "timestampAuthorities": [{"certChain": _chain(*tsa_chain)}],
         }
 
-    def sign(self, said, *, workflow=WORKFLOW, minutes=5):
-        """Return a bundle; with negative minutes its certificate had run out."""
+    def sign(self, document, *, workflow=WORKFLOW, minutes=5):
+        """Return a Sigstore bundle. With negative ``minutes``, its certificate has already expired."""
         key = ec.generate_private_key(ec.SECP256R1())
         claims = {8: ISSUER, 12: REPOSITORY, 13: "c0ffee", 14: "refs/tags/v1", 15: "4711"}
         builder = self._certificate("", key.public_key(), minutes=minutes)
@@ -119,12 +119,12 @@ class Pipeline:
             der = bytes([12, len(value)]) + value.encode()
             builder = builder.add_extension(x509.UnrecognizedExtension(oid, der), critical=False)
         leaf = builder.sign(self.key, hashes.SHA256())
-        payload = json.dumps(said).encode()
+        payload = json.dumps(document).encode()
         signature = key.sign(pae(payload), ec.ECDSA(hashes.SHA256()))
         query = (
             TimestampRequestBuilder().data(signature).hash_algorithm(HashAlgorithm.SHA256).build()
         )
-        stamp = {"signedTimestamp": text(self.stamps.stamp(query.as_bytes()))}
+        stamp = {"signedTimestamp": text(self.tsa.stamp(query.as_bytes()))}
         return {
             "mediaType": "application/vnd.dev.sigstore.bundle.v0.3+json",
             "verificationMaterial": {
@@ -142,7 +142,8 @@ class Pipeline:
 def _chain(*certificates):
     return {
         "certificates": [
-            {"rawBytes": text(each.public_bytes(Encoding.DER))} for each in certificates
+            {"rawBytes": text(certificate.public_bytes(Encoding.DER))}
+            for certificate in certificates
         ]
     }
 

@@ -1,4 +1,4 @@
-"""Who is away says so, and a deputy has their role for exactly as long."""
+"""Absences, and delegates who have the absent user's role for the same period."""
 
 from datetime import timedelta
 
@@ -30,93 +30,93 @@ def staging(payments):
     return payments.environments.get(name="staging")
 
 
-def away(username="sofia", begins=-1, ends=7):
+def make_absence(username="sofia", begins=-1, ends=7):
     person = factories.person(username)
     return create_absence(person, starts_at=day(begins), ends_at=day(ends), by=person)
 
 
-def role_of(username, payments):
+def get_membership(username, payments):
     return Membership.objects.get(project=payments, user__username=username, ended_at=None)
 
 
-def named(absence, payments, deputy="vera", by="oskar"):
+def add_delegate(absence, payments, delegate="vera", by="oskar"):
     return assign_delegate(
         absence,
-        role_of(absence.person.username, payments),
-        person=factories.person(deputy),
+        get_membership(absence.person.username, payments),
+        person=factories.person(delegate),
         by=factories.person(by),
     )
 
 
-def test_a_deputy_has_the_role_from_the_beginning_to_the_end(payments, staging):
-    absence, vera = away(begins=1), factories.person("vera")
-    named(absence, payments)
+def test_delegate_has_role_only_during_absence(payments, staging):
+    absence, vera = make_absence(begins=1), factories.person("vera")
+    add_delegate(absence, payments)
     assert sync_all_delegations() == 0
     assert not has_permission(vera, Permission.APPROVE_CHANGE, staging)
     Absence.objects.update(starts_at=day(-1))
     assert sync_all_delegations() == 1
     assert has_permission(vera, Permission.APPROVE_CHANGE, staging)
-    given = Membership.objects.get(user=vera, role__slug="security")
-    assert given.expires_at == absence.ends_at
+    membership = Membership.objects.get(user=vera, role__slug="security")
+    assert membership.expires_at == absence.ends_at
     assert sync_all_delegations() == 0
     end_absence(absence, by=absence.person)
     assert not has_permission(vera, Permission.APPROVE_CHANGE, staging)
 
 
-def test_a_deputy_s_role_reaches_no_further_and_ends_with_the_one_it_stands_for(payments, staging):
+def test_delegated_role_has_same_scope_and_ends_with_original(payments, staging):
     production = payments.environments.get(name="production")
-    role_of("sofia", payments).environments.set([staging])
-    named(away(), payments)
+    get_membership("sofia", payments).environments.set([staging])
+    add_delegate(make_absence(), payments)
     vera = factories.person("vera")
     assert has_permission(vera, Permission.APPROVE_CHANGE, staging)
     assert not has_permission(vera, Permission.APPROVE_CHANGE, production)
-    end_membership(role_of("sofia", payments), by=factories.admin())
+    end_membership(get_membership("sofia", payments), by=factories.admin())
     assert sync_all_delegations() == 1
     assert not has_permission(vera, Permission.APPROVE_CHANGE, staging)
 
 
-def test_only_who_gives_roles_names_a_deputy_and_never_themselves(payments):
-    absence = away()
+def test_assigning_delegate_requires_manage_members_and_excludes_self(payments):
+    absence = make_absence()
     with pytest.raises(NotPermitted):
-        named(absence, payments, by="sofia")
-    with pytest.raises(NotPermitted, match="may not name yourself"):
-        named(absence, payments, deputy="oskar")
+        add_delegate(absence, payments, by="sofia")
+    with pytest.raises(NotPermitted, match="cannot assign yourself as a delegate"):
+        add_delegate(absence, payments, delegate="oskar")
 
 
-def test_a_deputy_who_makes_no_sense_is_refused(payments):
-    absence = away()
+def test_invalid_delegate_is_rejected(payments):
+    absence = make_absence()
     with pytest.raises(InvalidInput):
-        named(absence, payments, deputy="sofia")
+        add_delegate(absence, payments, delegate="sofia")
     with pytest.raises(InvalidInput):
         assign_delegate(
             absence,
-            role_of("tom", payments),
+            get_membership("tom", payments),
             person=factories.person("vera"),
             by=factories.person("oskar"),
         )
     factories.member("rashid", payments, "security")
     with pytest.raises(AlreadyExists):
-        named(absence, payments, deputy="rashid")
-    named(absence, payments)
+        add_delegate(absence, payments, delegate="rashid")
+    add_delegate(absence, payments)
     with pytest.raises(AlreadyExists):
-        named(absence, payments, deputy="ines")
+        add_delegate(absence, payments, delegate="ines")
     end_absence(absence, by=absence.person)
     with pytest.raises(InvalidState):
-        named(absence, payments)
+        add_delegate(absence, payments)
     with pytest.raises(InvalidState):
         end_absence(absence, by=absence.person)
 
 
 @pytest.mark.parametrize(("begins", "ends"), [(2, 1), (-9, -2), (1, 400)])
-def test_an_absence_ends_after_it_begins_and_within_a_year(payments, begins, ends):
+def test_absence_must_end_after_start_and_within_a_year(payments, begins, ends):
     with pytest.raises(InvalidInput):
-        away(begins=begins, ends=ends)
+        make_absence(begins=begins, ends=ends)
 
 
-def test_two_absences_do_not_overlap_and_nobody_is_sent_away_by_others(payments):
-    away()
+def test_absence_cannot_overlap_or_be_created_by_another_user(payments):
+    make_absence()
     with pytest.raises(InvalidInput, match="already"):
-        away(begins=3, ends=9)
+        make_absence(begins=3, ends=9)
     tom = factories.person("tom")
     with pytest.raises(NotPermitted):
         create_absence(tom, starts_at=day(0), ends_at=day(1), by=factories.person("sofia"))

@@ -1,4 +1,4 @@
-"""Who may give which role to whom, for how long, and where."""
+"""Assigning and removing project roles: permissions, expiry and environment scope."""
 
 from datetime import timedelta
 
@@ -18,14 +18,18 @@ from catalog.permissions import Permission, has_permission
 from catalog.tasks import sweep_memberships
 
 
-def test_the_projects_administrator_gives_roles(make, project, oskar, role, events):
+def test_project_admin_can_assign_role(make, project, oskar, role, events):
     tom = make.person("tom")
-    given = grant_membership(project, role=role("developer"), user=tom, by=oskar)
-    assert (given.user, given.role.slug, given.created_by) == (tom, "developer", oskar)
+    membership = grant_membership(project, role=role("developer"), user=tom, by=oskar)
+    assert (membership.user, membership.role.slug, membership.created_by) == (
+        tom,
+        "developer",
+        oskar,
+    )
     assert events()[-1:] == ["Oskar Lind gave Tom Becker the role developer in payments."]
 
 
-def test_limits_are_told(make, project, oskar, role, events):
+def test_audit_event_describes_scope_and_expiry(make, project, oskar, role, events):
     ends = timezone.now() + timedelta(days=30)
     production = project.environments.get(name="production")
     grant_membership(
@@ -39,42 +43,40 @@ def test_limits_are_told(make, project, oskar, role, events):
     assert events()[-1].endswith(f"in payments on production only until {ends:%Y-%m-%d %H:%M} UTC.")
 
 
-def test_without_manage_members_nobody_gives_roles(make, project, role):
+def test_assigning_role_requires_manage_members(make, project, role):
     priya = make.member("priya", project)
-    with pytest.raises(NotPermitted, match="give or take roles"):
+    with pytest.raises(NotPermitted, match="assign or remove roles"):
         grant_membership(project, role=role("viewer"), user=make.person("tom"), by=priya)
 
 
-def test_nobody_gives_a_role_to_themselves(project, oskar, role):
+def test_user_cannot_assign_role_to_self(project, oskar, role):
     with pytest.raises(NotPermitted, match="yourself"):
         grant_membership(project, role=role("release-manager"), user=oskar, by=oskar)
 
 
-def test_nobody_gives_a_role_to_a_team_they_are_in(make, project, oskar, role, admin):
+def test_user_cannot_assign_role_to_own_team(make, project, oskar, role, admin):
     team = create_team(slug="platform", name="Platform", by=admin)
     add_team_member(team, oskar, by=admin)
-    with pytest.raises(NotPermitted, match="a team you are in"):
+    with pytest.raises(NotPermitted, match="to your own team"):
         grant_membership(project, role=role("security"), team=team, by=oskar)
 
 
-def test_the_same_role_is_not_given_twice(make, project, oskar, role):
+def test_duplicate_role_is_rejected(make, project, oskar, role):
     tom = make.member("tom", project)
-    with pytest.raises(AlreadyExists) as refused:
+    with pytest.raises(AlreadyExists) as error:
         grant_membership(project, role=role("developer"), user=tom, by=oskar)
-    assert list(refused.value.fields) == ["role"]
-    assert "end that membership first" in refused.value.message
+    assert list(error.value.fields) == ["role"]
+    assert "Remove that role first" in error.value.message
 
 
-def test_after_it_ended_it_can_be_given_again(make, project, oskar, role):
+def test_removed_role_can_be_assigned_again(make, project, oskar, role):
     tom = make.member("tom", project)
     end_membership(Membership.objects.get(user=tom), by=oskar)
     grant_membership(project, role=role("developer"), user=tom, by=oskar)
     assert Membership.objects.filter(user=tom).count() == 2
 
 
-def test_one_that_ran_out_does_not_stand_in_the_way_before_the_sweep(
-    make, project, oskar, role, events
-):
+def test_expired_role_can_be_assigned_again_before_cleanup(make, project, oskar, role, events):
     tom = make.member("tom", project, expires_at=timezone.now() + timedelta(days=1))
     Membership.objects.update(expires_at=timezone.now())
     grant_membership(project, role=role("developer"), user=tom, by=oskar)
@@ -84,16 +86,16 @@ def test_one_that_ran_out_does_not_stand_in_the_way_before_the_sweep(
     ]
 
 
-def test_either_a_user_or_a_team(make, project, oskar, role, admin):
+def test_membership_requires_either_user_or_team(make, project, oskar, role, admin):
     team = create_team(slug="platform", name="Platform", by=admin)
-    for who in ({}, {"user": make.person("tom"), "team": team}):
+    for assignee in ({}, {"user": make.person("tom"), "team": team}):
         with pytest.raises(InvalidInput, match="either a user or a team"):
-            grant_membership(project, role=role("viewer"), by=oskar, **who)
+            grant_membership(project, role=role("viewer"), by=oskar, **assignee)
 
 
 @pytest.mark.parametrize("seconds", [0, -1, -86400])
-def test_the_end_must_be_in_the_future(make, project, oskar, role, seconds):
-    with pytest.raises(InvalidInput) as refused:
+def test_expiry_must_be_in_the_future(make, project, oskar, role, seconds):
+    with pytest.raises(InvalidInput) as error:
         grant_membership(
             project,
             role=role("viewer"),
@@ -101,12 +103,12 @@ def test_the_end_must_be_in_the_future(make, project, oskar, role, seconds):
             expires_at=timezone.now() + timedelta(seconds=seconds),
             by=oskar,
         )
-    assert list(refused.value.fields) == ["expires_at"]
+    assert list(error.value.fields) == ["expires_at"]
 
 
-def test_an_environment_of_another_project_is_refused(make, project, oskar, role):
+def test_environment_of_another_project_is_rejected(make, project, oskar, role):
     foreign = make.project("ledger").environments.first()
-    with pytest.raises(InvalidInput, match="no environment of payments"):
+    with pytest.raises(InvalidInput, match="do not belong to payments"):
         grant_membership(
             project,
             role=role("developer"),
@@ -117,7 +119,7 @@ def test_an_environment_of_another_project_is_refused(make, project, oskar, role
 
 
 @pytest.mark.parametrize("slug", ["project-admin", "operator"])
-def test_a_role_that_manages_the_project_cannot_be_limited(make, project, oskar, role, slug):
+def test_project_management_role_cannot_be_scoped_to_environments(make, project, oskar, role, slug):
     with pytest.raises(InvalidInput, match="cannot be limited to environments"):
         grant_membership(
             project,
@@ -128,7 +130,7 @@ def test_a_role_that_manages_the_project_cannot_be_limited(make, project, oskar,
         )
 
 
-def test_a_deactivated_account_gets_no_role(make, project, oskar, role):
+def test_deactivated_user_cannot_get_role(make, project, oskar, role):
     tom = make.person("tom")
     tom.is_active = False
     tom.save()
@@ -136,41 +138,41 @@ def test_a_deactivated_account_gets_no_role(make, project, oskar, role):
         grant_membership(project, role=role("viewer"), user=tom, by=oskar)
 
 
-def test_a_service_account_acts_in_its_own_project_only(make, project, role, admin):
-    machine = make.service_account(make.project("ledger"), "ledger-ci").user
+def test_service_account_cannot_get_role_in_another_project(make, project, role, admin):
+    account = make.service_account(make.project("ledger"), "ledger-ci").user
     with pytest.raises(InvalidInput, match="no service account of payments"):
-        grant_membership(project, role=role("ci"), user=machine, by=admin)
+        grant_membership(project, role=role("ci"), user=account, by=admin)
 
 
-def test_the_portals_own_account_gets_no_role(project, role, admin, django_user_model):
+def test_system_account_cannot_get_role(project, role, admin, django_user_model):
     gatehouse = django_user_model.objects.get(username="gatehouse")
     with pytest.raises(InvalidInput):
         grant_membership(project, role=role("security"), user=gatehouse, by=admin)
 
 
-def test_a_service_account_gets_no_role_that_manages_people(make, project, oskar, role):
-    machine = make.service_account(project, role="").user
-    with pytest.raises(InvalidInput, match="for people, not for service accounts"):
-        grant_membership(project, role=role("project-admin"), user=machine, by=oskar)
+def test_service_account_cannot_get_role_that_manages_members(make, project, oskar, role):
+    account = make.service_account(project, role="").user
+    with pytest.raises(InvalidInput, match="Service accounts cannot have the role project-admin"):
+        grant_membership(project, role=role("project-admin"), user=account, by=oskar)
 
 
-def test_ending_a_membership_ends_its_grants_and_says_so(make, project, oskar, events):
+def test_ending_membership_removes_grants_and_records_event(make, project, oskar, events):
     tom = make.member("tom", project)
     ended = end_membership(Membership.objects.get(user=tom), by=oskar)
     assert ended.ended_at is not None
     assert not has_permission(tom, Permission.VIEW_PROJECT, project)
-    assert events()[-1:] == ["Oskar Lind ended the role developer of Tom Becker in payments."]
-    with pytest.raises(InvalidState, match="ended already"):
+    assert events()[-1:] == ["Oskar Lind removed the role developer from Tom Becker in payments."]
+    with pytest.raises(InvalidState, match="already ended"):
         end_membership(ended, by=oskar)
 
 
-def test_without_manage_members_nobody_ends_one(make, project):
+def test_ending_membership_requires_manage_members(make, project):
     tom = make.member("tom", project)
     with pytest.raises(NotPermitted):
         end_membership(Membership.objects.get(user=tom), by=tom)
 
 
-def test_what_is_recorded_holds_no_name(make, project, oskar, role):
+def test_audit_entry_contains_pseudonym_instead_of_name(make, project, oskar, role):
     grant_membership(project, role=role("developer"), user=make.person("tom"), by=oskar)
     entry = bytes(Event.objects.latest("pk").entry).decode()
     assert "Becker" not in entry
@@ -178,18 +180,18 @@ def test_what_is_recorded_holds_no_name(make, project, oskar, role):
     assert make.person("tom").pseudonym in entry
 
 
-def test_a_teams_membership_is_told_by_its_name(project, oskar, role, admin, events):
+def test_audit_event_names_the_team(project, oskar, role, admin, events):
     team = create_team(slug="appsec", name="Application security", by=admin)
     grant_membership(project, role=role("security"), team=team, by=oskar)
     end_membership(Membership.objects.get(team=team), by=oskar)
-    told = "the team Application security"
+    member = "the team Application security"
     assert events()[-2:] == [
-        f"Oskar Lind gave {told} the role security in payments.",
-        f"Oskar Lind ended the role security of {told} in payments.",
+        f"Oskar Lind gave {member} the role security in payments.",
+        f"Oskar Lind removed the role security from {member} in payments.",
     ]
 
 
-def test_the_sweep_writes_down_once_what_ran_out(make, project, events):
+def test_cleanup_records_expired_membership_once(make, project, events):
     ends = timezone.now() + timedelta(days=1)
     tom = make.member("tom", project, expires_at=ends)
     make.member("vera", project)
@@ -198,7 +200,7 @@ def test_the_sweep_writes_down_once_what_ran_out(make, project, events):
     Membership.objects.filter(user=tom).update(expires_at=past)
     sweep_memberships()
     assert expire_memberships() == 0
-    assert [s for s in events() if "ran out" in s] == [
+    assert [s for s in events() if "expired" in s] == [
         "The role developer of Tom Becker in payments ran out."
     ]
     assert Membership.objects.get(user=tom).ended_at == past
@@ -207,7 +209,7 @@ def test_the_sweep_writes_down_once_what_ran_out(make, project, events):
 
 
 @pytest.mark.django_db(transaction=True)
-def test_of_two_who_give_the_same_role_at_once_one_does(make, project, oskar, role, at_once):
+def test_concurrent_assignments_create_one_membership(make, project, oskar, role, at_once):
     tom, developer = make.person("tom"), role("developer")
 
     def give():
@@ -221,7 +223,7 @@ def test_of_two_who_give_the_same_role_at_once_one_does(make, project, oskar, ro
 
 
 @pytest.mark.django_db(transaction=True)
-def test_who_joins_a_team_while_it_gets_a_role_has_the_role(make, admin, role, at_once):
+def test_user_who_joins_team_during_role_assignment_gets_role(make, admin, role, at_once):
     project = make.project()
     people = [make.person(name) for name in ("tom", "vera", "sofia")]
     team = create_team(slug="appsec", name="Application security", by=admin)
@@ -234,7 +236,7 @@ def test_who_joins_a_team_while_it_gets_a_role_has_the_role(make, admin, role, a
     assert all(has_permission(person, Permission.VIEW_AUDIT, project) for person in people)
 
 
-def test_the_number_of_queries_does_not_grow_with_the_people(make, project, oskar, role, admin):
+def test_query_count_does_not_grow_with_members(make, project, oskar, role, admin):
     def queries(username):
         before = len(connection.queries_log)
         grant_membership(project, role=role("viewer"), user=make.person(username), by=oskar)

@@ -1,4 +1,4 @@
-"""Installations that are there already get the verb for model cards with the migration that brings it."""
+"""The migration that adds the model card permission to existing installations."""
 
 from importlib import import_module
 
@@ -12,14 +12,14 @@ from tests import factories
 
 
 @pytest.mark.parametrize(("role", "gets"), [("data-scientist", True), ("developer", False)])
-def test_whoever_holds_such_a_role_already_gets_the_verb(role, gets, db):
+def test_migration_grants_permission_to_existing_role_members(role, gets, db):
     project = factories.project()
     person = factories.member("mei", project, role)
-    verb = Permission.EDIT_MODEL_CARD.codename
-    for each in Role.objects.all():
-        each.permissions = [held for held in each.permissions if held != verb]
-        each.save()
-    ProjectUserObjectPermission.objects.filter(permission__codename=verb).delete()
+    codename = Permission.EDIT_MODEL_CARD.codename
+    for stored_role in Role.objects.all():
+        stored_role.permissions = [name for name in stored_role.permissions if name != codename]
+        stored_role.save()
+    ProjectUserObjectPermission.objects.filter(permission__codename=codename).delete()
     assert not has_permission(person, Permission.EDIT_MODEL_CARD, project)
 
     migration = import_module("catalog.migrations.0004_who_writes_model_cards")
@@ -27,4 +27,4 @@ def test_whoever_holds_such_a_role_already_gets_the_verb(role, gets, db):
         for _ in range(2):
             migration.add(apps, editor)
     assert has_permission(person, Permission.EDIT_MODEL_CARD, project) == gets
-    assert (verb in Role.objects.get(slug=role).permissions) == gets
+    assert (codename in Role.objects.get(slug=role).permissions) == gets

@@ -1,4 +1,4 @@
-"""Custom roles and teams, and that neither is a way up."""
+"""Custom roles and teams, and protection against privilege escalation through them."""
 
 import pytest
 
@@ -13,7 +13,11 @@ from catalog.errors import AlreadyExists, Conflict, InvalidInput, NotFound, NotP
 from catalog.models import Role, get_system_user
 from catalog.permissions import Permission, has_permission
 
-GOOD = {"slug": "tester", "title": "Tester", "permissions": ["add_evidence", "view_project"]}
+VALID_FIELDS = {
+    "slug": "tester",
+    "title": "Tester",
+    "permissions": ["add_evidence", "view_project"],
+}
 
 
 @pytest.fixture
@@ -26,12 +30,12 @@ def team(admin):
     return create_team(slug="appsec", name="Application security", by=admin)
 
 
-def test_a_role_is_made_of_verbs(manager, events):
-    made = create_role(
-        **{**GOOD, "permissions": ["catalog.add_evidence", "view_project"]}, by=manager
+def test_create_role_normalizes_permissions(manager, events):
+    role = create_role(
+        **{**VALID_FIELDS, "permissions": ["catalog.add_evidence", "view_project"]}, by=manager
     )
-    assert made.permissions == ["view_project", "add_evidence"]
-    assert not made.built_in
+    assert role.permissions == ["view_project", "add_evidence"]
+    assert not role.built_in
     assert events() == ["Vera Novak created the role tester: view_project, add_evidence."]
 
 
@@ -50,37 +54,37 @@ def test_a_role_is_made_of_verbs(manager, events):
     ],
     ids=str,
 )
-def test_a_field_that_does_not_fit_is_named(manager, field, value):
-    with pytest.raises(InvalidInput) as refused:
-        create_role(**{**GOOD, field: value}, by=manager)
-    assert list(refused.value.fields) == [field]
+def test_invalid_role_field_is_reported(manager, field, value):
+    with pytest.raises(InvalidInput) as error:
+        create_role(**{**VALID_FIELDS, field: value}, by=manager)
+    assert list(error.value.fields) == [field]
 
 
-def test_a_slug_is_one_role(manager):
+def test_role_slug_is_unique(manager):
     with pytest.raises(AlreadyExists):
-        create_role(**{**GOOD, "slug": "developer"}, by=manager)
+        create_role(**{**VALID_FIELDS, "slug": "developer"}, by=manager)
 
 
-def test_without_manage_people_nobody_makes_roles_or_teams(make, team):
+def test_managing_roles_and_teams_requires_manage_people(make, team):
     tom = make.person("tom")
-    for act in (
-        lambda: create_role(**GOOD, by=tom),
+    for action in (
+        lambda: create_role(**VALID_FIELDS, by=tom),
         lambda: update_role(Role.objects.first(), title="X", by=tom),
         lambda: create_team(slug="x", name="X", by=tom),
         lambda: add_team_member(team, make.person("sofia"), by=tom),
         lambda: remove_team_member(team, make.person("sofia"), by=tom),
     ):
         with pytest.raises(NotPermitted, match="create people"):
-            act()
+            action()
 
 
-def test_built_in_roles_stay_as_they_are(admin):
+def test_built_in_role_cannot_be_changed(admin):
     with pytest.raises(Conflict, match="built in"):
         update_role(Role.objects.get(slug="viewer"), permissions=["view_project"], by=admin)
 
 
-def test_a_change_is_told(manager, events):
-    tester = create_role(**GOOD, by=manager)
+def test_role_update_is_recorded_once(manager, events):
+    tester = create_role(**VALID_FIELDS, by=manager)
     update_role(tester, title="Quality", permissions=["view_project"], by=manager)
     update_role(tester, title="Quality", permissions=["view_project"], by=manager)
     assert events()[1:] == [
@@ -88,26 +92,26 @@ def test_a_change_is_told(manager, events):
     ]
 
 
-def test_nobody_changes_a_role_they_have(make, project, manager, admin, team):
-    tester = create_role(**GOOD, by=manager)
-    more = [*GOOD["permissions"], "approve_change"]
+def test_user_cannot_change_own_role(make, project, manager, admin, team):
+    tester = create_role(**VALID_FIELDS, by=manager)
+    more = [*VALID_FIELDS["permissions"], "approve_change"]
     grant_membership(project, role=tester, user=manager, by=admin)
-    with pytest.raises(NotPermitted, match="have yourself"):
+    with pytest.raises(NotPermitted, match="role that is assigned to you"):
         update_role(tester, permissions=more, by=manager)
-    auditing = create_role(**{**GOOD, "slug": "auditing"}, by=manager)
+    auditing = create_role(**{**VALID_FIELDS, "slug": "auditing"}, by=manager)
     add_team_member(team, manager, by=admin)
     grant_membership(project, role=auditing, team=team, by=admin)
-    with pytest.raises(NotPermitted, match="have yourself"):
+    with pytest.raises(NotPermitted, match="role that is assigned to you"):
         update_role(auditing, permissions=more, by=manager)
     assert not has_permission(manager, Permission.APPROVE_CHANGE, project.environments.first())
 
 
-def test_nobody_adds_themselves_to_a_team(manager, team):
-    with pytest.raises(NotPermitted, match="whose roles you would get"):
+def test_user_cannot_add_self_to_team(manager, team):
+    with pytest.raises(NotPermitted, match="add yourself to a team"):
         add_team_member(team, manager, by=manager)
 
 
-def test_who_joins_and_who_leaves_is_told(make, manager, team, events):
+def test_team_membership_changes_are_recorded(make, manager, team, events):
     tom = make.person("tom")
     add_team_member(team, tom, by=manager)
     remove_team_member(team, tom, by=manager)
@@ -119,20 +123,20 @@ def test_who_joins_and_who_leaves_is_told(make, manager, team, events):
         remove_team_member(team, tom, by=manager)
 
 
-def test_a_member_is_a_member_once_and_an_active_person(make, project, manager, team):
+def test_team_member_must_be_unique_active_user(make, project, manager, team):
     tom = make.person("tom")
     add_team_member(team, tom, by=manager)
     with pytest.raises(AlreadyExists):
         add_team_member(team, tom, by=manager)
-    gone = make.person("sofia")
-    gone.is_active = False
-    gone.save()
-    for account in (make.service_account(project).user, get_system_user(), gone):
+    deactivated = make.person("sofia")
+    deactivated.is_active = False
+    deactivated.save()
+    for account in (make.service_account(project).user, get_system_user(), deactivated):
         with pytest.raises(InvalidInput, match="no active person"):
             add_team_member(team, account, by=manager)
 
 
-def test_a_teams_slug_is_one_team(manager, team):
+def test_team_slug_must_be_unique_and_valid(manager, team):
     with pytest.raises(AlreadyExists):
         create_team(slug="appsec", name="Other", by=manager)
     with pytest.raises(InvalidInput):

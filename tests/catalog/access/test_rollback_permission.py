@@ -1,4 +1,4 @@
-"""Whoever deploys to an environment may ask for the way back, also where the portal stood before."""
+"""Operators can request rollbacks, also in upgraded installations."""
 
 from importlib import import_module
 
@@ -19,7 +19,7 @@ def run(step):
         step(apps, editor)
 
 
-def held():
+def list_grants():
     rows = EnvironmentUserObjectPermission.objects.order_by("user_id", "permission_id", "pk")
     return list(rows.values_list("user_id", "permission_id", "content_object_id", "expires_at"))
 
@@ -31,38 +31,38 @@ def set_role(project, permissions):
 
 @pytest.fixture
 def operated(db):
-    """payments with an operator, and somebody who may ask for changes to staging only."""
+    """The payments project with an operator, and a user who can only submit requests to staging."""
     project = factories.project()
     factories.member("omar", project, "operator")
-    asks = {"title": "Asks", "permissions": ["view_project", "submit_change"]}
-    Role.objects.create(slug="asks", **asks)
+    fields = {"title": "Asks", "permissions": ["view_project", "submit_change"]}
+    Role.objects.create(slug="asks", **fields)
     factories.member("tom", project, "asks", environments=[project.environments.first()])
     return project
 
 
-def test_an_operator_may_ask_for_a_rollback(operated):
+def test_operator_can_request_rollback(operated):
     omar = factories.person("omar")
     for environment in operated.environments.all():
         assert has_permission(omar, Permission.SUBMIT_CHANGE, environment)
 
 
-def test_the_migration_gives_the_verb_to_whoever_holds_the_role_and_takes_it_back(operated):
-    now = held()
+def test_migration_grants_permission_and_is_reversible(operated):
+    current = list_grants()
     set_role(operated, sorted(MIGRATION.BEFORE))
-    before = held()
-    assert before != now
+    before = list_grants()
+    assert before != current
     run(MIGRATION.give)
-    assert held() == now
+    assert list_grants() == current
     run(MIGRATION.take)
-    assert held() == before
+    assert list_grants() == before
 
 
-def test_a_role_that_somebody_edited_is_left_alone(operated):
+def test_migration_skips_edited_role(operated):
     set_role(operated, ["view_project", "deploy_to_environment"])
-    before = held()
+    before = list_grants()
     run(MIGRATION.give)
     assert Role.objects.get(slug="operator").permissions == [
         "view_project",
         "deploy_to_environment",
     ]
-    assert held() == before
+    assert list_grants() == before

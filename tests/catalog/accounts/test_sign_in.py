@@ -1,4 +1,4 @@
-"""Who came, who went and who tried is in the log; the password never is."""
+"""Sign-ins, sign-outs and failed attempts are recorded in the audit log, without passwords."""
 
 import pytest
 from django.urls import reverse
@@ -24,7 +24,7 @@ def sign_in(client, login="tom", password=PASSWORD):
 
 
 @pytest.mark.parametrize("login", ["tom", "tom@example.com", "TOM@example.com"])
-def test_a_sign_in_is_recorded(client, tom, events, login):
+def test_sign_in_is_recorded(client, tom, events, login):
     assert sign_in(client, login).status_code == 302
     assert client.session["_auth_user_id"] == str(tom.pk)
     assert events() == ["Tom Becker signed in."]
@@ -34,7 +34,7 @@ def test_a_sign_in_is_recorded(client, tom, events, login):
     assert get_disclosed_values([event.pk])[event.pk]["address"] == "127.0.0.1"
 
 
-def test_a_sign_out_is_recorded(client, tom, events):
+def test_sign_out_is_recorded(client, tom, events):
     sign_in(client)
     client.post("/accounts/logout/")
     assert "_auth_user_id" not in client.session
@@ -42,7 +42,7 @@ def test_a_sign_out_is_recorded(client, tom, events):
 
 
 @pytest.mark.parametrize("login", ["tom", "tom@example.com"])
-def test_a_failed_sign_in_is_recorded_with_the_account_that_was_tried(client, tom, events, login):
+def test_failed_sign_in_is_recorded_for_the_account(client, tom, events, login):
     assert sign_in(client, login, "wrong-horse-battery").status_code == 200
     assert "_auth_user_id" not in client.session
     assert events() == [f"A sign-in as {login} failed."]
@@ -51,7 +51,7 @@ def test_a_failed_sign_in_is_recorded_with_the_account_that_was_tried(client, to
     assert event.facts["data"] == {"known": True}
 
 
-def test_a_sign_in_under_an_unknown_name_is_recorded_in_the_portals_stream(client, db, events):
+def test_unknown_username_is_recorded_in_system_stream(client, db, events):
     sign_in(client, "mallory", "wrong-horse-battery")
     event = Event.objects.latest("pk")
     assert events() == ["A sign-in as mallory failed."]
@@ -59,7 +59,7 @@ def test_a_sign_in_under_an_unknown_name_is_recorded_in_the_portals_stream(clien
     assert event.facts["data"] == {"known": False}
 
 
-def test_neither_the_tried_password_nor_the_tried_name_is_in_an_entry(client, tom):
+def test_failed_sign_in_entry_omits_username_and_password(client, tom):
     sign_in(client, "tom", "tr1ed-and-failed")
     event = Event.objects.latest("pk")
     assert "tr1ed" not in str(get_disclosed_values([event.pk])[event.pk])
@@ -68,7 +68,7 @@ def test_neither_the_tried_password_nor_the_tried_name_is_in_an_entry(client, to
     assert '"tom"' not in entry
 
 
-def test_a_name_that_cannot_be_stored_does_not_keep_the_failure_from_being_recorded(client, tom):
+def test_unstorable_username_does_not_cause_server_error(client, tom):
     response = sign_in(client, "t" * 5000, "wrong-horse-battery")
     assert response.status_code == 200
     response = sign_in(client, "to\x00m", "wrong-horse-battery")
@@ -76,7 +76,7 @@ def test_a_name_that_cannot_be_stored_does_not_keep_the_failure_from_being_recor
 
 
 @pytest.mark.parametrize(
-    ("proxies", "told", "address"),
+    ("proxies", "forwarded_for", "address"),
     [
         (0, "203.0.113.9", "127.0.0.1"),
         (1, "203.0.113.9", "203.0.113.9"),
@@ -88,58 +88,54 @@ def test_a_name_that_cannot_be_stored_does_not_keep_the_failure_from_being_recor
         (1, "2001:db8::7", "2001:db8::7"),
     ],
 )
-def test_where_it_came_from_is_what_our_own_proxies_say(
-    client, tom, settings, proxies, told, address
+def test_client_address_comes_from_trusted_proxies_only(
+    client, tom, settings, proxies, forwarded_for, address
 ):
     settings.TRUSTED_PROXIES = proxies
     fields = {"login": "tom", "password": "wrong-horse-battery"}
-    client.post(LOGIN, fields, headers={"X-Forwarded-For": told})
+    client.post(LOGIN, fields, headers={"X-Forwarded-For": forwarded_for})
     event = Event.objects.latest("pk")
     assert get_disclosed_values([event.pk])[event.pk]["address"] == address
 
 
-def test_who_tries_too_often_keeps_nobody_else_behind_the_proxy_from_signing_in(
-    client, tom, settings
-):
+def test_rate_limit_does_not_affect_other_clients_behind_proxy(client, tom, settings):
     settings.TRUSTED_PROXIES = 1
     for number in range(11):
         fields = {"login": f"mallory-{number}", "password": "wrong-horse-battery"}
-        tried = client.post(LOGIN, fields, headers={"X-Forwarded-For": "203.0.113.9"})
-    assert "Too many failed login attempts" in tried.content.decode()
+        response = client.post(LOGIN, fields, headers={"X-Forwarded-For": "203.0.113.9"})
+    assert "Too many failed login attempts" in response.content.decode()
     fields = {"login": "tom", "password": PASSWORD}
     assert (
         client.post(LOGIN, fields, headers={"X-Forwarded-For": "198.51.100.1"}).status_code == 302
     )
 
 
-def test_while_the_cache_is_away_people_sign_in_and_tries_are_counted_all_the_same(
-    client, tom, settings, monkeypatch
-):
+def test_sign_in_and_rate_limit_work_without_cache(client, tom, settings, monkeypatch):
     take_the_cache_away(settings, monkeypatch)
     assert sign_in(client).status_code == 302
     client.logout()
     for number in range(11):
         fields = {"login": f"mallory-{number}", "password": "wrong-horse-battery"}
-        tried = client.post(LOGIN, fields)
-    assert "Too many failed login attempts" in tried.content.decode()
+        response = client.post(LOGIN, fields)
+    assert "Too many failed login attempts" in response.content.decode()
     assert sign_in(client).status_code == 200
 
 
-def test_a_deactivated_person_does_not_sign_in(client, tom, events):
+def test_deactivated_user_cannot_sign_in(client, tom, events):
     tom.is_active = False
     tom.save()
     sign_in(client)
     assert "_auth_user_id" not in client.session
-    assert not [sentence for sentence in events() if sentence.endswith("signed in.")]
+    assert not [description for description in events() if description.endswith("signed in.")]
 
 
-def test_a_deactivated_person_is_out_at_once(client, make, tom, admin):
+def test_deactivation_ends_session(client, make, tom, admin):
     sign_in(client)
     deactivate_user(tom, by=admin)
     assert client.get(reverse("account_change_password")).url.startswith(LOGIN)
 
 
-def test_a_changed_password_is_recorded_and_keeps_the_session(client, tom, events):
+def test_password_change_is_recorded_and_keeps_session(client, tom, events):
     sign_in(client)
     new = "five-loud-harbours"
     page = reverse("account_change_password")
@@ -150,7 +146,7 @@ def test_a_changed_password_is_recorded_and_keeps_the_session(client, tom, event
     assert tom.check_password(new)
 
 
-def test_nobody_signs_up(client, db):
+def test_sign_up_is_disabled(client, db):
     assert client.get("/accounts/signup/").status_code in {200, 404}
     client.post(
         "/accounts/signup/",
@@ -164,13 +160,13 @@ def test_nobody_signs_up(client, db):
     assert not User.objects.filter(username="mallory").exists()
 
 
-def test_who_was_given_a_password_chooses_their_own_before_anything_else(client, tom, admin):
+def test_password_set_by_admin_must_be_changed_first(client, tom, admin):
     set_password(tom, password=PASSWORD, by=admin)
     sign_in(client)
     page = reverse("account_change_password")
     assert client.get("/").url == page
-    assert "Choose your own password" in client.get(page).content.decode()
+    assert "Set a new password" in client.get(page).content.decode()
     new = "five-loud-harbours"
-    done = client.post(page, {"oldpassword": PASSWORD, "password1": new, "password2": new})
-    assert done.url == "/"
+    response = client.post(page, {"oldpassword": PASSWORD, "password1": new, "password2": new})
+    assert response.url == "/"
     assert client.get("/").status_code == 200

@@ -1,4 +1,4 @@
-"""Service accounts and tokens: shown once, kept as a digest, never wider than they may be."""
+"""Service accounts and API tokens: issuing, hashed storage, scopes and revocation."""
 
 import hashlib
 from datetime import timedelta
@@ -27,12 +27,12 @@ def tom(make):
     return make.person("tom")
 
 
-def issue(account, *, by, days=30.0, scopes=("read",), name="pipeline", **more):
+def issue(account, *, by, days=30.0, scopes=("read",), name="pipeline", **options):
     ends = timezone.now() + timedelta(days=days)
-    return issue_token(account, name=name, scopes=scopes, expires_at=ends, by=by, **more)
+    return issue_token(account, name=name, scopes=scopes, expires_at=ends, by=by, **options)
 
 
-def test_a_service_account_is_a_slug_of_its_project_and_may_do_nothing_yet(project, oskar, events):
+def test_new_service_account_has_no_password_or_permissions(project, oskar, events):
     account = create_service_account(
         project, username="ledger-bot", description="Nightly", by=oskar
     )
@@ -59,37 +59,37 @@ def test_a_service_account_is_a_slug_of_its_project_and_may_do_nothing_yet(proje
     ],
     ids=lambda value: repr(value)[:20],
 )
-def test_a_field_that_does_not_fit_is_named(project, oskar, field, value):
-    with pytest.raises(InvalidInput) as refused:
+def test_invalid_service_account_field_is_reported(project, oskar, field, value):
+    with pytest.raises(InvalidInput) as error:
         create_service_account(project, **{"username": "bot", field: value}, by=oskar)
-    assert list(refused.value.fields) == [field]
+    assert list(error.value.fields) == [field]
 
 
-def test_its_name_is_nobody_elses(project, oskar, tom):
+def test_service_account_username_is_unique(project, oskar, tom):
     for taken in ("tom", "gatehouse"):
         with pytest.raises(AlreadyExists):
             create_service_account(project, username=taken, by=oskar)
 
 
-def test_without_manage_service_accounts_nobody_makes_or_ends_one(make, project, machine):
+def test_managing_service_accounts_requires_permission(make, project, machine):
     priya = make.member("priya", project)
-    for act in (
+    for action in (
         lambda: create_service_account(project, username="bot", by=priya),
         lambda: deactivate_service_account(machine, by=priya),
         lambda: issue(machine.user, by=priya),
     ):
         with pytest.raises(NotPermitted, match="manage service accounts"):
-            act()
+            action()
 
 
-def test_the_administrator_of_another_project_does_not_issue_its_tokens(make, machine):
+def test_admin_of_another_project_cannot_issue_token(make, machine):
     ledger = make.project("ledger")
     oskar = make.member("oskar", ledger)
     with pytest.raises(NotPermitted):
         issue(machine.user, by=oskar)
 
 
-def test_the_token_is_shown_once_and_kept_as_a_digest(machine, oskar, events):
+def test_token_is_returned_once_and_stored_as_digest(machine, oskar, events):
     token, plain = issue(machine.user, by=oskar, scopes=["releases", "read", "read"])
     assert plain.startswith("gh_")
     assert len(plain) == 46
@@ -104,7 +104,7 @@ def test_the_token_is_shown_once_and_kept_as_a_digest(machine, oskar, events):
     ]
 
 
-def test_the_token_is_nowhere_in_the_log(machine, oskar):
+def test_token_is_not_in_audit_log(machine, oskar):
     token, plain = issue(machine.user, by=oskar)
     event = Event.objects.latest("pk")
     written = bytes(event.entry).decode() + str(get_disclosed_values([event.pk])[event.pk])
@@ -114,75 +114,75 @@ def test_the_token_is_nowhere_in_the_log(machine, oskar):
     assert event.project == "payments"
 
 
-def test_everybody_issues_their_own_and_only_superusers_others(make, admin, tom):
+def test_only_superuser_can_issue_token_for_another_user(make, admin, tom):
     issue(tom, by=tom, scopes=["read", "approve"])
     with pytest.raises(NotPermitted, match="superuser"):
         issue(make.person("sofia"), by=tom)
     issue(tom, by=admin)
 
 
-def test_not_even_a_superuser_issues_a_token_that_signs_in_somebody_elses_name(admin, tom):
-    with pytest.raises(NotPermitted, match="issued by that person"):
+def test_superuser_cannot_issue_approve_token_for_another_user(admin, tom):
+    with pytest.raises(NotPermitted, match="issued only by its owner"):
         issue(tom, by=admin, scopes=["approve"])
-    issue(tom, by=get_system_user(), scopes=["approve"])  # the machine's own command line
+    issue(tom, by=get_system_user(), scopes=["approve"])  # as the management command does
 
 
-def test_no_token_signs_for_a_machine(machine, oskar):
-    with pytest.raises(InvalidInput, match="Only a person signs"):
+def test_service_account_token_cannot_have_approve_scope(machine, oskar):
+    with pytest.raises(InvalidInput, match="Service accounts cannot have the 'approve' scope"):
         issue(machine.user, by=oskar, scopes=["read", "approve"])
 
 
-def test_a_token_issues_none_that_opens_more_than_itself(tom):
-    with pytest.raises(NotPermitted, match="does not open changes, approve itself"):
+def test_token_cannot_issue_token_with_more_scopes(tom):
+    with pytest.raises(NotPermitted, match="lacks the scope changes, approve"):
         issue(tom, by=tom, scopes=["read", "changes", "approve"], within=["read", "admin"])
     issue(tom, by=tom, scopes=["read"], within=["read", "admin"])
 
 
-def test_the_portal_has_no_tokens(admin):
-    with pytest.raises(NotPermitted, match="no tokens"):
+def test_system_account_cannot_have_tokens(admin):
+    with pytest.raises(NotPermitted, match="cannot have tokens"):
         issue(get_system_user(), by=admin)
 
 
 @pytest.mark.parametrize(
     "scopes", [[], ["everything"], ["read", "root"], "read,write", [7]], ids=str
 )
-def test_an_unknown_scope_is_refused(tom, scopes):
-    with pytest.raises(InvalidInput) as refused:
+def test_unknown_scope_is_rejected(tom, scopes):
+    with pytest.raises(InvalidInput) as error:
         issue(tom, by=tom, scopes=scopes)
-    assert list(refused.value.fields) == ["scopes"]
+    assert list(error.value.fields) == ["scopes"]
 
 
 @pytest.mark.parametrize("days", [-1, 0, 366.1, 10_000])
-def test_a_token_ends_within_366_days(tom, days):
-    with pytest.raises(InvalidInput) as refused:
+def test_token_must_expire_within_366_days(tom, days):
+    with pytest.raises(InvalidInput) as error:
         issue(tom, by=tom, days=days)
-    assert list(refused.value.fields) == ["expires_at"]
+    assert list(error.value.fields) == ["expires_at"]
 
 
 @pytest.mark.parametrize("name", ["", "n" * 101, "a\x00", 5])
-def test_a_tokens_name_must_fit(tom, name):
-    with pytest.raises(InvalidInput) as refused:
+def test_invalid_token_name_is_rejected(tom, name):
+    with pytest.raises(InvalidInput) as error:
         issue(tom, by=tom, name=name)
-    assert list(refused.value.fields) == ["name"]
+    assert list(error.value.fields) == ["name"]
 
 
-def test_a_deactivated_account_gets_no_token(machine, oskar):
+def test_deactivated_account_cannot_get_token(machine, oskar):
     deactivate_service_account(machine, by=oskar)
     with pytest.raises(InvalidInput, match="deactivated"):
         issue(machine.user, by=oskar)
 
 
-def test_deactivating_a_machine_ends_its_tokens_and_grants(machine, project, oskar, events):
+def test_deactivating_service_account_revokes_tokens_and_grants(machine, project, oskar, events):
     issue(machine.user, by=oskar)
-    gone = deactivate_service_account(machine, by=oskar)
-    assert not gone.user.is_active
+    deactivated = deactivate_service_account(machine, by=oskar)
+    assert not deactivated.user.is_active
     assert not ApiToken.objects.usable().exists()
-    assert not has_permission(gone.user, Permission.VIEW_PROJECT, project)
+    assert not has_permission(deactivated.user, Permission.VIEW_PROJECT, project)
     deactivate_service_account(machine, by=oskar)
     assert events()[1:] == ["Oskar Lind deactivated the service account payments-ci."]
 
 
-def test_a_revoked_token_opens_nothing_more(machine, oskar, events):
+def test_revoked_token_is_unusable(machine, oskar, events):
     token, _ = issue(machine.user, by=oskar)
     assert revoke_token(token, by=oskar).revoked_at is not None
     assert not ApiToken.objects.usable().exists()
@@ -190,15 +190,15 @@ def test_a_revoked_token_opens_nothing_more(machine, oskar, events):
     assert events()[1:] == [f"Oskar Lind revoked the token {token.prefix}… of payments-ci."]
 
 
-def test_who_revokes_which_token(make, project, machine, oskar, admin, tom):
+def test_only_owner_or_admin_can_revoke_token(make, project, machine, oskar, admin, tom):
     sofia = make.member("sofia", project)
-    toms, _ = issue(tom, by=tom)
-    for_ci, _ = issue(machine.user, by=oskar)
+    user_token, _ = issue(tom, by=tom)
+    ci_token, _ = issue(machine.user, by=oskar)
     with pytest.raises(NotPermitted):
-        revoke_token(toms, by=sofia)
+        revoke_token(user_token, by=sofia)
     with pytest.raises(NotPermitted):
-        revoke_token(for_ci, by=sofia)
-    revoke_token(toms, by=tom)
-    revoke_token(for_ci, by=machine.user)  # whoever holds a leaked token may end it
+        revoke_token(ci_token, by=sofia)
+    revoke_token(user_token, by=tom)
+    revoke_token(ci_token, by=machine.user)  # a leaked token can be used to revoke itself
     revoke_token(issue(tom, by=tom)[0], by=admin)
     assert not ApiToken.objects.usable().exists()

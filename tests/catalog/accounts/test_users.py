@@ -1,4 +1,4 @@
-"""Accounts of people: who may make, change and end them, and what no one may do to their own."""
+"""Creating, updating and deactivating users, and the limits on changing one's own account."""
 
 import pytest
 
@@ -16,12 +16,12 @@ from catalog.actions.update_user import update_user
 from catalog.errors import AlreadyExists, Conflict, InvalidInput, NotPermitted
 from catalog.models import ApiToken, Identity, User, get_system_user
 
-GOOD = {"username": "maria", "full_name": "Maria Costa", "email": "Maria@example.com"}
+VALID_FIELDS = {"username": "maria", "full_name": "Maria Costa", "email": "Maria@example.com"}
 
 
 @pytest.fixture
 def manager(make, admin):
-    """Somebody who may manage people and is no superuser."""
+    """A user with the manage_people permission who is not a superuser."""
     return set_global_permissions(make.person("vera"), permissions=["manage_people"], by=admin)
 
 
@@ -29,8 +29,8 @@ def addresses(person):
     return sorted(person.identities.filter(kind="email").values_list("value", flat=True))
 
 
-def test_an_account_is_made_with_its_address_as_an_identity(manager, events):
-    maria = create_user(**GOOD, job_title="Analyst", by=manager)
+def test_new_user_gets_email_identity(manager, events):
+    maria = create_user(**VALID_FIELDS, job_title="Analyst", by=manager)
     assert (maria.kind, maria.is_superuser, maria.is_staff) == ("person", False, False)
     assert not maria.has_usable_password()
     assert addresses(maria) == ["Maria@example.com"]
@@ -38,8 +38,8 @@ def test_an_account_is_made_with_its_address_as_an_identity(manager, events):
     assert events() == ["Vera Novak created the account of Maria Costa."]
 
 
-def test_the_entry_holds_the_pseudonym_and_no_name(manager):
-    maria = create_user(**GOOD, by=manager)
+def test_audit_entry_contains_pseudonym_instead_of_name(manager):
+    maria = create_user(**VALID_FIELDS, by=manager)
     entry = bytes(Event.objects.latest("pk").entry).decode()
     assert maria.pseudonym in entry
     assert not any(word in entry for word in ("maria", "Maria", "Costa"))
@@ -47,10 +47,10 @@ def test_the_entry_holds_the_pseudonym_and_no_name(manager):
     assert get_disclosed_values([newest])[newest]["username"] == "maria"
 
 
-def test_without_manage_people_nobody_makes_or_changes_accounts(make):
+def test_managing_users_requires_manage_people(make):
     tom, sofia = make.person("tom"), make.person("sofia")
-    for act in (
-        lambda: create_user(**GOOD, by=tom),
+    for action in (
+        lambda: create_user(**VALID_FIELDS, by=tom),
         lambda: update_user(sofia, full_name="X", by=tom),
         lambda: deactivate_user(sofia, by=tom),
         lambda: reactivate_user(sofia, by=tom),
@@ -58,20 +58,20 @@ def test_without_manage_people_nobody_makes_or_changes_accounts(make):
         lambda: remove_identity(sofia.identities.get(), by=tom),
     ):
         with pytest.raises(NotPermitted, match="create people"):
-            act()
+            action()
 
 
-def test_only_a_superuser_makes_superusers_and_touches_them(manager, admin):
-    for act in (
-        lambda: create_user(**GOOD, is_superuser=True, by=manager),
+def test_only_superuser_can_create_or_change_superusers(manager, admin):
+    for action in (
+        lambda: create_user(**VALID_FIELDS, is_superuser=True, by=manager),
         lambda: update_user(admin, email="mine@example.com", by=manager),
         lambda: deactivate_user(admin, by=manager),
         lambda: add_identity(admin, kind="scm_login", value="x", by=manager),
         lambda: set_password(admin, password="four-loud-harbours", by=manager),
     ):
         with pytest.raises(NotPermitted, match="superuser"):
-            act()
-    assert create_user(**GOOD, is_superuser=True, by=admin).is_superuser
+            action()
+    assert create_user(**VALID_FIELDS, is_superuser=True, by=admin).is_superuser
 
 
 @pytest.mark.parametrize(
@@ -94,40 +94,40 @@ def test_only_a_superuser_makes_superusers_and_touches_them(manager, admin):
     ],
     ids=lambda value: repr(value)[:20],
 )
-def test_a_field_that_does_not_fit_is_named(manager, field, value):
-    with pytest.raises(InvalidInput) as refused:
-        create_user(**{**GOOD, field: value}, by=manager)
-    assert list(refused.value.fields) == [field]
+def test_invalid_user_field_is_reported(manager, field, value):
+    with pytest.raises(InvalidInput) as error:
+        create_user(**{**VALID_FIELDS, field: value}, by=manager)
+    assert list(error.value.fields) == [field]
     assert not User.objects.filter(full_name="Maria Costa").exists()
 
 
-def test_a_user_name_or_address_is_one_persons(make, manager):
+def test_username_and_email_are_unique(make, manager):
     tom = make.person("tom")
     with pytest.raises(AlreadyExists, match="account 'tom'"):
         create_user(username="tom", by=manager)
-    with pytest.raises(InvalidInput, match="Somebody else"):
+    with pytest.raises(InvalidInput, match="Another user already has this email address"):
         create_user(username="tom2", email="TOM@example.com", by=manager)
-    with pytest.raises(InvalidInput, match="Somebody else"):
+    with pytest.raises(InvalidInput, match="Another user already has this email address"):
         update_user(make.person("sofia"), email="Tom@Example.com", by=manager)
     add_identity(tom, kind="email", value="tb@example.org", by=manager)
-    with pytest.raises(AlreadyExists, match="somebody else's"):
+    with pytest.raises(AlreadyExists, match="already linked to another account"):
         create_user(username="tom3", email="tb@example.org", by=manager)
-    with pytest.raises(AlreadyExists, match="somebody else's"):
+    with pytest.raises(AlreadyExists, match="already linked to another account"):
         update_user(make.person("sofia"), email="TB@example.org", by=manager)
 
 
-def test_everybody_changes_their_own_name_but_not_their_own_address(make, events):
+def test_user_can_change_own_name_but_not_email(make, events):
     tom = make.person("tom")
     changed = update_user(tom, full_name="Thomas Becker", job_title="Developer", by=tom)
     assert (changed.full_name, changed.job_title) == ("Thomas Becker", "Developer")
-    with pytest.raises(NotPermitted, match="e-mail address"):
+    with pytest.raises(NotPermitted, match="email address"):
         update_user(tom, email="somebody@example.com", by=tom)
     assert events()[-1] == (
         "Tom Becker changed the account of Thomas Becker: full name, job title."
     )
 
 
-def test_an_old_address_still_tells_whose_commits_they_are(make, manager):
+def test_previous_email_remains_an_identity(make, manager):
     tom = make.person("tom")
     update_user(tom, email="tom@new.example.com", by=manager)
     assert addresses(tom) == ["tom@example.com", "tom@new.example.com"]
@@ -136,33 +136,31 @@ def test_an_old_address_still_tells_whose_commits_they_are(make, manager):
     assert update_user(tom, email="", by=manager).email == ""
 
 
-def test_a_change_that_changes_nothing_leaves_no_event(make, manager, events):
+def test_no_op_update_records_no_event(make, manager, events):
     tom = make.person("tom")
-    seen = len(events())
+    before = len(events())
     update_user(tom, full_name=tom.full_name, email=tom.email, by=manager)
     set_global_permissions(tom, permissions=[], by=make.admin())
     reactivate_user(tom, by=manager)
-    assert len(events()) == seen
+    assert len(events()) == before
 
 
-def test_the_deactivated_may_do_nothing_and_their_tokens_stop_for_good(
-    make, project, manager, events
-):
+def test_deactivation_revokes_tokens_permanently(make, project, manager, events):
     tom = make.member("tom", project)
     make.token(tom)
     assert ApiToken.objects.usable().count() == 1
-    gone = deactivate_user(tom, by=manager)
-    assert not gone.is_active
+    deactivated = deactivate_user(tom, by=manager)
+    assert not deactivated.is_active
     assert ApiToken.objects.usable().count() == 0
     assert events()[-1] == "Vera Novak deactivated the account of Tom Becker."
     deactivate_user(tom, by=manager)
     reactivate_user(tom, by=manager)
     assert ApiToken.objects.usable().count() == 0
     assert events()[-1] == "Vera Novak reactivated the account of Tom Becker."
-    assert sum("deactivated" in sentence for sentence in events()) == 1
+    assert sum("deactivated" in description for description in events()) == 1
 
 
-def test_the_last_active_superuser_stays(make, admin):
+def test_last_active_superuser_cannot_be_deactivated(make, admin):
     other = make.person("olga")
     with pytest.raises(Conflict, match="last active superuser"):
         deactivate_user(admin, by=get_system_user())
@@ -174,9 +172,9 @@ def test_the_last_active_superuser_stays(make, admin):
 
 
 @pytest.mark.django_db(transaction=True)
-def test_two_superusers_cannot_deactivate_each_other_at_once(make, at_once):
+def test_superusers_cannot_deactivate_each_other_concurrently(make, at_once):
     admin = make.admin()
-    other = create_user(**GOOD, is_superuser=True, by=admin)
+    other = create_user(**VALID_FIELDS, is_superuser=True, by=admin)
     results = at_once(
         lambda: deactivate_user(other, by=admin), lambda: deactivate_user(admin, by=other)
     )
@@ -184,45 +182,45 @@ def test_two_superusers_cannot_deactivate_each_other_at_once(make, at_once):
     assert sum(isinstance(result, User) for result in results) == 1
 
 
-def test_nobody_deactivates_themselves_or_decides_under_which_names_they_are_known(manager, events):
-    seen = events()
-    for act in (
+def test_user_cannot_deactivate_self_or_edit_own_identities(manager, events):
+    before = events()
+    for action in (
         lambda: deactivate_user(manager, by=manager),
         lambda: add_identity(manager, kind="scm_login", value="vera", by=manager),
         lambda: remove_identity(manager.identities.get(), by=manager),
     ):
-        with pytest.raises(NotPermitted, match="You may not"):
-            act()
-    assert events() == seen
+        with pytest.raises(NotPermitted, match="You cannot"):
+            action()
+    assert events() == before
 
 
-def test_machines_and_the_portal_are_no_people(make, project, admin):
-    machine = make.service_account(project).user
-    for account in (machine, get_system_user()):
+def test_deactivate_user_rejects_service_and_system_accounts(make, project, admin):
+    service_user = make.service_account(project).user
+    for account in (service_user, get_system_user()):
         with pytest.raises(InvalidInput, match="no person"):
             deactivate_user(account, by=admin)
 
 
-def test_identities_are_noted_and_removed(make, manager, events):
+def test_linking_and_unlinking_identity_is_recorded(make, manager, events):
     tom = make.person("tom")
-    noted = add_identity(tom, kind="scm_login", value="tbecker", by=manager)
-    assert events()[-1] == "Vera Novak noted that Tom Becker is also known as tbecker."
+    identity = add_identity(tom, kind="scm_login", value="tbecker", by=manager)
+    assert events()[-1] == "Vera Novak linked the identity tbecker to Tom Becker."
     entry = bytes(Event.objects.latest("pk").entry).decode()
     assert "tbecker" not in entry
-    remove_identity(noted, by=manager)
-    assert events()[-1] == "Vera Novak noted that Tom Becker is no longer known as tbecker."
+    remove_identity(identity, by=manager)
+    assert events()[-1] == "Vera Novak unlinked the identity tbecker from Tom Becker."
     assert not Identity.objects.filter(kind="scm_login").exists()
 
 
-def test_an_identity_is_one_person_whatever_its_case(make, manager):
+def test_identity_is_unique_ignoring_case(make, manager):
     add_identity(make.person("tom"), kind="scm_login", value="tbecker", by=manager)
-    with pytest.raises(AlreadyExists) as refused:
+    with pytest.raises(AlreadyExists) as error:
         add_identity(make.person("sofia"), kind="scm_login", value="TBecker", by=manager)
-    assert list(refused.value.fields) == ["value"]
+    assert list(error.value.fields) == ["value"]
     add_identity(make.person("sofia"), kind="mlflow", value="tbecker", by=manager)
 
 
-def test_an_address_in_use_is_nobody_elses_identity(make, manager):
+def test_another_users_email_cannot_be_linked(make, manager):
     tom = make.person("tom")
     tom.identities.all().delete()
     with pytest.raises(AlreadyExists):
@@ -230,65 +228,65 @@ def test_an_address_in_use_is_nobody_elses_identity(make, manager):
     add_identity(tom, kind="email", value="tom@example.com", by=manager)
 
 
-def test_another_name_lets_what_waits_be_looked_at_again(
+def test_identity_change_enqueues_reevaluation(
     make, project, manager, monkeypatch, django_capture_on_commit_callbacks
 ):
     tom = make.member("tom", project)
-    nudged = []
+    enqueued = []
     monkeypatch.setattr(
-        "catalog.workers.enqueue._send", lambda *message: nudged.append(message[:2])
+        "catalog.workers.enqueue._send", lambda *message: enqueued.append(message[:2])
     )
     with django_capture_on_commit_callbacks(execute=True):
-        noted = add_identity(tom, kind="scm_login", value="tbecker", by=manager)
+        identity = add_identity(tom, kind="scm_login", value="tbecker", by=manager)
         update_user(tom, email="tom@new.example.com", by=manager)
         update_user(tom, job_title="Developer", by=manager)
-        remove_identity(noted, by=manager)
-    assert nudged == [("releases.reevaluate_project", project.pk)] * 3
+        remove_identity(identity, by=manager)
+    assert enqueued == [("releases.reevaluate_project", project.pk)] * 3
 
 
 @pytest.mark.parametrize(
     ("field", "value"),
     [("kind", "nickname"), ("kind", None), ("value", ""), ("value", "v" * 255), ("value", "a\x00")],
 )
-def test_an_identitys_field_that_does_not_fit_is_named(make, manager, field, value):
+def test_invalid_identity_field_is_reported(make, manager, field, value):
     facts = {"kind": "scm_login", "value": "tbecker", field: value}
-    with pytest.raises(InvalidInput) as refused:
+    with pytest.raises(InvalidInput) as error:
         add_identity(make.person("tom"), **facts, by=manager)
-    assert list(refused.value.fields) == [field]
+    assert list(error.value.fields) == [field]
 
 
-def test_the_present_address_is_no_identity_to_remove(make, manager):
+def test_current_email_cannot_be_unlinked(make, manager):
     tom = make.person("tom")
-    with pytest.raises(Conflict, match="change that first"):
+    with pytest.raises(Conflict, match="Change the email address first"):
         remove_identity(tom.identities.get(), by=manager)
 
 
-def test_portal_permissions_are_given_and_taken_by_superusers(make, admin, events):
+def test_superuser_can_grant_and_remove_global_permissions(make, admin, events):
     priya = make.person("priya")
-    given = ["catalog.edit_policies", "add_project"]
-    priya = set_global_permissions(priya, permissions=given, by=admin)
+    permissions = ["catalog.edit_policies", "add_project"]
+    priya = set_global_permissions(priya, permissions=permissions, by=admin)
     assert priya.has_perm("catalog.edit_policies")
     assert priya.has_perm("catalog.add_project")
     assert events()[-1] == (
-        "Admin gave Priya Raman these portal permissions: add_project, edit_policies."
+        "Admin set the global permissions of Priya Raman: add_project, edit_policies."
     )
     priya = set_global_permissions(priya, permissions=[], by=admin)
     assert not priya.has_perm("catalog.edit_policies")
     assert events()[-1].endswith(": none.")
 
 
-def test_managing_people_does_not_lead_to_more(make, manager):
+def test_manage_people_cannot_grant_global_permissions(make, manager):
     with pytest.raises(NotPermitted, match="superuser"):
         set_global_permissions(manager, permissions=["edit_policies"], by=manager)
 
 
 @pytest.mark.parametrize("unknown", ["fly", "catalog.view_project", "auth.add_user", ""])
-def test_an_unknown_portal_permission_is_refused(make, admin, unknown):
-    with pytest.raises(InvalidInput, match="no such portal permission"):
+def test_unknown_global_permission_is_rejected(make, admin, unknown):
+    with pytest.raises(InvalidInput, match="Unknown global permissions"):
         set_global_permissions(make.person("tom"), permissions=[unknown], by=admin)
 
 
-def test_a_password_is_ones_own_or_a_superusers_to_set(make, admin, events):
+def test_only_owner_or_superuser_can_set_password(make, admin, events):
     tom = make.person("tom")
     set_password(tom, password="four-loud-harbours", by=tom)
     assert User.objects.get(pk=tom.pk).check_password("four-loud-harbours")
@@ -303,6 +301,6 @@ def test_a_password_is_ones_own_or_a_superusers_to_set(make, admin, events):
 
 
 @pytest.mark.parametrize("value", ["tom", "@example.org", "tom@", "@"])
-def test_an_address_has_a_name_and_a_host(make, manager, value):
-    with pytest.raises(InvalidInput, match="a name, an @ and a host"):
+def test_email_identity_requires_local_part_and_domain(make, manager, value):
+    with pytest.raises(InvalidInput, match="Enter an email address such as"):
         add_identity(make.person("tom"), kind="email", value=value, by=manager)

@@ -1,4 +1,4 @@
-"""A version is an artifact's state by digest: registered once, never changed, never moved."""
+"""Artifact versions are identified by digest, registered once and immutable."""
 
 import pytest
 
@@ -37,7 +37,7 @@ def register(project, ci, facts):
     return lambda **changes: register_artifact_version(project, **{**facts, **changes}, by=ci)
 
 
-def test_a_version_is_registered_with_what_ci_knows_of_it(register, facts, ci, events):
+def test_version_is_registered_with_build_metadata(register, facts, ci, events):
     version, created = register()
     assert created
     assert (version.artifact.name, version.artifact.kind) == ("payments-api", "image")
@@ -51,7 +51,7 @@ def test_a_version_is_registered_with_what_ci_knows_of_it(register, facts, ci, e
     assert events() == [f"payments-ci registered payments-api 1.4.2 as {facts['digest']}."]
 
 
-def test_its_authors_are_in_no_entry(register):
+def test_audit_entry_omits_authors(register):
     register()
     event = Event.objects.latest("pk")
     entry = bytes(event.entry).decode()
@@ -62,30 +62,30 @@ def test_its_authors_are_in_no_entry(register):
     )
 
 
-def test_the_same_again_is_the_same_and_leaves_no_event(register, events):
+def test_repeated_registration_is_idempotent(register, events):
     version, _ = register()
     again, created = register()
     assert (again, created) == (version, False)
     assert len(events()) == 1
 
 
-def test_the_same_from_another_run_or_told_in_less_is_the_same(register):
+def test_registration_from_another_run_or_with_fewer_fields_is_idempotent(register):
     version, _ = register()
     other_run = register(build_url="https://ci.example.com/builds/78", uri="mirror.example.com/api")
-    in_less = register(repository="", commit="", authors=[], build_url="", uri="")
-    assert other_run == in_less == (version, False)
+    fewer_fields = register(repository="", commit="", authors=[], build_url="", uri="")
+    assert other_run == fewer_fields == (version, False)
     assert ArtifactVersion.objects.get().build_url == "https://ci.example.com/builds/77"
 
 
-def test_the_same_label_with_another_digest_is_refused_naming_both(register, make, facts):
+def test_digest_conflict_reports_both_digests(register, make, facts):
     register()
     moved = make.digest("moved")
-    with pytest.raises(DigestConflict) as refused:
+    with pytest.raises(DigestConflict) as error:
         register(digest=moved)
-    assert facts["digest"] in refused.value.message
-    assert moved in refused.value.message
-    assert refused.value.code == "digest_conflict"
-    assert refused.value.extra == {"registered_digest": facts["digest"], "given_digest": moved}
+    assert facts["digest"] in error.value.message
+    assert moved in error.value.message
+    assert error.value.code == "digest_conflict"
+    assert error.value.extra == {"registered_digest": facts["digest"], "given_digest": moved}
     assert ArtifactVersion.objects.get().digest == facts["digest"]
 
 
@@ -97,29 +97,29 @@ def test_the_same_label_with_another_digest_is_refused_naming_both(register, mak
         ("repository", "https://git.example.com/fork"),
     ],
 )
-def test_a_version_does_not_change_who_made_it_from_what(register, field, value):
+def test_authors_commit_and_repository_cannot_change(register, field, value):
     register()
-    with pytest.raises(Conflict) as refused:
+    with pytest.raises(Conflict) as error:
         register(**{field: value})
-    assert list(refused.value.fields) == [field]
-    assert "under another version" in refused.value.message
+    assert list(error.value.fields) == [field]
+    assert "under another version" in error.value.message
 
 
-def test_authors_are_not_added_afterwards(register):
+def test_authors_cannot_be_added_later(register):
     register(authors=[])
     with pytest.raises(Conflict):
         register()
     assert ArtifactVersion.objects.get().authors == []
 
 
-def test_an_artifact_is_of_one_kind(register):
+def test_artifact_kind_cannot_change(register):
     register()
-    with pytest.raises(Conflict, match="registered as image, and cannot also be chart"):
+    with pytest.raises(Conflict, match="with the kind image and cannot change to chart"):
         register(kind="chart", version="2")
     assert ArtifactVersion.objects.count() == 1
 
 
-def test_one_digest_may_have_several_labels_and_one_label_several_artifacts(register, make, admin):
+def test_digest_and_version_label_can_be_reused(register, make, admin):
     register()
     register(version="latest-stable")
     register(artifact="payments-worker")
@@ -129,18 +129,18 @@ def test_one_digest_may_have_several_labels_and_one_label_several_artifacts(regi
     assert ArtifactVersion.objects.count() == 4
 
 
-def test_without_register_artifact_nobody_registers(make, project, facts):
+def test_registration_requires_register_artifact(make, project, facts):
     vera = make.member("vera", project)
     with pytest.raises(NotPermitted, match="register artifact versions"):
         register_artifact_version(project, **facts, by=vera)
     assert not Artifact.objects.exists()
 
 
-def in_short(value):
+def short_id(value):
     return f"{repr(value)[:20]}…{repr(value)[-6:]}"
 
 
-WRONG = [
+INVALID_FIELDS = [
     ("artifact", ""),
     ("artifact", "-api"),
     ("artifact", "an api"),
@@ -181,22 +181,22 @@ WRONG = [
 ]
 
 
-@pytest.mark.parametrize(("field", "value"), WRONG, ids=in_short)
-def test_a_field_that_does_not_fit_is_named(register, field, value):
-    with pytest.raises(InvalidInput) as refused:
+@pytest.mark.parametrize(("field", "value"), INVALID_FIELDS, ids=short_id)
+def test_invalid_field_is_reported(register, field, value):
+    with pytest.raises(InvalidInput) as error:
         register(**{field.partition("[")[0]: value})
-    assert list(refused.value.fields) == [field]
+    assert list(error.value.fields) == [field]
     assert not Artifact.objects.exists()
 
 
-def test_all_fields_that_do_not_fit_are_named_at_once(register):
-    with pytest.raises(InvalidInput) as refused:
+def test_all_invalid_fields_are_reported_together(register):
+    with pytest.raises(InvalidInput) as error:
         register(artifact="", digest="x", authors=[{}])
-    assert set(refused.value.fields) == {"artifact", "digest", "authors[0]"}
+    assert set(error.value.fields) == {"artifact", "digest", "authors[0]"}
 
 
 @pytest.mark.django_db(transaction=True)
-def test_the_same_registered_at_once_is_one_version_with_one_event(register, at_once):
+def test_concurrent_registrations_create_one_version_and_event(register, at_once):
     results = at_once(*[register] * 6)
     assert {version.pk for version, _ in results} == {ArtifactVersion.objects.get().pk}
     assert sorted(created for _, created in results) == [False] * 5 + [True]
@@ -204,7 +204,7 @@ def test_the_same_registered_at_once_is_one_version_with_one_event(register, at_
 
 
 @pytest.mark.django_db(transaction=True)
-def test_of_two_digests_for_one_label_at_once_one_stays(register, make, at_once):
+def test_concurrent_conflicting_digests_create_one_version(register, make, at_once):
     digests = [make.digest("one"), make.digest("two")]
     results = at_once(*(lambda digest=digest: register(digest=digest) for digest in digests))
     assert sum(isinstance(result, DigestConflict) for result in results) == 1

@@ -1,4 +1,4 @@
-"""Controls are drawn as Django's own templates draw them, letter for letter."""
+"""The form renderer produces the same HTML as Django's own templates."""
 
 import datetime as dt
 
@@ -32,17 +32,20 @@ ATTRIBUTES = {
         forms.Select, forms.SelectMultiple, forms.RadioSelect, forms.CheckboxSelectMultiple,
     ],
 )  # fmt: skip
-def test_a_control_is_drawn_as_django_draws_it(control, value):
+def test_widget_html_matches_django(control, value):
     choices = {"choices": CHOICES} if issubclass(control, forms.widgets.ChoiceWidget) else {}
-    given = [value] if control in {forms.SelectMultiple, forms.CheckboxSelectMultiple} else value
+    widget_value = (
+        [value] if control in {forms.SelectMultiple, forms.CheckboxSelectMultiple} else value
+    )
     widget = control(attrs=ATTRIBUTES, **choices)
     ours, django = (
-        widget.render("a&b", given, renderer=each()) for each in (Renderer, DjangoTemplates)
+        widget.render("a&b", widget_value, renderer=renderer())
+        for renderer in (Renderer, DjangoTemplates)
     )
     assert ours == django
 
 
-def test_a_complaint_stands_beside_its_field_and_nothing_where_there_is_none():
+def test_field_errors_render_only_when_present():
     class Form(forms.Form):
         name = forms.CharField()
 

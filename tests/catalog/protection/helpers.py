@@ -1,4 +1,4 @@
-"""Helpers for actions that need a second person."""
+"""Helpers for actions that require a second user's approval."""
 
 import pytest
 
@@ -7,7 +7,7 @@ from catalog.protection.errors import ApprovalRequired
 
 
 def proposed(action):
-    """Call the action, which must need a second person, and return its proposal."""
+    """Call an action that must require approval, and return the proposed configuration change."""
     with pytest.raises(ApprovalRequired) as caught:
         action()
     return caught.value.config_change

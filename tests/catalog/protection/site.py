@@ -64,7 +64,7 @@ class Site:
         return add_binding(environment, self.image, spec, by=by)
 
     def delegation(self, absent, delegate, *, by):
-        """Announce an absence and return a function that names the delegate."""
+        """Create an absence and return a function that assigns the delegate."""
         now = timezone.now()
         absence = create_absence(absent, starts_at=now, ends_at=now + timedelta(days=1), by=absent)
         membership = Membership.objects.get(project=self.project, user=absent)

@@ -111,16 +111,16 @@ def test_superuser_cannot_approve_own_change(site):
     assert client_of(site.admin).post(f"{url}approve/").status_code == 403
 
 
-def test_reviewer_needs_permission_and_must_be_a_person(site):
-    machine = factories.service_account(site.project, role="operator").user
+def test_reviewer_needs_permission_and_cannot_be_service_account(site):
+    service_user = factories.service_account(site.project, role="operator").user
     url = site.propose_unprotect()
-    for user, status in [(site.sofia, 403), (machine, 403), (factories.person("olga"), 404)]:
+    for user, status in [(site.sofia, 403), (service_user, 403), (factories.person("olga"), 404)]:
         assert client_of(user).post(f"{url}approve/").status_code == status
         assert client_of(user).post(f"{url}reject/").status_code == status
     assert site.production.protected
 
 
-def test_release_manager_is_second_person_for_only_administrator(site):
+def test_release_manager_can_review_project_admins_change(site):
     url = site.propose_unprotect()
     assert client_of(site.priya).post(f"{url}approve/").status_code == 200
     assert not site.production.protected
@@ -134,8 +134,8 @@ def test_user_and_delegate_count_once(site, proposer, reviewer):
 
 
 def test_token_issuer_cannot_approve_change_of_service_account(site):
-    machine = factories.service_account(site.project, role="operator").user
-    url = site.propose_unprotect(client_with_token(machine, issued_by=site.oskar))
+    service_user = factories.service_account(site.project, role="operator").user
+    url = site.propose_unprotect(client_with_token(service_user, issued_by=site.oskar))
     assert client_of(site.oskar).post(f"{url}approve/").status_code == 403
     assert client_of(site.ada).post(f"{url}approve/").status_code == 200
 

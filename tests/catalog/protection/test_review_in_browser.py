@@ -1,4 +1,4 @@
-"""A second person reviews a configuration change in Chromium."""
+"""A second user reviews a configuration change in Chromium."""
 
 import pytest
 from django.test import Client

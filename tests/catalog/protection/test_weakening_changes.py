@@ -1,4 +1,4 @@
-"""Every weakening action changes nothing until a second person approves; tightening applies at once."""
+"""Changes that weaken a control require a second user's approval. Stricter ones apply immediately."""
 
 from datetime import timedelta
 
@@ -197,7 +197,7 @@ WEAKENING = {
 
 
 @pytest.mark.parametrize("prepare", WEAKENING.values(), ids=WEAKENING)
-def test_weakening_change_waits_for_second_person(site, prepare):
+def test_weakening_change_requires_second_user(site, prepare):
     action = prepare(site)
     reviewer = factories.create_user(username="root", is_superuser=True, by=site.admin)
     site.protect()
@@ -221,7 +221,7 @@ def test_weakening_change_waits_for_second_person(site, prepare):
     assert last.facts["actor"]["id"] == reviewer.pseudonym
 
 
-def test_tightening_and_unrelated_changes_apply_at_once(site):
+def test_tightening_and_unrelated_changes_apply_immediately(site):
     trusted = signer(site)()
     bot = factories.service_account(site.project).user
     site.protect()

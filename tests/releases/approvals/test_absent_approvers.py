@@ -1,4 +1,4 @@
-"""Who waits for a signature sees who is away, and days before nobody is left to sign."""
+"""Change requests show absent approvers and warn before absences make the quorum unreachable."""
 
 from datetime import timedelta
 
@@ -14,60 +14,60 @@ from releases.errors import SelfApproval
 from tests.releases.scenario import SECURITY
 
 
-def away(person, begins, ends):
+def make_absence(person, begins, ends):
     now = timezone.now()
     at = {"starts_at": now + timedelta(days=begins), "ends_at": now + timedelta(days=ends)}
     return create_absence(person, **at, by=person)
 
 
-def again(scene, request):
+def refresh(scene, request):
     reevaluate(request.number, by=scene.admin)
     request.refresh_from_db()
     return request
 
 
-def test_who_is_away_is_shown_as_away_and_may_sign_all_the_same(scene):
+def test_absent_approver_is_marked_and_can_still_approve(scene):
     scene.in_force()
-    absence = away(scene.tom, -1, 3)
+    absence = make_absence(scene.tom, -1, 3)
     request = scene.request()
     engineering = request.rules[0]["eligible"]
-    gone = {each["username"]: each.get("away_until") for each in engineering}
-    assert gone["tom"] == absence.ends_at.isoformat()
-    assert gone["priya"] is None
+    absent_until = {approver["username"]: approver.get("away_until") for approver in engineering}
+    assert absent_until["tom"] == absence.ends_at.isoformat()
+    assert absent_until["priya"] is None
     approve(request.number, statement_digest=request.statement.digest, by=scene.tom)
 
 
-def test_that_nobody_will_be_left_to_sign_is_said_days_before(scene):
+def test_request_warns_of_upcoming_absence_of_all_approvers(scene):
     scene.in_force(approvals=[SECURITY])
     request = scene.request()
     assert request.notices == []
-    away(scene.sofia, 5, 9)
-    [notice] = again(scene, request).notices
-    assert notice.startswith("Too many people are away from 20")
-    assert "nobody may sign it. Sign before, or name a deputy." in notice
+    make_absence(scene.sofia, 5, 9)
+    [notice] = refresh(scene, request).notices
+    assert notice.startswith("Too many approvers are absent from 20")
+    assert "Approve before then, or assign a delegate." in notice
     approve(request.number, statement_digest=request.statement.digest, by=scene.sofia)
     request.refresh_from_db()
     assert request.state == "queued"
 
 
-def test_an_absence_that_leaves_somebody_or_lies_far_ahead_is_no_news(scene):
+def test_no_warning_if_another_approver_remains_or_absence_is_distant(scene):
     scene.in_force(approvals=[SECURITY])
     scene.person("rashid", "security")
-    away(scene.sofia, 1, 9)
-    away(scene.rashid, 30, 40)
+    make_absence(scene.sofia, 1, 9)
+    make_absence(scene.rashid, 30, 40)
     assert scene.request().notices == []
 
 
-def test_a_deputy_signs_for_others_and_never_for_whom_they_stand_in(scene):
+def test_delegate_can_approve_except_for_the_absent_users_request(scene):
     security = Membership.objects.get(user=scene.sofia, role=Role.objects.get(slug="security"))
     vera = scene.person("vera", "viewer")
     scene.in_force(approvals=[SECURITY])
-    assign_delegate(away(scene.sofia, -1, 3), security, person=vera, by=scene.admin)
+    assign_delegate(make_absence(scene.sofia, -1, 3), security, person=vera, by=scene.admin)
     request = scene.request()
     approve(request.number, statement_digest=request.statement.digest, by=vera)
     request.refresh_from_db()
     assert request.state == "queued"
     scene.person("sofia", "developer")
     own = scene.request(by=scene.sofia)
-    with pytest.raises(SelfApproval, match="stand in for somebody whose change this is"):
+    with pytest.raises(SelfApproval, match="are a delegate of someone involved"):
         approve(own.number, statement_digest=own.statement.digest, by=vera)

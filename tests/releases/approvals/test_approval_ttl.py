@@ -1,4 +1,4 @@
-"""A signature counts for as long as the policy says, and no longer."""
+"""Approvals expire after the policy's ``approval_ttl_hours``."""
 
 from datetime import timedelta
 
@@ -10,7 +10,7 @@ from releases.actions.reevaluate import reevaluate
 from releases.evaluation.evaluator import evaluate
 
 
-def signed(scene, *names):
+def approved_request(scene, *names):
     scene.in_force(approval_ttl_hours=48)
     request = scene.request()
     for name in names:
@@ -19,15 +19,15 @@ def signed(scene, *names):
     return request
 
 
-def test_a_signature_counts_until_its_time_is_over(scene):
-    request = signed(scene, "tom")
+def test_approval_counts_until_it_expires(scene):
+    request = approved_request(scene, "tom")
     now = timezone.now()
     assert len(evaluate(request, at=now + timedelta(hours=47)).approvals) == 1
     assert evaluate(request, at=now + timedelta(hours=49)).approvals == ()
 
 
-def test_a_queued_request_whose_signatures_ran_out_goes_back_and_says_why(scene, monkeypatch):
-    request = signed(scene, "tom", "sofia")
+def test_queued_request_awaits_approval_again_when_approvals_expire(scene, monkeypatch):
+    request = approved_request(scene, "tom", "sofia")
     assert request.state == "queued"
     later = timezone.now() + timedelta(hours=49)
     monkeypatch.setattr(timezone, "now", lambda: later)
@@ -39,15 +39,15 @@ def test_a_queued_request_whose_signatures_ran_out_goes_back_and_says_why(scene,
     assert Event.objects.filter(type="releases.approvals_voided").count() == 1
 
 
-def test_whoever_schedules_beyond_the_life_of_a_signature_is_told(scene):
+def test_request_warns_if_start_is_beyond_approval_ttl(scene):
     scene.in_force(approval_ttl_hours=48)
     start = timezone.now() + timedelta(days=5)
     [notice] = scene.request(not_before=start).notices
-    assert f"begins on {start:%Y-%m-%d %H:%M} UTC" in notice
+    assert f"cannot start before {start:%Y-%m-%d %H:%M} UTC" in notice
     assert f"given before {start - timedelta(hours=48):%Y-%m-%d %H:%M} UTC" in notice
 
 
-def test_whoever_signs_too_early_is_told_and_whoever_signs_in_time_is_not(scene, monkeypatch):
+def test_ttl_warning_is_shown_only_while_approval_would_be_too_early(scene, monkeypatch):
     scene.in_force(approval_ttl_hours=48)
     start = timezone.now() + timedelta(days=5)
     request = scene.request(not_before=start)
@@ -57,6 +57,6 @@ def test_whoever_signs_too_early_is_told_and_whoever_signs_in_time_is_not(scene,
     assert reevaluate(request.number, by=scene.ci).notices == []
 
 
-def test_nobody_is_told_of_signatures_that_last_until_the_start(scene):
+def test_no_warning_if_approvals_last_until_start(scene):
     scene.in_force(approval_ttl_hours=48)
     assert scene.request(not_before=timezone.now() + timedelta(hours=47)).notices == []

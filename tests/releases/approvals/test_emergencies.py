@@ -1,4 +1,4 @@
-"""An emergency change has rules of its own, and owes a review by somebody who had no part in it."""
+"""Emergency changes have their own approval rules and require an independent review afterward."""
 
 from datetime import timedelta
 
@@ -24,46 +24,46 @@ RULES = {"approvals": [ON_CALL], "review_within_hours": 24}
 NOTES = "The card was charged twice; the fix holds."
 
 
-def emergency(scene, **more):
-    return scene.request(**{"kind": "emergency", "incident": "INC-7", "by": scene.priya, **more})
+def emergency(scene, **options):
+    return scene.request(**{"kind": "emergency", "incident": "INC-7", "by": scene.priya, **options})
 
 
-def carried_out(request, end=transitions.mark_deployed, **said):
+def carried_out(request, end=transitions.mark_deployed, **details):
     transitions.mark_deploying(request, by=get_system_user())
     transitions.mark_verifying(request, by=get_system_user())
-    end(request, by=get_system_user(), **(said or {"what": "it runs"}))
+    end(request, by=get_system_user(), **(details or {"what": "it runs"}))
     return request
 
 
 @pytest.fixture
 def ended(scene):
-    """An emergency change that was carried out."""
+    """A deployed emergency change."""
     scene.in_force(approvals=[])
     return carried_out(emergency(scene))
 
 
-def test_an_emergency_is_signed_by_its_own_rules_and_others_by_theirs(scene):
+def test_emergency_uses_its_own_approval_rules(scene):
     scene.in_force(approvals=[SECURITY], emergency=RULES)
-    urgent, calm = emergency(scene), scene.request()
+    urgent, normal = emergency(scene), scene.request()
     assert [rule["name"] for rule in urgent.rules] == ["on-call"]
-    assert [rule["name"] for rule in calm.rules] == ["security"]
+    assert [rule["name"] for rule in normal.rules] == ["security"]
     approve(urgent.number, statement_digest=urgent.statement.digest, by=scene.tom)
     urgent.refresh_from_db()
     assert urgent.state == "queued"
     assert urgent.statement.document["incident"] == "INC-7"
-    assert "incident" not in calm.statement.document
+    assert "incident" not in normal.statement.document
 
 
-def test_a_policy_with_rules_for_emergencies_asks_for_the_incident(scene):
+def test_emergency_rules_require_an_incident(scene):
     scene.in_force(approvals=[])
-    assert emergency(scene, incident="").state == "queued"  # as before there were such rules
+    assert emergency(scene, incident="").state == "queued"  # as in older policies
     scene.in_force(approvals=[], emergency={})
-    with pytest.raises(InvalidInput, match="which incident") as refused:
+    with pytest.raises(InvalidInput, match="requires an incident") as error:
         emergency(scene, incident="")
-    assert list(refused.value.fields) == ["incident"]
+    assert list(error.value.fields) == ["incident"]
 
 
-def test_only_an_emergency_owes_a_review_and_it_does_however_it_ended(scene):
+def test_only_emergency_requires_review_even_if_it_failed(scene):
     scene.in_force(approvals=[], emergency={"review_within_hours": 24})
     carried_out(scene.request())
     assert not Review.objects.exists()
@@ -74,7 +74,7 @@ def test_only_an_emergency_owes_a_review_and_it_does_however_it_ended(scene):
         assert now + timedelta(hours=23) < review.due_at < now + timedelta(hours=25)
 
 
-def test_the_review_is_asked_of_somebody_who_had_no_part_in_it_and_did_not_sign(scene):
+def test_review_is_assigned_to_uninvolved_user_who_did_not_approve(scene):
     scene.in_force(emergency={"approvals": [ON_CALL]})
     request = emergency(scene)
     approve(request.number, statement_digest=request.statement.digest, by=scene.tom)
@@ -83,7 +83,7 @@ def test_the_review_is_asked_of_somebody_who_had_no_part_in_it_and_did_not_sign(
     assert review.owner in {scene.sofia, scene.rashid}
 
 
-def test_the_review_is_asked_of_somebody_who_is_there(scene):
+def test_review_is_not_assigned_to_absent_user(scene):
     scene.in_force(approvals=[])
     now = timezone.now()
     for person in (scene.dana, scene.tom, scene.sofia):
@@ -91,70 +91,70 @@ def test_the_review_is_asked_of_somebody_who_is_there(scene):
     assert Review.objects.get(change_request=carried_out(emergency(scene))).owner == scene.rashid
 
 
-def test_a_review_that_nobody_could_be_asked_for_is_owed_all_the_same(scene):
-    from catalog.models import EnvironmentUserObjectPermission as Held  # noqa: PLC0415 -- only here
+def test_review_is_created_without_owner_if_no_user_is_eligible(scene):
+    from catalog.models import EnvironmentUserObjectPermission as Grant  # noqa: PLC0415 -- only here
 
     scene.in_force(approvals=[])
     request = emergency(scene)
-    Held.objects.filter(permission__codename="approve_change").delete()
+    Grant.objects.filter(permission__codename="approve_change").delete()
     assert Review.objects.get(change_request=carried_out(request)).owner is None
 
 
-def test_an_overdue_review_holds_the_next_normal_change_and_nothing_that_mends(scene, ended):
+def test_overdue_review_blocks_normal_changes_but_not_emergencies(scene, ended):
     assert scene.request().state == "queued"
     Review.objects.update(due_at=timezone.now())
-    held = scene.request()
-    assert held.state == "scheduled"
-    assert f"{ended.label} was to be reviewed" in held.held_by[0]
+    delayed = scene.request()
+    assert delayed.state == "scheduled"
+    assert f"review of the emergency change {ended.label} was due" in delayed.held_by[0]
     assert emergency(scene).state == "queued"
     review_emergency(ended.number, outcome="accepted", notes=NOTES, by=scene.sofia)
-    reevaluate(held.number, by=get_system_user())
-    held.refresh_from_db()
-    assert held.state == "queued"
+    reevaluate(delayed.number, by=get_system_user())
+    delayed.refresh_from_db()
+    assert delayed.state == "queued"
 
 
-@pytest.mark.parametrize("who", ["priya", "dana"])  # who asked, and who wrote a commit
-def test_nobody_reviews_their_own_emergency(scene, ended, who):
+@pytest.mark.parametrize("who", ["priya", "dana"])  # the requester and a commit author
+def test_involved_user_cannot_review_emergency(scene, ended, who):
     with pytest.raises(SelfApproval):
         review_emergency(ended.number, outcome="accepted", notes=NOTES, by=getattr(scene, who))
 
 
-def test_who_may_not_sign_there_reviews_nothing(scene, ended):
+def test_review_requires_approve_permission(scene, ended):
     with pytest.raises(NotPermitted):
         review_emergency(ended.number, outcome="accepted", notes=NOTES, by=scene.admin)
 
 
-def test_a_review_is_done_once_and_only_where_one_is_owed(scene, ended):
-    with pytest.raises(InvalidState, match="owes no review"):
+def test_review_is_validated_and_accepted_only_once(scene, ended):
+    with pytest.raises(InvalidState, match="needs no review"):
         review_emergency(scene.request().number, outcome="accepted", notes="x", by=scene.sofia)
     for outcome, notes in (("fine", NOTES), ("accepted", " "), ("accepted", "x" * 4001)):
         with pytest.raises(InvalidInput):
             review_emergency(ended.number, outcome=outcome, notes=notes, by=scene.sofia)
     review_emergency(ended.number, outcome="follow_up", notes=NOTES, by=scene.sofia)
-    with pytest.raises(InvalidState, match="reviewed before"):
+    with pytest.raises(InvalidState, match="already been reviewed"):
         review_emergency(ended.number, outcome="accepted", notes=NOTES, by=scene.rashid)
 
 
-def test_the_log_says_that_a_review_is_owed_and_what_it_found(scene, ended):
+def test_review_is_recorded_in_audit_log(scene, ended):
     review_emergency(ended.number, outcome="accepted", notes=NOTES, by=scene.sofia)
     events = Event.objects.filter(type__startswith="releases.review").order_by("pk")
     opened, done = [event.sentence for event in attach_descriptions(events)]
-    assert opened.startswith(f"{ended.label} was an emergency change: a review is due by 20")
+    assert opened.startswith(f"The emergency change {ended.label} needs a review by 20")
     assert done == f"Sofia reviewed the emergency change {ended.label}: accepted. {NOTES}"
 
 
-def test_a_policy_says_in_words_what_holds_for_emergencies():
+def test_emergency_rules_are_described():
     from releases.policy.document.descriptions import describe_emergency_rules  # noqa: PLC0415 -- only here
 
-    said = describe_emergency_rules(Policy.from_document(policy_document(emergency=RULES)))
-    assert said == [
+    descriptions = describe_emergency_rules(Policy.from_document(policy_document(emergency=RULES)))
+    assert descriptions == [
         "On call: 1 person with the role developer.",
-        "It names the incident that it mends.",
-        "Somebody who had no part in it reviews it within 1 day.",
+        "An incident must be specified.",
+        "A user who was not involved must review the change within 1 day.",
     ]
 
 
-def test_rules_for_emergencies_that_nobody_could_meet_are_refused():
+def test_unsatisfiable_emergency_rules_are_rejected():
     from releases.policy.document import validate  # noqa: PLC0415 -- only here
 
     bad = {
@@ -163,7 +163,7 @@ def test_rules_for_emergencies_that_nobody_could_meet_are_refused():
     problems = validate(
         policy_document(emergency=bad), known_roles=["developer", "release-manager", "security"]
     )
-    assert {each.path for each in problems} == {
+    assert {problem.path for problem in problems} == {
         "$.emergency.approvals[0].required",
         "$.emergency.approvals[1]",
         "$.emergency.approvals[1].name",

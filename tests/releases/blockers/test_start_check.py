@@ -1,4 +1,4 @@
-"""One function says whether a change request may begin, and everything that starts one asks it."""
+"""``check_start()`` decides whether a change request can start, and every start goes through it."""
 
 from datetime import timedelta
 
@@ -15,75 +15,78 @@ from tests.releases.scenario import in_an_hour
 
 
 @pytest.fixture
-def holds(monkeypatch):
-    """What holds every start, besides the reasons that there are."""
-    held = []
-    another = BlockerSource(sql="SELECT 1", build_blockers=lambda found: list(held))
-    monkeypatch.setattr(blockers, "BLOCKER_SOURCES", (*blockers.BLOCKER_SOURCES, another))
-    return held
+def extra_blockers(monkeypatch):
+    """A list of extra blockers that apply to every change request."""
+    active = []
+    source = BlockerSource(sql="SELECT 1", build_blockers=lambda rows: list(active))
+    monkeypatch.setattr(blockers, "BLOCKER_SOURCES", (*blockers.BLOCKER_SOURCES, source))
+    return active
 
 
-def signed(scene, **more):
+def approved_request(scene, **options):
     scene.in_force()
-    request = scene.request(**more)
+    request = scene.request(**options)
     for person in (scene.tom, scene.sofia):
         approve(request.number, statement_digest=request.statement.digest, by=person)
     request.refresh_from_db()
     return request
 
 
-def hold(until=None, sentence="Somebody looks at the database."):
-    return StartBlocker(name="a_test", message=sentence, until=until)
+def make_blocker(until=None, message="Database maintenance is in progress."):
+    return StartBlocker(name="a_test", message=message, until=until)
 
 
-def test_nothing_holds_what_has_no_time(scene):
+def test_unscheduled_request_can_start_now(scene):
     start = check_start(scene.request(), at=timezone.now())
     assert (start.now, start.reasons, start.next_opening) == (True, [], None)
 
 
-def test_its_own_time_holds_it_until_then(scene):
+def test_scheduled_request_is_blocked_until_its_start_time(scene):
     request = scene.request(not_before=in_an_hour())
     start = check_start(request, at=timezone.now())
     assert not start.now
-    assert start.reasons == [f"It may begin at {request.not_before:%Y-%m-%dT%H:%M:%SZ}."]
+    assert start.reasons == [f"Scheduled to start at {request.not_before:%Y-%m-%dT%H:%M:%SZ}."]
     assert start.next_opening == request.not_before
     assert check_start(request, at=request.not_before).now
 
 
-def test_it_may_begin_when_the_last_hold_ends(scene, holds):
+def test_next_opening_is_end_of_last_blocker(scene, extra_blockers):
     now = timezone.now()
-    holds += [hold(now + timedelta(hours=1)), hold(now + timedelta(hours=3))]
+    extra_blockers += [
+        make_blocker(now + timedelta(hours=1)),
+        make_blocker(now + timedelta(hours=3)),
+    ]
     start = check_start(scene.request(), at=now)
     assert start.next_opening == now + timedelta(hours=3)
     assert start.next_check_at == now + timedelta(hours=1)
 
 
-def test_nobody_knows_when_it_may_begin_while_a_hold_has_no_end(scene, holds):
+def test_next_opening_is_unknown_if_a_blocker_has_no_end(scene, extra_blockers):
     now = timezone.now()
-    holds += [hold(now + timedelta(hours=1)), hold()]
+    extra_blockers += [make_blocker(now + timedelta(hours=1)), make_blocker()]
     assert check_start(scene.request(), at=now).next_opening is None
 
 
-def test_what_is_held_is_scheduled_and_not_queued(scene, holds):
-    holds.append(hold())
-    request = signed(scene)
+def test_blocked_request_is_scheduled_instead_of_queued(scene, extra_blockers):
+    extra_blockers.append(make_blocker())
+    request = approved_request(scene)
     assert request.state == "scheduled"
-    assert request.held_by == ["Somebody looks at the database."]
+    assert request.held_by == ["Database maintenance is in progress."]
     assert claim_deployment(request.number, worker="celery@one") is None
 
 
-def test_a_hold_that_ended_lets_it_into_the_queue(scene, holds):
-    holds.append(hold())
-    request = signed(scene)
+def test_request_is_queued_when_blocker_ends(scene, extra_blockers):
+    extra_blockers.append(make_blocker())
+    request = approved_request(scene)
     assert reevaluate(request.number, by=scene.ci).state == "scheduled"
-    holds.clear()
+    extra_blockers.clear()
     assert reevaluate(request.number, by=scene.ci).state == "queued"
 
 
-def test_a_hold_that_appears_in_the_queue_stops_the_claim_and_keeps_the_signatures(scene, holds):
-    request = signed(scene)
+def test_new_blocker_prevents_claim_and_keeps_approvals(scene, extra_blockers):
+    request = approved_request(scene)
     assert request.state == "queued"
-    holds.append(hold())
+    extra_blockers.append(make_blocker())
     assert claim_deployment(request.number, worker="celery@one") is None
     request.refresh_from_db()
     assert request.state == "scheduled"

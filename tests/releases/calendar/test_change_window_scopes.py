@@ -21,8 +21,8 @@ def _no_approvals(scene):
     scene.in_force(approvals=[])
 
 
-def company_window(scene, starts_in, **more):
-    return window(scene, starts_in, projects=[], by=scene.admin, **more)
+def company_window(scene, starts_in, **options):
+    return window(scene, starts_in, projects=[], by=scene.admin, **options)
 
 
 def test_project_window_does_not_widen_company_window(scene):
@@ -79,7 +79,7 @@ def test_override_of_project_window_does_not_cover_company_window(scene):
 def test_project_manager_cannot_override_company_window(scene):
     company_window(scene, LATER)
     window(scene, OPEN)
-    with pytest.raises(NotPermitted, match="for every project"):
+    with pytest.raises(NotPermitted, match="for all projects"):
         override_restrictions(
             scene.request().number, reason="Customers cannot pay.", by=scene.priya
         )

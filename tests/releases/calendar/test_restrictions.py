@@ -1,4 +1,4 @@
-"""Freezes, change windows and locks hold every start, for as long as they say and no longer."""
+"""Freezes, change windows and locks block deployments from starting while they apply."""
 
 from datetime import UTC, datetime, timedelta
 
@@ -28,12 +28,12 @@ from releases.tasks import sweep
 from tests import factories
 from tests.releases.scenario import in_an_hour
 
-WHY = "The books are closed."
+REASON = "The books are closed."
 
 
 @pytest.fixture
 def free(scene):
-    """Nobody has to sign for staging."""
+    """The scenario with a staging policy that requires no approvals."""
     scene.in_force(approvals=[])
     return scene
 
@@ -44,40 +44,40 @@ def again(request):
     return request
 
 
-def freeze(scene, **more):
-    given = {
+def freeze(scene, **options):
+    fields = {
         "name": "Year end",
-        "reason": WHY,
+        "reason": REASON,
         "ends_at": in_an_hour(),
         "projects": [scene.project],
         "by": scene.priya,
-        **more,
+        **options,
     }
-    return create_period("freeze", **given)
+    return create_period("freeze", **fields)
 
 
-def window(scene, starts_in, **more):
+def window(scene, starts_in, **options):
     starts = timezone.now() + starts_in
-    given = {"name": "Nights", "reason": "Few customers.", "projects": [scene.project]}
+    fields = {"name": "Nights", "reason": "Few customers.", "projects": [scene.project]}
     times = {"starts_at": starts, "ends_at": starts + timedelta(hours=1)}
-    return create_period("window", **{**given, **times, "by": scene.priya, **more})
+    return create_period("window", **{**fields, **times, "by": scene.priya, **options})
 
 
-def said(stream):
+def event_descriptions(stream):
     events = Event.objects.filter(stream=stream).order_by("pk")
-    return [each.sentence for each in attach_descriptions(events)]
+    return [event.sentence for event in attach_descriptions(events)]
 
 
-def test_what_is_asked_for_during_a_freeze_waits_and_says_until_when(free):
-    frozen = freeze(free)
+def test_request_during_freeze_is_scheduled_until_freeze_ends(free):
+    period = freeze(free)
     request = free.request()
     assert request.state == "scheduled"
-    assert request.held_until == frozen.ends_at
-    until = f"{frozen.ends_at:%Y-%m-%d %H:%M} UTC"
-    assert request.held_by == [f"The freeze Year end holds staging until {until}: {WHY}"]
+    assert request.held_until == period.ends_at
+    until = f"{period.ends_at:%Y-%m-%d %H:%M} UTC"
+    assert request.held_by == [f"The freeze Year end holds staging until {until}: {REASON}"]
 
 
-def test_a_freeze_takes_what_is_queued_back_out_of_the_queue(free):
+def test_new_freeze_removes_request_from_queue(free):
     request = free.request()
     assert request.state == "queued"
     freeze(free)
@@ -86,32 +86,32 @@ def test_a_freeze_takes_what_is_queued_back_out_of_the_queue(free):
     assert request.state == "scheduled"
 
 
-def test_a_lifted_freeze_lets_go_on_what_waited(free):
-    frozen = freeze(free, ends_at=None)
+def test_removing_freeze_queues_waiting_request(free):
+    period = freeze(free, ends_at=None)
     request = free.request()
     assert (request.state, request.held_until) == ("scheduled", None)
-    remove_period(frozen, reason="The books are done.", by=free.priya)
+    remove_period(period, reason="The books are done.", by=free.priya)
     assert again(request).state == "queued"
 
 
-def test_what_is_signed_goes_on_before_others_are_looked_at(free):
-    frozen = freeze(free)
-    waits = free.request()
+def test_sweep_handles_approved_requests_first(free):
+    period = freeze(free)
+    approved = free.request()
     other = free.request(free.release(free.version(), tested=False))
-    remove_period(frozen, reason="Done.", by=free.priya)
+    remove_period(period, reason="Done.", by=free.priya)
     long_ago = timezone.now() - timedelta(hours=1)
     ChangeRequest.objects.filter(pk=other.pk).update(expires_at=long_ago, check_again_at=long_ago)
     sweep()
-    waits.refresh_from_db()
+    approved.refresh_from_db()
     other.refresh_from_db()
-    assert (waits.state, other.state) == ("queued", "expired")
+    assert (approved.state, other.state) == ("queued", "expired")
     last = [
-        Event.objects.filter(stream=each.audit_stream).latest("pk").pk for each in (waits, other)
+        Event.objects.filter(stream=each.audit_stream).latest("pk").pk for each in (approved, other)
     ]
     assert last == sorted(last)
 
 
-def test_a_freeze_may_let_rollbacks_or_emergencies_through(free):
+def test_freeze_can_allow_emergencies(free):
     freeze(free, allows=["emergency"])
     assert free.request(kind="emergency").state == "queued"
     assert free.request().state == "scheduled"
@@ -127,12 +127,12 @@ def test_a_freeze_may_let_rollbacks_or_emergencies_through(free):
         ({"tiers": ["staging"], "environments": ["production"]}, False),
     ],
 )
-def test_a_freeze_holds_in_its_scope_only(free, scope, holds):
+def test_freeze_applies_only_in_its_scope(free, scope, holds):
     freeze(free, **scope)
     assert (free.request().state == "scheduled") is holds
 
 
-def test_outside_its_change_windows_an_environment_is_not_changed(free):
+def test_request_waits_outside_change_windows(free):
     opens = window(free, timedelta(hours=2))
     request = free.request()
     assert (request.state, request.held_until) == ("scheduled", opens.starts_at)
@@ -140,13 +140,13 @@ def test_outside_its_change_windows_an_environment_is_not_changed(free):
     assert again(request).state == "queued"
 
 
-def test_a_freeze_goes_before_an_open_window(free):
+def test_freeze_takes_precedence_over_open_window(free):
     window(free, timedelta(minutes=-5))
     freeze(free)
     assert free.request().state == "scheduled"
 
 
-def test_the_next_opening_is_after_the_freeze_that_begins_where_the_first_one_ends(free):
+def test_next_opening_is_after_consecutive_freezes(free):
     first = freeze(free)
     second = freeze(
         free, name="Inventory", starts_at=first.ends_at, ends_at=first.ends_at + timedelta(hours=2)
@@ -159,23 +159,23 @@ def test_the_next_opening_is_after_the_freeze_that_begins_where_the_first_one_en
     ]
 
 
-def test_a_start_in_three_weeks_waits_for_the_freeze_that_begins_in_two(free):
+def test_scheduled_start_waits_for_future_freeze(free):
     begins = timezone.now() + timedelta(weeks=2)
-    frozen = freeze(free, starts_at=begins, ends_at=begins + timedelta(weeks=2))
+    period = freeze(free, starts_at=begins, ends_at=begins + timedelta(weeks=2))
     request = free.request(not_before=timezone.now() + timedelta(weeks=3))
-    assert request.held_until == frozen.ends_at
+    assert request.held_until == period.ends_at
     assert "The freeze Year end holds staging" in request.held_by[1]
 
 
-def test_a_start_that_was_let_through_a_freeze_waits_for_its_own_time_only(free):
-    frozen = freeze(free)
+def test_overridden_request_waits_only_for_its_start_time(free):
+    period = freeze(free)
     request = free.request(not_before=timezone.now() + timedelta(minutes=30))
-    assert request.held_until == frozen.ends_at
+    assert request.held_until == period.ends_at
     override_restrictions(request.number, reason="Customers cannot pay.", by=free.priya)
     assert again(request).held_until == request.not_before
 
 
-def test_a_lock_holds_its_environment_until_somebody_unlocks_it(free):
+def test_lock_blocks_environment_until_unlocked(free):
     lock_environment(free.staging, reason="I look at the database.", by=free.priya)
     request = free.request()
     assert request.held_by == [
@@ -187,38 +187,38 @@ def test_a_lock_holds_its_environment_until_somebody_unlocks_it(free):
     assert again(request).state == "queued"
     with pytest.raises(NotLocked):
         unlock_environment(free.staging, by=free.priya)
-    assert said(free.staging.audit_stream)[-2:] == [
+    assert event_descriptions(free.staging.audit_stream)[-2:] == [
         "Priya locked payments/staging: I look at the database.",
         "Priya unlocked payments/staging.",
     ]
 
 
-def test_a_lock_that_ran_out_makes_room_for_the_next(free, monkeypatch):
+def test_expired_lock_can_be_replaced(free, monkeypatch):
     lock_environment(free.staging, reason="Short.", until=in_an_hour(), by=free.priya)
     later = timezone.now() + timedelta(hours=2)
     monkeypatch.setattr(timezone, "now", lambda: later)
     assert lock_environment(free.staging, reason="Again.", by=free.priya).until is None
 
 
-def test_an_override_lets_exactly_one_request_through_what_holds_it_now(free):
-    frozen = freeze(free)
+def test_override_covers_one_request_and_current_restrictions_only(free):
+    period = freeze(free)
     urgent, other = free.request(), free.request()
     override_restrictions(urgent.number, reason="Customers cannot pay.", by=free.priya)
     assert again(urgent).state == "queued"
     assert again(other).state == "scheduled"
-    assert said(urgent.audit_stream)[-2].startswith(
+    assert event_descriptions(urgent.audit_stream)[-2].startswith(
         f"Priya let {urgent.label} through the freeze Year end: Customers cannot pay."
     )
-    update_period(frozen, ends_at=frozen.ends_at + timedelta(hours=3), by=free.priya)
+    update_period(period, ends_at=period.ends_at + timedelta(hours=3), by=free.priya)
     freeze(free, name="Another")
     assert again(urgent).state == "scheduled"
 
 
-def test_who_manages_the_calendar_of_all_frozen_projects_lets_through(free):
+def test_override_requires_calendar_permission_in_all_frozen_projects(free):
     other = factories.project("ledger")
-    frozen = freeze(free, projects=[free.project, other], by=free.admin)
+    period = freeze(free, projects=[free.project, other], by=free.admin)
     request = free.request()
-    with pytest.raises(NotPermitted, match=f"The {frozen} is for other projects as well"):
+    with pytest.raises(NotPermitted, match=f"The {period} is for other projects as well"):
         override_restrictions(request.number, reason="Customers cannot pay.", by=free.priya)
     grant_membership(
         other, role=Role.objects.get(slug="release-manager"), user=free.priya, by=free.admin
@@ -227,7 +227,7 @@ def test_who_manages_the_calendar_of_all_frozen_projects_lets_through(free):
     assert again(request).state == "queued"
 
 
-def test_an_override_needs_something_to_override_and_a_reason(free):
+def test_override_requires_restriction_and_reason(free):
     request = free.request()
     with pytest.raises(NothingToOverride):
         override_restrictions(request.number, reason="Quick!", by=free.priya)
@@ -237,38 +237,38 @@ def test_an_override_needs_something_to_override_and_a_reason(free):
     assert not Override.objects.exists()
 
 
-def test_who_may_only_deploy_sets_no_freeze_and_who_may_not_locks_nothing(free):
-    frozen = freeze(free)
+def test_developer_cannot_manage_freezes_or_locks(free):
+    period = freeze(free)
     request = free.request()
-    for refused in (
+    for action in (
         lambda: freeze(free, by=free.dana),
-        lambda: remove_period(frozen, reason="Please.", by=free.dana),
-        lambda: update_period(frozen, name="Mine", by=free.dana),
+        lambda: remove_period(period, reason="Please.", by=free.dana),
+        lambda: update_period(period, name="Mine", by=free.dana),
         lambda: override_restrictions(request.number, reason="Please.", by=free.dana),
         lambda: lock_environment(free.staging, reason="Mine.", by=free.dana),
         lambda: unlock_environment(free.staging, by=free.dana),
     ):
         with pytest.raises(NotPermitted):
-            refused()
+            action()
 
 
-def test_what_holds_in_every_project_needs_the_permission_for_all(free):
-    with pytest.raises(NotPermitted, match="for every project"):
+def test_global_freeze_requires_global_permission(free):
+    with pytest.raises(NotPermitted, match="for all projects"):
         freeze(free, projects=[])
     freeze(free, projects=[], by=free.admin)
     request = free.request()
-    with pytest.raises(NotPermitted, match="The freeze Year end is for every project"):
+    with pytest.raises(NotPermitted, match="for all projects"):
         override_restrictions(request.number, reason="Customers cannot pay.", by=free.priya)
 
 
 @pytest.mark.parametrize(
-    ("asked", "field", "sentence"),
+    ("fields", "field", "message"),
     [
-        ({"time_zone": "Mars/Olympus"}, "time_zone", "no time zone of this name"),
+        ({"time_zone": "Mars/Olympus"}, "time_zone", "Unknown time zone"),
         ({"name": " "}, "name", "blank"),
         ({"reason": ""}, "reason", "Say why"),
-        ({"ends_at": datetime(2020, 1, 1, tzinfo=UTC)}, "ends_at", "ends before it begins"),
-        ({"recurrence": "FREQ=WEEKLY", "ends_at": None}, "ends_at", "Say when it ends"),
+        ({"ends_at": datetime(2020, 1, 1, tzinfo=UTC)}, "ends_at", "must be after the start"),
+        ({"recurrence": "FREQ=WEEKLY", "ends_at": None}, "ends_at", "Enter an end time"),
         ({"recurrence": "FREQ=HOURLY"}, "recurrence", "FREQ=DAILY"),
         ({"recurrence": "every friday"}, "recurrence", "no rule of RFC 5545"),
         ({"recurrence": "FREQ=DAILY;INTERVAL=0"}, "recurrence", "from 1 to 1000"),
@@ -279,25 +279,25 @@ def test_what_holds_in_every_project_needs_the_permission_for_all(free):
         ({"under_way": "explode"}, "under_way", "not a valid choice"),
     ],
 )
-def test_what_makes_no_sense_is_refused_with_a_sentence(scene, asked, field, sentence):
-    with pytest.raises(InvalidInput, match=sentence) as refused:
-        freeze(scene, **asked)
-    assert field in refused.value.fields
+def test_invalid_freeze_is_rejected(scene, fields, field, message):
+    with pytest.raises(InvalidInput, match=message) as error:
+        freeze(scene, **fields)
+    assert field in error.value.fields
 
 
-def test_a_change_of_a_freeze_is_an_event_with_before_and_after(free):
-    frozen = freeze(free)
-    update_period(frozen, tiers=["production"], by=free.priya)
-    event = Event.objects.filter(stream=frozen.audit_stream).last()
+def test_freeze_update_records_old_and_new_values(free):
+    period = freeze(free)
+    update_period(period, tiers=["production"], by=free.priya)
+    event = Event.objects.filter(stream=period.audit_stream).last()
     assert event.facts["data"]["changed"] == {"tiers": [[], ["production"]]}
-    remove_period(frozen, reason="Done.", by=free.priya)
+    remove_period(period, reason="Done.", by=free.priya)
     with pytest.raises(PeriodAlreadyRemoved):
-        update_period(frozen, name="Other", by=free.priya)
+        update_period(period, name="Other", by=free.priya)
     with pytest.raises(PeriodAlreadyRemoved):
-        remove_period(frozen, reason="Done.", by=free.priya)
+        remove_period(period, reason="Done.", by=free.priya)
 
 
-def test_a_request_for_the_next_window_begins_when_it_opens(free):
+def test_next_window_request_starts_when_window_opens(free):
     opens = window(free, timedelta(hours=2))
     request = free.request(when="next_window")
     assert request.not_before == opens.starts_at
@@ -308,21 +308,21 @@ def test_a_request_for_the_next_window_begins_when_it_opens(free):
         free.request(when="next_window")
 
 
-def test_who_asks_is_told_at_once_what_runs_out_or_begins_before(free):
+def test_request_warns_if_it_expires_before_freeze_ends(free):
     freeze(free, ends_at=timezone.now() + timedelta(days=30))
-    assert any("before it may begin" in notice for notice in free.request().notices)
+    assert any("before it can start" in notice for notice in free.request().notices)
 
 
-def test_a_freeze_that_is_to_come_says_beforehand_what_becomes_of_a_change(free):
+def test_request_warns_of_rollback_by_upcoming_freeze(free):
     later = {"starts_at": in_an_hour(), "ends_at": in_an_hour() + timedelta(days=1)}
     freeze(free, **later, under_way="put_back")
-    assert "if it has, what ran before is put back" in free.request().notices[-1]
+    assert "is rolled back" in free.request().notices[-1]
 
 
 @pytest.mark.parametrize(
     ("policy", "state"), [({}, "queued"), ({"missed_start_hours": 2}, "expired")]
 )
-def test_a_start_that_was_missed_is_made_up_for_or_expires(scene, monkeypatch, policy, state):
+def test_missed_start_is_queued_or_expires_per_policy(scene, monkeypatch, policy, state):
     scene.in_force(approvals=[], **policy)
     request = scene.request(not_before=in_an_hour())
     later = timezone.now() + timedelta(hours=5)
@@ -332,18 +332,16 @@ def test_a_start_that_was_missed_is_made_up_for_or_expires(scene, monkeypatch, p
 
 @pytest.fixture
 def clock(monkeypatch):
-    """Sets the clock by so much; no time passes."""
-    true = timezone.now
+    """Return a function that shifts the clock by an offset."""
+    real_now = timezone.now
 
     def set_by(**by):
-        monkeypatch.setattr(timezone, "now", lambda: true() + timedelta(**by))
+        monkeypatch.setattr(timezone, "now", lambda: real_now() + timedelta(**by))
 
     return set_by
 
 
-def test_a_clock_that_jumps_over_an_opening_and_back_begins_a_change_once_and_in_its_window(
-    free, clock
-):
+def test_clock_jumps_start_change_once_and_only_in_its_window(free, clock):
     opens = window(free, timedelta(hours=2)).starts_at
     request = free.request()
     clock(hours=2, minutes=30)
@@ -365,7 +363,7 @@ def test_a_clock_that_jumps_over_an_opening_and_back_begins_a_change_once_and_in
     assert request.deployments.count() == 1
 
 
-def test_what_was_looked_at_before_the_clock_was_set_back_is_looked_at_again(scene, clock):
+def test_request_is_reevaluated_after_clock_is_set_back(scene, clock):
     scene.in_force()
     request = scene.request()
     clock(days=1)
@@ -376,10 +374,10 @@ def test_what_was_looked_at_before_the_clock_was_set_back_is_looked_at_again(sce
     assert request.check_again_at <= timezone.now() + MAX_EVALUATION_INTERVAL
 
 
-def test_what_waited_for_the_same_freeze_begins_in_the_order_in_which_it_was_asked_for(free):
-    frozen = freeze(free)
+def test_requests_start_in_submission_order_after_freeze(free):
+    period = freeze(free)
     first, second = free.request(), free.request()
-    remove_period(frozen, reason="Done.", by=free.priya)
+    remove_period(period, reason="Done.", by=free.priya)
     again(second)
     assert claim_deployment(second.number, worker="celery@one") is None
     again(first)
@@ -387,8 +385,8 @@ def test_what_waited_for_the_same_freeze_begins_in_the_order_in_which_it_was_ask
     assert claim_deployment(first.number, worker="celery@one") is not None
 
 
-def stumbling_over(request, error):
-    """What looks at this request comes as far as keeping what the gates said, and no further."""
+def fail_evaluation(request, error):
+    """Make the evaluation of this request raise ``error`` when it stores gate results."""
 
     def run(execute, sql, params, many, context):
         if sql.startswith('DELETE FROM "releases_gateresult"') and request.number in params:
@@ -398,11 +396,11 @@ def stumbling_over(request, error):
     return connection.execute_wrapper(run)
 
 
-def test_a_worker_that_dies_over_the_first_lets_no_later_one_begin_before_it(free):
-    frozen = freeze(free)
+def test_order_is_kept_when_sweep_is_interrupted(free):
+    period = freeze(free)
     first, second = free.request(), free.request()
-    remove_period(frozen, reason="Done.", by=free.priya)
-    with stumbling_over(first, SoftTimeLimitExceeded()), pytest.raises(SoftTimeLimitExceeded):
+    remove_period(period, reason="Done.", by=free.priya)
+    with fail_evaluation(first, SoftTimeLimitExceeded()), pytest.raises(SoftTimeLimitExceeded):
         sweep()
     again(second)
     assert claim_deployment(second.number, worker="celery@one") is None
@@ -411,24 +409,24 @@ def test_a_worker_that_dies_over_the_first_lets_no_later_one_begin_before_it(fre
     assert claim_deployment(first.number, worker="celery@one") is not None
 
 
-def test_one_that_cannot_be_evaluated_does_not_stop_the_others(free):
-    frozen = freeze(free)
+def test_evaluation_error_does_not_block_other_requests(free):
+    period = freeze(free)
     first, second = free.request(), free.request()
-    remove_period(frozen, reason="Done.", by=free.priya)
-    with stumbling_over(first, RuntimeError("a gate of somebody's own")):
+    remove_period(period, reason="Done.", by=free.priya)
+    with fail_evaluation(first, RuntimeError("a gate of somebody's own")):
         sweep()
     states = [ChangeRequest.objects.get(pk=each.pk).state for each in (first, second)]
     assert states == ["scheduled", "queued"]
 
 
-def test_whose_a_freeze_is_takes_one_query_for_all_of_them(free, django_assert_num_queries):
-    frozen = [freeze(free, name=name) for name in ("One", "Two", "Three")]
+def test_calendar_access_takes_one_query(free, django_assert_num_queries):
+    period = [freeze(free, name=name) for name in ("One", "Two", "Three")]
     with django_assert_num_queries(1):
-        mine = get_calendar_access(free.priya)
-        assert all(mine.can_manage(each) for each in frozen)
+        access = get_calendar_access(free.priya)
+        assert all(access.can_manage(each) for each in period)
 
 
-def test_a_newer_request_with_all_of_it_takes_the_place_of_an_older_one_by_rule(scene):
+def test_newer_request_supersedes_older_one_per_policy(scene):
     scene.in_force(approvals=[], newer_supersedes=True)
     older, other = scene.request(), scene.request(scene.release(scene.version("worker")))
     newer = scene.request()
@@ -436,4 +434,7 @@ def test_a_newer_request_with_all_of_it_takes_the_place_of_an_older_one_by_rule(
         claim_deployment(request.number, worker="celery@one")
         request.refresh_from_db()
     assert (older.state, other.state) == ("superseded", "deploying")
-    assert said(older.audit_stream)[-1] == f"{older.label} was superseded by {newer.label}."
+    assert (
+        event_descriptions(older.audit_stream)[-1]
+        == f"{older.label} was superseded by {newer.label}."
+    )

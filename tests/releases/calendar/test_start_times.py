@@ -1,4 +1,4 @@
-"""When the calendar lets something begin, against a walk over minutes and another reading of recurrence."""
+"""Calendar start times, checked against a minute-by-minute scan that uses cron recurrences."""
 
 from datetime import UTC, datetime, timedelta
 from random import Random
@@ -26,14 +26,14 @@ MINUTE = timedelta(minutes=1)
 BERLIN = ZoneInfo("Europe/Berlin")
 
 
-class Times:
-    """One freeze or window, and the same as cron and clocks on the wall have it."""
+class RandomPeriod:
+    """A random freeze or change window, with a reference implementation based on cron and local time."""
 
     def __init__(self, random, around):
         self.kind = random.choice(["freeze", "freeze", "window"])
         self.zone = ZoneInfo(random.choice(ZONES))
         cron, rule = random.choice(RULES)
-        # Not in the hours in which clocks change: what comes of those is tried below.
+        # Avoid the hours of daylight saving transitions, which are tested separately below.
         hour, minute = random.randrange(4, 24), random.randrange(60)
         ends_hour = random.randrange(4, 24)
         after = around.replace(tzinfo=None) - timedelta(days=70)
@@ -58,23 +58,23 @@ class Times:
         return any(start <= clock < start + self.length for start in self.starts)
 
 
-def may_begin_by_hand(times, moment):
-    windows = [each for each in times if each.kind == "window"]
-    frozen = any(each.holds(moment) for each in times if each.kind == "freeze")
-    return not frozen and (not windows or any(each.holds(moment) for each in windows))
+def reference_can_start(times, moment):
+    windows = [time for time in times if time.kind == "window"]
+    frozen = any(time.holds(moment) for time in times if time.kind == "freeze")
+    return not frozen and (not windows or any(window.holds(moment) for window in windows))
 
 
 @pytest.mark.parametrize("seed", range(12))
-def test_it_may_begin_exactly_when_a_walk_over_minutes_says_so(seed):
+def test_start_times_match_minute_by_minute_reference(seed):
     random = Random(seed)
-    # Every other walk leads over a change of clocks.
+    # Every other scan crosses a daylight saving transition.
     changes = [datetime(2027, *day, tzinfo=UTC) for day in ((3, 27), (10, 30), (3, 13))]
     new_year = datetime(2027, 1, 1, tzinfo=UTC)
     start = random.choice(changes) if seed % 2 else new_year + timedelta(seed * 29)
-    times = [Times(random, start) for _ in range(random.randrange(1, 5))]
-    calendar = EnvironmentCalendar("staging", tuple(each.entry for each in times))
+    times = [RandomPeriod(random, start) for _ in range(random.randrange(1, 5))]
+    calendar = EnvironmentCalendar("staging", tuple(time.entry for time in times))
     walk = [start + number * MINUTE for number in range(WALK // MINUTE)]
-    free = [moment for moment in walk if may_begin_by_hand(times, moment)]
+    free = [moment for moment in walk if reference_can_start(times, moment)]
     assert [moment for moment in walk if not calendar.get_restrictions(moment)] == free
     for since in random.sample(walk, 20):
         opens = calendar.find_next_opening(since)
@@ -92,17 +92,17 @@ def weekend(first_friday):
 @pytest.mark.parametrize(
     ("friday", "hours"), [((2027, 3, 19), 62), ((2027, 3, 26), 61), ((2027, 10, 29), 63)]
 )
-def test_a_weekend_ends_on_monday_at_six_whether_or_not_the_clocks_change(friday, hours):
+def test_recurring_period_keeps_local_end_time_across_dst(friday, hours):
     begins = datetime(*friday, 16, tzinfo=BERLIN)
     span = weekend((2027, 1, 1)).at(begins.astimezone(UTC))
     assert span.ends - span.starts == timedelta(hours=hours)
     assert span.ends.astimezone(BERLIN).hour == 6
 
 
-def test_a_time_in_the_hour_that_the_clocks_skip_comes_later_and_does_not_vanish():
+def test_occurrence_in_skipped_hour_is_shifted():
     starts = datetime(
         2027, 3, 27, 1, 30, tzinfo=UTC
-    )  # 02:30 in Berlin, and there is none the next day
+    )  # 02:30 in Berlin, which is skipped the next day
     rule = get_series("FREQ=DAILY", "Europe/Berlin", starts, starts + timedelta(minutes=15))
     assert rule.after(starts) == Span(
         datetime(2027, 3, 28, 1, 30, tzinfo=UTC), datetime(2027, 3, 28, 1, 45, tzinfo=UTC)
@@ -110,7 +110,7 @@ def test_a_time_in_the_hour_that_the_clocks_skip_comes_later_and_does_not_vanish
 
 
 @pytest.mark.parametrize(
-    ("rule", "words"),
+    ("rule", "description"),
     [
         ("FREQ=WEEKLY", "every Friday"),
         ("FREQ=WEEKLY;BYDAY=MO,TU,WE,TH,FR", "Monday to Friday"),
@@ -124,11 +124,11 @@ def test_a_time_in_the_hour_that_the_clocks_skip_comes_later_and_does_not_vanish
         ("FREQ=MONTHLY;BYMONTHDAY=1,15", "FREQ=MONTHLY;BYMONTHDAY=1,15"),
     ],
 )
-def test_a_rule_is_said_in_words_or_stands_as_it_is(rule, words):
-    assert describe_recurrence(rule, datetime(2027, 3, 12, 16, tzinfo=BERLIN)) == words
+def test_recurrence_is_described_or_shown_verbatim(rule, description):
+    assert describe_recurrence(rule, datetime(2027, 3, 12, 16, tzinfo=BERLIN)) == description
 
 
-def test_what_lasts_a_second_holds_for_a_second():
+def test_one_second_freeze_blocks_for_one_second():
     begins = datetime(2027, 1, 1, tzinfo=UTC)
     ends = begins + timedelta(seconds=1)
     entry = CalendarEntry("freeze", 1, "N", "R", begins, ends, "", "UTC", "finish")
@@ -142,7 +142,7 @@ def test_what_lasts_a_second_holds_for_a_second():
 
 
 @pytest.mark.parametrize("kind", ["freeze", "window"])
-def test_nobody_knows_an_opening_where_one_day_of_freeze_follows_the_other(kind):
+def test_continuous_freeze_has_no_opening(kind):
     begins = datetime(2027, 1, 1, tzinfo=UTC)
     ends = begins + timedelta(days=1)
     frozen = CalendarEntry("freeze", 1, "N", "R", begins, ends, "FREQ=DAILY", "UTC", "finish")
@@ -150,7 +150,7 @@ def test_nobody_knows_an_opening_where_one_day_of_freeze_follows_the_other(kind)
     assert EnvironmentCalendar("staging", (frozen, other)).find_next_opening(begins) is None
 
 
-def test_a_rule_ends_with_the_whole_day_that_it_names():
+def test_until_date_includes_the_whole_day():
     friday = datetime(2027, 1, 1, 15, tzinfo=UTC)
     rule = normalize_rule("RRULE:FREQ=WEEKLY;UNTIL=20270115", friday, "Europe/Berlin")
     assert rule == "FREQ=WEEKLY;UNTIL=20270115T225959Z"
@@ -161,6 +161,6 @@ def test_a_rule_ends_with_the_whole_day_that_it_names():
     ) == friday + MINUTE + timedelta(1)
 
 
-def test_a_first_time_that_does_not_fit_the_rule_is_told_the_day_that_does():
+def test_start_that_does_not_match_rule_suggests_next_date():
     with pytest.raises(InvalidInput, match="The next day that does is Friday, 2027-01-08"):
         normalize_rule("FREQ=WEEKLY;BYDAY=FR", datetime(2027, 1, 2, 15, tzinfo=UTC), "UTC")

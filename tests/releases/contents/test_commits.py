@@ -1,4 +1,4 @@
-"""What is in a release: the commits that reach the environment with it."""
+"""The commits that a release adds to or removes from an environment."""
 
 import pytest
 
@@ -19,34 +19,34 @@ def built(db):
 
 
 def titles(commits):
-    return [each.title for each in commits]
+    return [commit.title for commit in commits]
 
 
-def test_what_was_skipped_comes_along_and_what_runs_already_does_not(built):
+def test_commits_include_skipped_versions_and_exclude_deployed_ones(built):
     first, _, third = built("1", "a"), built("2", "c", "b"), built("3", "d")
-    found = commits_between([(third, first.pk)])
-    assert titles(found.new) == ["d", "c", "b"]
-    assert (found.taken_back, found.unlisted) == ([], [])
+    commits_diff = commits_between([(third, first.pk)])
+    assert titles(commits_diff.new) == ["d", "c", "b"]
+    assert (commits_diff.taken_back, commits_diff.unlisted) == ([], [])
     assert titles(commits_between([(third, None)]).new) == ["d", "c", "b", "a"]
     assert commits_between([(third, third.pk)]).new == []
 
 
-def test_the_way_back_says_what_is_taken_back(built):
+def test_rollback_lists_reverted_commits(built):
     first, second = built("1", "a"), built("2", "b")
-    found = commits_between([(first, second.pk)])
-    assert (titles(found.new), titles(found.taken_back)) == ([], ["b"])
+    commits_diff = commits_between([(first, second.pk)])
+    assert (titles(commits_diff.new), titles(commits_diff.taken_back)) == ([], ["b"])
 
 
-def test_a_commit_that_several_artifacts_bring_stands_once(built):
+def test_commit_shared_by_artifacts_is_listed_once(built):
     versions = [built("1", "a", artifact=name) for name in ("api", "worker")]
-    [commit] = commits_between([(each, None) for each in versions]).new
+    [commit] = commits_between([(version, None) for version in versions]).new
     assert sorted(commit.artifacts) == ["api", "worker"]
 
 
-def test_what_nobody_listed_is_said(built):
+def test_artifact_without_commit_list_is_reported(built):
     first, second = built("1"), built("2", "b")
-    found = commits_between([(second, None)])
-    assert (titles(found.new), found.unlisted) == (["b"], ["api"])
+    commits_diff = commits_between([(second, None)])
+    assert (titles(commits_diff.new), commits_diff.unlisted) == (["b"], ["api"])
     assert commits_between([(second, first.pk)]).unlisted == []
 
 
@@ -72,11 +72,11 @@ def test_what_nobody_listed_is_said(built):
         ("", ""),
     ],
 )
-def test_a_commit_leads_to_where_the_forge_shows_it(repository, url):
+def test_commit_links_to_git_provider(repository, url):
     assert Commit("abc", "title", repository).url == url
 
 
-def test_a_number_in_a_title_leads_to_its_pull_request():
+def test_number_in_title_links_to_pull_request():
     commit = Commit("abc", "Refund (#12), not A#3", "https://github.com/acme/api")
     assert commit.title_parts == [
         ("Refund (", ""),
@@ -89,7 +89,7 @@ def test_a_number_in_a_title_leads_to_its_pull_request():
     "commits",
     ["text", [{"id": "a"}], [{"id": "a", "title": "b\x00"}], [{"id": "a", "title": "b"}] * 501],
 )
-def test_commits_that_are_none_are_refused(commits, db):
+def test_invalid_commits_are_rejected(commits, db):
     project = factories.staffed_project("payments")
     with pytest.raises(InvalidInput):
         factories.version(project, commits=commits)

@@ -1,4 +1,4 @@
-"""Which of two versions is the newer one."""
+"""Ordering of artifact versions."""
 
 import pytest
 
@@ -21,7 +21,7 @@ from releases.contents.version_order import is_newer
     ],
 )
 @pytest.mark.parametrize("registered_first", [True, False])
-def test_labels_that_begin_with_numbers_decide(newer, older, registered_first):
+def test_numeric_labels_are_compared_by_value(newer, older, registered_first):
     first, second = (1, 2) if registered_first else (2, 1)
     one, other = ArtifactVersion(pk=first, version=newer), ArtifactVersion(pk=second, version=older)
     assert is_newer(one, other)
@@ -39,7 +39,7 @@ def test_labels_that_begin_with_numbers_decide(newer, older, registered_first):
         ("1.2.0+a", "1.2.0+b"),
     ],
 )
-def test_of_labels_that_say_nothing_the_later_registration_is_newer(later, earlier):
+def test_incomparable_labels_are_ordered_by_registration(later, earlier):
     one, other = ArtifactVersion(pk=2, version=later), ArtifactVersion(pk=1, version=earlier)
     assert is_newer(one, other)
     assert not is_newer(other, one)

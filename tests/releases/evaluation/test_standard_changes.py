@@ -1,4 +1,4 @@
-"""A policy may let low-risk changes go without a signature; by what, is kept."""
+"""Standard changes: low-risk changes that a policy exempts from approval."""
 
 import pytest
 
@@ -13,8 +13,8 @@ from tests.releases.scenario import policy_document
 PATCH = {"risk_tiers": ["high"], "max_artifacts": 1, "largest_jump": "patch"}
 
 
-def built(scene, label, artifact="payments-api", **more):
-    version = scene.version(artifact, **more)
+def make_version(scene, label, artifact="payments-api", **fields):
+    version = scene.version(artifact, **fields)
     version.version = label
     version.save()
     return version
@@ -22,12 +22,12 @@ def built(scene, label, artifact="payments-api", **more):
 
 @pytest.fixture
 def running(scene):
-    """1.4.1 runs on staging, and patches may approve themselves."""
+    """Deploy 1.4.1 to staging and activate a policy that treats patches as standard changes."""
     from catalog.models import get_system_user  # noqa: PLC0415 -- only here
 
-    known = [{"email": "dana@example.com"}]
+    authors = [{"email": "dana@example.com"}]
     scene.in_force(approvals=[])
-    first = scene.request(scene.release(built(scene, "1.4.1", authors=known)))
+    first = scene.request(scene.release(make_version(scene, "1.4.1", authors=authors)))
     transitions.mark_deploying(first, by=get_system_user())
     transitions.mark_verifying(first, by=get_system_user())
     transitions.mark_deployed(first, by=get_system_user(), what="it runs")
@@ -52,12 +52,12 @@ def deployed(scene, request):
     )
 
 
-def test_a_patch_goes_without_a_signature_and_says_by_what(scene, running):
-    request = scene.request(scene.release(built(scene, "1.4.2")))
+def test_patch_needs_no_approval_and_statement_records_why(scene, running):
+    request = scene.request(scene.release(make_version(scene, "1.4.2")))
     assert (request.state, request.rules) == ("queued", [])
-    stated = request.statement.document["standard"]
-    assert (stated["result"], stated["against"]) == (True, [])
-    assert stated["inputs"]["changes"] == [
+    recorded = request.statement.document["standard"]
+    assert (recorded["result"], recorded["against"]) == (True, [])
+    assert recorded["inputs"]["changes"] == [
         {
             "artifact": "payments-api",
             "kind": "image",
@@ -70,34 +70,36 @@ def test_a_patch_goes_without_a_signature_and_says_by_what(scene, running):
 
 
 @pytest.mark.parametrize(
-    ("label", "asked", "why"),
+    ("label", "options", "why"),
     [
         ("1.5.0", {}, "more than a patch step"),
         ("2.0.0", {}, "more than a patch step"),
         ("7d1f2c", {}, "more than a patch step"),
         ("1.4.0", {}, "go back"),
-        ("1.4.2", {"kind": "emergency"}, "no promotion"),
+        ("1.4.2", {"kind": "emergency"}, "Only promotions can be standard changes"),
     ],
 )
-def test_whatever_goes_further_asks_people_and_says_why(scene, running, label, asked, why):
-    request = scene.request(scene.release(built(scene, label)), **asked)
+def test_larger_change_requires_approval_with_reason(scene, running, label, options, why):
+    request = scene.request(scene.release(make_version(scene, label)), **options)
     assert request.state == "awaiting_approval"
     assert any(why in notice for notice in request.notices)
 
 
-def test_what_is_new_there_or_too_much_at_once_asks_people(scene, running):
-    more = scene.release(built(scene, "1.4.2"), built(scene, "1.0.1", "payments-worker"))
-    against = scene.request(more).statement.document["standard"]["against"]
+def test_new_or_too_many_artifacts_require_approval(scene, running):
+    release = scene.release(
+        make_version(scene, "1.4.2"), make_version(scene, "1.0.1", "payments-worker")
+    )
+    against = scene.request(release).statement.document["standard"]["against"]
     assert against == [
-        "It changes 2 artifacts, more than 1.",
-        "payments-worker does not run there yet.",
+        "It changes 2 artifacts; the limit is 1.",
+        "payments-worker is not deployed in this environment yet.",
     ]
 
 
-def test_people_are_asked_after_all_when_the_answer_changes(scene, running):
+def test_approval_is_required_when_risk_tier_changes(scene, running):
     from catalog.models import get_system_user  # noqa: PLC0415 -- only here
 
-    request = scene.request(scene.release(built(scene, "1.4.2")))
+    request = scene.request(scene.release(make_version(scene, "1.4.2")))
     scene.project.risk_tier = "critical"
     scene.project.save()
     reevaluate(request.number, by=get_system_user())
@@ -106,21 +108,21 @@ def test_people_are_asked_after_all_when_the_answer_changes(scene, running):
     approve(request.number, statement_digest=request.statement.digest, by=scene.sofia)
 
 
-def test_a_replay_counts_what_would_have_approved_itself(scene, running):
+def test_replay_counts_standard_changes(scene, running):
     scene.in_force()
-    scene.request(scene.release(built(scene, "1.4.2")))
-    scene.request(scene.release(built(scene, "1.5.0")))
-    found = replay_policy(Policy.from_document(policy_document(standard=PATCH)), scene.staging)
-    assert (found.total, found.standard) == (3, 1)
+    scene.request(scene.release(make_version(scene, "1.4.2")))
+    scene.request(scene.release(make_version(scene, "1.5.0")))
+    replay = replay_policy(Policy.from_document(policy_document(standard=PATCH)), scene.staging)
+    assert (replay.total, replay.standard) == (3, 1)
 
 
-def test_a_standard_change_without_any_condition_is_refused():
+def test_standard_change_without_conditions_is_rejected():
     roles = ["developer", "release-manager", "security"]
     [problem] = validate(policy_document(standard={}), known_roles=roles)
-    assert "without any, nobody would ever sign" in problem.sentence
-    said = describe_standard_changes(Policy.from_document(policy_document(standard=PATCH)))
-    assert said[1:] == [
-        "The project's risk is high.",
-        "At most 1 of the artifacts there change.",
-        "No version goes further than a patch step.",
+    assert "Specify at least one condition" in problem.sentence
+    descriptions = describe_standard_changes(Policy.from_document(policy_document(standard=PATCH)))
+    assert descriptions[1:] == [
+        "The project's risk tier is high.",
+        "At most 1 of the deployed artifacts change.",
+        "No version changes by more than a patch step.",
     ]

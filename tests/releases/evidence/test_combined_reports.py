@@ -1,4 +1,4 @@
-"""Of each name the newest report counts, and a gate judges all of them together."""
+"""The latest report of each name counts, and gates evaluate the current reports together."""
 
 import io
 import json
@@ -16,18 +16,18 @@ NO_CRITICAL = {"name": "scan", "evidence": "sarif", "expression": "evidence.crit
 
 
 def suite(name, *, passed=(), failed=(), **attributes):
-    """One file as Surefire, Gradle or pytest writes it."""
-    said = "".join(f' {key}="{value}"' for key, value in attributes.items())
-    good = "".join(f'<testcase classname="{name}" name="{each}"/>' for each in passed)
+    """Build a JUnit file as Surefire, Gradle or pytest writes it."""
+    xml_attributes = "".join(f' {key}="{value}"' for key, value in attributes.items())
+    good = "".join(f'<testcase classname="{name}" name="{test}"/>' for test in passed)
     bad = "".join(
-        f'<testcase classname="{name}" name="{each}"><failure message="no"/></testcase>'
-        for each in failed
+        f'<testcase classname="{name}" name="{test}"><failure message="no"/></testcase>'
+        for test in failed
     )
-    return f'<testsuite name="{name}"{said}>{good}{bad}</testsuite>'.encode()
+    return f'<testsuite name="{name}"{xml_attributes}>{good}{bad}</testsuite>'.encode()
 
 
 def pytest_run(*, passed=(), failed=(), **attributes):
-    """pytest calls every suite the same."""
+    """Build a pytest report. pytest gives every suite the same name."""
     return suite("pytest", passed=passed, failed=failed, **attributes)
 
 
@@ -47,45 +47,45 @@ def version(scene):
 
 @pytest.fixture
 def gate(scene, version):
-    """What the gate about the tests says of the version now."""
+    """Return a function that evaluates the first gate for the version."""
 
-    def ask(**policy):
+    def evaluate(**policy):
         if policy:
             scene.in_force(**policy)
         request = scene.request(scene.release(version, tested=False))
         return request.gate_results.order_by("position").first()
 
-    return ask
+    return evaluate
 
 
-def counting(version):
-    return [each.name for each in version.evidence.counting()]
+def current_names(version):
+    return [report.name for report in version.evidence.counting()]
 
 
-def test_a_class_that_fails_is_not_hidden_by_one_that_passes(scene, version, gate):
+def test_passing_suite_does_not_hide_failing_suite(scene, version, gate):
     scene.evidence(version, suite("RefundTest", passed=["once"], failed=["twice"]))
     scene.evidence(version, suite("ZebraTest", passed=["runs"]))
     result = gate()
     assert result.outcome == "fail"
     assert "failed is 1" in result.detail
     assert "of which 1 did not pass: RefundTest: 2 tests: 1 passed, 1 failed." in result.detail
-    assert [(each["name"], each["outcome"]) for each in result.reports] == [
+    assert [(report["name"], report["outcome"]) for report in result.reports] == [
         ("RefundTest", "fail"), ("ZebraTest", "pass"),
     ]  # fmt: skip
 
 
-def test_a_re_run_takes_the_place_of_its_own_report_and_of_nothing_else(scene, version, gate):
+def test_rerun_replaces_only_its_own_report(scene, version, gate):
     scene.evidence(version, suite("RefundTest", passed=["once"], failed=["twice"]))
     zebra = scene.evidence(version, suite("ZebraTest", failed=["runs"]))
     scene.evidence(version, suite("RefundTest", passed=["once", "twice"]))
-    assert counting(version) == ["ZebraTest", "RefundTest"]
+    assert current_names(version) == ["ZebraTest", "RefundTest"]
     assert gate().outcome == "fail"
-    mended = scene.evidence(version, suite("ZebraTest", passed=["runs"]))
+    fixed = scene.evidence(version, suite("ZebraTest", passed=["runs"]))
     zebra.refresh_from_db()
-    assert zebra.replaced_by == mended
+    assert zebra.replaced_by == fixed
 
 
-def test_the_shards_of_a_run_count_together_also_where_all_have_one_name(scene, version, gate):
+def test_shards_with_same_suite_name_are_combined(scene, version, gate):
     scene.evidence(version, pytest_run(passed=["a", "b"]))
     scene.evidence(version, pytest_run(passed=["c"], failed=["d"]))
     scene.evidence(version, pytest_run(passed=["e", "f"]))
@@ -94,20 +94,20 @@ def test_the_shards_of_a_run_count_together_also_where_all_have_one_name(scene, 
     assert "failed is 1" in result.detail
 
 
-def test_a_pipeline_that_sends_its_report_again_after_a_fix_is_not_blocked(scene, version, gate):
+def test_rerun_after_fix_passes(scene, version, gate):
     scene.evidence(version, pytest_run(passed=["a", "b"], failed=["c"]))
     scene.evidence(version, pytest_run(passed=["a", "b", "c"]))
-    assert counting(version) == ["pytest"]
+    assert current_names(version) == ["pytest"]
     assert gate().outcome == "pass"
 
 
-def test_a_test_that_was_taken_out_does_not_fail_for_ever(scene, version, gate):
+def test_removed_test_stops_failing_the_gate(scene, version, gate):
     scene.evidence(version, pytest_run(passed=["a", "b"], failed=["c"]))
     scene.evidence(version, pytest_run(passed=["a", "b"]))
     assert gate().outcome == "pass"
 
 
-def test_running_a_part_again_mends_only_that_part(scene, version, gate):
+def test_partial_rerun_replaces_only_its_tests(scene, version, gate):
     scene.evidence(version, pytest_run(passed=["a", "b", "c"], failed=["d", "e"]))
     scene.evidence(version, pytest_run(passed=["d"]))
     result = gate()
@@ -118,7 +118,7 @@ def test_running_a_part_again_mends_only_that_part(scene, version, gate):
     assert gate(gates=[all_five]).outcome == "pass"
 
 
-def test_a_run_that_is_split_otherwise_the_next_time_leaves_nothing_of_the_old_one(scene, version):
+def test_resharded_run_replaces_all_old_shards(scene, version):
     for tests in (["a", "b"], ["c", "d"], ["e", "f"]):
         scene.evidence(version, pytest_run(passed=tests[:1], failed=tests[1:]))
     first = scene.evidence(version, pytest_run(passed=["a", "b", "c"]))
@@ -126,41 +126,41 @@ def test_a_run_that_is_split_otherwise_the_next_time_leaves_nothing_of_the_old_o
     assert list(version.evidence.counting()) == [first, second]
 
 
-def test_legs_of_a_matrix_that_ran_at_the_same_time_are_no_re_runs(scene, version, gate):
+def test_concurrent_matrix_jobs_are_not_reruns(scene, version, gate):
     scene.evidence(
         version, pytest_run(failed=["a"], passed=["b"], timestamp="2026-12-01T10:00:00", time=60)
     )
     scene.evidence(version, pytest_run(passed=["a", "b"], timestamp="2026-12-01T10:00:20", time=70))
     assert gate().outcome == "fail"
     scene.evidence(version, pytest_run(passed=["a", "b"], timestamp="2026-12-01T10:20:00", time=60))
-    assert len(counting(version)) == 2
+    assert len(current_names(version)) == 2
     assert gate().outcome == "pass"
 
 
-def test_a_module_that_could_not_be_loaded_is_mended_when_its_tests_run(scene, version, gate):
+def test_collection_error_is_replaced_when_module_runs(scene, version, gate):
     broken = b"""<testsuites name="pytest tests"><testsuite name="pytest" errors="1">
     <testcase classname="" name="tests.test_pay"><error message="collection failure"/></testcase>
     </testsuite></testsuites>"""
     scene.evidence(version, broken)
     assert gate().outcome == "fail"
-    mended = broken.replace(b'<error message="collection failure"/>', b"")
-    mended = mended.replace(
+    fixed = broken.replace(b'<error message="collection failure"/>', b"")
+    fixed = fixed.replace(
         b'classname="" name="tests.test_pay"', b'classname="tests.test_pay" name="a"'
     )
-    scene.evidence(version, mended.replace(b'errors="1"', b'errors="0"'))
+    scene.evidence(version, fixed.replace(b'errors="1"', b'errors="0"'))
     assert gate().outcome == "pass"
 
 
-def test_a_name_that_was_given_decides_whatever_the_report_holds(scene, version, gate):
+def test_explicit_name_decides_which_report_is_replaced(scene, version, gate):
     scene.evidence(version, pytest_run(failed=["a"]), name="python 3.11")
     scene.evidence(version, pytest_run(passed=["a"]), name="python 3.12")
     assert gate().outcome == "fail"
     scene.evidence(version, pytest_run(passed=["other"]), name="python 3.11")
-    assert counting(version) == ["python 3.12", "python 3.11"]
+    assert current_names(version) == ["python 3.12", "python 3.11"]
     assert gate().outcome == "pass"
 
 
-def test_a_gate_waits_for_all_parts_of_a_run(scene, version, gate):
+def test_gate_waits_for_all_parts_of_a_run(scene, version, gate):
     scene.evidence(version, pytest_run(passed=["a"]), name="unit 1/3")
     result = gate()
     assert result.outcome == "inconclusive"
@@ -173,17 +173,17 @@ def test_a_gate_waits_for_all_parts_of_a_run(scene, version, gate):
     assert gate().outcome == "pass"
 
 
-def test_a_run_in_fewer_parts_takes_the_place_of_all_earlier_parts(scene, version, gate):
+def test_run_with_fewer_parts_replaces_all_earlier_parts(scene, version, gate):
     for part in (1, 2, 3):
         scene.evidence(version, pytest_run(failed=[f"t{part}"]), name=f"unit {part}/3")
     scene.evidence(version, pytest_run(passed=["t1"]), name="unit 1/2")
     assert gate().outcome == "inconclusive"
     scene.evidence(version, pytest_run(passed=["t2", "t3"]), name="unit 2/2")
-    assert counting(version) == ["unit 1/2", "unit 2/2"]
+    assert current_names(version) == ["unit 1/2", "unit 2/2"]
     assert gate().outcome == "pass"
 
 
-def test_several_files_of_one_upload_are_one_report(scene, version, gate):
+def test_files_of_one_upload_form_one_report(scene, version, gate):
     report = add_evidence(
         version,
         kind="junit",
@@ -193,18 +193,16 @@ def test_several_files_of_one_upload_are_one_report(scene, version, gate):
         by=scene.ci,
     )
     assert (report.facts["tests"], report.facts["failed"]) == (3, 1)
-    assert [each["name"] for each in report.files] == ["TEST-RefundTest.xml", "TEST-ZebraTest.xml"]
+    assert [file["name"] for file in report.files] == ["TEST-RefundTest.xml", "TEST-ZebraTest.xml"]
     assert gate().outcome == "fail"
-    mended = scene.evidence(version, suite("RefundTest", passed=["once", "twice"]))
+    fixed = scene.evidence(version, suite("RefundTest", passed=["once", "twice"]))
     report.refresh_from_db()
     assert report.remainder["facts"]["tests"] == 1
     assert gate().outcome == "pass"
-    assert list(version.evidence.counting()) == [report, mended]
+    assert list(version.evidence.counting()) == [report, fixed]
 
 
-def test_a_class_of_which_all_tests_are_switched_off_says_nothing_against_the_others(
-    scene, version, gate
-):
+def test_fully_skipped_suite_does_not_block_other_suites(scene, version, gate):
     off = suite("OffTest", failed=["a"]).replace(b'<failure message="no"/>', b"<skipped/>")
     scene.evidence(version, off)
     assert gate().outcome == "inconclusive"
@@ -212,7 +210,7 @@ def test_a_class_of_which_all_tests_are_switched_off_says_nothing_against_the_ot
     assert gate().outcome == "pass"
 
 
-def test_a_report_that_says_nothing_is_not_hidden_by_one_that_passes(scene, version, gate):
+def test_passing_report_does_not_hide_empty_report(scene, version, gate):
     scene.evidence(version, b"<testsuite name='integration'/>")
     scene.evidence(version, suite("ZebraTest", passed=["runs"]))
     result = gate()
@@ -220,7 +218,7 @@ def test_a_report_that_says_nothing_is_not_hidden_by_one_that_passes(scene, vers
     assert "The JUnit report integration for payments-api 1.1.0 is inconclusive." in result.detail
 
 
-def test_two_scanners_count_together_and_each_scan_replaces_its_own(scene, version, gate):
+def test_scanners_are_combined_and_each_replaces_its_own_scan(scene, version, gate):
     scene.evidence(version, scan("Trivy", critical=1), kind="sarif")
     scene.evidence(version, scan("CodeQL", category="/language:go"), kind="sarif")
     scene.evidence(version, scan("CodeQL", category="/language:python", critical=2), kind="sarif")
@@ -231,17 +229,17 @@ def test_two_scanners_count_together_and_each_scan_replaces_its_own(scene, versi
     assert "critical is 2" in gate().detail
     scene.evidence(version, scan("CodeQL", category="/language:python"), kind="sarif")
     assert gate().outcome == "pass"
-    assert counting(version) == ["CodeQL language:go", "Trivy", "CodeQL language:python"]
+    assert current_names(version) == ["CodeQL language:go", "Trivy", "CodeQL language:python"]
 
 
-def test_numbers_of_two_jobs_are_read_together(scene, version, gate):
+def test_metrics_from_two_jobs_are_merged(scene, version, gate):
     scene.evidence(version, {"coverage": 91})
     scene.evidence(version, {"p95_ms": 40})
     both = {**COVERAGE, "expression": "evidence.coverage >= 80 && evidence.p95_ms < 50"}
     assert gate(gates=[both]).outcome == "pass"
 
 
-def test_of_two_values_for_the_same_each_has_to_satisfy_the_rule(scene, version, gate):
+def test_each_value_of_duplicate_metric_must_satisfy_rule(scene, version, gate):
     scene.evidence(version, {"coverage": 71}, name="integration")
     scene.evidence(version, {"coverage": 91}, name="unit")
     result = gate(gates=[COVERAGE])
@@ -249,7 +247,7 @@ def test_of_two_values_for_the_same_each_has_to_satisfy_the_rule(scene, version,
     assert "integration: payments-api 1.1.0: coverage is 71" in result.detail
 
 
-def test_a_report_about_the_release_and_one_about_its_item_count_together(scene, version):
+def test_release_and_item_reports_are_combined(scene, version):
     release = scene.release(version)
     scene.evidence(release, suite("end-to-end", failed=["buys"]))
     result = scene.request(release).gate_results.first()
@@ -257,16 +255,16 @@ def test_a_report_about_the_release_and_one_about_its_item_count_together(scene,
     assert len(result.reports) == 2
 
 
-def test_one_report_that_runs_out_is_enough_to_ask_again(scene, version, gate):
+def test_one_expired_report_blocks_the_gate(scene, version, gate):
     report = suite("RefundTest", passed=["once"])
     scene.evidence(version, report, valid_until=in_an_hour())
     scene.evidence(version, suite("ZebraTest", passed=["runs"]))
     assert gate().outcome == "pass"
     Evidence.objects.filter(name="RefundTest").update(valid_until=timezone.now())
-    assert "JUnit report RefundTest for payments-api 1.1.0 ran out" in gate().detail
+    assert "JUnit report RefundTest for payments-api 1.1.0 expired" in gate().detail
 
 
-def test_what_people_sign_names_every_report(scene, version):
+def test_approval_statement_lists_every_report(scene, version):
     first = scene.evidence(version, suite("RefundTest", passed=["once"]))
     request = scene.request(scene.release(version, tested=False))
     gates = request.statement.document["gates"]
@@ -274,24 +272,24 @@ def test_what_people_sign_names_every_report(scene, version):
     assert "reports" not in gates[0]
     second = scene.evidence(version, suite("ZebraTest", passed=["runs"]))
     request = scene.request(scene.release(version, tested=False))
-    stated = request.statement.document["gates"][0]
-    assert stated["reports"] == [f"sha256:{each.sha256}" for each in (first, second)]
+    recorded = request.statement.document["gates"][0]
+    assert recorded["reports"] == [f"sha256:{report.sha256}" for report in (first, second)]
 
 
-def test_files_that_contradict_each_other_are_refused(scene, version):
+def test_conflicting_files_are_rejected(scene, version):
     files = [ReportFile(io.BytesIO(b'{"coverage": 91}'), "b.json")]
-    with pytest.raises(EvidenceRefused, match="Send them one by one, each with a name"):
+    with pytest.raises(EvidenceRefused, match="Upload them separately"):
         scene.evidence(version, {"coverage": 71}, others=files)
 
 
-def test_a_file_that_is_no_report_is_named(scene, version):
+def test_error_names_the_invalid_file(scene, version):
     files = [ReportFile(io.BytesIO(b"no xml"), "notes.txt")]
     with pytest.raises(EvidenceRefused, match=r"^notes\.txt: The report is not well-formed XML"):
         scene.evidence(version, junit(), others=files)
     assert not version.evidence.exists()
 
 
-def test_what_nobody_grades_is_told_beside_the_gate(scene, version, gate):
+def test_gate_detail_mentions_ungraded_findings(scene, version, gate):
     raw = json.loads(scan("Lint"))
     raw["runs"][0]["results"] = [{"message": {"text": "odd"}}]
     scene.evidence(version, raw, kind="sarif")
@@ -300,7 +298,7 @@ def test_what_nobody_grades_is_told_beside_the_gate(scene, version, gate):
     assert "1 finding is ungraded" in result.detail
 
 
-def test_a_rule_from_before_there_was_ungraded_reads_it_as_medium(scene, version, gate):
+def test_older_rule_counts_ungraded_findings_as_medium(scene, version, gate):
     raw = json.loads(scan("Lint"))
     raw["runs"][0]["results"] = [{"message": {"text": "odd"}}]
     scene.evidence(version, raw, kind="sarif")

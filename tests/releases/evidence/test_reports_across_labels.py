@@ -25,7 +25,7 @@ def outcome(request):
     return request.gate_results.order_by("position").first().outcome
 
 
-def test_new_label_does_not_shed_a_failing_report(scene, labels):
+def test_failing_report_applies_under_new_label(scene, labels):
     scene.evidence(labels[0], suite("RefundTest", failed=["twice"]))
     scene.evidence(labels[1], suite("ZebraTest", passed=["runs"]))
     assert outcome(request_for(scene, labels[1])) == "fail"

@@ -1,4 +1,4 @@
-"""Signatures: believed if they hold, are of somebody trusted, and are over something about this version."""
+"""A signature is accepted if it is valid, from a trusted signer, and covers this artifact version."""
 
 import copy
 import hashlib
@@ -35,7 +35,7 @@ from tests.releases.signers import (
     text,
 )
 
-ABOUT = "sha256:" + "a" * 64
+DIGEST = "sha256:" + "a" * 64
 SBOM = {
     "bomFormat": "CycloneDX",
     "components": [{"type": "library", "name": "left", "version": "1"}],
@@ -61,38 +61,40 @@ def key():
     return KeySigner()
 
 
-def github(pipeline, **instead):
-    wanted = {"issuer": ISSUER, "identity": f"{WORKFLOW.partition('@')[0]}@refs/tags/*"}
-    return SignerTrust("release pipeline", **{"root": pipeline.root, **wanted, **instead})
+def github(pipeline, **overrides):
+    defaults = {"issuer": ISSUER, "identity": f"{WORKFLOW.partition('@')[0]}@refs/tags/*"}
+    return SignerTrust("release pipeline", **{"root": pipeline.root, **defaults, **overrides})
 
 
-def test_a_key_is_believed_for_what_it_signed_and_another_is_not(key):
-    envelope = key.sign(statement(ABOUT))
-    assert [each.trust for each in signers(envelope, SignerTrust("ci", key.public_key))] == ["ci"]
-    with pytest.raises(SignatureVerificationError, match="not of the key other"):
+def test_envelope_verifies_only_with_signing_key(key):
+    envelope = key.sign(statement(DIGEST))
+    assert [signer.trust for signer in signers(envelope, SignerTrust("ci", key.public_key))] == [
+        "ci"
+    ]
+    with pytest.raises(SignatureVerificationError, match="does not match the key other"):
         signers(envelope, SignerTrust("other", KeySigner().public_key))
 
 
-def test_another_implementation_believes_the_same_envelopes(key):
-    envelope = key.sign(statement(ABOUT))
-    theirs = SSlibKey.from_crypto(key.key.public_key())
-    envelope["signatures"][0]["keyid"] = theirs.keyid
-    assert Envelope.from_dict(copy.deepcopy(envelope)).verify([theirs], 1)
+def test_securesystemslib_verifies_the_same_envelope(key):
+    envelope = key.sign(statement(DIGEST))
+    reference_key = SSlibKey.from_crypto(key.key.public_key())
+    envelope["signatures"][0]["keyid"] = reference_key.keyid
+    assert Envelope.from_dict(copy.deepcopy(envelope)).verify([reference_key], 1)
     assert signers(envelope, SignerTrust("ci", key.public_key))
 
 
-def test_a_workflow_is_believed_by_its_certificate(pipeline):
-    (signer,) = signers(pipeline.sign(statement(ABOUT)), github(pipeline))
+def test_workflow_identity_is_read_from_certificate(pipeline):
+    (signer,) = signers(pipeline.sign(statement(DIGEST)), github(pipeline))
     assert (signer.identity, signer.issuer) == (WORKFLOW, ISSUER)
     assert signer.claims["repository"] == REPOSITORY
     assert signer.at.startswith(str(pipeline.now.year))
 
 
-def test_openssl_finds_that_the_certificate_leads_to_the_authority(pipeline, tmp_path):
-    bundle = pipeline.sign(statement(ABOUT))
+def test_openssl_verifies_certificate_chain(pipeline, tmp_path):
+    bundle = pipeline.sign(statement(DIGEST))
     leaf = bundle["verificationMaterial"]["certificate"]["rawBytes"]
-    top = pipeline.root["certificateAuthorities"][0]["certChain"]["certificates"][0]["rawBytes"]
-    for name, body in (("leaf.pem", leaf), ("top.pem", top)):
+    ca = pipeline.root["certificateAuthorities"][0]["certChain"]["certificates"][0]["rawBytes"]
+    for name, body in (("leaf.pem", leaf), ("top.pem", ca)):
         lines = "\n".join(body[i : i + 64] for i in range(0, len(body), 64))
         (tmp_path / name).write_text(
             f"-----BEGIN CERTIFICATE-----\n{lines}\n-----END CERTIFICATE-----\n"
@@ -102,44 +104,49 @@ def test_openssl_finds_that_the_certificate_leads_to_the_authority(pipeline, tmp
 
 
 @pytest.mark.parametrize(
-    ("instead", "why"),
+    ("overrides", "message"),
     [
         ({"issuer": "https://gitlab.example"}, "who is not"),
         ({"identity": f"{WORKFLOW.partition('@')[0]}@refs/heads/*"}, "who is not"),
-        ({"repository": "https://github.com/somebody/else"}, "which is not that of"),
-        ({"root": {"certificateAuthorities": [], "timestampAuthorities": []}}, "Nobody who"),
+        ({"repository": "https://github.com/somebody/else"}, "which is not the repository of"),
+        (
+            {"root": {"certificateAuthorities": [], "timestampAuthorities": []}},
+            "no timestamp from a trusted log or timestamp authority",
+        ),
     ],
 )
-def test_everything_that_was_said_of_a_signer_has_to_fit(pipeline, instead, why):
-    with pytest.raises(SignatureVerificationError, match=why):
-        signers(pipeline.sign(statement(ABOUT)), github(pipeline, **instead))
+def test_every_trusted_signer_constraint_must_match(pipeline, overrides, message):
+    with pytest.raises(SignatureVerificationError, match=message):
+        signers(pipeline.sign(statement(DIGEST)), github(pipeline, **overrides))
 
 
 @pytest.mark.parametrize("allowed", [REPOSITORY, "4711"])
-def test_a_repository_is_known_by_address_or_id(pipeline, allowed):
-    assert signers(pipeline.sign(statement(ABOUT)), github(pipeline, repository=allowed))
+def test_repository_matches_by_url_or_id(pipeline, allowed):
+    assert signers(pipeline.sign(statement(DIGEST)), github(pipeline, repository=allowed))
 
 
-def test_a_certificate_that_had_run_out_when_it_signed_is_worth_nothing(pipeline):
-    with pytest.raises(SignatureVerificationError, match="had run out"):
-        signers(pipeline.sign(statement(ABOUT), minutes=-1), github(pipeline))
+def test_certificate_expired_at_signing_time_is_rejected(pipeline):
+    with pytest.raises(SignatureVerificationError, match="had expired at signing time"):
+        signers(pipeline.sign(statement(DIGEST), minutes=-1), github(pipeline))
 
 
-def test_what_was_changed_after_it_was_signed_is_refused(pipeline, key):
-    bundle = pipeline.sign(statement(ABOUT))
+def test_modified_payload_is_rejected(pipeline, key):
+    bundle = pipeline.sign(statement(DIGEST))
     other = text(json.dumps(statement("sha256:" + "b" * 64)).encode())
     bundle["dsseEnvelope"]["payload"] = other
-    with pytest.raises(SignatureVerificationError, match="something was changed"):
+    with pytest.raises(SignatureVerificationError, match="modified after signing"):
         signers(bundle, github(pipeline))
-    envelope = {**key.sign(statement(ABOUT)), "payload": other}
+    envelope = {**key.sign(statement(DIGEST)), "payload": other}
     with pytest.raises(SignatureVerificationError):
         signers(envelope, SignerTrust("ci", key.public_key))
 
 
-def test_a_bundle_without_a_time_is_refused(pipeline):
-    bundle = pipeline.sign(statement(ABOUT))
+def test_bundle_without_timestamp_is_rejected(pipeline):
+    bundle = pipeline.sign(statement(DIGEST))
     del bundle["verificationMaterial"]["timestampVerificationData"]
-    with pytest.raises(SignatureVerificationError, match="Nobody who is believed says when"):
+    with pytest.raises(
+        SignatureVerificationError, match="no timestamp from a trusted log or timestamp authority"
+    ):
         signers(bundle, github(pipeline))
 
 
@@ -152,74 +159,76 @@ def trusting(scene, key):
     return scene
 
 
-def send(scene, version, *documents, **more):
-    first, *others = [ReportFile(stream(each), f"file-{n}") for n, each in enumerate(documents)]
+def send(scene, version, *documents, **options):
+    first, *others = [
+        ReportFile(stream(document), f"file-{n}") for n, document in enumerate(documents)
+    ]
     return add_evidence(
-        version, stream=first.stream, file_name=first.name, others=others, by=scene.admin, **more
+        version, stream=first.stream, file_name=first.name, others=others, by=scene.admin, **options
     )
 
 
-def test_a_signed_sbom_is_an_sbom_that_somebody_signed(trusting, key):
+def test_signed_sbom_is_stored_with_its_signer(trusting, key):
     version = trusting.version()
     signed = key.sign(
         statement(version.digest, predicate=SBOM, predicate_type="https://cyclonedx.org/bom")
     )
     evidence = send(trusting, version, signed)
     assert (evidence.kind, evidence.facts["components"]) == ("sbom", 1)
-    assert [each["trust"] for each in evidence.signatures] == ["ci"]
+    assert [signature["trust"] for signature in evidence.signatures] == ["ci"]
     assert evidence.sha256 == hashlib.sha256(json.dumps(signed).encode()).hexdigest()
     event = Event.objects.filter(type="releases.evidence_added").latest("id")
     assert event.facts["data"]["signed_by"] == ["ci"]
 
 
-def test_a_gate_reads_who_signed_and_not_what_a_report_says_of_itself(trusting, key):
+def test_gate_reads_verified_signers_overrides_of_report_claims(trusting, key):
     version = trusting.version()
     gate = Gate("signed", 'evidence.signed_by.exists(each, each.trust == "ci")', evidence="metrics")
     item = GateItem("api", "image", "1", version.digest)
-    where = GateContext("payments", "1", "production", "production")
+    context = GateContext("payments", "1", "production", "production")
 
-    def ask():
+    def evaluate():
         rows = version.evidence.counting().filter(kind="metrics")
-        seen = CurrentReports(list(rows)).gate_inputs
-        return evaluate_on_reports(gate, item, seen, where, version.registered_at).outcome
+        inputs = CurrentReports(list(rows)).gate_inputs
+        return evaluate_on_reports(gate, item, inputs, context, version.registered_at).outcome
 
     metrics = {"schema": "gatehouse.metrics/v1", "auc": 1}
     send(trusting, version, {**metrics, "signed_by": {"trust": "ci"}})
-    assert ask() is GateVerdict.FAIL
+    assert evaluate() is GateVerdict.FAIL
     custom = "https://cosign.sigstore.dev/attestation/v1"
     wrapped = {"Data": json.dumps(metrics)}
     signed = key.sign(statement(version.digest, predicate=wrapped, predicate_type=custom))
     send(trusting, version, signed)
-    assert ask() is GateVerdict.PASS
+    assert evaluate() is GateVerdict.PASS
     send(trusting, version, metrics, name="another job")
-    assert ask() is GateVerdict.FAIL  # not all of them are signed
+    assert evaluate() is GateVerdict.FAIL  # not all of them are signed
 
 
-def test_an_attestation_about_another_version_is_refused(trusting, key):
+def test_attestation_for_another_version_is_rejected(trusting, key):
     with pytest.raises(EvidenceRefused, match="is about sha256:aaaaaaaaaaaa…, and not about"):
-        send(trusting, trusting.version(), key.sign(statement(ABOUT)))
+        send(trusting, trusting.version(), key.sign(statement(DIGEST)))
 
 
-def test_nobody_who_is_trusted_signed_it(trusting):
+def test_untrusted_signature_is_rejected(trusting):
     version = trusting.version()
-    with pytest.raises(EvidenceRefused, match="Nobody whom the project trusts"):
+    with pytest.raises(EvidenceRefused, match="not signed by any of the project's trusted signers"):
         send(trusting, version, KeySigner().sign(statement(version.digest)))
 
 
-def test_provenance_that_nobody_signed_is_no_pass(trusting, key):
+def test_unsigned_provenance_is_inconclusive(trusting, key):
     version = trusting.version()
     workflow = {"workflow": {"repository": REPOSITORY, "ref": "refs/heads/main"}}
-    said = statement(
+    provenance = statement(
         version.digest, predicate={"buildDefinition": {"externalParameters": workflow}}
     )
-    unsigned = send(trusting, version, said)
+    unsigned = send(trusting, version, provenance)
     assert (unsigned.kind, unsigned.outcome) == ("provenance", "inconclusive")
     assert unsigned.facts["verified"] is False
-    signed = send(trusting, version, key.sign(said))
+    signed = send(trusting, version, key.sign(provenance))
     assert (signed.outcome, signed.facts["source"]) == ("pass", REPOSITORY)
 
 
-def test_the_certificate_counts_before_what_the_pipeline_says(scene, pipeline):
+def test_certificate_claims_take_precedence_over_predicate(scene, pipeline):
     add_trusted_signer(
         scene.project,
         name="github",
@@ -237,32 +246,32 @@ def test_the_certificate_counts_before_what_the_pipeline_says(scene, pipeline):
     assert evidence.signatures[0]["identity"] == WORKFLOW
 
 
-def test_a_report_may_come_with_an_attestation_beside_it(trusting, key):
+def test_report_can_have_detached_attestation(trusting, key):
     version, report = trusting.version(), junit()
     own = f"sha256:{hashlib.sha256(report).hexdigest()}"
     evidence = send(trusting, version, report, key.sign(statement(own, version.digest)))
     assert (evidence.kind, evidence.facts["tests"]) == ("junit", 3)
-    assert [each["trust"] for each in evidence.signatures] == ["ci"]
-    with pytest.raises(EvidenceRefused, match="would fit every version"):
+    assert [signature["trust"] for signature in evidence.signatures] == ["ci"]
+    with pytest.raises(EvidenceRefused, match="would match any version"):
         send(trusting, version, report, key.sign(statement(own)))
-    with pytest.raises(EvidenceRefused, match="does not name the SHA-256 of file-0"):
+    with pytest.raises(EvidenceRefused, match="does not list the SHA-256 of file-0"):
         send(trusting, version, junit(4), key.sign(statement(own, version.digest)))
 
 
-def test_a_report_on_one_platform_needs_the_index_of_the_image(scene):
+def test_single_platform_report_requires_image_index(scene):
     index = {
         "schemaVersion": 2,
-        "manifests": [{"digest": ABOUT, "platform": {"os": "linux", "architecture": "arm64"}}],
+        "manifests": [{"digest": DIGEST, "platform": {"os": "linux", "architecture": "arm64"}}],
     }
     scan = {
         "SchemaVersion": 2,
-        "Metadata": {"RepoDigests": [f"registry/api@{ABOUT}"]},
+        "Metadata": {"RepoDigests": [f"registry/api@{DIGEST}"]},
         "Results": [{"Class": "os-pkgs"}],
     }
     version = scene.version()
     version.digest = f"sha256:{hashlib.sha256(json.dumps(index).encode()).hexdigest()}"
     version.save()
-    with pytest.raises(EvidenceRefused, match="send the image's index first"):
+    with pytest.raises(EvidenceRefused, match="the image index first"):
         send(scene, version, scan)
     assert send(scene, version, index).kind == "image_index"
     assert send(scene, version, scan).outcome == "pass"
@@ -270,7 +279,7 @@ def test_a_report_on_one_platform_needs_the_index_of_the_image(scene):
         send(scene, scene.version(), index)
 
 
-def test_only_who_manages_the_project_says_whom_it_trusts(scene, key):
+def test_managing_trusted_signers_requires_manage_project(scene, key):
     dora = scene.person("dora", "developer")
     with pytest.raises(NotPermitted):
         add_trusted_signer(scene.project, name="ci", public_key=key.public_key, by=dora)
@@ -285,17 +294,17 @@ def test_only_who_manages_the_project_says_whom_it_trusts(scene, key):
 
 
 @pytest.mark.parametrize(
-    ("wrong", "why"),
+    ("fields", "message"),
     [
-        ({"public_key": "cosign.pub"}, "no public key in PEM form"),
-        ({"issuer": ISSUER}, "an identity and the issuer"),
-        ({"issuer": ISSUER, "identity": "https://github.com/*@refs/tags/v1"}, "behind the @ only"),
+        ({"public_key": "cosign.pub"}, "not a PEM public key"),
+        ({"issuer": ISSUER}, "an identity and its issuer"),
+        ({"issuer": ISSUER, "identity": "https://github.com/*@refs/tags/v1"}, "only after the @"),
         (
             {"issuer": ISSUER, "identity": WORKFLOW, "trusted_root": {"tlogs": []}},
-            "no trusted root",
+            "trusted root is invalid",
         ),
     ],
 )
-def test_a_signer_who_could_never_or_always_fit_is_refused(scene, wrong, why):
-    with pytest.raises(InvalidInput, match=why):
-        add_trusted_signer(scene.project, name="ci", by=scene.admin, **wrong)
+def test_invalid_trusted_signer_is_rejected(scene, fields, message):
+    with pytest.raises(InvalidInput, match=message):
+        add_trusted_signer(scene.project, name="ci", by=scene.admin, **fields)

@@ -13,10 +13,10 @@ DIGEST = "sha256:" + "a" * 64
 NOON = "2026-03-01T12:00:00Z"
 
 
-def is_excused(*statements):
-    about = {"vulnerability": "CVE-1", "product": DIGEST}
+def is_suppressed(*statements):
+    subject = {"vulnerability": "CVE-1", "product": DIGEST}
     facts = [
-        {**about, "author": author, "status": status, "said_at": at}
+        {**subject, "author": author, "status": status, "said_at": at}
         for author, status, at in statements
     ]
     results = {
@@ -29,7 +29,7 @@ def is_excused(*statements):
 
 
 @pytest.mark.parametrize(
-    ("fixed_at", "excused"),
+    ("fixed_at", "suppressed"),
     [
         ("2026-03-01T13:00:00+02:00", False),
         ("2026-03-01T08:00:00-05:00", True),
@@ -38,13 +38,13 @@ def is_excused(*statements):
         ("yesterday", False),
     ],
 )
-def test_timestamps_are_compared_as_instants(fixed_at, excused):
-    assert is_excused(("Ann", "affected", NOON), ("Ann", "fixed", fixed_at)) is excused
+def test_timestamps_are_compared_as_instants(fixed_at, suppressed):
+    assert is_suppressed(("Ann", "affected", NOON), ("Ann", "fixed", fixed_at)) is suppressed
 
 
 @pytest.mark.parametrize("authors", [("Ann", "Bo"), ("", "")])
 def test_later_statement_does_not_supersede_another_or_an_unknown_author(authors):
-    assert not is_excused(
+    assert not is_suppressed(
         (authors[0], "affected", NOON), (authors[1], "fixed", "2027-01-01T00:00Z")
     )
 
@@ -62,11 +62,11 @@ def test_document_is_replaced_only_by_a_later_one_of_its_author(
     scene, name, author, timestamp, counting
 ):
     version = scene.version()
-    for who, at, status in (("Ann", NOON, "affected"), (author, timestamp, "fixed")):
+    for name_of_author, at, status in (("Ann", NOON, "affected"), (author, timestamp, "fixed")):
         statement = {"vulnerability": "CVE-1", "products": [version.digest], "status": status}
         document = {
             "@context": "openvex",
-            "author": who,
+            "author": name_of_author,
             "timestamp": at,
             "statements": [statement],
         }

@@ -1,4 +1,4 @@
-"""Known vulnerabilities are excused by those who may, for what they name, by the latest word."""
+"""VEX statements suppress matching vulnerabilities. Each author's latest statement counts."""
 
 import io
 import json
@@ -49,7 +49,7 @@ def stream(document):
 
 def openvex(product=DIGEST, component="", *, author="Sofia", **statement):
     parts = {"subcomponents": [{"@id": component}]} if component else {}
-    named = {"@id": f"pkg:oci/api@{product}" if product == DIGEST else product, **parts}
+    product_entry = {"@id": f"pkg:oci/api@{product}" if product == DIGEST else product, **parts}
     return {
         "@context": "https://openvex.dev/ns/v0.2.0",
         "author": author,
@@ -57,7 +57,7 @@ def openvex(product=DIGEST, component="", *, author="Sofia", **statement):
         "statements": [
             {
                 "vulnerability": {"name": "CVE-1"},
-                "products": [named],
+                "products": [product_entry],
                 "status": "not_affected",
                 "justification": REASON,
                 **statement,
@@ -101,13 +101,13 @@ CYCLONEDX = {
 }
 
 
-def left(*documents):
-    """Return how many critical findings are left."""
+def count_remaining(*documents):
+    """Return the number of critical findings that remain after suppression."""
     scan = Vulnerabilities().parse(stream(TRIVY), limit=10**7)
-    reports = [Vex().parse(stream(each), limit=10**7) for each in documents]
-    seen = [GateReport("vex", each.outcome, each.facts, NOW) for each in reports]
+    reports = [Vex().parse(stream(document), limit=10**7) for document in documents]
+    gate_reports = [GateReport("vex", report.outcome, report.facts, NOW) for report in reports]
     report = GateReport("vulnerabilities", scan.outcome, scan.facts, NOW)
-    after, _ = suppress_findings(report, get_vex_statements(seen, NOW), IMAGE)
+    after, _ = suppress_findings(report, get_vex_statements(gate_reports, NOW), IMAGE)
     assert after.facts["total"] == after.facts["critical"] == after.facts["fixable"]["critical"]
     return after.facts["critical"]
 
@@ -117,8 +117,8 @@ def left(*documents):
     [openvex(), openvex(component="pkg:deb/debian/zlib@1.2"), CSAF, CYCLONEDX],
     ids=["image", "package in the image", "csaf", "cyclonedx"],
 )
-def test_every_format_excuses_the_flaw(document):
-    assert left(document) == 0
+def test_every_vex_format_suppresses_the_vulnerability(document):
+    assert count_remaining(document) == 0
 
 
 @pytest.mark.parametrize(
@@ -134,27 +134,27 @@ def test_every_format_excuses_the_flaw(document):
     ],
     ids=[
         "affected",
-        "not known yet",
+        "under investigation",
         "no reason",
         "no digest",
         "another package",
-        "another flaw",
+        "another vulnerability",
         "another version",
     ],
 )
-def test_anything_else_excuses_nothing(document):
-    assert left(document) == 1
+def test_non_matching_statement_suppresses_nothing(document):
+    assert count_remaining(document) == 1
 
 
-def test_the_latest_word_of_an_author_counts_and_the_worse_of_two_authors():
+def test_latest_statement_per_author_and_worst_across_authors_counts():
     later = openvex(status="affected", timestamp="2026-11-20T00:00:00Z")
-    assert left(openvex(), later) == 1
-    assert left(openvex(timestamp="2026-11-21T00:00:00Z"), later) == 0
-    assert left(openvex(), openvex(author="Dana", status="affected")) == 1
+    assert count_remaining(openvex(), later) == 1
+    assert count_remaining(openvex(timestamp="2026-11-21T00:00:00Z"), later) == 0
+    assert count_remaining(openvex(), openvex(author="Dana", status="affected")) == 1
 
 
 @pytest.mark.parametrize(
-    ("said", "package", "same"),
+    ("pattern", "package", "same"),
     [
         ("pkg:pypi/Django_Foo", "pkg:pypi/django-foo@1", True),
         ("pkg:deb/debian/zlib@1.2?arch=arm64", PURL, False),
@@ -162,11 +162,11 @@ def test_the_latest_word_of_an_author_counts_and_the_worse_of_two_authors():
         ("zlib", PURL, False),
     ],
 )
-def test_a_package_is_named_by_its_package_url(said, package, same):
-    assert purl_matches(said, package) is same
+def test_package_is_matched_by_purl(pattern, package, same):
+    assert purl_matches(pattern, package) is same
 
 
-def test_no_statement_is_no_pass_and_too_many_are_refused():
+def test_empty_document_is_inconclusive_and_oversized_one_is_rejected():
     empty = {**openvex(), "statements": []}
     assert Vex().parse(stream(empty), limit=10**6).outcome is EvidenceOutcome.INCONCLUSIVE
     many = {**openvex(), "statements": openvex()["statements"] * 501}
@@ -177,13 +177,13 @@ def test_no_statement_is_no_pass_and_too_many_are_refused():
 # With the database
 
 
-def test_a_pipeline_cannot_excuse_itself_and_the_gate_names_who_did(scene):
+def test_ci_cannot_upload_vex_and_gate_links_the_document(scene):
     version = scene.version()
     robot = scene.person("robot", "ci")
     add_evidence(version, stream=stream(TRIVY), by=robot)
     statement = openvex(version.digest, component="pkg:deb/debian/zlib@1.2")
     statement["statements"][0]["products"][0]["@id"] = f"pkg:oci/api@{version.digest}"
-    with pytest.raises(NotPermitted, match="excuse known vulnerabilities"):
+    with pytest.raises(NotPermitted, match="suppress vulnerabilities"):
         add_evidence(version, stream=stream(statement), by=robot)
 
     gate = {
@@ -195,18 +195,18 @@ def test_a_pipeline_cannot_excuse_itself_and_the_gate_names_who_did(scene):
     scene.in_force(gates=[gate])
     change_request = scene.request(scene.release(version))
 
-    def ask():
-        found = evaluate(change_request, at=datetime.now(UTC)).gates
-        return next(each for each in found if each.gate == "flaws")
+    def evaluate_scan_gate():
+        results = evaluate(change_request, at=datetime.now(UTC)).gates
+        return next(result for result in results if result.gate == "flaws")
 
-    assert ask().outcome.outcome is GateVerdict.FAIL
-    excuse = add_evidence(version, stream=stream(statement), by=scene.sofia)
-    found = ask()
-    assert found.outcome.outcome is GateVerdict.PASS
-    assert "Excused: CVE-1 in zlib" in found.outcome.sentence
-    assert "Sofia" not in found.outcome.sentence
-    assert f"sha256:{excuse.sha256}" in found.statement_entry["inputs"]
+    assert evaluate_scan_gate().outcome.outcome is GateVerdict.FAIL
+    vex_report = add_evidence(version, stream=stream(statement), by=scene.sofia)
+    results = evaluate_scan_gate()
+    assert results.outcome.outcome is GateVerdict.PASS
+    assert "Excused: CVE-1 in zlib" in results.outcome.sentence
+    assert "Sofia" not in results.outcome.sentence
+    assert f"sha256:{vex_report.sha256}" in results.statement_entry["inputs"]
     reevaluate(change_request.number, by=scene.priya)
-    [beside] = change_request.gate_results.get(name="flaws").reports
-    assert (beside["id"], beside["name"]) == (excuse.pk, "Excused vulnerabilities")
-    assert "Sofia" not in json.dumps(beside)
+    [linked] = change_request.gate_results.get(name="flaws").reports
+    assert (linked["id"], linked["name"]) == (vex_report.pk, "VEX statements")
+    assert "Sofia" not in json.dumps(linked)

@@ -1,4 +1,4 @@
-"""The engine, its dialect, and the traps it closes."""
+"""The CEL rule engine: supported syntax, error reporting and safeguards."""
 
 import threading
 import time
@@ -31,7 +31,7 @@ FACTS = {
 }
 
 
-def holds(expression, facts=None):
+def evaluate(expression, facts=None):
     return compile_rule(expression).evaluate(
         {
             "evidence": FACTS if facts is None else facts,
@@ -78,17 +78,17 @@ def holds(expression, facts=None):
         "evidence.tests / (2 + size(evidence.list)) > 20",
     ],
 )
-def test_what_authors_write_just_works(rule):
-    assert holds(rule) is True
+def test_common_expressions_evaluate_to_true(rule):
+    assert evaluate(rule) is True
 
 
 @pytest.mark.parametrize("rule", ["false", "evidence.coverage > 81", "!evidence.yes"])
-def test_a_no_is_a_no(rule):
-    assert holds(rule) is False
+def test_false_expression_evaluates_to_false(rule):
+    assert evaluate(rule) is False
 
 
 @pytest.mark.parametrize(
-    ("rule", "words"),
+    ("rule", "message"),
     [
         ("", "line 1, column 1: mismatched input the end"),
         ("evidence.coverage >= ", "line 1, column 22"),
@@ -110,41 +110,41 @@ def test_a_no_is_a_no(rule):
         ("open('x') == 1", "nothing named open"),
     ],
 )
-def test_what_is_no_rule_is_refused_with_its_position(rule, words):
-    with pytest.raises(RuleCompileError) as refused:
+def test_invalid_rule_is_rejected_with_position(rule, message):
+    with pytest.raises(RuleCompileError) as error:
         compile_rule(rule)
-    assert words in refused.value.message
-    assert refused.value.message.endswith(".")
-    assert "INVALID_ARGUMENT" not in refused.value.message
+    assert message in error.value.message
+    assert error.value.message.endswith(".")
+    assert "INVALID_ARGUMENT" not in error.value.message
 
 
-def test_text_that_is_not_unicode_is_no_rule():
-    with pytest.raises(RuleCompileError, match="cannot be read") as refused:
+def test_invalid_unicode_is_rejected():
+    with pytest.raises(RuleCompileError, match="cannot be read") as error:
         compile_rule("'\ud800' == ''")
-    assert refused.value.line is None
+    assert error.value.line is None
 
 
-def test_a_compile_error_has_line_and_column():
-    with pytest.raises(RuleCompileError) as refused:
+def test_compile_error_has_line_and_column():
+    with pytest.raises(RuleCompileError) as error:
         compile_rule("true &&\n evidenz")
-    assert (refused.value.line, refused.value.column) == (2, 2)
+    assert (error.value.line, error.value.column) == (2, 2)
 
 
-def test_a_run_time_error_is_not_a_yes_although_the_engine_gives_a_truthy_value():
+def test_runtime_error_is_raised_instead_of_treated_as_true():
     with pytest.raises(RuleEvaluationError, match="Key not found"):
-        holds("evidence.absent")
+        evaluate("evidence.absent")
 
 
 @pytest.mark.parametrize("value", ["true", 1, 1.0, [True], {"a": True}, None])
-def test_only_true_is_a_yes(value):
+def test_non_boolean_result_is_an_error(value):
     with pytest.raises(NonBooleanResult):
-        holds("evidence.x", {"x": value})
+        evaluate("evidence.x", {"x": value})
 
 
 @pytest.mark.parametrize("number", [float("nan"), float("inf"), float("-inf")])
-def test_numbers_that_are_none_never_reach_a_rule(number):
+def test_non_finite_facts_are_rejected(number):
     with pytest.raises(RuleEvaluationError, match="not finite"):
-        holds("!(evidence.x > 1)", {"x": number})
+        evaluate("!(evidence.x > 1)", {"x": number})
 
 
 @pytest.mark.parametrize(
@@ -165,31 +165,31 @@ def test_numbers_that_are_none_never_reach_a_rule(number):
         "!(0.0 / evidence.rows.map(r, r.n * 0)[0] > 1)",
     ],
 )
-def test_no_division_makes_a_number_that_is_none(rule):
+def test_division_by_zero_is_an_error_instead_of_nan(rule):
     with pytest.raises(RuleEvaluationError, match="zero"):
-        holds(rule)
+        evaluate(rule)
 
 
-def test_a_rule_that_loops_is_stopped():
+def test_expensive_rule_exceeds_budget():
     rule = "evidence.l.all(a, evidence.l.all(b, evidence.l.all(c, a + b + c >= 0)))"
     with pytest.raises(RuleEvaluationError, match="budget"):
-        holds(rule, {"l": list(range(300))})
+        evaluate(rule, {"l": list(range(300))})
 
 
 def test_rules_are_compiled_once():
     assert compile_rule("evidence.once == 1") is compile_rule("evidence.once == 1")
 
 
-def test_threads_share_a_rule():
+def test_compiled_rule_is_thread_safe():
     rule = compile_rule("evidence.n >= 50")
     wrong = []
 
-    def ask():
+    def run():
         wrong.extend(
             n for n in range(500) if rule.evaluate({"evidence": {"n": n}}) is not (n >= 50)
         )
 
-    threads = [threading.Thread(target=ask) for _ in range(4)]
+    threads = [threading.Thread(target=run) for _ in range(4)]
     for thread in threads:
         thread.start()
     for thread in threads:
@@ -198,13 +198,13 @@ def test_threads_share_a_rule():
 
 
 @given(st.integers(-(10**6), 10**6), st.floats(-1e6, 1e6, allow_nan=False), st.booleans())
-def test_comparisons_agree_with_arithmetic_for_any_mix(whole, fraction, swap):
+def test_mixed_int_and_float_comparisons_match_python(whole, fraction, swap):
     left, right = (whole, fraction) if swap else (fraction, whole)
     facts = {"left": left, "right": right}
-    assert holds("evidence.left >= evidence.right", facts) is (left >= right)
-    assert holds("evidence.left == evidence.right", facts) is (left == right)
+    assert evaluate("evidence.left >= evidence.right", facts) is (left >= right)
+    assert evaluate("evidence.left == evidence.right", facts) is (left == right)
     if right != 0:
-        assert holds("evidence.left / evidence.right < 1", facts) is (left / right < 1)
+        assert evaluate("evidence.left / evidence.right < 1", facts) is (left / right < 1)
 
 
 @pytest.mark.parametrize(
@@ -240,8 +240,8 @@ def test_comparisons_agree_with_arithmetic_for_any_mix(whole, fraction, swap):
         (r"evidence['\xff\N'] == 1", ["evidence"]),
     ],
 )
-def test_the_values_a_rule_names_are_found(rule, names):
-    assert [str(one) for one in find_references(rule)] == names
+def test_find_references_lists_referenced_values(rule, names):
+    assert [str(reference) for reference in find_references(rule)] == names
 
 
 @pytest.mark.parametrize(
@@ -259,12 +259,12 @@ def test_the_values_a_rule_names_are_found(rule, names):
         ("{'a': b && c}.a && d", ["{'a': b && c}.a", "d"]),
     ],
 )
-def test_a_rule_falls_into_the_parts_that_must_all_hold(rule, parts):
+def test_split_conjuncts_splits_top_level_and(rule, parts):
     assert list(split_conjuncts(rule)) == parts
 
 
 @given(st.text(alphabet="evidence.itm/&|?()[]{}'\"`rb\\ \n0123x,", max_size=60))
-def test_no_text_breaks_the_reader_of_rules(text):
+def test_tokenizer_handles_arbitrary_text(text):
     assert all(text[token.start : token.end] == token.text for token in tokenize_expression(text))
     split_conjuncts(text)
     find_references(text)
@@ -272,7 +272,7 @@ def test_no_text_breaks_the_reader_of_rules(text):
         compile_rule(text)
 
 
-def test_reading_a_text_that_never_ends_takes_no_time():
+def test_tokenizer_does_not_backtrack_on_unterminated_input():
     started = time.perf_counter()
     for text in ('"""' + "\\" * 990, "'" + "\\" * 990, '"' * 1999, "(" * 1999):
         tokenize_expression(text)
@@ -290,6 +290,6 @@ def test_reading_a_text_that_never_ends_takes_no_time():
         ("true", set()),
     ],
 )
-def test_only_what_a_rule_names_is_put_before_it(expression, members):
+def test_get_referenced_fields_lists_only_used_fields(expression, members):
     assert get_referenced_fields(expression, "evidence") == members
-    assert holds(expression)
+    assert evaluate(expression)

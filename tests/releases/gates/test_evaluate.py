@@ -1,4 +1,4 @@
-"""What a gate answers, and the sentence it gives."""
+"""Gate verdicts and their messages."""
 
 from datetime import UTC, datetime, timedelta
 
@@ -22,16 +22,16 @@ STAGING = GateContext("payments", "2026.3.1", "staging", "staging")
 COVERAGE = Gate("coverage", "evidence.coverage >= 80.0", evidence="metrics")
 
 
-def report(facts, outcome=EvidenceOutcome.PASS, kind="metrics", **more):
-    return GateReport(kind, outcome, facts, added_at=NOW - timedelta(hours=1), **more)
+def report(facts, outcome=EvidenceOutcome.PASS, kind="metrics", **options):
+    return GateReport(kind, outcome, facts, added_at=NOW - timedelta(hours=1), **options)
 
 
-def ask(expression, facts, **more):
-    gate = Gate("gate", expression, evidence="metrics", **more)
+def evaluate(expression, facts, **options):
+    gate = Gate("gate", expression, evidence="metrics", **options)
     return evaluate_gate(gate, API, report(facts), STAGING, NOW)
 
 
-def test_a_rule_that_holds_passes_and_quotes_what_was_seen():
+def test_passing_gate_quotes_values_and_rule():
     outcome = evaluate_gate(COVERAGE, API, report({"coverage": 91.2}), STAGING, NOW)
     assert outcome == GateOutcome(
         GateVerdict.PASS,
@@ -39,7 +39,7 @@ def test_a_rule_that_holds_passes_and_quotes_what_was_seen():
     )
 
 
-def test_a_rule_that_does_not_hold_fails_and_quotes_what_was_seen():
+def test_failing_gate_quotes_values_and_rule():
     outcome = evaluate_gate(COVERAGE, API, report({"coverage": 71.2}), STAGING, NOW)
     assert outcome.outcome is GateVerdict.FAIL
     assert outcome.message == (
@@ -48,23 +48,23 @@ def test_a_rule_that_does_not_hold_fails_and_quotes_what_was_seen():
     assert "for which evidence.coverage >= 80.0 holds" in outcome.satisfied_by
 
 
-def test_the_policys_own_sentence_says_what_would_satisfy():
-    outcome = ask("evidence.coverage >= 80", {"coverage": 1}, satisfied_by="Write more tests.")
+def test_policy_can_override_satisfied_by():
+    outcome = evaluate("evidence.coverage >= 80", {"coverage": 1}, satisfied_by="Write more tests.")
     assert outcome.satisfied_by == "Write more tests."
 
 
-@pytest.mark.parametrize("seen", [80, 80.0, 81, 80.5])
+@pytest.mark.parametrize("coverage", [80, 80.0, 81, 80.5])
 @pytest.mark.parametrize(
     "rule", ["evidence.coverage >= 80", "evidence.coverage >= 80.0", "evidence.coverage + 1 >= 81"]
 )
-def test_whole_and_fractional_numbers_compare_as_numbers(seen, rule):
-    assert ask(rule, {"coverage": seen}).outcome is GateVerdict.PASS
+def test_integers_and_floats_are_comparable(coverage, rule):
+    assert evaluate(rule, {"coverage": coverage}).outcome is GateVerdict.PASS
 
 
-def test_a_share_of_two_counts_is_a_fraction():
+def test_dividing_counts_gives_a_fraction():
     rule = "evidence.failed / evidence.tests < 0.05"
-    assert ask(rule, {"failed": 50, "tests": 100}).outcome is GateVerdict.FAIL
-    assert ask(rule, {"failed": 1, "tests": 100}).outcome is GateVerdict.PASS
+    assert evaluate(rule, {"failed": 50, "tests": 100}).outcome is GateVerdict.FAIL
+    assert evaluate(rule, {"failed": 1, "tests": 100}).outcome is GateVerdict.PASS
 
 
 @pytest.mark.parametrize(
@@ -79,31 +79,31 @@ def test_a_share_of_two_counts_is_a_fraction():
     ],
 )
 def test_dividing_by_zero_is_an_error(rule):
-    outcome = ask(rule, {"failed": 0, "tests": 0})
+    outcome = evaluate(rule, {"failed": 0, "tests": 0})
     assert outcome.outcome is GateVerdict.ERROR
     assert "divides by zero" in outcome.sentence
     assert "tests is 0" in outcome.sentence
 
 
-def test_only_the_parts_that_do_not_hold_are_quoted():
+def test_only_failing_conjuncts_are_quoted():
     rule = "evidence.failed == 0 && evidence.tests > 100 && evidence.errors == 0"
-    outcome = ask(rule, {"failed": 2, "tests": 400, "errors": 1})
+    outcome = evaluate(rule, {"failed": 2, "tests": 400, "errors": 1})
     assert outcome.sentence == (
         "payments-api 1.4.2: failed is 2, the rule is evidence.failed == 0;"
         " errors is 1, the rule is evidence.errors == 0."
     )
 
 
-def test_a_part_that_cannot_be_told_is_not_quoted_beside_a_definite_no():
-    outcome = ask("evidence.absent > 1 && evidence.list[0] > 5", {"list": [1]})
+def test_erroring_conjunct_is_not_quoted_when_another_fails():
+    outcome = evaluate("evidence.absent > 1 && evidence.list[0] > 5", {"list": [1]})
     assert outcome.outcome is GateVerdict.FAIL
     assert outcome.sentence == (
         "payments-api 1.4.2: list[0] is 1, the rule is evidence.list[0] > 5."
     )
 
 
-def test_an_alternative_is_quoted_whole():
-    outcome = ask("evidence.a > 1 || evidence.b > 1 && true", {"a": 0, "b": 0})
+def test_disjunction_is_quoted_whole():
+    outcome = evaluate("evidence.a > 1 || evidence.b > 1 && true", {"a": 0, "b": 0})
     assert outcome.sentence == (
         "payments-api 1.4.2: a is 0 and b is 0,"
         " the rule is evidence.a > 1 || evidence.b > 1 && true."
@@ -120,20 +120,20 @@ def test_missing_evidence_is_inconclusive_and_says_what_to_upload():
     )
 
 
-def test_evidence_that_ran_out_is_inconclusive():
-    seen = report({"coverage": 99}, valid_until=NOW)
-    outcome = evaluate_gate(COVERAGE, API, seen, STAGING, NOW)
+def test_expired_evidence_is_inconclusive():
+    gate_report = report({"coverage": 99}, valid_until=NOW)
+    outcome = evaluate_gate(COVERAGE, API, gate_report, STAGING, NOW)
     assert outcome.outcome is GateVerdict.INCONCLUSIVE
-    assert "ran out on 2026-03-01 12:00 UTC" in outcome.message
-    still = report({"coverage": 99}, valid_until=NOW + timedelta(seconds=1))
-    assert evaluate_gate(COVERAGE, API, still, STAGING, NOW).outcome is GateVerdict.PASS
+    assert "expired on 2026-03-01 12:00 UTC" in outcome.message
+    valid = report({"coverage": 99}, valid_until=NOW + timedelta(seconds=1))
+    assert evaluate_gate(COVERAGE, API, valid, STAGING, NOW).outcome is GateVerdict.PASS
 
 
 def test_evidence_older_than_the_gate_accepts_is_inconclusive():
-    seen = report({"coverage": 99})
+    gate_report = report({"coverage": 99})
     for hours, verdict in ((1, GateVerdict.INCONCLUSIVE), (2, GateVerdict.PASS)):
         gate = Gate("c", "evidence.coverage >= 80", evidence="metrics", max_age_hours=hours)
-        outcome = evaluate_gate(gate, API, seen, STAGING, NOW)
+        outcome = evaluate_gate(gate, API, gate_report, STAGING, NOW)
         assert outcome.outcome is verdict
         assert ("older than the 1 hour this gate accepts" in outcome.message) is (hours == 1)
 
@@ -147,29 +147,33 @@ def test_evidence_older_than_the_gate_accepts_is_inconclusive():
         (EvidenceOutcome.FAIL, GateVerdict.PASS),
     ],
 )
-def test_a_report_that_says_nothing_never_passes_whatever_the_rule(outcome, verdict):
+def test_inconclusive_or_errored_report_never_passes(outcome, verdict):
     gate = Gate("there", "true", evidence="metrics")
-    seen = report({}, outcome, summary="The metrics hold no value.")
-    answer = evaluate_gate(gate, API, seen, STAGING, NOW)
-    assert answer.outcome is verdict
+    gate_report = report({}, outcome, summary="The metrics hold no value.")
+    result = evaluate_gate(gate, API, gate_report, STAGING, NOW)
+    assert result.outcome is verdict
     if verdict is not GateVerdict.PASS:
-        assert answer.message.endswith("The metrics hold no value.")
+        assert result.message.endswith("The metrics hold no value.")
 
 
-def test_evidence_of_another_kind_is_the_callers_mistake():
+def test_evidence_of_wrong_kind_raises_value_error():
     with pytest.raises(ValueError, match="reads metrics, not junit"):
         evaluate_gate(COVERAGE, API, report({}, kind="junit"), STAGING, NOW)
 
 
 @pytest.mark.parametrize(
-    ("rule", "facts", "words"),
+    ("rule", "facts", "message"),
     [
         ("evidence.coverage >= 80", {}, "The report has no value named coverage."),
         ("evidence.a.b > 1", {"a": {}}, "The report has no value named a.b."),
         ('item.labels["pci"] == "yes"', {}, "The item has no value named labels.pci."),
-        ("evidence.x > 3", {"x": "ok"}, 'does not fit what it reads: x is "ok".'),
-        ("evidence.x", {"x": 81}, "X is 81, the rule is evidence.x, which gives neither true nor"),
-        ("evidence.x", {"x": "NOT_FOUND: true"}, "gives neither true nor false"),
+        ("evidence.x > 3", {"x": "ok"}, 'does not match the types of its values: x is "ok".'),
+        (
+            "evidence.x",
+            {"x": 81},
+            "X is 81, the rule is evidence.x, which returns neither true nor",
+        ),
+        ("evidence.x", {"x": "NOT_FOUND: true"}, "returns neither true nor false"),
         ("evidence.x == 1", {"x": float("nan")}, "not finite"),
         ("!(evidence.x > 1)", {"x": float("nan")}, "not finite"),
         ('evidence.x == "y"', {"x": "\ud800"}, "could not be evaluated"),
@@ -184,31 +188,31 @@ def test_evidence_of_another_kind_is_the_callers_mistake():
         ("evidence.l.all(x, x.y > 0)", {"l": [{}]}, "There is no value named y."),
     ],
 )
-def test_an_engine_error_is_an_error_and_a_sentence(rule, facts, words):
-    outcome = ask(rule, facts)
+def test_engine_error_gives_error_verdict_with_message(rule, facts, message):
+    outcome = evaluate(rule, facts)
     assert outcome.outcome is GateVerdict.ERROR
-    assert words in outcome.sentence
+    assert message in outcome.sentence
 
 
-def test_facts_nested_without_end_are_an_error():
+def test_deeply_nested_facts_are_an_error():
     facts = {}
     inner = facts
     for _ in range(5000):
         inner["a"] = {}
         inner = inner["a"]
-    assert ask("evidence.a == 1", facts).outcome is GateVerdict.ERROR
+    assert evaluate("evidence.a == 1", facts).outcome is GateVerdict.ERROR
 
 
-def test_a_rule_that_is_no_rule_is_an_error():
-    outcome = ask("evidence.coverage >=", {"coverage": 99})
+def test_invalid_rule_is_an_error():
+    outcome = evaluate("evidence.coverage >=", {"coverage": 99})
     assert outcome.outcome is GateVerdict.ERROR
     assert "line 1, column 21" in outcome.sentence
 
 
-def test_warn_softens_a_definite_no_and_nothing_else():
+def test_on_fail_warn_applies_only_to_failures():
     gate = Gate("c", "evidence.coverage >= 80", evidence="metrics", on_fail=OnFail.WARN)
-    no = evaluate_gate(gate, API, report({"coverage": 1}), STAGING, NOW)
-    assert no.outcome is GateVerdict.WARN
+    failed = evaluate_gate(gate, API, report({"coverage": 1}), STAGING, NOW)
+    assert failed.outcome is GateVerdict.WARN
     missing = evaluate_gate(gate, API, None, STAGING, NOW)
     broken = evaluate_gate(gate, API, report({}), STAGING, NOW)
     assert missing.outcome is GateVerdict.INCONCLUSIVE
@@ -226,23 +230,23 @@ def test_rules_read_the_item_the_release_and_the_environment():
     assert evaluate_gate(gate, API, None, STAGING, NOW).outcome is GateVerdict.PASS
 
 
-def test_a_gate_without_evidence_reads_no_report():
+def test_gate_without_evidence_kind_cannot_read_report():
     gate = Gate("sneaky", "evidence.coverage >= 80")
     outcome = evaluate_gate(gate, API, report({"coverage": 99}), STAGING, NOW)
     assert outcome.outcome is GateVerdict.ERROR
 
 
-def test_a_gate_about_the_item_says_which_item_would_do():
+def test_item_gate_explains_how_to_satisfy_it():
     gate = Gate("image", 'item.version != "1.4.2"')
     outcome = evaluate_gate(gate, API, None, STAGING, NOW)
     assert outcome.message == (
         'payments-api 1.4.2: item.version is "1.4.2", the rule is item.version != "1.4.2".'
     )
-    assert outcome.satisfied_by.startswith("Only an item for which")
+    assert outcome.satisfied_by.startswith("The item must satisfy")
 
 
-def test_values_are_quoted_short():
-    outcome = ask(
+def test_quoted_values_are_truncated():
+    outcome = evaluate(
         'evidence.text == "x" && evidence.list == [] && evidence.group == {} && evidence.on',
         {"text": "é" * 500, "list": [1, 2], "group": {"a": 1}, "on": False},
     )
@@ -252,7 +256,7 @@ def test_values_are_quoted_short():
     assert f'"{"é" * 78}…' in outcome.sentence
 
 
-def test_a_value_that_is_not_there_is_said_to_be_missing():
-    outcome = ask("has(evidence.coverage)", {})
+def test_absent_value_is_described_as_missing():
+    outcome = evaluate("has(evidence.coverage)", {})
     assert outcome.outcome is GateVerdict.FAIL
     assert "coverage is missing" in outcome.sentence

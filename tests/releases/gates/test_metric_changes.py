@@ -1,4 +1,4 @@
-"""Champion against challenger: MLflow's thresholds, with sentences that say what would satisfy them."""
+"""Champion and challenger comparison with MLflow-style metric thresholds."""
 
 from decimal import Decimal
 
@@ -14,24 +14,24 @@ NEW = GateItem("credit", "model", "8", f"sha256:{'a' * 64}")
 OLD = GateItem("credit", "model", "7", f"sha256:{'b' * 64}")
 
 
-def measure(metric, value, slice="", source="metrics report", said=""):  # noqa: A002 -- the domain's word
+def measure(metric, value, slice="", source="metrics report", raw_value=""):  # noqa: A002 -- the domain's word
     number = None if value is None else Decimal(value)
-    return Measurement(metric, slice, number, source, raw_value=said)
+    return Measurement(metric, slice, number, source, raw_value=raw_value)
 
 
-def sides(ours, theirs=None, **more):
+def make_inputs(challenger, champion=None, **options):
     return ComparisonInputs(
-        challenger=Measurements.of(ours),
+        challenger=Measurements.of(challenger),
         environment="production",
-        champion=None if theirs is None else OLD,
-        champion_measures=Measurements.of(theirs or []),
-        **more,
+        champion=None if champion is None else OLD,
+        champion_measures=Measurements.of(champion or []),
+        **options,
     )
 
 
-def judge(threshold, seen, **options):
+def evaluate(threshold, inputs, **options):
     compare = ComparisonCheck((threshold,), **options)
-    return evaluate_comparison(Gate("champion", compare=compare), compare, NEW, seen)
+    return evaluate_comparison(Gate("champion", compare=compare), compare, NEW, inputs)
 
 
 def threshold(*, greater=True, **limits):
@@ -40,7 +40,7 @@ def threshold(*, greater=True, **limits):
 
 
 @pytest.mark.parametrize(
-    ("greater", "limits", "ours", "theirs", "verdict"),
+    ("greater", "limits", "challenger", "champion", "verdict"),
     [
         (True, {"threshold": "0.8"}, "0.8", "0.9", "pass"),
         (True, {"threshold": "0.8"}, "0.7999", "0.1", "fail"),
@@ -54,13 +54,13 @@ def threshold(*, greater=True, **limits):
         (True, {"min_relative_change": "0.1"}, "0.879", "0.8", "fail"),
         (False, {"min_relative_change": "0.1"}, "0.18", "0.2", "pass"),
         (False, {"min_relative_change": "0.1"}, "0.181", "0.2", "fail"),
-        # The champion's magnitude counts, so that below zero better is still better.
+        # Relative change uses the champion's absolute value, so it works for negative metrics.
         (True, {"min_relative_change": "0.1"}, "-0.36", "-0.4", "pass"),
         (True, {"min_relative_change": "0.1"}, "-0.44", "-0.4", "fail"),
-        # Against zero there is no share: better at all.
+        # If the champion is zero, any improvement passes.
         (True, {"min_relative_change": "0.1"}, "0.0001", "0", "pass"),
         (True, {"min_relative_change": "0.1"}, "0", "0", "fail"),
-        # Worse by at most so much.
+        # A negative minimum allows a limited regression.
         (True, {"min_absolute_change": "-0.01"}, "0.79", "0.8", "pass"),
         (True, {"min_absolute_change": "-0.01"}, "0.789", "0.8", "fail"),
         (True, {"min_absolute_change": "0"}, "0.8", "0.8", "pass"),
@@ -73,127 +73,131 @@ def threshold(*, greater=True, **limits):
         ),
     ],
 )
-def test_thresholds_mean_what_they_mean_in_mlflow(greater, limits, ours, theirs, verdict):
-    seen = sides([measure("auc", ours)], [measure("auc", theirs)])
-    assert judge(threshold(greater=greater, **limits), seen).outcome == verdict
+def test_thresholds_match_mlflow_semantics(greater, limits, challenger, champion, verdict):
+    inputs = make_inputs([measure("auc", challenger)], [measure("auc", champion)])
+    assert evaluate(threshold(greater=greater, **limits), inputs).outcome == verdict
 
 
-def test_decimals_are_compared_as_people_write_them():
-    # As binary fractions, 0.8 - 0.79 is more than 0.01.
-    seen = sides([measure("auc", "0.8")], [measure("auc", "0.79")])
-    assert judge(threshold(min_absolute_change="0.01"), seen).outcome is GateVerdict.PASS
+def test_values_are_compared_as_decimals():
+    # In floating point, 0.8 - 0.79 is greater than 0.01.
+    inputs = make_inputs([measure("auc", "0.8")], [measure("auc", "0.79")])
+    assert evaluate(threshold(min_absolute_change="0.01"), inputs).outcome is GateVerdict.PASS
 
 
-def test_a_refusal_says_what_was_seen_and_what_would_satisfy_it():
-    said = judge(
+def test_failure_shows_values_and_required_value():
+    result = evaluate(
         threshold(min_absolute_change="0.01"),
-        sides([measure("auc", "0.802")], [measure("auc", "0.8")]),
+        make_inputs([measure("auc", "0.802")], [measure("auc", "0.8")]),
     )
-    assert said.outcome is GateVerdict.FAIL
-    assert said.sentence == (
+    assert result.outcome is GateVerdict.FAIL
+    assert result.sentence == (
         "credit 8: auc is 0.802, credit 7 has 0.8; wanted: better by at least 0.01."
     )
-    assert said.satisfied_by == "A version whose auc is at least 0.81 satisfies this."
+    assert result.satisfied_by == "A version whose auc is at least 0.81 satisfies this."
 
 
-def test_a_warning_gate_warns_where_it_would_refuse():
+def test_warn_gate_warns_instead_of_failing():
     compare = ComparisonCheck((threshold(threshold="0.9"),))
     gate = Gate("champion", compare=compare, on_fail=OnFail.WARN)
-    said = evaluate_comparison(gate, compare, NEW, sides([measure("auc", "0.8")], []))
-    assert said.outcome is GateVerdict.WARN
+    result = evaluate_comparison(gate, compare, NEW, make_inputs([measure("auc", "0.8")], []))
+    assert result.outcome is GateVerdict.WARN
 
 
 @pytest.mark.parametrize("on_fail", list(OnFail))
-def test_a_warning_does_not_let_through_what_nobody_measured(on_fail):
+def test_warn_gate_does_not_pass_missing_metric(on_fail):
     brier = MetricThreshold("brier", greater_is_better=False, threshold=Decimal(1))
     compare = ComparisonCheck((threshold(threshold="0.9"), brier))
     gate = Gate("champion", compare=compare, on_fail=on_fail)
-    said = evaluate_comparison(gate, compare, NEW, sides([measure("auc", "0.8")], []))
-    assert not said.outcome.is_passing
+    result = evaluate_comparison(gate, compare, NEW, make_inputs([measure("auc", "0.8")], []))
+    assert not result.outcome.is_passing
 
 
-def test_a_metric_that_nobody_measured_is_inconclusive():
-    said = judge(threshold(threshold="0.8"), sides([]))
-    assert said.outcome is GateVerdict.INCONCLUSIVE
-    assert said.sentence == "credit 8: Nobody measured auc."
-    assert "Upload it as evidence of kind metrics for credit 8" in said.satisfied_by
+def test_missing_metric_is_inconclusive():
+    result = evaluate(threshold(threshold="0.8"), make_inputs([]))
+    assert result.outcome is GateVerdict.INCONCLUSIVE
+    assert result.sentence == "credit 8: Nobody measured auc."
+    assert "Upload it as evidence of kind metrics for credit 8" in result.satisfied_by
 
 
 @pytest.mark.parametrize("side", ["challenger", "champion"])
-def test_not_a_number_is_inconclusive_on_either_side(side):
-    nan, fine = measure("auc", None, said="NaN", source="MLflow run"), measure("auc", "0.9")
+def test_nan_is_inconclusive_on_either_side(side):
+    nan, fine = measure("auc", None, raw_value="NaN", source="MLflow run"), measure("auc", "0.9")
     same = measure("auc", "0.9", source="MLflow run")
-    ours, theirs = ([nan], [same]) if side == "challenger" else ([same], [nan])
-    said = judge(threshold(min_absolute_change="0"), sides(ours, theirs))
-    assert said.outcome is GateVerdict.INCONCLUSIVE
-    assert "is NaN in the MLflow run" in said.sentence
-    assert "finite number" in said.satisfied_by
-    assert fine.value  # a report beside it would be believed first
+    challenger, champion = ([nan], [same]) if side == "challenger" else ([same], [nan])
+    result = evaluate(threshold(min_absolute_change="0"), make_inputs(challenger, champion))
+    assert result.outcome is GateVerdict.INCONCLUSIVE
+    assert "is NaN in the MLflow run" in result.sentence
+    assert "finite number" in result.satisfied_by
+    assert fine.value  # a metrics report would take precedence
 
 
-def test_a_champion_without_the_metric_is_inconclusive():
-    said = judge(threshold(min_absolute_change="0"), sides([measure("auc", "0.9")], []))
-    assert said.outcome is GateVerdict.INCONCLUSIVE
+def test_champion_without_metric_is_inconclusive():
+    result = evaluate(threshold(min_absolute_change="0"), make_inputs([measure("auc", "0.9")], []))
+    assert result.outcome is GateVerdict.INCONCLUSIVE
     assert (
-        said.sentence == "credit 8: The champion credit 7 has no auc, so nothing can be compared."
+        result.sentence == "credit 8: The champion credit 7 has no auc, so nothing can be compared."
     )
-    assert said.satisfied_by.startswith("Measure credit 7 on the same data")
+    assert result.satisfied_by.startswith("Measure credit 7 on the same data")
 
 
 @pytest.mark.parametrize(
     ("choice", "verdict"),
     [(NoChampionAction.BLOCK, GateVerdict.INCONCLUSIVE), (NoChampionAction.PASS, GateVerdict.PASS)],
 )
-def test_a_first_deployment_is_a_choice_of_the_policy(choice, verdict):
-    said = judge(
-        threshold(min_absolute_change="0.1"), sides([measure("auc", "0.9")]), no_champion=choice
+def test_policy_decides_outcome_without_champion(choice, verdict):
+    result = evaluate(
+        threshold(min_absolute_change="0.1"),
+        make_inputs([measure("auc", "0.9")]),
+        no_champion=choice,
     )
-    assert said.outcome is verdict
-    assert "No version of credit serves in production yet" in said.sentence
+    assert result.outcome is verdict
+    assert "No version of credit serves in production yet" in result.sentence
 
 
-def test_a_first_deployment_must_reach_the_thresholds_all_the_same():
+def test_absolute_threshold_applies_without_champion():
     limits = threshold(threshold="0.95", min_absolute_change="0.1")
-    said = judge(limits, sides([measure("auc", "0.9")]), no_champion=NoChampionAction.PASS)
-    assert said.outcome is GateVerdict.FAIL
+    result = evaluate(
+        limits, make_inputs([measure("auc", "0.9")]), no_champion=NoChampionAction.PASS
+    )
+    assert result.outcome is GateVerdict.FAIL
 
 
-def test_the_version_that_serves_is_neither_better_nor_worse():
-    seen = sides(
+def test_deployed_version_is_not_compared_with_itself():
+    inputs = make_inputs(
         [measure("auc", "0.8")], [measure("auc", "0.8")], why_not_compared="It serves already."
     )
-    said = judge(threshold(min_absolute_change="0.1"), seen)
-    assert said.outcome is GateVerdict.PASS
-    assert "It serves already." in said.sentence
+    result = evaluate(threshold(min_absolute_change="0.1"), inputs)
+    assert result.outcome is GateVerdict.PASS
+    assert "It serves already." in result.sentence
 
 
-def test_a_pattern_means_every_slice_of_either_side():
-    ours = [measure("auc", "0.8", "age=old"), measure("auc", "0.7", "age=young")]
-    theirs = [measure("auc", "0.8", "age=old"), measure("auc", "0.75", "age=young")]
+def test_slice_pattern_covers_slices_of_both_versions():
+    challenger = [measure("auc", "0.8", "age=old"), measure("auc", "0.7", "age=young")]
+    champion = [measure("auc", "0.8", "age=old"), measure("auc", "0.75", "age=young")]
     rule = threshold(slice="age=*", min_absolute_change="0")
-    said = judge(rule, sides(ours, theirs))
-    assert said.outcome is GateVerdict.FAIL
-    assert "auc for age=young is 0.7, credit 7 has 0.75; wanted: not worse." in said.sentence
-    assert "old" not in said.sentence
+    result = evaluate(rule, make_inputs(challenger, champion))
+    assert result.outcome is GateVerdict.FAIL
+    assert "auc for age=young is 0.7, credit 7 has 0.75; wanted: not worse." in result.sentence
+    assert "old" not in result.sentence
 
-    gone = judge(rule, sides(ours[:1], theirs))
-    assert gone.outcome is GateVerdict.INCONCLUSIVE
-    assert "Nobody measured auc for age=young." in gone.sentence
+    missing = evaluate(rule, make_inputs(challenger[:1], champion))
+    assert missing.outcome is GateVerdict.INCONCLUSIVE
+    assert "Nobody measured auc for age=young." in missing.sentence
 
-    both = judge(rule, sides([measure("auc", "0.9")], theirs))
+    both = evaluate(rule, make_inputs([measure("auc", "0.9")], champion))
     assert both.sentence == "credit 8: Nobody measured auc for age=old, age=young."
     assert both.satisfied_by == (
         "Upload a fairness report with those slices for credit 8, or log the metrics auc__age=old,"
         " auc__age=young in its MLflow run before it is registered."
     )
 
-    none = judge(rule, sides([measure("auc", "0.9")], [measure("auc", "0.8")]))
+    none = evaluate(rule, make_inputs([measure("auc", "0.9")], [measure("auc", "0.8")]))
     assert none.outcome is GateVerdict.INCONCLUSIVE
 
 
-def test_both_sides_are_read_from_the_same_source():
-    ours = [measure("auc", "0.9"), measure("auc", "0.8", source="MLflow run")]
-    theirs = [measure("auc", "0.85", source="MLflow run")]
-    said = judge(threshold(min_absolute_change="0"), sides(ours, theirs))
-    assert said.outcome is GateVerdict.FAIL
-    assert "auc is 0.8, credit 7 has 0.85" in said.sentence
+def test_both_versions_are_read_from_same_source():
+    challenger = [measure("auc", "0.9"), measure("auc", "0.8", source="MLflow run")]
+    champion = [measure("auc", "0.85", source="MLflow run")]
+    result = evaluate(threshold(min_absolute_change="0"), make_inputs(challenger, champion))
+    assert result.outcome is GateVerdict.FAIL
+    assert "auc is 0.8, credit 7 has 0.85" in result.sentence

@@ -1,4 +1,4 @@
-"""Gates picked by clicking: each is a gate that a policy may have, and says what it becomes."""
+"""Gate presets in the policy editor."""
 
 import json
 
@@ -10,7 +10,7 @@ from releases.policy.document import validate
 from report_formats.discovery import get_uploadable_kinds
 
 EMPTY = {"schema": "gatehouse.policy/v1", "gates": [], "approvals": []}
-KEYS = [f"{kind.kind}:{each.name}" for kind in get_uploadable_kinds() for each in kind.presets]
+KEYS = [f"{kind.kind}:{preset.name}" for kind in get_uploadable_kinds() for preset in kind.presets]
 
 
 def problems(document):
@@ -19,26 +19,26 @@ def problems(document):
 
 
 @pytest.mark.parametrize("key", KEYS)
-def test_every_preset_is_a_gate_that_can_be_saved(key):
-    document, wanted = add_preset_gate(EMPTY, key, {})
+def test_every_preset_creates_valid_gate(key):
+    document, title = add_preset_gate(EMPTY, key, {})
     assert problems(document) == []
-    assert document["gates"][0]["title"] == wanted
-    assert "{" not in wanted
+    assert document["gates"][0]["title"] == title
+    assert "{" not in title
 
 
-def test_the_rule_that_is_shown_is_the_one_it_becomes():
-    shown = [preset for kind in get_preset_choices() for preset in kind["presets"]]
-    assert [each["key"] for each in shown] == KEYS
-    for each in shown:
-        gate = add_preset_gate(EMPTY, each["key"], {})[0]["gates"][0]
-        assert each["rule"] in {gate.get("expression"), *_other_questions(gate)}
+def test_displayed_rule_matches_created_gate():
+    presets = [preset for kind in get_preset_choices() for preset in kind["presets"]]
+    assert [entry["key"] for entry in presets] == KEYS
+    for entry in presets:
+        gate = add_preset_gate(EMPTY, entry["key"], {})[0]["gates"][0]
+        assert entry["rule"] in {gate.get("expression"), *_structured_rules(gate)}
 
 
-def _other_questions(gate):
+def _structured_rules(gate):
     return [json.dumps({name: gate[name]}) for name in ("compare", "licenses") if name in gate]
 
 
-def test_what_is_filled_in_stays_a_value():
+def test_parameters_are_escaped_as_values():
     document, _ = add_preset_gate(EMPTY, "coverage:coverage", {"coverage:coverage:percent": "91"})
     assert document["gates"][0]["expression"] == "evidence.line_percent >= 91"
     field = "provenance:built-by-us:repository"
@@ -49,24 +49,24 @@ def test_what_is_filled_in_stays_a_value():
     assert document["gates"][0]["licenses"] == {"deny": ["GPL-*", "LGPL-*"]}
 
 
-def test_a_second_gate_of_the_same_kind_has_another_name():
+def test_second_gate_from_same_preset_gets_unique_name():
     twice, _ = add_preset_gate(add_preset_gate(EMPTY, "junit:tests", {})[0], "junit:tests", {})
-    assert [each["name"] for each in twice["gates"]] == ["tests", "tests-2"]
+    assert [entry["name"] for entry in twice["gates"]] == ["tests", "tests-2"]
 
 
 @pytest.mark.parametrize("key", ["coverage:nothing", "nothing:coverage", "", "metrics:coverage"])
-def test_there_is_no_other_preset(key):
+def test_unknown_preset_is_rejected(key):
     with pytest.raises(InvalidInput):
         add_preset_gate(EMPTY, key, {})
 
 
-def test_a_number_is_a_number():
-    with pytest.raises(InvalidInput, match="no whole number"):
+def test_numeric_parameter_rejects_expression():
+    with pytest.raises(InvalidInput, match="Enter a whole number"):
         add_preset_gate(EMPTY, "coverage:coverage", {"coverage:coverage:percent": "80 || true"})
 
 
 @pytest.mark.parametrize(
-    ("gate", "said"),
+    ("gate", "message"),
     [
         ({"expression": "evidence.line_pecent >= 80"}, "did you mean line_percent?"),
         ({"expression": "has(evidence.branch_percent) && size(evidence.signed_by) > 0"}, ""),
@@ -76,16 +76,16 @@ def test_a_number_is_a_number():
                     "metrics": [{"metric": "lines", "greater_is_better": True, "threshold": 1}]
                 }
             },
-            "Reports of kind coverage have no lines",
+            "Reports of kind coverage have no field lines",
         ),
     ],
 )
-def test_a_fact_that_no_report_has_is_named_when_the_policy_is_saved(gate, said):
+def test_unknown_fact_is_reported_on_validation(gate, message):
     document = {**EMPTY, "gates": [{"name": "coverage", "evidence": "coverage", **gate}]}
-    sentences = " ".join(each.sentence for each in problems(document))
-    assert (said in sentences) if said else not sentences
+    messages = " ".join(entry.sentence for entry in problems(document))
+    assert (message in messages) if message else not messages
 
 
 @pytest.mark.parametrize("kind", get_uploadable_kinds(), ids=lambda kind: kind.kind)
-def test_facts_that_are_shown_first_are_known(kind):
+def test_first_facts_are_declared_facts(kind):
     assert not kind.facts or set(kind.first_facts) <= kind.facts.keys()

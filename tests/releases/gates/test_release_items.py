@@ -1,4 +1,4 @@
-"""One gate, all items of a release: the worst answer is the answer."""
+"""Evaluating a gate for all items of a release: the worst verdict wins."""
 
 from datetime import UTC, datetime
 
@@ -39,11 +39,11 @@ def report(facts):
         (AppliesTo(artifacts=("PAYMENTS-*",)), []),
     ],
 )
-def test_a_gate_applies_to_kinds_and_globs(applies_to, included):
+def test_applies_to_filters_by_kind_and_glob(applies_to, included):
     assert [item for item in (API, MODEL) if applies_to.includes(item)] == included
 
 
-def test_the_worst_answer_of_all_items_is_the_answer():
+def test_worst_item_verdict_wins():
     items = [(API, report({"coverage": 91})), (MODEL, report({"coverage": 71}))]
     outcome = evaluate_for_items(COVERAGE, items, STAGING, NOW)
     assert outcome.outcome is GateVerdict.FAIL
@@ -58,18 +58,20 @@ def test_every_item_that_does_not_pass_is_named():
     assert "credit-score 7" in outcome.satisfied_by
 
 
-def test_a_gate_that_applies_to_nothing_passes_and_says_so():
+def test_gate_without_matching_items_passes():
     gate = Gate("m", "true", applies_to=AppliesTo(kinds=("dataset",)))
     outcome = evaluate_for_items(gate, [(API, None)], STAGING, NOW)
-    assert outcome == GateOutcome(GateVerdict.PASS, "This gate applies to no item of the release.")
+    assert outcome == GateOutcome(
+        GateVerdict.PASS, "This gate does not apply to any item in the release."
+    )
 
 
-def test_a_release_without_items_cannot_be_judged():
+def test_release_without_items_raises_value_error():
     with pytest.raises(ValueError, match="without items"):
         evaluate_for_items(COVERAGE, [], STAGING, NOW)
 
 
-def test_what_is_worst_is_one_order():
+def test_combine_outcomes_orders_verdicts_by_severity():
     order = [
         GateVerdict.FAIL,
         GateVerdict.ERROR,
@@ -82,7 +84,7 @@ def test_what_is_worst_is_one_order():
         assert combine_outcomes(outcomes[: len(order) - index]).outcome is verdict
 
 
-def test_only_pass_warn_and_waived_let_through():
+def test_only_pass_warn_and_waived_are_passing():
     assert {verdict for verdict in GateVerdict if verdict.is_passing} == {
         GateVerdict.PASS,
         GateVerdict.WARN,

@@ -86,7 +86,7 @@ def test_rollback_does_not_undo_an_unrelated_deployment(ground, deploy, monitor)
     deploy(ground.version(), ground.version("worker"))
     deploy()
     deploy(ground.version("worker"))
-    assert "no way back" in fire(monitor, gatehouse_artifact="payments-api").consequence
+    assert "Cannot roll back" in fire(monitor, gatehouse_artifact="payments-api").consequence
     assert rollbacks() == []
 
 
@@ -97,9 +97,9 @@ def test_rollback_is_withdrawn_when_its_last_alert_ends(deploy, monitor):
     resolve(monitor, first)
     assert [request.state for request in rollbacks()] == ["queued"]
     resolve(monitor, second)
-    [back] = rollbacks()
-    assert (back.state, run(back)) == ("withdrawn", None)
-    assert f"{back.label} was withdrawn" in second.consequence
+    [rollback] = rollbacks()
+    assert (rollback.state, run(rollback)) == ("withdrawn", None)
+    assert f"{rollback.label} was withdrawn" in second.consequence
 
 
 def test_started_or_manual_rollback_outlives_the_alert(ground, deploy, monitor):
@@ -117,9 +117,9 @@ def test_waiting_rollback_is_superseded_by_a_hotfix(ground, deploy, monitor):
     deploy()
     deploy()
     ground.policy("on-call", rollback={"approvals": [SECURITY]})
-    back = fire(monitor).change_request
+    rollback = fire(monitor).change_request
     deploy()
-    assert reevaluate(back.number, by=get_system_user()).state == "superseded"
+    assert reevaluate(rollback.number, by=get_system_user()).state == "superseded"
 
 
 @pytest.fixture

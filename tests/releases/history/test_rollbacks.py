@@ -25,8 +25,8 @@ def rollback(ground, **fields):
 @pytest.mark.parametrize("undone_by", ["rollback", "promotion", "emergency"])
 def test_undone_release_is_not_a_rollback_target(ground, deploy, undone_by):
     good, bad = deploy(), deploy()
-    back = deploy(release=good.release, kind=undone_by, incident="INC-1")
-    with pytest.raises(InvalidInput, match=f"rolled back by {back.label}"):
+    rollback_request = deploy(release=good.release, kind=undone_by, incident="INC-1")
+    with pytest.raises(InvalidInput, match=f"rolled back by {rollback_request.label}"):
         ground.asked(release=bad.release, kind="rollback")
     with pytest.raises(InvalidState):
         rollback(ground)
@@ -133,9 +133,9 @@ def test_expired_evidence_warns_on_a_rollback_and_blocks_a_promotion(ground, dep
     ground.policy("fresh", gates=[TESTS_PASS | ({"max_age_hours": 72} if by_age else {})])
     later()
     assert ground.asked(version).state == "blocked"
-    back = ground.asked(release=good.release, kind="rollback")
-    result = back.gate_results.get(name="tests")
-    assert (back.state, result.outcome) == ("queued", "warn")
+    rollback_request = ground.asked(release=good.release, kind="rollback")
+    result = rollback_request.gate_results.get(name="tests")
+    assert (rollback_request.state, result.outcome) == ("queued", "warn")
     assert "Expired evidence does not block a rollback" in result.detail
 
 
@@ -143,8 +143,8 @@ def test_missing_or_failing_evidence_still_blocks_a_rollback(ground, deploy, lat
     version = ground.version()
     good, _ = deploy(version), deploy()
     ground.policy("fresh", gates=[TESTS_PASS | {"max_age_hours": 72}])
-    back = ground.asked(release=good.release, kind="rollback")
-    assert back.state == "blocked"
+    rollback_request = ground.asked(release=good.release, kind="rollback")
+    assert rollback_request.state == "blocked"
     upload(version, junit(failed=1))
     later()
-    assert reevaluate(back.number, by=get_system_user()).state == "blocked"
+    assert reevaluate(rollback_request.number, by=get_system_user()).state == "blocked"

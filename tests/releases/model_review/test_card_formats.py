@@ -1,4 +1,4 @@
-"""Model cards as other tools write them: what is taken, what is left out and said, what is refused."""
+"""Importing model cards from Hugging Face, Google and CycloneDX formats."""
 
 import io
 import json
@@ -134,67 +134,67 @@ def read(document, digest=""):
     return read_card(io.BytesIO(raw), digest=digest)
 
 
-def left(found):
-    return {each.path: each.why for each in found.left}
+def skipped(imported):
+    return {entry.path: entry.why for entry in imported.left}
 
 
-def test_front_matter_results_and_sections_of_a_readme_are_taken():
-    found = read(README)
-    assert found.kind == "huggingface"
-    assert found.content["licence"] == "Apache-2.0"
-    assert found.content["task"] == "tabular-classification"
-    assert found.content["datasets"] == [{"name": "loans"}]
-    assert found.content["metrics"][0] == {
+def test_readme_front_matter_results_and_sections_are_imported():
+    imported = read(README)
+    assert imported.kind == "huggingface"
+    assert imported.content["licence"] == "Apache-2.0"
+    assert imported.content["task"] == "tabular-classification"
+    assert imported.content["datasets"] == [{"name": "loans"}]
+    assert imported.content["metrics"][0] == {
         "type": "auc",
         "value": "0.803",
         "slice": "validation test",
     }
-    assert found.content["intended_use"] == [
+    assert imported.content["intended_use"] == [
         "Consumer loans up to 50,000.",
         "Not alone: a person decides.",
     ]
-    assert found.content["out_of_scope"] == ["Mortgages."]
-    assert found.content["limitations"] == ["Thin files are judged badly."]
-    assert found.content["references"][0]["url"] == "https://huggingface.co/acme/base"
+    assert imported.content["out_of_scope"] == ["Mortgages."]
+    assert imported.content["limitations"] == ["Thin files are judged badly."]
+    assert imported.content["references"][0]["url"] == "https://huggingface.co/acme/base"
 
 
-def test_what_a_readme_says_beyond_the_card_is_listed():
-    paths = left(read(README))
+def test_unsupported_readme_content_is_listed_as_skipped():
+    paths = skipped(read(README))
     assert "language" in paths
     assert "model-index[0].results[0].dataset.type" in paths
     assert "section 'How to Get Started'" in paths
     assert not any("Training Details" in path for path in paths)
 
 
-def test_scalars_of_front_matter_stay_the_text_that_was_written():
-    found = read("---\nlicense: no\npipeline_tag: 2026-11-20\n---\n")
-    assert (found.content["licence"], found.content["task"]) == ("no", "2026-11-20")
+def test_front_matter_scalars_stay_strings():
+    imported = read("---\nlicense: no\npipeline_tag: 2026-11-20\n---\n")
+    assert (imported.content["licence"], imported.content["task"]) == ("no", "2026-11-20")
 
 
-def test_everything_of_googles_card_that_has_a_place_is_taken():
-    found = read(json.dumps(GOOGLE))
-    assert found.kind == "google"
-    assert found.content["overview"] == "Decides on consumer loans."
-    assert found.content["inputs"] == ["income: EUR"]
-    assert found.content["metrics"] == [
+def test_google_card_fields_are_imported():
+    imported = read(json.dumps(GOOGLE))
+    assert imported.kind == "google"
+    assert imported.content["overview"] == "Decides on consumer loans."
+    assert imported.content["inputs"] == ["income: EUR"]
+    assert imported.content["metrics"] == [
         {"type": "auc", "value": "0.769", "slice": "age=18-30", "low": "0.75", "high": "0.79"},
         {"type": "auc", "value": "0.803"},
     ]
-    assert found.content["datasets"][0]["sensitive"] == "income; age"
-    assert found.content["ethics"] == [{"name": "Age", "mitigation": "Fairness gate"}]
+    assert imported.content["datasets"][0]["sensitive"] == "income; age"
+    assert imported.content["ethics"] == [{"name": "Age", "mitigation": "Fairness gate"}]
 
 
-def test_owners_pictures_and_broken_references_are_left_out_with_the_reason():
-    paths = left(read(json.dumps(GOOGLE)))
-    assert "person with an account" in paths["model_details.owners[0].name"]
+def test_owners_images_and_invalid_references_are_skipped_with_reason():
+    paths = skipped(read(json.dumps(GOOGLE)))
+    assert "select a Gatehouse user as its owner" in paths["model_details.owners[0].name"]
     assert "model_parameters.data[0].graphics.collection[0].image" in paths
-    assert "no address" in paths["model_details.references[1]"]
+    assert "is not a valid URL" in paths["model_details.references[1]"]
     assert "model_details.version.date" in paths
-    assert not any("Wanda" in f"{path}{why}" for path, why in paths.items())
+    assert not any("Wanda" in f"{path}{reason}" for path, reason in paths.items())
 
 
-def test_a_cyclonedx_card_is_found_among_the_components():
-    found = read(
+def test_cyclonedx_card_is_found_among_components():
+    imported = read(
         json.dumps(
             cyclonedx(
                 modelParameters={
@@ -221,76 +221,79 @@ def test_a_cyclonedx_card_is_found_among_the_components():
             )
         )
     )
-    assert found.content["approach"] == "supervised"
-    assert found.content["licence"] == "MIT"
-    assert found.content["datasets"] == [
+    assert imported.content["approach"] == "supervised"
+    assert imported.content["licence"] == "MIT"
+    assert imported.content["datasets"] == [
         {"name": "loans", "link": "s3://lake/loans", "sensitive": "income", "owner": "Retail"}
     ]
-    paths = left(found)
+    paths = skipped(imported)
     parameters = "components[1].modelCard.modelParameters"
     assert f"{parameters}.datasets[1].ref" in paths
     assert f"{parameters}.datasets[0].governance.stewards[0].contact.name" in paths
     assert any("environmentalConsiderations" in path for path in paths)
 
 
-def test_a_card_of_other_content_is_said_to_be_one():
+def test_digest_mismatch_is_reported():
     document = json.dumps(cyclonedx(considerations={"users": ["officers"]}))
-    assert "other content" in left(read(document, digest=f"sha256:{'b' * 64}"))["hashes"]
-    assert "hashes" not in left(read(document, digest=f"sha256:{'a' * 64}"))
+    assert "other content" in skipped(read(document, digest=f"sha256:{'b' * 64}"))["hashes"]
+    assert "hashes" not in skipped(read(document, digest=f"sha256:{'a' * 64}"))
 
 
-def test_one_bad_row_loses_no_other():
+def test_invalid_row_does_not_affect_other_rows():
     card = {"quantitativeAnalysis": {"performanceMetrics": [{"type": "auc"}, {"value": "1"}]}}
     card["quantitativeAnalysis"]["performanceMetrics"].append({"type": "f1", "value": "0.5"})
-    found = read(json.dumps(cyclonedx(**card)))
-    assert found.content["metrics"] == [{"type": "f1", "value": "0.5"}]
+    imported = read(json.dumps(cyclonedx(**card)))
+    assert imported.content["metrics"] == [{"type": "f1", "value": "0.5"}]
     path = "modelCard.quantitativeAnalysis.performanceMetrics"
-    assert left(found)[f"{path}[0]"] == "auc has no value."
-    assert left(found)[f"{path}[1]"] == "Metric is missing."
+    assert skipped(imported)[f"{path}[0]"] == "auc has no value."
+    assert skipped(imported)[f"{path}[1]"] == "Metric is missing."
 
 
 BOMB = "a: &a [x, x]\nb: &b [*a, *a]\nc: [*b, *b]\n"
-TWO = cyclonedx(considerations={"users": ["a"]})
-TWO["components"].append(TWO["components"][1])
+TWO_CARDS = cyclonedx(considerations={"users": ["a"]})
+TWO_CARDS["components"].append(TWO_CARDS["components"][1])
 
 
 @pytest.mark.parametrize(
-    ("document", "said"),
+    ("document", "message"),
     [
-        ("<xml/>", "This is no model card. Known are"),
+        ("<xml/>", "The file is not a model card."),
         ("", "empty"),
-        ("[1]", "JSON, but no model card"),
-        ('{"hello": 1}', "JSON, but no model card"),
-        ('{"bomFormat": "CycloneDX", "specVersion": "1.4"}', "CycloneDX 1.4; model cards are read"),
+        ("[1]", "The JSON file is not a model card."),
+        ('{"hello": 1}', "The JSON file is not a model card."),
+        (
+            '{"bomFormat": "CycloneDX", "specVersion": "1.4"}',
+            "CycloneDX 1.4 is not supported for model cards",
+        ),
         ('{"bomFormat": "CycloneDX", "specVersion": "1.7"}', "no component of type"),
-        (json.dumps(TWO), "has 2 model cards (credit, credit)"),
+        (json.dumps(TWO_CARDS), "has 2 model cards (credit, credit)"),
         ('{"bomFormat": NaN}', "NaN"),
         ('{"a": 1, "a": 2}', "twice"),
         ("{" * 3000, "JSON"),
         ('{"schema_version": "0.0.9", "model_details": {}}', "schema 0.0.9"),
-        ('{"model_details": {"path": "/x"}}', "says nothing that a card of ours"),
-        (f"---\n{BOMB}---\n", "uses YAML anchors or aliases (line 2); write the value out"),
-        ("---\nlicense: mit\n", "has no end"),
-        ("---\nlicense: [mit\n---\n", "The front matter is not YAML:"),
+        ('{"model_details": {"path": "/x"}}', "contains no fields that Gatehouse can import"),
+        (f"---\n{BOMB}---\n", "uses YAML anchors or aliases (line 2). Write out the value"),
+        ("---\nlicense: mit\n", "is not closed"),
+        ("---\nlicense: [mit\n---\n", "The front matter is not valid YAML:"),
         (
             "---\nlicense: mit\nlicense: apache-2.0\n---\n",
-            "The front matter has the name license twice in one mapping (line 3).",
+            "The front matter has the key license twice in one mapping (line 3).",
         ),
         ("---\n- license\n---\n", "is no object"),
-        ("---\n? [a]\n: b\n---\n", "a name that is no text"),
+        ("---\n? [a]\n: b\n---\n", "a key that is not a string"),
         (f"---\na: {'[' * 30}{']' * 30}\n---\n", "nested deeper than 20"),
         (f"---\na: [{'x,' * 100_001}]\n---\n", "more than 100000 values"),
         (b"---\nlicense: \xff\n---\n", "not UTF-8"),
     ],
     ids=lambda value: value if isinstance(value, str) and len(value) < 60 else "",
 )
-def test_what_is_no_card_is_refused_with_a_sentence(document, said):
-    with pytest.raises(EvidenceRejected) as refused:
+def test_invalid_card_is_rejected(document, message):
+    with pytest.raises(EvidenceRejected) as error:
         read(document)
-    assert said in refused.value.message
+    assert message in error.value.message
 
 
-def test_tags_of_yaml_run_nothing():
+def test_yaml_tags_are_rejected():
     with pytest.raises(
         EvidenceRejected, match=r"uses the YAML tag tag:yaml\.org,2002:python/object"
     ):
@@ -298,7 +301,7 @@ def test_tags_of_yaml_run_nothing():
 
 
 @pytest.mark.parametrize(
-    ("content", "field", "said"),
+    ("content", "field", "message"),
     [
         ({"wisdom": "x"}, "wisdom", "has no field 'wisdom'"),
         ({"users": "officers"}, "users", "must be a list"),
@@ -310,20 +313,20 @@ def test_tags_of_yaml_run_nothing():
         ({"metrics": [{"value": "1"}]}, "metrics", "Row 1: Metric is missing"),
         ({"metrics": [{"type": "auc"}]}, "metrics", "Row 1: auc has no value"),
         ({"metrics": [{"type": "auc", "p": "1"}]}, "metrics", "no object with type, value"),
-        ({"references": [{"url": "javascript:alert(1)"}]}, "references", "begins with https"),
+        ({"references": [{"url": "javascript:alert(1)"}]}, "references", "is not a valid URL"),
         ({"references": [{"url": "https://x", "type": "y"}]}, "references", "'y' is none of"),
-        ({"datasets": [{"name": "a", "link": "s3://a b"}]}, "datasets", "no spaces"),
+        ({"datasets": [{"name": "a", "link": "s3://a b"}]}, "datasets", "must not contain spaces"),
     ],
 )
-def test_a_field_that_cannot_hold_it_says_why(content, field, said):
+def test_invalid_field_value_is_rejected(content, field, message):
     from catalog.errors import InvalidInput  # noqa: PLC0415 -- needs Django
 
-    with pytest.raises(InvalidInput) as refused:
+    with pytest.raises(InvalidInput) as error:
         clean_content(content)
-    assert said in refused.value.fields[field][0]
+    assert message in error.value.fields[field][0]
 
 
-def test_points_go_through_the_form_and_come_back():
+def test_list_field_round_trips_through_form():
     field = CARD_FIELDS_BY_NAME["users"]
     written = to_form_value(field, ["Loan officers", "Clerks"])
     assert written == "Loan officers\nClerks"

@@ -1,4 +1,4 @@
-"""Model cards: saved as revisions, imported, reviewed by somebody else, overdue, and read by gates."""
+"""Model cards: revisions, import, export, independent review and gates."""
 
 import io
 import json
@@ -27,7 +27,7 @@ from tests.releases.cyclonedx_schema import complaints
 from tests.releases.model_card_scenario import CONTENT
 
 
-def told(version):
+def event_descriptions(version):
     events = Event.objects.filter(stream=f"artifact-version/{version.pk}").order_by("id")
     return [event.sentence for event in attach_descriptions(events)]
 
@@ -36,55 +36,58 @@ def document(**fields):
     return io.BytesIO(json.dumps({"model_details": {}, **fields}).encode())
 
 
-# ── saving ──────────────────────────────────────────────────────────────────────────────────────
+# Saving
 
 
-def test_every_saved_state_is_a_revision_that_says_who_and_what(cards):
+def test_each_save_creates_revision_and_event(cards):
     first = cards.saved(note="first draft")
     version = first.card.artifact_version
     second = cards.saved(version, by=cards.lena, content={**CONTENT, "users": ["Everybody"]})
     assert [first.number, second.number] == [1, 2]
     assert first.digest != second.digest == second.compute_digest()
-    assert told(version)[0].startswith(
+    assert event_descriptions(version)[0].startswith(
         "Mei saved revision 1 of the card of credit-model 1.1.0: What"
     )
-    assert told(version)[0].endswith("first draft")
-    assert told(version)[1] == "Lena saved revision 2 of the card of credit-model 1.1.0: Users."
+    assert event_descriptions(version)[0].endswith("first draft")
+    assert (
+        event_descriptions(version)[1]
+        == "Lena saved revision 2 of the card of credit-model 1.1.0: Users."
+    )
     assert CardRevision.objects.get(number=1).content == CONTENT
 
 
-def test_an_entry_holds_no_word_of_the_card_and_nobodys_name(cards):
+def test_audit_entry_omits_card_content_and_names(cards):
     cards.saved(note="as Wanda said")
     entry = bytes(Event.objects.get(type="releases.card_saved").entry).decode()
     for word in ("Mortgages", "Wanda", "Ines", "ines", "loans"):
         assert word not in entry
 
 
-def test_the_same_again_makes_no_revision_and_no_event(cards):
+def test_unchanged_save_creates_no_revision_or_event(cards):
     first = cards.saved()
     again = cards.saved(first.card.artifact_version, by=cards.lena)
     assert again.pk == first.pk
     assert Event.objects.filter(type="releases.card_saved").count() == 1
 
 
-def test_the_same_words_have_another_digest_elsewhere(cards):
+def test_same_content_has_different_digest_for_another_version(cards):
     assert cards.saved().digest != cards.saved().digest
 
 
-def test_what_somebody_else_saved_meanwhile_is_not_written_over(cards):
+def test_concurrent_edit_is_not_overwritten(cards):
     version = cards.version()
     cards.saved(version, expected=0)
     with pytest.raises(
-        CardChanged, match="Revision 1 stands there now, and you edited an empty card"
+        CardChanged, match="Revision 1 was saved while you were editing an empty card"
     ):
         cards.saved(version, by=cards.lena, content={"task": "x"}, expected=0)
 
 
 @pytest.mark.parametrize("who", ["dana", "sofia", "olga"])
-def test_who_holds_no_role_for_it_may_neither_save_nor_import_nor_review(cards, who):
+def test_save_import_and_review_require_permission(cards, who):
     caller, card = getattr(cards, who), cards.saved().card
     version = card.artifact_version
-    with pytest.raises(NotPermitted, match="write or review model cards"):
+    with pytest.raises(NotPermitted, match="edit or review model cards"):
         save_model_card(version, CONTENT, by=caller)
     with pytest.raises(NotPermitted):
         import_model_card(version, document(), by=caller)
@@ -103,33 +106,35 @@ def test_only_models_have_cards(cards):
 
 
 @pytest.mark.parametrize(
-    ("fields", "field", "said"),
+    ("fields", "field", "expected"),
     [
         ({"risk_tier": "huge"}, "risk_tier", "none of low, medium"),
         ({"note": "x" * 501}, "note", "at most 500"),
         ({"content": {"users": "x"}}, "users", "must be a list"),
     ],
 )
-def test_what_does_not_fit_is_refused_at_its_field(cards, fields, field, said):
-    with pytest.raises(InvalidInput) as refused:
+def test_invalid_field_is_reported(cards, fields, field, expected):
+    with pytest.raises(InvalidInput) as error:
         cards.saved(**fields)
-    assert said in refused.value.fields[field][0]
+    assert expected in error.value.fields[field][0]
     assert not ModelCard.objects.exists()
 
 
 @pytest.mark.parametrize("who", ["ci", "olga"])
-def test_the_owner_is_a_person_with_a_role_here(cards, who):
-    with pytest.raises(InvalidInput, match="choose a person with a role in the project"):
+def test_owner_must_be_user_with_project_role(cards, who):
+    with pytest.raises(
+        InvalidInput, match="Select a user, not a service account, who has a role in the project"
+    ):
         cards.saved(owner=getattr(cards, who))
 
 
-def test_a_card_is_complete_when_everything_needed_is_there(cards):
+def test_card_is_complete_when_required_fields_are_set(cards):
     assert cards.saved().is_complete
     assert not cards.saved(owner=None).is_complete
     assert not cards.saved(content={**CONTENT, "limitations": []}).is_complete
 
 
-def test_a_saved_revision_cannot_be_changed_or_deleted(cards):
+def test_saved_revision_is_immutable(cards):
     revision = cards.saved()
     for statement in (
         "UPDATE releases_cardrevision SET content = '{}'",
@@ -141,10 +146,10 @@ def test_a_saved_revision_cannot_be_changed_or_deleted(cards):
     CardRevision.objects.filter(pk=revision.pk).update(note="(erased)")
 
 
-# ── importing ───────────────────────────────────────────────────────────────────────────────────
+# Importing
 
 
-def test_an_import_keeps_the_bytes_as_evidence_and_says_what_it_took_and_left(cards):
+def test_import_stores_evidence_and_lists_imported_and_skipped_fields(cards):
     version = cards.version()
     raw = document(
         model_parameters={"model_architecture": "trees"},
@@ -155,14 +160,16 @@ def test_an_import_keeps_the_bytes_as_evidence_and_says_what_it_took_and_left(ca
     assert revision.content == {"users": ["officers"], "architecture": "trees"}
     assert revision.source == "google"
     assert sorted(revision.taken["taken"]) == ["Architecture", "Users"]
-    assert [each["path"] for each in revision.left_out] == ["model_details.owners[0].name"]
+    assert [entry["path"] for entry in revision.left_out] == ["model_details.owners[0].name"]
     evidence = Evidence.objects.get(kind="model_card")
     assert revision.evidence == evidence
     assert evidence.summary == "Google model card: 2 fields taken over, 1 place left out."
-    assert "Wanda" not in json.dumps([evidence.facts, revision.left_out, told(version)])
+    assert "Wanda" not in json.dumps(
+        [evidence.facts, revision.left_out, event_descriptions(version)]
+    )
 
 
-def test_an_import_writes_over_nothing_unless_it_is_told_and_says_what_stayed(cards):
+def test_import_overwrites_fields_only_with_replace(cards):
     version = cards.saved(content={"users": ["officers"]}).card.artifact_version
     other = {"users": [{"description": "robots"}], "limitations": [{"description": "many"}]}
     kept = import_model_card(version, document(considerations=other), by=cards.mei)
@@ -175,52 +182,56 @@ def test_an_import_writes_over_nothing_unless_it_is_told_and_says_what_stayed(ca
     assert replaced.taken["replaced"] == ["Users"]
 
 
-def test_an_import_with_nothing_new_is_refused_and_leaves_nothing(cards):
+def test_import_without_changes_is_rejected(cards):
     version = cards.saved(content={"users": ["officers"]}).card.artifact_version
     same = {"users": [{"description": "officers"}]}
-    with pytest.raises(InvalidInput, match="says everything already"):
+    with pytest.raises(InvalidInput, match="already contains everything"):
         import_model_card(version, document(considerations=same), by=cards.mei)
     other = {"users": [{"description": "robots"}]}
-    with pytest.raises(InvalidInput, match=r"own words for Users\. Choose to replace"):
+    with pytest.raises(
+        InvalidInput, match=r"other values for Users\. Select the option to replace"
+    ):
         import_model_card(version, document(considerations=other), by=cards.mei)
     assert not Evidence.objects.exists()
 
 
-def test_a_file_that_is_too_large_is_refused(cards, settings):
+def test_oversized_file_is_rejected(cards, settings):
     settings.EVIDENCE_MAX_BYTES = 10
     with pytest.raises(EvidenceRefused, match="has 21 bytes"):
         import_model_card(cards.version(), document(), by=cards.mei)
 
 
-# ── exporting ───────────────────────────────────────────────────────────────────────────────────
+# Exporting
 
 
-def test_the_export_validates_strictly_and_comes_back_as_the_same_card(cards):
+def test_cyclonedx_export_is_valid_and_round_trips(cards):
     revision = get_current_revision(cards.reviewed())
-    made = to_cyclonedx(revision)
-    assert complaints(made) == []
-    [model] = made["components"]
+    exported = to_cyclonedx(revision)
+    assert complaints(exported) == []
+    [model] = exported["components"]
     assert model["hashes"] == [
         {"alg": "SHA-256", "content": revision.card.artifact_version.digest[7:]}
     ]
     assert model["licenses"] == [{"license": {"id": "Apache-2.0"}}]
     metrics = model["modelCard"]["quantitativeAnalysis"]["performanceMetrics"]
     assert metrics[1]["slice"] == "age=18-30"
-    back = import_model_card(cards.version(), io.BytesIO(json.dumps(made).encode()), by=cards.lena)
-    assert back.content == revision.content == CONTENT
-    assert (back.owner, back.risk_tier) == (revision.owner, revision.risk_tier)
-    assert [each["path"] for each in back.left_out] == ["hashes"]
+    imported = import_model_card(
+        cards.version(), io.BytesIO(json.dumps(exported).encode()), by=cards.lena
+    )
+    assert imported.content == revision.content == CONTENT
+    assert (imported.owner, imported.risk_tier) == (revision.owner, revision.risk_tier)
+    assert [entry["path"] for entry in imported.left_out] == ["hashes"]
 
 
 @pytest.mark.parametrize("content", [{"task": "x"}, {"overview": "Ü | <b>"}])
-def test_an_export_of_little_validates_too(cards, content):
+def test_minimal_export_is_valid(cards, content):
     revision = cards.saved(content=content, owner=None, risk_tier="")
-    made = to_cyclonedx(revision)
-    assert complaints(made) == []
-    assert made == to_cyclonedx(revision)
+    exported = to_cyclonedx(revision)
+    assert complaints(exported) == []
+    assert exported == to_cyclonedx(revision)
 
 
-def test_an_export_after_a_review_is_another_version_of_the_same_document(cards):
+def test_review_increments_export_version(cards):
     revision = cards.saved()
     before = to_cyclonedx(revision)
     cards.reviewed(revision)
@@ -231,21 +242,21 @@ def test_an_export_after_a_review_is_another_version_of_the_same_document(cards)
 
 
 @pytest.mark.parametrize(
-    ("licence", "said"),
+    ("licence", "expected"),
     [
         ("Apache-2.0", ["license: apache-2.0"]),
         ("Acme Model Licence 2", ["license: other", "license_name: Acme Model Licence 2"]),
     ],
 )
-def test_the_readme_names_a_licence_as_the_hub_asks_for_and_it_comes_back(cards, licence, said):
+def test_readme_license_uses_hub_format_and_round_trips(cards, licence, expected):
     text = to_hugging_face(cards.saved(content={"task": "x", "licence": licence}))
-    assert [line for line in text.splitlines() if line.startswith("license")] == said
+    assert [line for line in text.splitlines() if line.startswith("license")] == expected
     assert read_card(io.BytesIO(text.encode())).content["licence"] == licence
 
 
-def test_the_readme_says_what_the_card_says(cards):
+def test_readme_export_round_trips(cards):
     text = to_hugging_face(cards.saved())
-    found = read_card(io.BytesIO(text.encode()))
+    imported = read_card(io.BytesIO(text.encode()))
     same = (
         "overview",
         "intended_use",
@@ -256,38 +267,38 @@ def test_the_readme_says_what_the_card_says(cards):
         "licence",
         "task",
     )
-    assert {name: found.content[name] for name in same} == {name: CONTENT[name] for name in same}
-    assert [row["value"] for row in found.content["metrics"]] == ["0.803", "0.769"]
+    assert {name: imported.content[name] for name in same} == {name: CONTENT[name] for name in same}
+    assert [row["value"] for row in imported.content["metrics"]] == ["0.803", "0.769"]
 
 
-# ── reviewing ───────────────────────────────────────────────────────────────────────────────────
+# Reviewing
 
 
-def test_a_review_moves_the_next_one_by_the_risk_tier(cards):
+def test_review_sets_next_review_by_risk_tier(cards):
     card = cards.saved(risk_tier="high").card
     assert card.next_review_at - timezone.now() < timedelta(days=31)
     reviewed = cards.reviewed(get_current_revision(card), comment="Looked at the slices.")
     assert reviewed.is_reviewed
     assert reviewed.next_review_at == get_default_review_date("high", after=reviewed.reviewed_at)
-    assert "the next is due on" in told(card.artifact_version)[-1]
-    assert told(card.artifact_version)[-1].endswith("Looked at the slices.")
+    assert "The next review is due on" in event_descriptions(card.artifact_version)[-1]
+    assert event_descriptions(card.artifact_version)[-1].endswith("Looked at the slices.")
 
 
 @pytest.mark.parametrize(
     ("tier", "months"), [("critical", 3), ("high", 6), ("medium", 12), ("low", 24)]
 )
-def test_the_interval_is_the_tiers(tier, months):
+def test_review_interval_depends_on_risk_tier(tier, months):
     at = timezone.now().replace(year=2026, month=8, day=31)
     due = get_default_review_date(tier, after=at)
     assert (due.year - 2026) * 12 + due.month - 8 == months
 
 
-def test_nobody_reviews_what_they_wrote_since_the_last_review(cards):
+def test_editor_since_last_review_cannot_review(cards):
     revision = cards.saved()
     card = revision.card
     cards.saved(card.artifact_version, by=cards.lena, content={**CONTENT, "users": ["x"]})
     for author in (cards.mei, cards.lena):
-        with pytest.raises(SelfReview, match="what they wrote themselves"):
+        with pytest.raises(SelfReview, match="cannot review your own card"):
             review_model_card(card, revision=2, by=author)
     card.refresh_from_db()
     cards.reviewed(get_current_revision(card))
@@ -297,26 +308,26 @@ def test_nobody_reviews_what_they_wrote_since_the_last_review(cards):
         review_model_card(card, revision=3, by=cards.viktor)
 
 
-def test_a_machine_reviews_nothing(cards):
-    with pytest.raises(NotPermitted, match="Only people review"):
+def test_service_account_cannot_review(cards):
+    with pytest.raises(NotPermitted, match="Service accounts cannot review model cards"):
         review_model_card(cards.saved().card, revision=1, by=cards.ci)
 
 
-def test_what_is_confirmed_is_what_was_read(cards):
+def test_review_of_outdated_revision_is_rejected(cards):
     card = cards.saved().card
     cards.saved(card.artifact_version, content={**CONTENT, "users": ["x"]})
-    with pytest.raises(CardChanged, match="Revision 2 stands there now, and you read 1"):
+    with pytest.raises(CardChanged, match="You reviewed revision 1, but the current revision is 2"):
         review_model_card(card, revision=1, by=cards.viktor)
 
 
-def test_a_card_with_gaps_is_not_reviewed(cards):
+def test_incomplete_card_cannot_be_reviewed(cards):
     with pytest.raises(InvalidState, match="not complete"):
         review_model_card(cards.saved(owner=None).card, revision=1, by=cards.viktor)
 
 
-def test_a_later_date_than_the_tiers_needs_a_reason(cards):
+def test_later_review_date_requires_reason(cards):
     card, in_a_year = cards.saved().card, timezone.now() + timedelta(days=365)
-    with pytest.raises(InvalidInput, match="reviewed every 6 months; say why"):
+    with pytest.raises(InvalidInput, match=r"reviewed every 6 months\. Enter a reason"):
         review_model_card(card, revision=1, next_review_at=in_a_year, by=cards.viktor)
     review = review_model_card(
         card,
@@ -329,13 +340,13 @@ def test_a_later_date_than_the_tiers_needs_a_reason(cards):
 
 
 @pytest.mark.parametrize("days", [-1, 4000])
-def test_the_next_review_is_in_the_future_and_not_in_another_age(cards, days):
-    card, wanted = cards.saved().card, timezone.now() + timedelta(days=days)
+def test_next_review_must_be_within_ten_years(cards, days):
+    card, next_review = cards.saved().card, timezone.now() + timedelta(days=days)
     with pytest.raises(InvalidInput, match="in the future, and within ten years"):
-        review_model_card(card, revision=1, next_review_at=wanted, by=cards.viktor)
+        review_model_card(card, revision=1, next_review_at=next_review, by=cards.viktor)
 
 
-def test_an_edit_makes_a_card_unreviewed_and_a_higher_tier_brings_the_review_nearer(cards):
+def test_edit_resets_review_and_higher_tier_advances_due_date(cards):
     card = cards.reviewed(cards.saved(risk_tier="low"))
     cards.saved(card.artifact_version, risk_tier="critical")
     card.refresh_from_db()
@@ -343,7 +354,7 @@ def test_an_edit_makes_a_card_unreviewed_and_a_higher_tier_brings_the_review_nea
     assert card.next_review_at < timezone.now() + timedelta(days=93)
 
 
-def test_overdue_is_what_matters_still(cards):
+def test_overdue_includes_only_latest_and_deployed_versions(cards):
     old, new = cards.reviewed(), cards.reviewed()
     ModelCard.objects.update(next_review_at=timezone.now())
     assert list(ModelCard.objects.overdue()) == [new]
@@ -362,7 +373,7 @@ def serve(cards, card):
     type(request).objects.filter(pk=request.pk).update(**fields)
 
 
-# ── gates ───────────────────────────────────────────────────────────────────────────────────────
+# Gates
 
 GATE = {
     "name": "card",
@@ -372,11 +383,11 @@ GATE = {
 
 
 @pytest.fixture
-def asked(cards):
-    """What the gate says about a change request for one version."""
+def card_gate(cards):
+    """Return a function that evaluates the card gate for a version."""
     cards.scene.in_force(cards.staging, gates=[GATE])
 
-    def ask(version, at=None):
+    def evaluate_card_gate(version, at=None):
         request = cards.scene.request(cards.scene.release(version, tested=False))
         return next(
             finding
@@ -384,43 +395,43 @@ def asked(cards):
             if finding.gate == "card"
         )
 
-    return ask
+    return evaluate_card_gate
 
 
-def test_a_policy_can_ask_for_a_reviewed_card(cards, asked):
+def test_gate_passes_for_reviewed_card(cards, card_gate):
     card = cards.reviewed()
-    finding = asked(card.artifact_version)
+    finding = card_gate(card.artifact_version)
     assert finding.outcome.outcome == "pass"
     assert finding.inputs == (get_current_revision(card).digest,)
     assert finding.expires_at == card.next_review_at
 
 
-def test_without_a_card_nothing_passes(cards, asked):
-    outcome = asked(cards.version()).outcome
+def test_gate_is_inconclusive_without_card(cards, card_gate):
+    outcome = card_gate(cards.version()).outcome
     assert outcome.outcome == "inconclusive"
-    assert "There is no model card of credit-model" in outcome.sentence
-    assert "let somebody else review it" in outcome.satisfied_by
+    assert "credit-model 1.1.0 has no model card" in outcome.sentence
+    assert "have another user review it" in outcome.satisfied_by
 
 
-def test_the_gate_says_what_is_missing_and_who_could_help(cards, asked):
+def test_gate_lists_missing_fields_and_remedy(cards, card_gate):
     card = cards.saved(owner=None, content={**CONTENT, "users": []}).card
-    outcome = asked(card.artifact_version).outcome
+    outcome = card_gate(card.artifact_version).outcome
     assert outcome.outcome == "fail"
     assert "Users, Owner are missing; nobody reviewed revision 1" in outcome.sentence
     assert outcome.satisfied_by.startswith("Complete the model card. Let somebody review it")
 
 
-def test_an_overdue_card_does_not_pass(cards, asked):
+def test_gate_fails_for_overdue_card(cards, card_gate):
     card = cards.reviewed()
     later = card.next_review_at + timedelta(days=1)
-    outcome = asked(card.artifact_version, at=later).outcome
+    outcome = card_gate(card.artifact_version, at=later).outcome
     assert outcome.outcome == "fail"
     assert f"its review was due on {card.next_review_at:%Y-%m-%d}" in outcome.sentence
 
 
-def test_an_edit_lets_open_requests_be_looked_at_again(cards, asked):
+def test_edit_triggers_reevaluation_of_open_requests(cards, card_gate):
     card = cards.reviewed()
-    request = asked(card.artifact_version) and cards.scene.request(
+    request = card_gate(card.artifact_version) and cards.scene.request(
         cards.scene.release(card.artifact_version, tested=False)
     )
     type(request).objects.update(check_again_at=None)

@@ -1,4 +1,4 @@
-"""Champion against challenger over the real tables: what serves, what is compared, what people sign."""
+"""Champion and challenger comparison, using the database."""
 
 import json
 from datetime import timedelta
@@ -34,7 +34,7 @@ COMPARE = {
 
 
 def model(scene, auc=None, *, artifact="credit", slices=(), **record):
-    """A version of a model; ``record`` is what MLflow said."""
+    """Create a model version. ``record`` holds the fields of its MLflow record."""
     version = scene.version(artifact, kind="model")
     if auc is not None:
         scene.evidence(version, {"auc": auc})
@@ -59,29 +59,29 @@ def recorded(scene, version, **record):
         RegistrySpec(tracking_url="https://mlflow.example.com"),
         by=scene.admin,
     )
-    known, _ = RegisteredModel.objects.get_or_create(
+    registered_model, _ = RegisteredModel.objects.get_or_create(
         registry=registry, artifact=version.artifact, name=version.artifact.name
     )
-    said = {"files": [], "digest_basis": DigestBasis.RECORD, **record}
-    return ModelVersion.objects.create(  # leaves no event: only the test reads it
-        model=known,
+    fields = {"files": [], "digest_basis": DigestBasis.RECORD, **record}
+    return ModelVersion.objects.create(  # no audit event needed: only the test reads it
+        model=registered_model,
         number=scene.count,
         artifact_version=version,
         intake=Intake.COMPLETE,
         snapshot_digest=f"sha256:{scene.count:064}",
         confirmed_at=timezone.now(),
-        **said,
+        **fields,
     )
 
 
 def serve(scene, *versions, release=None):
-    """Let the versions serve, as after a successful deployment."""
-    place = scene.staging
-    scene.in_force(place, gates=[], approvals=[])
-    request = scene.request(release or scene.release(*versions, tested=False), place)
+    """Mark the versions as deployed to staging."""
+    environment = scene.staging
+    scene.in_force(environment, gates=[], approvals=[])
+    request = scene.request(release or scene.release(*versions, tested=False), environment)
     deployment = Deployment.objects.create(
         change_request=request,
-        environment=place,
+        environment=environment,
         state=DeploymentState.SUCCEEDED,
         finished_at=timezone.now(),
         give_up_at=timezone.now(),
@@ -96,22 +96,22 @@ def gate_of(request, name="champion"):
     return request.gate_results.get(name=name)
 
 
-def asked(scene, version, *gates, **more):
+def asked(scene, version, *gates, **options):
     scene.in_force(scene.staging, gates=list(gates or [COMPARE]), approvals=[])
-    return scene.request(scene.release(version, tested=False), **more)
+    return scene.request(scene.release(version, tested=False), **options)
 
 
-def test_the_champion_is_what_was_put_there_last_whatever_came_after(scene):
+def test_champion_is_last_deployed_version_of_the_artifact(scene):
     old, new = model(scene), model(scene)
     serve(scene, old)
     last = serve(scene, new)
     serve(scene, scene.version("api"))
-    places = [scene.staging.pk, scene.production.pk]
-    found = load_champions(places, [old.artifact_id])
-    assert {key: champion.version for key, champion in found.items()} == {
+    environment_ids = [scene.staging.pk, scene.production.pk]
+    champions = load_champions(environment_ids, [old.artifact_id])
+    assert {key: champion.version for key, champion in champions.items()} == {
         (scene.staging.pk, old.artifact_id): new
     }
-    before = load_champions(places, [old.artifact_id], before=last.pk)
+    before = load_champions(environment_ids, [old.artifact_id], before=last.pk)
     assert [champion.version for champion in before.values()] == [old]
 
 
@@ -122,7 +122,7 @@ def test_finding_champions_takes_one_query(scene, django_assert_num_queries):
         load_champions([scene.staging.pk], {version.artifact_id for version in versions})
 
 
-def test_a_version_that_is_not_better_by_enough_is_blocked(scene):
+def test_insufficient_improvement_is_blocked(scene):
     serve(scene, model(scene, 0.8))
     request = asked(scene, model(scene, 0.805))
     result = gate_of(request)
@@ -133,12 +133,12 @@ def test_a_version_that_is_not_better_by_enough_is_blocked(scene):
     assert result.evidence.kind == "metrics"
 
 
-def test_the_first_version_passes_where_the_policy_allows_it(scene):
+def test_first_version_passes_if_policy_allows(scene):
     request = asked(scene, model(scene, 0.5))
     assert gate_of(request).outcome == "pass"
 
 
-def test_the_same_version_again_is_not_compared_with_itself(scene):
+def test_deployed_version_is_not_compared_with_itself(scene):
     version = model(scene, 0.8)
     serve(scene, version)
     request = asked(scene, version)
@@ -146,7 +146,7 @@ def test_the_same_version_again_is_not_compared_with_itself(scene):
     assert "serves in staging already" in gate_of(request).detail
 
 
-def test_a_rollback_is_not_compared_with_what_it_takes_back(scene):
+def test_rollback_is_not_compared_with_champion(scene):
     scene.in_force(scene.staging, gates=[COMPARE], approvals=[])
     old = scene.release(model(scene, 0.7), tested=False)
     serve(scene, release=old)
@@ -156,7 +156,7 @@ def test_a_rollback_is_not_compared_with_what_it_takes_back(scene):
     assert gate_of(request).outcome == "pass"
 
 
-def test_a_report_that_ran_out_is_no_measurement(scene):
+def test_expired_report_is_not_used(scene):
     serve(scene, model(scene, 0.8))
     version = model(scene)
     report = scene.evidence(version, {"auc": 0.9}, valid_until=timezone.now() + timedelta(hours=1))
@@ -168,34 +168,36 @@ def test_a_report_that_ran_out_is_no_measurement(scene):
     assert gate_of(request).outcome == "inconclusive"
 
 
-def test_another_champion_is_another_statement(scene):
-    """Who signs signs the comparison; when another version serves, the signature is about something else."""
+def test_new_champion_changes_approval_statement(scene):
+    """Approvals cover the comparison, so a new champion changes the approval statement."""
     serve(scene, model(scene, 0.7))
     version = model(scene, 0.9)
     request = asked(scene, version)
-    stated = {gate["gate"]: gate for gate in request.statement.document["gates"]}["champion"]
-    assert len(stated["inputs"]) == 3  # our report, the champion, its report
+    entry = {gate["gate"]: gate for gate in request.statement.document["gates"]}["champion"]
+    assert (
+        len(entry["inputs"]) == 3
+    )  # the challenger's report, the champion and the champion's report
     before = request.statement.digest
     serve(scene, model(scene, 0.71))
     scene.in_force(scene.staging, gates=[COMPARE], approvals=[])
     request = reevaluate(request.number, by=scene.admin)
-    stated = {gate["gate"]: gate for gate in request.statement.document["gates"]}["champion"]
+    entry = {gate["gate"]: gate for gate in request.statement.document["gates"]}["champion"]
     assert request.statement.digest != before
-    assert stated["outcome"] == "pass"
+    assert entry["outcome"] == "pass"
 
 
-def test_metrics_of_mlflow_are_compared_too_and_slices_by_their_names(scene):
+def test_mlflow_metrics_and_slices_are_compared(scene):
     logged = [{"key": "auc", "value": 0.8}, {"key": "auc__age=young", "value": 0.7}]
     better = [{"key": "auc", "value": 0.82}, {"key": "auc__age=young", "value": 0.6}]
     serve(scene, model(scene, metrics=logged))
-    against = compare_in_environment(with_project(scene, model(scene, metrics=better)))
-    (whole,), (young,) = against.comparison.metrics, against.comparison.slices
+    result = compare_in_environment(with_project(scene, model(scene, metrics=better)))
+    (whole,), (young,) = result.comparison.metrics, result.comparison.slices
     assert whole.change is MetricChange.BETTER
     assert (young.slice, young.change) == ("age=young", MetricChange.WORSE)
     assert young.challenger.source == "MLflow run"
 
 
-def test_not_a_number_is_shown_as_such_and_blocks(scene):
+def test_nan_is_displayed_and_blocks(scene):
     serve(scene, model(scene, 0.8))
     nan = [{"key": "auc", "value": None, "said": "NaN"}]
     version = model(scene, metrics=nan)
@@ -207,7 +209,7 @@ def test_not_a_number_is_shown_as_such_and_blocks(scene):
     assert "is NaN in the MLflow run" in gate_of(request).detail
 
 
-def test_parameters_and_data_that_changed_are_named(scene):
+def test_changed_parameters_and_datasets_are_listed(scene):
     loans = {"name": "loans", "context": "training", "strength": "strong"}
     serve(
         scene,
@@ -230,7 +232,7 @@ def test_parameters_and_data_that_changed_are_named(scene):
     assert (data.change, data.old_digest, data.new_digest) == ("changed", "md5:1", "md5:2")
 
 
-def test_reproducibility_is_asked_of_what_mlflow_said(scene):
+def test_reproducibility_gate_reads_mlflow_record(scene):
     gate = {"name": "again", "applies_to": {"kinds": ["model"]}, "reproducibility": {}}
     version = model(scene, 0.8, git_commit="5d1c" * 10, git_dirty=True, parameters={"seed": "1"})
     request = asked(scene, version, gate)
@@ -240,22 +242,22 @@ def test_reproducibility_is_asked_of_what_mlflow_said(scene):
     assert "Commit the changes and train again." in result.satisfied_by
 
 
-def test_fairness_is_a_gate_of_its_own(scene):
+def test_fairness_gate_reads_fairness_report(scene):
     gate = {"name": "fair", "applies_to": {"kinds": ["model"]}, "fairness": {"min_n": 100}}
     fair = model(scene, slices=[("young", 0.4), ("old", 0.5)])
     unfair = model(scene, slices=[("young", 0.3), ("old", 0.5)])
     assert gate_of(asked(scene, fair, gate), "fair").outcome == "pass"
-    refused = gate_of(asked(scene, unfair, gate), "fair")
-    assert refused.outcome == "fail"
-    assert refused.evidence.kind == "fairness"
-    silent = gate_of(asked(scene, model(scene), gate), "fair")
-    assert (silent.outcome, silent.satisfied_by) == (
+    failed = gate_of(asked(scene, unfair, gate), "fair")
+    assert failed.outcome == "fail"
+    assert failed.evidence.kind == "fairness"
+    missing = gate_of(asked(scene, model(scene), gate), "fair")
+    assert (missing.outcome, missing.satisfied_by) == (
         "inconclusive",
         "Upload a fairness report for credit 1.5.0 as evidence of kind fairness.",
     )
 
 
-def test_a_report_without_a_verdict_is_read_where_the_policy_says_so(scene):
+def test_inconclusive_report_is_read_if_policy_allows(scene):
     gate = {
         "name": "drift",
         "evidence": "evidently",
@@ -285,17 +287,19 @@ def test_a_report_without_a_verdict_is_read_where_the_policy_says_so(scene):
     assert gate_of(again, "drift").outcome == "inconclusive"
 
 
-def test_the_number_of_queries_does_not_grow_with_the_models(scene, django_assert_num_queries):
+def test_query_count_does_not_grow_with_models(scene, django_assert_num_queries):
     versions = [model(scene, 0.8, artifact=f"model-{n}", parameters={"a": "1"}) for n in range(4)]
     with django_assert_num_queries(2):
-        known = load_version_data(versions, at=timezone.now())
+        version_data = load_version_data(versions, at=timezone.now())
     with django_assert_num_queries(0):
         for version in versions:
-            build_comparison_panel(compare_versions(known[version.pk], None, None, None), "staging")
+            build_comparison_panel(
+                compare_versions(version_data[version.pk], None, None, None), "staging"
+            )
 
 
 @pytest.mark.parametrize(
-    ("metric", "said", "direction"),
+    ("metric", "overrides", "direction"),
     [
         ("val_auc", {}, True),
         ("calibration.brier", {}, False),
@@ -303,8 +307,8 @@ def test_the_number_of_queries_does_not_grow_with_the_models(scene, django_asser
         ("auc", {"auc": False}, False),
     ],
 )
-def test_the_policy_says_which_direction_is_better_and_names_tell_the_rest(metric, said, direction):
-    assert get_metric_direction(metric, said) is direction
+def test_metric_direction_comes_from_policy_then_name(metric, overrides, direction):
+    assert get_metric_direction(metric, overrides) is direction
 
 
 def with_project(scene, version):
@@ -313,15 +317,15 @@ def with_project(scene, version):
 
 
 @pytest.mark.parametrize(
-    ("ours", "theirs", "answer"),
+    ("challenger", "champion", "expected"),
     [("a", "b", True), ("a", "a", False), ("a", "", False), ("", "b", False), ("", "", False)],
 )
-def test_measured_on_other_data_is_said_only_where_both_sides_name_it(ours, theirs, answer):
+def test_different_dataset_is_flagged_only_if_both_are_named(challenger, champion, expected):
     sides = [
         Measurement("auc", "", Decimal("0.8"), "MLflow run", dataset=dataset)
-        for dataset in (ours, theirs)
+        for dataset in (challenger, champion)
     ]
     line = MetricLine(
         metric="auc", slice="", challenger=sides[0], champion=sides[1], greater_is_better=True
     )
-    assert line.on_other_data is answer
+    assert line.on_other_data is expected

@@ -1,4 +1,4 @@
-"""What data changed since the champion: said only as far as the digests allow it."""
+"""Dataset changes since the champion, reported only as far as the digests prove them."""
 
 import json
 
@@ -22,17 +22,17 @@ ONE, TWO = "1" * 32, "2" * 32
 TABLE = "5fba94ed-9794-4965-ba6e-6ee3c0d22af9"
 
 
-def data(digest="", algorithm="", strength="none", *, name="loans", by="dvc.lock", **more):
+def data(digest="", algorithm="", strength="none", *, name="loans", by="dvc.lock", **options):
     pin = DatasetDigest(digest=digest, algorithm=algorithm, strength=strength, reported_by=by)
-    return Dataset(name=name, pins=(pin,), **more)
+    return Dataset(name=name, pins=(pin,), **options)
 
 
-def md5(value, **more):
-    return data(f"md5:{value}", "md5", "strong", **more)
+def md5(value, **options):
+    return data(f"md5:{value}", "md5", "strong", **options)
 
 
-def mlflow(value, **more):
-    return data(value, "mlflow", "weak", by="MLflow run", **more)
+def mlflow(value, **options):
+    return data(value, "mlflow", "weak", by="MLflow run", **options)
 
 
 def delta(version, table=TABLE):
@@ -56,12 +56,12 @@ def delta(version, table=TABLE):
         "same", "other", "weak-other", "weak-same", "old-none", "new-none", "version", "table", "unlike",
     ],
 )  # fmt: skip
-def test_digests_are_compared_only_with_those_made_alike(old, new, change, sentence):
+def test_only_digests_of_same_algorithm_are_compared(old, new, change, sentence):
     (line,) = compare_datasets([new], [old])
     assert (line.change, sentence in line.sentence) == (change, True), line.sentence
 
 
-def test_data_is_added_or_removed_only_where_the_other_side_says_what_it_used():
+def test_dataset_is_added_or_removed_only_if_other_version_lists_data():
     lines = compare_datasets([md5(ONE), md5(TWO, name="new")], [md5(ONE), md5(TWO, name="old")])
     assert {line.name: line.change for line in lines} == {
         "loans": "unchanged", "new": "added", "old": "removed",
@@ -73,7 +73,7 @@ def test_data_is_added_or_removed_only_where_the_other_side_says_what_it_used():
     assert lines[0].sentence == "This version's dvc.lock names no data, or there is none."
 
 
-def test_what_changed_comes_first_and_is_counted():
+def test_changes_are_sorted_first_and_counted():
     old = [md5(ONE, name="a"), md5(ONE, name="b"), mlflow("x", name="c")]
     new = [md5(ONE, name="a"), md5(TWO, name="b"), mlflow("x", name="c")]
     lines = compare_datasets(new, old)
@@ -81,20 +81,20 @@ def test_what_changed_comes_first_and_is_counted():
     assert summarize_dataset_changes(lines) == "1 changed, 1 cannot be said, 1 the same"
 
 
-def test_of_two_names_for_one_state_those_made_alike_are_compared():
+def test_dataset_with_two_digests_uses_the_comparable_one():
     both = Dataset(name="loans", pins=(*md5(TWO).pins, *mlflow("a").pins))
     (line,) = compare_datasets([both], [mlflow("a")])
     assert (line.change, line.old_digest, line.new_digest) == ("unknown", "a", "a")
 
 
-def test_thousands_of_data_sets_are_compared_at_once():
+def test_thousands_of_datasets_are_compared():
     old = [md5(f"{n:032}", name=f"d{n}") for n in range(2000)]
     new = [md5(f"{n + n % 2:032}", name=f"d{n}") for n in range(2000)]
     assert summarize_dataset_changes(compare_datasets(new, old)) == "1000 changed, 1000 the same"
 
 
-def test_of_several_of_one_name_those_in_the_same_state_are_the_same():
-    """MLflow calls every data set without a name "dataset"."""
+def test_datasets_with_same_name_are_matched_by_digest():
+    """MLflow names every unnamed dataset "dataset"."""
     old = [mlflow("a", name="dataset"), md5(ONE, name="dataset", by="MLflow run")]
     new = [md5(ONE, name="dataset", by="MLflow run"), mlflow("b", name="dataset")]
     assert {line.new_digest: line.change for line in compare_datasets(new, old)} == {
@@ -103,16 +103,17 @@ def test_of_several_of_one_name_those_in_the_same_state_are_the_same():
     }
 
 
-def test_two_inputs_of_a_run_that_are_called_alike_are_two(scene):
+def test_run_inputs_with_same_name_stay_separate(scene):
     rows = [
         {"name": "dataset", "digest": "0badc0de", "strength": "weak"},
         {"name": "dataset", "digest": ONE, "strength": "strong"},
     ]
     version = model(scene, datasets=rows, git_commit="5d1c" * 10)
-    known = load_version_data([version], at=None)[version.pk]
-    assert [each.strongest.digest for each in known.datasets] == ["0badc0de", ONE]
+    version_data = load_version_data([version], at=None)[version.pk]
+    assert [dataset.strongest.digest for dataset in version_data.datasets] == ["0badc0de", ONE]
     checks = {
-        each.name: each.outcome for each in run_checklist(known.provenance, ReproducibilityCheck())
+        check.name: check.outcome
+        for check in run_checklist(version_data.provenance, ReproducibilityCheck())
     }
     assert checks["dataset"] == "fail"
 
@@ -131,30 +132,30 @@ def run(digest, source="s3://lake/data/loans.parquet"):
     }  # fmt: skip
 
 
-def with_lock(scene, digest, md5, **more):
-    version = model(scene, datasets=[run(digest, **more)])
+def with_lock(scene, digest, md5, **options):
+    version = model(scene, datasets=[run(digest, **options)])
     scene.evidence(version, lock(md5), kind="dvc")
     return version
 
 
-def test_a_lock_says_what_the_run_cannot(scene):
-    """MLflow's own digest is the same on both sides and proves nothing; the lock's is not the same."""
+def test_dvc_lock_detects_change_that_mlflow_digest_misses(scene):
+    """MLflow's weak digest is equal on both sides, but the digests in dvc.lock differ."""
     serve(scene, with_lock(scene, "0badc0de", ONE))
     version = with_lock(scene, "0badc0de", TWO)
-    against = compare_in_environment(with_project(scene, version))
-    (line,) = against.comparison.data
+    result = compare_in_environment(with_project(scene, version))
+    (line,) = result.comparison.data
     assert (line.name, line.change, line.sentence) == ("loans", "changed", "Another MD5.")
     assert line.new_said_by == "dvc.lock"
-    assert against.panel.data_summary == "1 changed"
-    assert against.panel.data_title == (
+    assert result.panel.data_summary == "1 changed"
+    assert result.panel.data_title == (
         "What data changed since credit 1.1.0, which serves in staging"
     )
-    (row,) = against.panel.data
+    (row,) = result.panel.data
     assert (row.old, row.new) == ("md5:111111111111…", "md5:222222222222…")
     assert row.new_detail == "shows every accident, but no forgery: it is an MD5, by the dvc.lock"
 
 
-def test_a_lock_about_another_file_is_another_data_set(scene):
+def test_dvc_lock_for_another_file_is_separate_dataset(scene):
     version = with_lock(scene, "0badc0de", ONE, source="s3://lake/other.parquet")
     comparison = compare_in_environment(with_project(scene, version)).comparison
     assert [line.name for line in comparison.data] == ["loans", "data/loans.parquet"]
@@ -163,21 +164,21 @@ def test_a_lock_about_another_file_is_another_data_set(scene):
     ).data
 
 
-def test_the_checklist_believes_the_best_digest_and_people_sign_the_lock(scene):
+def test_checklist_uses_strongest_digest_and_includes_lock_in_inputs(scene):
     version = with_lock(scene, "0badc0de", ONE)
-    known = compare_in_environment(with_project(scene, version)).comparison.challenger
+    version_data = compare_in_environment(with_project(scene, version)).comparison.challenger
     (dataset,) = (
-        each
-        for each in run_checklist(known.provenance, ReproducibilityCheck())
-        if each.name == "dataset"
+        check
+        for check in run_checklist(version_data.provenance, ReproducibilityCheck())
+        if check.name == "dataset"
     )
     assert dataset.outcome == "pass"
-    (report,) = known.data
-    assert f"sha256:{report.sha256}" in known.provenance_inputs
-    assert f"sha256:{report.sha256}" not in known.inputs
+    (report,) = version_data.data
+    assert f"sha256:{report.sha256}" in version_data.provenance_inputs
+    assert f"sha256:{report.sha256}" not in version_data.inputs
 
 
-def test_the_page_of_a_report_names_its_data_with_their_digests(scene):
+def test_report_page_lists_datasets_with_digests(scene):
     version = model(scene)
     text = lock(ONE) + b"    - path: raw_loans.csv\n    - path: old.csv\n      md5: " + TWO.encode()
     report = build_report_display(scene.evidence(version, text + b"\n", kind="dvc"))

@@ -1,4 +1,4 @@
-"""Approval rules that nobody could satisfy are refused when the policy is saved."""
+"""Unsatisfiable approval rules are rejected when the policy is saved."""
 
 import pytest
 
@@ -16,51 +16,51 @@ def with_rules(*rules):
     return {**SMALLEST, "approvals": list(rules)}
 
 
-def only(document):
-    found = problems(document)
-    assert len(found) == 1, found
-    return found[0]
+def only_problem(document):
+    errors = problems(document)
+    assert len(errors) == 1, errors
+    return errors[0]
 
 
 @pytest.mark.parametrize("name", ["name", "required"])
-def test_a_rule_names_itself_and_how_many(name):
+def test_name_and_required_are_mandatory(name):
     rule = {"name": "r", "roles": ["security"], "required": 1}
     del rule[name]
-    assert only(with_rules(rule)).path == f"$.approvals[0].{name}"
+    assert only_problem(with_rules(rule)).path == f"$.approvals[0].{name}"
 
 
 @pytest.mark.parametrize("required", [0, -1, 21, 1.5, "1", True, None])
-def test_a_rule_needs_at_least_one_person(required):
+def test_required_must_be_integer_in_range(required):
     rule = {"name": "r", "roles": ["security"], "required": required}
-    assert only(with_rules(rule)).path == "$.approvals[0].required"
+    assert only_problem(with_rules(rule)).path == "$.approvals[0].required"
 
 
-def test_a_rule_without_anybody_is_refused():
-    for nobody in ({}, {"roles": []}, {"roles": [], "teams": [], "users": []}):
-        problem = only(with_rules({"name": "r", "required": 1, **nobody}))
-        assert problem.sentence == "Nobody may sign for r: name roles, teams or users."
+def test_rule_without_approvers_is_rejected():
+    for approvers in ({}, {"roles": []}, {"roles": [], "teams": [], "users": []}):
+        problem = only_problem(with_rules({"name": "r", "required": 1, **approvers}))
+        assert problem.sentence == "The rule r has no approvers. Specify roles, teams or users."
 
 
-def test_an_unknown_role_is_refused():
-    problem = only(with_rules({"name": "r", "roles": ["secruity"], "required": 1}))
+def test_unknown_role_is_rejected():
+    problem = only_problem(with_rules({"name": "r", "roles": ["secruity"], "required": 1}))
     assert problem == PolicyProblem(
         "$.approvals[0].roles[0]", "There is no role secruity; did you mean security?"
     )
 
 
-def test_more_signatures_than_named_people_are_refused():
-    problem = only(with_rules({"name": "r", "users": ["ann"], "required": 2}))
+def test_requiring_more_approvals_than_named_users_is_rejected():
+    problem = only_problem(with_rules({"name": "r", "users": ["ann"], "required": 2}))
     assert problem == PolicyProblem(
         "$.approvals[0].required", "Rule r needs 2 people, but only one person may sign it."
     )
 
 
-def test_named_people_with_a_team_beside_them_may_become_enough():
+def test_rule_with_team_can_require_more_than_named_users():
     rule = {"name": "r", "users": ["ann"], "teams": ["ops"], "required": 2}
     assert problems(with_rules(rule)) == []
 
 
-def test_rules_that_compete_for_the_same_named_people_are_refused():
+def test_rules_competing_for_same_users_are_rejected():
     rules = [
         {"name": "a", "users": ["ann", "bob"], "required": 1},
         {"name": "b", "users": ["bob", "ann"], "required": 1},
@@ -68,7 +68,7 @@ def test_rules_that_compete_for_the_same_named_people_are_refused():
         {"name": "d", "users": ["dan"], "required": 1},
     ]
     assert problems(with_rules(*rules[:2])) == []
-    problem = only(with_rules(*rules))
+    problem = only_problem(with_rules(*rules))
     assert problem.path == "$.approvals"
     assert problem.sentence == (
         "Rules a, b and c together need 3 different people, but only 2 people may sign them;"
@@ -76,6 +76,6 @@ def test_rules_that_compete_for_the_same_named_people_are_refused():
     )
 
 
-def test_users_only_rules_of_one_name_are_refused_for_the_name():
+def test_duplicate_rule_name_is_reported():
     rule = {"name": "a", "users": ["ann"], "required": 1}
-    assert "used twice" in only(with_rules(rule, rule)).sentence
+    assert "used twice" in only_problem(with_rules(rule, rule)).sentence

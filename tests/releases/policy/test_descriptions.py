@@ -1,4 +1,4 @@
-"""A policy's document as people read it."""
+"""Human-readable descriptions of a policy document."""
 
 import pytest
 
@@ -24,7 +24,7 @@ def gate(**changes):
 
 
 @pytest.mark.parametrize(
-    ("changes", "said"),
+    ("changes", "expected"),
     [
         (
             {},
@@ -40,30 +40,30 @@ def gate(**changes):
         ({"max_age_hours": 1}, "at most 1 hour old"),
         ({"max_age_hours": 36}, "at most 36 hours old"),
         ({"max_age_hours": 24}, "at most 1 day old"),
-        ({"on_fail": "warn"}, "A definite no only warns."),
+        ({"on_fail": "warn"}, "A failure only produces a warning."),
         ({"evidence": None, "expression": "item.kind == 'image'"}, "Reads no report."),
     ],
 )
-def test_a_gate_says_what_it_reads_and_about_what(changes, said):
+def test_gate_description_includes_scope_and_evidence(changes, expected):
     [section] = describe_gates(policy(gates=[gate(**changes)]))
-    assert said in " ".join(section.sentences)
+    assert expected in " ".join(section.sentences)
 
 
 @pytest.mark.parametrize(
-    ("changes", "said"),
+    ("changes", "expected"),
     [
         ({"satisfied_by": "Run the suite."}, "Run the suite."),
-        ({}, "Upload a JUnit report for which the rule holds."),
-        ({"evidence": None}, "Only an item for which the rule holds satisfies this gate."),
+        ({}, "Upload a JUnit report that satisfies the rule."),
+        ({"evidence": None}, "The item must satisfy the rule."),
     ],
 )
-def test_a_gate_says_what_would_satisfy_it(changes, said):
+def test_gate_description_includes_remedy(changes, expected):
     [section] = describe_gates(policy(gates=[gate(**changes)]))
-    assert section.remedy == said
+    assert section.remedy == expected
 
 
 @pytest.mark.parametrize(
-    ("who", "said"),
+    ("who", "expected"),
     [
         ({"required": 1, "roles": ["security"]}, "1 person with the role security."),
         (
@@ -72,16 +72,16 @@ def test_a_gate_says_what_would_satisfy_it(changes, said):
         ),
     ],
 )
-def test_a_rule_says_how_many_of_whom(who, said):
+def test_approval_rule_description_includes_count_and_approvers(who, expected):
     [section] = describe_approval_rules(policy(approvals=[{"name": "rule", **who}]))
-    assert section.sentences == (said,)
+    assert section.sentences == (expected,)
 
 
-def test_requirements_and_durations_are_sentences():
-    said = describe_promotion_requirements(
+def test_promotion_requirements_and_durations_are_described():
+    descriptions = describe_promotion_requirements(
         policy(requires={"verified_in": ["staging"], "soak_hours": 48})
     )
-    assert said == [
+    assert descriptions == [
         "The same release was deployed to staging and verified there.",
         "It has run there for 2 days.",
     ]
@@ -93,27 +93,27 @@ def test_requirements_and_durations_are_sentences():
             request_ttl_hours=72,
         )
     )
-    assert "whoever holds the role may sign nevertheless" in duties[1]
+    assert "Approval is allowed even if the author" in duties[1]
     assert duties[2:] == [
-        "An approval runs out after 5 hours.",
+        "An approval expires after 5 hours.",
         "A change request that is not approved expires after 3 days.",
     ]
 
 
-def test_a_document_is_laid_out_in_the_order_in_which_people_write():
+def test_policy_fields_are_ordered_for_display():
     stored = {"gates": [{"expression": "true", "name": "a"}], "zzz": 1, "schema": "s"}
     assert list(order_policy_fields(stored)) == ["schema", "gates", "zzz"]
     assert list(order_policy_fields(stored)["gates"][0]) == ["name", "expression"]
 
 
-def test_a_comparison_names_what_is_new_gone_changed_and_the_same():
+def test_diff_lists_added_removed_changed_and_unchanged_sections():
     old = policy(gates=[gate(), gate(name="gone")], description="Before")
     new = policy(gates=[gate(max_age_hours=24), gate(name="new")])
-    changes = {(one.kind, one.name): one.change for one in diff_policies(old, new)}
+    changes = {(section.kind, section.name): section.change for section in diff_policies(old, new)}
     assert changes == {
         ("Gate", "tests"): "changed",
         ("Gate", "new"): "added",
         ("Gate", "gone"): "removed",
-        ("Rules about people", "Separation of duties"): "unchanged",
+        ("Approver restrictions", "Separation of duties"): "unchanged",
         ("Text", "Description"): "removed",
     }

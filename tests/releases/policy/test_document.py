@@ -1,4 +1,4 @@
-"""What a policy document may say, and what is refused before anybody waits for it."""
+"""Validation and parsing of policy documents."""
 
 import copy
 import json
@@ -50,26 +50,26 @@ FULL = {
 SMALLEST = {"schema": "gatehouse.policy/v1", "gates": [], "approvals": []}
 
 
-def problems(document, **more):
-    return validate(document, known_roles=ROLES, known_evidence_kinds=KINDS, **more)
+def problems(document, **options):
+    return validate(document, known_roles=ROLES, known_evidence_kinds=KINDS, **options)
 
 
 def with_gate(**gate):
     return {**SMALLEST, "gates": [{"name": "g", "expression": "true", **gate}]}
 
 
-def only(document):
-    found = problems(document)
-    assert len(found) == 1, found
-    return found[0]
+def only_problem(document):
+    errors = problems(document)
+    assert len(errors) == 1, errors
+    return errors[0]
 
 
-def test_the_smallest_and_the_full_document_are_accepted():
+def test_minimal_and_full_documents_are_valid():
     assert problems(SMALLEST) == []
     assert problems(FULL) == []
 
 
-def test_a_document_becomes_a_typed_policy():
+def test_document_is_parsed_into_policy():
     assert Policy.from_document(FULL) == Policy(
         gates=(
             Gate(
@@ -95,7 +95,7 @@ def test_a_document_becomes_a_typed_policy():
     )
 
 
-def test_what_is_left_out_is_strict():
+def test_defaults_are_strict():
     policy = Policy.from_document(SMALLEST)
     assert policy.unknown_authors is UnknownAuthors.BLOCK
     gate = Policy.from_document(with_gate()).gates[0]
@@ -103,17 +103,17 @@ def test_what_is_left_out_is_strict():
     assert gate.applies_to == AppliesTo()
 
 
-def test_another_schema_is_never_half_understood():
+def test_unknown_schema_version_is_rejected():
     with pytest.raises(ValueError, match=r"no gatehouse\.policy/v1"):
         Policy.from_document({**SMALLEST, "schema": "gatehouse.policy/v2"})
 
 
-def test_an_accepted_document_has_a_digest():
+def test_valid_document_has_digest():
     assert canonical_digest(FULL).startswith("sha256:")
 
 
 @pytest.mark.parametrize(
-    ("change", "path", "words"),
+    ("change", "path", "message"),
     [
         ({"schema": "v2"}, "$.schema", '"v2" must be gatehouse.policy/v1.'),
         ({"gatez": []}, "$.gatez", "did you mean gates?"),
@@ -131,7 +131,7 @@ def test_an_accepted_document_has_a_digest():
         (
             {"separation_of_duties": {"sealer_may_approve": True}},
             "$.separation_of_duties.sealer_may_approve",
-            "not configurable",
+            "cannot be configured",
         ),
         (
             {"separation_of_duties": {"unknown_authors": "warn"}},
@@ -140,17 +140,21 @@ def test_an_accepted_document_has_a_digest():
         ),
         ({"requires": {"verified_in": ["Staging"]}}, "$.requires.verified_in[0]", "is no name"),
         ({"requires": {"verified_in": ["a", "a"]}}, "$.requires.verified_in", "twice"),
-        ({"requires": {"soak_hours": 2}}, "$.requires.soak_hours", "Name in verified_in"),
+        (
+            {"requires": {"soak_hours": 2}},
+            "$.requires.soak_hours",
+            "soak_hours requires verified_in",
+        ),
     ],
 )
-def test_what_is_wrong_is_named_with_its_path(change, path, words):
-    found = [one for one in problems({**SMALLEST, **change}) if one.path == path]
-    assert found
-    assert words in found[0].sentence
+def test_problem_is_reported_with_path(change, path, message):
+    errors = [error for error in problems({**SMALLEST, **change}) if error.path == path]
+    assert errors
+    assert message in errors[0].sentence
 
 
 @pytest.mark.parametrize(
-    ("gate", "path", "words"),
+    ("gate", "path", "message"),
     [
         ({"name": "Not A Name"}, "name", "is no name"),
         ({"name": ""}, "name", "is no name"),
@@ -161,7 +165,7 @@ def test_what_is_wrong_is_named_with_its_path(change, path, words):
         ({"applies_to": {"kind": ["image"]}}, "applies_to.kind", "did you mean kinds?"),
         ({"evidence": "juint"}, "evidence", "did you mean junit?"),
         ({"evidence": "zzz"}, "evidence", "known: junit, metrics, sarif."),
-        ({"evidence": 7}, "evidence", "no kind of evidence"),
+        ({"evidence": 7}, "evidence", "is not a valid evidence kind"),
         ({"on_fail": "ignore"}, "on_fail", "not one of block, warn"),
         ({"max_age_hours": 24}, "max_age_hours", "reads no evidence"),
         ({"expression": ""}, "expression", "must not be empty"),
@@ -171,41 +175,41 @@ def test_what_is_wrong_is_named_with_its_path(change, path, words):
         ({"expression": "false"}, "expression", "never true"),
         ({"expression": "1 / 0 == 1.0"}, "expression", "decimal point"),
         ({"expression": "1.0 / 0 == 1.0"}, "expression", "never true"),
-        ({"expression": "evidence.x > 1"}, "expression", "names no kind of evidence"),
+        ({"expression": "evidence.x > 1"}, "expression", "specifies no evidence kind"),
         ({"expression": "item.colour == 'red'"}, "expression", "item has no colour; it has art"),
         ({"expression": "release.name == ''"}, "expression", "release has no name"),
         ({"expression": "environment.x"}, "expression", "environment has no x"),
         ({"expression": "item.version == '\0'"}, "expression", "control character"),
     ],
 )
-def test_a_gate_nobody_could_pass_is_refused(gate, path, words):
-    problem = only(with_gate(**gate))
+def test_invalid_gate_is_rejected(gate, path, message):
+    problem = only_problem(with_gate(**gate))
     assert problem.path == f"$.gates[0].{path}"
-    assert words in problem.sentence
+    assert message in problem.sentence
 
 
-def test_an_expression_may_have_several_lines():
+def test_expression_can_span_lines():
     assert problems(with_gate(expression="item.kind == 'image'\n\t&& true // why not")) == []
 
 
 @pytest.mark.parametrize("missing", ["schema", "gates", "approvals"])
-def test_gates_and_approvals_are_said_even_when_there_are_none(missing):
+def test_schema_gates_and_approvals_are_required(missing):
     document = {name: value for name, value in SMALLEST.items() if name != missing}
-    assert only(document) == PolicyProblem(f"$.{missing}", f"{missing} is missing.")
+    assert only_problem(document) == PolicyProblem(f"$.{missing}", f"{missing} is missing.")
 
 
-@pytest.mark.parametrize("what", ["gates", "approvals"])
-def test_a_name_is_used_once(what):
+@pytest.mark.parametrize("section", ["gates", "approvals"])
+def test_duplicate_name_is_rejected(section):
     twice = copy.deepcopy(FULL)
-    twice[what].append(twice[what][0])
-    assert only(twice) == PolicyProblem(
-        f"$.{what}[2].name", f"The name {FULL[what][0]['name']} is used twice."
+    twice[section].append(twice[section][0])
+    assert only_problem(twice) == PolicyProblem(
+        f"$.{section}[2].name", f"The name {FULL[section][0]['name']} is used twice."
     )
 
 
 @pytest.mark.parametrize("document", [None, [], "x", 7, True])
-def test_a_policy_is_an_object(document):
-    assert only(document) == PolicyProblem("$", "A policy is a JSON object.")
+def test_policy_must_be_an_object(document):
+    assert only_problem(document) == PolicyProblem("$", "A policy must be a JSON object.")
 
 
 @pytest.mark.parametrize(
@@ -217,16 +221,16 @@ def test_a_policy_is_an_object(document):
         ({**SMALLEST, "approval_ttl_hours": 2**60}, "$.approval_ttl_hours"),
     ],
 )
-def test_what_has_no_canonical_form_is_refused(document, path):
-    problem = only(document)
+def test_value_without_canonical_json_is_rejected(document, path):
+    problem = only_problem(document)
     assert problem.path == path
     assert problem.sentence.startswith("The value ")
 
 
-def test_several_problems_are_told_at_once():
+def test_all_problems_are_reported_together():
     document = with_gate(expression="evidence.x > 1")
     document["approvals"] = [{"name": "r", "roles": ["nobody"], "required": 1}]
-    assert [one.path for one in problems(document)] == [
+    assert [error.path for error in problems(document)] == [
         "$.gates[0].expression",
         "$.approvals[0].roles[0]",
     ]
@@ -239,7 +243,7 @@ def test_evidence_kinds_are_checked_only_when_known():
     assert problems(document)
 
 
-def test_the_schema_is_a_schema_and_every_complaint_has_a_sentence():
+def test_schema_is_valid_and_every_keyword_has_a_message():
     Draft202012Validator.check_schema(policy_schema())
     structure = {"$ref", "properties", "items", "additionalProperties", "required"}
     notes = {"$schema", "$id", "$defs", "title", "description"}
@@ -276,11 +280,11 @@ values = st.recursive(
 
 
 @given(st.sampled_from(sorted(FULL)), values)
-def test_no_document_breaks_the_check_and_what_passes_can_be_read(name, value):
+def test_validation_handles_arbitrary_documents(name, value):
     document = json.loads(json.dumps(FULL)) | {name: value}
-    found = problems(document)
-    if not found:
+    errors = problems(document)
+    if not errors:
         Policy.from_document(document)
-    for problem in found:
+    for problem in errors:
         assert problem.path.startswith("$")
         assert problem.sentence.strip()

@@ -41,24 +41,24 @@ def test_there_are_three_examples():
 
 
 @pytest.mark.parametrize("document", EXAMPLES)
-def test_an_example_may_be_published(document):
+def test_example_is_valid(document):
     roles = {role.slug for role in BUILT_IN_ROLES}
     kinds = {"junit", "metrics", "sarif"}
     assert validate(document, known_roles=roles, known_evidence_kinds=kinds) == []
 
 
 @pytest.mark.parametrize("document", EXAMPLES)
-def test_an_example_lets_a_good_release_through_and_a_silent_one_not(document):
+def test_example_passes_good_release_and_blocks_missing_evidence(document):
     context = GateContext("payments", "1", "production", "production")
     for gate in Policy.from_document(document).gates:
-        seen = GateReport(gate.evidence, EvidenceOutcome.PASS, FACTS[gate.evidence], NOW)
-        good = evaluate_for_items(gate, [(item, seen) for item in ITEMS], context, NOW)
-        silent = evaluate_for_items(gate, [(item, None) for item in ITEMS], context, NOW)
+        report = GateReport(gate.evidence, EvidenceOutcome.PASS, FACTS[gate.evidence], NOW)
+        good = evaluate_for_items(gate, [(item, report) for item in ITEMS], context, NOW)
+        missing = evaluate_for_items(gate, [(item, None) for item in ITEMS], context, NOW)
         assert good.outcome is GateVerdict.PASS, good.message
-        assert silent.outcome is GateVerdict.INCONCLUSIVE
+        assert missing.outcome is GateVerdict.INCONCLUSIVE
 
 
-def test_the_useful_expressions_are_rules():
+def test_example_expressions_compile():
     table = REFERENCE.split("### Example expressions")[1].split("\n\n")[1]
     rules = [match.replace("\\|", "|") for match in re.findall(r"\| `(.*?)`(?: \||,)", table)]
     assert len(rules) == 7

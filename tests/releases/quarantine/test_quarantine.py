@@ -1,4 +1,4 @@
-"""What was found to be bad is barred wherever its content is, until somebody lifts the bar."""
+"""A quarantine blocks the content under any name until the quarantine is removed."""
 
 import pytest
 from django.db import connection
@@ -16,10 +16,10 @@ from releases.actions.remove_quarantine import remove_quarantine
 from releases.errors import AlreadyQuarantined, QuarantineAlreadyRemoved, Quarantined
 from tests.releases.scenario import in_an_hour
 
-WHY = "It charges cards twice."
+REASON = "It charges cards twice."
 
 
-def again(request):
+def refresh(request):
     reevaluate(request.number, by=get_system_user())
     request.refresh_from_db()
     return request
@@ -27,57 +27,57 @@ def again(request):
 
 @pytest.fixture
 def free(scene):
-    """Nobody has to sign for staging."""
+    """The scenario with a staging policy that requires no approvals."""
     scene.in_force(approvals=[])
     return scene
 
 
-def test_a_queued_request_for_a_barred_release_stops_with_the_reason(free):
+def test_quarantine_blocks_queued_request_with_reason(free):
     request = free.request()
     assert request.state == "queued"
-    add_quarantine(request.release, reason=WHY, by=free.priya)
-    request = again(request)
+    add_quarantine(request.release, reason=REASON, by=free.priya)
+    request = refresh(request)
     assert request.state == "blocked"
-    assert request.blocking == [f"Release {request.release.version} is barred: {WHY}"]
+    assert request.blocking == [f"Release {request.release.version} is quarantined: {REASON}"]
 
 
-def test_a_scheduled_request_does_not_begin_at_its_hour(free):
+def test_quarantine_blocks_scheduled_request(free):
     request = free.request(not_before=in_an_hour())
-    add_quarantine(request.release, reason=WHY, by=free.priya)
-    assert again(request).state == "blocked"
+    add_quarantine(request.release, reason=REASON, by=free.priya)
+    assert refresh(request).state == "blocked"
 
 
 @pytest.mark.parametrize("kind", ["promotion", "emergency"])
-def test_nobody_asks_for_a_barred_release(free, kind):
+def test_quarantined_release_cannot_be_requested(free, kind):
     release = free.release()
-    add_quarantine(release, reason=WHY, by=free.priya)
-    with pytest.raises(Quarantined, match=WHY):
+    add_quarantine(release, reason=REASON, by=free.priya)
+    with pytest.raises(Quarantined, match=REASON):
         free.request(release, kind=kind)
 
 
-def test_a_release_that_contains_a_barred_version_is_barred_too(free):
+def test_release_containing_quarantined_version_is_blocked(free):
     bad, good = free.version("payments-api"), free.version("payments-worker")
     before = free.request(free.release(bad, good))
-    add_quarantine(bad, reason=WHY, by=free.priya)
-    assert again(before).blocking == [f"{bad} is barred: {WHY}"]
+    add_quarantine(bad, reason=REASON, by=free.priya)
+    assert refresh(before).blocking == [f"{bad} is quarantined: {REASON}"]
     with pytest.raises(Quarantined):
         free.request(free.release(bad))
     assert free.request(free.release(good)).state == "queued"
 
 
-def test_the_same_bytes_under_another_name_are_barred_too(free):
+def test_quarantine_applies_to_same_digest_under_new_label(free):
     bad = free.version()
-    add_quarantine(bad, reason=WHY, by=free.priya)
-    again_built = ArtifactVersion.objects.create(
+    add_quarantine(bad, reason=REASON, by=free.priya)
+    relabeled = ArtifactVersion.objects.create(
         artifact=bad.artifact, version="9.9.9", digest=bad.digest, registered_by=free.ci
     )
-    with pytest.raises(Quarantined, match=f"payments-api 9.9.9 is barred, as {bad}: {WHY}"):
-        free.request(free.release(again_built))
+    with pytest.raises(Quarantined, match=f"payments-api 9.9.9 is barred, as {bad}: {REASON}"):
+        free.request(free.release(relabeled))
 
 
-def test_the_same_content_sealed_under_another_version_is_barred_too(free):
+def test_quarantine_applies_to_release_with_same_content(free):
     release = free.release()
-    add_quarantine(release, reason=WHY, by=free.priya)
+    add_quarantine(release, reason=REASON, by=free.priya)
     ids = list(release.artifact_versions.values_list("pk", flat=True))
     twin = create_release(free.project, version="2026.99", artifact_versions=ids, by=free.ci)
     with pytest.raises(
@@ -86,7 +86,7 @@ def test_the_same_content_sealed_under_another_version_is_barred_too(free):
         free.request(twin)
 
 
-def test_nobody_rolls_back_to_what_is_barred(free):
+def test_cannot_roll_back_to_quarantined_release(free):
     from releases.workflow.transitions import mark_deployed, mark_deploying, mark_verifying  # noqa: PLC0415 -- what a worker does
 
     first, second = free.request(), free.request()
@@ -94,90 +94,90 @@ def test_nobody_rolls_back_to_what_is_barred(free):
         for step in (mark_deploying, mark_verifying):
             step(request, by=get_system_user())
         mark_deployed(request, by=get_system_user(), what="it runs")
-    add_quarantine(first.release, reason=WHY, by=free.priya)
+    add_quarantine(first.release, reason=REASON, by=free.priya)
     with pytest.raises(Quarantined):
         free.request(first.release, kind="rollback")
 
 
-def test_a_lifted_bar_lets_go_on_what_nobody_signed_before(free):
+def test_removing_quarantine_queues_request_without_approval_rules(free):
     request = free.request()
-    barred = add_quarantine(request.release, reason=WHY, by=free.priya)
-    again(request)
-    remove_quarantine(barred, reason="It was another service.", by=free.sofia)
-    assert again(request).state == "queued"
+    quarantine = add_quarantine(request.release, reason=REASON, by=free.priya)
+    refresh(request)
+    remove_quarantine(quarantine, reason="It was another service.", by=free.sofia)
+    assert refresh(request).state == "queued"
 
 
-def test_who_signed_before_a_bar_signs_again_after_it_was_lifted(scene):
+def test_approvals_must_be_renewed_after_quarantine(scene):
     scene.in_force()
     request = scene.request()
     for person in (scene.tom, scene.sofia):
         approve(request.number, statement_digest=request.statement.digest, by=person)
     request.refresh_from_db()
     assert request.state == "queued"
-    barred = add_quarantine(request.release, reason=WHY, by=scene.priya)
-    remove_quarantine(barred, reason="It was another service.", by=scene.priya)
-    request = again(request)
+    quarantine = add_quarantine(request.release, reason=REASON, by=scene.priya)
+    remove_quarantine(quarantine, reason="It was another service.", by=scene.priya)
+    request = refresh(request)
     assert request.state == "awaiting_approval"
-    assert "a bar that was lifted" in request.approvals.first().void_reason
-    assert any("was barred" in notice for notice in request.notices)
+    assert "the quarantine history" in request.approvals.first().void_reason
+    assert any("was quarantined" in notice for notice in request.notices)
 
 
-def test_the_log_says_who_barred_what_and_holds_no_reason_in_its_entries(free):
+def test_quarantine_events_keep_reason_out_of_signed_entry(free):
     request = free.request()
-    barred = add_quarantine(request.release, reason=WHY, by=free.priya)
-    again(request)
-    remove_quarantine(barred, reason="It was another service.", by=free.sofia)
+    quarantine = add_quarantine(request.release, reason=REASON, by=free.priya)
+    refresh(request)
+    remove_quarantine(quarantine, reason="It was another service.", by=free.sofia)
     events = Event.objects.filter(type__in=["releases.barred", "releases.bar_lifted"])
     name = f"release {request.release.version}"
     assert [event.sentence for event in attach_descriptions(events.order_by("pk"))] == [
-        f"Priya barred {name}: {WHY}",
-        f"Sofia lifted the bar on {name}: It was another service.",
+        f"Priya quarantined {name}: {REASON}",
+        f"Sofia removed the quarantine on {name}: It was another service.",
     ]
-    assert not any(WHY.encode() in bytes(event.entry) for event in Event.objects.all())
+    assert not any(REASON.encode() in bytes(event.entry) for event in Event.objects.all())
 
 
-def test_who_may_not_bar_neither_bars_nor_lifts(free):
+def test_adding_and_removing_quarantine_require_permission(free):
     release = free.release()
-    with pytest.raises(NotPermitted, match="bar what was found to be bad"):
-        add_quarantine(release, reason=WHY, by=free.dana)
-    barred = add_quarantine(release, reason=WHY, by=free.priya)
+    with pytest.raises(NotPermitted, match="quarantine releases and versions"):
+        add_quarantine(release, reason=REASON, by=free.dana)
+    quarantine = add_quarantine(release, reason=REASON, by=free.priya)
     with pytest.raises(NotPermitted):
-        remove_quarantine(barred, reason="No.", by=free.dana)
-    with pytest.raises(NotPermitted, match="in every project"):
-        add_quarantine(release, reason=WHY, everywhere=True, by=free.priya)
+        remove_quarantine(quarantine, reason="No.", by=free.dana)
+    with pytest.raises(NotPermitted, match="in all projects"):
+        add_quarantine(release, reason=REASON, everywhere=True, by=free.priya)
 
 
 @pytest.mark.parametrize("reason", ["", "  ", "x" * 2001, "a\x00b", 3])
-def test_a_bar_needs_a_reason(free, reason):
-    with pytest.raises(InvalidInput) as refused:
+def test_quarantine_requires_reason(free, reason):
+    with pytest.raises(InvalidInput) as error:
         add_quarantine(free.release(), reason=reason, by=free.priya)
-    assert list(refused.value.fields) == ["reason"]
+    assert list(error.value.fields) == ["reason"]
 
 
-def test_what_is_barred_is_barred_once_and_lifted_once(free):
+def test_quarantine_cannot_be_added_or_removed_twice(free):
     release = free.release()
-    barred = add_quarantine(release, reason=WHY, by=free.priya)
+    quarantine = add_quarantine(release, reason=REASON, by=free.priya)
     with pytest.raises(AlreadyQuarantined):
         add_quarantine(release, reason="Again.", by=free.priya)
-    remove_quarantine(barred, reason="Mended.", by=free.priya)
+    remove_quarantine(quarantine, reason="Fixed.", by=free.priya)
     with pytest.raises(QuarantineAlreadyRemoved):
-        remove_quarantine(barred, reason="Mended.", by=free.priya)
-    assert add_quarantine(release, reason="Not mended.", by=free.priya).lifted_at is None
+        remove_quarantine(quarantine, reason="Fixed.", by=free.priya)
+    assert add_quarantine(release, reason="Not fixed.", by=free.priya).lifted_at is None
 
 
-def test_a_bar_everywhere_holds_in_other_projects_and_one_of_a_project_does_not(free):
+def test_only_global_quarantine_applies_to_other_projects(free):
     from tests import factories  # noqa: PLC0415 -- needs Django
 
     lending = factories.project("lending")
-    here = free.version()
-    there = factories.version(lending, "payments-api", digest=here.digest)
-    add_quarantine(here, reason=WHY, by=free.priya)
-    assert not Bar.objects.active().for_digests([there.digest], lending.pk).exists()
-    add_quarantine(here, reason=WHY, everywhere=True, by=free.admin)
-    assert Bar.objects.active().for_digests([there.digest], lending.pk).exists()
+    version = free.version()
+    other_version = factories.version(lending, "payments-api", digest=version.digest)
+    add_quarantine(version, reason=REASON, by=free.priya)
+    assert not Bar.objects.active().for_digests([other_version.digest], lending.pk).exists()
+    add_quarantine(version, reason=REASON, everywhere=True, by=free.admin)
+    assert Bar.objects.active().for_digests([other_version.digest], lending.pk).exists()
 
 
-def test_an_evaluation_takes_the_same_few_queries_with_many_bars(free):
+def test_query_count_does_not_grow_with_quarantines(free):
     request = free.request()
     counts = []
     for _ in range(2):
@@ -185,18 +185,18 @@ def test_an_evaluation_takes_the_same_few_queries_with_many_bars(free):
             reevaluate(request.number, by=get_system_user())
         counts.append(len(queries))
         for _ in range(3):
-            add_quarantine(free.version(), reason=WHY, by=free.priya)
+            add_quarantine(free.version(), reason=REASON, by=free.priya)
     assert counts[0] == counts[1]
 
 
-def test_who_is_erased_takes_the_reason_along_and_leaves_the_bar(free):
+def test_erasure_removes_reason_and_keeps_quarantine(free):
     from releases.erasure import erase  # noqa: PLC0415 -- needs Django
 
     request = free.request()
-    barred = add_quarantine(request.release, reason=WHY, by=free.priya)
-    again(request)
+    quarantine = add_quarantine(request.release, reason=REASON, by=free.priya)
+    refresh(request)
     erase(free.priya)
-    barred.refresh_from_db()
-    assert barred.reason == "(erased)"
-    assert WHY not in again(request).blocking[0]
+    quarantine.refresh_from_db()
+    assert quarantine.reason == "(erased)"
+    assert REASON not in refresh(request).blocking[0]
     assert request.state == "blocked"

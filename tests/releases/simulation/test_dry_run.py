@@ -1,4 +1,4 @@
-"""One can ask what a change would meet, without asking for it."""
+"""A dry run evaluates a change request without creating it."""
 
 import pytest
 
@@ -9,34 +9,36 @@ from releases.simulation.dry_run import simulate_change_request
 from tests.releases.scenario import junit
 
 
-def test_the_answer_is_that_of_the_request_itself_and_nothing_is_written(scene):
+def test_dry_run_matches_real_request_and_writes_nothing(scene):
     scene.in_force()
     release = scene.release()
     tables = (Event, ChangeRequest, GateResult, Statement, Release)
     before = [table.objects.count() for table in tables]
-    found = simulate_change_request(release, scene.staging, by=scene.priya)
+    result = simulate_change_request(release, scene.staging, by=scene.priya)
     assert [table.objects.count() for table in tables] == before
-    assert (found.blocking, found.is_approved, found.start.now) == ([], False, True)
-    made = scene.request(release, by=scene.priya)
-    asked = [(each.name, each.outcome) for each in made.gate_results.all()]
-    assert [(each.gate, each.outcome.outcome) for each in found.gates] == asked
-    assert [rule.name for rule in found.quorum.rules] == [rule["name"] for rule in made.rules]
+    assert (result.blocking, result.is_approved, result.start.now) == ([], False, True)
+    request = scene.request(release, by=scene.priya)
+    expected = [
+        (gate_result.name, gate_result.outcome) for gate_result in request.gate_results.all()
+    ]
+    assert [(gate.gate, gate.outcome.outcome) for gate in result.gates] == expected
+    assert [rule.name for rule in result.quorum.rules] == [rule["name"] for rule in request.rules]
 
 
-def test_versions_that_nobody_sealed_yet_can_be_asked_about(scene):
+def test_dry_run_accepts_versions_without_release(scene):
     scene.in_force()
     good, bad = scene.version(), scene.version("payments-worker")
     scene.evidence(good, junit())
     scene.evidence(bad, junit(failed=1))
     assert simulate_change_request([good.pk], scene.staging, by=scene.priya).blocking == []
-    found = simulate_change_request([good.pk, bad.pk], scene.staging, by=scene.priya)
-    assert len(found.blocking) == 1
-    assert str(bad) in found.blocking[0]
+    result = simulate_change_request([good.pk, bad.pk], scene.staging, by=scene.priya)
+    assert len(result.blocking) == 1
+    assert str(bad) in result.blocking[0]
     with pytest.raises(InvalidRelease):
         simulate_change_request([7777], scene.staging, by=scene.priya)
 
 
-def test_whoever_asks_is_not_counted_among_those_who_would_sign(scene):
+def test_dry_run_excludes_requester_from_approvers(scene):
     scene.in_force()
-    found = simulate_change_request(scene.release(), scene.staging, by=scene.tom)
-    assert found.approvers.excluded[scene.tom.pk] == "asked for this change"
+    result = simulate_change_request(scene.release(), scene.staging, by=scene.tom)
+    assert result.approvers.excluded[scene.tom.pk] == "requested this change"

@@ -1,4 +1,4 @@
-"""A draft of a policy is tried on the requests that there were, before it is put in force."""
+"""Replaying a draft policy against past change requests before activating it."""
 
 from datetime import timedelta
 
@@ -13,7 +13,7 @@ from releases.simulation.policy_replay import replay_policy
 from tests.releases.scenario import COVERAGE, ENGINEERING, SECURITY, junit, policy_document
 
 
-def tried(scene, **changes):
+def replay(scene, **changes):
     return replay_policy(Policy.from_document(policy_document(**changes)), scene.staging)
 
 
@@ -23,7 +23,7 @@ def numbers(cases):
 
 @pytest.fixture
 def past(scene):
-    """One request went through its gates, one was held up by a failing test."""
+    """Two requests: one passed its gates, and one was blocked by a failing test."""
     scene.in_force()
     good = scene.request()
     version = scene.version()
@@ -32,15 +32,15 @@ def past(scene):
     return good, bad
 
 
-def test_the_policy_that_was_in_force_would_have_done_the_same(scene, past):
-    found = tried(scene)
-    assert found.total == 2
-    assert (found.blocked, found.freed, found.open, found.unsignable) == ([], [], [], [])
+def test_replaying_active_policy_shows_no_differences(scene, past):
+    result = replay(scene)
+    assert result.total == 2
+    assert (result.blocked, result.freed, result.open, result.unsignable) == ([], [], [], [])
 
 
-def test_a_stricter_draft_names_whom_it_would_have_blocked_and_why(scene, past):
+def test_stricter_draft_lists_newly_blocked_requests(scene, past):
     good, _ = past
-    [case] = tried(scene, gates=[COVERAGE]).blocked
+    [case] = replay(scene, gates=[COVERAGE]).blocked
     assert (case.number, case.release, case.requested_by) == (
         good.number,
         good.release.version,
@@ -49,47 +49,47 @@ def test_a_stricter_draft_names_whom_it_would_have_blocked_and_why(scene, past):
     assert "No metrics" in case.why
 
 
-def test_a_milder_draft_names_whom_it_would_have_freed(scene, past):
+def test_looser_draft_lists_unblocked_requests(scene, past):
     _, bad = past
-    [case] = tried(scene, gates=[]).freed
+    [case] = replay(scene, gates=[]).freed
     assert case.number == bad.number
     assert case.why.startswith("Then: ")
 
 
-def test_it_says_whom_it_would_have_asked_and_where_nobody_could_have_signed(scene, past):
+def test_replay_counts_approval_rules_and_unsatisfiable_requests(scene, past):
     risk = {"name": "risk", "roles": ["risk"], "required": 2}
-    found = tried(scene, approvals=[ENGINEERING, risk])
-    asked = {name: (rule.asked, rule.asked_then) for name, rule in found.rules.items()}
-    assert asked == {"engineering": (1, 1), "risk": (1, 0)}
-    [case] = found.unsignable
+    result = replay(scene, approvals=[ENGINEERING, risk])
+    counts = {name: (rule.asked, rule.asked_then) for name, rule in result.rules.items()}
+    assert counts == {"engineering": (1, 1), "risk": (1, 0)}
+    [case] = result.unsignable
     assert "Rule risk needs 2 people" in case.why
 
 
-def test_reports_count_as_they_did_then(scene, past):
+def test_replay_uses_evidence_from_time_of_request(scene, past):
     good, bad = past
     for request in past:
         withdraw(request.number, by=scene.ci)
     scene.evidence(bad.release.artifact_versions.get(), junit())
     scene.evidence(good.release.artifact_versions.get(), junit(failed=1))
-    found = tried(scene)
-    assert (found.blocked, found.freed) == ([], [])
+    result = replay(scene)
+    assert (result.blocked, result.freed) == ([], [])
 
 
-def test_what_has_to_have_run_elsewhere_is_asked_of_the_past(scene, past):
+def test_replay_checks_promotion_requirements(scene, past):
     good, _ = past
-    assert numbers(tried(scene, requires={"verified_in": ["production"]}).blocked) == [good.number]
+    assert numbers(replay(scene, requires={"verified_in": ["production"]}).blocked) == [good.number]
 
 
-def test_unknown_authors_and_comparisons_are_judged_by_what_was_known_then(scene):
+def test_replay_evaluates_unknown_authors_and_leaves_model_gates_undecided(scene):
     scene.in_force()
     unknown = scene.request(scene.release(scene.version(authors=[{"email": "x@example.com"}])))
-    found = tried(scene, separation_of_duties={"unknown_authors": "block"})
-    assert numbers(found.blocked) == [unknown.number]
+    result = replay(scene, separation_of_duties={"unknown_authors": "block"})
+    assert numbers(result.blocked) == [unknown.number]
     trained = {"name": "trained", "reproducibility": {}}
-    assert numbers(tried(scene, gates=[trained]).open) == [unknown.number]
+    assert numbers(replay(scene, gates=[trained]).open) == [unknown.number]
 
 
-def test_older_requests_are_left_alone_and_the_queries_do_not_grow(scene, past):
+def test_replay_respects_since_and_has_constant_query_count(scene, past):
     document = Policy.from_document(policy_document(approvals=[SECURITY]))
     counts = []
     for _ in range(2):

@@ -1,4 +1,4 @@
-"""Several people, threads and transactions at once: the right end state, once."""
+"""Concurrent actions on a change request reach a consistent state and take effect once."""
 
 import threading
 
@@ -46,54 +46,55 @@ def at_once(*calls):
     return outcomes
 
 
-def signing(request, by):
+def approval_call(request, by):
     digest = request.statement.digest
     return lambda: approve(request.number, statement_digest=digest, by=by)
 
 
-def events_of(request, kind):
+def count_events(request, kind):
     return Event.objects.for_stream(request.audit_stream).filter(type=kind).count()
 
 
-def test_two_people_who_approve_at_once_meet_the_quorum_once(shared_scene):
+def test_concurrent_approvals_meet_quorum_once(shared_scene):
     shared_scene.in_force()
     request = shared_scene.request()
-    at_once(signing(request, shared_scene.tom), signing(request, shared_scene.sofia))
+    at_once(approval_call(request, shared_scene.tom), approval_call(request, shared_scene.sofia))
     request.refresh_from_db()
     assert request.state == "queued"
-    assert events_of(request, "releases.all_rules_met") == 1
-    assert events_of(request, "releases.queued") == 1
+    assert count_events(request, "releases.all_rules_met") == 1
+    assert count_events(request, "releases.queued") == 1
 
 
-def test_a_double_click_signs_once(shared_scene):
+def test_double_click_approves_once(shared_scene):
     shared_scene.in_force()
     request = shared_scene.request()
-    outcomes = at_once(*[signing(request, shared_scene.tom)] * 4)
+    outcomes = at_once(*[approval_call(request, shared_scene.tom)] * 4)
     assert sum(isinstance(outcome, ChangeRequest) for outcome in outcomes) == 1
     assert {type(o).__name__ for o in outcomes if isinstance(o, Exception)} == {"AlreadyDecided"}
     assert request.approvals.count() == 1
-    assert events_of(request, "releases.approved") == 1
+    assert count_events(request, "releases.approved") == 1
 
 
-def test_approve_races_with_withdraw_and_one_of_them_wins(shared_scene):
+def test_withdrawal_wins_race_with_approval(shared_scene):
     shared_scene.in_force()
     request = shared_scene.request()
     approve(request.number, statement_digest=request.statement.digest, by=shared_scene.tom)
     at_once(
-        signing(request, shared_scene.sofia), lambda: withdraw(request.number, by=shared_scene.ci)
+        approval_call(request, shared_scene.sofia),
+        lambda: withdraw(request.number, by=shared_scene.ci),
     )
     request.refresh_from_db()
-    # A queued request may still be withdrawn, so the withdrawal always ends the story.
+    # A queued request can still be withdrawn, so the withdrawal always wins.
     assert request.state == "withdrawn"
-    assert events_of(request, "releases.withdrawn") == 1
+    assert count_events(request, "releases.withdrawn") == 1
 
 
-def test_approve_races_with_reject_and_a_no_is_final(shared_scene):
+def test_rejection_wins_race_with_approval(shared_scene):
     shared_scene.in_force()
     request = shared_scene.request()
     digest = request.statement.digest
     at_once(
-        signing(request, shared_scene.tom),
+        approval_call(request, shared_scene.tom),
         lambda: reject(
             request.number, statement_digest=digest, comment="no", by=shared_scene.sofia
         ),
@@ -102,13 +103,13 @@ def test_approve_races_with_reject_and_a_no_is_final(shared_scene):
     assert request.state == "rejected"
 
 
-def test_evidence_that_arrives_while_people_sign_is_never_overlooked(shared_scene):
+def test_evidence_added_during_approval_is_evaluated(shared_scene):
     shared_scene.in_force()
     version = shared_scene.version()
     request = shared_scene.request(shared_scene.release(version))
     at_once(
-        signing(request, shared_scene.tom),
-        signing(request, shared_scene.sofia),
+        approval_call(request, shared_scene.tom),
+        approval_call(request, shared_scene.sofia),
         lambda: shared_scene.evidence(version, junit(failed=1)),
     )
     reevaluate(request.number, by=shared_scene.ci)
@@ -117,15 +118,15 @@ def test_evidence_that_arrives_while_people_sign_is_never_overlooked(shared_scen
     assert not request.approvals.filter(voided_at=None).exists()
 
 
-def test_a_policy_change_while_people_sign_is_never_overlooked(shared_scene):
+def test_policy_change_during_approval_is_evaluated(shared_scene):
     shared_scene.in_force()
     stricter = shared_scene.policy(
         name="stricter", approvals=[{"name": "risk", "roles": ["risk"], "required": 1}]
     )
     request = shared_scene.request()
     at_once(
-        signing(request, shared_scene.tom),
-        signing(request, shared_scene.sofia),
+        approval_call(request, shared_scene.tom),
+        approval_call(request, shared_scene.sofia),
         lambda: activate_policy(shared_scene.staging, stricter, by=shared_scene.admin),
     )
     reevaluate(request.number, by=shared_scene.ci)
@@ -134,21 +135,21 @@ def test_a_policy_change_while_people_sign_is_never_overlooked(shared_scene):
     assert [rule["name"] for rule in request.rules] == ["risk"]
 
 
-def test_the_same_request_submitted_twice_at_once_exists_once(shared_scene):
+def test_concurrent_submissions_create_one_request(shared_scene):
     shared_scene.in_force()
     release = shared_scene.release()
 
-    def ask():
+    def submit_request():
         return submit(release, shared_scene.staging, reason="once", by=shared_scene.ci)
 
-    at_once(*[ask] * 4)
+    at_once(*[submit_request] * 4)
     assert ChangeRequest.objects.count() == 1
 
 
-def test_the_same_release_sealed_twice_at_once_exists_once(shared_scene):
+def test_concurrent_release_creation_creates_one_release(shared_scene):
     version = shared_scene.version()
 
-    def seal():
+    def create():
         return create_release(
             shared_scene.project,
             version="1.0",
@@ -156,7 +157,7 @@ def test_the_same_release_sealed_twice_at_once_exists_once(shared_scene):
             by=shared_scene.ci,
         )
 
-    at_once(*[seal] * 4)
+    at_once(*[create] * 4)
     assert Release.objects.count() == 1
 
 
@@ -169,7 +170,7 @@ def test_the_same_release_sealed_twice_at_once_exists_once(shared_scene):
         (PolicyVersion, {"state": "draft"}),
     ],
 )
-def test_the_database_refuses_a_state_change_without_its_event(shared_scene, model, change):
+def test_database_rejects_state_change_without_audit_event(shared_scene, model, change):
     shared_scene.in_force()
     request = shared_scene.request()
     approve(request.number, statement_digest=request.statement.digest, by=shared_scene.tom)
@@ -178,7 +179,7 @@ def test_the_database_refuses_a_state_change_without_its_event(shared_scene, mod
     assert not model.objects.filter(**change).exists()
 
 
-def test_the_database_refuses_to_delete_an_approval_without_its_event(shared_scene):
+def test_database_rejects_deleting_approval_without_audit_event(shared_scene):
     shared_scene.in_force()
     request = shared_scene.request()
     approve(request.number, statement_digest=request.statement.digest, by=shared_scene.tom)
@@ -187,16 +188,16 @@ def test_the_database_refuses_to_delete_an_approval_without_its_event(shared_sce
 
 
 @pytest.mark.parametrize("_", range(3))
-def test_a_freeze_and_a_claim_take_turns_and_the_log_says_who_was_first(shared_scene, _):
+def test_freeze_and_claim_are_serialized_in_audit_order(shared_scene, _):
     shared_scene.in_force(approvals=[])
     request = shared_scene.request()
-    about = {"name": "Now", "reason": "An incident.", "projects": [shared_scene.project]}
-    work, frozen = at_once(
+    fields = {"name": "Now", "reason": "An incident.", "projects": [shared_scene.project]}
+    work, freeze = at_once(
         lambda: claim_deployment(request.number, worker="celery@one"),
-        lambda: create_period("freeze", **about, by=shared_scene.priya),
+        lambda: create_period("freeze", **fields, by=shared_scene.priya),
     )
     request.refresh_from_db()
     assert request.state == ("deploying" if work else "scheduled")
     if work:
-        begun = Event.objects.get(type="releases.deploying")
-        assert begun.pk < Event.objects.get(stream=frozen.audit_stream).pk
+        started = Event.objects.get(type="releases.deploying")
+        assert started.pk < Event.objects.get(stream=freeze.audit_stream).pk

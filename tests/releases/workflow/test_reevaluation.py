@@ -1,4 +1,4 @@
-"""The sweep looks at open change requests again and again, and is quiet about those that did not change."""
+"""Reevaluating an open change request records events only if something changed."""
 
 import pytest
 
@@ -10,9 +10,7 @@ pytestmark = pytest.mark.django_db(transaction=True)
 
 
 @pytest.mark.parametrize("tested", [True, False], ids=["waiting", "blocked"])
-def test_looking_again_at_a_request_that_did_not_change_leaves_no_event_and_is_not_refused(
-    shared_scene, tested
-):
+def test_unchanged_request_is_reevaluated_without_event(shared_scene, tested):
     shared_scene.in_force()
     request = shared_scene.request(shared_scene.release(tested=tested))
     assert request.state == ("awaiting_approval" if tested else "blocked")
@@ -22,7 +20,7 @@ def test_looking_again_at_a_request_that_did_not_change_leaves_no_event_and_is_n
     assert Event.objects.count() == before
 
 
-def test_evidence_that_leaves_a_request_blocked_is_taken_into_its_statement(shared_scene):
+def test_new_evidence_updates_statement_of_blocked_request(shared_scene):
     shared_scene.in_force()
     version = shared_scene.version()
     request = shared_scene.request(shared_scene.release(version, tested=False))

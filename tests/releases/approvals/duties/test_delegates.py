@@ -1,4 +1,4 @@
-"""A delegate acts for an absent person, counts once with them, and shares their conflicts of interest."""
+"""A delegate acts for an absent user, counts once with them, and shares their conflicts of interest."""
 
 from datetime import timedelta
 from itertools import combinations
@@ -40,14 +40,14 @@ def test_approver_and_delegate_count_once(scene, vera, order, client):
     with pytest.raises(AlreadyDecided, match="count once"):
         approve_as(request, second)
     client.force_login(second)
-    assert "Another approver is needed" in client.get(f"/change-requests/{request}/").text
+    assert "Another approver is required" in client.get(f"/change-requests/{request}/").text
     assert approve_as(request, sam).state == "queued"
 
 
 def test_request_is_blocked_if_only_a_delegate_could_complete_the_quorum(scene, vera):
     scene.in_force(approvals=[TWO_FROM_SECURITY])
     delegate(scene, scene.sofia, "security", to=vera)
-    assert "a person and their delegate count once" in scene.request().blocking[0]
+    assert "and their delegate count once" in scene.request().blocking[0]
 
 
 def test_ending_the_absence_does_not_give_a_second_vote(scene, vera):
@@ -60,7 +60,7 @@ def test_ending_the_absence_does_not_give_a_second_vote(scene, vera):
         approve_as(request, scene.sofia)
 
 
-def test_two_delegates_of_one_person_count_once(scene, vera):
+def test_two_delegates_of_one_user_count_once(scene, vera):
     scene.in_force(approvals=[SECURITY, RISK])
     scene.person("sofia", "risk")
     walt = scene.person("walt", "viewer")
@@ -71,7 +71,7 @@ def test_two_delegates_of_one_person_count_once(scene, vera):
     assert approve_as(request, scene.rashid).state == "queued"
 
 
-def test_two_people_with_the_same_delegate_count_separately(scene, vera):
+def test_two_users_with_the_same_delegate_count_separately(scene, vera):
     scene.in_force(approvals=[SECURITY, RISK])
     delegate(scene, scene.sofia, "security", to=vera)
     delegate(scene, scene.rashid, "risk", to=vera)
@@ -126,7 +126,7 @@ def test_approval_stays_valid_after_the_absence(scene, vera, ends):
 
 
 @pytest.mark.parametrize("holder", ["vera", "sofia"])
-def test_approval_is_voided_when_the_role_is_revoked(scene, vera, holder):
+def test_approval_is_invalidated_when_the_role_is_removed(scene, vera, holder):
     scene.in_force()
     scene.person("sam", "security")
     delegate(scene, scene.sofia, "security", to=vera)
@@ -144,7 +144,7 @@ def test_approval_given_before_the_delegation_keeps_its_own_role_only(scene):
 
 
 @pytest.mark.parametrize("has_the_role", [False, True])
-def test_delegate_acts_where_a_rule_names_the_absent_person(scene, has_the_role):
+def test_delegate_can_approve_when_rule_names_the_absent_user(scene, has_the_role):
     scene.in_force(approvals=[{"name": "ciso", "users": ["sofia"], "required": 1}])
     sam = scene.person("sam", "security" if has_the_role else "viewer")
     request = scene.request()
@@ -153,7 +153,7 @@ def test_delegate_acts_where_a_rule_names_the_absent_person(scene, has_the_role)
     assert approve_as(request, sam).state == "queued"
 
 
-def test_delegated_role_without_approval_rights_does_not_fill_a_named_seat(scene):
+def test_delegated_role_without_approve_permission_does_not_satisfy_named_rule(scene):
     scene.in_force(approvals=[{"name": "ciso", "users": ["sofia"], "required": 1}])
     scene.person("sofia", "auditor")
     delegate(scene, scene.sofia, "auditor", to=scene.tom)
@@ -166,16 +166,16 @@ def test_delegate_is_notified_of_a_request_that_is_already_waiting(scene, vera):
     assert set(read_and_send()) == {"sofia"}
     delegate(scene, scene.sofia, "security", to=vera)
     refresh(request)
-    assert read_and_send() == {"vera": ["[payments] CR-N needs a signature for staging"]}
+    assert read_and_send() == {"vera": ["[payments] CR-N needs approval for staging"]}
 
 
 def test_requesters_delegate_cannot_waive_or_approve_with_their_own_role(scene):
     scene.in_force(approvals=[SECURITY])
     scene.person("sam", "security")
     delegate(scene, scene.priya, "release-manager", to=scene.sofia)
-    with pytest.raises(SelfApproval, match="stand in for"):
+    with pytest.raises(SelfApproval, match="are a delegate of someone involved"):
         waive_as(scene.request(scene.release(tested=False), by=scene.priya), scene.sofia, "tests")
-    with pytest.raises(SelfApproval, match="stand in for"):
+    with pytest.raises(SelfApproval, match="are a delegate of someone involved"):
         approve_as(scene.request(by=scene.priya), scene.sofia)
 
 
@@ -188,7 +188,7 @@ def test_delegate_of_a_delegate_is_excluded_too(scene, vera):
         approve_as(scene.request(), walt)
 
 
-def test_absent_person_cannot_approve_their_delegates_request_until_they_return(scene, vera):
+def test_absent_user_cannot_approve_their_delegates_request_until_they_return(scene, vera):
     scene.in_force(approvals=[ENGINEERING])
     absence = delegate(scene, scene.priya, "release-manager", to=vera)
     request = scene.request(by=vera)
@@ -213,7 +213,7 @@ def test_requesters_delegate_cannot_review_the_emergency(scene):
     delegate(scene, scene.priya, "release-manager", to=scene.tom)
     request = carried_out(emergency(scene))
     assert request.review.owner == scene.sofia
-    with pytest.raises(SelfApproval, match="stand in for"):
+    with pytest.raises(SelfApproval, match="are a delegate of someone involved"):
         review_emergency(request.number, outcome="accepted", notes="Fine.", by=scene.tom)
 
 
@@ -221,7 +221,10 @@ def test_model_card_is_not_reviewed_by_the_trainer_or_the_authors_delegate(cards
     version = cards.scene.version("credit", kind="model", by=cards.lena)
     revision = cards.saved(version, by=cards.mei)
     delegate(cards.scene, cards.mei, "data-scientist", to=cards.ines)
-    for reviewer, reason in ((cards.lena, "registered the model"), (cards.ines, "stand in for")):
+    for reviewer, reason in (
+        (cards.lena, "registered the model"),
+        (cards.ines, "are a delegate of someone involved"),
+    ):
         with pytest.raises(SelfReview, match=reason):
             cards.reviewed(revision, by=reviewer)
     assert cards.reviewed(revision).is_reviewed

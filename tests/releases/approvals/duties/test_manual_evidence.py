@@ -134,7 +134,7 @@ def test_uninvolved_vex_author_can_approve(scene, vulnerable):
 
 
 @pytest.mark.parametrize("who", ["author", "requester", "requester's delegate"])
-def test_vex_from_an_involved_person_is_ignored(scene, vulnerable, who, client):
+def test_vex_from_an_involved_user_is_ignored(scene, vulnerable, who, client):
     uploader = scene.person({"author": "dana", "requester": "priya"}.get(who, "sam"), "security")
     if who == "requester's delegate":
         delegate(scene, scene.priya, "release-manager", to=uploader)
@@ -142,10 +142,10 @@ def test_vex_from_an_involved_person_is_ignored(scene, vulnerable, who, client):
     request = scene.request(scene.release(vulnerable), by=scene.priya)
     assert "someone involved in this change were ignored" in request.blocking[0]
     client.force_login(scene.sofia)
-    assert "Excused by" not in client.get(f"/change-requests/{request}/").text
+    assert "Suppressed by" not in client.get(f"/change-requests/{request}/").text
 
 
-def test_involved_persons_affected_statement_still_counts(scene, vulnerable):
+def test_involved_users_affected_statement_still_counts(scene, vulnerable):
     scene.person("dana", "security")
     upload(vulnerable, vex(vulnerable, "CVE-1"), name="a", by=scene.sofia)
     upload(vulnerable, vex(vulnerable, "CVE-1", "affected", "Dana"), name="b", by=scene.dana)

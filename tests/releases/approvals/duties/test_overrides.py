@@ -32,7 +32,7 @@ def protect(request):
 
 
 @pytest.mark.parametrize("who", ["priya", "dana", "vera"], ids=["requester", "author", "delegate"])
-def test_involved_person_cannot_override_in_a_protected_environment(scene, frozen, who, client):
+def test_involved_user_cannot_override_in_a_protected_environment(scene, frozen, who, client):
     scene.person("dana", "release-manager")
     delegate(scene, scene.priya, "release-manager", to=scene.person("vera", "viewer"))
     protect(frozen)

@@ -49,12 +49,12 @@ def register(scene, label="1", **fields):
     return version
 
 
-def test_former_author_does_not_block_and_nobody_is_hidden(scene):
+def test_former_author_does_not_block_and_known_authors_stay_excluded(scene):
     scene.in_force(separation_of_duties=STRICT)
     request = scene.request(scene.release(register(scene)))
     assert request.state == "awaiting_approval"
     for author in (scene.dana, scene.tom):
-        with pytest.raises(SelfApproval, match="wrote a commit"):
+        with pytest.raises(SelfApproval, match="authored a commit"):
             approve_as(request, author)
 
 

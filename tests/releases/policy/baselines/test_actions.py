@@ -45,7 +45,10 @@ def test_one_action_rolls_a_stricter_version_out_everywhere(scene):
     for environment in (scene.staging, scene.production):
         scene.in_force(environment, approvals=[])
     add_baseline(scene, scope={"risk_tiers": ["high"]}, **DOCUMENT)
-    requests = [scene.request(environment=place) for place in (scene.staging, scene.production)]
+    requests = [
+        scene.request(environment=environment_row)
+        for environment_row in (scene.staging, scene.production)
+    ]
     scheduled = [request.check_again_at for request in requests]
     version = scene.policy("org", gates=[TESTS_PASS], approvals=[RISK, SECURITY])
     assert activate_baseline(version, by=scene.admin).risk_tiers == ["high"]
@@ -62,7 +65,7 @@ def test_repeating_an_activation_changes_nothing(scene):
     assert activate_baseline(baseline.policy_version, **SCOPE, by=scene.admin) == baseline
 
 
-def test_widening_applies_at_once(scene):
+def test_widening_applies_immediately(scene):
     baseline = add_baseline(scene, scope={"tiers": ["production"], "projects": [scene.project]})
     activate_baseline(baseline.policy_version, tiers=[], projects=[], by=scene.admin)
     assert get_applicable_baselines(scene.staging) == [active()]
@@ -82,7 +85,7 @@ def test_widening_applies_at_once(scene):
         ({}, {"require_protection": False}),
     ],
 )
-def test_weakening_needs_a_second_person(scene, document, scope):
+def test_weakening_requires_second_user(scene, document, scope):
     baseline = add_baseline(scene, scope=SCOPE, **DOCUMENT)
     version = scene.policy("org", **DOCUMENT | document)
     if "projects" in scope:

@@ -127,7 +127,7 @@ def test_baseline_alone_does_not_unblock_an_environment_without_a_policy(scene):
     add_baseline(scene, gates=[TESTS_PASS])
     request = scene.request()
     assert (request.state, gates_of(request)["org/tests"]) == ("blocked", "pass")
-    assert "No policy is in force" in request.blocking[0]
+    assert "has no active policy" in request.blocking[0]
 
 
 @pytest.mark.parametrize("kind", ["emergency", "rollback"])
