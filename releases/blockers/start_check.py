@@ -33,7 +33,7 @@ class StartCheck:
         following = (
             find_calendar_blockers(self.calendar, self._unblocked_at) if self._unblocked_at else ()
         )
-        return [blocker.sentence for blocker in (*self.holds, *following)]
+        return [blocker.message for blocker in (*self.holds, *following)]
 
     @cached_property
     def next_opening(self) -> datetime | None:

@@ -64,7 +64,7 @@ def test_global_pages_render_for_every_user(route, username, world, as_):
     )
 
 
-@pytest.mark.parametrize("address", ["/change-requests/CR-1{0}/", "/change-requests/cr-1{0}/"])
+@pytest.mark.parametrize("url", ["/change-requests/CR-1{0}/", "/change-requests/cr-1{0}/"])
 def test_unknown_change_request_returns_404(url, world, as_):
     assert as_("tom").get(url.format("9" * 17)).status_code == 404
 
