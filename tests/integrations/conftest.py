@@ -1,18 +1,18 @@
-"""Other systems and the portal. Django is not loaded yet when pytest reads this file."""
+"""Fixtures for integration tests. Django is not loaded yet when pytest imports this file."""
 
 import pytest
 
 
 @pytest.fixture
 def world(kept_payments):
-    """The payments project, its people and its CI, each with a client."""
+    """The payments project, with API clients for its users and its CI."""
     from tests.support.api_scenario import ApiWorld  # noqa: PLC0415 -- needs Django
 
     return ApiWorld(kept_payments)
 
 
 @pytest.fixture
-def nobody(db):
+def anonymous(db):
     """A client without a token."""
     from rest_framework.test import APIClient  # noqa: PLC0415 -- needs Django
 

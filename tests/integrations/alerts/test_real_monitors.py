@@ -1,6 +1,7 @@
-"""A real Prometheus and a real Alertmanager ask the portal, and are asked by it.
+"""Integration with a real Prometheus and a real Alertmanager.
 
-Where they are not installed, `test_signals.py` and `tests/deployments/checks/test_post_deploy_checks.py` alone play them.
+Without these programs, only `test_alerts.py` and
+`tests/deployments/checks/test_post_deploy_checks.py` cover them, using fakes.
 """
 
 import json
@@ -22,6 +23,7 @@ from integrations.alerts.registry import get_source_types
 from models_registry.models import Finding
 from tests import factories
 from tests.deployments.scenario import Ground
+from tests.support.closed_port import CLOSED_URL
 from tests.support.wait import wait_for
 
 EXAMPLE = "https://gatehouse.example.com"
@@ -48,77 +50,77 @@ def running(command, log):
 
 @pytest.fixture(scope="module")
 def monitors(live_server, tmp_path_factory):
-    """Both, on the portal; Alertmanager as our manual says, but that it does not wait."""
+    """Run both against Gatehouse, with the documented Alertmanager config minus its delays."""
     ports = free_port(), free_port()
     home = tmp_path_factory.mktemp("monitors")
-    found = Monitors(*find_monitor_binaries(), home, *ports, rules=[RULES], interval="1s")
-    found.configure({"gatehouse": live_server.url, "away": "http://127.0.0.1:9"}, live_server.url)
-    at_once = "  group_wait: 0s\n  group_interval: 1s\n  repeat_interval: 1s\n"
-    shown = re.search(r"```yaml\n(route:\n.*?)```", MANUAL, re.DOTALL)[1]
+    servers = Monitors(*find_monitor_binaries(), home, *ports, rules=[RULES], interval="1s")
+    servers.configure({"gatehouse": live_server.url, "away": CLOSED_URL}, live_server.url)
+    no_delays = "  group_wait: 0s\n  group_interval: 1s\n  repeat_interval: 1s\n"
+    documented = re.search(r"```yaml\n(route:\n.*?)```", MANUAL, re.DOTALL)[1]
     (home / "alertmanager.yml").write_text(
-        shown.replace(EXAMPLE, live_server.url)
-        .replace("/etc/prometheus/gatehouse-token", str(found.token))
-        .replace("route:\n", f"route:\n{at_once}")
+        documented.replace(EXAMPLE, live_server.url)
+        .replace("/etc/prometheus/gatehouse-token", str(servers.token))
+        .replace("route:\n", f"route:\n{no_delays}")
     )
     with ExitStack() as stack:
-        stack.enter_context(running(found.prometheus_command(), home / "prometheus.log"))
-        stack.enter_context(running(found.alertmanager_command(), home / "alertmanager.log"))
-        for url in (found.url, found.alertmanager_url):
-            wait_for(lambda url=url: answers(f"{url}/-/ready"))
-        yield found
+        stack.enter_context(running(servers.prometheus_command(), home / "prometheus.log"))
+        stack.enter_context(running(servers.alertmanager_command(), home / "alertmanager.log"))
+        for url in (servers.url, servers.alertmanager_url):
+            wait_for(lambda url=url: is_ready(f"{url}/-/ready"))
+        yield servers
 
 
-def answers(url):
+def is_ready(url):
     try:
         return httpx.get(url).is_success
     except httpx.TransportError:
         return False
 
 
-def asked(monitors, query):
-    answer = httpx.get(f"{monitors.url}/api/v1/query", params={"query": query}).json()
-    assert answer["status"] == "success", answer
-    return answer["data"]["result"]
+def run_query(monitors, query):
+    response = httpx.get(f"{monitors.url}/api/v1/query", params={"query": query}).json()
+    assert response["status"] == "success", response
+    return response["data"]["result"]
 
 
-def test_prometheus_finds_every_metric_of_the_dashboard_and_of_the_rules(
-    transactional_db, monitors
-):
-    wait_for(lambda: asked(monitors, 'up{job="gatehouse"} == 1'))
-    shown = [target["expr"] for panel in DASHBOARD["panels"] for target in panel["targets"]]
+def test_prometheus_scrapes_every_dashboard_and_rule_metric(transactional_db, monitors):
+    wait_for(lambda: run_query(monitors, 'up{job="gatehouse"} == 1'))
+    panel_queries = [target["expr"] for panel in DASHBOARD["panels"] for target in panel["targets"]]
     rules = httpx.get(f"{monitors.url}/api/v1/rules").json()["data"]["groups"][0]["rules"]
-    wanted = " ".join([*shown, *(each["query"] for each in rules)])
-    for query in shown:
-        asked(monitors, query)
+    query_spec = " ".join([*panel_queries, *(rule["query"] for rule in rules)])
+    for query in panel_queries:
+        run_query(monitors, query)
     names = httpx.get(f"{monitors.url}/api/v1/label/__name__/values").json()["data"]
-    named = set(re.findall(r"\b(?:gatehouse|audit)_\w+", wanted))
-    assert len(named) > 8
-    # There is one for each destination of the log, and here is none.
-    assert named - set(names) <= {"audit_stream_behind_seconds"}
+    used = set(re.findall(r"\b(?:gatehouse|audit)_\w+", query_spec))
+    assert len(used) > 8
+    # This metric exists per streaming destination, and there are none here.
+    assert used - set(names) <= {"audit_stream_behind_seconds"}
 
 
 @pytest.mark.parametrize(
-    ("query", "outcome", "said"),
+    ("query", "outcome", "expected"),
     [
-        ('up{job="gatehouse"}', "holds", "It is 1."),
-        ('scalar(up{job="gatehouse"})', "holds", "It is 1."),
-        ("up", "broken", "It is 0, and has to be 1 at least."),
-        ('up{job="nobody"}', "inconclusive", "no value"),
+        ('up{job="gatehouse"}', "holds", "The value is 1."),
+        ('scalar(up{job="gatehouse"})', "holds", "The value is 1."),
+        ("up", "broken", "The value 0 is below the minimum of 1."),
+        ('up{job="nobody"}', "inconclusive", "returned no data"),
         ("vector(0) / vector(0)", "inconclusive", "NaN"),
         ("rate(up)", "inconclusive", "expected type range vector"),
     ],
 )
-def test_a_query_holds_only_where_prometheus_gives_good_numbers(
-    transactional_db, monitors, query, outcome, said
+def test_prometheus_check_passes_only_for_values_in_range(
+    transactional_db, monitors, query, outcome, expected
 ):
-    wait_for(lambda: len(asked(monitors, "up")) == 2 and asked(monitors, "sum(up) == 1"))
-    wanted = {"address": monitors.url, "query": query, "at_least": "1"}
-    look = get_check_kinds()["prometheus"].probe(wanted, None, datetime(2026, 1, 1, tzinfo=UTC))
-    assert look.outcome == outcome, look.message
-    assert said in look.message
+    wait_for(lambda: len(run_query(monitors, "up")) == 2 and run_query(monitors, "sum(up) == 1"))
+    query_spec = {"address": monitors.url, "query": query, "at_least": "1"}
+    probe = get_check_kinds()["prometheus"].probe(
+        query_spec, None, datetime(2026, 1, 1, tzinfo=UTC)
+    )
+    assert probe.outcome == outcome, probe.message
+    assert expected in probe.message
 
 
-def test_alertmanager_tells_as_the_manual_sets_it_up(transactional_db, monitors):
+def test_alertmanager_delivers_alerts_with_documented_config(transactional_db, monitors):
     ground = Ground.make()
     address = f"{EXAMPLE}/api/v1/signals/prometheus/"
     assert get_source_types()["alertmanager"].sample.replace("{address}", address) in MANUAL
@@ -130,27 +132,27 @@ def test_alertmanager_tells_as_the_manual_sets_it_up(transactional_db, monitors)
     )
     monitors.token.write_text(token)
 
-    def tell(**more):
+    def post_alert(**fields):
         alert = {
             "labels": {"alertname": "Errors", "gatehouse_environment": "staging"},
             "annotations": {"summary": "5 % of the requests fail."},
             "startsAt": "2026-12-01T10:00:00Z",
-            **more,
+            **fields,
         }
         url = f"{monitors.alertmanager_url}/api/v2/alerts"
         httpx.post(url, json=[alert]).raise_for_status()
 
-    def told():
+    def count_notifications():
         text = httpx.get(f"{monitors.alertmanager_url}/metrics").text
         sent = re.search(r'notifications_total\{integration="webhook"\} (\d+)', text)
         failed = re.findall(r'notifications_failed_total\{integration="webhook".*?\} (\d+)', text)
         assert set(failed) <= {"0"}
         return int(sent[1])
 
-    tell()
-    wait_for(lambda: told() >= 2)  # it repeats what goes on
+    post_alert()
+    wait_for(lambda: count_notifications() >= 2)  # firing alerts are repeated
     signal = Signal.objects.get()
     assert (signal.environment, signal.title) == (ground.staging, "5 % of the requests fail.")
-    tell(endsAt=datetime.now(UTC).isoformat())
+    post_alert(endsAt=datetime.now(UTC).isoformat())
     wait_for(lambda: Signal.objects.get().state == "closed")
     assert Finding.objects.get().state == "settled"

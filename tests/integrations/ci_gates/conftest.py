@@ -1,4 +1,4 @@
-"""A project in which things happen, and a CI system that waits for it."""
+"""Fixtures for CI gate tests: a sample project, a fake CI API and a secrets directory."""
 
 import pytest
 
@@ -9,12 +9,12 @@ def world(kept_world):
 
 
 @pytest.fixture
-def forge():
-    from tests.support.fake_rest_api import Forge  # noqa: PLC0415 -- only where one is asked
+def fake_api():
+    from tests.support.fake_rest_api import Forge  # noqa: PLC0415 -- rarely needed
 
-    forge = Forge()
-    yield forge
-    forge.stop()
+    fake_api = Forge()
+    yield fake_api
+    fake_api.stop()
 
 
 @pytest.fixture

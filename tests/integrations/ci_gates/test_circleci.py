@@ -1,4 +1,4 @@
-"""CircleCI's approval job: a job before it asks, and we approve it, or cancel it."""
+"""CircleCI gate: an earlier job calls the gate, and Gatehouse approves or cancels the hold job."""
 
 import pytest
 
@@ -16,34 +16,34 @@ CANCEL = f"POST /api/v2/jobs/{HOLD}/cancel"
 
 
 @pytest.fixture
-def circleci(forge):
-    """As circleci.com/docs, "Workflow orchestration", shows the calls and their answers."""
+def circleci(fake_api):
+    """Fake the calls documented in "Workflow orchestration" on circleci.com/docs."""
 
-    def holds(job="on_hold", workflow="on_hold"):
+    def set_status(job="on_hold", workflow="on_hold"):
         hold = {"id": HOLD, "name": "hold", "type": "approval", "status": job}
         build = {"id": "b1", "name": "build", "type": "build", "status": "success"}
-        listed = {"items": [build, hold], "next_page_token": None}
-        forge.answers[f"GET /api/v2/workflow/{WORKFLOW}/job"] = (200, listed)
-        forge.answers[f"GET /api/v2/workflow/{WORKFLOW}"] = (200, {"status": workflow})
+        jobs = {"items": [build, hold], "next_page_token": None}
+        fake_api.answers[f"GET /api/v2/workflow/{WORKFLOW}/job"] = (200, jobs)
+        fake_api.answers[f"GET /api/v2/workflow/{WORKFLOW}"] = (200, {"status": workflow})
 
-    forge.answers[APPROVE] = forge.answers[CANCEL] = (202, {"message": "Accepted."})
-    holds()
-    return holds
+    fake_api.answers[APPROVE] = fake_api.answers[CANCEL] = (202, {"message": "Accepted."})
+    set_status()
+    return set_status
 
 
 @pytest.fixture
-def gate(world, secrets, forge, circleci):
+def gate(world, secrets, fake_api, circleci):
     (secrets / "circleci").write_text("CCIPAT_1\n")
     return connect_ci_system(
-        world.project, system="circleci", url=forge.url, credentials="circleci", by=world.oskar
+        world.project, system="circleci", url=fake_api.url, credentials="circleci", by=world.oskar
     )
 
 
 @pytest.fixture
-def asks(world):
+def call_gate(world):
     ci = factories.service_account(world.project).user
 
-    def asks(request, run=WORKFLOW):
+    def call_gate(request, run=WORKFLOW):
         return check_gate(
             world.staging,
             system="circleci",
@@ -53,59 +53,61 @@ def asks(world):
             by=ci,
         )
 
-    return asks
+    return call_gate
 
 
-def test_the_job_that_holds_is_approved_when_the_change_may_begin(world, gate, forge, asks):
+def test_the_job_that_set_status_is_approved_when_the_change_may_begin(
+    world, gate, fake_api, call_gate
+):
     request = world.request()
-    assert asks(request).decision == "pending"
+    assert call_gate(request).decision == "pending"
     process_gate_connection(gate.pk)
-    assert forge.calls == []
+    assert fake_api.calls == []
     world.signed(request)
     process_gate_connection(gate.pk)
-    assert len(forge.said(APPROVE)) == 1
-    assert {headers["circle-token"] for _, headers, _ in forge.calls} == {"CCIPAT_1"}
+    assert len(fake_api.said(APPROVE)) == 1
+    assert {headers["circle-token"] for _, headers, _ in fake_api.calls} == {"CCIPAT_1"}
     assert GateRequest.objects.get().state == "approved"
 
 
-def test_after_a_no_the_job_is_cancelled(world, gate, forge, asks):
+def test_hold_job_is_canceled_when_request_is_rejected(world, gate, fake_api, call_gate):
     request = world.request()
-    asks(request)
+    call_gate(request)
     world.rejected(request)
     process_gate_connection(gate.pk)
-    assert len(forge.said(CANCEL)) == 1 and not forge.said(APPROVE)
+    assert len(fake_api.said(CANCEL)) == 1 and not fake_api.said(APPROVE)
 
 
-def test_a_job_that_does_not_hold_yet_is_looked_at_again(world, gate, forge, asks, circleci):
-    asks(world.signed(world.request()))
+def test_job_that_is_not_on_hold_yet_is_polled_again(world, gate, fake_api, call_gate, circleci):
+    call_gate(world.signed(world.request()))
     circleci(job="blocked", workflow="running")
     process_gate_connection(gate.pk)
     assert GateRequest.objects.get().state == "waiting"
     circleci()
     process_gate_connection(gate.pk)
-    assert len(forge.said(APPROVE)) == 1
+    assert len(fake_api.said(APPROVE)) == 1
 
 
-def test_a_workflow_that_failed_before_uses_up_no_approval(world, gate, asks, circleci):
+def test_failed_workflow_does_not_use_up_approval(world, gate, call_gate, circleci):
     request = world.signed(world.request())
-    asks(request)
+    call_gate(request)
     circleci(job="blocked", workflow="failed")
     process_gate_connection(gate.pk)
-    ended = GateRequest.objects.get()
-    assert (ended.state, ended.has_claimed) == ("expired", False)
-    assert "failed" in ended.said
+    gate_request = GateRequest.objects.get()
+    assert (gate_request.state, gate_request.has_claimed) == ("expired", False)
+    assert "failed" in gate_request.said
 
 
-def test_a_workflow_that_is_not_there_is_not_asked_for_again(world, gate, forge, asks):
-    asks(world.signed(world.request()), run="another")
+def test_gate_request_expires_when_workflow_is_missing(world, gate, fake_api, call_gate):
+    call_gate(world.signed(world.request()), run="another")
     process_gate_connection(gate.pk)
-    ended = GateRequest.objects.get()
-    assert (ended.state, ended.has_claimed) == ("expired", False)
+    gate_request = GateRequest.objects.get()
+    assert (gate_request.state, gate_request.has_claimed) == ("expired", False)
     gate.refresh_from_db()
     assert gate.trouble == ""
 
 
-def test_a_project_that_is_not_connected_says_so(world, asks):
-    with pytest.raises(InvalidInput) as refused:
-        asks(world.request())
-    assert "CircleCI is not connected to payments" in refused.value.message
+def test_gate_call_fails_when_circleci_is_not_connected(world, call_gate):
+    with pytest.raises(InvalidInput) as error:
+        call_gate(world.request())
+    assert "CircleCI is not connected to payments" in error.value.message

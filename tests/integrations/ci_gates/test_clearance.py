@@ -101,8 +101,8 @@ def test_gate_waits_for_the_end_of_a_freeze(world, gate, verdict, started):
     if started:
         run_deployment(request.number, worker="one")
     period = freeze()
-    answer = gate(request)
-    assert answer.decision == "pending" and "Year end" in answer.summary
+    result = gate(request)
+    assert result.decision == "pending" and "Year end" in result.summary
     sweep()
     during = verdict(request)
     assert (during["decision"], during["may_deploy"]) == ("approved", False)
@@ -132,7 +132,7 @@ def test_verdict_of_a_queued_request_is_one_query(world, ci):
     assert len(queries) == 1
 
 
-def test_page_warns_the_person_who_deploys_manually(world):
+def test_page_warns_manual_deployer_about_freeze(world):
     request = approved(world)
     run_deployment(request.number, worker="one")
     freeze()
@@ -140,7 +140,7 @@ def test_page_warns_the_person_who_deploys_manually(world):
     page = browser(world.omar).get(f"/change-requests/{request.label}/").content.decode()
     assert "Do not deploy now" in page and "Year end" in page
     inbox = browser(world.omar).get("/").content.decode()
-    assert "Do not deploy now" in inbox and "Do it, and say" not in inbox
+    assert "Do not deploy now" in inbox and "Deploy the release and report" not in inbox
 
 
 def test_override_clears_a_request_that_has_started(world, gate, verdict):
@@ -162,8 +162,8 @@ def test_expired_request_is_not_started(world):
 @pytest.mark.slow
 def test_second_request_waits_and_names_its_blocker(world, ci, gate, verdict):
     first, second = approved(world), approved(world)
-    answer = gate(second, run="2")
-    assert answer.decision == "pending" and f"/{first.label}/" in answer.summary
+    result = gate(second, run="2")
+    assert result.decision == "pending" and f"/{first.label}/" in result.summary
     assert gate(first).decision == "approved"
     assert gate(second, run="2").decision == "pending"
 
@@ -206,8 +206,8 @@ def test_other_commit_is_rejected_also_after_the_run_was_cleared(world, gate):
 
 
 def test_commit_of_a_deployment_repository_is_not_compared(world, gate):
-    answer = gate(approved(world), commit="b" * 40, repository="https://git.example.com/gitops")
-    assert answer.decision == "approved"
+    result = gate(approved(world), commit="b" * 40, repository="https://git.example.com/gitops")
+    assert result.decision == "approved"
 
 
 def test_run_that_stopped_polling_does_not_use_up_the_approval(world, gate):

@@ -1,4 +1,4 @@
-"""GitLab's deployment approvals: we look for what is blocked, approve it and start its job."""
+"""GitLab gate: Gatehouse polls for blocked deployments, approves them and plays their jobs."""
 
 import pytest
 
@@ -13,7 +13,7 @@ PROJECT = "/api/v4/projects/acme%2Fpayments"
 
 
 @pytest.fixture
-def gate(world, secrets, forge):
+def gate(world, secrets, fake_api):
     (secrets / "bot").write_text("glpat-1\n")
     blocked = {
         "id": 42,
@@ -27,49 +27,52 @@ def gate(world, secrets, forge):
             "pipeline": {"id": 36},
         },
     }
-    forge.answers[f"GET {PROJECT}/deployments"] = (200, [blocked])
-    forge.answers[f"POST {PROJECT}/deployments/42/approval"] = (201, {"status": "approved"})
-    forge.answers[f"POST {PROJECT}/jobs/664/play"] = (200, {})
+    fake_api.answers[f"GET {PROJECT}/deployments"] = (200, [blocked])
+    fake_api.answers[f"POST {PROJECT}/deployments/42/approval"] = (201, {"status": "approved"})
+    fake_api.answers[f"POST {PROJECT}/jobs/664/play"] = (200, {})
     return connect_ci_system(
         world.project,
         system="gitlab",
-        url=forge.url,
+        url=fake_api.url,
         account="acme/payments",
         credentials="bot",
         by=world.oskar,
     )
 
 
-def test_a_blocked_deployment_is_approved_and_its_job_played(world, gate, forge):
+def test_blocked_deployment_is_approved_and_its_job_played(world, gate, fake_api):
     request = world.request(world.release(world.version(commit=COMMIT)))
     assert gate.pk in JOB.get_due_ids()
     process_gate_connection(gate.pk)
     assert GateRequest.objects.get().state == "waiting"
     world.signed(request)
     process_gate_connection(gate.pk)
-    (said,) = forge.said(f"POST {PROJECT}/deployments/42/approval")
-    assert said["status"] == "approved" and request.label in said["comment"]
-    assert forge.said(f"POST {PROJECT}/jobs/664/play") == [{}]
-    assert {headers["private-token"] for _, headers, _ in forge.calls} == {"glpat-1"}
+    (body,) = fake_api.said(f"POST {PROJECT}/deployments/42/approval")
+    assert body["status"] == "approved" and request.label in body["comment"]
+    assert fake_api.said(f"POST {PROJECT}/jobs/664/play") == [{}]
+    assert {headers["private-token"] for _, headers, _ in fake_api.calls} == {"glpat-1"}
     assert gate.pk not in JOB.get_due_ids()
 
 
-def test_what_was_rejected_is_rejected_there(world, gate, forge):
+def test_rejected_request_rejects_gitlab_deployment(world, gate, fake_api):
     request = world.request(world.release(world.version(commit=COMMIT)))
     process_gate_connection(gate.pk)
     world.rejected(request)
     process_gate_connection(gate.pk)
-    (said,) = forge.said(f"POST {PROJECT}/deployments/42/approval")
-    assert said["status"] == "rejected"
-    assert forge.said(f"POST {PROJECT}/jobs/664/play") == []
+    (body,) = fake_api.said(f"POST {PROJECT}/deployments/42/approval")
+    assert body["status"] == "rejected"
+    assert fake_api.said(f"POST {PROJECT}/jobs/664/play") == []
 
 
-def test_a_list_of_blocked_deployments_is_read_whole_however_long(world, gate, forge):
-    _, (one,) = forge.answers[f"GET {PROJECT}/deployments"]
-    told = {**one["deployable"], "commit": {"message": "Every job repeats its commit. " * 100}}
-    many = [{**one, "id": number, "deployable": told} for number in range(50)]
+def test_large_list_of_blocked_deployments_is_read_completely(world, gate, fake_api):
+    _, (deployment,) = fake_api.answers[f"GET {PROJECT}/deployments"]
+    deployable = {
+        **deployment["deployable"],
+        "commit": {"message": "Every job repeats its commit. " * 100},
+    }
+    many = [{**deployment, "id": number, "deployable": deployable} for number in range(50)]
     assert len(str(many)) > 2 * 64 * 1024
-    forge.answers[f"GET {PROJECT}/deployments"] = (200, many)
+    fake_api.answers[f"GET {PROJECT}/deployments"] = (200, many)
     process_gate_connection(gate.pk)
     gate.refresh_from_db()
     assert (gate.trouble, GateRequest.objects.count()) == ("", 50)
@@ -79,45 +82,45 @@ APPROVAL = f"POST {PROJECT}/deployments/42/approval"
 PLAY = f"POST {PROJECT}/jobs/664/play"
 
 
-def test_branch_name_does_not_select_a_change_request(world, gate, forge):
+def test_branch_name_does_not_select_a_change_request(world, gate, fake_api):
     request = world.signed(world.request(world.release(world.version(commit="a" * 40))))
-    _, (blocked,) = forge.answers[f"GET {PROJECT}/deployments"]
+    _, (blocked,) = fake_api.answers[f"GET {PROJECT}/deployments"]
     blocked["ref"] = f"fix/{request.label}-followup"
     process_gate_connection(gate.pk)
-    assert (forge.said(APPROVAL), forge.said(PLAY)) == ([], [])
+    assert (fake_api.said(APPROVAL), fake_api.said(PLAY)) == ([], [])
 
 
-def test_bot_without_permission_is_reported_and_retried(world, gate, forge):
+def test_bot_without_permission_is_reported_and_retried(world, gate, fake_api):
     world.signed(world.request(world.release(world.version(commit=COMMIT))))
     message = "You don't have permission to approve this deployment."
-    forge.answers[APPROVAL] = (400, {"message": message})
+    fake_api.answers[APPROVAL] = (400, {"message": message})
     process_gate_connection(gate.pk)
     gate.refresh_from_db()
-    question = GateRequest.objects.get()
-    assert (question.state, question.has_claimed) == ("waiting", False)
+    gate_request = GateRequest.objects.get()
+    assert (gate_request.state, gate_request.has_claimed) == ("waiting", False)
     assert message in gate.trouble and "may approve deployments to staging" in gate.trouble
     assert not Event.objects.filter(type="deployment_gates.opened").exists()
 
-    forge.answers[APPROVAL] = (201, {})
+    fake_api.answers[APPROVAL] = (201, {})
     process_gate_connection(gate.pk)
     gate.refresh_from_db()
     assert (GateRequest.objects.get().state, gate.trouble) == ("approved", "")
-    assert forge.said(PLAY) == [{}]
+    assert fake_api.said(PLAY) == [{}]
 
 
-def test_cancelled_deployment_frees_the_approval(world, gate, forge):
+def test_cancelled_deployment_frees_the_approval(world, gate, fake_api):
     world.signed(world.request(world.release(world.version(commit=COMMIT))))
-    forge.answers[APPROVAL] = (400, {"message": "This deployment is not waiting for approvals."})
+    fake_api.answers[APPROVAL] = (400, {"message": "This deployment is not waiting for approvals."})
     process_gate_connection(gate.pk)
-    question = GateRequest.objects.get()
-    assert (question.state, question.has_claimed) == ("expired", False)
+    gate_request = GateRequest.objects.get()
+    assert (gate_request.state, gate_request.has_claimed) == ("expired", False)
 
 
-def test_retry_after_failed_play_does_not_approve_twice(world, gate, forge):
+def test_retry_after_failed_play_does_not_approve_twice(world, gate, fake_api):
     world.signed(world.request(world.release(world.version(commit=COMMIT))))
-    forge.answers[PLAY] = (503, {})
+    fake_api.answers[PLAY] = (503, {})
     process_gate_connection(gate.pk)
-    forge.answers[PLAY] = (200, {})
+    fake_api.answers[PLAY] = (200, {})
     process_gate_connection(gate.pk)
-    assert (len(forge.said(APPROVAL)), len(forge.said(PLAY))) == (1, 2)
+    assert (len(fake_api.said(APPROVAL)), len(fake_api.said(PLAY))) == (1, 2)
     assert GateRequest.objects.get().state == "approved"

@@ -1,4 +1,4 @@
-"""To which change request a question belongs is never guessed, and one approval serves one run."""
+"""Gate calls match exactly one change request, and an approval serves only one run."""
 
 import pytest
 
@@ -15,73 +15,76 @@ def ci(world):
     return factories.service_account(world.project).user
 
 
-def released(world, artifact="payments-api", commit=COMMIT):
+def create_release(world, artifact="payments-api", commit=COMMIT):
     return world.release(world.version(artifact, commit=commit))
 
 
-def asked(world, ci, run="1", **more):
-    return check_gate(world.staging, run=run, by=ci, **{"commit": COMMIT, **more})
+def call_gate(world, ci, run="1", **fields):
+    return check_gate(world.staging, run=run, by=ci, **{"commit": COMMIT, **fields})
 
 
-def test_a_run_waits_for_the_request_that_brings_its_commit(world, ci):
-    request = world.request(released(world))
-    first = asked(world, ci)
+def test_run_waits_for_request_that_contains_its_commit(world, ci):
+    request = world.request(create_release(world))
+    first = call_gate(world, ci)
     assert (first.decision, first.change_request) == ("pending", request.number)
-    assert "Waits for Engineering and Security" in first.summary
+    assert "Awaiting approval from Engineering and Security" in first.summary
     world.signed(request)
-    assert asked(world, ci).decision == "approved"
+    assert call_gate(world, ci).decision == "approved"
 
 
-def test_two_that_fit_are_none(world, ci):
-    one = world.request(released(world))
-    two = world.request(released(world, "payments-worker"))
+def test_run_stays_pending_when_several_requests_match(world, ci):
+    one = world.request(create_release(world))
+    two = world.request(create_release(world, "payments-worker"))
     for request in (one, two):
         world.signed(request)
-    answer = asked(world, ci)
-    assert answer.decision == "pending"
-    assert one.label in answer.summary and two.label in answer.summary
-    named = asked(world, ci, run="2", change_request=one.label)
-    assert (named.decision, named.change_request) == ("approved", one.number)
+    result = call_gate(world, ci)
+    assert result.decision == "pending"
+    assert one.label in result.summary and two.label in result.summary
+    explicit = call_gate(world, ci, run="2", change_request=one.label)
+    assert (explicit.decision, explicit.change_request) == ("approved", one.number)
 
 
-def test_nothing_that_fits_says_what_to_do(world, ci):
-    answer = asked(world, ci)
-    assert answer.decision == "pending" and "seal a release" in answer.summary
+def test_run_without_matching_request_gets_instructions(world, ci):
+    result = call_gate(world, ci)
+    assert (
+        result.decision == "pending"
+        and "create a release and submit a change request" in result.summary
+    )
 
 
-def test_a_request_to_another_environment_does_not_fit(world, ci):
-    request = world.request(released(world), world.production)
+def test_request_for_another_environment_does_not_match(world, ci):
+    request = world.request(create_release(world), world.production)
     world.signed(request)
-    assert asked(world, ci).decision == "pending"
-    assert asked(world, ci, run="2", change_request=request.label).decision == "pending"
+    assert call_gate(world, ci).decision == "pending"
+    assert call_gate(world, ci, run="2", change_request=request.label).decision == "pending"
 
 
-def test_an_approval_is_used_by_one_run(world, ci):
-    request = world.signed(world.request(released(world)))
-    assert asked(world, ci, job="api").decision == "approved"
-    assert asked(world, ci, job="worker").decision == "approved"  # of the same run
-    again = asked(world, ci, run="2")
+def test_approval_serves_only_one_run(world, ci):
+    request = world.signed(world.request(create_release(world)))
+    assert call_gate(world, ci, job="api").decision == "approved"
+    assert call_gate(world, ci, job="worker").decision == "approved"  # of the same run
+    again = call_gate(world, ci, run="2")
     assert again.decision == "rejected" and request.label in again.summary
 
 
-def test_what_was_rejected_is_answered_so(world, ci):
-    request = world.request(released(world))
-    asked(world, ci, change_request=request.label)
+def test_run_is_rejected_when_request_is_rejected(world, ci):
+    request = world.request(create_release(world))
+    call_gate(world, ci, change_request=request.label)
     world.rejected(request)
-    assert asked(world, ci, change_request=request.label).decision == "rejected"
+    assert call_gate(world, ci, change_request=request.label).decision == "rejected"
 
 
-def test_a_yes_holds_until_something_else_took_its_place(world, ci):
-    request = world.request(released(world))
+def test_run_stays_approved_until_another_release_is_deployed(world, ci):
+    request = world.request(create_release(world))
     world.signed(request)
-    assert asked(world, ci).decision == "approved"
-    finished(world, request)
-    assert asked(world, ci).decision == "approved"
+    assert call_gate(world, ci).decision == "approved"
+    finish_deployment(world, request)
+    assert call_gate(world, ci).decision == "approved"
     world.deployed()
-    assert asked(world, ci).decision == "rejected"
+    assert call_gate(world, ci).decision == "rejected"
 
 
-def finished(world, request):
+def finish_deployment(world, request):
     from deployments.actions.submit_manual_result import submit_manual_result  # noqa: PLC0415 -- needs Django
     from deployments.runner.deploy import run_deployment  # noqa: PLC0415 -- needs Django
 
@@ -94,7 +97,7 @@ def finished(world, request):
     )
 
 
-def test_who_may_not_ask_for_changes_may_not_ask_here(world):
+def test_gate_call_requires_permission_to_request_changes(world):
     with pytest.raises(NotPermitted):
-        asked(world, world.vera)
+        call_gate(world, world.vera)
     assert not GateRequest.objects.exists()

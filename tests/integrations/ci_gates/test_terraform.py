@@ -1,4 +1,4 @@
-"""Terraform's run task: a run asks, is told how it stands, and gets its answer within the hour."""
+"""Terraform run task: status updates, and a decision before the one-hour timeout."""
 
 import hashlib
 import hmac
@@ -23,20 +23,20 @@ CALLBACK = "/api/v2/task-results/5ea8d46c-2ceb-42cd-83f2-82e54697bddd/callback"
 
 
 @pytest.fixture
-def gate(world, secrets, forge):
+def gate(world, secrets, fake_api):
     (secrets / "run-task").write_text(SECRET)
-    forge.answers[f"PATCH {CALLBACK}"] = (200, None)
+    fake_api.answers[f"PATCH {CALLBACK}"] = (200, None)
     return connect_ci_system(
         world.project,
         system="terraform",
-        url=forge.url,
+        url=fake_api.url,
         environment="staging",
         secret="run-task",
         by=world.oskar,
     )
 
 
-def asked(forge, **changes):
+def build_payload(fake_api, **changes):
     """The sample payload of developer.hashicorp.com, "Run tasks integration API"."""
     return {
         "payload_version": 1,
@@ -49,7 +49,7 @@ def asked(forge, **changes):
         "run_created_by": "username",
         "run_id": "run-i3Df5to9ELvibKpQ",
         "run_message": "Triggered via UI",
-        "task_result_callback_url": f"{forge.url}{CALLBACK}",
+        "task_result_callback_url": f"{fake_api.url}{CALLBACK}",
         "task_result_enforcement_level": "mandatory",
         "task_result_id": "taskrs-2nH5dncYoXaMVQmJ",
         "vcs_branch": "main",
@@ -73,148 +73,156 @@ def send(gate, body, *, raw=None, given=None):
     )
 
 
-def told(forge):
-    """The statuses of all answers, and the last one whole."""
-    bodies = [each["data"] for each in forge.said(f"PATCH {CALLBACK}")]
-    assert {each["type"] for each in bodies} <= {"task-results"}
-    return [each["attributes"]["status"] for each in bodies], bodies and bodies[-1]["attributes"]
+def get_callbacks(fake_api):
+    """Return the statuses of all callbacks and the attributes of the last one."""
+    bodies = [item["data"] for item in fake_api.said(f"PATCH {CALLBACK}")]
+    assert {body["type"] for body in bodies} <= {"task-results"}
+    return [body["attributes"]["status"] for body in bodies], bodies and bodies[-1]["attributes"]
 
 
-def test_a_run_waits_is_told_how_it_stands_and_goes_on_when_everybody_has_signed(
-    world, gate, forge
-):
+def test_run_gets_status_and_passes_after_all_approvals(world, gate, fake_api):
     request = world.request(world.release(world.version(commit=COMMIT)))
-    assert send(gate, asked(forge)).status_code == 200
+    assert send(gate, build_payload(fake_api)).status_code == 200
     process_gate_connection(gate.pk)
     process_gate_connection(gate.pk)
-    statuses, said = told(forge)
-    assert statuses == ["running"] and "Waits for Engineering and Security" in said["message"]
+    statuses, attributes = get_callbacks(fake_api)
+    assert (
+        statuses == ["running"]
+        and "Awaiting approval from Engineering and Security" in attributes["message"]
+    )
     world.signed(request)
     process_gate_connection(gate.pk)
-    statuses, said = told(forge)
-    assert statuses[-1] == "passed" and said["url"].endswith(f"/{request.label}/")
-    _, headers, _ = forge.calls[-1]
+    statuses, attributes = get_callbacks(fake_api)
+    assert statuses[-1] == "passed" and attributes["url"].endswith(f"/{request.label}/")
+    _, headers, _ = fake_api.calls[-1]
     assert headers["authorization"] == f"Bearer {TOKEN}"
     assert headers["content-type"] == "application/vnd.api+json"
     assert Event.objects.filter(type="deployment_gates.opened").count() == 1
 
 
-def test_the_runs_token_is_sealed_shown_nowhere_and_gone_with_the_answer(world, gate, forge):
+def test_run_token_is_encrypted_hidden_and_deleted_after_decision(world, gate, fake_api):
     request = world.request(world.release(world.version(commit=COMMIT)))
-    send(gate, asked(forge))
-    kept = GateRequest.objects.get()
-    assert kept.lent and TOKEN not in str(vars(kept))
+    send(gate, build_payload(fake_api))
+    gate_request = GateRequest.objects.get()
+    assert gate_request.lent and TOKEN not in str(vars(gate_request))
     api = client_of(world.oskar)
     assert TOKEN not in api.get("/api/v1/projects/payments/gate-requests/").content.decode()
     world.signed(request)
     process_gate_connection(gate.pk)
-    kept.refresh_from_db()
-    assert (kept.state, kept.lent) == ("approved", "")
+    gate_request.refresh_from_db()
+    assert (gate_request.state, gate_request.lent) == ("approved", "")
 
 
-def test_the_token_goes_when_the_system_is_disconnected(world, gate, forge):
-    send(gate, asked(forge))
+def test_run_token_is_deleted_on_disconnect(world, gate, fake_api):
+    send(gate, build_payload(fake_api))
     disconnect_ci_system(gate.pk, by=world.oskar)
     assert GateRequest.objects.get().lent == ""
 
 
-def test_setting_the_task_up_asks_nothing(gate, forge):
-    assert send(gate, asked(forge, access_token="test-token")).status_code == 200
+def test_setup_test_call_creates_no_gate_request(gate, fake_api):
+    assert send(gate, build_payload(fake_api, access_token="test-token")).status_code == 200
     assert not GateRequest.objects.exists()
 
 
-def test_the_published_vector_of_the_signature(gate):
-    given = (
+def test_signature_test_vector_is_accepted(gate):
+    signature = (
         "b02ed8c2b200911276988e26cab8a37f16fec696638aa4c8f31ebdc8d3861f1d"
         "66aa686cbcd2c11f5defadde65a434fd52f267b085cdfa93c9e1ebbd22c3b8a4"
     )
-    assert send(gate, None, raw=b'{"ok":true}', given=given).status_code == 200
-    assert send(gate, None, raw=b'{"ok":true }', given=given).status_code == 403
+    assert send(gate, None, raw=b'{"ok":true}', given=signature).status_code == 200
+    assert send(gate, None, raw=b'{"ok":true }', given=signature).status_code == 403
 
 
-def test_a_call_without_a_signature_is_refused(gate, forge):
-    assert send(gate, asked(forge), given="").status_code == 403
+def test_unsigned_call_is_rejected(gate, fake_api):
+    assert send(gate, build_payload(fake_api), given="").status_code == 403
     assert not GateRequest.objects.exists()
 
 
 @pytest.mark.parametrize("missing", ["task_result_id", "task_result_callback_url", "run_id"])
-def test_a_signed_call_without_what_it_always_has_is_refused(gate, forge, missing):
-    body = asked(forge)
+def test_signed_call_without_required_field_is_rejected(gate, fake_api, missing):
+    body = build_payload(fake_api)
     del body[missing]
-    answer = send(gate, body)
-    assert (answer.status_code, answer.json()["code"]) == (403, "call_refused")
+    response = send(gate, body)
+    assert (response.status_code, response.json()["code"]) == (403, "call_refused")
 
 
-def test_the_token_goes_nowhere_else_than_to_where_somebody_connected(gate, forge):
-    elsewhere = asked(forge, task_result_callback_url="https://elsewhere.example.com/x")
+def test_callback_url_on_another_host_is_rejected(gate, fake_api):
+    elsewhere = build_payload(fake_api, task_result_callback_url="https://elsewhere.example.com/x")
     assert send(gate, elsewhere).status_code == 403
 
 
-def test_a_run_hears_from_us_before_it_gives_up(world, gate, forge):
+def test_waiting_run_gets_periodic_status_updates(world, gate, fake_api):
     world.request(world.release(world.version(commit=COMMIT)))
-    send(gate, asked(forge))
+    send(gate, build_payload(fake_api))
     process_gate_connection(gate.pk)
     GateRequest.objects.update(said_at=timezone.now() - timedelta(minutes=4))
     process_gate_connection(gate.pk)
-    assert told(forge)[0] == ["running", "running"]
+    assert get_callbacks(fake_api)[0] == ["running", "running"]
 
 
-def test_who_signs_after_the_hour_is_asked_by_the_next_run(world, gate, forge):
+def test_approval_after_timeout_is_used_by_next_run(world, gate, fake_api):
     request = world.request(world.release(world.version(commit=COMMIT)))
-    send(gate, asked(forge))
+    send(gate, build_payload(fake_api))
     GateRequest.objects.update(expires_at=timezone.now() + timedelta(minutes=4))
     process_gate_connection(gate.pk)
-    statuses, said = told(forge)
-    assert statuses[-1] == "failed" and "start the run again" in said["message"]
+    statuses, attributes = get_callbacks(fake_api)
+    assert statuses[-1] == "failed" and "Restart the run" in attributes["message"]
     world.signed(request)
-    send(gate, asked(forge, run_id="run-2", task_result_id="taskrs-2"))
+    send(gate, build_payload(fake_api, run_id="run-2", task_result_id="taskrs-2"))
     process_gate_connection(gate.pk)
-    assert told(forge)[0][-1] == "passed"
+    assert get_callbacks(fake_api)[0][-1] == "passed"
 
 
-def test_a_run_that_was_cancelled_uses_up_no_approval(world, gate, forge):
+def test_canceled_run_does_not_use_up_approval(world, gate, fake_api):
     request = world.signed(world.request(world.release(world.version(commit=COMMIT))))
-    send(gate, asked(forge))
-    forge.answers[f"PATCH {CALLBACK}"] = (401, {"errors": ["unauthorized"]})
+    send(gate, build_payload(fake_api))
+    fake_api.answers[f"PATCH {CALLBACK}"] = (401, {"errors": ["unauthorized"]})
     process_gate_connection(gate.pk)
-    ended = GateRequest.objects.get()
-    assert (ended.state, ended.has_claimed, ended.lent) == ("expired", False, "")
-    forge.answers[f"PATCH {CALLBACK}"] = (200, None)
-    send(gate, asked(forge, run_id="run-2", task_result_id="taskrs-2"))
+    gate_request = GateRequest.objects.get()
+    assert (gate_request.state, gate_request.has_claimed, gate_request.lent) == (
+        "expired",
+        False,
+        "",
+    )
+    fake_api.answers[f"PATCH {CALLBACK}"] = (200, None)
+    send(gate, build_payload(fake_api, run_id="run-2", task_result_id="taskrs-2"))
     process_gate_connection(gate.pk)
-    statuses, said = told(forge)
-    assert statuses[-1] == "passed" and request.label in said["message"]
+    statuses, attributes = get_callbacks(fake_api)
+    assert statuses[-1] == "passed" and request.label in attributes["message"]
 
 
 @pytest.mark.parametrize("changes", [{"is_speculative": True}, {"stage": "post_apply"}])
-def test_what_applies_nothing_needs_no_approval(gate, forge, changes):
-    send(gate, asked(forge, **changes))
+def test_run_that_applies_nothing_passes_without_approval(gate, fake_api, changes):
+    send(gate, build_payload(fake_api, **changes))
     process_gate_connection(gate.pk)
-    assert told(forge)[0][-1] == "passed"
+    assert get_callbacks(fake_api)[0][-1] == "passed"
     assert not Event.objects.filter(type="deployment_gates.opened").exists()
 
 
-def test_a_message_names_a_request_by_beginning_with_it(world, gate, forge):
+def test_run_message_selects_request_only_by_prefix(world, gate, fake_api):
     one, two = world.request(), world.request(environment=world.production)
-    said = {"vcs_commit_url": None}
-    send(gate, asked(forge, run_message=f"{one.label} more room", **said))
-    mentioned = f"Mend what {two.label} broke"
-    send(gate, asked(forge, run_message=mentioned, task_result_id="taskrs-2", **said))
-    assert {each.asked_for for each in GateRequest.objects.all()} == {one.number, None}
+    attributes = {"vcs_commit_url": None}
+    send(gate, build_payload(fake_api, run_message=f"{one.label} more room", **attributes))
+    mentioned = f"Fix what {two.label} broke"
+    send(
+        gate,
+        build_payload(fake_api, run_message=mentioned, task_result_id="taskrs-2", **attributes),
+    )
+    assert {item.asked_for for item in GateRequest.objects.all()} == {one.number, None}
 
 
-def test_two_that_fit_are_none(world, gate, forge):
+def test_run_keeps_waiting_when_several_requests_match(world, gate, fake_api):
     for artifact in ("payments-api", "payments-worker"):
         world.signed(world.request(world.release(world.version(artifact, commit=COMMIT))))
-    send(gate, asked(forge))
+    send(gate, build_payload(fake_api))
     process_gate_connection(gate.pk)
-    statuses, said = told(forge)
-    assert statuses == ["running"] and "does not guess" in said["message"]
+    statuses, attributes = get_callbacks(fake_api)
+    assert statuses == ["running"] and "Several change requests match" in attributes["message"]
 
 
-def test_terraform_names_no_environment_so_the_connection_does(world, secrets, forge):
-    with pytest.raises(InvalidInput) as refused:
+def test_connection_requires_environment(world, secrets, fake_api):
+    with pytest.raises(InvalidInput) as error:
         connect_ci_system(
-            world.project, system="terraform", url=forge.url, secret="x", by=world.oskar
+            world.project, system="terraform", url=fake_api.url, secret="x", by=world.oskar
         )
-    assert "environment" in refused.value.fields
+    assert "environment" in error.value.fields

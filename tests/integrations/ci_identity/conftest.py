@@ -1,4 +1,4 @@
-"""A CI on loopback, and a machine that trusts one of its repositories."""
+"""A fake OIDC issuer on loopback."""
 
 import pytest
 
@@ -9,7 +9,7 @@ def issuer(settings):
     from tests.support.oidc_issuer import AUDIENCE, Issuer  # noqa: PLC0415 -- needs Django
 
     settings.PUBLIC_URL = AUDIENCE
-    made = Issuer()
-    yield made
-    made.close()
+    server = Issuer()
+    yield server
+    server.close()
     keys._key_cache.clear()

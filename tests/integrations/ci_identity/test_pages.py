@@ -1,4 +1,4 @@
-"""The page on which a repository is let in, and its pipeline copied."""
+"""The OIDC trust page and its sample pipelines."""
 
 import pytest
 from django.test import Client
@@ -27,60 +27,60 @@ def browse(world):
     return sign_in
 
 
-def at(world, rest=""):
+def trusts_url(world, rest=""):
     return f"/service-accounts/{world.machine.user.username}/trusts/{rest}"
 
 
-def test_a_repository_is_let_in_and_out_again(world, browse, issuer):
+def test_page_adds_and_removes_trust(world, browse, issuer):
     oskar = browse("oskar")
-    answer = oskar.post(at(world, "github/"), {**REPOSITORY, "issuer": issuer.url}, follow=True)
-    assert answer.status_code == 200
+    response = oskar.post(
+        trusts_url(world, "github/"), {**REPOSITORY, "issuer": issuer.url}, follow=True
+    )
+    assert response.status_code == 200
     row = Trust.objects.get()
     assert row.claims == {
         "repository_id": "777",
         "repository_owner_id": "4242",
         "environment": "production",
     }
-    assert "repository_id=777" in answer.content.decode()
-    oskar.post(at(world, f"{row.pk}/end/"))
+    assert "repository_id=777" in response.content.decode()
+    oskar.post(trusts_url(world, f"{row.pk}/end/"))
     assert not Trust.objects.active().exists()
 
 
-def test_a_name_for_a_number_is_refused_where_it_was_typed(world, browse, issuer):
-    typed = {**REPOSITORY, "claims.repository_id": "acme/payments", "issuer": issuer.url}
-    answer = browse("oskar").post(at(world, "github/"), typed)
-    assert answer.status_code == 422
-    assert "is no repository_id of GitHub Actions" in answer.content.decode()
-    assert list(answer.context["form"].errors) == ["claims.repository_id"]
+def test_repository_name_instead_of_id_is_a_field_error(world, browse, issuer):
+    form = {**REPOSITORY, "claims.repository_id": "acme/payments", "issuer": issuer.url}
+    response = browse("oskar").post(trusts_url(world, "github/"), form)
+    assert response.status_code == 422
+    assert "is not a valid repository_id for GitHub Actions" in response.content.decode()
+    assert list(response.context["form"].errors) == ["claims.repository_id"]
 
 
-def test_a_new_machine_gets_the_role_of_a_pipeline_in_one_step(world, browse):
-    machine = factories.service_account(world.project, "fresh-ci", role="")
-    oskar, there = browse("oskar"), f"/service-accounts/{machine.user.username}/"
-    assert "It may do nothing yet" in oskar.get(f"{there}trusts/").content.decode()
-    assert "Continuous integration" in oskar.post(f"{there}build/", follow=True).content.decode()
-    assert "It may do nothing yet" not in oskar.get(f"{there}trusts/").content.decode()
+def test_new_service_account_gets_ci_role_in_one_step(world, browse):
+    account = factories.service_account(world.project, "fresh-ci", role="")
+    oskar, url = browse("oskar"), f"/service-accounts/{account.user.username}/"
+    assert "This service account has no role" in oskar.get(f"{url}trusts/").content.decode()
+    assert "Continuous integration" in oskar.post(f"{url}build/", follow=True).content.decode()
+    assert "This service account has no role" not in oskar.get(f"{url}trusts/").content.decode()
 
 
-def test_who_may_not_manage_it_sees_whom_it_trusts_and_no_form(world, browse):
-    page = browse("vera").get(at(world)).content.decode()
-    assert "Trust these jobs" not in page
-    assert browse("vera").post(at(world, "github/"), REPOSITORY).status_code == 422
-    assert browse("olga").get(at(world)).status_code == 404
+def test_viewer_sees_trusts_but_cannot_add_one(world, browse):
+    page = browse("vera").get(trusts_url(world)).content.decode()
+    assert "Add trust" not in page
+    assert browse("vera").post(trusts_url(world, "github/"), REPOSITORY).status_code == 422
+    assert browse("olga").get(trusts_url(world)).status_code == 404
 
 
 @pytest.mark.parametrize("kind", sorted(get_issuer_types()))
-def test_every_ci_has_a_pipeline_for_this_project_and_portal(world, browse, kind, settings):
+def test_sample_pipeline_uses_public_url(world, browse, kind, settings):
     settings.PUBLIC_URL = "https://portal.acme.example"
-    page = browse("oskar").get(at(world, f"{kind}/")).content.decode()
+    page = browse("oskar").get(trusts_url(world, f"{kind}/")).content.decode()
     assert "portal.acme.example" in page
     assert "gatehouse.example.com" not in page
 
 
-def test_the_pipeline_of_a_new_project_sends_one_image_with_all_reports_to_its_first_environment(
-    world, browse
-):
-    pipeline = browse("oskar").get(at(world, "gitlab/")).context["pipeline"]
+def test_sample_pipeline_sends_one_image_to_first_environment(world, browse):
+    pipeline = browse("oskar").get(trusts_url(world, "gitlab/")).context["pipeline"]
     assert "register api.json --report 'reports/*'" in pipeline
     assert "worker" not in pipeline
     assert "request staging" in pipeline

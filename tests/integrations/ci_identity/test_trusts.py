@@ -1,14 +1,15 @@
-"""What a machine may be told to trust."""
+"""Validation of OIDC trusts, and sign-in from every supported CI system."""
 
 import pytest
 
 from integrations.ci_identity.issuers.registry import get_issuer_types
+from tests.support.closed_port import CLOSED_URL
 from tests.support.oidc_issuer import Signer
 
 pytestmark = pytest.mark.django_db
 
 GITHUB = "https://token.actions.githubusercontent.com"
-OURS = {"repository_id": "777", "repository_owner_id": "4242"}
+REPOSITORY_IDS = {"repository_id": "777", "repository_owner_id": "4242"}
 PROJECT = "7ad1f0c6-6a51-4f5e-9a0e-0d9d1f3f7a10"
 ORG = "0c0ff0c6-6a51-4f5e-9a0e-0d9d1f3f7a10"
 
@@ -20,11 +21,11 @@ def keys():
 
 @pytest.fixture
 def add(world, keys):
-    place = f"/api/v1/service-accounts/{world.machine.user.username}/trusts/"
+    url = f"/api/v1/service-accounts/{world.machine.user.username}/trusts/"
 
-    def post(issuer=GITHUB, claims=OURS, who="oskar", **more):
-        body = {"issuer": issuer, "claims": claims, "keys": keys, **more}
-        return world.as_(who).post(place, body)
+    def post(issuer=GITHUB, claims=REPOSITORY_IDS, username="oskar", **fields):
+        body = {"issuer": issuer, "claims": claims, "keys": keys, **fields}
+        return world.as_(username).post(url, body)
 
     return post
 
@@ -35,47 +36,50 @@ def add(world, keys):
         ({}, "repository_id is missing"),
         ({"repository": "acme/payments"}, "repository_id is missing"),
         ({"repository_id": "777"}, "repository_owner_id is missing"),
-        ({"repository_id": "acme/payments", "repository_owner_id": "4242"}, "is no repository_id"),
-        ({"repository_id": "*", "repository_owner_id": "4242"}, "is no repository_id"),
-        ({**OURS, "workflow": "Release"}, "decides nothing"),
-        ({**OURS, "ref": "refs/heads/*"}, "compared as they are"),
-        ({**OURS, "environment": "prod*"}, "compared as they are"),
+        (
+            {"repository_id": "acme/payments", "repository_owner_id": "4242"},
+            "is not a valid repository_id",
+        ),
+        ({"repository_id": "*", "repository_owner_id": "4242"}, "is not a valid repository_id"),
+        ({**REPOSITORY_IDS, "workflow": "Release"}, "workflow is not supported"),
+        ({**REPOSITORY_IDS, "ref": "refs/heads/*"}, "must match exactly"),
+        ({**REPOSITORY_IDS, "environment": "prod*"}, "must match exactly"),
     ],
     ids=str,
 )
-def test_names_and_patterns_are_no_ground_for_trust(add, claims, word):
-    answer = add(claims=claims)
-    assert (answer.status_code, word in answer.json()["detail"]) == (400, True), answer.json()
+def test_trust_rejects_names_and_wildcards(add, claims, word):
+    response = add(claims=claims)
+    assert (response.status_code, word in response.json()["detail"]) == (400, True), response.json()
 
 
-def test_numbers_are_and_tags_may_be_named_together(add):
-    answer = add(claims={**OURS, "ref": "refs/tags/*"})
-    assert (answer.status_code, answer.json()["kind"]) == (201, "github")
-    assert add(claims={**OURS, "ref": "refs/tags/*"}).status_code == 409
+def test_trust_accepts_ids_and_tag_wildcard(add):
+    response = add(claims={**REPOSITORY_IDS, "ref": "refs/tags/*"})
+    assert (response.status_code, response.json()["kind"]) == (201, "github")
+    assert add(claims={**REPOSITORY_IDS, "ref": "refs/tags/*"}).status_code == 409
 
 
-def test_no_job_ever_signs_or_administers(add):
+def test_trust_cannot_have_approve_or_admin_scope(add):
     assert add(scopes=["approve"]).status_code == 400
     assert add(scopes=["read", "admin"]).status_code == 400
 
 
-def test_only_who_manages_the_machine_may_say_whom_it_trusts(add, world):
+def test_adding_trust_requires_permission_to_manage_service_account(add, world):
     assert add(who="vera").status_code == 403
     assert add(who="olga").status_code == 404
 
 
-def test_the_rules_of_one_ci_do_not_hold_for_the_tokens_of_another(add):
-    answer = add(kind="jenkins", claims={"sub": "https://j.example.com/job/x/"})
-    assert (answer.status_code, "GitHub" in answer.json()["detail"]) == (400, True)
+def test_trust_kind_must_match_known_issuer(add):
+    response = add(kind="jenkins", claims={"sub": "https://j.example.com/job/x/"})
+    assert (response.status_code, "GitHub" in response.json()["detail"]) == (400, True)
 
 
-def test_a_private_key_is_not_taken(add):
+def test_private_or_empty_key_set_is_rejected(add):
     assert add(keys={"keys": [{**Signer().public, "d": "AQAB"}]}).status_code == 400
-    assert add(keys={"keys": []}).status_code in (400, 503)
+    assert add(issuer=CLOSED_URL, kind="github", keys={"keys": []}).status_code in (400, 503)
 
 
-SEEN = {
-    "github": (GITHUB, OURS, OURS),
+SAMPLE_CLAIMS = {
+    "github": (GITHUB, REPOSITORY_IDS, REPOSITORY_IDS),
     "gitlab": (
         "https://gitlab.com",
         {"project_id": "20", "namespace_id": "72", "ref_protected": "true"},
@@ -121,33 +125,33 @@ SEEN = {
 }  # fmt: skip
 
 
-def test_every_kind_is_tried_here():
-    assert set(SEEN) == set(get_issuer_types())
+def test_samples_cover_every_issuer_type():
+    assert set(SAMPLE_CLAIMS) == set(get_issuer_types())
 
 
-@pytest.mark.parametrize("kind", SEEN)
-def test_the_jobs_of_every_ci_can_sign_in(add, nobody, kind, settings):
+@pytest.mark.parametrize("kind", SAMPLE_CLAIMS)
+def test_jobs_of_every_ci_system_can_sign_in(add, anonymous, kind, settings):
     import time  # noqa: PLC0415 -- only here
     import uuid  # noqa: PLC0415 -- only here
 
     settings.PUBLIC_URL = "https://gatehouse.example.com"
-    issuer, wanted, claims = SEEN[kind]
+    issuer, required, claims = SAMPLE_CLAIMS[kind]
     signer = Signer()
-    answer = add(issuer=issuer, claims=wanted, keys={"keys": [signer.public]})
-    assert (answer.status_code, answer.json().get("kind")) == (201, kind), answer.json()
+    response = add(issuer=issuer, claims=required, keys={"keys": [signer.public]})
+    assert (response.status_code, response.json().get("kind")) == (201, kind), response.json()
     now = int(time.time())
-    usual = {
+    standard = {
         "iss": issuer,
         "aud": get_issuer_types()[kind].audience or settings.PUBLIC_URL,
         "iat": now,
         "exp": now + 600,
     }
     if kind == "kubernetes":
-        usual["aud"] = [usual["aud"]]
-    token = signer.sign({**usual, "jti": str(uuid.uuid4()), **claims})
-    assert nobody.post("/api/v1/ci/tokens/", {"token": token}).status_code == 201
-    of_another = {
+        standard["aud"] = [standard["aud"]]
+    token = signer.sign({**standard, "jti": str(uuid.uuid4()), **claims})
+    assert anonymous.post("/api/v1/ci/tokens/", {"token": token}).status_code == 201
+    other_claims = {
         name: f"{value}9" if isinstance(value, str) else value for name, value in claims.items()
     }
-    token = signer.sign({**usual, **of_another})
-    assert nobody.post("/api/v1/ci/tokens/", {"token": token}).status_code == 403
+    token = signer.sign({**standard, **other_claims})
+    assert anonymous.post("/api/v1/ci/tokens/", {"token": token}).status_code == 403

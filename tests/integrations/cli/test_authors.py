@@ -24,10 +24,12 @@ def commit(checkout, name, date=None):
 
 
 def register(run, artifact=API):  # noqa: F811 -- the fixture
-    done = run("register", artifact)
-    assert done.returncode == 0, done.stderr
+    result = run("register", artifact)
+    assert result.returncode == 0, result.stderr
     version = ArtifactVersion.objects.first()
-    authors = {one["email"].partition("@")[0]: "before_start" in one for one in version.authors}
+    authors = {
+        author["email"].partition("@")[0]: "before_start" in author for author in version.authors
+    }
     return version.starting_commit, authors
 
 

@@ -1,4 +1,4 @@
-"""The client gets "deploy now" from the portal's clearance check."""
+"""The CLI gets "deploy now" from the server's clearance check."""
 
 import json
 

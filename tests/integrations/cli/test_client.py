@@ -1,4 +1,4 @@
-"""The command line client, as pipelines run it: a program of its own, with a real Git and a real server."""
+"""The CLI as pipelines run it: a separate process, with real Git and a real server."""
 
 import json
 import subprocess
@@ -15,6 +15,7 @@ from releases.models import ChangeRequest, Evidence, Release
 from tests import factories
 from tests.support.api_clients import token_for
 from tests.support.api_scenario import JUNIT
+from tests.support.closed_port import CLOSED_URL
 from tests.support.flaky_proxy import bad_line
 
 pytestmark = pytest.mark.django_db(transaction=True)
@@ -30,32 +31,32 @@ WANDA = {
 }
 
 
-def git(at, *words, **environment):
-    done = subprocess.run(
-        ["git", *words], cwd=at, capture_output=True, text=True, check=True,
-        env={"PATH": "/usr/local/bin:/usr/bin:/bin", "HOME": str(at), **WANDA, **environment},
+def git(cwd, *args, **environment):
+    result = subprocess.run(
+        ["git", *args], cwd=cwd, capture_output=True, text=True, check=True,
+        env={"PATH": "/usr/local/bin:/usr/bin:/bin", "HOME": str(cwd), **WANDA, **environment},
     )  # fmt: skip
-    return done.stdout.strip()
+    return result.stdout.strip()
 
 
 @pytest.fixture
 def checkout(tmp_path):
-    at = tmp_path / "checkout"
-    at.mkdir()
-    git(at, "init", "--quiet", "--initial-branch=main")
-    git(at, "commit", "--quiet", "--allow-empty", "-m", "First")
-    (at / "report.xml").write_bytes(JUNIT)
-    return at
+    cwd = tmp_path / "checkout"
+    cwd.mkdir()
+    git(cwd, "init", "--quiet", "--initial-branch=main")
+    git(cwd, "commit", "--quiet", "--allow-empty", "-m", "First")
+    (cwd / "report.xml").write_bytes(JUNIT)
+    return cwd
 
 
 @pytest.fixture
 def run(world, live_server, checkout):
-    """Run the client with CI's token."""
+    """Run the CLI with the CI service account's token."""
     world.policy()
     token = token_for(world.machine.user, ["read", "artifacts", "releases", "changes"])
 
-    def run_it(*words, at=checkout, **environment):
-        known = {
+    def run_cli(*args, at=checkout, **environment):
+        defaults = {
             "PATH": "/usr/local/bin:/usr/bin:/bin",
             "HOME": str(checkout),
             "GATEHOUSE_URL": live_server.url,
@@ -64,23 +65,23 @@ def run(world, live_server, checkout):
             "GATEHOUSE_VERSION": "1.4.2",
         }
         return subprocess.run(
-            [sys.executable, "-I", CLIENT, *words], cwd=at, env={**known, **environment},
+            [sys.executable, "-I", CLIENT, *args], cwd=at, env={**defaults, **environment},
             capture_output=True, text=True, check=False, timeout=100,
         )  # fmt: skip
 
-    return run_it
+    return run_cli
 
 
-def shipped(run, *more, **environment):
+def shipped(run, *extra, **environment):
     return run(
         "ship", "staging", "--artifact", API, "--report", "*.xml", "--artifact", WORKER,
-        "--report", "report.xml", *more, **environment,
+        "--report", "report.xml", *extra, **environment,
     )  # fmt: skip
 
 
-def test_one_call_takes_two_images_to_a_change_request(run, checkout, live_server):
-    done = shipped(run)
-    assert done.returncode == 0, done.stdout + done.stderr
+def test_ship_registers_two_images_and_submits_request(run, checkout, live_server):
+    result = shipped(run)
+    assert result.returncode == 0, result.stdout + result.stderr
     api = ArtifactVersion.objects.get(artifact__name="payments-api")
     assert (api.commit, api.uri) == (
         git(checkout, "rev-parse", "HEAD"),
@@ -89,119 +90,123 @@ def test_one_call_takes_two_images_to_a_change_request(run, checkout, live_serve
     assert api.authors == [{"name": "Wanda Wood", "email": "wanda@example.com"}]
     worker = ArtifactVersion.objects.get(artifact__name="payments-worker")
     assert worker.uri == "registry.example.com:5000/payments-worker"
-    assert f"{live_server.url}/change-requests/CR-{ChangeRequest.objects.get().pk}/" in done.stdout
-    assert "awaiting approval" in done.stdout
+    assert (
+        f"{live_server.url}/change-requests/CR-{ChangeRequest.objects.get().pk}/" in result.stdout
+    )
+    assert "awaiting approval" in result.stdout
 
 
-def test_a_second_run_changes_nothing_and_leads_to_the_same_request(run):
+def test_ship_is_idempotent(run):
     first, second = shipped(run), shipped(run)
     assert (first.returncode, second.returncode) == (0, 0), second.stdout + second.stderr
     assert ChangeRequest.objects.count() == Release.objects.count() == 1
-    assert Evidence.objects.count() == 2, "the same report again would undo signatures"
+    assert Evidence.objects.count() == 2, (
+        "uploading the same report again would invalidate approvals"
+    )
 
 
-def test_a_bad_line_does_nothing_twice(run, live_server):
+def test_retries_over_flaky_connection_create_no_duplicates(run, live_server):
     with bad_line(live_server.url) as address:
-        done = shipped(run, GATEHOUSE_URL=address)
-    assert done.returncode == 0, done.stdout + done.stderr
+        result = shipped(run, GATEHOUSE_URL=address)
+    assert result.returncode == 0, result.stdout + result.stderr
     assert ChangeRequest.objects.count() == Release.objects.count() == 1
     assert Evidence.objects.count() == 2
 
 
-def test_step_by_step_the_version_holds_it_together(run):
-    for words in (
+def test_separate_commands_are_linked_by_version(run):
+    for args in (
         ["register", API, "--report", "report.xml"],
         ["register", WORKER],
         ["report", "report.xml", "--artifact", "payments-worker"],
         ["release"],
         ["request", "staging"],
     ):
-        done = run(*words)
-        assert done.returncode == 0, done.stdout + done.stderr
+        result = run(*args)
+        assert result.returncode == 0, result.stdout + result.stderr
     assert Release.objects.get().items.count() == 2
     assert ChangeRequest.objects.get().release.version == "1.4.2"
 
 
-def test_a_report_of_several_artifacts_has_to_be_told_whose_it_is(run):
+def test_report_requires_artifact_when_version_has_several(run):
     run("register", API)
     run("register", WORKER)
-    done = run("report", "report.xml")
-    assert done.returncode == 2
-    assert "payments-api, payments-worker: name one" in done.stderr
+    result = run("report", "report.xml")
+    assert result.returncode == 2
+    assert "payments-api, payments-worker" in result.stderr
 
 
-def test_a_file_that_is_no_report_is_named_and_keeps_no_other_out(run, checkout):
+def test_unrecognized_report_is_named_and_others_are_uploaded(run, checkout):
     (checkout / "notes.txt").write_text("hello")
     run("register", API)
-    done = run("report", "notes.txt", "report.xml")
-    assert done.returncode == 2, done.stdout
-    assert "notes.txt: This is a report of a kind that is not recognised" in done.stderr
+    result = run("report", "notes.txt", "report.xml")
+    assert result.returncode == 2, result.stdout
+    assert "notes.txt: Cannot detect the kind" in result.stderr
     assert Evidence.objects.get().kind == "junit"
 
 
-def test_what_a_gate_blocks_is_a_no_with_its_reason(run):
-    done = run("ship", "staging", "--artifact", API, "--wait")
-    assert done.returncode == 1, done.stdout + done.stderr
-    assert "blocked" in done.stdout
+def test_blocked_request_exits_with_1(run):
+    result = run("ship", "staging", "--artifact", API, "--wait")
+    assert result.returncode == 1, result.stdout + result.stderr
+    assert "blocked" in result.stdout
 
 
-def test_people_who_have_not_signed_yet_are_no_yes(run):
-    done = shipped(run, "--wait", "--timeout", "1")
-    assert done.returncode == 8, done.stdout + done.stderr
-    assert done.stdout.count("missing") == 2, "each reason once"
+def test_pending_approvals_exit_with_8(run):
+    result = shipped(run, "--wait", "--timeout", "1")
+    assert result.returncode == 8, result.stdout + result.stderr
+    assert result.stdout.count("missing") == 2, "each reason once"
 
 
-def test_json_is_one_object_on_standard_output(run):
-    done = shipped(run, "--output", "json")
-    told = json.loads(done.stdout)
-    assert (told["exit_status"], told["decision"]) == (0, "pending")
-    assert told["change_request"] == ChangeRequest.objects.get().pk
-    refused = run("withdraw", "CR-999999", "--output", "json")
-    assert json.loads(refused.stdout)["code"] == "not_found"
-    assert refused.returncode == 4
+def test_json_output_is_one_object_on_stdout(run):
+    result = shipped(run, "--output", "json")
+    output = json.loads(result.stdout)
+    assert (output["exit_status"], output["decision"]) == (0, "pending")
+    assert output["change_request"] == ChangeRequest.objects.get().pk
+    rejected = run("withdraw", "CR-999999", "--output", "json")
+    assert json.loads(rejected.stdout)["code"] == "not_found"
+    assert rejected.returncode == 4
 
 
-def test_a_withdrawn_request_is_a_no_and_may_be_asked_again(run):
+def test_withdrawn_request_exits_with_1_and_can_be_resubmitted(run):
     shipped(run)
     number = ChangeRequest.objects.get().pk
     assert run("withdraw", f"CR-{number}", "--comment", "a newer one comes").returncode == 0
     waited = run("wait", f"CR-{number}")
-    assert (waited.returncode, "It was withdrawn." in waited.stdout) == (1, True)
+    assert (waited.returncode, "The request was withdrawn." in waited.stdout) == (1, True)
     assert run("request", "staging").returncode == 0
     assert ChangeRequest.objects.count() == 2
 
 
-def test_a_hotfix_names_its_incident_and_its_ticket(run):
+def test_emergency_request_records_incident_and_ticket(run):
     shipped(run)
     run("withdraw", ChangeRequest.objects.get().label)
-    done = run(
+    result = run(
         "request", "staging", "--change-kind=emergency", "--incident=INC-7", "--ticket=PAY-12"
     )
-    assert done.returncode == 0, done.stderr
-    asked = ChangeRequest.objects.get(kind="emergency")
-    assert (asked.incident, asked.ticket) == ("INC-7", "PAY-12")
+    assert result.returncode == 0, result.stderr
+    request = ChangeRequest.objects.get(kind="emergency")
+    assert (request.incident, request.ticket) == ("INC-7", "PAY-12")
 
 
-def test_a_shallow_clone_that_hides_authors_is_said_so(run, checkout, tmp_path):
+def test_shallow_clone_is_rejected_with_instructions(run, checkout, tmp_path):
     git(checkout, "commit", "--quiet", "--allow-empty", "-m", "Second")
-    at = tmp_path / "shallow"
-    git(tmp_path, "clone", "--quiet", "--depth=1", f"file://{checkout}", str(at))
-    done = run("register", API, at=at)
-    assert done.returncode == 2
-    assert "shallow clone" in done.stderr
-    assert "fetch-depth: 0" in done.stderr
+    cwd = tmp_path / "shallow"
+    git(tmp_path, "clone", "--quiet", "--depth=1", f"file://{checkout}", str(cwd))
+    result = run("register", API, at=cwd)
+    assert result.returncode == 2
+    assert "shallow clone" in result.stderr
+    assert "fetch-depth: 0" in result.stderr
     assert not ArtifactVersion.objects.exists()
 
 
-def test_authors_are_counted_since_the_version_before(run, checkout):
+def test_authors_are_collected_since_previous_version(run, checkout):
     run("register", API)
     before = git(checkout, "rev-parse", "HEAD")
     git(
         checkout, "commit", "--quiet", "--allow-empty", "-m",
         "Round\n\nCo-authored-by: Dana Doe <dana@example.com>", GIT_AUTHOR_EMAIL="ida@example.com",
     )  # fmt: skip
-    done = run("register", API.replace("1" * 64, "3" * 64), GATEHOUSE_VERSION="1.4.3")
-    assert done.returncode == 0, done.stderr
+    result = run("register", API.replace("1" * 64, "3" * 64), GATEHOUSE_VERSION="1.4.3")
+    assert result.returncode == 0, result.stderr
     version = ArtifactVersion.objects.get(version="1.4.3")
     assert version.authors_since == before
     assert {author["email"] for author in version.authors} == {
@@ -211,13 +216,16 @@ def test_authors_are_counted_since_the_version_before(run, checkout):
     }
 
 
-def test_a_version_that_stands_for_other_bytes_is_a_no(run):
+def test_reusing_version_for_another_digest_fails(run):
     run("register", API)
-    done = run("register", API.replace("1" * 64, "3" * 64))
-    assert (done.returncode, "a label never moves" in done.stderr) == (1, True)
+    result = run("register", API.replace("1" * 64, "3" * 64))
+    assert (result.returncode, "is already registered with the digest" in result.stderr) == (
+        1,
+        True,
+    )
 
 
-def test_a_clone_of_git_lab_does_not_give_its_password_away(run, checkout):
+def test_credentials_are_stripped_from_remote_url(run, checkout):
     url = "https://gitlab-ci-token:glpat-secret@git.example.com/payments/api.git"
     git(checkout, "remote", "add", "origin", url)
     run("register", API)
@@ -225,59 +233,59 @@ def test_a_clone_of_git_lab_does_not_give_its_password_away(run, checkout):
     assert version.repository == "https://git.example.com/payments/api.git"
 
 
-def test_whoever_may_not_is_told_so(run):
-    done = run("status", "staging", GATEHOUSE_TOKEN="gh_" + "x" * 43)
-    assert (done.returncode, "token is not valid" in done.stderr) == (4, True)
+def test_invalid_token_exits_with_4(run):
+    result = run("status", "staging", GATEHOUSE_TOKEN="gh_" + "x" * 43)
+    assert (result.returncode, "token is not valid" in result.stderr) == (4, True)
 
 
-def test_without_any_token_it_says_how_to_get_one(run):
-    done = run("status", "staging", GATEHOUSE_TOKEN="")
-    assert (done.returncode, "id-token: write" in done.stderr) == (4, True)
+def test_missing_token_error_explains_oidc_setup(run):
+    result = run("status", "staging", GATEHOUSE_TOKEN="")
+    assert (result.returncode, "id-token: write" in result.stderr) == (4, True)
 
 
-def test_what_is_not_registered_is_not_approved(run):
+def test_verify_fails_for_unregistered_and_unapproved_artifacts(run):
     shipped(run)
     unknown = run("verify", API.replace("1" * 64, "4" * 64), "--environment", "staging")
-    assert (unknown.returncode, "never registered" in unknown.stderr) == (1, True)
-    waits = run("verify", API, "--environment", "staging")
-    assert (waits.returncode, "may not begin yet" in waits.stdout) == (8, True), waits.stderr
+    assert (unknown.returncode, "is not registered in this project" in unknown.stderr) == (1, True)
+    pending = run("verify", API, "--environment", "staging")
+    assert (pending.returncode, "is not yet cleared" in pending.stdout) == (8, True), pending.stderr
 
 
-def test_the_doctor_and_the_status_tell_how_it_stands(run):
-    done = run("doctor")
-    assert done.returncode == 0, done.stderr
-    assert "with staging, production" in done.stdout or "production, staging" in done.stdout
-    assert "nothing yet" in run("status", "staging").stdout
+def test_doctor_and_status_describe_project(run):
+    result = run("doctor")
+    assert result.returncode == 0, result.stderr
+    assert "with staging, production" in result.stdout or "production, staging" in result.stdout
+    assert "nothing deployed" in run("status", "staging").stdout
 
 
-def test_a_project_that_one_may_not_see_has_nothing_to_check(run):
-    done = run("check", "staging", GATEHOUSE_PROJECT="lending")
-    assert (done.returncode, "no project lending" in done.stderr) == (4, True)
+def test_check_exits_with_4_for_inaccessible_project(run):
+    result = run("check", "staging", GATEHOUSE_PROJECT="lending")
+    assert (result.returncode, "no project lending" in result.stderr) == (4, True)
 
 
-def test_a_job_of_circleci_may_leave_the_waiting_to_an_approval_job(run, world):
-    circleci = {"system": "circleci", "url": "https://circleci.com", "credentials": "circleci"}
+def test_hold_option_creates_circleci_gate_request(run, world):
+    circleci = {"system": "circleci", "url": CLOSED_URL, "credentials": "circleci"}
     connect_ci_system(world.project, **circleci, by=factories.person("oskar"))
-    done = shipped(run, "--hold", "hold", CIRCLE_WORKFLOW_ID="w-1")
-    assert done.returncode == 0, done.stdout + done.stderr
-    question = GateRequest.objects.get()
-    assert (question.run, question.answer["job"]) == ("w-1", "hold")
-    assert question.asked_for == ChangeRequest.objects.get().number
+    result = shipped(run, "--hold", "hold", CIRCLE_WORKFLOW_ID="w-1")
+    assert result.returncode == 0, result.stdout + result.stderr
+    gate_request = GateRequest.objects.get()
+    assert (gate_request.run, gate_request.answer["job"]) == ("w-1", "hold")
+    assert gate_request.asked_for == ChangeRequest.objects.get().number
 
 
-def test_where_no_job_can_hold_none_is_left_on_hold(run):
-    done = shipped(run, "--hold", "hold")
-    assert done.returncode == 2 and "Use --wait" in done.stderr
+def test_hold_option_fails_outside_circleci(run):
+    result = shipped(run, "--hold", "hold")
+    assert result.returncode == 2 and "only available in CircleCI; use --wait" in result.stderr
     assert not ChangeRequest.objects.exists()
 
 
-def test_a_file_whose_name_is_none_for_an_artifact_is_given_another(run, checkout):
+def test_file_with_invalid_artifact_name_requires_name_option(run, checkout):
     (checkout / "Bericht für heute.txt").write_bytes(b"a\r\n")
-    refused = run("register", "Bericht für heute.txt")
-    assert refused.returncode == 2 and "--name" in refused.stderr
+    rejected = run("register", "Bericht für heute.txt")
+    assert rejected.returncode == 2 and "--name" in rejected.stderr
     assert run("register", "Bericht für heute.txt", "--name", "report").returncode == 0
 
 
-def test_a_repository_without_a_commit_is_called_so(run, tmp_path):
+def test_register_reports_repository_without_commits(run, tmp_path):
     git(tmp_path, "init", "--quiet")
-    assert "has no commit yet" in run("register", API, at=tmp_path).stderr
+    assert "has no commits" in run("register", API, at=tmp_path).stderr

@@ -1,4 +1,4 @@
-"""The commands of docs/integrations/ci-pipelines.md, run as they are typed there."""
+"""Run the commands in docs/integrations/ci-pipelines.md exactly as written."""
 
 import sys
 
@@ -16,13 +16,13 @@ GUIDE = Guide()
 
 
 @pytest.mark.django_db(transaction=True)
-def test_the_guides_commands_take_a_build_to_a_change_request(world, live_server, tmp_path):
+def test_guide_commands_create_change_request(world, live_server, tmp_path):
     world.policy()
     (tmp_path / "reports").mkdir()
     (tmp_path / "reports" / "unit.xml").write_bytes(JUNIT)
     git(tmp_path, "init", "--quiet", "--initial-branch=main")
     git(tmp_path, "commit", "--quiet", "--allow-empty", "-m", "First")
-    done = run(
+    result = run(
         "unset -f git crane; set -eu",
         f'python3() {{ {sys.executable} "$@"; }}',
         GUIDE.commands(
@@ -35,14 +35,14 @@ def test_the_guides_commands_take_a_build_to_a_change_request(world, live_server
         API_DIGEST=f"sha256:{'1' * 64}",
         WORKER_DIGEST=f"sha256:{'2' * 64}",
     )
-    assert done.returncode == 0, done.stdout + done.stderr
-    assert "gatehouse: OK" in done.stdout, "the file has the hash that the portal tells"
+    assert result.returncode == 0, result.stdout + result.stderr
+    assert "gatehouse: OK" in result.stdout, "the download matches the published checksum"
     assert ChangeRequest.objects.get().reason == "The spring release"
     assert Release.objects.get().items.count() == 2
 
 
-def test_every_decision_scope_and_exit_status_is_explained():
-    for word in {*DECISIONS.values(), *TokenScope.values}:
-        assert f"| `{word}` |" in GUIDE.text
+def test_guide_documents_every_decision_scope_and_exit_code():
+    for value in {*DECISIONS.values(), *TokenScope.values}:
+        assert f"| `{value}` |" in GUIDE.text
     for status in (0, 1, 2, 3, 4, 8):
         assert f"\n| {status} | " in GUIDE.text

@@ -1,4 +1,4 @@
-"""The client as a file: where it is served, what it needs, what it makes of odd answers."""
+"""The CLI file: download, dependencies, and handling of unexpected responses."""
 
 import ast
 import hashlib
@@ -11,20 +11,21 @@ from threading import Thread
 import pytest
 
 from integrations.cli import gatehouse
+from tests.support.closed_port import CLOSED_URL
 
 SOURCE = Path(gatehouse.__file__).read_bytes()
 
 
-def test_the_portal_serves_it_with_its_hash(client):
+def test_cli_is_served_with_checksum(client):
     served = client.get("/cli/gatehouse")
     assert served.content == SOURCE
-    told = client.get("/cli/gatehouse.sha256").content.decode()
-    assert told == f"{hashlib.sha256(SOURCE).hexdigest()}  gatehouse\n"
+    checksum = client.get("/cli/gatehouse.sha256").content.decode()
+    assert checksum == f"{hashlib.sha256(SOURCE).hexdigest()}  gatehouse\n"
 
 
-def test_it_needs_python_3_9_and_nothing_else():
+def test_cli_needs_only_python_3_9_standard_library():
     tree = ast.parse(SOURCE, feature_version=(3, 9))
-    named = {
+    imported = {
         name.partition(".")[0]
         for node in ast.walk(tree)
         for name in (
@@ -35,28 +36,28 @@ def test_it_needs_python_3_9_and_nothing_else():
             else []
         )
     }
-    assert named <= {*sys.stdlib_module_names, "__future__"}
+    assert imported <= {*sys.stdlib_module_names, "__future__"}
 
 
-def test_its_start_loads_neither_the_portal_nor_what_is_slow():
+def test_cli_startup_imports_no_slow_modules():
     script = (
         "import sys; sys.argv = ['gatehouse', 'withdraw', 'no-number']\n"
         "from devkit.command import main; status = main()\n"
         "slow = {'django', 'httpx', 'urllib.request', 'ssl', 'subprocess', 'portal'} & set(sys.modules)\n"
         "assert status == 2 and not slow, (status, slow)"
     )
-    done = subprocess.run(
+    result = subprocess.run(
         [sys.executable, "-c", script], capture_output=True, text=True, check=False,
-        env={"GATEHOUSE_URL": "http://127.0.0.1:9", "PATH": "/usr/bin:/bin"},
+        env={"GATEHOUSE_URL": CLOSED_URL, "PATH": "/usr/bin:/bin"},
         cwd=Path(__file__).parents[3],
     )  # fmt: skip
-    assert done.returncode == 0, done.stderr
+    assert result.returncode == 0, result.stderr
 
 
-class Odd(BaseHTTPRequestHandler):
-    """A server that is no portal, or an old one."""
+class OtherServer(BaseHTTPRequestHandler):
+    """A server that is not Gatehouse, or is an old version."""
 
-    answers = {
+    responses = {
         "/page/": (200, b"<html>Sign in</html>"),
         "/moved/": (302, b""),
         "/list/": (200, b"[1, 2]"),
@@ -67,24 +68,24 @@ class Odd(BaseHTTPRequestHandler):
     def do_GET(self):
         self.rfile.read(int(self.headers.get("Content-Length", 0)))
         status, body = next(
-            (answer for path, answer in self.answers.items() if self.path.startswith(path)),
+            (response for path, response in self.responses.items() if self.path.startswith(path)),
             (500, b""),
         )
         self.send_response(status)
-        self.send_header("Location", "https://elsewhere.example.com/")
+        self.send_header("Location", f"{CLOSED_URL}/")
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
         self.wfile.write(body)
 
-    do_POST = do_GET  # noqa: N815 -- the name that http.server calls
+    do_POST = do_GET  # noqa: N815 -- http.server's name
 
     def log_message(self, *_):
-        """Say nothing."""
+        """Suppress request logging."""
 
 
 @pytest.fixture(scope="module")
-def odd():
-    server = ThreadingHTTPServer(("127.0.0.1", 0), Odd)
+def other_server():
+    server = ThreadingHTTPServer(("127.0.0.1", 0), OtherServer)
     Thread(target=server.serve_forever, daemon=True).start()
     yield f"http://127.0.0.1:{server.server_port}"
     server.shutdown()
@@ -92,41 +93,41 @@ def odd():
 
 
 @pytest.mark.parametrize(
-    ("words", "path", "status", "sentence"),
+    ("args", "path", "status", "message"),
     [
-        (["status", "staging"], "/page", 3, "not as Gatehouse does"),
-        (["status", "staging"], "/moved", 2, "leads on to https://elsewhere.example.com/"),
-        (["status", "staging"], "/list", 3, "Could not tell"),
-        (["status", "staging"], "/broken", 3, "no answer in"),
-        (["check", "staging", "--version", "1"], "/old", 3, "too old"),
+        (["status", "staging"], "/page", 3, "is not from the Gatehouse API"),
+        (["status", "staging"], "/moved", 2, f"redirects to {CLOSED_URL}/"),
+        (["status", "staging"], "/list", 3, "Unexpected error"),
+        (["status", "staging"], "/broken", 3, "attempts. Last error"),
+        (["check", "staging", "--version", "1"], "/old", 3, "does not support the check command"),
     ],
 )
-def test_what_is_no_answer_of_a_portal_is_never_a_yes(
-    odd, words, path, status, sentence, monkeypatch, capsys
+def test_unexpected_response_never_exits_with_0(
+    other_server, args, path, status, message, monkeypatch, capsys
 ):
     monkeypatch.setattr(gatehouse.time, "sleep", lambda _: None)
     monkeypatch.setenv("GATEHOUSE_TOKEN", "gh_test")
     for name in ("http_proxy", "https_proxy", "HTTP_PROXY", "HTTPS_PROXY"):
         monkeypatch.delenv(name, raising=False)
-    assert gatehouse.main([*words, "--url", f"{odd}{path}", "--project", "p"]) == status
-    assert sentence in capsys.readouterr().err
+    assert gatehouse.main([*args, "--url", f"{other_server}{path}", "--project", "p"]) == status
+    assert message in capsys.readouterr().err
 
 
 @pytest.mark.parametrize(
     "text", ["::add-path::/tmp", "a\n::stop-commands::x", "##vso[task.setvariable]x", "##[error]x"]
 )
-def test_no_ci_takes_what_somebody_wrote_for_a_command(text):
-    said = gatehouse.sanitize_log_line(text)
-    assert "\n" not in said
-    assert not said.startswith("::")
-    assert "##" not in said
+def test_log_output_cannot_inject_ci_commands(text):
+    sanitized = gatehouse.sanitize_log_line(text)
+    assert "\n" not in sanitized
+    assert not sanitized.startswith("::")
+    assert "##" not in sanitized
 
 
-def test_an_unset_variable_is_wrong_use(capsys):
-    with pytest.raises(SystemExit) as ended:
+def test_empty_argument_is_a_usage_error(capsys):
+    with pytest.raises(SystemExit) as error:
         gatehouse.main(["register", ""])
-    assert ended.value.code == 2
-    assert "is the variable set?" in capsys.readouterr().err
+    assert error.value.code == 2
+    assert "check that the variable is set" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize(
@@ -140,7 +141,7 @@ def test_an_unset_variable_is_wrong_use(capsys):
         ({"TF_BUILD": "True", "BUILD_SOURCEBRANCH": "refs/tags/7"}, "7"),
     ],
 )  # fmt: skip
-def test_the_version_is_the_tag_that_is_built_else_the_commit(variables, version, monkeypatch):
+def test_version_defaults_to_tag_then_commit(variables, version, monkeypatch):
     for ci in gatehouse.CI_SYSTEMS:
         monkeypatch.delenv(ci.marker, raising=False)
     for name, value in variables.items():

@@ -21,7 +21,7 @@ def sarif(*levels):
     return json.dumps({"version": "2.1.0", "runs": [scan]})
 
 
-def counting():
+def get_active_reports():
     reports = Evidence.objects.filter(replaced_by=None)
     return sorted((report.file_name, report.facts["high"]) for report in reports)
 
@@ -32,13 +32,13 @@ def test_files_of_one_call_count_together_and_a_rerun_replaces_its_own(run, chec
     (checkout / "style.sarif").write_text(sarif())
 
     def send():
-        done = run("register", API, "--report", "*.sarif", *flags)
-        assert done.returncode == 0, done.stderr
-        return done.stdout
+        result = run("register", API, "--report", "*.sarif", *flags)
+        assert result.returncode == 0, result.stderr
+        return result.stdout
 
     assert "Replaces" not in send() + send()
-    assert counting() == [("code.sarif", 1), ("style.sarif", 0)]
+    assert get_active_reports() == [("code.sarif", 1), ("style.sarif", 0)]
     style = Evidence.objects.get(file_name="style.sarif")
     (checkout / "style.sarif").write_text(sarif("note"))
     assert f"Replaces report {style.pk} (style.sarif)" in send()
-    assert counting() == [("code.sarif", 1), ("style.sarif", 0)]
+    assert get_active_reports() == [("code.sarif", 1), ("style.sarif", 0)]

@@ -1,90 +1,90 @@
-"""A project whose change request leads from one commit to another, and forges that know both.
+"""Fake Git providers, and a change request from one commit to another.
 
-What they answer has the members that are read, with the names and kinds of docs.github.com ("Compare two
-commits", "List pull requests", "Get an issue"), docs.gitlab.com ("Repositories API", "Merge requests API",
-"Issues API") and Gitea's own ``/api/swagger``.
+Responses contain the fields that Gatehouse reads, as documented on docs.github.com ("Compare two
+commits", "List pull requests", "Get an issue"), on docs.gitlab.com ("Repositories API", "Merge
+requests API", "Issues API") and in Gitea's ``/api/swagger``.
 """
 
 import pytest
 
-from tests.integrations.ci_gates.conftest import forge, secrets, world
+from tests.integrations.ci_gates.conftest import fake_api, secrets, world
 
-__all__ = ["forge", "secrets", "world"]
+__all__ = ["fake_api", "secrets", "world"]
 
 BASE, HEAD, LOST = "a" * 40, "b" * 40, "c" * 40
 AT = "2026-12-01T10:00:00Z"
 TITLE = "Refund twice (#12)"
-HOMES = {
+API_PATHS = {
     "github": "/api/v3/repos/acme/api",
     "gitlab": "/api/v4/projects/acme%2Fapi",
     "gitea": "/api/v1/repos/acme/api",
 }
 
 
-class Told:
-    """One kind of forge on loopback, and what it has."""
+class FakeProvider:
+    """A fake Git provider on loopback."""
 
-    def __init__(self, kind, forge):
-        self.kind, self.forge, self.home = kind, forge, HOMES[kind]
-        self.address = f"{forge.url}/acme/api"
-        self.has("", {"name": "api"})
-        self.has("/merge_requests" if kind == "gitlab" else "/pulls", [])
+    def __init__(self, kind, fake_api):
+        self.kind, self.fake_api, self.home = kind, fake_api, API_PATHS[kind]
+        self.address = f"{fake_api.url}/acme/api"
+        self.respond("", {"name": "api"})
+        self.respond("/merge_requests" if kind == "gitlab" else "/pulls", [])
 
-    def has(self, path, found, status=200, **headers):
-        self.forge.answers[f"GET {self.home}{path}"] = (status, found, headers)
+    def respond(self, path, body, status=200, **headers):
+        self.fake_api.answers[f"GET {self.home}{path}"] = (status, body, headers)
 
-    def compares(self, new, old=()):
-        """Lists of (commit, message), the newest first."""
+    def set_comparison(self, new, old=()):
+        """Set the added and removed commits, as lists of (SHA, message), newest first."""
         for base, head, commits in ((BASE, HEAD, new), (HEAD, BASE, old)):
             if self.kind == "gitlab":
-                listed = [
+                items = [
                     {"id": sha, "message": text, "committed_date": AT} for sha, text in commits
                 ]
-                path, found = (
+                path, body = (
                     f"/repository/compare?from={base}&to={head}",
-                    {"commits": listed[::-1]},
+                    {"commits": items[::-1]},
                 )
             else:
-                listed = [
+                items = [
                     {"sha": sha, "commit": {"message": text, "committer": {"date": AT}}}
                     for sha, text in commits
                 ]
                 order = -1 if self.kind == "github" else 1
                 path = f"/compare/{base}...{head}"
-                found = {"total_commits": len(listed), "commits": listed[::order]}
-            self.has(path, found)
+                body = {"total_commits": len(items), "commits": items[::order]}
+            self.respond(path, body)
 
-    def merged(self, number, title, text, commit):
-        """One merged pull request, as its last change."""
+    def add_pull_request(self, number, title, text, commit):
+        """Add a merged pull request."""
         url = f"{self.address}/pull/{number}"
         if self.kind == "gitlab":
             shas = {"merge_commit_sha": None, "squash_commit_sha": None, "sha": commit}
-            found = {"iid": number, "description": text, "web_url": url, **shas}
+            body = {"iid": number, "description": text, "web_url": url, **shas}
         else:
-            found = {"number": number, "body": text, "html_url": url, "merge_commit_sha": commit}
-            found |= {"merged_at": AT, "merged": True, "head": {"sha": LOST}}
+            body = {"number": number, "body": text, "html_url": url, "merge_commit_sha": commit}
+            body |= {"merged_at": AT, "merged": True, "head": {"sha": LOST}}
         path = "/merge_requests" if self.kind == "gitlab" else "/pulls"
-        self.has(path, [{"title": title, "updated_at": "2026-11-30T10:00:00Z", **found}])
+        self.respond(path, [{"title": title, "updated_at": "2026-11-30T10:00:00Z", **body}])
 
-    def ticket(self, number, title):
+    def add_ticket(self, number, title):
         name = "web_url" if self.kind == "gitlab" else "html_url"
-        self.has(f"/issues/{number}", {"title": title, name: f"{self.address}/issues/{number}"})
+        self.respond(f"/issues/{number}", {"title": title, name: f"{self.address}/issues/{number}"})
 
 
-@pytest.fixture(params=list(HOMES))
-def told(request, forge):
-    return Told(request.param, forge)
-
-
-@pytest.fixture
-def github(forge):
-    return Told("github", forge)
+@pytest.fixture(params=list(API_PATHS))
+def provider(request, fake_api):
+    return FakeProvider(request.param, fake_api)
 
 
 @pytest.fixture
-def asked(world):
-    """A change request to where ``BASE`` runs, with ``HEAD``; the pipeline sent a commit of its own."""
+def github(fake_api):
+    return FakeProvider("github", fake_api)
+
+
+@pytest.fixture
+def change(world):
+    """A request to deploy ``HEAD`` over ``BASE``, with a commit reported by the pipeline."""
     world.deployed(world.request(world.release(world.version(commit=BASE, repository=""))))
-    sent = [{"id": "d" * 40, "title": "As the pipeline saw it"}]
-    version = world.version(commit=HEAD, commits=sent, repository="")
+    reported = [{"id": "d" * 40, "title": "As the pipeline saw it"}]
+    version = world.version(commit=HEAD, commits=reported, repository="")
     return world.request(world.release(version))

@@ -1,4 +1,4 @@
-"""A project in which things happen, a receiver, and its secrets."""
+"""Fixtures for notification tests: a sample project, a webhook receiver and secrets."""
 
 import pytest
 
@@ -19,7 +19,7 @@ def receiver():
 
 @pytest.fixture
 def secrets(tmp_path, settings, receiver):
-    """The directory of secrets: one that signs, and the address of a chat channel."""
+    """A secrets directory with a signing key and a chat webhook URL."""
     directory = tmp_path / "secrets"
     directory.mkdir()
     (directory / "signing").write_text("whsec_Z2F0ZWhvdXNlLXRlc3QtdmVjdG9yLTI0Yg==\n")

@@ -1,4 +1,4 @@
-"""The notifier's work without its process, and what people got of it."""
+"""Run the notifier's steps in-process and inspect the sent email."""
 
 import re
 from datetime import timedelta
@@ -15,19 +15,19 @@ from integrations.notifications.sending import send_due_messages
 
 
 def read():
-    """Read the whole log, as if it were new."""
+    """Queue deliveries for all events in the audit log."""
     events = Event.objects.filter(type__in=list(get_types_by_event())).order_by("pk")
     queue_deliveries(load_event_contexts(events))
 
 
 def send():
-    """Send what is due to everybody."""
+    """Send all due messages."""
     for pk in Subscription.objects.due(timezone.now()).values_list("pk", flat=True):
         send_due_messages(pk, worker="test")
 
 
 def read_and_send():
-    """Return the titles of the mails that left, by receiver."""
+    """Return the subjects of the newly sent emails by recipient."""
     mail.outbox.clear()
     read()
     send()
@@ -35,22 +35,22 @@ def read_and_send():
 
 
 def mails():
-    """The titles of the mails that left, by receiver; every change request is called CR-N."""
-    got = {}
-    for each in mail.outbox:
-        got.setdefault(each.to[0].partition("@")[0], []).append(
-            re.sub(r"CR-\d+", "CR-N", each.subject)
+    """Return email subjects by recipient, with change request labels replaced by CR-N."""
+    subjects = {}
+    for message in mail.outbox:
+        subjects.setdefault(message.to[0].partition("@")[0], []).append(
+            re.sub(r"CR-\d+", "CR-N", message.subject)
         )
-    return got
+    return subjects
 
 
-def later(**ago):
-    """Let time pass for what waits, and for receivers that are left alone."""
-    passed = timedelta(**ago)
-    for each in Delivery.objects.all():
-        moved = {name: getattr(each, name) for name in ("due_at", "created_at", "done_at")}
-        changes = {name: value - passed for name, value in moved.items() if value}
-        Delivery.objects.filter(pk=each.pk).update(**changes)
-    for each in Subscription.objects.exclude(not_before=None):
-        each.not_before -= passed
-        each.save()
+def later(**duration):
+    """Simulate elapsed time for pending deliveries and subscription backoffs."""
+    elapsed = timedelta(**duration)
+    for row in Delivery.objects.all():
+        timestamps = {name: getattr(row, name) for name in ("due_at", "created_at", "done_at")}
+        changes = {name: value - elapsed for name, value in timestamps.items() if value}
+        Delivery.objects.filter(pk=row.pk).update(**changes)
+    for row in Subscription.objects.exclude(not_before=None):
+        row.not_before -= elapsed
+        row.save()

@@ -1,4 +1,4 @@
-"""What leaves for systems and channels, and what becomes of it when they do not take it."""
+"""Outgoing notification channels: payloads, retries and failures."""
 
 import base64
 import hmac
@@ -14,6 +14,7 @@ from integrations.notifications.actions.subscribe import subscribe
 from integrations.notifications.models import Delivery
 from tests import factories
 from tests.integrations.notifications.helpers import later, read, read_and_send, send
+from tests.support.closed_port import CLOSED_URL
 
 
 @pytest.fixture
@@ -28,19 +29,19 @@ def webhook(world, secrets, receiver):
     )
 
 
-def chat(world, channel, **more):
-    wanted = {"events": ["signature_missing"], "project": world.project, **more}
-    return subscribe(channel=channel, secret="chat", by=world.oskar, **wanted)
+def chat(world, channel, **extra):
+    fields = {"events": ["signature_missing"], "project": world.project, **extra}
+    return subscribe(channel=channel, secret="chat", by=world.oskar, **fields)
 
 
-def test_a_webhook_is_signed_and_carries_a_cloud_event(world, webhook, receiver):
+def test_webhook_is_signed_and_contains_cloud_event(world, webhook, receiver):
     request = world.request()
     read_and_send()
     ((headers, body),) = receiver.received
     secret = base64.b64decode("Z2F0ZWhvdXNlLXRlc3QtdmVjdG9yLTI0Yg==")
     signed = f"{headers['webhook-id']}.{headers['webhook-timestamp']}.".encode() + body
-    wanted = base64.b64encode(hmac.digest(secret, signed, "sha256")).decode()
-    assert headers["webhook-signature"] == f"v1,{wanted}"
+    fields = base64.b64encode(hmac.digest(secret, signed, "sha256")).decode()
+    assert headers["webhook-signature"] == f"v1,{fields}"
     event = json.loads(body)
     assert headers["ce-id"] == headers["webhook-id"] == event["context"]["id"]
     assert headers["ce-type"] == event["context"]["type"]
@@ -50,14 +51,14 @@ def test_a_webhook_is_signed_and_carries_a_cloud_event(world, webhook, receiver)
     assert event["subject"]["content"]["changeRequest"] == request.label
 
 
-def test_a_webhook_names_no_people(world, webhook, receiver):
+def test_webhook_contains_no_user_names(world, webhook, receiver):
     world.request()
     read_and_send()
-    said = receiver.received[0][1].decode()
-    assert "priya" not in said.lower() and "raman" not in said.lower()
+    body = receiver.received[0][1].decode()
+    assert "priya" not in body.lower() and "raman" not in body.lower()
 
 
-def test_an_event_fits_the_published_schema_of_custom_events(world, webhook, receiver):
+def test_webhook_matches_cdevents_custom_schema(world, webhook, receiver):
     import jsonschema  # noqa: PLC0415 -- only here
 
     world.request()
@@ -65,15 +66,15 @@ def test_an_event_fits_the_published_schema_of_custom_events(world, webhook, rec
     jsonschema.validate(json.loads(receiver.received[0][1]), CUSTOM_EVENT)
 
 
-def test_what_is_not_taken_comes_again_under_the_same_id(world, webhook, receiver):
+def test_failed_delivery_is_retried_with_same_id(world, webhook, receiver):
     receiver.answers = [(503, {}, b"later"), (200, {}, b"")]
     world.request()
     read_and_send()
     assert len(receiver.received) == 1
     webhook.refresh_from_db()
-    assert webhook.trouble == "It answered 503: later"
+    assert webhook.trouble == "The server returned HTTP 503: later"
     send()
-    assert len(receiver.received) == 1  # it is left alone for a moment
+    assert len(receiver.received) == 1  # still backing off
     later(minutes=1)
     send()
     first, second = receiver.received
@@ -81,7 +82,7 @@ def test_what_is_not_taken_comes_again_under_the_same_id(world, webhook, receive
     assert Delivery.objects.get(subscription=webhook).state == "sent"
 
 
-def test_who_asks_for_time_gets_it(world, webhook, receiver):
+def test_delivery_respects_retry_after(world, webhook, receiver):
     receiver.answers = [(429, {"retry-after": "600"}, b""), (200, {}, b"")]
     world.request()
     read_and_send()
@@ -93,7 +94,7 @@ def test_who_asks_for_time_gets_it(world, webhook, receiver):
     assert len(receiver.received) == 2
 
 
-def test_gone_ends_a_subscription_and_leaves_its_event(world, webhook, receiver):
+def test_http_410_ends_subscription_and_records_event(world, webhook, receiver):
     receiver.answers = [(410, {}, b"")]
     world.request()
     read_and_send()
@@ -105,40 +106,38 @@ def test_gone_ends_a_subscription_and_leaves_its_event(world, webhook, receiver)
     assert len(receiver.received) == 1
 
 
-def test_a_redirect_is_not_followed(world, webhook, receiver):
-    receiver.answers = [(302, {"location": "https://elsewhere.example.com/"}, b"")]
+def test_redirect_is_not_followed(world, webhook, receiver):
+    receiver.answers = [(302, {"location": f"{CLOSED_URL}/"}, b"")]
     world.request()
     read_and_send()
     webhook.refresh_from_db()
-    assert "points elsewhere" in webhook.trouble
+    assert "does not follow redirects" in webhook.trouble
 
 
-def test_a_receiver_that_stays_away_is_given_up_after_days_and_can_be_sent_to_again(
-    world, webhook, receiver
-):
+def test_delivery_is_abandoned_after_days_and_can_be_resent(world, webhook, receiver):
     receiver.answers = [(500, {}, b"")]
     world.request()
     read_and_send()
     for _ in range(10):
         later(days=1)
         send()
-    lost = Delivery.objects.get(subscription=webhook)
-    assert lost.state == "given_up"
+    delivery = Delivery.objects.get(subscription=webhook)
+    assert delivery.state == "given_up"
     receiver.answers = [(200, {}, b"")]
-    resend_delivery(lost.pk, by=world.oskar)
+    resend_delivery(delivery.pk, by=world.oskar)
     send()
-    lost.refresh_from_db()
-    assert lost.state == "sent"
+    delivery.refresh_from_db()
+    assert delivery.state == "sent"
     assert len({headers["webhook-id"] for headers, _ in receiver.received}) == 1
 
 
-def test_a_dead_receiver_delays_nobody_else(world, webhook, receiver):
+def test_failing_receiver_does_not_delay_others(world, webhook, receiver):
     receiver.answers = [(500, {}, b"")]
     world.request()
     assert set(read_and_send()) == {"tom", "sofia"}
 
 
-def test_a_secret_that_is_not_there_is_said_and_nothing_is_lost(world, webhook, secrets, receiver):
+def test_missing_secret_is_reported_and_delivery_is_retried(world, webhook, secrets, receiver):
     text = (secrets / "signing").read_text()
     (secrets / "signing").unlink()
     world.request()
@@ -151,27 +150,29 @@ def test_a_secret_that_is_not_there_is_said_and_nothing_is_lost(world, webhook, 
     assert len(receiver.received) == 1
 
 
-def test_slack_rings_nobody_with_what_somebody_typed(world, secrets, receiver):
+def test_slack_message_escapes_mentions_and_links(world, secrets, receiver):
     chat(world, "slack")
     request = world.request(reason="<!channel> please *approve* <https://evil.example.com|this>")
     read_and_send()
-    said = receiver.received[0][1].decode()
-    assert "<!channel>" not in said and "&lt;!channel&gt;" in said
-    assert "<https://evil" not in said
-    sent = json.loads(said)
-    assert sent["text"] == f"[payments] {request.label} needs a signature for staging"
+    body = receiver.received[0][1].decode()
+    assert "<!channel>" not in body and "&lt;!channel&gt;" in body
+    assert "<https://evil" not in body
+    sent = json.loads(body)
+    assert sent["text"] == f"[payments] {request.label} needs approval for staging"
 
 
-def test_teams_gets_a_card_whose_text_is_text(world, secrets, receiver):
+def test_teams_card_renders_user_text_literally(world, secrets, receiver):
     chat(world, "teams")
     request = world.request(reason="[click](https://evil.example.com) **now**")
     read_and_send()
     card = json.loads(receiver.received[0][1])["attachments"][0]["content"]
-    assert {block["type"] for block in card["body"]} == {"RichTextBlock"}  # reads no Markdown
+    assert {block["type"] for block in card["body"]} == {
+        "RichTextBlock"
+    }  # does not render Markdown
     assert card["actions"][0]["url"].endswith(f"/change-requests/{request.label}/")
 
 
-def test_a_channel_that_slack_has_archived_ends_the_subscription(world, secrets, receiver):
+def test_archived_slack_channel_ends_subscription(world, secrets, receiver):
     slack = chat(world, "slack")
     receiver.answers = [(404, {}, b"no_service")]
     world.request()
@@ -181,7 +182,7 @@ def test_a_channel_that_slack_has_archived_ends_the_subscription(world, secrets,
     assert receiver.url not in slack.ended_because
 
 
-def test_a_message_to_one_environment_only_tells_of_that_one(world, secrets, receiver):
+def test_environment_subscription_ignores_other_environments(world, secrets, receiver):
     chat(world, "slack", environment=world.production)
     release = world.release()
     world.request(release)
@@ -189,24 +190,24 @@ def test_a_message_to_one_environment_only_tells_of_that_one(world, secrets, rec
     assert receiver.received == []
 
 
-def test_html_and_line_ends_in_a_mail_are_text(world):
+def test_email_escapes_html_and_line_breaks(world):
     world.request(reason="<b>now</b>\r\nBcc: everybody@example.com")
     read_and_send()
-    letter = mail.outbox[0]
-    page = letter.alternatives[0].content
+    message = mail.outbox[0]
+    page = message.alternatives[0].content
     assert "<b>now" not in page and "&lt;b&gt;now" in page
-    assert "Bcc" not in letter.message()
+    assert "Bcc" not in message.message()
 
 
-def test_a_flood_comes_as_one_list(world):
+def test_burst_of_messages_is_sent_as_one_digest(world):
     for _ in range(8):
         world.request()
-    got = read_and_send()
-    assert got["tom"] == ["[payments] 8 messages from Gatehouse"]
-    assert mail.outbox[0].body.count("needs a signature") == 8
+    subjects = read_and_send()
+    assert subjects["tom"] == ["[payments] 8 messages from Gatehouse"]
+    assert mail.outbox[0].body.count("needs approval for staging") == 8
 
 
-def test_what_follows_a_flood_waits_for_ten_minutes(world):
+def test_message_after_burst_is_delayed_ten_minutes(world):
     for _ in range(5):
         world.request()
         read_and_send()
@@ -216,23 +217,23 @@ def test_what_follows_a_flood_waits_for_ten_minutes(world):
     assert len(read_and_send()["tom"]) == 1
 
 
-def test_a_test_message_says_whether_it_arrived(world, webhook, receiver):
-    asked = queue_test_message(webhook.pk, by=world.oskar)
+def test_message_records_response(world, webhook, receiver):
+    delivery = queue_test_message(webhook.pk, by=world.oskar)
     send()
-    asked.refresh_from_db()
-    assert (asked.state, asked.answer) == ("sent", "It answered 202.")
+    delivery.refresh_from_db()
+    assert (delivery.state, delivery.answer) == ("sent", "Accepted with HTTP 202.")
 
 
-def test_a_storm_costs_few_queries(world, webhook, django_assert_max_num_queries):
+def test_queuing_many_events_has_bounded_query_count(world, webhook, django_assert_max_num_queries):
     for _ in range(4):
         world.request()
-    read()  # the personal subscriptions are there
+    read()  # creates the personal subscriptions
     Delivery.objects.all().delete()
     with django_assert_max_num_queries(16):
         read()
 
 
-def test_who_may_not_manage_the_project_sends_nothing_of_it_elsewhere(world, secrets, receiver):
+def test_subscribing_a_channel_requires_admin_permission(world, secrets, receiver):
     from catalog.errors import NotPermitted  # noqa: PLC0415 -- only here
 
     for by, project in ((world.tom, world.project), (world.oskar, None)):
@@ -242,7 +243,7 @@ def test_who_may_not_manage_the_project_sends_nothing_of_it_elsewhere(world, sec
 
 
 CUSTOM_EVENT = {
-    # What github.com/cdevents/spec demands in custom/schema.json.
+    # The requirements of custom/schema.json in github.com/cdevents/spec.
     "type": "object",
     "required": ["context", "subject"],
     "additionalProperties": False,

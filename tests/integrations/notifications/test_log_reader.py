@@ -1,4 +1,4 @@
-"""The log is read in its own order, and nothing of it is lost or told twice."""
+"""The notifier reads the audit log in order, without losing or duplicating events."""
 
 import pytest
 
@@ -10,7 +10,7 @@ from tests.support.audit_log import sequence
 pytestmark = pytest.mark.django_db(transaction=True)
 
 
-def test_what_is_sealed_is_read_once():
+def test_sequenced_events_are_processed_once():
     world = World.make()
     sequence()
     while process_next_events():
@@ -20,26 +20,26 @@ def test_what_is_sealed_is_read_once():
     assert process_next_events() == 0  # not in the tree yet
     sequence()
     assert process_next_events() > 0
-    told = Delivery.objects.filter(kind="signature_missing", subject=request.label)
-    before = set(told.values_list("pk", flat=True))
-    assert len(before) == 4  # two people, each with the message and its reminder
+    deliveries = Delivery.objects.filter(kind="signature_missing", subject=request.label)
+    before = set(deliveries.values_list("pk", flat=True))
+    assert len(before) == 4  # a message and a reminder for each of two users
     assert process_next_events() == 0
-    # As after a crash that took the cursor with it.
+    # Simulate a crash that lost the cursor.
     LogCursor.objects.update(size=0)
     while process_next_events():
         pass
-    assert set(told.values_list("pk", flat=True)) == before
+    assert set(deliveries.values_list("pk", flat=True)) == before
 
 
-def test_a_log_that_is_opened_anew_is_read_from_where_it_was():
+def test_reader_resumes_when_log_origin_changes():
     world = World.make()
     world.request()
     sequence()
     while process_next_events():
         pass
-    told = Delivery.objects.count()
+    deliveries = Delivery.objects.count()
     world.request()
     sequence()
     LogCursor.objects.update(origin="log.example/before-the-restore", size=3)
     assert 0 < process_next_events() < LogCursor.objects.get().size
-    assert Delivery.objects.count() > told
+    assert Delivery.objects.count() > deliveries

@@ -1,4 +1,4 @@
-"""Mail as a real server gets it."""
+"""Email delivery to a real SMTP server."""
 
 from email import message_from_bytes
 from email.policy import default
@@ -9,13 +9,14 @@ from aiosmtpd.controller import Controller
 from devkit.launcher.ports import free_port
 from integrations.notifications.models import Delivery, Subscription
 from tests.integrations.notifications.helpers import read, send
+from tests.support.closed_port import CLOSED_PORT
 
 
-class Postbox:
-    """Keeps letters; refuses whom it does not know."""
+class SmtpHandler:
+    """An SMTP handler that stores messages and rejects one recipient."""
 
     def __init__(self):
-        self.letters = []
+        self.messages = []
 
     async def handle_RCPT(self, server, session, envelope, address, options):  # noqa: N802 -- aiosmtpd's name
         if address.startswith("sofia"):
@@ -24,63 +25,65 @@ class Postbox:
         return "250 OK"
 
     async def handle_DATA(self, server, session, envelope):  # noqa: N802 -- aiosmtpd's name
-        self.letters.append(
+        self.messages.append(
             (envelope.rcpt_tos, message_from_bytes(envelope.content, policy=default))
         )
         return "250 OK"
 
 
 @pytest.fixture
-def postbox(settings):
-    """A server on a port of its own; Django sends to it."""
-    box = Postbox()
+def smtp_server(settings):
+    """Start an SMTP server on a free port and point Django at it."""
+    handler = SmtpHandler()
     port = free_port()
-    controller = Controller(box, hostname="127.0.0.1", port=port)
+    controller = Controller(handler, hostname="127.0.0.1", port=port)
     controller.start()
     settings.EMAIL_BACKEND = "django.core.mail.backends.smtp.EmailBackend"
     settings.EMAIL_HOST = "127.0.0.1"
     settings.EMAIL_PORT = port
-    yield box
+    yield handler
     controller.stop()
 
 
-def test_a_letter_arrives_with_what_mail_programs_need(world, postbox):
+def test_email_has_expected_headers_and_both_bodies(world, smtp_server):
     request = world.request(reason="Überweisungen in Echtzeit")
     read()
     send()
-    ((to, letter),) = postbox.letters
+    ((to, message),) = smtp_server.messages
     assert to == ["tom@example.com"]
-    assert letter["subject"] == f"[payments] {request.label} needs a signature for staging"
-    assert letter["auto-submitted"] == "auto-generated"
-    assert letter["references"] == f"<{request.label}@localhost>"
-    assert "Überweisungen in Echtzeit" in letter.get_body(("plain",)).get_content()
-    assert "Überweisungen in Echtzeit" in letter.get_body(("html",)).get_content()
+    assert message["subject"] == f"[payments] {request.label} needs approval for staging"
+    assert message["auto-submitted"] == "auto-generated"
+    assert message["references"] == f"<{request.label}@localhost>"
+    assert "Überweisungen in Echtzeit" in message.get_body(("plain",)).get_content()
+    assert "Überweisungen in Echtzeit" in message.get_body(("html",)).get_content()
 
 
-def test_an_address_that_the_server_refuses_is_said_and_not_tried_again(world, postbox):
+def test_rejected_recipient_is_recorded_and_not_retried(world, smtp_server):
     world.request()
     read()
     send()
-    lost = Delivery.objects.get(subscription__owner__username="sofia", state="given_up")
-    assert lost.answer == "The mail server answered 550: 5.1.1 No such user here"
+    delivery = Delivery.objects.get(subscription__owner__username="sofia", state="given_up")
+    assert delivery.answer == "The mail server returned 550: 5.1.1 No such user here"
 
 
-def test_while_the_mail_server_is_away_nothing_is_lost(world, postbox, settings):
+def test_email_is_retried_after_server_outage(world, smtp_server, settings):
     from integrations.notifications.notifier_job import NotificationJob  # noqa: PLC0415 -- needs Django
 
-    port, settings.EMAIL_PORT = settings.EMAIL_PORT, 1
+    port, settings.EMAIL_PORT = settings.EMAIL_PORT, CLOSED_PORT
     world.request()
     read()
-    errand = NotificationJob()
-    go_round(errand)
-    assert "does not answer" in Subscription.objects.exclude(trouble="").first().trouble
+    job = NotificationJob()
+    run_job(job)
+    assert (
+        "Cannot reach the mail server" in Subscription.objects.exclude(trouble="").first().trouble
+    )
     settings.EMAIL_PORT = port
-    go_round(errand)
-    assert postbox.letters == []  # left alone for some seconds
-    go_round(NotificationJob())
-    assert len(postbox.letters) == 1
+    run_job(job)
+    assert smtp_server.messages == []  # still backing off
+    run_job(NotificationJob())
+    assert len(smtp_server.messages) == 1
 
 
-def go_round(errand):
-    for pk in errand.due():
-        errand.run(pk, worker="test")
+def run_job(job):
+    for pk in job.get_due_ids():
+        job.run(pk, worker="test")

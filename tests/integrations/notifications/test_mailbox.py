@@ -1,4 +1,4 @@
-"""Nothing leaves a demo; a page shows what would have."""
+"""The demo sends no messages and shows them on the mailbox page instead."""
 
 import pytest
 from django.core import mail
@@ -14,18 +14,18 @@ def demo(settings, tmp_path):
     settings.ROOT_URLCONF = "devkit.urls"
 
 
-def page_of(person):
+def get_mailbox(user):
     client = Client()
-    client.force_login(person, backend="django.contrib.auth.backends.ModelBackend")
+    client.force_login(user, backend="django.contrib.auth.backends.ModelBackend")
     return client.get("/mailbox/").content.decode()
 
 
-def test_each_reads_their_own_and_nothing_leaves(world, demo):
+def test_mailbox_shows_only_own_messages_and_sends_nothing(world, demo):
     request = world.request(reason="<script>alert(1)</script>")
     read()
     send()
     assert mail.outbox == []
-    page = page_of(world.tom)
-    assert f"{request.label} needs a signature" in page
+    page = get_mailbox(world.tom)
+    assert f"{request.label} needs approval" in page
     assert f"/change-requests/{request.label}/" in page and "<script>alert" not in page
-    assert "Nothing yet" in page_of(world.vera)
+    assert "No messages" in get_mailbox(world.vera)

@@ -1,4 +1,4 @@
-"""What people see of it, and the same over REST."""
+"""Notification pages and REST API."""
 
 import pytest
 from django.test import Client
@@ -7,7 +7,7 @@ from integrations.notifications.models import Delivery, Subscription
 from tests.integrations.notifications.helpers import read_and_send, send
 from tests.support.api_clients import client_of
 
-MINE = "/account/notifications/"
+PAGE = "/account/notifications/"
 
 
 @pytest.fixture
@@ -15,24 +15,24 @@ def tom(world):
     return signed_in(world.tom)
 
 
-def signed_in(person):
+def signed_in(user):
     client = Client()
-    client.force_login(person, backend="django.contrib.auth.backends.ModelBackend")
+    client.force_login(user, backend="django.contrib.auth.backends.ModelBackend")
     return client
 
 
-def test_the_page_shows_what_was_sent_and_keeps_what_one_chooses(world, tom):
+def test_page_lists_deliveries_and_saves_preferences(world, tom):
     request = world.request()
     read_and_send()
-    page = tom.get(MINE).content.decode()
+    page = tom.get(PAGE).content.decode()
     assert request.label in page and "Sent" in page
-    answer = tom.post(MINE, {"events": ["deployed"], "pace": "daily"})
-    assert answer.status_code == 302
-    kept = Subscription.objects.get(owner=world.tom)
-    assert (kept.events, kept.pace) == (["deployed"], "daily")
+    response = tom.post(PAGE, {"events": ["deployed"], "pace": "daily"})
+    assert response.status_code == 302
+    subscription = Subscription.objects.get(owner=world.tom)
+    assert (subscription.events, subscription.pace) == (["deployed"], "daily")
 
 
-def test_a_channel_is_set_up_tested_and_ended_on_its_page(world, secrets, receiver):
+def test_page_creates_tests_and_ends_subscription(world, secrets, receiver):
     oskar = signed_in(world.oskar)
     fields = {
         "secret": "chat",
@@ -40,52 +40,54 @@ def test_a_channel_is_set_up_tested_and_ended_on_its_page(world, secrets, receiv
         "events": ["deployed"],
         "pace": "at_once",
     }
-    made = oskar.post(f"{MINE}new/slack/", fields)
-    there = made["Location"]
-    oskar.post(f"{there}test/")
+    created = oskar.post(f"{PAGE}new/slack/", fields)
+    url = created["Location"]
+    oskar.post(f"{url}test/")
     send()
-    page = oskar.get(there).content.decode()
-    assert "Slack took it." in page and receiver.url not in page
+    page = oskar.get(url).content.decode()
+    assert "Accepted by Slack." in page and receiver.url not in page
     delivery = Delivery.objects.get()
-    oskar.post(f"{there}deliveries/{delivery.pk}/again/")
+    oskar.post(f"{url}deliveries/{delivery.pk}/again/")
     send()
     assert len(receiver.received) == 2
-    oskar.post(f"{there}end/")
-    assert "It has ended" in oskar.get(there).content.decode()
+    oskar.post(f"{url}end/")
+    assert "Subscription ended" in oskar.get(url).content.decode()
 
 
-def test_what_cannot_be_is_said_at_its_field(world, secrets):
+def test_url_as_secret_name_is_a_field_error(world, secrets):
     oskar = signed_in(world.oskar)
     fields = {"secret": "https://hooks.slack.com/services/T/B/x", "project": world.project.pk}
-    answer = oskar.post(f"{MINE}new/slack/", {**fields, "events": ["deployed"], "pace": "at_once"})
-    assert answer.status_code == 422
-    assert "not its content" in answer.content.decode()
+    response = oskar.post(
+        f"{PAGE}new/slack/", {**fields, "events": ["deployed"], "pace": "at_once"}
+    )
+    assert response.status_code == 422
+    assert "not its content" in response.content.decode()
 
 
-def test_another_persons_subscription_is_not_there(world, tom):
+def test_other_users_subscription_returns_404(world, tom):
     world.request()
     read_and_send()
     hers = Subscription.objects.get(owner=world.sofia)
-    assert tom.get(f"{MINE}{hers.pk}/").status_code == 404
+    assert tom.get(f"{PAGE}{hers.pk}/").status_code == 404
     assert client_of(world.tom).get(f"/api/v1/subscriptions/{hers.pk}/").status_code == 404
 
 
-def test_over_rest(world, secrets, receiver):
+def test_api_manages_subscriptions_and_deliveries(world, secrets, receiver):
     api = client_of(world.oskar)
     body = {
         "channel": "webhook", "address": receiver.url, "secret": "signing", "events": ["deployed"],
         "project": "payments", "environment": "staging",
     }  # fmt: skip
-    made = api.post("/api/v1/subscriptions/", body)
-    assert made.status_code == 201, made.content
-    pk = made.json()["id"]
-    assert made.json()["place"] == "127.0.0.1"
+    created = api.post("/api/v1/subscriptions/", body)
+    assert created.status_code == 201, created.content
+    pk = created.json()["id"]
+    assert created.json()["place"] == "127.0.0.1"
     test = api.post(f"/api/v1/subscriptions/{pk}/test/")
     assert test.status_code == 202
     send()
-    listed = api.get("/api/v1/deliveries/", {"subscription": pk}).json()["results"]
-    assert [each["state"] for each in listed] == ["sent"]
-    again = api.post(f"/api/v1/deliveries/{listed[0]['id']}/send-again/")
+    deliveries = api.get("/api/v1/deliveries/", {"subscription": pk}).json()["results"]
+    assert [delivery["state"] for delivery in deliveries] == ["sent"]
+    again = api.post(f"/api/v1/deliveries/{deliveries[0]['id']}/send-again/")
     assert again.status_code == 202
     changed = api.patch(f"/api/v1/subscriptions/{pk}/", {"events": ["failed", "deployed"]})
     assert changed.json()["events"] == ["deployed", "failed"]
@@ -93,15 +95,15 @@ def test_over_rest(world, secrets, receiver):
     assert api.delete(f"/api/v1/subscriptions/{pk}/").status_code == 409
 
 
-def test_what_makes_no_sense_is_refused_with_the_field(world, secrets, receiver):
+def test_api_rejects_invalid_fields(world, secrets, receiver):
     api = client_of(world.oskar)
-    good = {
+    valid = {
         "channel": "webhook",
         "address": receiver.url,
         "secret": "signing",
         "events": ["deployed"],
     }
-    for field, wrong in (
+    for field, invalid in (
         ("address", "http://example.com/x"),
         ("address", ""),
         ("secret", "../key"),
@@ -109,14 +111,14 @@ def test_what_makes_no_sense_is_refused_with_the_field(world, secrets, receiver)
         ("channel", "pigeon"),
         ("environment", "staging"),
     ):
-        answer = api.post("/api/v1/subscriptions/", {**good, field: wrong})
-        assert answer.status_code in {400, 403}, (field, answer.content)
-        assert answer.status_code == 403 or field in str(answer.json()["errors"])
+        response = api.post("/api/v1/subscriptions/", {**valid, field: invalid})
+        assert response.status_code in {400, 403}, (field, response.content)
+        assert response.status_code == 403 or field in str(response.json()["errors"])
 
 
-def test_the_page_costs_the_same_however_much_was_sent(world, tom, django_assert_max_num_queries):
+def test_page_query_count_is_bounded(world, tom, django_assert_max_num_queries):
     for _ in range(3):
         world.request()
         read_and_send()
     with django_assert_max_num_queries(14):
-        tom.get(MINE)
+        tom.get(PAGE)

@@ -1,4 +1,4 @@
-"""A project in which things happen, and another system that hears of it."""
+"""Fixtures for ticket tests: a sample project and a fake ticket system."""
 
 import pytest
 
@@ -11,12 +11,12 @@ def world(kept_world):
 
 
 @pytest.fixture
-def forge():
-    from tests.support.fake_rest_api import Forge  # noqa: PLC0415 -- only where one is asked
+def fake_api():
+    from tests.support.fake_rest_api import Forge  # noqa: PLC0415 -- rarely needed
 
-    forge = Forge()
-    yield forge
-    forge.stop()
+    fake_api = Forge()
+    yield fake_api
+    fake_api.stop()
 
 
 @pytest.fixture
@@ -29,9 +29,9 @@ def secrets(tmp_path, settings):
 
 
 @pytest.fixture
-def servicenow(forge):
-    forge.answers["GET /api/now/table/change_request"] = (200, {"result": []})
-    made = {"sys_id": {"value": "c0ffee"}, "number": {"value": "CHG0030001"}}
-    forge.answers[f"POST {CHANGES}/normal"] = (200, {"result": made})
-    forge.answers[f"PATCH {CHANGES}/c0ffee"] = (200, {"result": {}})
-    return forge
+def servicenow(fake_api):
+    fake_api.answers["GET /api/now/table/change_request"] = (200, {"result": []})
+    change = {"sys_id": {"value": "c0ffee"}, "number": {"value": "CHG0030001"}}
+    fake_api.answers[f"POST {CHANGES}/normal"] = (200, {"result": change})
+    fake_api.answers[f"PATCH {CHANGES}/c0ffee"] = (200, {"result": {}})
+    return fake_api

@@ -1,4 +1,4 @@
-"""A ticket system that decides when a change begins."""
+"""A ticket system as an approval gate that decides when a deployment starts."""
 
 import pytest
 from django.urls import reverse
@@ -19,93 +19,91 @@ from tests.integrations.tickets.test_systems import connected
 LIST = "GET /api/now/table/change_request"
 
 
-def ask():
-    """Ask every system that is due, as the notifier does, however lately it was asked."""
+def poll():
+    """Poll every ticket system as the notifier does, ignoring the poll interval."""
     DecidingSystem.objects.update(looked_at=None, not_before=None)
     JOB.discover_work()
     for pk in JOB.get_due_ids():
         JOB.run(pk, worker="test")
 
 
-def is_in(servicenow, request, label, value="-1"):
-    """Their change is in a state."""
+def set_ticket_state(servicenow, request, label, value="-1"):
+    """Set the ServiceNow change's state, then poll and reevaluate the request."""
     number = {"value": "CHG0030001", "display_value": "CHG0030001"}
     name = {"value": f"gatehouse:{request.label}", "display_value": f"gatehouse:{request.label}"}
     state = {"value": value, "display_value": label}
     row = {"number": number, "correlation_id": name, "state": state}
     servicenow.answers[LIST] = (200, {"result": [row]})
-    ask()
+    poll()
     reevaluate(request.number, by=get_system_user())
     request.refresh_from_db()
 
 
 @pytest.fixture
-def decides(world, secrets, servicenow):
+def ticket_gate(world, secrets, servicenow):
     return connected(world, servicenow, "servicenow-gate", events=["failed"])
 
 
-def test_a_signed_change_begins_when_servicenow_lets_it(world, servicenow, decides, client):
+def test_approved_request_is_queued_when_servicenow_allows_it(
+    world, servicenow, ticket_gate, client
+):
     request = world.request()
-    ask()
-    (made,) = servicenow.said(f"POST {CHANGES}/normal")
-    assert made["correlation_id"] == f"gatehouse:{request.label}"
-    is_in(servicenow, request, "Authorize", "-3")
+    poll()
+    (created,) = servicenow.said(f"POST {CHANGES}/normal")
+    assert created["correlation_id"] == f"gatehouse:{request.label}"
+    set_ticket_state(servicenow, request, "Authorize", "-3")
     client.force_login(world.oskar)
-    page = client.get(reverse("notifications:subscription", args=[decides.pk])).content.decode()
+    page = client.get(reverse("notifications:subscription", args=[ticket_gate.pk])).content.decode()
     assert "CHG0030001 is Authorize" in page
     world.signed(request)
     assert request.state == "scheduled"
-    assert request.held_by == [
-        "CHG0030001 is Authorize in ServiceNow, and ServiceNow decides when this begins."
-    ]
-    is_in(servicenow, request, "Implement")
+    assert request.held_by == ["Waiting for approval in ServiceNow: CHG0030001 is Authorize."]
+    set_ticket_state(servicenow, request, "Implement")
     assert (request.state, request.held_by) == ("queued", [])
 
 
-def test_a_change_waits_that_servicenow_has_not_heard_of(world, decides):
+def test_request_waits_until_servicenow_has_ticket(world, ticket_gate):
     request = world.signed(world.request())
     assert request.state == "scheduled"
-    assert "has said nothing of it yet" in request.held_by[0]
+    assert "has not reported a ticket yet" in request.held_by[0]
 
 
-def test_a_change_whose_ticket_is_canceled_before_it_begins_waits_again(world, servicenow, decides):
+def test_queued_request_waits_again_when_ticket_is_canceled(world, servicenow, ticket_gate):
     request = world.request()
-    is_in(servicenow, request, "Implement")
+    set_ticket_state(servicenow, request, "Implement")
     world.signed(request)
     assert request.state == "queued"
-    is_in(servicenow, request, "Canceled", "4")
+    set_ticket_state(servicenow, request, "Canceled", "4")
     assert request.state == "scheduled"
     assert "CHG0030001 is Canceled" in request.held_by[0]
 
 
-def test_while_servicenow_does_not_answer_nothing_begins_and_the_page_says_so(
-    world, servicenow, decides, client
-):
+def test_servicenow_outage_is_shown_on_request_page(world, servicenow, ticket_gate, client):
     request = world.signed(world.request())
     servicenow.answers[LIST] = (503, {})
-    ask()
+    poll()
     reevaluate(request.number, by=get_system_user())
     client.force_login(world.priya)
     page = client.get(reverse("portal:change-request", args=[request.number])).content.decode()
-    assert "It does not answer" in page
+    assert "The last request failed" in page
 
 
-def test_an_answer_that_it_is_gone_lets_nothing_begin(world, servicenow, decides):
+def test_http_410_does_not_remove_ticket_gate(world, servicenow, ticket_gate):
     request = world.signed(world.request())
     servicenow.answers[LIST] = (410, {})
-    ask()
-    queue_test_message(decides.pk, by=world.oskar)
+    poll()
+    queue_test_message(ticket_gate.pk, by=world.oskar)
     send()
-    decides.refresh_from_db()
-    assert decides.ended_at is None
+    ticket_gate.refresh_from_db()
+    assert ticket_gate.ended_at is None
     reevaluate(request.number, by=get_system_user())
     request.refresh_from_db()
     assert request.state == "scheduled"
 
 
-def test_when_nobody_asks_servicenow_any_more_what_waited_goes_on(world, decides):
+def test_ending_subscription_unblocks_waiting_requests(world, ticket_gate):
     request = world.signed(world.request())
-    end_subscription(decides.pk, by=world.oskar)
+    end_subscription(ticket_gate.pk, by=world.oskar)
     request.refresh_from_db()
     assert request.check_again_at <= timezone.now()
     reevaluate(request.number, by=get_system_user())
@@ -113,29 +111,29 @@ def test_when_nobody_asks_servicenow_any_more_what_waited_goes_on(world, decides
     assert request.state == "queued"
 
 
-def test_an_emergency_waits_for_nobody(world, decides):
+def test_emergency_request_skips_ticket_gate(world, ticket_gate):
     request = world.request(kind=ChangeKind.EMERGENCY, incident="INC-7")
-    assert not any("ServiceNow" in each for each in request.held_by)
+    assert not any("ServiceNow" in blocker for blocker in request.held_by)
 
 
-def test_the_state_in_which_a_change_begins_may_have_another_name(world, secrets, servicenow):
+def test_start_state_is_configurable(world, secrets, servicenow):
     options = {"begins_in": "In Durchführung", "assignment_group": "Netz"}
     connected(world, servicenow, "servicenow-gate", options=options, events=["failed"])
     request = world.request()
-    ask()
-    (made,) = servicenow.said(f"POST {CHANGES}/normal")
-    assert made["assignment_group"] == "Netz"
-    assert "begins_in" not in made
-    is_in(servicenow, request, "in durchführung", "2")
+    poll()
+    (created,) = servicenow.said(f"POST {CHANGES}/normal")
+    assert created["assignment_group"] == "Netz"
+    assert "begins_in" not in created
+    set_ticket_state(servicenow, request, "in durchführung", "2")
     world.signed(request)
     assert request.state == "queued"
 
 
-def test_other_environments_wait_for_nothing(world, secrets, servicenow):
+def test_ticket_gate_does_not_block_other_environments(world, secrets, servicenow):
     connected(world, servicenow, "servicenow-gate", environment=world.production, events=["failed"])
     assert world.signed(world.request()).state == "queued"
 
 
-def test_channels_that_decide_are_named_so_for_the_statement_that_asks():
+def test_ticket_gate_channel_names_end_with_gate():
     assert get_ticket_gate_channels()
     assert all(name.endswith("-gate") for name in get_ticket_gate_channels())
