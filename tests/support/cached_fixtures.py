@@ -55,7 +55,7 @@ class Kept:
         elif name != self.name or not self._is_valid():
             self.give_up()
             if name:
-                self._make(name)
+                self._create(name)
 
     def _restore(self, name: str) -> None:
         """Commit a fixture's rows from its snapshot, or from its factory if the snapshot is stale."""
@@ -63,7 +63,7 @@ class Kept:
             database.restore(name)
         else:
             database.restore()
-            result = make(name)
+            result = run_factory(name)
             database.save(name)
             self.snapshots[name] = time.monotonic(), result
         self.restored = name
@@ -75,13 +75,13 @@ class Kept:
             and not self.connection.closed_in_transaction
         )
 
-    def _make(self, name: str) -> None:
+    def _create(self, name: str) -> None:
         self.atomic = transaction.atomic()
         self.atomic._from_testcase = True  # allows nested durable blocks
         self.atomic.__enter__()
         self.connection = connections["default"]
         self.name, self.created_at = name, time.monotonic()
-        self.result = make(name)
+        self.result = run_factory(name)
         self.connection.check_constraints()
         self.connection.run_on_commit.clear()
 
@@ -108,15 +108,15 @@ class Kept:
         """Return a copy of the factory's result, running the factory if it is not cached."""
         if self.restored == name:
             return copy.deepcopy(self.snapshots[name][1])
-        return copy.deepcopy(self.result) if self.name == name else make(name)
+        return copy.deepcopy(self.result) if self.name == name else run_factory(name)
 
 
-def make(name: str):
+def run_factory(name: str):
     module, _, path = MAKERS[name].partition(":")
-    maker = importlib.import_module(module)
+    factory = importlib.import_module(module)
     for part in path.split("."):
-        maker = getattr(maker, part)
-    return maker()
+        factory = getattr(factory, part)
+    return factory()
 
 
 def commits(item) -> bool:

@@ -23,7 +23,7 @@ def stamp(timestamp=None):
 
 
 class Tool:
-    """Base class. ``started`` lists the started runs in order, ``calls`` the (method, path) pairs."""
+    """Base class. ``begun`` lists the started runs in order, ``calls`` the (method, path) pairs."""
 
     path = "/"
     secret = "s3cret"

@@ -1,4 +1,4 @@
-"""What several tests begin with is as new for each of them, and gone for whoever begins with nothing."""
+"""Cached fixtures are fresh for each test, and invisible to tests that do not request them."""
 
 import pytest
 from django.db import connection
@@ -7,47 +7,47 @@ from audit.models import Event
 from catalog.actions.create_project import create_project
 from catalog.models import Project
 from tests import factories
-from tests.support import cached_fixtures as kept_things
+from tests.support import cached_fixtures
 
 
 @pytest.mark.parametrize("time", ["first", "second"])
-def test_what_a_test_changes_is_undone_for_the_next(kept_payments, time):
+def test_changes_are_rolled_back_between_tests(kept_payments, time):
     assert kept_payments.name == "Payments"
     assert Project.objects.count() == 1
-    told = Event.objects.count()
+    events = Event.objects.count()
     Project.objects.update(name="Changed")
     create_project(slug="other", name="Other", risk_tier="low", by=factories.admin())
-    assert Event.objects.count() == told + 1
+    assert Event.objects.count() == events + 1
 
 
 @pytest.mark.django_db
-def test_whoever_begins_with_nothing_finds_nothing():
+def test_database_is_empty_without_fixture():
     assert not Project.objects.exists()
 
 
-def test_it_is_made_once_for_several(kept_payments, request, monkeypatch):
-    made = []
-    monkeypatch.setattr(kept_things, "make", made.append)
-    kept = kept_things.Kept()
-    kept.prepare(request.node)
-    kept.prepare(request.node)
-    kept.give_up()
-    assert made == ["kept_payments"]
+def test_fixture_is_created_once_for_several_tests(kept_payments, request, monkeypatch):
+    calls = []
+    monkeypatch.setattr(cached_fixtures, "run_factory", calls.append)
+    cache = cached_fixtures.Kept()
+    cache.prepare(request.node)
+    cache.prepare(request.node)
+    cache.give_up()
+    assert calls == ["kept_payments"]
 
 
 @pytest.mark.parametrize("time", ["first", "second"])
-def test_a_connection_that_a_test_closed_does_not_harm_the_next(kept_payments, time):
+def test_closed_connection_does_not_affect_next_test(kept_payments, time):
     assert Project.objects.count() == 1
     connection.close()
 
 
-def test_whatever_commits_makes_its_own(transactional_db, kept_payments):
-    assert kept_things.kept.name == ""
+def test_transactional_test_does_not_use_open_transaction(transactional_db, kept_payments):
+    assert cached_fixtures.kept.name == ""
     assert kept_payments.name == "Payments"
 
 
 @pytest.mark.parametrize("time", ["first", "second", "third"])
-def test_a_committed_change_is_gone_for_the_next_test(transactional_db, kept_payments, time):
+def test_committed_changes_are_reset_between_tests(transactional_db, kept_payments, time):
     assert list(Project.objects.values_list("pk", "name")) == [(1, "Payments")]
     events = Event.objects.count()
     other = create_project(slug="other", name="Other", risk_tier="low", by=factories.admin())
@@ -56,5 +56,5 @@ def test_a_committed_change_is_gone_for_the_next_test(transactional_db, kept_pay
 
 
 @pytest.mark.django_db(transaction=True)
-def test_nothing_of_it_is_committed():
+def test_cached_rows_are_never_left_committed():
     assert not Project.objects.exists()

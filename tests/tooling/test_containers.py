@@ -1,4 +1,4 @@
-"""The container files, read as an engine would read them (no engine is at hand here)."""
+"""Static checks of the Dockerfile and the Compose file, without a container engine."""
 
 import os
 import re
@@ -17,7 +17,7 @@ CHECKOUT = Path(__file__).resolve().parent.parent.parent
 COMPOSE = yaml.safe_load((CHECKOUT / "docker-compose.yml").read_text())
 SERVICES = COMPOSE["services"]
 DOCKERFILE = (CHECKOUT / "Dockerfile").read_text()
-OURS = [
+OWN_SERVICES = [
     "web",
     "worker",
     "beat",
@@ -32,7 +32,7 @@ OURS = [
 ]
 
 
-def test_compose_holds_every_process_of_the_design():
+def test_compose_defines_every_process():
     names = {
         "postgres",
         "valkey",
@@ -50,13 +50,13 @@ def test_compose_holds_every_process_of_the_design():
 
 
 @pytest.mark.parametrize("name", sorted(SERVICES.keys() - {"migrate"}))
-def test_every_lasting_service_has_a_health_check_and_is_restarted(name):
+def test_long_running_service_has_health_check_and_restart_policy(name):
     assert SERVICES[name]["healthcheck"]["test"]
     assert SERVICES[name]["restart"] == "unless-stopped"
 
 
-@pytest.mark.parametrize("name", OURS)
-def test_our_containers_run_as_nobody_in_particular_and_hold_no_privilege(name):
+@pytest.mark.parametrize("name", OWN_SERVICES)
+def test_container_runs_unprivileged_and_read_only(name):
     service = SERVICES[name]
     uid, gid = service["user"].split(":")
     assert int(uid) > 0
@@ -67,7 +67,7 @@ def test_our_containers_run_as_nobody_in_particular_and_hold_no_privilege(name):
 
 
 @pytest.mark.parametrize("name", sorted(SERVICES))
-def test_no_secret_stands_in_the_environment(name):
+def test_environment_contains_no_secrets(name):
     for variable, value in SERVICES[name].get("environment", {}).items():
         if re.search(r"PASSWORD|SECRET|_KEY|TOKEN|DATABASE_URL|REDIS_URL|OWNER_URL", variable):
             assert variable.endswith("_FILE"), variable
@@ -75,30 +75,30 @@ def test_no_secret_stands_in_the_environment(name):
 
 
 @pytest.mark.parametrize("name", sorted(SERVICES))
-def test_every_secret_that_is_named_is_handed_out(name):
+def test_referenced_secrets_are_mounted(name):
     service = SERVICES[name]
-    said = yaml.safe_dump(service)
-    named = set(re.findall(r"/run/secrets/(\w+)", said))
-    assert named <= set(service.get("secrets", []))
+    definition = yaml.safe_dump(service)
+    referenced = set(re.findall(r"/run/secrets/(\w+)", definition))
+    assert referenced <= set(service.get("secrets", []))
     assert set(service.get("secrets", [])) <= COMPOSE["secrets"].keys()
 
 
-def test_the_database_script_finds_every_password_it_reads():
-    handed_out = set(SERVICES["postgres"]["secrets"])
+def test_database_init_script_has_every_password():
+    mounted = set(SERVICES["postgres"]["secrets"])
     script = (CHECKOUT / "docker/postgres-init.sh").read_text()
     roles = re.search(r"for role in ([\w ]+);", script).group(1).split()
-    assert {f"{role.removeprefix('gatehouse_')}_password" for role in roles} <= handed_out
+    assert {f"{role.removeprefix('gatehouse_')}_password" for role in roles} <= mounted
     assert "/gatehouse/roles.sql" in script
 
 
-def test_postgres_is_initialised_with_the_roles_of_the_audit_app():
+def test_postgres_is_initialized_with_audit_roles():
     mounts = [mount.split(":") for mount in SERVICES["postgres"]["volumes"]]
     assert ["./audit/sql/roles.sql", "/gatehouse/roles.sql", "ro"] in mounts
     for source, *_ in mounts:
         assert not source.startswith("./") or (CHECKOUT / source).is_file(), source
 
 
-def test_only_the_migration_connects_as_the_owner():
+def test_only_migrate_connects_as_owner():
     holders = {
         name
         for name, service in SERVICES.items()
@@ -108,28 +108,30 @@ def test_only_the_migration_connects_as_the_owner():
     assert SERVICES["migrate"]["environment"]["GATEHOUSE_DB_ROLE"] == "owner"
 
 
-def test_nothing_but_web_and_mlflow_is_reachable_and_these_from_this_machine_only():
+def test_only_web_and_mlflow_are_published_and_on_loopback():
     published = {name: service["ports"] for name, service in SERVICES.items() if "ports" in service}
     assert published.keys() == {"web", "mlflow"}
     assert all(port.startswith("127.0.0.1:") for ports in published.values() for port in ports)
 
 
-def test_the_worker_takes_every_queue_that_tasks_are_routed_to(settings):
+def test_worker_consumes_every_routed_queue(settings):
     from portal.celery import app  # noqa: PLC0415 -- configures Celery
 
     queues = {route["queue"] for route in app.conf.task_routes.values()}
     queues.add(app.conf.task_default_queue)
-    taken = next(word for word in SERVICES["worker"]["command"] if word.startswith("--queues="))
-    assert queues <= set(taken.removeprefix("--queues=").split(","))
+    option = next(
+        argument for argument in SERVICES["worker"]["command"] if argument.startswith("--queues=")
+    )
+    assert queues <= set(option.removeprefix("--queues=").split(","))
 
 
-def test_the_web_knows_how_many_threads_it_has():
+def test_web_threads_setting_matches_gunicorn():
     command = re.search(r"^CMD (\[.*\])", stages()["gatehouse"].replace("\\\n", ""), re.MULTILINE)
-    words = yaml.safe_load(command.group(1))
-    assert f"WEB_THREADS={words[words.index('--threads') + 1]} " in stages()["gatehouse"]
+    arguments = yaml.safe_load(command.group(1))
+    assert f"WEB_THREADS={arguments[arguments.index('--threads') + 1]} " in stages()["gatehouse"]
 
 
-def test_what_opens_clusters_and_executors_is_the_workers():
+def test_credentials_are_mounted_only_where_needed():
     holders = {
         name: mount.rpartition("/credentials")[2]
         for name, service in SERVICES.items()
@@ -139,21 +141,21 @@ def test_what_opens_clusters_and_executors_is_the_workers():
     assert holders == {"worker": ":ro", "web": "/models:ro", "watcher": "/clusters:ro"}
 
 
-def test_who_checks_an_address_knows_the_hosts_inside_that_may_be_called():
-    # The web when it is typed in, the others when they call it.
+def test_services_share_outgoing_allowed_hosts():
+    # The web process validates URLs on input, and the others before connecting.
     callers = ("web", "worker", "courier", "streamer", "notifier")
-    asked = [SERVICES[name]["environment"] for name in callers]
-    assert {each["OUTGOING_ALLOWED_HOSTS"] for each in asked} == {
+    environments = [SERVICES[name]["environment"] for name in callers]
+    assert {environment["OUTGOING_ALLOWED_HOSTS"] for environment in environments} == {
         "${OUTGOING_ALLOWED_HOSTS:-mlflow}"
     }
 
 
-def test_mlflow_and_the_portal_may_call_each_other_by_the_names_they_have_here():
+def test_mlflow_and_web_accept_their_service_names():
     assert "mlflow:5000," in SERVICES["mlflow"]["environment"]["MLFLOW_SERVER_ALLOWED_HOSTS"]
     assert SERVICES["web"]["environment"]["ALLOWED_HOSTS"].endswith(",web")
 
 
-def test_web_starts_only_after_the_migrations():
+def test_services_start_after_migrations():
     for name in ("web", "worker", "beat"):
         assert SERVICES[name]["depends_on"]["migrate"] == {
             "condition": "service_completed_successfully"
@@ -165,7 +167,7 @@ def stages() -> dict[str, str]:
     return dict(zip(parts[1::2], parts[2::2], strict=True))
 
 
-def test_the_image_has_the_programs_that_are_called():
+def test_image_installs_programs_that_code_calls():
     called = set()
     apps = "assurance audit catalog deployments integrations models_registry releases"
     for app in apps.split():
@@ -177,15 +179,15 @@ def test_the_image_has_the_programs_that_are_called():
     assert "--no-install-recommends git openssh-client " in stages()["gatehouse"]
 
 
-def test_checkpoints_are_committed_where_the_worker_may_write():
-    """The root of its container is read-only; the image makes the directory, so that it is user 10001's."""
+def test_checkpoint_directory_is_writable_by_worker():
+    """The root file system is read-only. The image creates the directory for user 10001."""
     assert "checkpoints:/var/lib/gatehouse/checkpoints" in SERVICES["worker"]["volumes"]
-    made = stages()["gatehouse"].partition("install -d -o gatehouse")[2].partition("USER")[0]
+    directories = stages()["gatehouse"].partition("install -d -o gatehouse")[2].partition("USER")[0]
     for name in ("evidence", "packs", "pack-key", "stream", "checkpoints"):
-        assert f"/var/lib/gatehouse/{name}" in made.split()
+        assert f"/var/lib/gatehouse/{name}" in directories.split()
 
 
-def test_the_image_is_built_in_stages_and_leaves_the_tools_behind():
+def test_final_stages_run_no_pip_install():
     assert list(stages())[-1] == "gatehouse"
     assert {"packages", "runtime"} <= stages().keys()
     for name in ("runtime", "gatehouse"):
@@ -193,19 +195,19 @@ def test_the_image_is_built_in_stages_and_leaves_the_tools_behind():
 
 
 @pytest.mark.parametrize("stage", ["gatehouse", "mlflow"])
-def test_an_image_runs_without_root_and_says_how_it_is(stage):
+def test_image_runs_as_non_root_with_health_check(stage):
     text = stages()[stage]
     assert "USER 10001:10001" in text
     assert "HEALTHCHECK" in text
     assert text.index("USER 10001") < text.index("CMD [")
 
 
-def test_targets_of_compose_are_stages_of_the_dockerfile():
+def test_compose_targets_are_dockerfile_stages():
     targets = {s["build"]["target"] for s in SERVICES.values() if "build" in s}
     assert targets <= stages().keys()
 
 
-def test_packages_of_the_images_are_installed_by_their_hashes():
+def test_image_packages_are_installed_with_hashes():
     installs = re.findall(
         r"(?:pip install|uv pip sync).*?(?=\n\n|&&|\nFROM)", DOCKERFILE, re.DOTALL
     )
@@ -213,14 +215,14 @@ def test_packages_of_the_images_are_installed_by_their_hashes():
     assert all("--require-hashes" in install for install in installs)
 
 
-def test_what_is_copied_into_the_image_exists_and_is_not_ignored():
+def test_copied_paths_exist_and_secrets_are_ignored():
     ignored = (CHECKOUT / ".dockerignore").read_text().splitlines()
-    wanted = [line[1:] for line in ignored if line.startswith("!")]
-    for pattern in wanted:
+    included = [line[1:] for line in ignored if line.startswith("!")]
+    for pattern in included:
         assert list(CHECKOUT.glob(pattern)), pattern
     for source in re.findall(r"^COPY (?!--from)(?:--\S+ )?(\S+) ", DOCKERFILE, re.MULTILINE):
         assert source == "." or (CHECKOUT / source).exists(), source
-    assert "secrets" not in wanted
+    assert "secrets" not in included
 
 
 @pytest.mark.parametrize("script", sorted((CHECKOUT / "docker").glob("*.sh")), ids=lambda p: p.name)
@@ -229,7 +231,7 @@ def test_scripts_are_executable_and_parse(script):
     subprocess.run(["sh", "-n", str(script)], check=True)
 
 
-def test_the_secrets_script_writes_every_secret_once_and_keeps_it(tmp_path):
+def test_secrets_script_writes_every_secret_once(tmp_path):
     (tmp_path / "docker").mkdir()
     script = tmp_path / "docker" / "make-secrets.sh"
     script.write_bytes((CHECKOUT / "docker" / "make-secrets.sh").read_bytes())
@@ -244,7 +246,7 @@ def test_the_secrets_script_writes_every_secret_once_and_keeps_it(tmp_path):
     assert (tmp_path / "secrets").stat().st_mode & 0o077 == 0
 
 
-def test_the_log_s_key_is_made_for_the_host_in_the_env_file_and_for_no_other(tmp_path):
+def test_signer_key_must_match_host_in_env_file(tmp_path):
     (tmp_path / "docker").mkdir()
     script = tmp_path / "docker" / "make-secrets.sh"
     script.write_bytes((CHECKOUT / "docker" / "make-secrets.sh").read_bytes())
@@ -256,17 +258,17 @@ def test_the_log_s_key_is_made_for_the_host_in_the_env_file_and_for_no_other(tmp
     (tmp_path / ".env").unlink()
     again = subprocess.run(["sh", str(script)], check=False, capture_output=True, env=bare)
     assert again.returncode == 1
-    assert b"the key of another log than localhost/gatehouse" in again.stderr
+    assert b"the key of another log, not localhost/gatehouse" in again.stderr
     assert (tmp_path / "secrets" / "signer_key").read_text() == key
 
 
-def test_a_secret_is_read_from_the_file_that_its_variable_names(tmp_path, monkeypatch):
+def test_secret_is_read_from_file_variable(tmp_path, monkeypatch):
     (tmp_path / "key").write_text("sesame\n")
     monkeypatch.setenv("SOME_KEY_FILE", os.fspath(tmp_path / "key"))
     assert env.env_str("SOME_KEY") == "sesame"
 
 
-def test_a_setting_that_makes_no_sense_is_refused_at_start(monkeypatch):
+def test_invalid_setting_is_rejected(monkeypatch):
     monkeypatch.setenv("SOME_MODE", "SOMETIMES")
     with pytest.raises(ImproperlyConfigured, match="must be ALWAYS or NEVER, not 'SOMETIMES'"):
         env.env_choice("SOME_MODE", ("ALWAYS", "NEVER"), default="NEVER")
@@ -275,7 +277,7 @@ def test_a_setting_that_makes_no_sense_is_refused_at_start(monkeypatch):
         env.env_int("SOME_DAYS", default=7, minimum=1)
 
 
-def test_the_credentials_of_the_bucket_are_the_workers():
+def test_bucket_credentials_are_mounted_only_in_worker():
     holders = [
         name
         for name, service in SERVICES.items()
@@ -284,10 +286,10 @@ def test_the_credentials_of_the_bucket_are_the_workers():
     assert holders == ["worker"]
 
 
-def test_the_signer_s_key_and_memory_are_its_own():
+def test_signer_key_and_state_are_mounted_only_in_signer():
     holders = [name for name, s in SERVICES.items() if "signer_key" in s.get("secrets", [])]
     assert holders == ["signer"]
-    kept = {"log:/var/lib/gatehouse/log", "signer:/var/lib/gatehouse/signer"}
-    writers = [name for name, s in SERVICES.items() if kept & set(s.get("volumes", []))]
+    volumes = {"log:/var/lib/gatehouse/log", "signer:/var/lib/gatehouse/signer"}
+    writers = [name for name, s in SERVICES.items() if volumes & set(s.get("volumes", []))]
     assert writers == ["signer"]
     assert not any("DATABASE_URL" in name for name in SERVICES["signer"]["environment"])

@@ -1,4 +1,4 @@
-"""The tests' own database keeps the promises that the other tests rely on."""
+"""The test database uses the same roles as production."""
 
 import pytest
 from django.db import connection
@@ -12,7 +12,7 @@ def test_tests_connect_as_the_application_role():
 
 
 @pytest.mark.django_db
-def test_the_schema_belongs_to_the_owner_role():
+def test_schema_belongs_to_owner_role():
     with connection.cursor() as cursor:
         cursor.execute("SELECT DISTINCT tableowner FROM pg_tables WHERE schemaname = 'public'")
         assert cursor.fetchall() == [("gatehouse_owner",)]

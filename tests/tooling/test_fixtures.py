@@ -1,4 +1,4 @@
-"""The worker, the cluster and the browser that other tests stand on are real."""
+"""The worker, sandbox cluster and browser fixtures run real processes."""
 
 import json
 import urllib.request
@@ -10,7 +10,7 @@ from tests.support.wait import wait_for
 
 
 @pytest.mark.slow
-def test_the_worker_takes_a_task_from_the_broker_and_another_takes_over_when_it_is_killed(
+def test_worker_consumes_tasks_and_can_be_killed_and_restarted(
     live_worker,
 ):
     app.send_task("releases.sweep")
@@ -23,21 +23,21 @@ def test_the_worker_takes_a_task_from_the_broker_and_another_takes_over_when_it_
     assert live_worker.wait_until_idle()
 
 
-def test_the_sandbox_cluster_answers_and_can_be_made_unreachable(sandbox_cluster):
-    with urllib.request.urlopen(f"{sandbox_cluster.url}/version") as answer:  # noqa: S310 -- ours
-        assert json.load(answer)["gitVersion"]
+def test_sandbox_cluster_responds_until_killed(sandbox_cluster):
+    with urllib.request.urlopen(f"{sandbox_cluster.url}/version") as response:  # noqa: S310 -- our own server
+        assert json.load(response)["gitVersion"]
     sandbox_cluster.kill()
     with pytest.raises(OSError, match="refused"):
-        urllib.request.urlopen(f"{sandbox_cluster.url}/version")  # noqa: S310 -- ours
+        urllib.request.urlopen(f"{sandbox_cluster.url}/version")  # noqa: S310 -- our own server
 
 
-def test_a_wait_that_is_in_vain_says_what_it_saw():
-    with pytest.raises(AssertionError, match="last seen: 0"):
+def test_wait_for_reports_last_value_on_timeout():
+    with pytest.raises(AssertionError, match="Last value: 0"):
         wait_for(lambda: 0, seconds=0.01, every=0.001)
 
 
 @pytest.mark.browser
-def test_the_browser_opens_the_portal_and_axe_looks_at_it(page):
+def test_browser_opens_sign_in_page_and_runs_axe(page):
     from tests.support.browser import axe_violations  # noqa: PLC0415 -- needs Playwright
 
     page.goto("/accounts/login/")

@@ -1,4 +1,4 @@
-"""`make` alone sets everything up, from locks that name no address."""
+"""`make` sets up everything from lock files that contain no URLs."""
 
 import importlib.util
 import os
@@ -15,7 +15,7 @@ LOCKS = sorted((CHECKOUT / "requirements").glob("*.lock"))
 
 @pytest.fixture
 def install(tmp_path, monkeypatch):
-    """requirements/install.py with a checkout of its own."""
+    """Load requirements/install.py with a temporary checkout."""
     spec = importlib.util.spec_from_file_location(
         "install", CHECKOUT / "requirements" / "install.py"
     )
@@ -39,14 +39,14 @@ def pins(lock: Path) -> dict[str, str]:
 
 
 @pytest.mark.parametrize("lock", LOCKS, ids=lambda path: path.name)
-def test_a_lock_names_no_address_and_a_hash_for_every_package(lock):
+def test_lock_file_has_hashes_and_no_urls(lock):
     text = lock.read_text()
     assert "://" not in text
     for package in re.split(r"\n(?=[a-z])", text):
         assert "--hash=sha256:" in package, package.splitlines()[0]
 
 
-def test_what_runs_is_what_was_tested():
+def test_runtime_pins_match_development_pins():
     base, devkit, dev = (
         pins(CHECKOUT / "requirements" / f"{level}.lock") for level in ("base", "devkit", "dev")
     )
@@ -54,63 +54,63 @@ def test_what_runs_is_what_was_tested():
 
 
 @pytest.mark.parametrize("level", ["base", "devkit", "dev"])
-def test_everything_asked_for_is_locked(level):
-    wanted = re.findall(
+def test_every_requirement_is_locked(level):
+    required = re.findall(
         r"^([A-Za-z0-9.-]+)", (CHECKOUT / f"requirements/{level}.in").read_text(), re.MULTILINE
     )
-    names = {name.lower() for name in wanted if not name.startswith("-")}
+    names = {name.lower() for name in required if not name.startswith("-")}
     assert names <= pins(CHECKOUT / f"requirements/{level}.lock").keys()
 
 
-def test_an_environment_is_used_until_its_lock_changes(install):
+def test_environment_is_reused_until_lock_changes(install):
     assert not install.is_ready("devkit")
-    install.STAMP.write_text(install.wanted("devkit"))
+    install.STAMP.write_text(install.compute_stamp("devkit"))
     assert install.is_ready("devkit")
     assert not install.is_ready("dev")
     (install.HERE / "devkit.lock").write_text("devkit==2\n")
     assert not install.is_ready("devkit")
 
 
-def test_who_installed_the_tools_has_what_the_portal_needs_and_keeps_both(install):
-    install.STAMP.write_text(install.wanted("dev"))
+def test_dev_environment_satisfies_devkit_and_stays_dev(install):
+    install.STAMP.write_text(install.compute_stamp("dev"))
     assert install.is_ready("devkit")
     (install.HERE / "dev.lock").write_text("dev==2\n")
     assert not install.is_ready("devkit")
-    assert install.installed_level("devkit") == "dev"
+    assert install.choose_level("devkit") == "dev"
 
 
-def test_a_moved_checkout_gets_a_new_environment(install, monkeypatch, tmp_path):
-    install.STAMP.write_text(install.wanted("devkit"))
+def test_moved_checkout_gets_new_environment(install, monkeypatch, tmp_path):
+    install.STAMP.write_text(install.compute_stamp("devkit"))
     monkeypatch.setattr(install, "VENV", tmp_path / "elsewhere")
     assert not install.is_ready("devkit")
 
 
-def test_without_a_usable_python_make_says_where_to_get_one(tmp_path):
+def test_make_explains_how_to_install_python(tmp_path):
     for tool in ("make", "sh", "echo"):
         (tmp_path / tool).symlink_to(shutil.which(tool))
     (tmp_path / "python3").write_text("#!/bin/sh\nexit 1\n")
     (tmp_path / "python3").chmod(0o755)
-    done = subprocess.run(
+    result = subprocess.run(
         ["make", "-s", "base"],
         cwd=CHECKOUT, env={"PATH": os.fspath(tmp_path)}, capture_output=True, text=True, check=False,
     )  # fmt: skip
-    assert done.returncode != 0
-    assert "no Python 3.11 or newer with venv was found" in done.stderr
-    assert "apt-get install python3 python3-venv" in done.stderr
-    assert "PYTHON=/path/to/python3.11" in done.stderr
+    assert result.returncode != 0
+    assert "no Python 3.11 or newer with venv was found" in result.stderr
+    assert "apt-get install python3 python3-venv" in result.stderr
+    assert "PYTHON=/path/to/python3.11" in result.stderr
 
 
-def test_make_explains_its_targets():
-    done = subprocess.run(
+def test_make_help_lists_targets():
+    result = subprocess.run(
         ["make", "help"], cwd=CHECKOUT, capture_output=True, text=True, check=True
     )
-    said = {line.split()[0] for line in done.stdout.splitlines() if line[:1].isalpha()}
-    assert {"run", "test", "lint", "bench", "lock", "test-cluster", "reset"} <= said
+    targets = {line.split()[0] for line in result.stdout.splitlines() if line[:1].isalpha()}
+    assert {"run", "test", "lint", "bench", "lock", "test-cluster", "reset"} <= targets
 
 
-def test_nothing_that_is_generated_is_committed():
-    done = subprocess.run(
+def test_no_ignored_file_is_committed():
+    result = subprocess.run(
         ["git", "ls-files", "-ci", "--exclude-standard"],
         cwd=CHECKOUT, capture_output=True, text=True, check=False,
     )  # fmt: skip
-    assert done.stdout == ""
+    assert result.stdout == ""

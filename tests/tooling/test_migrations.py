@@ -1,4 +1,4 @@
-"""Going back before what the migrations wrote in SQL, and forth again, makes the same database."""
+"""Reversing and reapplying the SQL migrations produces the same schema."""
 
 from contextlib import contextmanager
 
@@ -13,7 +13,7 @@ from psycopg import sql
 from tests.support.database import TEMPLATE, name, server
 
 COPY = "test_back_and_forth"
-MADE = """
+SCHEMA_OBJECTS = """
 SELECT 'function', p.proname, pg_get_functiondef(p.oid), p.proacl::text
     FROM pg_proc p WHERE p.pronamespace = 'public'::regnamespace AND p.prolang <> 13
 UNION ALL SELECT 'trigger', t.tgname, pg_get_triggerdef(t.oid), t.tgenabled::text
@@ -29,34 +29,34 @@ ORDER BY 1, 2, 3, 4
 """
 
 
-def written_in_sql():
-    """Every piece of SQL in the migrations of all apps with its migration, in the order of running."""
+def get_sql_operations():
+    """Return every RunSQL operation with its migration key, in execution order."""
     graph = MigrationLoader(None).graph
     return [
-        (key, each)
+        (key, operation)
         for key in graph._generate_plan(graph.leaf_nodes(), at_end=True)
-        for each in graph.nodes[key].operations
-        if isinstance(each, migrations.RunSQL)
+        for operation in graph.nodes[key].operations
+        if isinstance(operation, migrations.RunSQL)
     ]
 
 
-def test_sql_in_a_migration_goes_back_and_forth(django_db_setup):
-    pieces = [each for _, each in written_in_sql()]
+def test_run_sql_operations_are_reversible(django_db_setup):
+    operations = [item for _, item in get_sql_operations()]
     with psycopg.connect(server().url("gatehouse_owner", name())) as owner:
-        before = owner.execute(MADE).fetchall()
-        for piece in reversed(pieces):
-            owner.execute(piece.reverse_sql)
-        left = owner.execute(MADE).fetchall()
-        assert not [each for kind, each, *_ in left if kind in {"function", "trigger"}]
-        for piece in pieces:
-            owner.execute(piece.sql)
-        assert owner.execute(MADE).fetchall() == before
+        before = owner.execute(SCHEMA_OBJECTS).fetchall()
+        for operation in reversed(operations):
+            owner.execute(operation.reverse_sql)
+        remaining = owner.execute(SCHEMA_OBJECTS).fetchall()
+        assert not [item for kind, item, *_ in remaining if kind in {"function", "trigger"}]
+        for operation in operations:
+            owner.execute(operation.sql)
+        assert owner.execute(SCHEMA_OBJECTS).fetchall() == before
         owner.rollback()
 
 
 @contextmanager
-def a_copy(*, is_empty=False):
-    """Stand on a database of its own, as the owner of the schema; unless it is empty, with all of that."""
+def temporary_database(*, is_empty=False):
+    """Connect as the schema owner to a temporary database, migrated unless ``is_empty``."""
     copy = sql.Identifier(COPY)
     if is_empty:
         server().prepare(COPY)
@@ -67,67 +67,69 @@ def a_copy(*, is_empty=False):
                     copy, sql.Identifier(TEMPLATE)
                 )
             )
-    usual = dict(connection.settings_dict)
+    original = dict(connection.settings_dict)
     connection.close()
     connection.settings_dict.update(NAME=COPY, USER="gatehouse_owner")
     try:
         yield
     finally:
         connection.close()
-        connection.settings_dict.update(usual)
+        connection.settings_dict.update(original)
         with server().superuser() as superuser:
             superuser.execute(sql.SQL("DROP DATABASE {}").format(copy))
 
 
 @pytest.mark.slow
 @pytest.mark.timeout(900)
-def test_every_app_goes_back_before_its_first_sql_and_forth(django_db_setup, django_db_blocker):
+def test_every_app_migrates_back_before_first_sql_and_forward(django_db_setup, django_db_blocker):
     graph = MigrationLoader(None).graph
-    first = dict(reversed([key for key, _ in written_in_sql()]))
-    before_it = [
-        next(each for each in graph.nodes[key].dependencies if each[0] == key[0])
+    first = dict(reversed([key for key, _ in get_sql_operations()]))
+    targets = [
+        next(dependency for dependency in graph.nodes[key].dependencies if dependency[0] == key[0])
         for key in first.items()
     ]
-    with django_db_blocker.unblock(), a_copy():
-        MigrationExecutor(connection).migrate(before_it)
+    with django_db_blocker.unblock(), temporary_database():
+        MigrationExecutor(connection).migrate(targets)
         MigrationExecutor(connection).migrate(graph.leaf_nodes())
         with connection.cursor() as cursor:
-            cursor.execute(MADE)
+            cursor.execute(SCHEMA_OBJECTS)
             after = cursor.fetchall()
     with psycopg.connect(server().url("gatehouse_owner", name())) as owner:
-        assert owner.execute(MADE).fetchall() == after
+        assert owner.execute(SCHEMA_OBJECTS).fetchall() == after
 
 
-MOVED = """
+MOVED_CONTENT_TYPES = """
 SELECT id, model, app_label FROM django_content_type
 WHERE model IN ('pack', 'savedview', 'accessreview', 'accessdecision') ORDER BY model
 """
 
 
 @pytest.mark.slow
-def test_a_model_that_changes_its_app_keeps_its_rows_and_its_content_type(
-    django_db_setup, django_db_blocker
-):
-    # As it was when they had just moved: the way back from today takes a hundred steps more.
+def test_moved_model_keeps_rows_and_content_type(django_db_setup, django_db_blocker):
+    # Stop right after the move, because reversing from the latest migration takes far longer.
     moved = ("assurance", "0001_taken_over")
-    with django_db_blocker.unblock(), a_copy(is_empty=True), connection.cursor() as cursor:
+    with (
+        django_db_blocker.unblock(),
+        temporary_database(is_empty=True),
+        connection.cursor() as cursor,
+    ):
         call_command("migrate", *moved, verbosity=0)
         cursor.execute("""INSERT INTO audit_savedview (owner_id, name, query, created_at)
             SELECT id, 'Kept', '', now() FROM catalog_user LIMIT 1""")
-        cursor.execute(MOVED)
-        now = cursor.fetchall()
-        assert {app for _, _, app in now} == {"assurance"}
+        cursor.execute(MOVED_CONTENT_TYPES)
+        after_move = cursor.fetchall()
+        assert {app for _, _, app in after_move} == {"assurance"}
         before = [
             ("audit", "0019_events_by_their_token"),
             ("releases", "0011_who_contributed"),
         ]
         MigrationExecutor(connection).migrate(before)
-        cursor.execute(MOVED)
-        then = cursor.fetchall()
-        assert [row[:2] for row in then] == [row[:2] for row in now]
-        assert [app for _, _, app in then] == ["releases", "releases", "audit", "audit"]
+        cursor.execute(MOVED_CONTENT_TYPES)
+        before_move = cursor.fetchall()
+        assert [row[:2] for row in before_move] == [row[:2] for row in after_move]
+        assert [app for _, _, app in before_move] == ["releases", "releases", "audit", "audit"]
         MigrationExecutor(connection).migrate([moved])
-        cursor.execute(MOVED)
-        assert cursor.fetchall() == now
+        cursor.execute(MOVED_CONTENT_TYPES)
+        assert cursor.fetchall() == after_move
         cursor.execute("SELECT name FROM audit_savedview")
         assert cursor.fetchall() == [("Kept",)]

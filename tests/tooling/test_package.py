@@ -1,10 +1,11 @@
-"""Gatehouse as a package: one step to install, one to run, nothing of the checkout."""
+"""The wheel installs in one step and runs without the checkout."""
 
 import os
 import re
 import subprocess
 import sys
 import urllib.request
+import zipfile
 from pathlib import Path
 
 import pytest
@@ -18,24 +19,50 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(400)]
 UV = Path(sys.executable).with_name("uv")
 
 
-def uv(*words: str, cwd: Path) -> None:
-    done = subprocess.run([UV, *words], cwd=cwd, capture_output=True, text=True, check=False)
-    assert done.returncode == 0, done.stderr
+def uv(*arguments: str, cwd: Path) -> None:
+    result = subprocess.run([UV, *arguments], cwd=cwd, capture_output=True, text=True, check=False)
+    assert result.returncode == 0, result.stderr
 
 
 @pytest.fixture(scope="module")
 def installed(tmp_path_factory):
-    """An environment of its own with the wheel of what is committed, and nothing else."""
-    place = tmp_path_factory.mktemp("package")
-    subprocess.run(["git", "clone", "-q", ROOT, "source"], cwd=place, check=True)
-    uv("build", "--quiet", "--wheel", "--out-dir", "wheels", "source", cwd=place)
-    uv("venv", "--quiet", "--python", sys.executable, "environment", cwd=place)
-    (wheel,) = (place / "wheels").glob("gatehouse-*.whl")
-    uv("pip", "install", "--quiet", "--python", "environment", str(wheel), cwd=place)
-    return place
+    """A new virtual environment with only the wheel built from the current commit."""
+    directory = tmp_path_factory.mktemp("package")
+    subprocess.run(["git", "clone", "-q", ROOT, "source"], cwd=directory, check=True)
+    uv("build", "--quiet", "--wheel", "--out-dir", "wheels", "source", cwd=directory)
+    uv("venv", "--quiet", "--python", sys.executable, "environment", cwd=directory)
+    (wheel,) = (directory / "wheels").glob("gatehouse-*.whl")
+    uv("pip", "install", "--quiet", "--python", "environment", str(wheel), cwd=directory)
+    return directory
 
 
-def test_the_installed_package_starts_the_whole_portal(installed):
+def test_wheel_contains_every_source_file_template_and_static_file(installed):
+    tracked = subprocess.check_output(["git", "ls-files"], cwd=installed / "source", text=True)
+    packages = {path.parent.name for path in (installed / "source").glob("*/__init__.py")}
+    packages -= {"benchmarks", "tests"}
+    assert {"common", "portal", "report_formats"} <= packages
+    expected = set()
+    for path in tracked.splitlines():
+        folder = path.partition("/")[0]
+        if folder in packages:
+            expected.add(path)
+        elif folder in {"templates", "static"}:
+            expected.add(f"portal/{path}")
+    (wheel,) = (installed / "wheels").glob("gatehouse-*.whl")
+    with zipfile.ZipFile(wheel) as archive:
+        assert expected - set(archive.namelist()) == set()
+
+
+def test_shared_packages_are_imported_from_the_installation(installed):
+    environment = installed / "environment"
+    script = "import common, report_formats; print(common.__file__); print(report_formats.__file__)"
+    output = subprocess.check_output(
+        [environment / "bin" / "python", "-I", "-c", script], cwd=environment, text=True
+    )
+    assert [Path(line).is_relative_to(environment) for line in output.splitlines()] == [True, True]
+
+
+def test_installed_package_starts_gatehouse(installed):
     home = installed / "home"
     home.mkdir()
     gatehouse = installed / "environment" / "bin" / "gatehouse"
@@ -47,28 +74,30 @@ def test_the_installed_package_starts_the_whole_portal(installed):
     }
     port = free_port()
     out = installed / "out"
-    with out.open("wb") as told:
+    with out.open("wb") as log:
         process = subprocess.Popen(
             [gatehouse, "run", "--no-demo", "--port", str(port)],
-            cwd=home, env=environment, stdout=told, stderr=told, start_new_session=True,
+            cwd=home, env=environment, stdout=log, stderr=log, start_new_session=True,
         )  # fmt: skip
     try:
         wait_for(lambda: "is ready after" in out.read_text() or process.poll() is not None, 180)
-        said = out.read_text()
-        assert f"Data and logs are in {home}/.local/share/gatehouse/" in said
+        output = out.read_text()
+        assert f"Data and logs are in {home}/.local/share/gatehouse/" in output
         opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         with opener.open(f"http://127.0.0.1:{port}/accounts/login/", timeout=20) as page:
-            assert re.search(r'href="/static/gatehouse/[^"]+\.css"', page.read().decode())
-        done = subprocess.run(
+            link = re.search(r'href="(/static/gatehouse/[^"]+\.css)"', page.read().decode())
+        with opener.open(f"http://127.0.0.1:{port}{link[1]}", timeout=20) as stylesheet:
+            assert stylesheet.headers.get_content_type() == "text/css"
+        result = subprocess.run(
             [gatehouse, "manage", "audit_doctor"],
             cwd=home, env=environment, capture_output=True, text=True, check=False,
         )  # fmt: skip
-        assert done.returncode == 0, done.stdout + done.stderr
+        assert result.returncode == 0, result.stdout + result.stderr
         client = subprocess.run(
             [gatehouse, "status", "staging", "--url", f"http://127.0.0.1:{port}", "--project", "x"],
             cwd=home, env=environment, capture_output=True, text=True, check=False,
         )  # fmt: skip
-        assert (client.returncode, "There is no token" in client.stderr) == (4, True)
+        assert (client.returncode, "No API token found" in client.stderr) == (4, True)
     finally:
         subprocess.run([gatehouse, "stop"], cwd=home, env=environment, check=True)
     assert process.wait(timeout=60) == 0

@@ -1,4 +1,4 @@
-"""A file's tests run in one process, and what takes long begins first."""
+"""A file's tests run in one process, and slow files start first."""
 
 from types import SimpleNamespace
 
@@ -6,23 +6,23 @@ from tests.support.xdist_scheduling import SHARED_FIXTURE, ByFile, write_plan
 
 
 class Process:
-    """Remembers what it was given."""
+    """A fake xdist worker that records the tests assigned to it."""
 
     gateway = SimpleNamespace(id="gw")
     shutting_down = False
 
     def __init__(self, collection):
-        self.collection, self.given = collection, []
+        self.collection, self.assigned = collection, []
 
     def send_runtest_some(self, indices):
-        self.given += [self.collection[index] for index in indices]
+        self.assigned += [self.collection[index] for index in indices]
 
     def shutdown(self):
         self.shutting_down = True
 
 
-def distributed(root, collection, *, slow=(), sharing=()):
-    """Say what each of two processes is given to begin with."""
+def schedule(root, collection, *, slow=(), sharing=()):
+    """Return the tests initially assigned to each of two workers."""
     items = [
         SimpleNamespace(
             nodeid=nodeid,
@@ -42,20 +42,20 @@ def distributed(root, collection, *, slow=(), sharing=()):
         scheduler.add_node(process)
         scheduler.add_node_collection(process, collection)
     scheduler.schedule()
-    return [process.given for process in processes]
+    return [process.assigned for process in processes]
 
 
-def of(file, count):
+def node_ids(file, count):
     return [f"{file}::test_it[{number}]" for number in range(count)]
 
 
-def test_a_file_stays_together_and_a_slow_one_is_not_left_for_the_end(tmp_path):
-    quick, longer, slow = of("quick.py", 4), of("longer.py", 5), of("slow.py", 3)
-    assert distributed(tmp_path, [*quick, *longer, *slow], slow=slow[:1]) == [slow, longer]
+def test_file_stays_together_and_slow_file_starts_first(tmp_path):
+    quick, longer, slow = node_ids("quick.py", 4), node_ids("longer.py", 5), node_ids("slow.py", 3)
+    assert schedule(tmp_path, [*quick, *longer, *slow], slow=slow[:1]) == [slow, longer]
 
 
-def test_what_shares_a_portal_of_its_own_stays_together(tmp_path):
-    sharing = [*of("test_wire.py", 2), *of("test_clock.py", 2)]
-    alone, longer = of("test_log.py", 3), of("longer.py", 6)
-    given = distributed(tmp_path, [*alone, *longer, *sharing], slow=sharing, sharing=sharing)
-    assert given == [sharing, longer]
+def test_files_sharing_full_stack_stay_together(tmp_path):
+    sharing = [*node_ids("test_wire.py", 2), *node_ids("test_clock.py", 2)]
+    alone, longer = node_ids("test_log.py", 3), node_ids("longer.py", 6)
+    assigned = schedule(tmp_path, [*alone, *longer, *sharing], slow=sharing, sharing=sharing)
+    assert assigned == [sharing, longer]

@@ -1,4 +1,4 @@
-"""The demo tells its story through the real parts, and leaves the audit log as strict as before."""
+"""The demo loads through the real code paths and leaves the audit log's protection intact."""
 
 from datetime import timedelta
 from io import StringIO
@@ -16,44 +16,44 @@ from models_registry.models import RetrainingRequest
 from releases.model_review.comparison.pages import compare_in_environment
 from releases.models import ChangeRequest, ModelCard
 
-STAMP = "SELECT pg_get_functiondef('audit_compose_entry()'::regprocedure)"
+FUNCTION_DEFINITION = "SELECT pg_get_functiondef('audit_compose_entry()'::regprocedure)"
 
 
-def definition():
+def get_entry_function():
     with connection.cursor() as cursor:
-        cursor.execute(STAMP)
+        cursor.execute(FUNCTION_DEFINITION)
         return cursor.fetchone()[0]
 
 
 def data_changed_since_model_7():
-    """Model 8 has other loans and the next version of a table; 11 was trained beside the pipeline."""
+    """Version 8 has new loan data and a newer table. Version 11 was trained outside the pipeline."""
     versions = ArtifactVersion.objects.filter(artifact__name="credit-model").select_related(
         "artifact__project"
     )
     return {
-        each.version: compare_in_environment(each, "production").panel.data_summary
-        for each in versions.filter(version__in=["8", "11"])
+        version.version: compare_in_environment(version, "production").panel.data_summary
+        for version in versions.filter(version__in=["8", "11"])
     }
 
 
 @pytest.fixture
 def demo(transactional_db, sandbox_cluster, settings):
     settings.SANDBOX_CLUSTER_URL = sandbox_cluster.url
-    before = definition()
+    before = get_entry_function()
     out = StringIO()
     call_command("load_demo", stdout=out, stderr=StringIO())
-    assert definition() == before
+    assert get_entry_function() == before
     return out.getvalue()
 
 
-def test_the_demo_tells_a_story_of_weeks_and_leaves_work_for_everybody(demo):
+def test_demo_has_weeks_of_history_and_pending_work_for_every_approver(demo):
     states = list(ChangeRequest.objects.values_list("state", flat=True))
     for state in ("deployed", "failed", "rejected", "withdrawn", "blocked", "awaiting_approval"):
         assert state in states
-    for person in User.objects.filter(username__in=[each.username for each in DEMO_USERS]):
-        signs = person.username not in {"audrey", "oskar"}
-        assert ChangeRequest.objects.waiting_for(person).exists() == signs, person.username
-    assert all(person.username in demo for person in DEMO_USERS)
+    for user in User.objects.filter(username__in=[item.username for item in DEMO_USERS]):
+        is_approver = user.username not in {"audrey", "oskar"}
+        assert ChangeRequest.objects.waiting_for(user).exists() == is_approver, user.username
+    assert all(user.username in demo for user in DEMO_USERS)
     assert set(Environment.objects.values_list("tier", "protected")) == {
         ("staging", False),
         ("production", True),
@@ -66,18 +66,18 @@ def test_the_demo_tells_a_story_of_weeks_and_leaves_work_for_everybody(demo):
     assert [e.recorded_at for e in events] == sorted(e.recorded_at for e in events)
     assert events[-1].type == "portal.demo_loaded"
     assert events[-1].recorded_at > timezone.now() - timedelta(minutes=2)
-    told = " ".join(event.sentence for event in events)
+    descriptions = " ".join(event.sentence for event in events)
     erased = [event.sentence for event in events if "(erased)" in event.sentence]
     assert 0 < len(erased) < 12
-    assert "Jonas" not in told
-    assert {each.state for each in Erasure.objects.all()} == {"erased", "requested"}
+    assert "Jonas" not in descriptions
+    assert {item.state for item in Erasure.objects.all()} == {"erased", "requested"}
     assert LegalHold.objects.get().kind == "change_request"
-    assert "CR-" in told
-    trained_again = RetrainingRequest.objects.values_list("state", flat=True)
-    assert sorted(trained_again) == ["returned", "triggered"]
+    assert "CR-" in descriptions
+    retraining_states = RetrainingRequest.objects.values_list("state", flat=True)
+    assert sorted(retraining_states) == ["returned", "triggered"]
 
     changed = data_changed_since_model_7()
-    assert changed == {"8": "3 changed, 2 the same", "11": "4 cannot be said, 1 the same"}
+    assert changed == {"8": "3 changed, 2 unchanged", "11": "4 unknown, 1 unchanged"}
 
-    with pytest.raises(CommandError, match="empty portal"):
+    with pytest.raises(CommandError, match="already has projects"):
         call_command("load_demo", stdout=StringIO(), stderr=StringIO())

@@ -1,4 +1,4 @@
-"""`make run` on its own: what is in the way is said in a sentence, what was killed comes back."""
+"""`make run` end to end: startup errors are explained, and killed processes are restarted."""
 
 import contextlib
 import os
@@ -27,8 +27,8 @@ from tests.support.wait import wait_for
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(400)]
 
 RUN = [sys.executable, "-m", "devkit.launcher", "run"]
-# What tells each process by its command line.
-WORDS = {
+# A substring that identifies each process in its command line.
+MARKERS = {
     "postgres": "bin/postgres",
     "valkey": "valkey-server",
     "web": "gunicorn",
@@ -43,7 +43,7 @@ WORDS = {
     "notifier": "portal.manage notifier",
     "watcher": "portal.manage watcher",
 }
-NAMES = WORDS.keys()
+NAMES = MARKERS.keys()
 
 
 @dataclass
@@ -52,7 +52,7 @@ class Launch:
     port: int
     out: Path
     started: list[subprocess.Popen] = field(default_factory=list)
-    given: dict[str, str] = field(default_factory=dict)
+    extra_environment: dict[str, str] = field(default_factory=dict)
 
     def start(self) -> subprocess.Popen:
         environment = {
@@ -65,7 +65,9 @@ class Launch:
             process = subprocess.Popen(
                 [*RUN, "--no-demo", "--port", str(self.port)],
                 cwd=ROOT,
-                env=environment | {"GATEHOUSE_HOME": str(self.layout.home)} | self.given,
+                env=environment
+                | {"GATEHOUSE_HOME": str(self.layout.home)}
+                | self.extra_environment,
                 stdin=subprocess.DEVNULL,
                 stdout=out,
                 stderr=subprocess.STDOUT,
@@ -76,41 +78,43 @@ class Launch:
 
     def start_until_ready(self) -> subprocess.Popen:
         process = self.start()
-        wait_for(lambda: "is ready after" in self.said or process.poll() is not None, 180)
-        assert process.poll() is None, self.said
+        wait_for(lambda: "is ready after" in self.output or process.poll() is not None, 180)
+        assert process.poll() is None, self.output
         return process
 
     @property
-    def said(self) -> str:
+    def output(self) -> str:
         return self.out.read_text()
 
-    def answers(self) -> bool:
+    def is_live(self) -> bool:
         opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         with contextlib.suppress(OSError):
             return opener.open(f"http://127.0.0.1:{self.port}/livez", timeout=5).status == 200
         return False
 
     def pids(self) -> dict[str, int]:
-        """What the supervisor runs, by name."""
+        """Return the PIDs of the supervised processes by name."""
         text = (self.layout.home / "supervisord.pid").read_text()
         children = []
         with contextlib.suppress(psutil.Error):
             children = psutil.Process(int(text)).children()
-        found = {}
+        pids = {}
         for child in children:
-            # One that ends meanwhile must not hide those after it.
+            # Skip a child that has just exited.
             with contextlib.suppress(psutil.Error):
-                words = " ".join(child.cmdline())
-                found |= {name: child.pid for name, word in WORDS.items() if word in words}
-        return found
+                command_line = " ".join(child.cmdline())
+                pids |= {
+                    name: child.pid for name, marker in MARKERS.items() if marker in command_line
+                }
+        return pids
 
-    def left(self) -> list[psutil.Process]:
+    def find_leftovers(self) -> list[psutil.Process]:
         return processes.find_leftovers(self.layout, embedded_postgres(self.layout))
 
 
 @pytest.fixture(scope="module")
 def home(tmp_path_factory):
-    """Data that one test leaves to the next, as days do: only the first start makes the schema."""
+    """Shared between tests, so that only the first start runs the migrations."""
     return tmp_path_factory.mktemp("launcher") / "home"
 
 
@@ -122,66 +126,68 @@ def launch(home, tmp_path):
         if process.poll() is None:
             process.terminate()
             process.wait(timeout=60)
-    processes.terminate_all(launch.left())
+    processes.terminate_all(launch.find_leftovers())
 
 
-def all_anew(before: dict[str, int], now: dict[str, int]) -> bool:
+def all_restarted(before: dict[str, int], now: dict[str, int]) -> bool:
     return now.keys() == NAMES and all(now[name] != before[name] for name in NAMES)
 
 
-def test_everything_starts_is_kept_alive_and_stops_without_a_trace(launch):
+def test_all_processes_start_restart_and_stop_cleanly(launch):
     process = launch.start_until_ready()
-    assert launch.answers()
+    assert launch.is_live()
     assert launch.pids().keys() == NAMES
-    # What was killed is started again, each by itself.
+    # Each killed process is restarted.
     before = launch.pids()
-    # The servers last: some of the others end by themselves when they lose one.
+    # Kill the servers last, because some processes exit when they lose one.
     for name in sorted(NAMES, key={"postgres", "valkey"}.__contains__):
         os.kill(before[name], signal.SIGKILL)
-    wait_for(lambda: all_anew(before, launch.pids()) and launch.answers(), 60)
-    # A second run says where the first one is.
+    wait_for(lambda: all_restarted(before, launch.pids()) and launch.is_live(), 60)
+    # A second launcher reports the first one's URL.
     other = Launch(launch.layout, free_port(), launch.out.with_name("other"))
     assert other.start().wait(timeout=60) == 1
-    assert f"already runs from this directory: http://localhost:{launch.port}" in other.said
-    assert f"pid {process.pid}" in other.said
-    assert launch.answers()
-    # And Ctrl-C ends it all.
+    assert f"already running from this directory at http://localhost:{launch.port}" in other.output
+    assert f"pid {process.pid}" in other.output
+    assert launch.is_live()
+    # Ctrl-C stops everything.
     os.kill(process.pid, signal.SIGINT)
     assert process.wait(timeout=60) == 0
-    assert launch.left() == []
-    assert launch.said.rstrip().endswith("gatehouse: stopped.")
+    assert launch.find_leftovers() == []
+    assert launch.output.rstrip().endswith("gatehouse: stopped.")
 
 
-def test_a_killed_run_is_cleaned_up_and_its_data_kept(launch):
+def test_next_start_cleans_up_killed_run_and_keeps_data(launch):
     process = launch.start_until_ready()
     url = read_env_file(launch.layout.environment)["DATABASE_OWNER_URL"]
     with psycopg.connect(url, autocommit=True) as connection:
         connection.execute("CREATE TABLE kept AS SELECT 42 AS answer")
         process.kill()
     process.wait()
-    left = [" ".join(each.cmdline()) for each in launch.left()]
-    assert [name for name, word in WORDS.items() if not any(word in each for each in left)] == []
+    leftovers = [" ".join(item.cmdline()) for item in launch.find_leftovers()]
+    assert [
+        name for name, marker in MARKERS.items() if not any(marker in item for item in leftovers)
+    ] == []
     again = launch.start_until_ready()
-    assert "an earlier run was killed" in launch.said
+    assert "an earlier run was killed" in launch.output
     with psycopg.connect(
         read_env_file(launch.layout.environment)["DATABASE_OWNER_URL"]
     ) as connection:
         assert connection.execute("SELECT answer FROM kept").fetchone() == (42,)
-    # The supervisor's own death is recovered from as well.
+    # The launcher also recovers when the supervisor is killed.
     os.kill(int((launch.layout.home / "supervisord.pid").read_text()), signal.SIGKILL)
-    wait_for(lambda: "the supervisor died" in launch.said, 30)
-    wait_for(lambda: launch.pids().keys() == NAMES and launch.answers(), 90)
+    wait_for(lambda: "the supervisor died" in launch.output, 30)
+    wait_for(lambda: launch.pids().keys() == NAMES and launch.is_live(), 90)
     again.terminate()
     assert again.wait(timeout=60) == 0
-    assert launch.left() == []
+    assert launch.find_leftovers() == []
 
 
-def test_a_database_that_was_restored_from_a_backup_starts_with_its_log_recovered(launch):
+def test_start_recovers_audit_log_of_restored_database(launch):
     process = launch.start_until_ready()
     postgres = embedded_postgres(launch.layout)
 
     def grow():
-        """Let something happen, and wait until it is signed."""
+        """Record an event and wait until a checkpoint covers it."""
         with psycopg.connect(postgres.url("gatehouse_app", DATABASE)) as connection:
             insert(connection, "thing/1")
         size = (
@@ -208,79 +214,77 @@ def test_a_database_that_was_restored_from_a_backup_starts_with_its_log_recovere
     process.terminate()
     process.wait(timeout=60)
     process = launch.start_until_ready()
-    assert "was restored from a backup; recovering its audit log" in launch.said
+    assert "was restored from a backup; recovering its audit log" in launch.output
     with postgres.superuser(DATABASE) as superuser:
-        told = superuser.execute("SELECT count(*) FROM audit_event WHERE stream = 'thing/1'")
-        assert told.fetchone() == (2,)
-        open_alarms = superuser.execute("SELECT kind FROM audit_alarm WHERE lifted_at IS NULL")
-        assert open_alarms.fetchall() == [("restored",)]
+        cursor = superuser.execute("SELECT count(*) FROM audit_event WHERE stream = 'thing/1'")
+        assert cursor.fetchone() == (2,)
+        open_alerts = superuser.execute("SELECT kind FROM audit_alarm WHERE lifted_at IS NULL")
+        assert open_alerts.fetchall() == [("restored",)]
 
 
-def test_a_database_and_a_broker_of_one_s_own_replace_the_embedded_ones(
-    django_db_setup, launch, tmp_path
-):
+def test_external_database_and_broker_replace_embedded_ones(django_db_setup, launch, tmp_path):
     launch.layout = Layout(tmp_path / "home")
     with database.server().superuser() as superuser:
         superuser.execute(
             f"CREATE DATABASE external TEMPLATE {database.TEMPLATE} OWNER gatehouse_owner"
         )
-    launch.given = {
+    launch.extra_environment = {
         "DATABASE_URL": database.server().url("gatehouse_app", "external"),
         "DATABASE_OWNER_URL": database.server().url("gatehouse_owner", "external"),
-        # Its last two databases; the tests' own are the first ones.
+        # The last two Valkey databases. The tests use the first ones.
         "REDIS_URL": f"{os.environ['TEST_VALKEY_URL']}/62",
         "CACHE_URL": f"{os.environ['TEST_VALKEY_URL']}/63",
     }
     process = launch.start_until_ready()
     wait_for(lambda: launch.pids().keys() == NAMES - {"postgres", "valkey"}, 30)
-    assert launch.answers()
+    assert launch.is_live()
     assert not (launch.layout.home / "postgres").exists()
     process.terminate()
     assert process.wait(timeout=60) == 0
-    assert launch.left() == []
+    assert launch.find_leftovers() == []
 
 
-def test_a_taken_port_is_named_with_its_holder_and_a_free_one(launch):
+def test_port_in_use_error_names_process_and_free_port(launch):
     with socket.socket() as taken:
         taken.bind(("127.0.0.1", launch.port))
         taken.listen()
         assert launch.start().wait(timeout=60) == 1
     assert re.search(
-        rf"Port {launch.port} is taken by \S+ \(pid {os.getpid()}\)\. "
-        r"Choose another:  make run PORT=\d+",
-        launch.said,
+        rf"Port {launch.port} is in use by \S+ \(pid {os.getpid()}\)\. "
+        r"Choose another port:  make run PORT=\d+",
+        launch.output,
     )
-    assert launch.left() == []
+    assert launch.find_leftovers() == []
 
 
-def test_it_can_be_stopped_while_it_starts(launch):
+def test_launcher_can_be_stopped_during_startup(launch):
     process = launch.start()
-    wait_for(lambda: "starting PostgreSQL" in launch.said, 60)
+    wait_for(lambda: "starting PostgreSQL" in launch.output, 60)
     time.sleep(0.3)
     process.terminate()
     assert process.wait(timeout=60) == 0
-    assert launch.left() == []
+    assert launch.find_leftovers() == []
 
 
 @pytest.mark.parametrize("port", ["0", "65536", "http", "-1", ""])
-def test_what_is_no_port_is_refused_in_a_sentence(port):
-    done = subprocess.run(
+def test_invalid_port_is_rejected(port):
+    result = subprocess.run(
         [*RUN, "--port", port],
         cwd=ROOT, capture_output=True, text=True, check=False,
     )  # fmt: skip
-    assert done.returncode == 2
-    assert "is no port" in done.stderr
+    assert result.returncode == 2
+    assert "is not a valid port" in result.stderr
 
 
-def test_a_reset_gives_up_the_data_and_leaves_the_lock_of_the_installation(launch, tmp_path):
+def test_reset_deletes_data_but_keeps_install_lock(launch, tmp_path):
     launch.layout = Layout(tmp_path / "home")
     launch.layout.create()
     (launch.layout.home / "install.lock").touch()
     (launch.layout.evidence / "ab").mkdir(parents=True)
     embedded_postgres(launch.layout).initialize()
-    done = subprocess.run(
+    result = subprocess.run(
         [sys.executable, "-m", "devkit.launcher", "reset"],
         cwd=ROOT, env=os.environ | {"GATEHOUSE_HOME": str(launch.layout.home)}, check=False,
     )  # fmt: skip
-    assert done.returncode == 0
+    assert result.returncode == 0
     assert [path.name for path in launch.layout.home.iterdir()] == ["install.lock"]

@@ -1,4 +1,4 @@
-"""The embedded PostgreSQL: a crash loses no committed row, nothing stale stops the next start."""
+"""Embedded PostgreSQL: a crash loses no committed rows, and stale files do not block a start."""
 
 import os
 import signal
@@ -63,7 +63,7 @@ def rows(server: PostgresServer) -> int:
 
 
 @pytest.mark.slow
-def test_a_kill_9_loses_no_committed_row(server, start):
+def test_sigkill_loses_no_committed_rows(server, start):
     process = start()
     with server.superuser() as connection:
         connection.execute("CREATE TABLE kept (n int)")
@@ -75,7 +75,7 @@ def test_a_kill_9_loses_no_committed_row(server, start):
     assert rows(server) == 200
 
 
-def test_it_starts_although_a_killed_one_was_never_reaped(server, start):
+def test_server_starts_when_previous_one_is_a_zombie(server, start):
     zombie = start()
     os.kill(zombie.pid, signal.SIGKILL)
     while psutil.Process(zombie.pid).status() != psutil.STATUS_ZOMBIE:
@@ -86,33 +86,33 @@ def test_it_starts_although_a_killed_one_was_never_reaped(server, start):
     assert server.running_pid() not in {None, zombie.pid}
 
 
-def test_a_pid_file_that_names_an_unrelated_process_does_not_keep_it_from_starting(server, start):
+def test_server_starts_when_pid_file_names_unrelated_process(server, start):
     (server.data / "postmaster.pid").write_text(f"{os.getpid()}\n{server.data}\n")
     assert server.running_pid() is None
     start()
 
 
 @pytest.mark.parametrize("content", ["", "not a number\n", "999999999\n"])
-def test_a_damaged_pid_file_does_not_keep_it_from_starting(server, start, content):
+def test_server_starts_when_pid_file_is_corrupt(server, start, content):
     (server.data / "postmaster.pid").write_text(content)
     start()
 
 
-def test_a_second_server_on_the_same_data_is_refused(layout, server, start, monkeypatch):
+def test_second_server_on_same_data_is_rejected(layout, server, start, monkeypatch):
     first = start()
     command = (
         "from pathlib import Path; from devkit.launcher import serve_postgres as s;"
-        "from devkit.launcher.layout import Layout; s._PATIENCE_SECONDS = 0.3;"
+        "from devkit.launcher.layout import Layout; s._LOCK_TIMEOUT_SECONDS = 0.3;"
         f"s.serve_postgres(Layout(Path({str(layout.home)!r})))"
     )
     second = subprocess.run(
         [sys.executable, "-c", command], cwd=ROOT, capture_output=True, text=True, check=False
     )
-    assert "still runs on this data" in second.stderr
+    assert "is still using this data directory" in second.stderr
     assert first.poll() is None
 
 
-def test_an_initdb_that_was_killed_half_way_is_begun_again(layout):
+def test_interrupted_initdb_is_restarted(layout):
     server = embedded_postgres(layout)
     unfinished = server.data.with_name(f"{server.data.name}.unfinished")
     unfinished.mkdir(parents=True)
@@ -121,31 +121,31 @@ def test_an_initdb_that_was_killed_half_way_is_begun_again(layout):
     assert not server.initialize()
 
 
-def test_data_of_another_major_version_is_left_alone_and_said_so(server):
+def test_data_of_another_major_version_is_rejected(server):
     (server.data / "PG_VERSION").write_text("12\n")
-    with pytest.raises(StartupError, match="made by PostgreSQL 12"):
+    with pytest.raises(StartupError, match="created by PostgreSQL 12"):
         server.initialize()
 
 
-def test_roles_and_database_are_made_once_and_may_be_made_again(server, start):
+def test_prepare_creates_roles_and_database_idempotently(server, start):
     start()
     assert server.prepare("gatehouse")
     assert not server.prepare("gatehouse")
     with psycopg.connect(server.url("gatehouse_app", "gatehouse")) as connection:
-        seen = connection.execute(
+        roles = connection.execute(
             "SELECT rolname, rolsuper FROM pg_roles WHERE rolname LIKE 'gatehouse%' ORDER BY 1"
         ).fetchall()
     names = ("gatehouse_app", "gatehouse_owner", "gatehouse_sequencer", "gatehouse_signer")
-    assert seen == [(name, False) for name in names]
+    assert roles == [(name, False) for name in names]
 
 
-def test_it_listens_on_no_network_address(server, start):
+def test_server_does_not_listen_on_tcp(server, start):
     process = start()
     listening = psutil.Process(process.pid).net_connections("inet")
     assert listening == []
 
 
-def test_a_long_checkout_path_gets_a_short_socket_directory(tmp_path, monkeypatch):
+def test_long_checkout_path_gets_short_socket_directory(tmp_path, monkeypatch):
     monkeypatch.setattr(layouts.tempfile, "gettempdir", lambda: str(tmp_path))
     deep = Layout(tmp_path / ("d" * 120))
     deep.create()
@@ -154,13 +154,13 @@ def test_a_long_checkout_path_gets_a_short_socket_directory(tmp_path, monkeypatc
     assert deep.sockets.stat().st_mode & 0o777 == 0o700
 
 
-def test_a_socket_directory_of_somebody_else_is_refused(tmp_path, monkeypatch):
+def test_symlinked_home_directory_is_rejected(tmp_path, monkeypatch):
     (tmp_path / "elsewhere").mkdir()
     (tmp_path / "home").symlink_to(tmp_path / "elsewhere")
     with pytest.raises(StartupError, match="belongs to another user"):
         Layout(tmp_path / "home").create()
 
 
-def test_data_and_secrets_are_closed_to_others(layout, server):
+def test_data_and_secrets_are_private(layout, server):
     for path in (layout.home, layout.sockets, server.data):
         assert path.stat().st_mode & 0o077 == 0

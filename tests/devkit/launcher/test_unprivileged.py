@@ -1,4 +1,4 @@
-"""As whom PostgreSQL runs, when we are root and when we are not."""
+"""Choosing the user that PostgreSQL runs as, with and without root."""
 
 import os
 import pwd
@@ -15,66 +15,68 @@ from devkit.launcher.unprivileged import NOBODY_UID, PostgresIdentity, postgres_
 
 
 @pytest.fixture(autouse=True)
-def _ask_again():
+def _clear_identity_cache():
     postgres_identity.cache_clear()
     yield
     postgres_identity.cache_clear()
 
 
 @pytest.fixture
-def which(monkeypatch):
-    """Decide who we are and which ways work."""
+def choose_identity(monkeypatch):
+    """Return the identity chosen for a simulated user and set of working command prefixes."""
 
-    def which(*, root: bool, works: set[tuple[str, ...]], named: bool = True) -> PostgresIdentity:
+    def choose_identity(
+        *, root: bool, works: set[tuple[str, ...]], named: bool = True
+    ) -> PostgresIdentity:
         monkeypatch.setattr(unprivileged.os, "geteuid", lambda: 0 if root else 1000)
         monkeypatch.setattr(unprivileged, "_can_run_with", lambda prefix: prefix in works)
         monkeypatch.setattr(unprivileged, "_has_passwd_entry", lambda: named)
         return postgres_identity()
 
-    return which
+    return choose_identity
 
 
-def test_an_ordinary_user_runs_it_plainly(which):
-    assert which(root=False, works=set()) == PostgresIdentity(())
+def test_ordinary_user_needs_no_prefix(choose_identity):
+    assert choose_identity(root=False, works=set()) == PostgresIdentity(())
 
 
-def test_root_prefers_a_user_namespace(which):
+def test_root_prefers_user_namespace(choose_identity):
     both = {unprivileged._NAMESPACE_PREFIX, unprivileged._NOBODY_PREFIX}
-    assert which(root=True, works=both).prefix == unprivileged._NAMESPACE_PREFIX
+    assert choose_identity(root=True, works=both).prefix == unprivileged._NAMESPACE_PREFIX
 
 
-def test_root_without_namespaces_runs_it_as_nobody(which, tmp_path):
-    identity = which(root=True, works={unprivileged._NOBODY_PREFIX})
+def test_root_without_namespaces_uses_nobody(choose_identity, tmp_path):
+    identity = choose_identity(root=True, works={unprivileged._NOBODY_PREFIX})
     assert identity.is_nobody
     assert not identity.data_directory(tmp_path).is_relative_to(tmp_path)
 
 
-def test_a_user_without_a_name_runs_it_in_a_user_namespace(which):
-    identity = which(root=False, works={unprivileged._NAMESPACE_PREFIX}, named=False)
+def test_user_without_passwd_entry_uses_user_namespace(choose_identity):
+    identity = choose_identity(root=False, works={unprivileged._NAMESPACE_PREFIX}, named=False)
     assert identity.prefix == unprivileged._NAMESPACE_PREFIX
 
 
 @pytest.mark.parametrize(("root", "named"), [(True, True), (False, False)])
-def test_who_has_no_way_is_told_so_with_a_way_out(which, root, named):
-    with pytest.raises(StartupError, match=r"Run it as another user, or set DATABASE_URL\."):
-        which(root=root, works=set(), named=named)
+def test_error_suggests_alternatives_when_no_method_works(choose_identity, root, named):
+    with pytest.raises(StartupError, match=r"Run Gatehouse as another user, or set DATABASE_URL\."):
+        choose_identity(root=root, works=set(), named=named)
 
 
-def test_a_way_that_is_not_installed_does_not_work():
+def test_missing_or_failing_prefix_is_unusable():
     assert not unprivileged._can_run_with(("no-such-program-anywhere",))
     assert not unprivileged._can_run_with(("false",))
 
 
-def test_this_user_is_looked_up(monkeypatch):
+def test_passwd_entry_is_looked_up_for_current_user(monkeypatch):
     assert unprivileged._has_passwd_entry() == (
-        os.geteuid() in {one.pw_uid for one in pwd.getpwall()}
+        os.geteuid() in {entry.pw_uid for entry in pwd.getpwall()}
     )
     monkeypatch.setattr(unprivileged.os, "geteuid", lambda: 4_000_000)
     assert not unprivileged._has_passwd_entry()
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root can become nobody")
-def test_it_really_runs_as_nobody(tmp_path, monkeypatch):
+def test_server_runs_as_nobody_below_private_directory(tmp_path, monkeypatch):
     """The packages are below a directory that only root can enter, as in a clone under /root."""
     closed = tmp_path / "closed"
     closed.mkdir(mode=0o700)
@@ -105,6 +107,6 @@ def test_it_really_runs_as_nobody(tmp_path, monkeypatch):
         shutil.rmtree(server.data.parent)
 
 
-def test_a_directory_of_somebody_else_is_not_used(tmp_path):
+def test_directory_owned_by_another_user_is_rejected(tmp_path):
     with pytest.raises(StartupError, match="belongs to another user"):
         PostgresIdentity((), is_nobody=os.geteuid() != NOBODY_UID).create(tmp_path)

@@ -1,4 +1,4 @@
-"""A certificate of 127.0.0.1 that is its own authority."""
+"""A self-signed certificate for 127.0.0.1."""
 
 from datetime import UTC, datetime, timedelta
 from ipaddress import ip_address
@@ -10,10 +10,10 @@ from cryptography.x509.oid import NameOID
 
 
 def issue(folder):
-    """Write a certificate and its key; answer their paths."""
+    """Write a certificate and its key, and return their paths."""
     key = ec.generate_private_key(ec.SECP256R1())
     name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "sandbox")])
-    present = datetime.now(UTC)
+    now = datetime.now(UTC)
     identifier = x509.SubjectKeyIdentifier.from_public_key(key.public_key())
     authority = x509.AuthorityKeyIdentifier.from_issuer_public_key(key.public_key())
     usage = x509.KeyUsage(
@@ -33,8 +33,8 @@ def issue(folder):
         .issuer_name(name)
         .public_key(key.public_key())
         .serial_number(x509.random_serial_number())
-        .not_valid_before(present - timedelta(minutes=1))
-        .not_valid_after(present + timedelta(days=1))
+        .not_valid_before(now - timedelta(minutes=1))
+        .not_valid_after(now + timedelta(days=1))
         .add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True)
         .add_extension(usage, critical=True)
         .add_extension(identifier, critical=False)

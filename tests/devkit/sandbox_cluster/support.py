@@ -1,4 +1,4 @@
-"""A sandbox cluster in a thread of the test, and one without a server for what needs none."""
+"""Sandbox clusters for tests: a server in a thread, and controllers without a server."""
 
 import asyncio
 import contextlib
@@ -39,7 +39,7 @@ def deployment(name="api", image=IMAGE, replicas=1, **spec):
 
 
 class Sandbox:
-    """A running server: `call` it, `stop` it."""
+    """A sandbox API server that runs in a thread until `stop()`."""
 
     def __init__(self, **settings):
         self.server = Server(
@@ -59,7 +59,7 @@ class Sandbox:
         assert not self._thread.is_alive()
 
     def call(self, method, path, body=None, content_type="application/json"):
-        """Answer the status and the JSON of one request."""
+        """Send a request and return its status and JSON body."""
         headers = {"Content-Type": content_type}
         if self.token:
             headers["Authorization"] = f"Bearer {self.token}"
@@ -75,17 +75,17 @@ class Sandbox:
                 return error.code, _json(error.read())
 
     def fault(self, **body):
-        status, answer = self.call("POST", "/sandbox/v1/faults", body)
-        assert status == 201, answer
-        return answer["id"]
+        status, response = self.call("POST", "/sandbox/v1/faults", body)
+        assert status == 201, response
+        return response["id"]
 
     def deploy(self, body):
         path = f"/apis/apps/v1/namespaces/default/deployments/{body['metadata']['name']}"
-        status, answer = self.call(
+        status, response = self.call(
             "PATCH", f"{path}?fieldManager=tests&force=true", body, verbs.APPLY_PATCH
         )
-        assert status in {200, 201}, answer
-        return answer
+        assert status in {200, 201}, response
+        return response
 
     def pods(self):
         return self.call("GET", "/api/v1/namespaces/default/pods")[1]["items"]
@@ -97,17 +97,17 @@ def _json(raw):
     return raw
 
 
-def eventually(look, seconds=10.0):
+def eventually(condition, seconds=10.0):
     ends_at = time.monotonic() + seconds
-    while not (seen := look()):
-        assert time.monotonic() < ends_at, "it did not happen in time"
+    while not (value := condition()):
+        assert time.monotonic() < ends_at, "timed out waiting for the condition"
         time.sleep(0.02)
-    return seen
+    return value
 
 
 @dataclass
 class Bench:
-    """The controllers on a clock that the test turns."""
+    """The controllers with a clock that the test advances."""
 
     time: float = 0.0
     pace: Timings = field(default_factory=Timings)
@@ -119,7 +119,7 @@ class Bench:
         writes.create(self.store, resources.NAMESPACE, {"metadata": {"name": "default"}}, "test")
 
     def settle(self, seconds=0.0):
-        """Let time pass and everything happen that falls due."""
+        """Advance the clock and run all controller steps that become due."""
         ends_at = self.time + seconds
         self.controllers.settle()
         while self.time < ends_at:
@@ -128,14 +128,14 @@ class Bench:
 
     def apply(self, body, manager="tests", resource=resources.DEPLOYMENT, **options):
         target = Target(resource, "default", body["metadata"]["name"])
-        answer, _ = verbs.patch(
+        response, _ = verbs.patch(
             self.store,
             target,
             verbs.APPLY_PATCH,
             copy.deepcopy(body),
             WriteOptions(manager, **options),
         )
-        return answer
+        return response
 
     def deployment(self, name="api"):
         return self.store.get(resources.DEPLOYMENT, "default", name)
@@ -145,18 +145,18 @@ class Bench:
 
     @property
     def pods(self):
-        return [each for each in self.of(resources.POD) if not going(each)]
+        return [obj for obj in self.of(resources.POD) if not going(obj)]
 
     @property
     def replica_sets(self):
         return self.of(resources.REPLICA_SET)
 
     def events(self, reason):
-        return [each for each in self.of(resources.EVENT) if each["reason"] == reason]
+        return [obj for obj in self.of(resources.EVENT) if obj["reason"] == reason]
 
     def condition(self, kind="Progressing"):
         conditions = self.deployment()["status"]["conditions"]
-        return next(each for each in conditions if each["type"] == kind)
+        return next(condition for condition in conditions if condition["type"] == kind)
 
 
 def going(body):

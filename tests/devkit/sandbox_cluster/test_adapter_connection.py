@@ -1,4 +1,4 @@
-"""How the adapter reaches a cluster: credentials, trust, and secrets that stay secret."""
+"""Connecting to a cluster: credentials, certificate trust, and keeping tokens secret."""
 
 import base64
 import json
@@ -25,7 +25,7 @@ API = Workload("default", "api")
 
 @pytest.fixture
 def locked():
-    """A sandbox that asks for the token."""
+    """A sandbox that requires the token."""
     sandbox = Sandbox(token=TOKEN)
     yield sandbox
     sandbox.stop()
@@ -44,24 +44,24 @@ def kubeconfig(path, cluster, user=None):
     return path
 
 
-def test_one_adapter_is_kept_per_cluster(sandbox):
+def test_client_is_cached_per_cluster(sandbox):
     connection = ClusterConnection(server=sandbox.url)
     assert connect(connection) is connect(ClusterConnection(server=sandbox.url))
     assert connect(connection).check().version.startswith("v1.")
 
 
-def test_a_token_lets_in_and_shows_nowhere(locked, caplog):
+def test_token_authenticates_and_is_never_logged(locked, caplog):
     caplog.set_level(logging.DEBUG)
     connection = ClusterConnection(server=locked.url, token=TOKEN)
     cluster = connect(connection)
     assert not cluster.current(API).exists
-    with pytest.raises(ClusterRejected, match="does not accept the portal's credentials") as no:
+    with pytest.raises(ClusterRejected, match="rejected Gatehouse's credentials") as error:
         connect(ClusterConnection(server=locked.url, token="wrong-" + TOKEN)).current(API)
-    shown = f"{connection!r} {cluster!r} {no.value!r} {no.value.__cause__!r} {caplog.text}"
-    assert TOKEN not in shown
+    output = f"{connection!r} {cluster!r} {error.value!r} {error.value.__cause__!r} {caplog.text}"
+    assert TOKEN not in output
 
 
-def test_a_rotated_token_needs_no_restart(locked, tmp_path):
+def test_rotated_token_is_used_without_restart(locked, tmp_path):
     token = tmp_path / "token"
     token.write_text("expired\n")
     cluster = connect(ClusterConnection.from_credentials(locked.url, token))
@@ -71,20 +71,20 @@ def test_a_rotated_token_needs_no_restart(locked, tmp_path):
     assert not cluster.current(API).exists
 
 
-def test_a_changed_kubeconfig_needs_no_restart(locked, tmp_path):
+def test_changed_kubeconfig_is_used_without_restart(locked, tmp_path):
     path = kubeconfig(tmp_path / "config", {"server": locked.url}, {"token": "expired"})
-    with pytest.raises(ClusterRejected, match="does not accept"):
+    with pytest.raises(ClusterRejected, match="rejected Gatehouse's credentials"):
         connect(ClusterConnection.from_credentials("", path)).current(API)
     kubeconfig(path, {"server": locked.url}, {"token": TOKEN})
     assert not connect(ClusterConnection.from_credentials("", path)).current(API).exists
 
 
-def test_a_kubeconfig_says_everything(locked, tmp_path):
+def test_kubeconfig_provides_server_and_token(locked, tmp_path):
     path = kubeconfig(tmp_path / "config", {"server": locked.url}, {"token": TOKEN})
     assert connect(ClusterConnection.from_credentials("", path)).check().may_apply is True
 
 
-def test_a_kubeconfig_that_trusts_everybody_is_refused(sandbox, tmp_path):
+def test_kubeconfig_with_insecure_skip_tls_verify_is_rejected(sandbox, tmp_path):
     path = kubeconfig(
         tmp_path / "config", {"server": sandbox.url, "insecure-skip-tls-verify": True}
     )
@@ -92,7 +92,7 @@ def test_a_kubeconfig_that_trusts_everybody_is_refused(sandbox, tmp_path):
         connect(ClusterConnection.from_credentials("", path))
 
 
-def test_a_broken_kubeconfig_is_refused(tmp_path):
+def test_invalid_kubeconfig_is_rejected(tmp_path):
     path = tmp_path / "config"
     path.write_text("clusters: []\n")
     with pytest.raises(ClusterRejected, match="cannot be used"):
@@ -104,13 +104,13 @@ def test_a_broken_kubeconfig_is_refused(tmp_path):
         ClusterConnection.from_credentials("", tmp_path / "none")
 
 
-def test_outside_of_a_cluster_there_is_no_service_account(monkeypatch):
+def test_in_cluster_credentials_fail_outside_cluster(monkeypatch):
     monkeypatch.delenv("KUBERNETES_SERVICE_HOST", raising=False)
     with pytest.raises(ClusterRejected, match="cannot be used"):
         connect(ClusterConnection())
 
 
-def test_a_token_never_leaves_the_machine_in_the_clear():
+def test_token_over_plain_http_is_allowed_only_on_loopback():
     connection = ClusterConnection(server="http://cluster.example:8080", token=TOKEN)
     with pytest.raises(ClusterRejected, match="plain HTTP"):
         open_client(connection)
@@ -118,13 +118,13 @@ def test_a_token_never_leaves_the_machine_in_the_clear():
         open_client(ClusterConnection(server=host, token=TOKEN)).close()
 
 
-def test_a_certificate_of_an_unknown_authority_is_refused(tmp_path):
+def test_certificate_is_trusted_only_with_configured_ca(tmp_path):
     certificate, key = issue(tmp_path)
     sandbox = Sandbox(certificate=certificate, key=key, token=TOKEN)
     assert sandbox.url.startswith("https://")
-    stranger = connect(ClusterConnection(server=sandbox.url, token=TOKEN))
+    untrusted = connect(ClusterConnection(server=sandbox.url, token=TOKEN))
     with pytest.raises(ClusterRejected, match=r"certificate .* is not trusted"):
-        stranger.current(API)
+        untrusted.current(API)
 
     token = tmp_path / "token"
     token.write_text(TOKEN)
@@ -142,8 +142,8 @@ def test_a_certificate_of_an_unknown_authority_is_refused(tmp_path):
     sandbox.stop()
 
 
-class Answers:
-    """A stand-in for the HTTP layer where no server would ever answer like this."""
+class FakeResponse:
+    """A fake HTTP response, for cases that the sandbox never produces."""
 
     def __init__(self, status, body):
         self.status, self._body = status, body
@@ -170,31 +170,31 @@ class Answers:
         (418, b"[]", ClusterRejected),
     ],
 )
-def test_every_answer_is_a_no_or_a_not_now(monkeypatch, status, body, error):
+def test_every_error_response_is_permanent_or_transient(monkeypatch, status, body, error):
     cluster = KubernetesCluster(open_client(ClusterConnection(server="http://127.0.0.1:1")))
     body = body if isinstance(body, bytes) else body.encode()
-    monkeypatch.setattr(cluster, "_send", lambda *_, **__: Answers(status, body))
-    with pytest.raises(error) as refusal:
+    monkeypatch.setattr(cluster, "_send", lambda *_, **__: FakeResponse(status, body))
+    with pytest.raises(error) as raised:
         cluster.list_workloads("default")
-    assert type(refusal.value) is error
-    assert refusal.value.sentence
+    assert type(raised.value) is error
+    assert raised.value.message
 
 
-def test_the_adapter_has_the_ports_signatures():
+def test_client_matches_protocol_signatures():
     import inspect  # noqa: PLC0415 -- only here
 
     from deployments.clients.serving import ServingCluster  # noqa: PLC0415 -- only here
 
-    of_containers = ("check", "current", "apply", "rollout", "delete_pod", "running_digests")
-    of_models = ("serving", "serve", "serving_rollout", "traffic", "served")
-    for name in (*of_containers, *of_models):
-        ours = inspect.signature(getattr(KubernetesCluster, name))
-        assert ours == inspect.signature(getattr(ServingCluster, name)), name
+    container_methods = ("check", "current", "apply", "rollout", "delete_pod", "running_digests")
+    model_methods = ("serving", "serve", "serving_rollout", "traffic", "served")
+    for name in (*container_methods, *model_methods):
+        signature = inspect.signature(getattr(KubernetesCluster, name))
+        assert signature == inspect.signature(getattr(ServingCluster, name)), name
 
 
-def test_the_sdk_is_imported_in_its_corner_only():
+def test_kubernetes_sdk_is_imported_only_in_clients_package():
     root = Path(__file__).resolve().parents[3]
-    corner = root / "deployments" / "clients"
+    clients = root / "deployments" / "clients"
     for app in (
         "assurance",
         "audit",
@@ -205,7 +205,7 @@ def test_the_sdk_is_imported_in_its_corner_only():
         "releases",
     ):
         for path in (root / app).rglob("*.py"):
-            if corner not in path.parents:
+            if clients not in path.parents:
                 text = path.read_text()
                 assert "import kubernetes" not in text, path
                 assert "from kubernetes" not in text, path

@@ -1,4 +1,4 @@
-"""The adapter when things go wrong: what may be tried again, what failed, and in which words."""
+"""The Kubernetes client under faults: transient errors, failures and their messages."""
 
 import socket
 import time
@@ -21,27 +21,27 @@ from devkit.sandbox_cluster import images, verbs
 from tests.devkit.sandbox_cluster.support import DIGEST, IMAGE, OTHER, deployment, eventually
 
 API = Workload("default", "api")
-AT_ONCE = timedelta(0)
+NO_GRACE = timedelta(0)
 
 
-def reach(url, seconds=5.0):
+def connect_to(url, seconds=5.0):
     return KubernetesCluster(open_client(ClusterConnection(server=url)), read_seconds=seconds)
 
 
 @pytest.fixture
 def cluster(sandbox):
-    return reach(sandbox.url)
+    return connect_to(sandbox.url)
 
 
 @pytest.fixture
-def made(sandbox, cluster):
-    """A Deployment that the portal has created and that runs."""
+def deployed(sandbox, cluster):
+    """A running Deployment that Gatehouse created."""
     cluster.apply(API, {"main": IMAGE}, template={"replicas": 2})
-    assert follow(cluster).done
+    assert wait_for_rollout(cluster).done
     return API
 
 
-def follow(cluster, patience=AT_ONCE):
+def wait_for_rollout(cluster, patience=NO_GRACE):
     status = cluster.rollout(API, patience=patience)
     ends_at = time.monotonic() + 20
     while status.phase is RolloutPhase.PROGRESSING and time.monotonic() < ends_at:
@@ -62,10 +62,10 @@ def follow(cluster, patience=AT_ONCE):
     ],
     ids=lambda fault: f"{fault['kind']}{fault.get('status', '')}",
 )
-def test_a_cluster_that_does_not_answer_properly_is_unavailable(sandbox, fault):
-    cluster = reach(sandbox.url, seconds=0.3)
+def test_transient_faults_raise_cluster_unavailable(sandbox, fault):
+    cluster = connect_to(sandbox.url, seconds=0.3)
     sandbox.fault(**fault)
-    began = time.monotonic()
+    started = time.monotonic()
     for call in (
         cluster.check,
         lambda: cluster.current(API),
@@ -75,23 +75,23 @@ def test_a_cluster_that_does_not_answer_properly_is_unavailable(sandbox, fault):
         lambda: cluster.running_digests(API),
         lambda: cluster.list_workloads("default"),
     ):
-        with pytest.raises(ClusterUnavailable) as refusal:
+        with pytest.raises(ClusterUnavailable) as error:
             call()
-        assert sandbox.url in refusal.value.message
-    assert time.monotonic() - began < 20
+        assert sandbox.url in error.value.message
+    assert time.monotonic() - started < 20
     sandbox.call("DELETE", "/sandbox/v1/faults")
-    assert not reach(sandbox.url).current(API).exists
+    assert not connect_to(sandbox.url).current(API).exists
 
 
-def test_a_cluster_that_is_not_there_is_unavailable():
+def test_refused_connection_raises_cluster_unavailable():
     with socket.socket() as taken:
         taken.bind(("127.0.0.1", 0))
         url = f"http://127.0.0.1:{taken.getsockname()[1]}"
-        with pytest.raises(ClusterUnavailable, match="could not be reached"):
-            reach(url).current(API)
+        with pytest.raises(ClusterUnavailable, match="Could not connect to the cluster"):
+            connect_to(url).current(API)
 
 
-def test_a_fault_after_the_apply_leaves_something_to_apply_again(sandbox, cluster):
+def test_apply_can_be_retried_after_dropped_connection(sandbox, cluster):
     sandbox.fault(kind="close", method="PATCH", requests=1)
     with pytest.raises(ClusterUnavailable):
         cluster.apply(API, {"main": IMAGE}, template={})
@@ -99,54 +99,54 @@ def test_a_fault_after_the_apply_leaves_something_to_apply_again(sandbox, cluste
 
 
 @pytest.mark.parametrize(
-    ("fault", "words"),
+    ("fault", "expected"),
     [
         ({"kind": "image_pull", "message": "403 Forbidden"}, ["403 Forbidden", "container main"]),
         ({"kind": "crash_loop", "exit_code": 3}, ["CrashLoopBackOff", "exit code 3"]),
     ],
     ids=lambda value: value.get("kind") if isinstance(value, dict) else None,
 )
-def test_an_image_that_cannot_start_fails_with_the_clusters_reason(
-    sandbox, cluster, made, fault, words
+def test_rollout_of_broken_image_fails_with_cluster_reason(
+    sandbox, cluster, deployed, fault, expected
 ):
     sandbox.fault(digest=OTHER, **fault)
     cluster.apply(API, {"main": f"registry.example/shop/api@{OTHER}"})
-    status = follow(cluster)
+    status = wait_for_rollout(cluster)
     assert status.failed
-    told = f"{status.reason} {' '.join(status.warnings)}".lower()
-    for word in words:
-        assert word.lower() in told
+    details = f"{status.reason} {' '.join(status.warnings)}".lower()
+    for word in expected:
+        assert word.lower() in details
     old = cluster.running_digests(API).old
-    assert [each.digest for each in old if each.ready] == [DIGEST, DIGEST]
+    assert [item.digest for item in old if item.ready] == [DIGEST, DIGEST]
 
 
-def test_an_image_name_that_is_none_fails_without_patience(sandbox, cluster):
+def test_invalid_image_name_fails_without_grace_period(sandbox, cluster):
     body = deployment(image="Not An Image")
     sandbox.deploy(body)
-    status = follow(cluster, patience=timedelta(hours=1))
+    status = wait_for_rollout(cluster, patience=timedelta(hours=1))
     assert status.failed
     assert "InvalidImageName" in status.reason
 
 
-def test_what_never_gets_ready_goes_on_until_the_deadline(sandbox, cluster, made):
+def test_rollout_keeps_progressing_while_pods_are_not_ready(sandbox, cluster, deployed):
     sandbox.fault(kind="never_ready", digest=OTHER)
     cluster.apply(API, {"main": f"registry.example/shop/api@{OTHER}"})
     for _ in range(5):
         time.sleep(0.1)
         status = cluster.rollout(API)
     assert status.phase is RolloutPhase.PROGRESSING
-    assert "1 of 2 pods are replaced" in status.reason
+    assert "1 of 2 pods are updated" in status.reason
 
 
-def test_a_pod_that_runs_something_else_is_seen(sandbox, cluster, made):
+def test_pod_running_another_digest_is_detected(sandbox, cluster, deployed):
     sandbox.fault(kind="wrong_digest", digest=OTHER)
     cluster.apply(API, {"main": f"registry.example/shop/api@{OTHER}"})
-    assert follow(cluster).done
+    assert wait_for_rollout(cluster).done
     assert cluster.running_digests(API).digests_of("main") >= {images.derive_digest(OTHER)}
     assert OTHER not in cluster.running_digests(API).digests_of("main")
 
 
-def test_a_paused_rollout_says_who_must_act(sandbox, cluster, made):
+def test_paused_rollout_is_reported(sandbox, cluster, deployed):
     path = "/apis/apps/v1/namespaces/default/deployments/api"
     sandbox.call("PATCH", path, {"spec": {"paused": True}}, verbs.MERGE_PATCH)
     cluster.apply(API, {"main": f"registry.example/shop/api@{OTHER}"})
@@ -156,23 +156,23 @@ def test_a_paused_rollout_says_who_must_act(sandbox, cluster, made):
     assert "paused" in status.reason
 
 
-def test_a_cluster_that_has_not_looked_yet_is_not_done(sandbox, cluster, made):
+def test_unobserved_generation_is_progressing(sandbox, cluster, deployed):
     sandbox.call("PUT", "/sandbox/v1/controller", {"paused": True})
     cluster.apply(API, {"main": f"registry.example/shop/api@{OTHER}"})
     status = cluster.rollout(API)
     assert status.phase is RolloutPhase.PROGRESSING
-    assert "has not begun" in status.reason
+    assert "Waiting for the cluster to observe" in status.reason
 
 
-def test_an_image_without_a_digest_is_refused(cluster):
+def test_image_without_digest_is_rejected(cluster):
     for image in ("shop/api:v1", "shop/api@sha256:abc", "", f"@{DIGEST}"):
         with pytest.raises(ClusterRejected, match="repository@sha256"):
             cluster.apply(API, {"main": image}, template={})
-    with pytest.raises(ClusterRejected, match="no image"):
+    with pytest.raises(ClusterRejected, match="no images to apply"):
         cluster.apply(API, {}, template={})
 
 
-def test_our_marks_are_exactly_what_was_said_last(cluster, made):
+def test_annotations_match_last_apply(cluster, deployed):
     first = cluster.apply(API, {"main": IMAGE}, annotations={"a": "1", "b": "2"})
     assert {"a", "b"} <= set(first.annotations)
     second = cluster.apply(API, {"main": IMAGE}, annotations={"b": "4"})
@@ -183,7 +183,7 @@ def test_our_marks_are_exactly_what_was_said_last(cluster, made):
     assert third.annotations["b"] == "4"
 
 
-def test_a_template_that_changes_is_applied_while_it_is_ours(cluster, made):
+def test_changed_template_is_applied_to_managed_workload(cluster, deployed):
     template = {
         "replicas": 1,
         "template": {
@@ -197,13 +197,13 @@ def test_a_template_that_changes_is_applied_while_it_is_ours(cluster, made):
     state = cluster.apply(API, both, template=template)
     assert state.replicas == 1
     assert state.images == both
-    assert follow(cluster).done
-    # An init container by its own, later, without the template.
+    assert wait_for_rollout(cluster).done
+    # Later, update only the init container, without the template.
     other = f"registry.example/shop/api@{OTHER}"
     assert cluster.apply(API, {"migrate": other}).images == {"main": IMAGE, "migrate": other}
 
 
-def test_somebody_elses_workload_keeps_its_own_template(sandbox, cluster):
+def test_unmanaged_workload_keeps_its_template(sandbox, cluster):
     sandbox.deploy(deployment(image="shop/api:v1", replicas=1))
     template = {"replicas": 5, "selector": {"matchLabels": {"x": "y"}}}
     state = cluster.apply(API, {"main": IMAGE}, template=template, force=True)
@@ -212,11 +212,11 @@ def test_somebody_elses_workload_keeps_its_own_template(sandbox, cluster):
     assert "app.kubernetes.io/managed-by" not in state.labels
 
 
-def test_many_workloads_come_in_pages(sandbox, cluster, monkeypatch):
+def test_workload_list_is_paginated(sandbox, cluster, monkeypatch):
     monkeypatch.setattr("deployments.clients.api_server.PAGE_SIZE", 2)
     for number in range(5):
         sandbox.deploy(deployment(f"d{number}", replicas=0))
-    assert [each.workload.name for each in cluster.list_workloads("default")] == [
+    assert [item.workload.name for item in cluster.list_workloads("default")] == [
         f"d{number}" for number in range(5)
     ]
 
@@ -225,14 +225,14 @@ def test_many_workloads_come_in_pages(sandbox, cluster, monkeypatch):
     "template",
     [{}, {"replicas": 3, "template": {"spec": {"containers": [{"name": "main", "args": ["x"]}]}}}],
 )
-def test_what_we_create_is_valid_for_kubernetes(template):
+def test_generated_manifest_is_valid_for_kubernetes(template):
     body = manifests.build_manifest(API, None, {"main": IMAGE, "side": IMAGE}, template)
     manifests.set_security_contexts(body, {"main": IMAGE}, {"main": {"runAsNonRoot": True}})
     manifests.set_annotations(body, {"gatehouse.dev/release": "1"})
     kubernetes_validate.validate(body, "1.34", strict=True)
 
 
-def test_what_the_sandbox_answers_is_valid_for_kubernetes(sandbox, cluster, made):
+def test_sandbox_objects_are_valid_for_kubernetes(sandbox, cluster, deployed):
     namespace = "/apis/apps/v1/namespaces/default"
     for path, kind in (
         (f"{namespace}/deployments", "Deployment"),

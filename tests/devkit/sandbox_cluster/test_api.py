@@ -1,4 +1,4 @@
-"""The API's paths and verbs, beyond the contract."""
+"""Sandbox API paths and methods that the contract tests do not cover."""
 
 import pytest
 
@@ -31,17 +31,17 @@ DEPLOYMENTS = "/apis/apps/v1/namespaces/default/deployments"
         ("POST", "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews", 400),
     ],
 )
-def test_every_path_has_its_answer(sandbox, method, path, status):
+def test_path_returns_expected_status(sandbox, method, path, status):
     body = {} if method in {"POST", "PUT"} else None
     assert sandbox.call(method, path, body)[0] == status
 
 
 @pytest.mark.parametrize("kind", ["application/json-patch+json", "text/plain", ""])
-def test_a_patch_of_an_unknown_type_is_refused(sandbox, kind):
+def test_unknown_patch_type_is_rejected(sandbox, kind):
     sandbox.deploy(deployment(replicas=0))
-    status, answer = sandbox.call("PATCH", f"{DEPLOYMENTS}/api", {}, kind)
+    status, response = sandbox.call("PATCH", f"{DEPLOYMENTS}/api", {}, kind)
     assert status == 415
-    assert answer["reason"] == "UnsupportedMediaType"
+    assert response["reason"] == "UnsupportedMediaType"
 
 
 @pytest.mark.parametrize(
@@ -53,20 +53,20 @@ def test_a_patch_of_an_unknown_type_is_refused(sandbox, kind):
         ([], 200),
     ],
 )
-def test_delete_options_are_checked(sandbox, body, status):
+def test_delete_options_are_validated(sandbox, body, status):
     sandbox.deploy(deployment(replicas=0))
     assert sandbox.call("DELETE", f"{DEPLOYMENTS}/api", body)[0] == status
 
 
-def test_a_patch_is_an_object(sandbox):
+def test_patch_must_be_object_with_matching_name(sandbox):
     sandbox.deploy(deployment(replicas=0))
     assert sandbox.call("PATCH", f"{DEPLOYMENTS}/api", [], "application/merge-patch+json")[0] == 400
-    nameless = {"metadata": {"name": "other"}}
+    renamed = {"metadata": {"name": "other"}}
     merge = "application/merge-patch+json"
-    assert sandbox.call("PATCH", f"{DEPLOYMENTS}/api", nameless, merge)[0] == 400
+    assert sandbox.call("PATCH", f"{DEPLOYMENTS}/api", renamed, merge)[0] == 400
 
 
-def test_a_namespace_that_goes_takes_nothing_in(sandbox):
+def test_terminating_namespace_rejects_new_objects(sandbox):
     sandbox.call("POST", "/api/v1/namespaces", {"metadata": {"name": "shop"}})
     sandbox.call("PUT", "/sandbox/v1/controller", {"paused": True})
     assert sandbox.call("DELETE", "/api/v1/namespaces/shop")[1]["status"]["phase"] == "Terminating"
@@ -74,21 +74,21 @@ def test_a_namespace_that_goes_takes_nothing_in(sandbox):
     body = deployment()
     body["metadata"]["namespace"] = "shop"
     path = "/apis/apps/v1/namespaces/shop/deployments"
-    status, answer = sandbox.call("POST", path, body)
+    status, response = sandbox.call("POST", path, body)
     assert status == 403
-    assert "is being terminated" in answer["message"]
+    assert "is being terminated" in response["message"]
     sandbox.call("PUT", "/sandbox/v1/controller", {"paused": False})
     eventually(lambda: sandbox.call("GET", "/api/v1/namespaces/shop")[0] == 404)
 
 
-def test_an_accident_inside_is_a_status_too(sandbox, monkeypatch):
+def test_internal_error_returns_status_object(sandbox, monkeypatch):
     monkeypatch.setattr(sandbox.server.cluster.store, "all", lambda *_: 1 / 0)
-    status, answer = sandbox.call("GET", DEPLOYMENTS)
+    status, response = sandbox.call("GET", DEPLOYMENTS)
     assert status == 500
-    assert answer["reason"] == "InternalError"
+    assert response["reason"] == "InternalError"
 
 
-def test_a_custom_resource_is_an_object_like_any_other(sandbox):
+def test_custom_resource_supports_standard_operations(sandbox):
     path = "/apis/serving.kserve.io/v1beta1/namespaces/default/inferenceservices"
     body = {
         "apiVersion": "serving.kserve.io/v1beta1",
@@ -96,8 +96,8 @@ def test_a_custom_resource_is_an_object_like_any_other(sandbox):
         "metadata": {"name": "credit"},
         "spec": {"predictor": {"model": {"storageUri": "s3://models/credit"}}},
     }
-    status, made = sandbox.call("POST", path, body)
-    assert (status, made["metadata"]["generation"]) == (201, 1)
+    status, created = sandbox.call("POST", path, body)
+    assert (status, created["metadata"]["generation"]) == (201, 1)
     patch = {"spec": {"predictor": {"model": {"storageUri": "s3://models/credit/2"}}}}
     merge = "application/merge-patch+json"
     patched = sandbox.call("PATCH", f"{path}/credit", patch, merge)[1]
@@ -105,17 +105,17 @@ def test_a_custom_resource_is_an_object_like_any_other(sandbox):
     strategic = "application/strategic-merge-patch+json"
     assert sandbox.call("PATCH", f"{path}/credit", patch, strategic)[0] == 415
     condition = {"type": "Ready", "status": "True"}
-    status, answer = sandbox.call(
+    status, response = sandbox.call(
         "PATCH", f"{path}/credit/status", {"status": {"conditions": [condition]}}, merge
     )
     assert status == 200
-    assert answer["metadata"]["generation"] == 2
-    assert answer["status"]["conditions"] == [condition]
+    assert response["metadata"]["generation"] == 2
+    assert response["status"]["conditions"] == [condition]
     assert sandbox.call("PUT", f"{path}/credit", body)[0] == 422
     assert sandbox.call("GET", path)[1]["items"][0]["kind"] == "InferenceService"
 
 
-def test_an_image_that_changes_in_the_spec_changes_what_runs(sandbox):
+def test_pod_runs_image_from_spec(sandbox):
     sandbox.deploy(deployment())
     eventually(lambda: [p for p in sandbox.pods() if p["status"].get("podIP")])
     (pod,) = sandbox.pods()

@@ -1,4 +1,4 @@
-"""Whatever is sent, the answer is an object or a refusal, and the controllers go on."""
+"""Any input yields an object or a Status error, and the controllers keep running."""
 
 import copy
 import json
@@ -10,7 +10,7 @@ from devkit.sandbox_cluster.errors import StatusError
 from devkit.sandbox_cluster.requests import Target, WriteOptions, read_body, read_options
 from tests.devkit.sandbox_cluster.support import deployment
 
-NONSENSE = [None, True, 1, -1, 1.5, "", "x", "ß" * 300, [], [1], [None], [[]], {}, {"a": 1}]
+INVALID_VALUES = [None, True, 1, -1, 1.5, "", "x", "ß" * 300, [], [1], [None], [[]], {}, {"a": 1}]
 FULL = deployment(minReadySeconds=0, strategy={"type": "RollingUpdate", "rollingUpdate": {}})
 FULL["metadata"] |= {
     "labels": {"a": "b"},
@@ -34,17 +34,17 @@ FULL["spec"]["template"]["spec"]["containers"][0] |= {
 }
 
 
-def inside(value):
+def get_children(value):
     if isinstance(value, dict):
         return value.items()
     return enumerate(value) if isinstance(value, list) else []
 
 
-def places(value, path=()):
+def iter_paths(value, path=()):
     if path:
         yield path
-    for name, each in inside(value):
-        yield from places(each, (*path, name))
+    for name, child in get_children(value):
+        yield from iter_paths(child, (*path, name))
 
 
 def put(body, path, value):
@@ -53,28 +53,28 @@ def put(body, path, value):
     body[path[-1]] = value
 
 
-PLACES = [path for path in places(FULL) if path[0] not in {"apiVersion", "kind"}]
+PATHS = [path for path in iter_paths(FULL) if path[0] not in {"apiVersion", "kind"}]
 
 
-@pytest.mark.parametrize("path", PLACES, ids=lambda path: ".".join(map(str, path)))
-def test_no_value_in_no_place_is_an_accident(bench, path):
+@pytest.mark.parametrize("path", PATHS, ids=lambda path: ".".join(map(str, path)))
+def test_no_invalid_field_value_causes_internal_error(bench, path):
     target = Target(resources.DEPLOYMENT, "default", "api")
-    for nonsense in NONSENSE:
+    for value in INVALID_VALUES:
         body = copy.deepcopy(FULL)
-        put(body, path, nonsense)
+        put(body, path, value)
         for write in (send_create, send_apply, send_merge):
-            assert is_answered(write, bench.store, target, copy.deepcopy(body))
+            assert is_handled(write, bench.store, target, copy.deepcopy(body))
             bench.settle(0.1)
     assert bench.controllers._failed_revisions == {}
 
 
-def is_answered(write, store, target, body):
-    """Whether there is an answer: an object or a refusal that names what is wrong."""
+def is_handled(write, store, target, body):
+    """Return whether the write succeeds or fails with a proper Status error."""
     try:
         return write(store, target, body)
-    except StatusError as refusal:
-        json.dumps(refusal.as_json())
-        return refusal.code in {400, 404, 409, 422} or "typed patch" in refusal.message
+    except StatusError as error:
+        json.dumps(error.as_json())
+        return error.code in {400, 404, 409, 422} or "typed patch" in error.message
 
 
 def send_create(store, target, body):
@@ -94,14 +94,14 @@ def send_merge(store, target, body):
 @pytest.mark.parametrize(
     "raw", [b"", b"{", b"[]", b"7", b"null", b'"x"', b"\xff\xfe", b'{"metadata": 7}']
 )
-def test_a_body_is_an_object(raw):
-    with pytest.raises(StatusError) as refusal:
+def test_body_must_be_json_object(raw):
+    with pytest.raises(StatusError) as error:
         read_body(Target(resources.DEPLOYMENT, "default"), raw)
-    assert refusal.value.code == 400
+    assert error.value.code == 400
 
 
 @pytest.mark.parametrize(
-    ("body", "words"),
+    ("body", "message"),
     [
         (
             {"apiVersion": "apps/v2", "kind": "Deployment"},
@@ -112,8 +112,8 @@ def test_a_body_is_an_object(raw):
         ({"metadata": {"name": "other"}}, "does not match the name on the URL"),
     ],
 )
-def test_a_body_is_about_what_its_path_says(body, words):
-    with pytest.raises(StatusError, match=words):
+def test_body_must_match_url(body, message):
+    with pytest.raises(StatusError, match=message):
         read_body(Target(resources.DEPLOYMENT, "default", "api"), json.dumps(body).encode())
 
 
@@ -127,12 +127,12 @@ def test_a_body_is_about_what_its_path_says(body, words):
         ({"force": "true"}, False, "force"),
     ],
 )
-def test_options_are_checked(query, apply, field):
-    with pytest.raises(StatusError) as refusal:
+def test_write_options_are_validated(query, apply, field):
+    with pytest.raises(StatusError) as error:
         read_options(query, "agent/1", apply=apply)
-    assert refusal.value.code == 422
-    assert refusal.value.details["causes"][0]["field"] == field
+    assert error.value.code == 422
+    assert error.value.details["causes"][0]["field"] == field
 
 
-def test_without_a_field_manager_the_user_agent_names_the_writer():
+def test_field_manager_defaults_to_user_agent():
     assert read_options({}, "kubectl/v1.34 (linux)").manager == "kubectl"

@@ -1,4 +1,4 @@
-"""The controllers, step by step, on a clock that the test turns."""
+"""The sandbox controllers, stepped with a simulated clock."""
 
 import asyncio
 import copy
@@ -15,7 +15,7 @@ from tests.devkit.sandbox_cluster.support import IMAGE, OTHER, deployment, going
 NEXT = f"registry.example/shop/api@{OTHER}"
 
 
-def test_pods_run_after_the_start_delay(bench):
+def test_pods_run_after_start_delay(bench):
     bench.apply(deployment(replicas=2))
     bench.settle()
     assert {waiting(pod)["reason"] for pod in bench.pods} == {"ContainerCreating"}
@@ -27,7 +27,7 @@ def test_pods_run_after_the_start_delay(bench):
     assert bench.condition("Available")["status"] == "True"
 
 
-def test_an_image_by_digest_runs_as_that_digest(bench):
+def test_image_with_digest_runs_that_digest(bench):
     bench.apply(deployment())
     bench.settle(1)
     (status,) = bench.pods[0]["status"]["containerStatuses"]
@@ -35,7 +35,7 @@ def test_an_image_by_digest_runs_as_that_digest(bench):
     assert status["imageID"] == IMAGE
 
 
-def test_a_tag_always_is_the_same_digest(bench):
+def test_tag_always_resolves_to_same_digest(bench):
     bench.apply(deployment(image="registry.example/shop/api:v1", replicas=2))
     bench.settle(1)
     ids = {pod["status"]["containerStatuses"][0]["imageID"] for pod in bench.pods}
@@ -44,10 +44,12 @@ def test_a_tag_always_is_the_same_digest(bench):
 
 
 @pytest.mark.parametrize(
-    ("surge", "unavailable", "most", "least"),
+    ("surge", "unavailable", "max_pods", "min_available"),
     [(1, 0, 5, 4), (0, 1, 4, 3), ("50%", "25%", 6, 3), (2, 2, 6, 2), ("100%", 0, 8, 4)],
 )
-def test_a_rolling_update_keeps_between_its_limits(bench, surge, unavailable, most, least):
+def test_rolling_update_respects_surge_and_unavailable_limits(
+    bench, surge, unavailable, max_pods, min_available
+):
     strategy = {"rollingUpdate": {"maxSurge": surge, "maxUnavailable": unavailable}}
     body = deployment(replicas=4, strategy=strategy)
     bench.apply(body)
@@ -56,13 +58,13 @@ def test_a_rolling_update_keeps_between_its_limits(bench, surge, unavailable, mo
     for _ in range(100):
         bench.settle(0.05)
         status = bench.deployment()["status"]
-        assert len(bench.pods) <= most
-        assert status.get("availableReplicas", 0) >= least
+        assert len(bench.pods) <= max_pods
+        assert status.get("availableReplicas", 0) >= min_available
     assert {pod["spec"]["containers"][0]["image"] for pod in bench.pods} == {NEXT}
     assert status["updatedReplicas"] == status["replicas"] == status["availableReplicas"] == 4
 
 
-def test_recreate_stops_everything_first(bench):
+def test_recreate_stops_old_pods_first(bench):
     body = deployment(replicas=2, strategy={"type": "Recreate"})
     bench.apply(body)
     bench.settle(1)
@@ -75,7 +77,7 @@ def test_recreate_stops_everything_first(bench):
     assert images == {NEXT}
 
 
-def test_a_bad_image_never_takes_the_old_pods_down(bench):
+def test_broken_image_keeps_old_pods_running(bench):
     bench.apply(deployment(replicas=3))
     bench.settle(1)
     bench.apply(deployment(image=f"registry.example/broken-image@{OTHER}", replicas=3))
@@ -86,13 +88,13 @@ def test_a_bad_image_never_takes_the_old_pods_down(bench):
     assert bench.condition("Available")["status"] == "True"
 
 
-def test_a_rollout_that_stands_still_exceeds_its_deadline(bench):
+def test_stalled_rollout_exceeds_progress_deadline(bench):
     bench.apply(deployment(image="registry.example/broken-image:1", progressDeadlineSeconds=1))
     bench.settle(1)
     assert bench.condition()["status"] == "True"
     stored = copy.deepcopy(bench.deployment())
-    for each in stored["status"]["conditions"]:
-        each["lastUpdateTime"] = "2020-01-01T00:00:00Z"
+    for item in stored["status"]["conditions"]:
+        item["lastUpdateTime"] = "2020-01-01T00:00:00Z"
     bench.store.update(resources.DEPLOYMENT, stored)
     bench.settle()
     assert bench.condition()["reason"] == "ProgressDeadlineExceeded"
@@ -100,7 +102,7 @@ def test_a_rollout_that_stands_still_exceeds_its_deadline(bench):
     assert "has timed out progressing" in bench.condition()["message"]
 
 
-def test_going_back_uses_the_old_replica_set_with_a_new_revision(bench):
+def test_rollback_reuses_replica_set_with_new_revision(bench):
     revision = "deployment.kubernetes.io/revision"
     for image in (IMAGE, NEXT, IMAGE):
         bench.apply(deployment(image=image))
@@ -108,20 +110,20 @@ def test_going_back_uses_the_old_replica_set_with_a_new_revision(bench):
     assert len(bench.replica_sets) == 2
     assert bench.deployment()["metadata"]["annotations"][revision] == "3"
     revisions = {
-        each["metadata"]["annotations"][revision]: each["spec"]["replicas"]
-        for each in bench.replica_sets
+        item["metadata"]["annotations"][revision]: item["spec"]["replicas"]
+        for item in bench.replica_sets
     }
     assert revisions == {"2": 0, "3": 1}
 
 
-def test_only_so_many_old_revisions_are_kept(bench):
+def test_revision_history_is_limited(bench):
     for number in range(5):
         bench.apply(deployment(image=f"shop/api:{number}", revisionHistoryLimit=1))
         bench.settle(2)
     assert len(bench.replica_sets) == 2
 
 
-def test_scaling_changes_no_revision(bench):
+def test_scaling_creates_no_revision(bench):
     bench.apply(deployment())
     bench.settle(1)
     bench.apply(deployment(replicas=3))
@@ -131,11 +133,15 @@ def test_scaling_changes_no_revision(bench):
     bench.settle(1)
     assert bench.pods == []
     assert len(bench.replica_sets) == 1
-    messages = [each["message"] for each in bench.events("ScalingReplicaSet")]
-    assert {each.rpartition("from ")[2] for each in messages} == {"0 to 1", "1 to 3", "3 to 0"}
+    messages = [item["message"] for item in bench.events("ScalingReplicaSet")]
+    assert {message.rpartition("from ")[2] for message in messages} == {
+        "0 to 1",
+        "1 to 3",
+        "3 to 0",
+    }
 
 
-def test_a_paused_deployment_scales_but_does_not_roll(bench):
+def test_paused_deployment_does_not_roll_out(bench):
     bench.apply(deployment())
     bench.settle(1)
     bench.apply(deployment(image=NEXT, paused=True))
@@ -147,23 +153,23 @@ def test_a_paused_deployment_scales_but_does_not_roll(bench):
     assert {pod["spec"]["containers"][0]["image"] for pod in bench.pods} == {NEXT}
 
 
-def test_a_lost_pod_is_replaced(bench):
+def test_deleted_pod_is_replaced(bench):
     bench.apply(deployment())
     bench.settle(1)
-    (lost,) = bench.pods
-    bench.store.remove(resources.POD, "default", lost["metadata"]["name"])
+    (deleted,) = bench.pods
+    bench.store.remove(resources.POD, "default", deleted["metadata"]["name"])
     bench.settle(1)
     (pod,) = bench.pods
-    assert pod["metadata"]["name"] != lost["metadata"]["name"]
+    assert pod["metadata"]["name"] != deleted["metadata"]["name"]
 
 
-def test_dependents_go_with_their_owner(bench):
+def test_dependents_are_deleted_with_owner(bench):
     bench.apply(deployment(replicas=2))
     bench.settle(1)
     bench.store.remove(resources.DEPLOYMENT, "default", "api")
     bench.settle()
     assert bench.replica_sets == []
-    assert all(going(each) for each in bench.of(resources.POD))
+    assert all(going(item) for item in bench.of(resources.POD))
     bench.settle(1)
     assert bench.of(resources.POD) == []
 
@@ -187,10 +193,10 @@ def test_init_containers_run_first(bench):
     assert pod["status"]["phase"] == "Running"
 
 
-def test_the_same_event_counts_up(bench):
+def test_repeated_event_increments_count(bench):
     bench.apply(deployment(image="registry.example/broken-image:1"))
     bench.settle(5)
-    failed = [each for each in bench.events("Failed") if each["message"] == "Error: ErrImagePull"]
+    failed = [item for item in bench.events("Failed") if item["message"] == "Error: ErrImagePull"]
     (event,) = failed
     assert event["count"] > 1
     assert event["type"] == "Warning"
@@ -207,27 +213,27 @@ def test_events_expire_after_an_hour(bench):
     assert bench.events("Scheduled")
 
 
-def test_an_object_that_trips_a_controller_stops_no_other(bench, monkeypatch, caplog):
+def test_controller_error_on_one_object_does_not_affect_others(bench, monkeypatch, caplog):
     real = deployments.reconcile
     others = loop.CONTROLLERS[1:]
 
-    def stumble(cluster, body):
+    def failing_reconcile(cluster, body):
         if body["metadata"]["name"] == "bad":
             raise ZeroDivisionError
         real(cluster, body)
 
-    monkeypatch.setattr(loop, "CONTROLLERS", ((stumble, resources.DEPLOYMENT), *others))
+    monkeypatch.setattr(loop, "CONTROLLERS", ((failing_reconcile, resources.DEPLOYMENT), *others))
     bench.apply(deployment("bad"))
     bench.apply(deployment("good"))
     bench.settle(1)
     assert len(bench.pods) == 1
-    assert caplog.text.count("stumbled over bad") == 1
+    assert caplog.text.count("failed to reconcile bad") == 1
     bench.apply(deployment("bad", replicas=2))
     bench.settle(1)
-    assert caplog.text.count("stumbled over bad") == 2
+    assert caplog.text.count("failed to reconcile bad") == 2
 
 
-def test_a_paused_cluster_waits_without_spinning(bench):
+def test_paused_cluster_does_not_busy_wait(bench):
     bench.apply(deployment())
     bench.settle()
     bench.time += 10
@@ -244,17 +250,17 @@ def test_min_ready_seconds_delay_availability(bench):
     assert "availableReplicas" not in status
 
 
-def test_whoever_watches_has_a_turn_between_the_steps_of_the_controllers(bench):
+def test_controllers_yield_to_event_loop_between_steps(bench):
     bench.apply(deployment(replicas=3))
 
     async def revisions():
         controllers = asyncio.create_task(bench.controllers.run(Snapshot(bench.store, None)))
-        seen = [bench.store.revision]
+        history = [bench.store.revision]
         for _ in range(20):
             await asyncio.sleep(0)
-            seen.append(bench.store.revision)
+            history.append(bench.store.revision)
         controllers.cancel()
-        return seen
+        return history
 
     with ThreadPoolExecutor() as thread:  # Playwright may have a loop running in this one
         assert len(set(thread.submit(asyncio.run, revisions()).result())) > 3

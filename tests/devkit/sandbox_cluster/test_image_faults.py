@@ -1,4 +1,4 @@
-"""Images that do not start: by declaration, by name, and how it looks."""
+"""Image faults, injected through the API or by image name, and the resulting pod status."""
 
 import pytest
 
@@ -7,28 +7,28 @@ from devkit.sandbox_cluster.errors import StatusError
 from tests.devkit.sandbox_cluster.support import DIGEST, IMAGE, OTHER, deployment, waiting
 
 
-def declare(bench, **body):
+def add_fault(bench, **body):
     return bench.cluster.faults.add(body)
 
 
-def test_an_image_that_cannot_be_pulled_waits_in_turns(bench):
-    declare(bench, kind="image_pull", digest=DIGEST, message="403 Forbidden")
+def test_pull_failure_alternates_between_error_and_backoff(bench):
+    add_fault(bench, kind="image_pull", digest=DIGEST, message="403 Forbidden")
     bench.apply(deployment())
-    seen = []
+    reasons = []
     for _ in range(60):
         bench.settle(0.05)
         reason = waiting(bench.pods[0])["reason"]
-        if reason not in seen[-1:]:
-            seen.append(reason)
-    assert seen[:4] == ["ContainerCreating", "ErrImagePull", "ImagePullBackOff", "ErrImagePull"]
+        if reason not in reasons[-1:]:
+            reasons.append(reason)
+    assert reasons[:4] == ["ContainerCreating", "ErrImagePull", "ImagePullBackOff", "ErrImagePull"]
     assert "403 Forbidden" in waiting(bench.pods[0])["message"]
     assert bench.pods[0]["status"]["phase"] == "Pending"
-    assert any("403 Forbidden" in each["message"] for each in bench.events("Failed"))
+    assert any("403 Forbidden" in event["message"] for event in bench.events("Failed"))
     assert bench.events("BackOff")
 
 
-def test_a_crash_loop_restarts_ever_later(bench):
-    declare(bench, kind="crash_loop", repository="registry.example/shop/api", exit_code=137)
+def test_crash_loop_restarts_with_backoff(bench):
+    add_fault(bench, kind="crash_loop", repository="registry.example/shop/api", exit_code=137)
     bench.apply(deployment())
     bench.settle(8)
     (status,) = bench.pods[0]["status"]["containerStatuses"]
@@ -37,11 +37,11 @@ def test_a_crash_loop_restarts_ever_later(bench):
     assert status["imageID"] == IMAGE
     assert not status["ready"]
     assert bench.pods[0]["status"]["phase"] == "Running"
-    assert any(each["type"] == "Warning" for each in bench.events("BackOff"))
+    assert any(event["type"] == "Warning" for event in bench.events("BackOff"))
 
 
-def test_what_never_gets_ready_runs_all_the_same(bench):
-    declare(bench, kind="never_ready", repository="api")
+def test_never_ready_container_runs_but_is_unavailable(bench):
+    add_fault(bench, kind="never_ready", repository="api")
     bench.apply(deployment())
     bench.settle(2)
     (status,) = bench.pods[0]["status"]["containerStatuses"]
@@ -54,20 +54,20 @@ def test_what_never_gets_ready_runs_all_the_same(bench):
 ANOTHER = f"registry.example/shop/api@{images.derive_digest(DIGEST)}"
 
 
-@pytest.mark.parametrize(("kind", "asked"), [("wrong_digest", ANOTHER), ("other_name", IMAGE)])
-def test_another_digest_looks_healthy(bench, kind, asked):
-    declare(bench, kind=kind, digest=DIGEST)
+@pytest.mark.parametrize(("kind", "image"), [("wrong_digest", ANOTHER), ("other_name", IMAGE)])
+def test_pod_with_wrong_digest_looks_healthy(bench, kind, image):
+    add_fault(bench, kind=kind, digest=DIGEST)
     bench.apply(deployment())
     bench.settle(1)
     (pod,) = bench.pods[:1]
     (status,) = pod["status"]["containerStatuses"]
     assert status["ready"]
-    assert status["image"] == pod["spec"]["containers"][0]["image"] == asked
+    assert status["image"] == pod["spec"]["containers"][0]["image"] == image
     assert status["imageID"] == ANOTHER
 
 
-def test_an_image_may_serve_for_a_moment_and_end(bench):
-    declare(bench, kind="short_lived", digest=DIGEST, delay=5)
+def test_short_lived_container_becomes_available_then_restarts(bench):
+    add_fault(bench, kind="short_lived", digest=DIGEST, delay=5)
     bench.apply(deployment())
     bench.settle(1)
     assert bench.deployment()["status"]["availableReplicas"]
@@ -77,8 +77,8 @@ def test_an_image_may_serve_for_a_moment_and_end(bench):
 
 
 @pytest.mark.parametrize("kind", ["image_pull", "crash_loop", "never_ready"])
-def test_a_lifted_fault_heals(bench, kind):
-    fault = declare(bench, kind=kind, digest=DIGEST)
+def test_pod_recovers_when_fault_is_removed(bench, kind):
+    fault = add_fault(bench, kind=kind, digest=DIGEST)
     bench.apply(deployment())
     bench.settle(2)
     assert "availableReplicas" not in bench.deployment()["status"]
@@ -97,28 +97,28 @@ def test_a_lifted_fault_heals(bench, kind):
         ("broken-ready", {None}),
     ],
 )
-def test_a_name_says_what_is_broken(bench, name, reasons):
+def test_image_name_selects_fault(bench, name, reasons):
     bench.apply(deployment(image=f"registry.example/shop/{name}@{OTHER}"))
     bench.settle(3)
     assert waiting(bench.pods[0]).get("reason") in reasons
     assert "availableReplicas" not in bench.deployment()["status"]
 
 
-def test_only_the_last_part_of_a_repository_names_a_fault(bench):
+def test_only_last_repository_segment_selects_fault(bench):
     bench.apply(deployment(image=f"registry.example/broken-image/api@{OTHER}"))
     bench.settle(1)
     assert bench.deployment()["status"]["availableReplicas"] == 1
 
 
-def test_a_declared_fault_goes_before_the_name(bench):
-    declare(bench, kind="crash_loop", repository="broken-image")
+def test_injected_fault_takes_precedence_over_image_name(bench):
+    add_fault(bench, kind="crash_loop", repository="broken-image")
     bench.apply(deployment(image="broken-image:1"))
     bench.settle(3)
     assert bench.pods[0]["status"]["containerStatuses"][0]["restartCount"]
 
 
 @pytest.mark.parametrize("image", ["shop/API:1", "a b", "api@sha256:short", "api:", "-x:1"])
-def test_a_reference_that_is_none_is_an_invalid_image_name(bench, image):
+def test_malformed_reference_is_invalid_image_name(bench, image):
     bench.apply(deployment(image=image))
     bench.settle(1)
     assert waiting(bench.pods[0])["reason"] == "InvalidImageName"
@@ -137,13 +137,13 @@ def test_a_reference_that_is_none_is_an_invalid_image_name(bench, image):
         {"kind": "hang", "until": "tomorrow"},
     ],
 )
-def test_a_fault_that_means_nothing_is_refused(bench, body):
-    with pytest.raises(StatusError) as refusal:
+def test_invalid_fault_is_rejected(bench, body):
+    with pytest.raises(StatusError) as error:
         bench.cluster.faults.add(body)
-    assert refusal.value.code == 400
+    assert error.value.code == 400
 
 
-def test_references_are_taken_apart():
+def test_image_references_are_parsed():
     image = images.parse_image_reference("registry.example:5000/shop/api:v1")
     assert (image.repository, image.valid) == ("registry.example:5000/shop/api", True)
     assert image.id == f"registry.example:5000/shop/api@{image.digest}"

@@ -1,4 +1,4 @@
-"""What the adapter makes of objects that the sandbox never has: quotas, full nodes, other runtimes."""
+"""Rollout status for cases that the sandbox lacks: quotas, full nodes and other runtimes."""
 
 from datetime import UTC, datetime, timedelta
 
@@ -18,36 +18,36 @@ def live(conditions=(), **status):
     return body
 
 
-def judged(body, *problems):
-    seen = rollouts.get_deployment_status(body)
+def evaluate(body, *problems):
+    result = rollouts.get_deployment_status(body)
     return rollouts.evaluate_pod_problems(
-        seen, body, problems, at=NOW, patience=timedelta(seconds=60)
+        result, body, problems, at=NOW, patience=timedelta(seconds=60)
     )
 
 
 @pytest.mark.parametrize(
-    ("status", "words"),
+    ("status", "reason"),
     [
-        ({"observedGeneration": 1}, "has not begun"),
-        ({"updatedReplicas": 1, "replicas": 2}, "1 of 2 pods are replaced"),
-        ({"updatedReplicas": 2, "replicas": 3}, "1 pods of the version before"),
+        ({"observedGeneration": 1}, "Waiting for the cluster to observe"),
+        ({"updatedReplicas": 1, "replicas": 2}, "1 of 2 pods are updated"),
+        ({"updatedReplicas": 2, "replicas": 3}, "1 old pods are pending termination"),
         ({"updatedReplicas": 2, "replicas": 2, "availableReplicas": 1}, "1 of 2 new pods"),
     ],
 )
-def test_progress_is_a_sentence(status, words):
-    seen = rollouts.get_deployment_status(live(**status))
-    assert seen.phase is RolloutPhase.PROGRESSING
-    assert words in seen.reason
+def test_progress_has_reason(status, reason):
+    result = rollouts.get_deployment_status(live(**status))
+    assert result.phase is RolloutPhase.PROGRESSING
+    assert reason in result.reason
 
 
-def test_a_quota_that_is_full_is_told():
+def test_exceeded_quota_is_reported():
     condition = {"type": "ReplicaFailure", "status": "True", "message": "exceeded quota: pods"}
-    seen = judged(live([condition]))
-    assert seen.phase is RolloutPhase.PROGRESSING
-    assert "exceeded quota: pods" in seen.reason
+    result = evaluate(live([condition]))
+    assert result.phase is RolloutPhase.PROGRESSING
+    assert "exceeded quota: pods" in result.reason
 
 
-def test_a_pod_that_finds_no_node_is_told():
+def test_unschedulable_pod_is_reported():
     pod = {
         "metadata": {"name": "api-1", "creationTimestamp": "2029-12-31T00:00:00Z"},
         "status": {
@@ -62,32 +62,32 @@ def test_a_pod_that_finds_no_node_is_told():
         },
     }
     (problem,) = rollouts.get_pod_problems([pod])
-    seen = judged(live(), problem)
-    assert seen.phase is RolloutPhase.PROGRESSING
-    assert "finds no node: 0/3 nodes are available" in seen.reason
+    result = evaluate(live(), problem)
+    assert result.phase is RolloutPhase.PROGRESSING
+    assert "cannot be scheduled: 0/3 nodes are available" in result.reason
 
 
-def test_a_deadline_without_a_pod_tells_the_clusters_message():
+def test_deadline_without_pod_problem_reports_cluster_message():
     condition = {
         "type": "Progressing",
         "status": "False",
         "reason": "ProgressDeadlineExceeded",
         "message": "ReplicaSet has timed out progressing.",
     }
-    seen = judged(live([condition]))
-    assert seen.failed
-    assert "timed out progressing" in seen.reason
+    result = evaluate(live([condition]))
+    assert result.failed
+    assert "timed out progressing" in result.reason
 
 
-def test_a_bad_start_is_a_failure_only_after_the_patience():
+def test_pod_problem_fails_only_after_grace_period():
     young = PodProblem("p", "c", "ImagePullBackOff", "m", since=NOW - timedelta(seconds=59))
     old = PodProblem("p", "c", "ImagePullBackOff", "m", since=NOW - timedelta(seconds=60))
-    assert not judged(live(), young).failed
-    assert judged(live(), old).failed
-    assert not judged(live(), PodProblem("p", "c", "Unknown", "m", since=old.since)).failed
+    assert not evaluate(live(), young).failed
+    assert evaluate(live(), old).failed
+    assert not evaluate(live(), PodProblem("p", "c", "Unknown", "m", since=old.since)).failed
 
 
-def test_a_container_that_just_ended_is_a_problem_too():
+def test_terminated_container_is_a_problem():
     container = {
         "name": "c",
         "ready": False,
@@ -96,10 +96,9 @@ def test_a_container_that_just_ended_is_a_problem_too():
     }
     pod = {"metadata": {"name": "p"}, "status": {"containerStatuses": [container]}}
     (problem,) = rollouts.get_pod_problems([pod])
-    told = rollouts.format_pod_problem(problem)
-    assert told == (
-        "Container c of pod p does not run: OOMKilled, it ended with exit code 137 "
-        "and was started again 2 times."
+    messages = rollouts.format_pod_problem(problem)
+    assert messages == (
+        "Container c of pod p is not running: OOMKilled, exit code 137, restarted 2 times."
     )
     pod["metadata"]["deletionTimestamp"] = "2029-12-31T00:00:00Z"
     assert rollouts.get_pod_problems([pod]) == ()
@@ -116,11 +115,11 @@ def test_a_container_that_just_ended_is_a_problem_too():
         ("registry.example/api:v1", None),
     ],
 )
-def test_only_a_repositorys_digest_counts(image_id, digest):
+def test_only_repository_digests_are_parsed(image_id, digest):
     assert cluster_objects.parse_image_digest(image_id) == digest
 
 
-def test_selectors_are_written_out():
+def test_label_selector_is_formatted():
     body = {
         "spec": {
             "selector": {
@@ -137,7 +136,7 @@ def test_selectors_are_written_out():
     assert cluster_objects.format_label_selector(body) == "a=b,c in (d,e),f notin (g),h,!i"
 
 
-def test_what_runs_is_told_apart_by_container_and_age():
+def test_running_digests_are_split_into_new_and_old():
     pods = [
         {
             "metadata": {"name": name, "uid": name},
@@ -151,21 +150,21 @@ def test_what_runs_is_told_apart_by_container_and_age():
             ("ended", "Succeeded", f"i@{OTHER}"),
         )
     ]
-    seen = cluster_objects.parse_running_digests(None, pods, pods[:1])
-    assert [each.pod for each in seen.new] == ["new"]
-    assert [each.pod for each in seen.old] == ["old", "waits"]
-    assert seen.digests_of("c") == {DIGEST, OTHER, None}
+    result = cluster_objects.parse_running_digests(None, pods, pods[:1])
+    assert [item.pod for item in result.new] == ["new"]
+    assert [item.pod for item in result.old] == ["old", "waits"]
+    assert result.digests_of("c") == {DIGEST, OTHER, None}
 
 
-def test_warnings_are_the_latest_of_ours_each_once():
-    def event(uid, message, at, **more):
+def test_warnings_are_filtered_deduplicated_and_newest_first():
+    def event(uid, message, at, **fields):
         return {
             "metadata": {"creationTimestamp": "2020-01-01T00:00:00Z"},
             "involvedObject": {"uid": uid},
             "reason": "Failed",
             "message": message,
             **({"lastTimestamp": at} if at else {}),
-            **more,
+            **fields,
         }
 
     events = [
@@ -176,5 +175,5 @@ def test_warnings_are_the_latest_of_ours_each_once():
         event("ours", "oldest", None),
         event("theirs", "other", "2029-01-04T00:00:00Z"),
     ]
-    told = rollouts.get_warning_events(events, [{"metadata": {"uid": "ours"}}])
-    assert told == ("Failed: newest", "Failed: again", "Failed: first", "Failed: oldest")
+    messages = rollouts.get_warning_events(events, [{"metadata": {"uid": "ours"}}])
+    assert messages == ("Failed: newest", "Failed: again", "Failed: first", "Failed: oldest")

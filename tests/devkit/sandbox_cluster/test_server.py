@@ -1,4 +1,4 @@
-"""The server as a process: state that survives, a start that explains itself, the token."""
+"""The sandbox server process: persistent state, startup errors and authentication."""
 
 import http.client
 import itertools
@@ -20,10 +20,10 @@ from tests.support.cluster import CHECKOUT
 DEPLOYMENTS = "/apis/apps/v1/namespaces/default/deployments"
 
 
-def test_state_is_kept_over_a_restart(tmp_path):
+def test_state_survives_restart(tmp_path):
     state = tmp_path / "deep" / "state.json"
     first = Sandbox(state=state)
-    made = first.deploy(deployment(replicas=2))
+    created = first.deploy(deployment(replicas=2))
     eventually(lambda: first.call("GET", f"{DEPLOYMENTS}/api")[1]["status"].get("readyReplicas"))
     pods = {pod["metadata"]["uid"] for pod in first.pods()}
     revision = int(first.call("GET", DEPLOYMENTS)[1]["metadata"]["resourceVersion"])
@@ -32,23 +32,23 @@ def test_state_is_kept_over_a_restart(tmp_path):
     second = Sandbox(state=state)
     status, live = second.call("GET", f"{DEPLOYMENTS}/api")
     assert status == 200
-    assert live["metadata"]["uid"] == made["metadata"]["uid"]
+    assert live["metadata"]["uid"] == created["metadata"]["uid"]
     assert {pod["metadata"]["uid"] for pod in second.pods()} == pods
     assert int(second.call("GET", DEPLOYMENTS)[1]["metadata"]["resourceVersion"]) >= revision
     second.stop()
 
 
-def test_whoever_watched_before_a_restart_lists_again(tmp_path):
+def test_watch_from_before_restart_gets_410(tmp_path):
     state = tmp_path / "state.json"
     first = Sandbox(state=state)
     first.deploy(deployment(replicas=0))
     first.stop()
     second = Sandbox(state=state)
     path = f"{DEPLOYMENTS}?watch=true&resourceVersion=2&timeoutSeconds=1"
-    status, told = second.call("GET", path)
+    status, event = second.call("GET", path)
     assert status == 200
-    assert told["type"] == "ERROR"
-    assert told["object"]["code"] == 410
+    assert event["type"] == "ERROR"
+    assert event["object"]["code"] == 410
     second.stop()
 
 
@@ -70,17 +70,17 @@ def send(port, method, path, body=None):
         connection.close()
 
 
-def test_nothing_that_was_answered_is_lost_by_kill_9(tmp_path):
+def test_acknowledged_writes_survive_sigkill(tmp_path):
     state = tmp_path / "state.json"
     process, port = start(state)
-    answered = []
+    acknowledged = []
 
     def write():
         try:
             for number in itertools.count():
                 status, _ = send(port, "POST", DEPLOYMENTS, deployment(f"d{number}", replicas=0))
                 if status == 201:
-                    answered.append(f"d{number}")
+                    acknowledged.append(f"d{number}")
         except (OSError, http.client.HTTPException, ValueError):
             return
 
@@ -91,38 +91,38 @@ def test_nothing_that_was_answered_is_lost_by_kill_9(tmp_path):
     process.wait()
     process.stdout.close()
     writer.join()
-    assert answered
+    assert acknowledged
 
     process, port = start(state)
-    _, listed = send(port, "GET", DEPLOYMENTS)
-    assert set(answered) <= {each["metadata"]["name"] for each in listed["items"]}
+    _, response = send(port, "GET", DEPLOYMENTS)
+    assert set(acknowledged) <= {item["metadata"]["name"] for item in response["items"]}
     process.terminate()
     assert process.wait(10) == 0
     process.stdout.close()
 
 
-def test_a_state_file_that_is_none_stops_the_start_with_a_sentence(tmp_path, capsys):
+def test_invalid_state_file_fails_startup_with_message(tmp_path, capsys):
     state = tmp_path / "state.json"
-    for nonsense in ("{", "[]", '{"format": 1}', '{"format": 99}'):
-        state.write_text(nonsense)
+    for content in ("{", "[]", '{"format": 1}', '{"format": 99}'):
+        state.write_text(content)
         with pytest.raises(InvalidSnapshotError, match=str(state)):
             Sandbox(state=state)
     assert command.main(["--state", str(state)]) == 1
-    assert "The sandbox cluster cannot start" in capsys.readouterr().err
+    assert "Cannot start the sandbox cluster" in capsys.readouterr().err
 
 
-def test_a_taken_port_is_a_sentence(sandbox, capsys):
+def test_port_in_use_fails_startup_with_message(sandbox, capsys):
     assert command.main(["--port", sandbox.url.rpartition(":")[2]]) == 1
-    assert "The sandbox cluster cannot start" in capsys.readouterr().err
+    assert "Cannot start the sandbox cluster" in capsys.readouterr().err
 
 
-def test_without_the_token_nobody_gets_in():
+def test_requests_require_token_except_health_and_version():
     sandbox = Sandbox(token="opensesame")
     assert sandbox.call("GET", DEPLOYMENTS)[0] == 200
     sandbox.token = "wrong"
-    status, answer = sandbox.call("GET", DEPLOYMENTS)
+    status, response = sandbox.call("GET", DEPLOYMENTS)
     assert status == 401
-    assert (answer["kind"], answer["reason"]) == ("Status", "Unauthorized")
+    assert (response["kind"], response["reason"]) == ("Status", "Unauthorized")
     sandbox.token = ""
     assert sandbox.call("GET", "/sandbox/v1/faults")[0] == 401
     assert sandbox.call("GET", "/livez")[0] == 200
