@@ -1,4 +1,4 @@
-"""The server under test: a real MLflow where `make test-mlflow` names its interpreter, else the stand-in."""
+"""Fixtures for the MLflow server under test: a real one in `make test-mlflow`, otherwise a fake."""
 
 import os
 import subprocess
@@ -18,7 +18,7 @@ START_SECONDS = 180
 
 @pytest.fixture(scope="session")
 def real_mlflow(tmp_path_factory):
-    """A real MLflow server on loopback with a SQLite store."""
+    """Start a real MLflow server on loopback with a SQLite store."""
     if not PYTHON:
         pytest.skip("Needs a real MLflow server:  make test-mlflow")
     home = tmp_path_factory.mktemp("mlflow")
@@ -43,7 +43,7 @@ def real_mlflow(tmp_path_factory):
 
 @pytest.fixture(scope="session")
 def tracking_url(request):
-    """The address of the server under test."""
+    """Return the URL of the server under test."""
     if PYTHON:
         yield request.getfixturevalue("real_mlflow").url
         return
@@ -61,7 +61,7 @@ def anna(tracking_url):
 
 @pytest.fixture
 def registry(tracking_url, settings):
-    """The port, on the adapter."""
+    """Return Gatehouse's MLflow client for the server under test."""
     from models_registry.clients.mlflow import connect  # noqa: PLC0415 -- needs Django
 
     settings.OUTGOING_ALLOWED_HOSTS = ["127.0.0.1"]

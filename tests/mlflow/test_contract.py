@@ -1,6 +1,7 @@
-"""What the adapter counts on: asked of the stand-in in every run, of a real server by `make test-mlflow`.
+"""Contract tests for the MLflow behavior that the client relies on.
 
-Whatever fails for one of the two is either wrong in the stand-in, or new in MLflow.
+They run against the fake server by default and against a real server in `make test-mlflow`. If a
+test fails against only one of them, either the fake is wrong or MLflow has changed.
 """
 
 import uuid
@@ -24,17 +25,17 @@ DATASET = {
 
 @pytest.fixture
 def name(anna):
-    """A new registered model."""
+    """Register a new model and return its name."""
     name = f"crédit risk {uuid.uuid4().hex[:8]}"
     anna.model(name)
     return name
 
 
-def listed(registry, name):
-    return [each for page in registry.model_pages() for each in page if each.name == name]
+def find_models(registry, name):
+    return [item for page in registry.model_pages() for item in page if item.name == name]
 
 
-def test_what_is_empty_is_left_out_and_numbers_of_versions_are_text(anna, name):
+def test_empty_fields_are_omitted_and_version_numbers_are_strings(anna, name):
     model = anna.call("GET", "registered-models/get", name=name)["registered_model"]
     assert not {"tags", "aliases", "latest_versions", "description"} & model.keys()
     assert anna.call("GET", "model-versions/search", filter=f'name="{name}"') == {}
@@ -45,12 +46,12 @@ def test_what_is_empty_is_left_out_and_numbers_of_versions_are_text(anna, name):
     assert not {"tags", "aliases", "user_id"} & row.keys()
 
 
-def test_models_and_versions_are_read_as_they_were_written(anna, registry, name):
+def test_models_and_versions_round_trip(anna, registry, name):
     run_id = anna.run()
     anna.version(name, source="s3://m/1", run_id=run_id, tags=[{"key": "a", "value": "b"}])
     anna.version(name)
-    (seen,) = listed(registry, name)
-    assert seen == registry.model(name)
+    (model,) = find_models(registry, name)
+    assert model == registry.model(name)
     first, second = registry.versions_of(name)
     assert (first.number, second.number) == (1, 2)
     assert (first.source, first.run_id, first.tags) == ("s3://m/1", run_id, {"a": "b"})
@@ -58,55 +59,55 @@ def test_models_and_versions_are_read_as_they_were_written(anna, registry, name)
     assert first == registry.version(name, 1)
 
 
-def test_the_whole_list_comes_in_the_order_of_names_and_numbers(anna, registry, name):
+def test_versions_are_ordered_by_name_and_number(anna, registry, name):
     for _ in range(11):
         anna.version(name)
     page = next(iter(registry.version_pages()))
-    assert [number for each, number in page.keys if each == name] == list(range(1, 12))
+    assert [number for item, number in page.keys if item == name] == list(range(1, 12))
     keys = [key for page in registry.version_pages() for key in page.keys]
-    assert list(dict.fromkeys(each for each, _ in keys)) == sorted({each for each, _ in keys})
+    assert list(dict.fromkeys(item for item, _ in keys)) == sorted({item for item, _ in keys})
 
 
-def test_pages_follow_each_other_by_a_token(anna, registry, name, monkeypatch):
+def test_pagination_follows_page_tokens(anna, registry, name, monkeypatch):
     monkeypatch.setattr("models_registry.clients.mlflow.VERSIONS_PER_PAGE", 2)
     for _ in range(5):
         anna.version(name)
-    assert [each.number for each in registry.versions_of(name)] == [1, 2, 3, 4, 5]
+    assert [item.number for item in registry.versions_of(name)] == [1, 2, 3, 4, 5]
 
 
-def test_a_page_token_says_how_many_rows_come_before_and_nothing_else(anna, name):
+def test_page_token_encodes_only_the_offset(anna, name):
     for _ in range(3):
         anna.version(name)
-    asked = {"filter": f'name="{name}"', "max_results": 2}
-    first = anna.call("GET", "model-versions/search", **asked)
+    params = {"filter": f'name="{name}"', "max_results": 2}
+    first = anna.call("GET", "model-versions/search", **params)
     assert first["next_page_token"] == build_page_token(2)
-    beyond = anna.call("GET", "model-versions/search", **asked, page_token=build_page_token(100))
+    beyond = anna.call("GET", "model-versions/search", **params, page_token=build_page_token(100))
     assert beyond == {}
 
 
-def test_several_pages_are_asked_for_at_once_and_come_in_order(anna, registry, name, monkeypatch):
+def test_concurrently_fetched_pages_are_in_order(anna, registry, name, monkeypatch):
     for _ in range(9):
         anna.version(name)
-    whole = [key for page in registry.version_pages() for key in page.keys]
-    size = len(whole) // 5 + 1
+    all_keys = [key for page in registry.version_pages() for key in page.keys]
+    size = len(all_keys) // 5 + 1
     monkeypatch.setattr("models_registry.clients.mlflow.VERSIONS_PER_PAGE", size)
-    for about in (0, size + 1, len(whole), 2 * len(whole)):
-        pages = registry.version_pages(about)
-        assert [key for page in pages for key in page.keys] == whole
+    for expected_rows in (0, size + 1, len(all_keys), 2 * len(all_keys)):
+        pages = registry.version_pages(expected_rows)
+        assert [key for page in pages for key in page.keys] == all_keys
 
 
-def test_aliases_are_shown_by_the_model_and_never_by_the_list_of_versions(anna, registry, name):
+def test_aliases_appear_on_model_but_not_in_version_search(anna, registry, name):
     anna.version(name)
     anna.version(name)
     anna.alias(name, "champion", 2)
     assert registry.model(name).aliases == {"champion": 2}
-    (seen,) = listed(registry, name)
-    assert seen.aliases == {"champion": 2}
+    (model,) = find_models(registry, name)
+    assert model.aliases == {"champion": 2}
     rows = anna.call("GET", "model-versions/search", filter=f'name="{name}"')["model_versions"]
     assert not [row for row in rows if row.get("aliases")]
 
 
-def test_the_time_of_the_last_change_stays_when_a_tag_or_an_alias_is_set(anna, name):
+def test_tag_or_alias_does_not_change_last_updated_timestamp(anna, name):
     anna.version(name)
 
     def changed_at():
@@ -119,7 +120,7 @@ def test_the_time_of_the_last_change_stays_when_a_tag_or_an_alias_is_set(anna, n
     assert changed_at() == before
 
 
-def test_a_set_tag_changes_the_fingerprint_and_an_alias_that_of_the_model(anna, registry, name):
+def test_tag_changes_version_fingerprint_and_alias_changes_model_fingerprint(anna, registry, name):
     anna.version(name)
     model, version = registry.model(name), registry.version(name, 1)
     anna.tag(name, 1, "reviewed", "yes")
@@ -129,36 +130,36 @@ def test_a_set_tag_changes_the_fingerprint_and_an_alias_that_of_the_model(anna, 
     assert registry.model(name).fingerprint != model.fingerprint
 
 
-def test_a_deleted_version_is_absent_everywhere_and_its_alias_with_it(anna, registry, name):
+def test_deleting_version_also_removes_its_alias(anna, registry, name):
     anna.version(name)
     anna.version(name)
     anna.alias(name, "champion", 1)
     anna.delete_version(name, 1)
     assert registry.version(name, 1) is None
-    assert [each.number for each in registry.versions_of(name)] == [2]
+    assert [item.number for item in registry.versions_of(name)] == [2]
     assert registry.model(name).aliases == {}
-    assert anna.version(name) == 3  # numbers are not used again
+    assert anna.version(name) == 3  # Version numbers are not reused.
 
 
-def test_what_runs_measured_of_a_logged_model_is_read_with_run_and_data(anna, registry):
+def test_logged_model_metrics_include_run_and_dataset(anna, registry):
     own, other = anna.run(finished=False), anna.run(finished=False)
     model_id = anna.logged_model(own)
     assert registry.logged_metrics(model_id) == []
     anna.measure(own, model_id, ("auc", 0.8, 1))
     anna.measure(other, model_id, ("auc", 0.75, 2), ("loss", 0, 0), dataset=("holdout", "c4cf349b"))
-    found = {(each["run"], each["key"]): each for each in registry.logged_metrics(model_id)}
-    assert found.keys() == {(own, "auc"), (other, "auc"), (other, "loss")}
-    assert found[own, "auc"]["value"] == 0.8
-    assert "dataset" not in found[own, "auc"]
-    told = found[other, "auc"]
-    assert (told["value"], told["step"], told["dataset"]) == (0.75, 2, "holdout")
-    assert told["dataset_digest"] == "c4cf349b"
-    assert (found[other, "loss"]["value"], found[other, "loss"]["said"]) == (None, "0 or NaN")
+    metrics = {(item["run"], item["key"]): item for item in registry.logged_metrics(model_id)}
+    assert metrics.keys() == {(own, "auc"), (other, "auc"), (other, "loss")}
+    assert metrics[own, "auc"]["value"] == 0.8
+    assert "dataset" not in metrics[own, "auc"]
+    metric = metrics[other, "auc"]
+    assert (metric["value"], metric["step"], metric["dataset"]) == (0.75, 2, "holdout")
+    assert metric["dataset_digest"] == "c4cf349b"
+    assert (metrics[other, "loss"]["value"], metrics[other, "loss"]["said"]) == (None, "0 or NaN")
     assert registry.runs([own])[own].metrics[0]["value"] == 0.8
     assert registry.logged_metrics(f"m-{uuid.uuid4().hex}") == []
 
 
-def test_a_logged_model_keeps_nan_as_nothing_that_can_be_told_from_0(anna, registry):
+def test_logged_model_metric_cannot_distinguish_nan_from_zero(anna, registry):
     run_id = anna.run(finished=False)
     model_id = anna.logged_model(run_id)
     anna.measure(run_id, model_id, ("auc", "NaN", 0))
@@ -166,7 +167,7 @@ def test_a_logged_model_keeps_nan_as_nothing_that_can_be_told_from_0(anna, regis
     assert (metric["value"], metric["said"]) == (None, "0 or NaN")
 
 
-def test_what_does_not_exist_is_absent_and_no_error(anna, registry, name):
+def test_missing_objects_return_empty_results(anna, registry, name):
     assert registry.model(f"{name} not") is None
     assert registry.version(name, 7) is None
     assert registry.versions_of(f"{name} not") == []
@@ -174,7 +175,7 @@ def test_what_does_not_exist_is_absent_and_no_error(anna, registry, name):
     assert registry.runs([uuid.uuid4().hex for _ in range(20)]) == {}
 
 
-def test_a_renamed_model_keeps_its_age_and_its_versions(anna, registry, name):
+def test_renamed_model_keeps_creation_time_and_versions(anna, registry, name):
     anna.version(name)
     before = registry.model(name)
     anna.rename(name, f"{name} new")
@@ -184,7 +185,7 @@ def test_a_renamed_model_keeps_its_age_and_its_versions(anna, registry, name):
     assert registry.version(f"{name} new", 1).model == f"{name} new"
 
 
-def test_a_model_made_anew_is_younger(anna, registry, name):
+def test_recreated_model_has_later_creation_time(anna, registry, name):
     before = registry.model(name)
     anna.delete_model(name)
     assert registry.model(name) is None
@@ -192,13 +193,13 @@ def test_a_model_made_anew_is_younger(anna, registry, name):
     assert registry.model(name).created_at > before.created_at
 
 
-def test_a_stage_is_shown(anna, registry, name):
+def test_version_includes_stage(anna, registry, name):
     anna.version(name)
     anna.stage(name, 1, "Production")
     assert registry.version(name, 1).stage == "Production"
 
 
-def test_runs_come_the_same_one_by_one_and_many_at_once(anna, registry):
+def test_single_and_batch_run_lookups_agree(anna, registry):
     facts = {
         "tags": {"mlflow.source.git.commit": "4f1c"},
         "params": {"C": 0.5},
@@ -214,8 +215,11 @@ def test_runs_come_the_same_one_by_one_and_many_at_once(anna, registry):
     assert (run.name, run.user, run.status) == ("first", "anna", "FINISHED")
     assert run.parameters == {"C": "0.5"}
     assert run.tags["mlflow.source.git.commit"] == "4f1c"
-    found = {each["key"]: (each["value"], each.get("said"), each["step"]) for each in run.metrics}
-    assert found == {
+    metrics = {
+        metric["key"]: (metric["value"], metric.get("said"), metric["step"])
+        for metric in run.metrics
+    }
+    assert metrics == {
         "auc": (0.9, None, 2),
         "bad": (None, "NaN", 0),
         "inf": (None, "Infinity", 0),
@@ -228,47 +232,45 @@ def test_runs_come_the_same_one_by_one_and_many_at_once(anna, registry):
     )
 
 
-def put(anna, place, content):
-    anna.file(f"{place}/MLmodel", b"flavors: {}")
-    anna.file(f"{place}/data/weights ü.bin", content)
+def upload_model(anna, folder, content):
+    anna.file(f"{folder}/MLmodel", b"flavors: {}")
+    anna.file(f"{folder}/data/weights ü.bin", content)
 
 
-def stored(registry, name, number=1, **known):
-    return VersionLocation(name, number, registry.download_uri(name, number), **known)
+def version_location(registry, name, number=1, **ids):
+    return VersionLocation(name, number, registry.download_uri(name, number), **ids)
 
 
-@pytest.mark.parametrize("known", ["by its path", "by its run", "by its logged model"])
-def test_files_are_listed_with_their_folders_and_read_as_they_are(
-    anna, registry, name, known, monkeypatch
-):
-    if known != "by its path":
+@pytest.mark.parametrize("lookup", ["by its path", "by its run", "by its logged model"])
+def test_files_are_listed_recursively_and_read_unchanged(anna, registry, name, lookup, monkeypatch):
+    if lookup != "by its path":
         monkeypatch.setattr("models_registry.clients.files.is_hosted_by_mlflow", lambda uri: False)
     run_id, content = anna.run(finished=False), bytes(range(256)) * 5000
-    if known == "by its logged model":
+    if lookup == "by its logged model":
         model_id = anna.logged_model(run_id)
-        put(anna, f"0/models/{model_id}/artifacts", content)
+        upload_model(anna, f"0/models/{model_id}/artifacts", content)
         anna.version(name, source=f"models:/{model_id}", run_id=run_id, model_id=model_id)
-        version = stored(registry, name, model_id=model_id)
+        version = version_location(registry, name, model_id=model_id)
     else:
-        put(anna, f"0/{run_id}/artifacts/model", content)
+        upload_model(anna, f"0/{run_id}/artifacts/model", content)
         source = f"mlflow-artifacts:/0/{run_id}/artifacts/model"
         anna.version(name, source=source, run_id=run_id)
-        version = stored(registry, name, run_id=run_id if known == "by its run" else "")
+        version = version_location(registry, name, run_id=run_id if lookup == "by its run" else "")
     assert registry.keeps(version.uri)
-    listed = [(file.path, file.size) for file in registry.files(version)]
-    assert listed == [("MLmodel", 11), ("data/weights ü.bin", len(content))]
+    file_sizes = [(file.path, file.size) for file in registry.files(version)]
+    assert file_sizes == [("MLmodel", 11), ("data/weights ü.bin", len(content))]
     assert b"".join(registry.read(version, "data/weights ü.bin")) == content
     with pytest.raises(RegistryError):
         list(registry.read(version, "nothing"))
 
 
-def test_a_version_without_files_has_an_empty_list(anna, registry, name):
+def test_version_without_files_has_empty_file_list(anna, registry, name):
     run_id = anna.run()
     anna.version(name, source=f"mlflow-artifacts:/0/{run_id}/artifacts/none", run_id=run_id)
-    assert registry.files(stored(registry, name, run_id=run_id)) == []
+    assert registry.files(version_location(registry, name, run_id=run_id)) == []
 
 
-def test_an_alias_is_set_and_moved(anna, registry, name):
+def test_alias_can_be_set_and_moved(anna, registry, name):
     anna.version(name)
     anna.version(name)
     registry.set_alias(name, "champion", 1)
@@ -276,24 +278,24 @@ def test_an_alias_is_set_and_moved(anna, registry, name):
     assert registry.model(name).aliases == {"champion": 2}
 
 
-def test_an_alias_of_a_version_that_is_gone_is_refused(anna, registry, name):
+def test_alias_for_deleted_version_is_rejected(anna, registry, name):
     anna.version(name)
     anna.delete_version(name, 1)
-    with pytest.raises(RegistryRejected, match="has no version 1"):
+    with pytest.raises(RegistryRejected, match=r"Version 1 of .* no longer exists"):
         registry.set_alias(name, "champion", 1)
 
 
-@pytest.mark.parametrize("wrong", ["credit/risk", "credit:risk"])
-def test_names_with_a_slash_or_a_colon_are_not_taken(anna, wrong):
+@pytest.mark.parametrize("invalid_name", ["credit/risk", "credit:risk"])
+def test_names_with_slash_or_colon_are_rejected(anna, invalid_name):
     with pytest.raises(httpx.HTTPStatusError):
-        anna.model(wrong)
+        anna.model(invalid_name)
 
 
 @pytest.mark.parametrize("part", ["it's", 'a "b"', "模型", "a  b", "50%", "a&b=c", "a+b", "a\\b"])
-def test_any_other_name_is_found_by_its_name(anna, registry, part):
+def test_names_with_special_characters_can_be_looked_up(anna, registry, part):
     name = f"{part} {uuid.uuid4().hex[:8]}"
     anna.model(name)
     anna.version(name)
     assert registry.model(name).name == name
-    assert [each.number for each in registry.versions_of(name)] == [1]
+    assert [item.number for item in registry.versions_of(name)] == [1]
     assert registry.version(name, 1).model == name

@@ -1,4 +1,4 @@
-"""From MLflow to KServe and back through real parts: MLflow's server and client, web, worker, Chromium."""
+"""End-to-end test from MLflow to KServe with a real MLflow server, web server, worker and browser."""
 
 import os
 import re
@@ -36,7 +36,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.django_db(transaction=True)]
 PIPELINE = Path(__file__).with_name("pipeline.py")
 NAME = "credit-journey"
 SECRET = "portal-test-secret"
-SIGNED_BY_THREE = {
+THREE_APPROVALS_POLICY = {
     "schema": "gatehouse.policy/v1",
     "gates": [
         {
@@ -59,24 +59,24 @@ SIGNED_BY_THREE = {
 
 
 class Pipeline:
-    """The team's pipeline, a process of MLflow's own interpreter."""
+    """Runs the training pipeline as a subprocess in MLflow's interpreter."""
 
     def __init__(self, server):
         self.process = subprocess.Popen(
-            [str(server.python), str(PIPELINE)], env=server.build_client_environment(os.environ), cwd=server.home,
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True,
+            [str(server.python), str(PIPELINE)], env=server.build_client_environment(os.environ),
+            cwd=server.home, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True,
         )  # fmt: skip
 
-    def answer(self):
-        # What MLflow itself tells on standard output are words with a space between them.
+    def read_response(self):
+        # Skip MLflow's own output, which always contains spaces.
         while line := self.process.stdout.readline():
             if re.fullmatch(r"ready|\d+", line.strip()):
                 return line.strip()
         raise AssertionError("The pipeline ended.")
 
-    def call(self, *words):
-        print(*words, file=self.process.stdin, flush=True)
-        return int(self.answer())
+    def call(self, *args):
+        print(*args, file=self.process.stdin, flush=True)
+        return int(self.read_response())
 
     def publish(self, *features):
         return self.call("publish", NAME, ",".join(features))
@@ -94,18 +94,18 @@ class Pipeline:
 @pytest.fixture
 def pipeline(real_mlflow):
     pipeline = Pipeline(real_mlflow)
-    assert pipeline.answer() == "ready"
+    assert pipeline.read_response() == "ready"
     yield pipeline
     pipeline.stop()
 
 
 @pytest.fixture
 def credit(transactional_db, live_server, live_worker, real_mlflow, settings, tmp_path):
-    """A project whose MLflow tells the portal by webhooks what is new."""
+    """Return a project whose MLflow server sends webhooks to Gatehouse."""
     settings.MLFLOW_CREDENTIALS_DIR = str(tmp_path)
     (tmp_path / "credit.webhook").write_text(SECRET)
     project = factories.staffed_project("credit")
-    factories.person("wanda")  # who wrote the image
+    factories.person("wanda")  # The image's author.
     add_identity(
         factories.person("anna"), kind=IdentityKind.MLFLOW, value="anna", by=get_system_user()
     )
@@ -136,7 +136,7 @@ def api(sandbox_cluster):
 
 @pytest.fixture
 def production(credit, api):
-    """Production is on the cluster."""
+    """Return the production environment, targeting the sandbox cluster."""
     environment = credit.environments.get(name="production")
     cluster = create_cluster("sandbox", server=api.url, by=get_system_user())
     spec = TargetSpec(executor="kubernetes", cluster=cluster, namespace=NAMESPACE)
@@ -156,14 +156,14 @@ def sign_in(page, live_server):
     return signed_in
 
 
-def in_force(environment, name, document):
+def activate(environment, name, document):
     admin = factories.admin()
     draft = save_policy_version(create_policy(name=name, by=admin), document=document, by=admin)
     activate_policy(environment, publish_policy(draft, by=admin), by=admin)
 
 
-def taken_in(number):
-    """The version, as soon as it has come in by itself with its digest."""
+def wait_for_import(number):
+    """Wait until the version is imported and has a digest, and return it."""
     versions = ModelVersion.objects.filter(
         model__name=NAME, number=number, artifact_version__isnull=False
     )
@@ -184,58 +184,58 @@ def bind(environment, image, model):
 
 
 def deploy(environment, version, *versions):
-    """Put a release there as it was done before anybody had to sign."""
+    """Deploy a release under a policy that needs no approvals."""
     release = create_release(
         environment.project,
         version=version,
-        artifact_versions=[each.pk for each in versions],
+        artifact_versions=[version.pk for version in versions],
         by=factories.admin(),
     )
-    asked = submit(release, environment, reason="the first", by=factories.person("priya"))
-    wait_for(lambda: ChangeRequest.objects.get(pk=asked.pk).state == "deployed")
+    request = submit(release, environment, reason="the first", by=factories.person("priya"))
+    wait_for(lambda: ChangeRequest.objects.get(pk=request.pk).state == "deployed")
 
 
-def test_a_model_goes_from_mlflow_to_kserve_and_its_alias_follows(
+def test_model_is_deployed_from_mlflow_to_kserve_and_alias_is_updated(
     pipeline, credit, production, api, page, sign_in
 ):
     pipeline.publish("income")
-    first = taken_in(1).artifact_version
+    first = wait_for_import(1).artifact_version
     image = factories.version(credit, "credit-api", "1.0.0")
     bind(production, image, first)
-    in_force(production, "nobody-signs", NOBODY_SIGNS)
+    activate(production, "nobody-signs", NOBODY_SIGNS)
     deploy(production, "2026.1", image, first)
     wait_for(lambda: Event.objects.filter(type="models_registry.alias_set").exists())
     assert pipeline.champion == 1
-    in_force(production, "signed-by-three", SIGNED_BY_THREE)
+    activate(production, "signed-by-three", THREE_APPROVALS_POLICY)
     image = factories.version(credit, "credit-api", "1.1.0")
 
-    # A better one is registered, and appears without anybody doing anything here.
+    # A better version is registered and imported automatically.
     sign_in("priya")
     page.goto("/projects/credit/models/")
     page.get_by_role("link", name=NAME).click()
     pipeline.publish("income", "debt")
-    second = taken_in(2)
+    second = wait_for_import(2)
     page.reload()
     page.get_by_role("link", name=re.compile(r"^(version )?2$", re.IGNORECASE)).click()
     comparison = page.locator("#comparison")
     expect(comparison).to_contain_text(re.compile("auc.*better", re.DOTALL))
     assert axe_violations(page) == []
 
-    # It is bundled with an image, and asked for.
+    # Create a release with the model and an image, and request its deployment.
     page.goto("/projects/credit/new-release/")
     page.get_by_label("Version", exact=True).fill("2026.2")
     for version in (image, second.artifact_version):
         page.locator(f"input[name=artifact_versions][value='{version.pk}']").check()
-    page.get_by_role("button", name="Seal it").click()
+    page.get_by_role("button", name="Create release").click()
     page.goto("/projects/credit/change-requests/new/")
     page.get_by_label("Release", exact=True).select_option(label="2026.2")
     page.get_by_label("Environment", exact=True).select_option(label="production")
     page.get_by_label("Reason", exact=True).fill("It knows of debts.")
-    page.get_by_role("button", name="Ask for it").click()
+    page.get_by_role("button", name="Submit request").click()
     expect(page.get_by_text("Better than the champion").first).to_be_visible()
     number = ChangeRequest.objects.latest("number").number
 
-    # One of each function signs what they see.
+    # One user from each approver group reviews and approves.
     for name in ("tom", "sofia", "rashid"):
         sign_in(name)
         page.get_by_role("link", name=re.compile("Review")).first.click()
@@ -245,15 +245,15 @@ def test_a_model_goes_from_mlflow_to_kserve_and_its_alias_follows(
         page.get_by_role("button", name="Approve").click()
         expect(page.get_by_text(f"{name} has read it.").first).to_be_visible()
 
-    # A worker carries it out, and the page follows.
+    # A worker deploys the release, and the page updates.
     expect(page.locator("#cr-state")).to_contain_text("Deployed", timeout=45_000)
     assert api.digests() == {image.digest}
     assert api.serves() == {second.download_uri}
-    told = Event.objects.filter(stream=f"change-request/{number}")
-    assert told.filter(type="deployments.promoted").count() == 1
-    assert told.filter(type="deployments.verified").count() == 2
+    events = Event.objects.filter(stream=f"change-request/{number}")
+    assert events.filter(type="deployments.promoted").count() == 1
+    assert events.filter(type="deployments.verified").count() == 2
 
-    # The alias follows, and nobody calls that a finding.
+    # The alias is updated without creating a finding.
     wait_for(lambda: Event.objects.filter(type="models_registry.alias_set").count() == 2)
     assert pipeline.champion == 2
     wait_for(lambda: ModelVersion.objects.get(pk=second.pk).aliases == ["champion"])

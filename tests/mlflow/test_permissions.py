@@ -1,4 +1,4 @@
-"""A real MLflow server that asks who one is, with its files in a bucket: what an account is shown there."""
+"""Importing from a real MLflow server with authentication and an S3 artifact store."""
 
 import os
 import subprocess
@@ -34,7 +34,7 @@ authorization_function = mlflow.server.auth:authenticate_request_basic_auth
 
 @pytest.fixture(scope="module")
 def bucket():
-    """An S3 server on loopback with the bucket ``models``."""
+    """Start an S3 server on loopback with the bucket ``models``."""
     server = ThreadedMotoServer("127.0.0.1", 0, verbose=False)
     server.start()
     host, port = server.get_host_and_port()
@@ -52,13 +52,13 @@ def bucket():
 
 @pytest.fixture(scope="module")
 def guarded(bucket, tmp_path_factory):
-    """The server's address."""
+    """Start an MLflow server with authentication and return its URL."""
     if not PYTHON:
         pytest.skip("Needs a real MLflow server:  make test-mlflow")
     home = tmp_path_factory.mktemp("guarded")
     (home / "auth.ini").write_text(AUTH.format(*ADMIN, home=home))
     server = MlflowServer(Path(PYTHON), home, free_port(), generate_webhook_key())
-    more = {
+    extra_env = {
         **KEYS,
         "AWS_DEFAULT_REGION": "us-east-1",
         "MLFLOW_S3_ENDPOINT_URL": bucket.meta.endpoint_url,
@@ -75,7 +75,7 @@ def guarded(bucket, tmp_path_factory):
     with (home / "log").open("wb") as log:
         process = subprocess.Popen(
             command,
-            env=server.build_client_environment(os.environ) | more,
+            env=server.build_client_environment(os.environ) | extra_env,
             stdout=log,
             stderr=log,
             cwd=home,
@@ -100,13 +100,13 @@ def anna(guarded):
 
 @pytest.fixture
 def granted(anna):
-    """A function that makes an account with READ on the things named, and returns its secret."""
+    """Return a function that creates an account with READ on given resources and returns its secret."""
 
-    def grant(**things):
+    def grant(**resources):
         name = f"gatehouse-{uuid.uuid4().hex[:8]}"
         anna.call("POST", "users/create", username=name, password="a-long-password-2")
-        for kind, resource in things.items():
-            answer = anna.http.post(
+        for kind, resource in resources.items():
+            response = anna.http.post(
                 "/api/3.0/mlflow/users/permissions/grant",
                 json={
                     "username": name,
@@ -115,7 +115,7 @@ def granted(anna):
                     "permission": "READ",
                 },
             )
-            answer.raise_for_status()
+            response.raise_for_status()
         return f"{name}:a-long-password-2"
 
     return grant
@@ -123,7 +123,7 @@ def granted(anna):
 
 @pytest.fixture
 def trained(anna, bucket):
-    """A registered model whose run put its files into the bucket."""
+    """Register a model whose run stored its files in the bucket."""
     name = f"credit-{uuid.uuid4().hex[:8]}"
     anna.model(name)
     run_id = anna.run()
@@ -136,7 +136,7 @@ def trained(anna, bucket):
 
 @pytest.fixture
 def lab_of(db, guarded, settings, tmp_path):
-    """A function that reads one model of the server with a secret."""
+    """Return a function that creates a registry for one model, using the given secret."""
     settings.OUTGOING_ALLOWED_HOSTS = ["127.0.0.1"]
     settings.MLFLOW_CREDENTIALS_DIR = str(tmp_path)
 
@@ -147,48 +147,48 @@ def lab_of(db, guarded, settings, tmp_path):
     return make
 
 
-def test_a_model_from_s3_gets_a_digest_over_its_files(lab_of, trained, granted):
+def test_s3_model_gets_file_digest(lab_of, trained, granted):
     lab = lab_of(trained, granted(registered_model=trained, experiment="0"))
-    assert lab.sync().sentence == "Compared: 1 new versions."
+    assert lab.sync().sentence == "Sync complete: 1 new versions."
     version = lab.version(trained)
     assert version.digest_basis == DigestBasis.FILES
     assert [file["path"] for file in version.files] == ["MLmodel", "data/model.skops"]
     assert version.trained_by == "anna"
 
 
-def test_an_account_that_may_read_the_model_alone_takes_it_in(lab_of, trained, granted):
+def test_model_only_account_can_import_version(lab_of, trained, granted):
     lab = lab_of(trained, granted(registered_model=trained))
-    assert lab.sync().sentence == "Compared: 1 new versions."
+    assert lab.sync().sentence == "Sync complete: 1 new versions."
     version = lab.version(trained)
     assert version.digest_basis == DigestBasis.RECORD
-    assert "with 403: Permission denied" in version.digest_sentence
+    assert "HTTP 403: Permission denied" in version.digest_sentence
     assert "sklearn" in version.flavours
-    assert version.remarks[0].startswith("MLflow shows no run")
+    assert version.remarks[0].startswith(f"Run {version.run_id} was deleted in MLflow, or")
 
 
-def test_to_such_an_account_a_deleted_model_is_not_called_deleted(lab_of, trained, granted, anna):
+def test_model_only_account_does_not_report_deletion(lab_of, trained, granted, anna):
     lab = lab_of(trained, granted(registered_model=trained))
     lab.sync()
     anna.delete_model(trained)
     state = lab.sync()
     assert state.result == "succeeded"
-    assert f"is no longer shown {trained}" in state.sentence
+    assert f"can no longer see {trained}" in state.sentence
     assert lab.findings == []
 
 
-def test_a_wrong_password_ends_the_sync_in_mlflows_own_words(lab_of, trained):
+def test_wrong_password_fails_sync_with_mlflow_message(lab_of, trained):
     state = lab_of(trained, "nobody:wrong").sync()
     assert state.result == "refused"
-    assert "with 401: You are not authenticated." in state.sentence
+    assert "HTTP 401: You are not authenticated." in state.sentence
 
 
-def test_a_model_that_may_not_be_read_is_refused_as_one_that_does_not_exist(
-    trained, granted, guarded
-):
+def test_forbidden_and_missing_models_both_return_403(trained, granted, guarded):
     name, password = granted().split(":")
     with httpx.Client(base_url=guarded, auth=(name, password), trust_env=False) as http:
-        answers = {
-            http.get("/api/2.0/mlflow/registered-models/get", params={"name": each}).status_code
-            for each in (trained, "nothing")
+        statuses = {
+            http.get(
+                "/api/2.0/mlflow/registered-models/get", params={"name": model_name}
+            ).status_code
+            for model_name in (trained, "nothing")
         }
-    assert answers == {403}
+    assert statuses == {403}

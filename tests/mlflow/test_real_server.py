@@ -1,4 +1,4 @@
-"""A real MLflow server: a real model comes in, webhooks arrive over loopback, nothing is lost."""
+"""Import, aliases, deletions and webhooks against a real MLflow server."""
 
 import os
 import subprocess
@@ -21,7 +21,7 @@ from tests.models_registry.scenario import Lab
 from tests.support.mlflow_writer import Writer
 
 TRAIN = Path(__file__).with_name("train.py")
-MANY = 1000
+VERSION_COUNT = 1000
 WEBHOOKS = [
     ("REGISTERED_MODEL", "CREATED"),
     ("MODEL_VERSION", "CREATED"),
@@ -34,7 +34,7 @@ pytestmark = pytest.mark.slow
 
 @pytest.fixture(scope="session")
 def trained(real_mlflow):
-    """The name of a model that was really trained."""
+    """Train a real model and return its name."""
     name = "credit risk é"
     subprocess.run(
         [str(real_mlflow.python), str(TRAIN), name],
@@ -59,8 +59,8 @@ def anna(real_mlflow):
     writer.close()
 
 
-def test_a_real_model_comes_in_with_everything(lab, trained):
-    assert lab.sync().sentence == "Compared: 1 new versions."
+def test_real_model_is_imported_with_all_metadata(lab, trained):
+    assert lab.sync().sentence == "Sync complete: 1 new versions."
     version = lab.version(trained)
     assert version.digest_basis == DigestBasis.FILES
     assert version.artifact_version.digest.startswith("sha256:")
@@ -82,10 +82,10 @@ def test_a_real_model_comes_in_with_everything(lab, trained):
     (dataset,) = version.datasets
     assert (dataset["name"], dataset["strength"]) == ("loans", "weak")
     assert len(dataset["digest"]) == 8
-    assert lab.sync().sentence == "Compared: nothing new."
+    assert lab.sync().sentence == "Sync complete: nothing new."
 
 
-def test_the_alias_of_a_verified_deployment_is_set_there(lab, trained, anna):
+def test_alias_is_set_after_verified_deployment(lab, trained, anna):
     lab.sync()
     version = lab.version(trained).artifact_version
     release = create_release(
@@ -94,8 +94,8 @@ def test_the_alias_of_a_verified_deployment_is_set_there(lab, trained, anna):
     production = lab.project.environments.get(name="production")
     queue_alias_updates(production, release.pk, change_request=1)
     assert registry_sync.set_waiting_aliases(lab.registry.pk) == 1
-    shown = anna.call("GET", "registered-models/get", name=trained)["registered_model"]
-    assert shown["aliases"] == [{"alias": "champion", "version": "1"}]
+    model = anna.call("GET", "registered-models/get", name=trained)["registered_model"]
+    assert model["aliases"] == [{"alias": "champion", "version": "1"}]
     lab.sync()
     assert lab.findings == []
     anna.remove_alias(trained, "champion")
@@ -103,7 +103,7 @@ def test_the_alias_of_a_verified_deployment_is_set_there(lab, trained, anna):
     assert lab.findings == ["alias_removed"]
 
 
-def test_a_deletion_loses_nothing(lab, anna):
+def test_deleted_version_keeps_imported_data(lab, anna):
     name = f"credit-{uuid.uuid4().hex[:8]}"
     lab.change(name_pattern="credit-*")
     anna.model(name)
@@ -118,7 +118,7 @@ def test_a_deletion_loses_nothing(lab, anna):
     assert lab.findings == ["version_deleted"]
 
 
-def test_a_webhook_is_signed_by_mlflow_and_makes_the_version_visible(
+def test_signed_webhook_triggers_import(
     transactional_db, live_server, real_mlflow, settings, tmp_path
 ):
     settings.OUTGOING_ALLOWED_HOSTS = ["127.0.0.1", "localhost"]
@@ -127,20 +127,20 @@ def test_a_webhook_is_signed_by_mlflow_and_makes_the_version_visible(
     name = f"hooked-{uuid.uuid4().hex[:8]}"
     lab = Lab.make(real_mlflow.url, name_pattern=name, webhook_secret="credit.webhook")
     anna = Writer(real_mlflow.url)
-    address = reverse("mlflow-webhook", args=[lab.registry.webhook_key])
+    path = reverse("mlflow-webhook", args=[lab.registry.webhook_key])
     hook = anna.call(
         "POST",
         "webhooks",
         name=name,
-        url=f"{live_server.url}{address}",
+        url=f"{live_server.url}{path}",
         secret="portal-test-secret",
         events=[{"entity": entity, "action": action} for entity, action in WEBHOOKS],
     )["webhook"]["webhook_id"]
-    time.sleep(1.5)  # MLflow remembers its webhooks for a second
+    time.sleep(1.5)  # MLflow caches its webhooks for one second.
 
     anna.call("POST", f"webhooks/{hook}/test")
     assert wait_for(WebhookDelivery.objects.filter(registry=lab.registry))
-    assert not Hint.objects.exists()  # the test is taken and nothing follows
+    assert not Hint.objects.exists()  # The test delivery is accepted and ignored.
 
     anna.model(name)
     anna.version(name, run_id=anna.run())
@@ -148,7 +148,7 @@ def test_a_webhook_is_signed_by_mlflow_and_makes_the_version_visible(
     assert wait_for(hints)
     lab.look_at_hints()
     if not ModelVersion.objects.filter(model__name=name).exists():
-        assert wait_for(hints)  # the first was about the model, before it had a version
+        assert wait_for(hints)  # The first delivery was about the model, before it had a version.
         lab.look_at_hints()
     assert lab.version(name).trained_by == "anna"
 
@@ -160,9 +160,9 @@ def test_a_webhook_is_signed_by_mlflow_and_makes_the_version_visible(
     anna.close()
 
 
-def test_a_thousand_versions_come_in(lab, anna, real_mlflow, settings):
+def test_thousand_versions_are_imported(lab, anna, real_mlflow, settings):
     settings.MODEL_RUN_PATIENCE_SECONDS = 0
-    names = [f"many-{number:03d}" for number in range(MANY // 20)]
+    names = [f"many-{number:03d}" for number in range(VERSION_COUNT // 20)]
     for name in names:
         anna.model(name)
     with ThreadPoolExecutor(4) as pool:
@@ -173,10 +173,10 @@ def test_a_thousand_versions_come_in(lab, anna, real_mlflow, settings):
         by=factories.person("oskar"),
     )
     assert registry_sync.sync(registry.pk)
-    assert ModelVersion.objects.filter(model__name__startswith="many-").count() == MANY
-    assert lab.state.sentence == f"Compared: {MANY} new versions."
+    assert ModelVersion.objects.filter(model__name__startswith="many-").count() == VERSION_COUNT
+    assert lab.state.sentence == f"Sync complete: {VERSION_COUNT} new versions."
     assert registry_sync.sync(registry.pk)
-    assert lab.state.sentence == "Compared: nothing new."
+    assert lab.state.sentence == "Sync complete: nothing new."
 
 
 def wait_for(rows, seconds=15):

@@ -1,4 +1,4 @@
-"""Run by MLflow's own interpreter: a real, tiny model is trained, logged and registered."""
+"""Train, log and register a small real model. Runs in MLflow's interpreter."""
 
 import sys
 
@@ -30,7 +30,7 @@ def train(name):
         logged = mlflow.sklearn.log_model(
             model, name="model", signature=signature, registered_model_name=name
         )
-        mlflow.log_metric("auc", 0.91, step=3)  # after the version was registered
+        mlflow.log_metric("auc", 0.91, step=3)  # Logged after the version is registered.
     with mlflow.start_run(run_name="evaluation"):
         mlflow.log_metric("auc_holdout", 0.88, model_id=logged.model_id, dataset=data)
 

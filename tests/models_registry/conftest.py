@@ -6,7 +6,7 @@ from tests.support.mlflow_writer import Writer
 
 @pytest.fixture
 def standin(settings):
-    """A stand-in for MLflow that Gatehouse may call."""
+    """Start a fake MLflow server that Gatehouse is allowed to call."""
     settings.OUTGOING_ALLOWED_HOSTS = ["127.0.0.1"]
     server = StandIn()
     yield server
@@ -15,7 +15,7 @@ def standin(settings):
 
 @pytest.fixture
 def anna(standin):
-    """A data scientist at the stand-in."""
+    """Return a client that writes to the fake MLflow server as a data scientist."""
     writer = Writer(standin.url)
     yield writer
     writer.close()
@@ -23,14 +23,14 @@ def anna(standin):
 
 @pytest.fixture
 def secrets(settings, tmp_path):
-    """The directory in which the operator mounts secrets."""
+    """Return the directory for mounted MLflow secrets."""
     settings.MLFLOW_CREDENTIALS_DIR = str(tmp_path)
     return tmp_path
 
 
 @pytest.fixture
 def lab(kept_credit, standin):
-    """A staffed project with a registry at the stand-in."""
+    """Return a project with members and a registry that points to the fake server."""
     from tests.models_registry.scenario import Lab  # noqa: PLC0415 -- needs Django
 
     return Lab.make(standin.url, kept_credit)
@@ -38,7 +38,7 @@ def lab(kept_credit, standin):
 
 @pytest.fixture
 def tokens(settings, tmp_path):
-    """The directory in which the operator mounts what triggers need; tools on loopback may be called."""
+    """Return the directory for mounted trigger secrets, and allow requests to loopback."""
     settings.OUTGOING_ALLOWED_HOSTS = ["127.0.0.1"]
     settings.RETRAINING_SECRETS_DIR = str(tmp_path)
     settings.RETRAINING_SETTLE_SECONDS = 0
@@ -47,7 +47,7 @@ def tokens(settings, tmp_path):
 
 @pytest.fixture
 def make_bench(db, tokens):
-    """A function that gives a model of the project "credit" and a tool of that kind."""
+    """Return a function that creates a model in the project "credit" and a fake training tool."""
     from tests import factories  # noqa: PLC0415 -- needs Django
     from tests.models_registry.retraining_scenario import Bench  # noqa: PLC0415 -- needs Django
     from tests.models_registry.scenario import model_of  # noqa: PLC0415 -- needs Django
@@ -57,19 +57,19 @@ def make_bench(db, tokens):
         factories.member("tom", project)
         return model_of(project)
 
-    made = []
+    benches = []
 
     def make(kind="airflow", model=None):
         model = model or small_model()
-        made.append(Bench.make(model, kind, tokens))
-        return made[-1]
+        benches.append(Bench.make(model, kind, tokens))
+        return benches[-1]
 
     yield make
-    for bench in made:
+    for bench in benches:
         bench.tool.stop()
 
 
 @pytest.fixture
 def bench(make_bench):
-    """A model that Airflow trains."""
+    """Return a model with an Airflow retraining trigger."""
     return make_bench()

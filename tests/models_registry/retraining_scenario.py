@@ -1,4 +1,4 @@
-"""A model that can be trained again, and a tool that does it."""
+"""Test scenario with a model, a retraining trigger and a fake training tool."""
 
 from dataclasses import dataclass
 from datetime import timedelta
@@ -29,7 +29,7 @@ KINDS = {
 
 @dataclass
 class Bench:
-    """``tool`` is the stand-in, ``model`` what it trains."""
+    """A ``model``, the fake ``tool`` that trains it, and the trigger that connects them."""
 
     model: RegisteredModel
     tool: Any
@@ -48,8 +48,8 @@ class Bench:
     def change(self, **changes):
         fields = ("kind", "address", "ref", "secret", "parameters", "cooldown_seconds",
                   "timeout_seconds", "is_active")  # fmt: skip
-        now = {name: getattr(self.trigger, name) for name in fields}
-        spec = TriggerSpec(**{**now, **changes})
+        current = {name: getattr(self.trigger, name) for name in fields}
+        spec = TriggerSpec(**{**current, **changes})
         self.trigger = change_trigger(self.trigger, spec, by=factories.admin())
 
     def ask(self, by="tom", **more):
@@ -57,7 +57,7 @@ class Bench:
         return request_retraining(self.model, by=factories.person(by), **more)
 
     def work(self, request):
-        """Let a worker see to it now; return it as it is then."""
+        """Process the request as a worker would, and return it reloaded."""
         hurry()
         retraining_runs.process_retraining_request(request.pk)
         return fresh(request)
@@ -79,7 +79,7 @@ def spec_of(tool, kind, slug, **more):
 
 
 def hurry():
-    """Let the time of everything come, dead workers' leases included."""
+    """Make every request due now, which also expires the leases of dead workers."""
     RetrainingRequest.objects.update(try_at=timezone.now() - timedelta(seconds=1))
 
 
@@ -90,6 +90,6 @@ def fresh(request):
 
 
 def told(request):
-    """The sentences of the request's events, in order."""
+    """Return the descriptions of the request's audit events, in order."""
     events = Event.objects.filter(stream=request.audit_stream).order_by("pk")
     return [event.sentence for event in attach_descriptions(events)]

@@ -1,4 +1,4 @@
-"""A project whose models come from MLflow."""
+"""Test scenario with a project that imports models from MLflow."""
 
 from dataclasses import dataclass
 
@@ -34,7 +34,7 @@ run_id: 0123
 
 @dataclass
 class Lab:
-    """The project and its registry."""
+    """A project and its model registry."""
 
     project: Project
     registry: Registry
@@ -52,39 +52,39 @@ class Lab:
         return cls(project, registry)
 
     def sync(self, **options):
-        """Read the registry, and the files of what is new."""
+        """Sync the registry and read the files of new versions."""
         assert registry_sync.sync(self.registry.pk, **options)
         registry_sync.read_waiting_files(self.registry.pk)
         return self.state
 
     def hurry(self):
-        """Let what waits for its time have it now."""
+        """Make pending imports and alias updates due now."""
         ModelVersion.objects.update(intake_due_at=timezone.now())
         AliasOrder.objects.update(try_at=timezone.now())
 
     def change(self, **changes):
-        """Change the registry, as the project's administrator."""
+        """Update the registry as the project administrator."""
         fields = ("tracking_url", "name_pattern", "credentials", "webhook_secret", "is_active")
-        now = {name: getattr(self.registry, name) for name in fields}
-        spec = RegistrySpec(**{**now, **changes})
+        current = {name: getattr(self.registry, name) for name in fields}
+        spec = RegistrySpec(**{**current, **changes})
         self.registry = change_registry(self.registry, spec, by=factories.person("oskar"))
 
     def hint(self, name):
-        """Look at one model, as after a webhook."""
+        """Sync one model, as after a webhook."""
         Hint.objects.create(registry=self.registry, model_name=name)
         self.look_at_hints()
 
     def look_at_hints(self):
-        """What a worker does when it is nudged."""
+        """Process pending webhook hints as a worker would."""
         assert registry_sync.process_hints(self.registry.pk)
         registry_sync.read_waiting_files(self.registry.pk)
 
     def end_lease(self):
-        """Let time pass until a dead worker's lease runs out."""
+        """Expire the sync lease of a dead worker."""
         Sync.objects.update(lease_until=timezone.now())
 
     def fresh(self):
-        """Read the registry over new connections."""
+        """Sync the registry over new connections."""
         from models_registry.clients import transport  # noqa: PLC0415 -- loads MLflow's client
 
         transport.request_utils._get_request_session(**transport._NO_RETRY_OPTIONS).close()
@@ -112,14 +112,14 @@ class Lab:
         return [finding.kind for finding in Finding.objects.order_by("pk")]
 
     def events(self, *types):
-        found = Event.objects.filter(type__startswith="models_registry.").order_by("pk")
+        events = Event.objects.filter(type__startswith="models_registry.").order_by("pk")
         return list(
-            (found.filter(type__in=types) if types else found).values_list("type", flat=True)
+            (events.filter(type__in=types) if types else events).values_list("type", flat=True)
         )
 
 
 def model_of(project, name="credit-risk", **facts):
-    """A model as it was taken in, without any MLflow."""
+    """Create an imported model without an MLflow server."""
     registry = Registry.objects.filter(project=project).first() or create_registry(
         project,
         "main",
@@ -133,7 +133,7 @@ def model_of(project, name="credit-risk", **facts):
 
 
 def trained(writer, name="credit-risk", *, files=True, **run):
-    """Train a model, put its files where MLflow hands them out, and register a version."""
+    """Create a run, upload its model files to MLflow and register a version."""
     run_id = writer.run(**run)
     source = f"mlflow-artifacts:/0/{run_id}/artifacts/model"
     if files:

@@ -1,4 +1,4 @@
-"""An erased person's name in MLflow is gone, and the person still signs for no model of theirs."""
+"""Erasure removes a user's MLflow name but keeps the user as an author of their models."""
 
 import json
 
@@ -20,39 +20,39 @@ from tests.support.erasure_events import say_pruned
 pytestmark = pytest.mark.django_db
 
 
-def rows_that_say(word):
-    found = []
+def tables_containing(word):
+    tables = []
     with connection.cursor() as cursor:
         for table in (
             "models_registry_modelversion",
             "catalog_artifactversion",
             "catalog_identity",
         ):
-            cursor.execute(f"SELECT row_to_json(t)::text FROM {table} t")  # noqa: S608 -- the names above
-            found += [table for (row,) in cursor.fetchall() if f'"{word}"' in row.lower()]
-    return found
+            cursor.execute(f"SELECT row_to_json(t)::text FROM {table} t")  # noqa: S608 -- the table names are constants
+            tables += [table for (row,) in cursor.fetchall() if f'"{word}"' in row.lower()]
+    return tables
 
 
-def test_who_trained_and_registered_a_model_is_erased_and_stays_its_author(lab, anna):
+def test_erased_trainer_is_pseudonymized_and_remains_author(lab, anna):
     tom = factories.person("tom")
     add_identity(tom, kind="mlflow", value="anna", by=factories.admin())
     anna.model("credit-risk")
     trained(anna, user="anna", tags={"mlflow.user": "anna", "team": "risk"})
     lab.sync()
-    assert rows_that_say("anna")
-    told = Event.objects.get(type="models_registry.version_taken_in").pk
-    assert get_disclosed_values([told])[told]["trained_by"] == "anna"
+    assert tables_containing("anna")
+    event_id = Event.objects.get(type="models_registry.version_taken_in").pk
+    assert get_disclosed_values([event_id])[event_id]["trained_by"] == "anna"
     before = ModelVersion.objects.get()
 
     with transaction.atomic():
-        say_pruned()  # or no disclosure goes
+        say_pruned()  # Disclosures cannot be deleted without this event.
         erased = erasure.erase(tom)
         of_the_catalog.erase(User.objects.get(pk=tom.pk))
 
     assert erased.counts["models"] == 1
-    assert [each.field for each in erased.taken] == ["trained_by"]
-    assert rows_that_say("anna") == []
-    assert "trained_by" not in get_disclosed_values([told])[told]
+    assert [value.field for value in erased.taken] == ["trained_by"]
+    assert tables_containing("anna") == []
+    assert "trained_by" not in get_disclosed_values([event_id])[event_id]
     version = ModelVersion.objects.get()
     assert version.trained_by == tom.pseudonym
     assert version.run_tags["team"] == "risk"

@@ -1,4 +1,4 @@
-"""Pages and API of models and registries: what is shown, to whom, and at what cost."""
+"""Model and registry pages and API endpoints: content, permissions and query counts."""
 
 import re
 
@@ -18,7 +18,7 @@ from tests.support.api_clients import client_of
 
 @pytest.fixture
 def risk(lab, anna):
-    """A model with two versions, and a finding."""
+    """Import a model with two versions and one finding."""
     anna.model("credit-risk")
     trained(
         anna,
@@ -35,7 +35,7 @@ def risk(lab, anna):
 
 
 @pytest.fixture
-def as_(client):
+def client_for(client):
     def signed_in(username):
         client.force_login(factories.person(username))
         return client
@@ -43,7 +43,7 @@ def as_(client):
     return signed_in
 
 
-def pages(lab):
+def page_urls(lab):
     return {
         "models": reverse("models_registry:models", args=[lab.project.slug]),
         "model": reverse("models_registry:model", args=[lab.model("credit-risk").pk]),
@@ -53,52 +53,54 @@ def pages(lab):
     }
 
 
-def test_every_page_is_shown_to_a_member_and_hidden_from_an_outsider(risk, as_):
-    shown = {name: as_("vera").get(page).status_code for name, page in pages(risk).items()}
-    assert shown == {"models": 200, "model": 200, "version": 200, "registry": 200, "live": 286}
-    hidden = {as_("olga").get(page).status_code for page in pages(risk).values()}
+def test_pages_are_visible_to_members_only(risk, client_for):
+    visible = {
+        name: client_for("vera").get(page).status_code for name, page in page_urls(risk).items()
+    }
+    assert visible == {"models": 200, "model": 200, "version": 200, "registry": 200, "live": 286}
+    hidden = {client_for("olga").get(page).status_code for page in page_urls(risk).values()}
     assert hidden == {404}
 
 
-def test_the_version_shows_its_snapshot_in_words(risk, as_):
-    shown = as_("vera").get(pages(risk)["version"]).content.decode()
-    for words in ("4f1c4f1c", "NaN", "0.9", "a label only", "anna", "MLmodel", "sklearn", "yes"):
-        assert words in shown
+def test_version_page_shows_imported_metadata(risk, client_for):
+    visible = client_for("vera").get(page_urls(risk)["version"]).content.decode()
+    for text in ("4f1c4f1c", "NaN", "0.9", "label only", "anna", "MLmodel", "sklearn", "yes"):
+        assert text in visible
 
 
-def test_the_registry_says_how_far_it_is_and_what_changed(risk, as_):
-    shown = as_("vera").get(pages(risk)["registry"]).content.decode()
-    assert "Up to date" in shown
-    assert "The alias champion of credit-risk was set to version 2 in MLflow" in shown
-    assert "Read it now" not in shown
-    assert "Read it now" in as_("oskar").get(pages(risk)["registry"]).content.decode()
+def test_registry_page_shows_sync_status_and_findings(risk, client_for):
+    visible = client_for("vera").get(page_urls(risk)["registry"]).content.decode()
+    assert "Up to date" in visible
+    assert "Alias champion of credit-risk was set to version 2 in MLflow" in visible
+    assert "Sync now" not in visible
+    assert "Sync now" in client_for("oskar").get(page_urls(risk)["registry"]).content.decode()
 
 
 @pytest.mark.slow
-def test_no_page_asks_more_often_when_there_is_more(risk, anna, as_):
-    client = as_("oskar")
+def test_query_count_does_not_grow_with_models(risk, anna, client_for):
+    client = client_for("oskar")
 
-    def costs():
-        found = {}
-        for name, page in pages(risk).items():
+    def count_queries():
+        counts = {}
+        for name, page in page_urls(risk).items():
             client.get(page)
-            with CaptureQueriesContext(connection) as seen:
+            with CaptureQueriesContext(connection) as queries:
                 client.get(page)
-            found[name] = len(seen)
-        return found
+            counts[name] = len(queries)
+        return counts
 
-    few = costs()
+    baseline = count_queries()
     for number in range(4):
         anna.model(f"fraud-{number}")
         trained(anna, f"fraud-{number}")
         trained(anna)
         anna.alias("credit-risk", f"shadow-{number}", 1)
     risk.sync()
-    assert costs() == few
+    assert count_queries() == baseline
 
 
 @pytest.mark.parametrize("username", ["vera", "tom", "priya"])
-def test_who_may_not_manage_the_project_changes_nothing_on_these_pages(risk, as_, username):
+def test_posts_require_manage_project(risk, client_for, username):
     finding = Finding.objects.get()
     posts = [
         ("new-registry", ["credit"], {"name": "x", "tracking_url": "https://x.example"}),
@@ -108,14 +110,14 @@ def test_who_may_not_manage_the_project_changes_nothing_on_these_pages(risk, as_
     ]
     before = risk.events()
     for name, args, fields in posts:
-        answer = as_(username).post(reverse(f"models_registry:{name}", args=args), fields)
-        assert (name, answer.status_code) == (name, 403)
+        response = client_for(username).post(reverse(f"models_registry:{name}", args=args), fields)
+        assert (name, response.status_code) == (name, 403)
     assert risk.events() == before
     assert Finding.objects.get().state == "open"
 
 
-def test_the_administrator_adds_changes_reads_and_settles(risk, as_, standin):
-    oskar = as_("oskar")
+def test_project_admin_can_manage_registries_and_resolve_findings(risk, client_for, standin):
+    oskar = client_for("oskar")
     fields = {"name": "second", "tracking_url": standin.url, "name_pattern": "a*,b*"}
     added = oskar.post(reverse("models_registry:new-registry", args=["credit"]), fields)
     assert added.status_code == 302
@@ -123,49 +125,51 @@ def test_the_administrator_adds_changes_reads_and_settles(risk, as_, standin):
     changed = {**fields, "name_pattern": "c*", "is_active": "on"}
     oskar.post(reverse("models_registry:edit-registry", args=[pk]), changed)
     oskar.post(reverse("models_registry:sync-now", args=[pk]))
-    settle = reverse("models_registry:settle-finding", args=[Finding.objects.get().pk])
-    assert oskar.post(settle, {"comment": "agreed with anna"}).status_code == 302
+    resolve_url = reverse("models_registry:settle-finding", args=[Finding.objects.get().pk])
+    assert oskar.post(resolve_url, {"comment": "agreed with anna"}).status_code == 302
     assert risk.events()[-4:] == [
         "models_registry.registry_created",
         "models_registry.registry_changed",
         "models_registry.sync_requested",
         "models_registry.finding_settled",
     ]
-    again = oskar.post(settle, {"comment": "again"})
+    again = oskar.post(resolve_url, {"comment": "again"})
     assert again.status_code == 409
-    assert "Somebody settled this finding before" in again.content.decode()
+    assert "This finding is already resolved" in again.content.decode()
 
 
-def test_a_refused_comment_is_said_in_the_dialog_of_its_finding_only(risk, as_, anna):
+def test_comment_error_appears_only_in_its_findings_dialog(risk, client_for, anna):
     anna.alias("credit-risk", "shadow", 1)
     risk.sync()
     newest, first = Finding.objects.order_by("-pk")
-    settle = reverse("models_registry:settle-finding", args=[first.pk])
-    answer = as_("oskar").post(settle, {"comment": ""})
-    assert answer.status_code == 422
-    page = answer.content.decode()
+    resolve_url = reverse("models_registry:settle-finding", args=[first.pk])
+    response = client_for("oskar").post(resolve_url, {"comment": ""})
+    assert response.status_code == 422
+    page = response.content.decode()
     assert page.count("data-focus") == 1
     dialogs = re.findall(r"<dialog.*?</dialog>", page, re.DOTALL)
-    [shown] = [each for each in dialogs if "data-focus" in each]
-    assert f'id="settle-{first.pk}"' in shown
+    [visible] = [dialog for dialog in dialogs if "data-focus" in dialog]
+    assert f'id="settle-{first.pk}"' in visible
     for finding in (newest, first):
         assert page.count(f'id="id_finding_{finding.pk}_comment"') == 1
 
 
-def test_a_form_that_is_refused_says_why_at_its_field(lab, as_):
+def test_registry_form_shows_url_error(lab, client_for):
     fields = {"name": "x", "tracking_url": "http://169.254.169.254", "name_pattern": "*"}
-    answer = as_("oskar").post(reverse("models_registry:new-registry", args=["credit"]), fields)
-    assert answer.status_code == 422
-    assert "OUTGOING_ALLOWED_HOSTS" in answer.content.decode()
+    response = client_for("oskar").post(
+        reverse("models_registry:new-registry", args=["credit"]), fields
+    )
+    assert response.status_code == 422
+    assert "OUTGOING_ALLOWED_HOSTS" in response.content.decode()
 
 
-def test_the_api_gives_everything_of_a_version(risk):
+def test_api_returns_models_versions_findings_and_registries(risk):
     vera = client_of(factories.person("vera"))
     (model,) = vera.get("/api/v1/projects/credit/models/").json()["results"]
     assert model["aliases"] == {"champion": 2}
     assert (model["newest_version"], model["open_findings"]) == (2, 1)
     versions = vera.get(f"/api/v1/models/{model['id']}/versions/").json()["results"]
-    assert [each["version"] for each in versions] == [2, 1]
+    assert [version["version"] for version in versions] == [2, 1]
     version = vera.get(f"/api/v1/model-versions/{versions[1]['id']}/").json()
     assert version["metrics"][0]["value"] == 0.9
     assert version["metrics"][1]["said"] == "NaN"
@@ -178,9 +182,9 @@ def test_the_api_gives_everything_of_a_version(risk):
     assert registry["webhook_url"].endswith(f"/{risk.registry.webhook_key}/")
 
 
-def test_an_outsider_finds_nothing_by_the_api(risk):
+def test_api_returns_404_for_non_member(risk):
     olga = client_of(factories.person("olga"))
-    for address in (
+    for path in (
         "projects/credit/models/",
         f"models/{risk.model('credit-risk').pk}/",
         f"models/{risk.model('credit-risk').pk}/versions/",
@@ -189,25 +193,25 @@ def test_an_outsider_finds_nothing_by_the_api(risk):
         "projects/credit/model-registries/",
         f"model-registries/{risk.registry.pk}/",
     ):
-        assert olga.get(f"/api/v1/{address}").status_code == 404
+        assert olga.get(f"/api/v1/{path}").status_code == 404
 
 
-def test_the_command_reads_the_registries_and_says_how_it_went(lab, anna, capsys, standin):
+def test_sync_command_reports_progress_and_failure(lab, anna, capsys, standin):
     anna.model("credit-risk")
     trained(anna)
     call_command("sync_models", "credit")
-    told = capsys.readouterr().out
-    assert "credit/main: Reading the registered models.\n" in told
-    assert "credit/main: Taking in new versions: 0 of 1.\n" in told
-    assert "credit/main: Compared: 1 new versions. 1 models, 1 versions." in told
-    assert "credit/main: files of 1 of 1 versions." in told
-    standin.faults.append(lambda call, asked: "close")
+    output = capsys.readouterr().out
+    assert "credit/main: Fetching models.\n" in output
+    assert "credit/main: Importing new versions: 0 of 1.\n" in output
+    assert "credit/main: Sync complete: 1 new versions. 1 models, 1 versions." in output
+    assert "credit/main: read files for 1 of 1 versions." in output
+    standin.faults.append(lambda call, params: "close")
     with pytest.raises(SystemExit):
         call_command("sync_models")
-    assert "did not answer" in capsys.readouterr().out
+    assert "Cannot reach MLflow" in capsys.readouterr().out
 
 
-def test_a_registry_that_is_switched_off_is_not_read(lab, standin):
+def test_disabled_registry_is_not_synced(lab, standin):
     lab.change(is_active=False)
     assert not registry_sync.sync(lab.registry.pk)
     assert standin.calls == []

@@ -1,4 +1,4 @@
-"""A report whose kind nobody said: found out, or refused with what to do."""
+"""Detecting the kind of an uploaded report, with instructions when detection fails."""
 
 import io
 
@@ -40,37 +40,39 @@ REPORTS = {
 
 
 @pytest.mark.parametrize("kind", REPORTS)
-def test_a_report_looks_like_its_kind_and_like_no_other(kind):
-    look = preview_report(io.BytesIO(REPORTS[kind]), limit=LIMIT)
-    assert [each.kind for each in get_uploadable_kinds() if each.looks_like(look)] == [kind]
+def test_report_matches_only_its_own_kind(kind):
+    preview = preview_report(io.BytesIO(REPORTS[kind]), limit=LIMIT)
+    assert [parser.kind for parser in get_uploadable_kinds() if parser.looks_like(preview)] == [
+        kind
+    ]
 
 
-def test_every_kind_is_recognised():
+def test_every_kind_has_a_detection_sample():
     assert REPORTS.keys() == {kind.kind for kind in get_uploadable_kinds()}
 
 
-def test_the_report_is_read_from_its_beginning_afterwards():
+def test_detection_rewinds_the_stream():
     stream = io.BytesIO(REPORTS["sarif"])
     assert detect_report_kind(stream, limit=LIMIT).kind == "sarif"
     assert stream.tell() == 0
 
 
 @pytest.mark.parametrize(
-    ("raw", "words"),
+    ("raw", "message"),
     [
-        (b'{"auc": 0.8}', "kind metrics, your own numbers"),
-        (b"hello", "Say which it is"),
-        (b"PK\x03\x04\x14", "This is a ZIP archive. Unpack it"),
+        (b'{"auc": 0.8}', "specify the kind metrics"),
+        (b"hello", "Cannot detect the kind"),
+        (b"PK\x03\x04\x14", "The file is a ZIP archive. Extract it"),
         (b'[{"filePath": "a.js", "messages": []}]', "formatter-sarif"),
-        (b'{"a": 1} and more', "not JSON: Extra data (line 1, column 10)"),
-        (b'<!DOCTYPE pmd SYSTEM "x"><pmd/>', "its SARIF output"),
+        (b'{"a": 1} and more', "not valid JSON: Extra data (line 1, column 10)"),
+        (b'<!DOCTYPE pmd SYSTEM "x"><pmd/>', "the tool's SARIF output"),
         (
             b'{"version": "1", "runs": [], "success": true, "run_results": {}}',
             "great_expectations or sarif",
         ),
     ],
 )
-def test_what_looks_like_none_or_like_two_is_refused_with_what_to_do(raw, words):
-    with pytest.raises(EvidenceRejected) as refused:
+def test_unknown_or_ambiguous_report_is_rejected_with_instructions(raw, message):
+    with pytest.raises(EvidenceRejected) as error:
         detect_report_kind(io.BytesIO(raw), limit=LIMIT)
-    assert words in refused.value.message
+    assert message in error.value.message

@@ -1,4 +1,4 @@
-"""The examples of docs/reference/evidence-formats.md are evidence."""
+"""The examples in docs/reference/evidence-formats.md are valid evidence."""
 
 import io
 import re
@@ -16,7 +16,7 @@ PAGE = (Path(__file__).parents[2] / "docs/reference/evidence-formats.md").read_t
 
 
 def example(kind):
-    """The first example in the section about a kind of evidence."""
+    """Return the first example in the section for an evidence kind."""
     section = PAGE.split(f"\n## `{kind}`: ")[1].split("\n## ")[0]
     return io.BytesIO(re.search(r"```(?:xml|json|yaml)\n(.*?)```", section, re.DOTALL)[1].encode())
 
@@ -33,12 +33,12 @@ def test_the_metrics_example_is_read():
     assert parsed.facts["calibration"]["brier"] == 0.09
 
 
-def test_the_lock_of_the_example_names_one_data_set():
+def test_the_dvc_example_has_one_dataset():
     parsed = DvcParser().parse(example("dvc"), limit=10**6)
-    assert [each["name"] for each in parsed.facts["datasets"]] == ["data/loans.parquet"]
+    assert [dataset["name"] for dataset in parsed.facts["datasets"]] == ["data/loans.parquet"]
     assert parsed.facts["weakest"] == "strong"
 
 
-def test_the_data_sets_of_the_example_are_read():
+def test_the_datasets_example_is_read():
     parsed = DatasetsParser().parse(example("datasets"), limit=10**6)
-    assert [each["algorithm"] for each in parsed.facts["datasets"]] == ["delta", "sha256"]
+    assert [dataset["algorithm"] for dataset in parsed.facts["datasets"]] == ["delta", "sha256"]

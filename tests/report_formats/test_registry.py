@@ -1,4 +1,4 @@
-"""A kind of evidence finds its parser by a name in the settings."""
+"""The parser registry loads each evidence kind's parser from a dotted path."""
 
 import pytest
 
@@ -12,38 +12,38 @@ PATHS = {
 }
 
 
-def test_a_parser_is_loaded_by_its_path_once():
+def test_parser_is_loaded_once():
     registry = ParserRegistry(PATHS)
     parser = registry.get("junit")
     assert isinstance(parser, JUnitParser)
     assert registry.get("junit") is parser
 
 
-def test_every_parser_is_of_its_kind_and_has_a_version():
+def test_every_parser_has_its_kind_and_a_version():
     registry = ParserRegistry(PATHS)
     assert registry.kinds == ("junit", "metrics", "sarif")
     assert [parser.kind for parser in registry.load_all()] == ["junit", "metrics", "sarif"]
     assert all(parser.version for parser in registry.load_all())
 
 
-def test_an_unknown_kind_is_refused_and_names_the_known_ones():
-    with pytest.raises(EvidenceRejected) as refused:
+def test_unknown_kind_error_lists_known_kinds():
+    with pytest.raises(EvidenceRejected) as error:
         ParserRegistry(PATHS).get("cyclonedx")
-    assert refused.value.message == (
-        "There is no evidence of kind 'cyclonedx'. Known kinds: junit, metrics, sarif."
+    assert error.value.message == (
+        "Unknown evidence kind 'cyclonedx'. Known kinds: junit, metrics, sarif."
     )
-    assert list(refused.value.fields) == ["kind"]
+    assert list(error.value.fields) == ["kind"]
 
 
 @pytest.mark.parametrize(
     "path",
     ["nothing", "", "releases.nowhere.Parser", "report_formats.kinds.junit.Nothing", "json.dumps"],
 )
-def test_a_wrong_path_is_the_operators_mistake(path):
-    with pytest.raises(ParserLoadError, match="cannot be loaded"):
+def test_invalid_path_raises_load_error(path):
+    with pytest.raises(ParserLoadError, match="Cannot load the parser"):
         ParserRegistry({"junit": path}).get("junit")
 
 
-def test_a_parser_of_another_kind_is_refused():
+def test_parser_for_another_kind_is_rejected():
     with pytest.raises(ParserLoadError, match="kind metrics, not junit"):
         ParserRegistry({"junit": PATHS["metrics"]}).load_all()

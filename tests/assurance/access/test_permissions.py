@@ -1,4 +1,4 @@
-"""Who may do what, how they got it, and which combinations are odd."""
+"""Project access grants, their sources, and separation of duties conflicts."""
 
 import pytest
 
@@ -20,69 +20,71 @@ def world(transactional_db, kept_world):
     return kept_world
 
 
-def rights_of(world, username):
+def get_grants(world, username):
     return [r for r in get_project_access(world.project).rights if r.account.username == username]
 
 
-def odd(world, username):
-    found = get_project_access(world.project).combinations
-    return {each.name: each for each in found if each.account.username == username}
+def get_conflicts(world, username):
+    conflicts = get_project_access(world.project).combinations
+    return {
+        conflict.name: conflict for conflict in conflicts if conflict.account.username == username
+    }
 
 
-def test_a_role_of_ones_own_is_a_right_in_every_environment(world):
-    [right] = rights_of(world, "tom")
-    assert (right.way, right.role, right.environments) == (
+def test_direct_role_applies_to_every_environment(world):
+    [grant] = get_grants(world, "tom")
+    assert (grant.way, grant.role, grant.environments) == (
         GrantSource.DIRECT,
         "developer",
         ("staging", "production"),
     )
-    assert right.counts_for == ("Engineering in staging", "Engineering in production")
-    assert right.how == "given by Admin"
-    assert "signs" in right.permission_labels
+    assert grant.counts_for == ("Engineering in staging", "Engineering in production")
+    assert grant.how == "granted by Admin"
+    assert "approve" in grant.permission_labels
 
 
-def test_a_role_for_one_environment_counts_there_only(world):
+def test_environment_role_applies_only_to_that_environment(world):
     factories.member("lena", world.project, "security", environments=[world.staging])
-    [right] = rights_of(world, "lena")
-    assert right.environments == ("staging",)
-    assert right.counts_for == ("Security in staging",)
+    [grant] = get_grants(world, "lena")
+    assert grant.environments == ("staging",)
+    assert grant.counts_for == ("Security in staging",)
 
 
-def test_a_teams_role_is_a_right_of_each_member(world):
+def test_team_role_is_granted_to_each_member(world):
     admin = factories.admin()
     team = create_team(slug="night-shift", name="Night shift", by=admin)
     add_team_member(team, factories.person("nils"), by=admin)
     role = Role.objects.get(slug="operator")
     grant_membership(world.project, role=role, team=team, by=admin)
-    [right] = rights_of(world, "nils")
-    assert (right.way, right.team) == (GrantSource.TEAM, team)
-    assert right.how == "through the team Night shift"
+    [grant] = get_grants(world, "nils")
+    assert (grant.way, grant.team) == (GrantSource.TEAM, team)
+    assert grant.how == "through team Night shift"
 
 
-def test_portal_permissions_and_superusers_reach_into_every_project(world):
+def test_global_permissions_and_superusers_apply_to_every_project(world):
     set_global_permissions(world.rashid, permissions=["edit_policies"], by=factories.admin())
-    ways = {right.way for right in rights_of(world, "rashid")}
-    assert ways == {GrantSource.DIRECT, GrantSource.PORTAL}
-    [standing] = [
-        right for right in rights_of(world, "admin") if right.way == GrantSource.SUPERUSER
+    sources = {grant.way for grant in get_grants(world, "rashid")}
+    assert sources == {GrantSource.DIRECT, GrantSource.PORTAL}
+    [superuser_grant] = [
+        grant for grant in get_grants(world, "admin") if grant.way == GrantSource.SUPERUSER
     ]
-    assert "signs" not in standing.permission_labels
-    assert "administers" in standing.permission_labels
+    assert "approve" not in superuser_grant.permission_labels
+    assert "manage project" in superuser_grant.permission_labels
 
 
-def test_whoever_is_deactivated_holds_nothing(world):
+def test_deactivated_user_has_no_grants(world):
     deactivate_user(world.tom, by=factories.admin())
-    assert rights_of(world, "tom") == []
+    assert get_grants(world, "tom") == []
 
 
-def test_when_a_right_was_last_used_is_known_from_the_log(world):
-    assert rights_of(world, "tom")[0].last_used is None
+def test_last_used_time_comes_from_audit_log(world):
+    assert get_grants(world, "tom")[0].last_used is None
     change = world.signed(world.request(), "tom")
-    assert rights_of(world, "tom")[0].last_used >= change.requested_at
-    assert rights_of(world, "ines")[0].last_used is None
+    assert get_grants(world, "tom")[0].last_used >= change.requested_at
+    assert get_grants(world, "ines")[0].last_used is None
 
 
-def test_a_machine_holds_no_signature_whatever_its_role_says(world):
+def test_service_account_cannot_approve_despite_its_role(world):
     role = create_role(
         slug="robot",
         title="Robot",
@@ -91,59 +93,59 @@ def test_a_machine_holds_no_signature_whatever_its_role_says(world):
     )
     account = factories.service_account(world.project, role="")
     grant_membership(world.project, role=role, user=account.user, by=factories.admin())
-    [right] = rights_of(world, "payments-ci")
-    assert "signs" not in right.permission_labels
-    assert "machine-with-signing-role" in odd(world, "payments-ci")
+    [grant] = get_grants(world, "payments-ci")
+    assert "approve" not in grant.permission_labels
+    assert "machine-with-signing-role" in get_conflicts(world, "payments-ci")
 
 
-# ── combinations ─────────────────────────────────────────────────────────────────────────────────
+# Separation of duties conflicts
 
 
-def test_the_usual_cast_is_not_odd(world):
-    assert odd(world, "tom") == {}
-    assert odd(world, "oskar") == {}
-    assert odd(world, "audrey") == {}
+def test_standard_roles_have_no_conflicts(world):
+    assert get_conflicts(world, "tom") == {}
+    assert get_conflicts(world, "oskar") == {}
+    assert get_conflicts(world, "audrey") == {}
 
 
-def test_who_counts_for_every_rule_and_asks_is_odd(world):
+def test_requester_eligible_for_every_rule_is_a_conflict(world):
     factories.member("tom", world.project, "security")
-    found = odd(world, "tom")
-    assert set(found) == {"asks-and-signs-all", "several-rules"}
-    assert found["asks-and-signs-all"].environment == ""  # in all of them
-    assert len(found["several-rules"].keys) == 2
+    conflicts = get_conflicts(world, "tom")
+    assert set(conflicts) == {"asks-and-signs-all", "several-rules"}
+    assert conflicts["asks-and-signs-all"].environment == ""  # Applies to all environments.
+    assert len(conflicts["several-rules"].keys) == 2
 
 
-def test_it_is_said_where_when_it_is_not_so_everywhere(world):
+def test_conflict_names_environment_when_limited_to_one(world):
     factories.member("tom", world.project, "security", environments=[world.production])
-    assert odd(world, "tom")["several-rules"].environment == "production"
+    assert get_conflicts(world, "tom")["several-rules"].environment == "production"
 
 
-def test_who_chooses_the_policy_and_signs_is_odd(world):
-    assert "chooses-policy-and-signs" in odd(world, "rashid")
-    assert "chooses-policy-and-signs" in odd(world, "priya")
+def test_activating_policies_and_approving_is_a_conflict(world):
+    assert "chooses-policy-and-signs" in get_conflicts(world, "rashid")
+    assert "chooses-policy-and-signs" in get_conflicts(world, "priya")
 
 
-def test_who_writes_policies_and_puts_them_in_force_is_odd(world):
-    assert "writes-and-chooses-policy" not in odd(world, "rashid")
+def test_editing_and_activating_policies_is_a_conflict(world):
+    assert "writes-and-chooses-policy" not in get_conflicts(world, "rashid")
     set_global_permissions(world.rashid, permissions=["edit_policies"], by=factories.admin())
-    assert "writes-and-chooses-policy" in odd(world, "rashid")
+    assert "writes-and-chooses-policy" in get_conflicts(world, "rashid")
 
 
-def test_who_gives_roles_and_signs_is_odd(world):
+def test_assigning_roles_and_approving_is_a_conflict(world):
     factories.member("oskar", world.project, "developer")
-    assert "administers-and-signs" in odd(world, "oskar")
+    assert "administers-and-signs" in get_conflicts(world, "oskar")
 
 
-def test_a_superuser_with_a_signing_role_is_odd(world):
+def test_superuser_with_approver_role_is_a_conflict(world):
     role = Role.objects.get(slug="developer")
     grant_membership(world.project, role=role, user=factories.admin(), by=factories.admin())
-    assert "administers-and-signs" in odd(world, "admin")
+    assert "administers-and-signs" in get_conflicts(world, "admin")
 
 
-# ── taking it away ───────────────────────────────────────────────────────────────────────────────
+# Export
 
 
-def test_the_table_holds_no_formula(world):
+def test_csv_export_escapes_formulas(world):
     world.tom.__class__.objects.filter(username="tom").update(full_name='=HYPERLINK("http://x")')
     rows = build_access_csv(get_project_access(world.project)).decode().splitlines()
     assert rows[0] == ",".join(HEADER)
@@ -151,7 +153,7 @@ def test_the_table_holds_no_formula(world):
     assert "\"'=HYPERLINK" in row
 
 
-def test_however_many_members_the_queries_are_the_same(world, django_assert_num_queries):
+def test_query_count_does_not_grow_with_members(world, django_assert_num_queries):
     get_project_access(world.project)
     for name in ("nils", "nora"):
         factories.member(name, world.project, "developer")

@@ -1,4 +1,4 @@
-"""Access reviews: who opens, decides and signs them; what revoking does; what is refused."""
+"""Starting, deciding and signing access reviews, and revoking access."""
 
 import json
 from datetime import timedelta
@@ -52,80 +52,82 @@ def review(project, oskar, admin):
     return open_access_review(project, owner=oskar, by=admin)
 
 
-def key_of(review, username):
-    rights = get_review_progress(review).access.rights
-    return next(right.key for right in rights if right.account.username == username)
+def grant_key(review, username):
+    grants = get_review_progress(review).access.rights
+    return next(grant.key for grant in grants if grant.account.username == username)
 
 
-def keep_all(review, by, *, but=()):
-    rights = get_review_progress(review).access.rights
-    wishes = {
-        right.key: DecisionInput("keep")
-        for right in rights
-        if right.account != by and right.account.username not in but
+def keep_all(review, by, *, exclude=()):
+    grants = get_review_progress(review).access.rights
+    decisions = {
+        grant.key: DecisionInput("keep")
+        for grant in grants
+        if grant.account != by and grant.account.username not in exclude
     }
-    return decide_access(review, wishes, by=by)
+    return decide_access(review, decisions, by=by)
 
 
-def completed(review, oskar, admin):
-    keep_all(review, oskar, but=("tom",))
-    decide_access(review, {key_of(review, "tom"): DecisionInput("keep")}, by=oskar)
-    decide_access(review, {key_of(review, "oskar"): DecisionInput("keep")}, by=admin)
+def decide_all(review, oskar, admin):
+    keep_all(review, oskar, exclude=("tom",))
+    decide_access(review, {grant_key(review, "tom"): DecisionInput("keep")}, by=oskar)
+    decide_access(review, {grant_key(review, "oskar"): DecisionInput("keep")}, by=admin)
     return get_review_progress(review)
 
 
-# ── opening ──────────────────────────────────────────────────────────────────────────────────────
+# Starting a review
 
 
 @pytest.mark.parametrize("username", ["tom", "audrey", "priya", "olga"])
-def test_only_who_gives_roles_opens_a_review(project, oskar, username):
+def test_starting_review_requires_manage_members(project, oskar, username):
     with pytest.raises(NotPermitted):
         open_access_review(project, owner=oskar, by=factories.person(username))
 
 
-def test_its_owner_must_be_able_to_carry_it_out(project, admin):
-    with pytest.raises(InvalidInput, match="may not give or take roles"):
+def test_owner_must_be_able_to_manage_members(project, admin):
+    with pytest.raises(InvalidInput, match="audrey cannot manage members"):
         open_access_review(project, owner=factories.person("audrey"), by=admin)
 
 
-def test_it_is_due_in_the_future(project, oskar, admin):
+def test_due_date_must_be_in_future(project, oskar, admin):
     with pytest.raises(InvalidInput, match="future"):
         open_access_review(project, owner=oskar, due_at=timezone.now(), by=admin)
 
 
-def test_one_is_open_at_a_time(review, project, oskar, admin):
-    with pytest.raises(AlreadyExists, match="sign it first"):
+def test_project_can_have_only_one_open_review(review, project, oskar, admin):
+    with pytest.raises(AlreadyExists, match="already has an open review"):
         open_access_review(project, owner=oskar, by=admin)
 
 
-def test_opening_is_an_event(review):
+def test_starting_review_records_audit_event(review):
     event = Event.objects.get(stream=review.audit_stream)
     assert event.type == "releases.access_review_opened"
     assert event.project == "payments"
 
 
-# ── deciding ─────────────────────────────────────────────────────────────────────────────────────
+# Decisions
 
 
 @pytest.mark.parametrize("username", ["tom", "audrey", "priya"])
-def test_only_who_gives_roles_decides(review, username):
+def test_deciding_requires_manage_members(review, username):
     with pytest.raises(NotPermitted):
         decide_access(
-            review, {key_of(review, "ines"): DecisionInput("keep")}, by=factories.person(username)
+            review,
+            {grant_key(review, "ines"): DecisionInput("keep")},
+            by=factories.person(username),
         )
 
 
 @pytest.mark.parametrize("username", ["oskar", "admin"])
-def test_nobody_reviews_their_own_access(review, username):
+def test_user_cannot_review_own_access(review, username):
     by = factories.admin() if username == "admin" else factories.person(username)
-    with pytest.raises(NotPermitted, match="Nobody reviews their own access"):
-        decide_access(review, {key_of(review, username): DecisionInput("keep")}, by=by)
+    with pytest.raises(NotPermitted, match="cannot review your own access"):
+        decide_access(review, {grant_key(review, username): DecisionInput("keep")}, by=by)
 
 
-def test_a_revoked_role_ends_at_once(review, project, oskar):
+def test_revoking_role_ends_membership_immediately(review, project, oskar):
     tom = factories.person("tom")
     assert (
-        decide_access(review, {key_of(review, "tom"): DecisionInput("revoke", "left")}, by=oskar)
+        decide_access(review, {grant_key(review, "tom"): DecisionInput("revoke", "left")}, by=oskar)
         == []
     )
     membership = Membership.objects.get(project=project, user=tom)
@@ -133,42 +135,42 @@ def test_a_revoked_role_ends_at_once(review, project, oskar):
     assert not has_permission(tom, Permission.VIEW_PROJECT, project)
     types = list(Event.objects.order_by("pk").values_list("type", flat=True))
     assert types[-2:] == ["releases.access_decided", "catalog.membership_ended"]
-    assert [each.account for each in get_review_progress(review).revoked] == [tom]
+    assert [item.account for item in get_review_progress(review).revoked] == [tom]
 
 
-def test_a_revoked_team_right_takes_the_person_out_of_the_team(review, project, oskar, admin):
+def test_revoking_team_grant_removes_user_from_team(review, project, oskar, admin):
     team = create_team(slug="night", name="Night", by=admin)
     nils = factories.person("nils")
     add_team_member(team, nils, by=admin)
     grant_membership(project, role=Role.objects.get(slug="operator"), team=team, by=admin)
-    key = key_of(review, "nils")
-    [refused] = decide_access(review, {key: DecisionInput("revoke")}, by=oskar)
-    assert "still holds" in refused
-    assert "create people" in refused
+    key = grant_key(review, "nils")
+    [error] = decide_access(review, {key: DecisionInput("revoke")}, by=oskar)
+    assert "Could not revoke" in error
+    assert "create people" in error
     assert team.members.filter(pk=nils.pk).exists()
     assert decide_access(review, {key: DecisionInput("revoke")}, by=admin) == []
     assert not team.members.filter(pk=nils.pk).exists()
 
 
-def test_a_portal_permission_is_revoked_by_a_superuser_only(review, oskar, admin):
+def test_only_superuser_can_revoke_global_permission(review, oskar, admin):
     rashid = factories.person("rashid")
     set_global_permissions(rashid, permissions=["edit_policies", "view_whole_audit"], by=admin)
     key = f"portal-edit_policies.{rashid.pseudonym}"
-    [refused] = decide_access(review, {key: DecisionInput("revoke")}, by=oskar)
-    assert "Only a superuser" in refused
+    [error] = decide_access(review, {key: DecisionInput("revoke")}, by=oskar)
+    assert "Only a superuser" in error
     assert decide_access(review, {key: DecisionInput("revoke")}, by=admin) == []
-    held = set(rashid.user_permissions.values_list("codename", flat=True))
-    assert held == {"view_whole_audit"}
+    stored = set(rashid.user_permissions.values_list("codename", flat=True))
+    assert stored == {"view_whole_audit"}
 
 
-def test_a_superusers_standing_is_not_revoked_here(review, oskar):
+def test_superuser_status_cannot_be_revoked_in_review(review, oskar):
     key = f"superuser-superuser.{factories.admin().pseudonym}"
-    with pytest.raises(InvalidInput, match="superuser of the whole portal"):
+    with pytest.raises(InvalidInput, match="a project review cannot revoke that"):
         decide_access(review, {key: DecisionInput("revoke")}, by=oskar)
 
 
 @pytest.mark.parametrize(
-    ("key", "wish"),
+    ("key", "decision"),
     [
         ("membership-999999.usr_x", DecisionInput("keep")),
         (None, DecisionInput("perhaps")),
@@ -177,29 +179,29 @@ def test_a_superusers_standing_is_not_revoked_here(review, oskar):
     ],
     ids=["unknown", "verdict", "long", "nul"],
 )
-def test_a_decision_without_sense_is_refused(review, oskar, key, wish):
+def test_invalid_decision_is_rejected(review, oskar, key, decision):
     with pytest.raises(InvalidInput):
-        decide_access(review, {key or key_of(review, "tom"): wish}, by=oskar)
+        decide_access(review, {key or grant_key(review, "tom"): decision}, by=oskar)
     assert not review.decisions.exists()
 
 
-def test_a_right_that_became_another_one_is_decided_anew(review, project, oskar, admin):
+def test_changed_grant_needs_new_decision(review, project, oskar, admin):
     role = create_role(slug="helper", title="Helper", permissions=["view_project"], by=admin)
     grant_membership(project, role=role, user=factories.person("nils"), by=admin)
-    key = key_of(review, "nils")
+    key = grant_key(review, "nils")
     decide_access(review, {key: DecisionInput("keep")}, by=oskar)
     update_role(role, permissions=[*role.permissions, "manage_project"], by=admin)
-    found = get_review_progress(review)
-    assert key in {right.key for right in found.undecided}
+    progress = get_review_progress(review)
+    assert key in {grant.key for grant in progress.undecided}
 
 
-# ── signing ──────────────────────────────────────────────────────────────────────────────────────
+# Signing
 
 
-def test_the_owner_signs_what_was_seen(review, oskar, admin):
-    found = completed(review, oskar, admin)
+def test_owner_signs_reviewed_digest(review, oskar, admin):
+    progress = decide_all(review, oskar, admin)
     signed = sign_access_review(
-        review, digest=found.digest, comment="All as it should be.", by=oskar
+        review, digest=progress.digest, comment="All as it should be.", by=oskar
     )
     assert signed.state == "signed"
     assert signed.digest == canonical_digest(signed.document)
@@ -207,93 +209,93 @@ def test_the_owner_signs_what_was_seen(review, oskar, admin):
     assert event.type == "releases.access_review_signed"
     assert event.facts["data"]["digest"] == signed.digest
     assert event.facts["data"]["revoked"] == 0
-    # People stand in the signed document by their pseudonyms only.
+    # The signed document identifies users only by pseudonym.
     assert "Tom" not in str(signed.document)
 
 
-def test_nobody_but_the_owner_signs(review, oskar, admin):
-    found = completed(review, oskar, admin)
-    with pytest.raises(NotPermitted, match="its owner"):
-        sign_access_review(review, digest=found.digest, by=admin)
+def test_only_owner_can_sign(review, oskar, admin):
+    progress = decide_all(review, oskar, admin)
+    with pytest.raises(NotPermitted, match="Only the owner"):
+        sign_access_review(review, digest=progress.digest, by=admin)
 
 
-def test_an_owner_who_no_longer_gives_roles_does_not_sign(review, project, oskar, admin):
-    found = completed(review, oskar, admin)
+def test_owner_who_lost_permission_cannot_sign(review, project, oskar, admin):
+    progress = decide_all(review, oskar, admin)
     end_membership(Membership.objects.get(project=project, user=oskar), by=admin)
     with pytest.raises(NotPermitted):
-        sign_access_review(review, digest=found.digest, by=oskar)
+        sign_access_review(review, digest=progress.digest, by=oskar)
 
 
-def test_what_is_not_decided_is_not_signed(review, oskar):
+def test_review_with_undecided_grants_cannot_be_signed(review, oskar):
     keep_all(review, oskar)
-    found = get_review_progress(review)
+    progress = get_review_progress(review)
     with pytest.raises(
-        InvalidState, match=r"1 of \d+ rights are not decided, such as Project admin"
+        InvalidState, match=r"1 of \d+ access grants have no decision, including Project admin"
     ):
-        sign_access_review(review, digest=found.digest, by=oskar)
+        sign_access_review(review, digest=progress.digest, by=oskar)
 
 
-def test_a_revocation_that_was_refused_keeps_it_from_being_signed(review, oskar, admin):
+def test_failed_revocation_blocks_signing(review, oskar, admin):
     rashid = factories.person("rashid")
     set_global_permissions(rashid, permissions=["edit_policies"], by=admin)
-    completed(review, oskar, admin)
+    decide_all(review, oskar, admin)
     decide_access(
         review, {f"portal-edit_policies.{rashid.pseudonym}": DecisionInput("revoke")}, by=oskar
     )
-    with pytest.raises(InvalidState, match="still holds"):
+    with pytest.raises(InvalidState, match="marked for revocation but is still active"):
         sign_access_review(review, digest=get_review_progress(review).digest, by=oskar)
 
 
-def test_access_that_changed_after_one_looked_is_not_signed(review, project, oskar, admin):
-    found = completed(review, oskar, admin)
+def test_signing_fails_when_access_changed_after_loading(review, project, oskar, admin):
+    progress = decide_all(review, oskar, admin)
     end_membership(Membership.objects.get(project=project, user__username="vera"), by=admin)
-    with pytest.raises(AccessChanged, match="Look again"):
-        sign_access_review(review, digest=found.digest, by=oskar)
+    with pytest.raises(AccessChanged, match="Access has changed"):
+        sign_access_review(review, digest=progress.digest, by=oskar)
 
 
-def test_what_is_signed_stays(review, oskar, admin):
-    found = completed(review, oskar, admin)
-    sign_access_review(review, digest=found.digest, by=oskar)
-    with pytest.raises(InvalidState, match="signed already"):
-        sign_access_review(review, digest=found.digest, by=oskar)
-    with pytest.raises(InvalidState, match="is signed"):
-        decide_access(review, {key_of(review, "tom"): DecisionInput("revoke")}, by=oskar)
+def test_signed_review_is_immutable(review, oskar, admin):
+    progress = decide_all(review, oskar, admin)
+    sign_access_review(review, digest=progress.digest, by=oskar)
+    with pytest.raises(InvalidState, match="already signed"):
+        sign_access_review(review, digest=progress.digest, by=oskar)
+    with pytest.raises(InvalidState, match="already signed"):
+        decide_access(review, {grant_key(review, "tom"): DecisionInput("revoke")}, by=oskar)
 
 
-def test_the_database_refuses_a_signature_without_its_event(review):
+def test_database_rejects_signed_state_without_audit_event(review):
     with pytest.raises(IntegrityError, match="left no audit event"), transaction.atomic():
         AccessReview.objects.filter(pk=review.pk).update(
             state="signed", signed_at=timezone.now(), document={}, digest=f"sha256:{'0' * 64}"
         )
 
 
-# ── due and overdue ──────────────────────────────────────────────────────────────────────────────
+# Due dates
 
 
-def standing(project):
-    [found] = get_review_statuses([project])
-    return found.standing
+def review_status(project):
+    [status] = get_review_statuses([project])
+    return status.standing
 
 
-def test_a_project_stands_as_its_reviews_do(project, oskar, admin):
-    assert standing(project) == ReviewStatus.FIRST
+def test_project_review_status_follows_due_dates(project, oskar, admin):
+    assert review_status(project) == ReviewStatus.FIRST
     project.created_at -= timedelta(days=80)
-    assert standing(project) == ReviewStatus.DUE
+    assert review_status(project) == ReviewStatus.DUE
     project.created_at -= timedelta(days=20)
-    assert standing(project) == ReviewStatus.OVERDUE
+    assert review_status(project) == ReviewStatus.OVERDUE
     review = open_access_review(project, owner=oskar, by=admin)
-    assert standing(project) == ReviewStatus.OPEN
+    assert review_status(project) == ReviewStatus.OPEN
     AccessReview.objects.update(due_at=timezone.now() - timedelta(days=1))
-    assert standing(project) == ReviewStatus.OVERDUE
+    assert review_status(project) == ReviewStatus.OVERDUE
     review.refresh_from_db()
-    found = completed(review, oskar, admin)
-    sign_access_review(review, digest=found.digest, by=oskar)
-    assert standing(project) == ReviewStatus.CURRENT
+    progress = decide_all(review, oskar, admin)
+    sign_access_review(review, digest=progress.digest, by=oskar)
+    assert review_status(project) == ReviewStatus.CURRENT
 
 
-def test_what_changed_since_the_last_review_is_told(review, project, oskar, admin):
-    found = completed(review, oskar, admin)
-    signed = sign_access_review(review, digest=found.digest, by=oskar)
+def test_access_changes_since_last_review_are_listed(review, project, oskar, admin):
+    progress = decide_all(review, oskar, admin)
+    signed = sign_access_review(review, digest=progress.digest, by=oskar)
     assert get_access_changes(project, signed) == []
     factories.member("nils", project, "developer")
     [event] = get_access_changes(project, signed)
@@ -301,38 +303,41 @@ def test_what_changed_since_the_last_review_is_told(review, project, oskar, admi
     assert len(get_access_changes(project, None)) > 5
 
 
-def test_an_erasure_takes_what_was_typed_by_or_about_a_person(review, oskar, admin):
+def test_erasure_removes_notes_by_or_about_user(review, oskar, admin):
     decide_access(
-        review, {key_of(review, "tom"): DecisionInput("keep", "Tom stands in for Dana.")}, by=oskar
+        review,
+        {grant_key(review, "tom"): DecisionInput("keep", "Tom stands in for Dana.")},
+        by=oskar,
     )
-    decide_access(review, {key_of(review, "ines"): DecisionInput("keep", "as always")}, by=admin)
+    decide_access(review, {grant_key(review, "ines"): DecisionInput("keep", "as always")}, by=admin)
     assert erase(factories.person("tom")).counts["texts in access reviews"] == 1
     notes = dict(review.decisions.values_list("account__username", "note"))
     assert (notes["tom"], notes["ines"]) == ("(erased)", "as always")
 
 
-def test_an_erasure_takes_the_words_of_a_signed_review_and_the_signature_holds(
-    review, oskar, admin
-):
-    found = completed(review, oskar, admin)
+def test_erasure_removes_notes_and_keeps_signed_digest_valid(review, oskar, admin):
+    progress = decide_all(review, oskar, admin)
     decide_access(
-        review, {key_of(review, "tom"): DecisionInput("keep", "Tom stands in for Dana.")}, by=oskar
+        review,
+        {grant_key(review, "tom"): DecisionInput("keep", "Tom stands in for Dana.")},
+        by=oskar,
     )
-    found = get_review_progress(review)
-    signed = sign_access_review(review, digest=found.digest, by=oskar)
+    progress = get_review_progress(review)
+    signed = sign_access_review(review, digest=progress.digest, by=oskar)
     assert "Dana" not in json.dumps(signed.document)
-    [told] = [
-        each for each in get_review_notes(signed) if each["note"] == "Tom stands in for Dana."
+    [note_record] = [
+        item for item in get_review_notes(signed) if item["note"] == "Tom stands in for Dana."
     ]
-    rights = {each["key"]: each for each in signed.document["rights"]}
-    held = compute_commitment("note", told["note"], bytes.fromhex(told["salt"]))
-    assert rights[told["right"]]["note"] == held
+    grants = {item["key"]: item for item in signed.document["rights"]}
+    stored = compute_commitment("note", note_record["note"], bytes.fromhex(note_record["salt"]))
+    assert grants[note_record["right"]]["note"] == stored
     assert (
-        compute_commitment("note", "Tom stands in for Ines.", bytes.fromhex(told["salt"])) != held
+        compute_commitment("note", "Tom stands in for Ines.", bytes.fromhex(note_record["salt"]))
+        != stored
     )
     erase(factories.person("tom"))
     signed = AccessReview.objects.get(pk=review.pk)
-    assert canonical_digest(signed.document) == signed.digest == found.digest
-    assert told not in get_review_notes(signed)
-    [decision] = signed.decisions.filter(key=told["right"])
+    assert canonical_digest(signed.document) == signed.digest == progress.digest
+    assert note_record not in get_review_notes(signed)
+    [decision] = signed.decisions.filter(key=note_record["right"])
     assert (decision.note, bytes(decision.note_salt)) == ("(erased)", b"")

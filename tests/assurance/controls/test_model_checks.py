@@ -1,4 +1,4 @@
-"""What the checks about models count: those in production, measured, described and validated or not."""
+"""Control checks for production models: validation, metrics, training data and model cards."""
 
 import io
 import json
@@ -32,67 +32,67 @@ def model(world):
     return world.version("credit-model", kind="model")
 
 
-def found(name):
-    question = ControlScope(projects=("payments",))
-    return run_checks([get_all_checks()[name]], question, whole=True)[name]
+def run_check(name):
+    scope = ControlScope(projects=("payments",))
+    return run_checks([get_all_checks()[name]], scope, whole=True)[name]
 
 
-def into(world, model, environment):
+def deploy(world, model, environment):
     return world.deployed(world.request(world.release(model), environment))
 
 
-def data_named(world, model, document=DATASETS):
+def add_datasets(world, model, document=DATASETS):
     stream = io.BytesIO(json.dumps(document).encode())
     return add_evidence(
         model, kind="datasets", stream=stream, file_name="data.json", by=world.priya
     )
 
 
-def described(world, model):
+def add_reviewed_card(world, model):
     factories.member("viktor", world.project, "validator")
     card = save_model_card(model, CONTENT, owner=world.ines, risk_tier="high", by=world.ines).card
     review_model_card(card, revision=card.revision, by=factories.person("viktor"))
 
 
-def test_a_model_that_went_to_production_with_nothing_is_an_exception_to_each(world, model):
-    change = into(world, model, world.production)
+def test_undocumented_production_model_fails_every_check(world, model):
+    change = deploy(world, model, world.production)
     for name in CHECKS:
-        [exception] = found(name).shown
+        [exception] = run_check(name).shown
         assert (exception.label, "credit-model" in exception.why) == (change.label, True), name
 
 
-def test_a_model_with_everything_is_none(world, model):
+def test_fully_documented_model_passes_every_check(world, model):
     world.evidence(model, {"auc": 0.81})
-    data_named(world, model)
-    described(world, model)
-    change = into(world, model, world.production)
+    add_datasets(world, model)
+    add_reviewed_card(world, model)
+    change = deploy(world, model, world.production)
     Approval.objects.filter(change_request=change, person=world.tom).update(roles=["validator"])
     for name in CHECKS:
-        result = found(name)
+        result = run_check(name)
         assert (result.cases, result.exceptions) == (1, 0), name
 
 
-def test_what_came_after_the_work_had_begun_does_not_count(world, model):
-    into(world, model, world.production)
+def test_evidence_added_after_deployment_started_does_not_count(world, model):
+    deploy(world, model, world.production)
     world.evidence(model, {"auc": 0.81})
-    data_named(world, model)
-    described(world, model)
+    add_datasets(world, model)
+    add_reviewed_card(world, model)
     for name in CHECKS:
-        assert found(name).exceptions == 1, name
+        assert run_check(name).exceptions == 1, name
 
 
-def test_a_report_that_says_nothing_does_not_count(world, model):
+def test_inconclusive_or_unrelated_report_does_not_count(world, model):
     world.evidence(model, {"auc": 0.81})
-    data_named(world, model)
+    add_datasets(world, model)
     Evidence.objects.update(outcome="inconclusive")
     world.evidence(model)
-    into(world, model, world.production)
-    assert found("models-measured").exceptions == 1
-    assert found("models-data-named").exceptions == 1
+    deploy(world, model, world.production)
+    assert run_check("models-measured").exceptions == 1
+    assert run_check("models-data-named").exceptions == 1
 
 
-def test_a_model_elsewhere_and_an_image_in_production_are_no_cases(world, model):
-    into(world, model, world.staging)
-    into(world, world.version("payments-api"), world.production)
+def test_staging_models_and_production_images_are_not_checked(world, model):
+    deploy(world, model, world.staging)
+    deploy(world, world.version("payments-api"), world.production)
     for name in CHECKS:
-        assert found(name).standing == ControlStatus.NOTHING, name
+        assert run_check(name).standing == ControlStatus.NOTHING, name

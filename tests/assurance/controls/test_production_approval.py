@@ -28,8 +28,8 @@ def world(kept_world):
     return kept_world
 
 
-def check(name, question=PAYMENTS):
-    return run_checks([get_all_checks()[name]], question, whole=True)[name]
+def check(name, scope=PAYMENTS):
+    return run_checks([get_all_checks()[name]], scope, whole=True)[name]
 
 
 def deploy_unapproved(world, request):
@@ -47,8 +47,8 @@ def test_switching_production_to_a_policy_without_approvers_is_an_exception(worl
     no_approvers = get_or_create_preset_policy("nobody-signs", by=factories.admin())
     activate_policy(world.production, no_approvers, by=world.oskar)
     deploy_unapproved(world, reevaluate(request.number, by=factories.admin()))
-    [answer] = evaluate_controls([find_control("soc2/CC8.1")], PAYMENTS, whole=True)
-    assert answer.standing == ControlStatus.EXCEPTIONS
+    [evaluation] = evaluate_controls([find_control("soc2/CC8.1")], PAYMENTS, whole=True)
+    assert evaluation.standing == ControlStatus.EXCEPTIONS
     [exception] = check("production-changes-approved").shown
     assert exception.label == request.label
     assert "without approval under the policy nobody-signs v1" in exception.why

@@ -1,4 +1,4 @@
-"""The pages of controls take no longer the more there is to count."""
+"""Slow control evaluations run in a worker and are cached, so that pages stay fast."""
 
 from datetime import timedelta
 
@@ -9,7 +9,7 @@ from django.utils import timezone
 from assurance.controls import cached_evaluation
 from assurance.controls.models import CLAIM_TIMEOUT, ControlCount
 from assurance.tasks.controls import evaluate_controls_task, sweep
-from tests.assurance.controls.test_pages import as_, world
+from tests.assurance.controls.test_pages import client_for, world
 
 __all__ = ["world"]
 
@@ -18,64 +18,64 @@ pytestmark = pytest.mark.django_db
 
 
 @pytest.fixture
-def nudged(monkeypatch):
+def enqueued(monkeypatch):
     sent = []
     monkeypatch.setattr(cached_evaluation, "enqueue_task", lambda task, pk: sent.append(pk))
     return sent
 
 
 @pytest.fixture
-def much(world, monkeypatch, nudged):
-    """More than can be counted in a moment."""
+def slow_evaluations(world, monkeypatch, enqueued):
+    """Make the inline evaluation time out, and return the IDs of the enqueued evaluations."""
     world.deployed()
     monkeypatch.setattr(cached_evaluation, "INLINE_TIMEOUT", "1ms")
-    return nudged
+    return enqueued
 
 
-def shown():
-    return as_("audrey").get(PAGE).content.decode()
+def get_page():
+    return client_for("audrey").get(PAGE).content.decode()
 
 
-def test_what_is_quickly_counted_is_counted_now(world, nudged):
+def test_fast_evaluation_runs_inline(world, enqueued):
     world.deployed()
-    assert "CC8.1" in shown()
+    assert "CC8.1" in get_page()
     assert not ControlCount.objects.exists()
 
 
-def test_what_takes_long_a_worker_counts_and_the_page_shows_it_with_its_time(much):
-    assert "The records are being counted" in shown()
-    assert "The records are being counted" in shown()
-    [pk] = much
+def test_slow_evaluation_runs_in_worker_and_page_shows_its_time(slow_evaluations):
+    assert "Evaluating controls" in get_page()
+    assert "Evaluating controls" in get_page()
+    [pk] = slow_evaluations
     evaluate_controls_task(pk)
-    assert "CC8.1" in shown()
-    assert "Counted" in shown()
-    assert much == [pk]
+    assert "CC8.1" in get_page()
+    assert "Last evaluated" in get_page()
+    assert slow_evaluations == [pk]
 
 
-def test_an_old_count_is_shown_and_counted_again_once(much):
-    shown()
-    evaluate_controls_task(much[0])
+def test_stale_result_is_shown_and_refreshed_once(slow_evaluations):
+    get_page()
+    evaluate_controls_task(slow_evaluations[0])
     ControlCount.objects.update(counted_at=timezone.now() - cached_evaluation.REFRESH_AFTER)
     for _ in range(2):
-        assert "CC8.1" in shown()
-    assert len(much) == 2
+        assert "CC8.1" in get_page()
+    assert len(slow_evaluations) == 2
 
 
-def test_the_same_question_is_counted_by_one_worker_at_a_time(much, monkeypatch):
-    shown()
+def test_evaluation_runs_in_one_worker_at_a_time(slow_evaluations, monkeypatch):
+    get_page()
     ControlCount.objects.update(begun_at=timezone.now())
     monkeypatch.setattr(
-        cached_evaluation, "query_check_rows", lambda *_, **__: pytest.fail("counted twice")
+        cached_evaluation, "query_check_rows", lambda *_, **__: pytest.fail("evaluated twice")
     )
-    evaluate_controls_task(much[0])
+    evaluate_controls_task(slow_evaluations[0])
 
 
-def test_the_sweep_finds_what_a_dead_worker_left_and_forgets_what_nobody_asks(much):
-    shown()
+def test_sweep_requeues_abandoned_evaluations_and_deletes_unused_ones(slow_evaluations):
+    get_page()
     ControlCount.objects.update(begun_at=timezone.now() - CLAIM_TIMEOUT - timedelta(minutes=1))
     sweep()
-    assert much == [much[0]] * 2
-    evaluate_controls_task(much[0])
+    assert slow_evaluations == [slow_evaluations[0]] * 2
+    evaluate_controls_task(slow_evaluations[0])
     ControlCount.objects.update(counted_at=timezone.now() - cached_evaluation.CACHE_RETENTION)
     sweep()
     assert not ControlCount.objects.exists()

@@ -1,4 +1,4 @@
-"""Each rule says the same wherever it is read: controls, packs, nightly comparison and verifier."""
+"""Controls, packs, nightly reconciliation and the verifier apply each rule in the same way."""
 
 import pytest
 from django.db import transaction
@@ -18,10 +18,10 @@ from releases.states import FINAL_STATES, OPEN_STATES
 from tests.assurance.packs.pack_builder import Ledger, looked_at, unpacked, zip_of
 from tests.portal.pages.sample_project import World
 
-NIGHTLY = "Deployments with every approval before them"
+NIGHTLY = "Deployments approved before they started"
 
 
-def test_the_verifier_has_the_rules_words_and_events():
+def test_verifier_uses_same_rule_titles_and_events():
     assert list(verifier.RULES.values()) == [
         approved_first.TITLE,
         no_self_approval.TITLE,
@@ -43,49 +43,51 @@ def test_the_verifier_has_the_rules_words_and_events():
     assert (verifier.OPEN_STATES, verifier.FINAL_STATES) == (OPEN_STATES, FINAL_STATES)
 
 
-def carried_out_again(change, *before):
-    """A deployment that the portal would not have begun, told past its actions."""
+def record_second_deployment(change, *before):
+    """Record a second deployment directly, bypassing the actions that would prevent it."""
     with transaction.atomic():
-        for event, more in before:
-            record(event, subject=change, by=get_system_user(), **more)
-        again = change.deployments.get()
-        again.pk, again.started_at = None, timezone.now()
-        again.save(force_insert=True)
-        record(DeploymentEvent.STARTED, subject=again, by=get_system_user(), worker="celery@two")
+        for event, data in before:
+            record(event, subject=change, by=get_system_user(), **data)
+        duplicate = change.deployments.get()
+        duplicate.pk, duplicate.started_at = None, timezone.now()
+        duplicate.save(force_insert=True)
+        record(
+            DeploymentEvent.STARTED, subject=duplicate, by=get_system_user(), worker="celery@two"
+        )
 
 
 @pytest.fixture
-def read(transactional_db, settings, tmp_path):
-    """What each reader says of deployments that began before their approval."""
+def reports(transactional_db, settings, tmp_path):
+    """Return the world and a function that counts unapproved deployments in all four reports."""
     settings.LOG_ROOT, settings.WITNESS_POLICY_FILE = tmp_path / "published", ""
     world, ledger = World.make(), Ledger(settings.LOG_ROOT)
 
-    def say():
+    def count_violations():
         check = approved_first.CHECK.name
-        question = ControlScope(projects=("payments",))
-        counted = run_checks([get_all_checks()[check]], question, whole=True)[check]
-        [nightly] = [each for each in reconcile() if each.name == NIGHTLY]
+        scope = ControlScope(projects=("payments",))
+        counted = run_checks([get_all_checks()[check]], scope, whole=True)[check]
+        [nightly] = [result for result in reconcile() if result.name == NIGHTLY]
         pack = unpacked(zip_of(ledger.pack(world.audrey, project="payments")), tmp_path / "pack")
         listed = verifier.read_csv_rows(
             verifier.FolderSource(str(pack)), "population/deployments_without_approval.csv"
         )
-        _, said = looked_at(pack)
-        blamed = said.count("was deployed before every approval rule was met")
-        return counted.exceptions, nightly.rows - nightly.events, len(list(listed)), blamed
+        _, output = looked_at(pack)
+        violations = output.count("was deployed before every approval rule was met")
+        return counted.exceptions, nightly.rows - nightly.events, len(list(listed)), violations
 
-    return world, say
+    return world, count_violations
 
 
 @pytest.mark.parametrize("kind", ["promotion", "emergency"])
-def test_everybody_finds_what_began_before_its_rules_were_met_an_emergency_too(read, kind):
-    world, say = read
+def test_all_reports_detect_deployment_before_approval(reports, kind):
+    world, count_violations = reports
     change = world.deployed(world.request(kind=kind))
-    carried_out_again(change, (ReleaseEvent.CHECKING, {"why": "a trial"}))
-    assert say() == (1, 1, 1, 1)
+    record_second_deployment(change, (ReleaseEvent.CHECKING, {"why": "a trial"}))
+    assert count_violations() == (1, 1, 1, 1)
 
 
-def test_nobody_blames_a_change_that_lost_a_signature_it_did_not_need(read):
-    world, say = read
-    lost = {"approvals": [0], "what": "the standing of those who signed", "people": "Tom"}
-    carried_out_again(world.deployed(), (ReleaseEvent.APPROVALS_VOIDED, lost))
-    assert say() == (0, 0, 0, 0)
+def test_invalidating_an_unneeded_approval_is_not_a_violation(reports):
+    world, count_violations = reports
+    invalidation = {"approvals": [0], "what": "the standing of those who signed", "people": "Tom"}
+    record_second_deployment(world.deployed(), (ReleaseEvent.APPROVALS_VOIDED, invalidation))
+    assert count_violations() == (0, 0, 0, 0)

@@ -1,4 +1,4 @@
-"""The four measures of delivery, and where the time went, as the deployments and the log have it."""
+"""The four DORA metrics and wait times, computed from deployments and the audit log."""
 
 from datetime import timedelta
 
@@ -19,25 +19,25 @@ PATH = "/api/v1/delivery/"
 
 @pytest.fixture
 def delivered(payments, api):
-    """Two changes arrived, the second was rolled back, a third failed."""
+    """Deploy two changes and roll back the second."""
     for _ in range(2):
         assert run(payments.request()).state == "succeeded"
-    opened = roll_back(payments.staging, reason="It fails.", by=factories.person("priya"))
-    assert run(payments.looked_at(opened.number)).state == "succeeded"
+    rollback = roll_back(payments.staging, reason="It fails.", by=factories.person("priya"))
+    assert run(payments.looked_at(rollback.number)).state == "succeeded"
     ArtifactVersion.objects.update(registered_at=timezone.now() - timedelta(hours=5))
     return payments
 
 
-def test_the_four_measures_are_counted(delivered):
+def test_dora_metrics_are_computed(delivered):
     vera = client_of(factories.person("vera"))
-    said = vera.get(PATH, {"project": "payments"}).json()
-    assert said["all"] == said["software"]
-    assert said["models"]["deployments"] == 0
-    measures = said["all"]
-    assert (measures["deployments"], measures["failure_rate"]) == (2, 0.5)
-    assert measures["lead_seconds"] == pytest.approx(5 * 3600, abs=60)
-    assert 0 <= measures["restore_seconds"] < 120
-    assert measures["waited"]["machines"] > 0
+    body = vera.get(PATH, {"project": "payments"}).json()
+    assert body["all"] == body["software"]
+    assert body["models"]["deployments"] == 0
+    totals = body["all"]
+    assert (totals["deployments"], totals["failure_rate"]) == (2, 0.5)
+    assert totals["lead_seconds"] == pytest.approx(5 * 3600, abs=60)
+    assert 0 <= totals["restore_seconds"] < 120
+    assert totals["waited"]["machines"] > 0
     assert vera.get(PATH, {"tier": "production"}).json()["all"]["deployments"] == 0
     browser = Client()
     browser.force_login(factories.person("vera"))
@@ -46,27 +46,27 @@ def test_the_four_measures_are_counted(delivered):
     assert 'gatehouse_deployments{state="succeeded"} 3' in metrics
 
 
-def test_a_team_is_measured_by_the_projects_in_which_it_has_a_role(delivered, client):
+def test_team_filter_selects_projects_where_team_has_a_role(delivered, client):
     admin, role = factories.admin(), Role.objects.get(slug="developer")
     client.force_login(admin)
-    for project, arrived in ((delivered.project, 2), (factories.project("ledger"), 0)):
+    for project, deployments in ((delivered.project, 2), (factories.project("ledger"), 0)):
         team = create_team(slug=project.slug, name=project.name, by=admin)
         grant_membership(project, role=role, team=team, by=admin)
-        asked = {"team": team.slug}
-        assert client_of(admin).get(PATH, asked).json()["all"]["deployments"] == arrived
-        rows = client.get("/delivery/", asked).context["of_projects"]
-        assert [row["failures"] for _, row in rows] == (["50 %"] if arrived else [])
+        params = {"team": team.slug}
+        assert client_of(admin).get(PATH, params).json()["all"]["deployments"] == deployments
+        rows = client.get("/delivery/", params).context["of_projects"]
+        assert [row["failures"] for _, row in rows] == (["50 %"] if deployments else [])
     assert client_of(admin).get(PATH, {"team": "nobody"}).status_code == 404
 
 
-def test_others_projects_are_not_counted(delivered):
+def test_inaccessible_projects_are_not_counted(delivered):
     olga = client_of(factories.person("olga"))
     assert olga.get(PATH).json()["all"]["deployments"] == 0
     assert olga.get(PATH, {"project": "payments"}).status_code == 404
 
 
 @pytest.mark.parametrize(
-    "asked", [{"from": "yesterday"}, {"tier": "moon"}, {"from": "2030-01-01", "to": "2029-01-01"}]
+    "params", [{"from": "yesterday"}, {"tier": "moon"}, {"from": "2030-01-01", "to": "2029-01-01"}]
 )
-def test_a_time_that_is_none_is_refused(db, asked):
-    assert client_of(factories.admin()).get(PATH, asked).status_code == 400
+def test_invalid_filter_is_rejected(db, params):
+    assert client_of(factories.admin()).get(PATH, params).status_code == 400

@@ -1,1 +1,1 @@
-"""The log as one file."""
+"""Tests for bulk audit log exports."""

@@ -1,4 +1,4 @@
-"""The log as one file: byte for byte, in bounded pieces, for who may read it, and never without an event."""
+"""Bulk audit log export: exact bytes, bounded chunks, permissions and audit events."""
 
 import csv
 import hashlib
@@ -32,7 +32,7 @@ LABELS = (
 )  # fmt: skip
 
 
-def write(labels=LABELS, project=None):
+def write_events(labels=LABELS, project=None):
     with connected("app") as app:
         for label in labels:
             body = {
@@ -46,20 +46,20 @@ def write(labels=LABELS, project=None):
     sequence()
 
 
-def exported(**wanted):
-    return b"".join(export_audit_log(BulkExportOptions(**wanted), by=get_system_actor()))
+def export_bytes(**options):
+    return b"".join(export_audit_log(BulkExportOptions(**options), by=get_system_actor()))
 
 
-def table(**wanted):
-    text = exported(format=BulkExportFormat.TABLE, **wanted).decode()
+def export_rows(**options):
+    text = export_bytes(format=BulkExportFormat.TABLE, **options).decode()
     return list(csv.DictReader(io.StringIO(text, newline="")))
 
 
-def test_every_line_is_an_entry_byte_for_byte_as_packs_have_it():
-    write()
-    with open_snapshot() as seen:
-        lines = b"".join(each.line for each in iter_sealed_entries(seen, range(len(LABELS))))
-    assert exported() == lines
+def test_exported_lines_match_pack_entries_exactly():
+    write_events()
+    with open_snapshot() as snapshot:
+        lines = b"".join(item.line for item in iter_sealed_entries(snapshot, range(len(LABELS))))
+    assert export_bytes() == lines
     for line, (entry, leaf) in zip(
         lines.split(b"\n"),
         rows("SELECT entry, leaf_hash FROM audit_event ORDER BY id LIMIT %s", len(LABELS)),
@@ -70,12 +70,12 @@ def test_every_line_is_an_entry_byte_for_byte_as_packs_have_it():
         assert hashlib.sha256(b"\x00" + bytes(entry)).digest() == bytes(leaf)
 
 
-def test_the_table_says_the_same_and_no_cell_is_a_formula():
-    write()
-    found = table()
-    assert tuple(found[0]) == COLUMNS
-    unguarded = [row["object"] for row in found]
-    # As the packs write it, read back.
+def test_csv_export_has_same_data_and_escapes_formulas():
+    write_events()
+    csv_rows = export_rows()
+    assert tuple(csv_rows[0]) == COLUMNS
+    unguarded = [row["object"] for row in csv_rows]
+    # Cells must be escaped in the same way as in evidence packs.
     written = next(csv.reader(io.StringIO(",".join(map(format_csv_cell, LABELS)), newline="")))
     assert unguarded == written
     assert all(not label.startswith(tuple("=+-@\t\r\n\uff1d\uff0b")) for label in unguarded)
@@ -83,105 +83,107 @@ def test_the_table_says_the_same_and_no_cell_is_a_formula():
     assert " plain" in unguarded
 
 
-def test_lines_of_the_table_end_as_the_standard_says():
-    write(["plain"])
-    assert exported(format=BulkExportFormat.TABLE).count(b"\r\n") == 2
+def test_csv_lines_end_with_crlf():
+    write_events(["plain"])
+    assert export_bytes(format=BulkExportFormat.TABLE).count(b"\r\n") == 2
 
 
-def test_it_comes_in_bounded_pieces_and_in_the_order_of_the_log(monkeypatch):
-    write(["x"] * 200)
+def test_export_streams_bounded_chunks_in_log_order(monkeypatch):
+    write_events(["x"] * 200)
     monkeypatch.setattr(exporting, "_BATCH_SIZE", 50)
-    pieces = list(export_audit_log(BulkExportOptions(), by=get_system_actor()))
-    assert [piece.count(b"\n") for piece in pieces] == [50] * 4
-    indexes = [json.loads(line)["index"] for line in b"".join(pieces).splitlines()]
+    chunks = list(export_audit_log(BulkExportOptions(), by=get_system_actor()))
+    assert [chunk.count(b"\n") for chunk in chunks] == [50] * 4
+    indexes = [json.loads(line)["index"] for line in b"".join(chunks).splitlines()]
     assert indexes == list(range(200))
 
 
-def test_that_it_was_asked_for_is_an_event_before_the_first_byte():
-    write(["x"])
-    pieces = export_audit_log(BulkExportOptions(project="payments"), by=get_system_actor())
+def test_export_is_audited_before_first_byte():
+    write_events(["x"])
+    chunks = export_audit_log(BulkExportOptions(project="payments"), by=get_system_actor())
     event = Event.objects.get(type="audit.exported")
     assert event.project == "payments"
     assert event.facts["data"]["size"] == 1
-    assert b"".join(pieces) == b""
+    assert b"".join(chunks) == b""
 
 
-def test_filters_choose():
-    write(["one"], project="payments")
-    write(["two"], project="search")
-    write(["three"])
-    assert [row["object"] for row in table(project="search")] == ["two"]
-    assert [row["object"] for row in table(after=1)] == ["three"]
-    assert [row["object"] for row in table(type="tests.plain")] == ["one", "two", "three"]
+def test_filters_select_events():
+    write_events(["one"], project="payments")
+    write_events(["two"], project="search")
+    write_events(["three"])
+    assert [row["object"] for row in export_rows(project="search")] == ["two"]
+    assert [row["object"] for row in export_rows(after=1)] == ["three"]
+    assert [row["object"] for row in export_rows(type="tests.plain")] == ["one", "two", "three"]
     now = datetime.now(UTC)
-    assert table(type="tests.plain", since=now) == []
-    assert len(table(type="tests.plain", since=now - timedelta(hours=1), until=now)) == 3
+    assert export_rows(type="tests.plain", since=now) == []
+    assert len(export_rows(type="tests.plain", since=now - timedelta(hours=1), until=now)) == 3
 
 
-def test_one_gets_what_one_may_read_and_nothing_else():
+def test_export_contains_only_readable_events():
     factories.staffed_project("payments")
     auditor = factories.person("audrey")
     stranger = factories.person("sam")
-    write(["mine"], project="payments")
-    write(["theirs"], project="search")
-    write(["nobody's"])
+    write_events(["mine"], project="payments")
+    write_events(["theirs"], project="search")
+    write_events(["nobody's"])
     mine = b"".join(export_audit_log(BulkExportOptions(type="tests.plain"), by=auditor))
     assert b'"label":"mine"' in mine
     assert mine.count(b"\n") == 1
-    for wanted, by in (
-        (BulkExportOptions(), stranger), (BulkExportOptions(project="payments"), stranger), (BulkExportOptions(project="search"), auditor)
-    ):  # fmt: skip
+    for options, by in (
+        (BulkExportOptions(), stranger),
+        (BulkExportOptions(project="payments"), stranger),
+        (BulkExportOptions(project="search"), auditor),
+    ):
         with pytest.raises(PackNotAllowed):
-            export_audit_log(wanted, by=by)
+            export_audit_log(options, by=by)
     assert Event.objects.filter(type="audit.exported").count() == 1
 
 
-def test_the_command_writes_the_file_and_says_its_hash(tmp_path, capsys):
-    write()
+def test_command_writes_file_and_prints_its_hash(tmp_path, capsys):
+    write_events()
     call_command("export_log", "--output", str(tmp_path / "log.jsonl"))
-    said = capsys.readouterr().err
+    output = capsys.readouterr().err
     data = (tmp_path / "log.jsonl").read_bytes()
-    assert hashlib.sha256(data).hexdigest() in said
+    assert hashlib.sha256(data).hexdigest() in output
     assert data.count(b"\n") == len(LABELS)
-    asked, done = Event.objects.filter(type__in=["audit.exported", "audit.list_exported"]).order_by(
-        "pk"
-    )
-    assert done.facts["data"]["begun"] == asked.pk
-    assert done.facts["data"]["sha256"] == hashlib.sha256(data).hexdigest()
-    assert done.facts["data"]["rows"] == len(LABELS)
+    started, finished = Event.objects.filter(
+        type__in=["audit.exported", "audit.list_exported"]
+    ).order_by("pk")
+    assert finished.facts["data"]["begun"] == started.pk
+    assert finished.facts["data"]["sha256"] == hashlib.sha256(data).hexdigest()
+    assert finished.facts["data"]["rows"] == len(LABELS)
 
 
-def test_two_connections_read_the_state_of_one_moment():
-    write(["before"])
-    with open_snapshot() as one:
-        write(["after"])
-        with open_snapshot(one) as other, open_snapshot() as later:
+def test_connections_can_share_a_snapshot():
+    write_events(["before"])
+    with open_snapshot() as first:
+        write_events(["after"])
+        with open_snapshot(first) as other, open_snapshot() as later:
             counts = [
-                each.one("SELECT count(*) FROM audit_event", {}) for each in (one, other, later)
+                item.one("SELECT count(*) FROM audit_event", {}) for item in (first, other, later)
             ]
     assert counts[0] == counts[1] < counts[2]
 
 
-def test_whoever_stops_in_the_middle_leaves_no_connection_behind(monkeypatch):
-    write(["x"] * 200)
+def test_aborted_export_closes_its_connections(monkeypatch):
+    write_events(["x"] * 200)
     monkeypatch.setattr(exporting, "_BATCH_SIZE", 50)
-    pieces = iter(export_audit_log(BulkExportOptions(), by=get_system_actor()))
-    assert next(pieces)
-    assert transactions() == 2
-    pieces.close()
-    wait_for(lambda: transactions() == 0)
-    assert exported().count(b"\n") >= 200
+    chunks = iter(export_audit_log(BulkExportOptions(), by=get_system_actor()))
+    assert next(chunks)
+    assert count_snapshots() == 2
+    chunks.close()
+    wait_for(lambda: count_snapshots() == 0)
+    assert export_bytes().count(b"\n") >= 200
 
 
-def transactions() -> int:
-    """How many snapshots are open."""
+def count_snapshots() -> int:
+    """Return the number of open snapshots."""
     query = """SELECT count(*) FROM pg_stat_activity
                WHERE datname = current_database() AND pid <> pg_backend_pid() AND backend_xmin IS NOT NULL"""
     return rows(query)[0][0]
 
 
-def test_what_the_database_refuses_in_the_middle_ends_the_export():
-    with open_snapshot() as seen:
-        seen.start_copy("COPY (SELECT 1 / (3 - n) FROM generate_series(1, 5) n) TO STDOUT", {})
+def test_database_error_during_copy_is_raised():
+    with open_snapshot() as snapshot:
+        snapshot.start_copy("COPY (SELECT 1 / (3 - n) FROM generate_series(1, 5) n) TO STDOUT", {})
         with pytest.raises(DivisionByZero):
-            seen.finish_copy()
+            snapshot.finish_copy()

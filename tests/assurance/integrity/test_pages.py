@@ -1,4 +1,4 @@
-"""How the log is: a page, a banner on every page, numbers for machines."""
+"""The Log integrity page, the alert banner and the Prometheus metrics."""
 
 from datetime import timedelta
 
@@ -16,9 +16,9 @@ pytestmark = pytest.mark.django_db
 
 
 @pytest.fixture
-def as_(client):
-    def signed_in(somebody):
-        client.force_login(somebody, backend="django.contrib.auth.backends.ModelBackend")
+def client_for(client):
+    def signed_in(user):
+        client.force_login(user, backend="django.contrib.auth.backends.ModelBackend")
         return client
 
     return signed_in
@@ -29,7 +29,7 @@ def project():
     return make.staffed_project()
 
 
-def test_who_reads_the_whole_log_sees_how_it_is(as_, project):
+def test_global_auditor_sees_integrity_status(client_for, project):
     VerificationRun.objects.create(
         origin="o.example/log",
         started_at=timezone.now(),
@@ -42,24 +42,24 @@ def test_who_reads_the_whole_log_sees_how_it_is(as_, project):
     WitnessStanding.objects.create(
         label="w1", url="https://w.example", size=5, trouble="It sleeps."
     )
-    page = as_(make.admin()).get("/audit/health/").content.decode()
-    for words in ("The entry of leaf 3 was changed.", "w1", "It sleeps.", "Failed", "No alarm"):
-        assert words in page
+    page = client_for(make.admin()).get("/audit/health/").content.decode()
+    for text in ("The entry of leaf 3 was changed.", "w1", "It sleeps.", "Failed", "Healthy"):
+        assert text in page
 
 
-def test_tables_and_log_are_compared_when_asked(as_, project):
-    page = as_(make.admin()).get("/audit/health/?compare").content.decode()
+def test_reconciliation_runs_on_request(client_for, project):
+    page = client_for(make.admin()).get("/audit/health/?compare").content.decode()
     assert "Memberships" in page
-    assert "The same" in page
-    assert "Differs" not in page
+    assert "Match" in page
+    assert "Mismatch" not in page
 
 
-def test_others_find_nothing_there(as_, project):
-    assert as_(make.person("tom")).get("/audit/health/").status_code == 404
+def test_integrity_page_returns_404_for_other_users(client_for, project):
+    assert client_for(make.person("tom")).get("/audit/health/").status_code == 404
 
 
-def test_an_alarm_stands_on_every_page_until_it_is_lifted(as_, project):
-    client = as_(make.admin())
+def test_alert_banner_appears_on_every_page_until_resolved(client_for, project):
+    client = client_for(make.admin())
     pages = ("/", "/projects/", "/audit/", "/policies/", "/projects/payments/", "/people/")
     for address in pages:
         assert "needs attention" not in client.get(address).content.decode(), address
@@ -77,59 +77,59 @@ def test_an_alarm_stands_on_every_page_until_it_is_lifted(as_, project):
         assert "needs attention" not in client.get(address).content.decode(), address
 
 
-def test_who_does_not_read_the_whole_log_is_not_told_the_particulars(as_, project):
+def test_alert_details_require_global_audit_permission(client_for, project):
     raise_integrity_alert(
         IntegrityAlertKind.WITNESS, "The witness of Basel holds 9 entries.", about="w1"
     )
-    page = as_(make.person("tom")).get("/").content.decode()
+    page = client_for(make.person("tom")).get("/").content.decode()
     assert "The audit log needs attention" in page
     assert "Basel" not in page
 
 
-def test_who_is_not_signed_in_sees_no_alarm(client):
+def test_anonymous_user_sees_no_alert(client):
     raise_integrity_alert(
         IntegrityAlertKind.WITNESS, "The witness of Basel holds 9 entries.", about="w1"
     )
     assert "needs attention" not in client.get("/accounts/login/").content.decode()
 
 
-def metrics(client, **headers):
-    answer = client.get("/metrics", headers=headers)
-    assert answer.status_code == 200
-    assert answer["content-type"].startswith("text/plain; version=0.0.4")
-    lines = answer.content.decode().splitlines()
+def get_metrics(client, **headers):
+    response = client.get("/metrics", headers=headers)
+    assert response.status_code == 200
+    assert response["content-type"].startswith("text/plain; version=0.0.4")
+    lines = response.content.decode().splitlines()
     samples = (line.rsplit(" ", 1) for line in lines if not line.startswith("#"))
     return {name: float(value) for name, value in samples}
 
 
-def test_the_numbers_are_in_the_format_of_prometheus(client, project):
+def test_metrics_use_prometheus_format(client, project):
     VerificationRun.objects.create(
         origin="o.example/log", started_at=timezone.now(), ok=True, size=7, root="", checkpoints=2
     )
     WitnessStanding.objects.create(label='w"1', url="https://w.example", size=5)
     raise_integrity_alert(IntegrityAlertKind.WITNESS, "It holds 9.", about="w1")
     Halt.objects.all()
-    found = metrics(client)
-    assert found["audit_tree_size"] == 0
-    assert found["audit_pending"] > 0
-    assert 0 <= found["audit_seal_lag_seconds"] < 600
-    assert found["audit_last_verification_ok"] == 1
-    assert found['audit_alarms{kind="witness"}'] == 1
-    assert found['audit_alarms{kind="silence"}'] == 0
-    assert found['audit_witness_size{witness="w\\"1"}'] == 5
-    assert found["audit_halted"] == 0
+    values = get_metrics(client)
+    assert values["audit_tree_size"] == 0
+    assert values["audit_pending"] > 0
+    assert 0 <= values["audit_seal_lag_seconds"] < 600
+    assert values["audit_last_verification_ok"] == 1
+    assert values['audit_alarms{kind="witness"}'] == 1
+    assert values['audit_alarms{kind="silence"}'] == 0
+    assert values['audit_witness_size{witness="w\\"1"}'] == 5
+    assert values["audit_halted"] == 0
 
 
-def test_each_number_is_declared_once(client, project):
+def test_each_metric_is_declared_once(client, project):
     text = client.get("/metrics").content.decode()
     declared = [line.split()[2] for line in text.splitlines() if line.startswith("# TYPE")]
     assert len(declared) == len(set(declared))
-    named = {line.split("{")[0].split()[0] for line in text.splitlines() if line[0] != "#"}
-    assert named == set(declared)
+    sampled = {line.split("{")[0].split()[0] for line in text.splitlines() if line[0] != "#"}
+    assert sampled == set(declared)
 
 
 @pytest.mark.parametrize(
-    ("address", "headers", "may"),
+    ("address", "headers", "allowed"),
     [
         ("127.0.0.1", {}, True),
         ("::1", {}, True),
@@ -144,48 +144,51 @@ def test_each_number_is_declared_once(client, project):
         ("10.1.2.3", {"Authorization": "Basic right-token"}, False),
     ],
 )
-def test_the_numbers_are_for_the_token_and_for_callers_on_this_machine(
-    client, settings, address, headers, may
-):
+def test_metrics_require_token_or_local_caller(client, settings, address, headers, allowed):
     settings.METRICS_TOKEN = "right-token"
-    answer = client.get("/metrics", headers=headers, REMOTE_ADDR=address)
-    assert answer.status_code == (200 if may else 404)
+    response = client.get("/metrics", headers=headers, REMOTE_ADDR=address)
+    assert response.status_code == (200 if allowed else 404)
 
 
-def test_without_a_token_in_the_settings_none_is_right(client, settings):
+def test_empty_metrics_token_is_never_accepted(client, settings):
     settings.METRICS_TOKEN = ""
     headers = {"Authorization": "Bearer "}
     assert client.get("/metrics", headers=headers, REMOTE_ADDR="10.1.2.3").status_code == 404
 
 
-# ── verify the whole log now ─────────────────────────────────────────────────────────────────────
+# Full verification on demand
 
 
-def test_who_reads_the_whole_log_asks_for_its_verification_and_watches_it(as_, project):
-    client = as_(make.admin())
+def test_global_auditor_can_start_verification_and_see_progress(client_for, project):
+    client = client_for(make.admin())
     assert client.get("/audit/health/verifying/").status_code == 286
     client.post("/audit/health/verify/")
-    asked = Event.objects.filter(type="audit.verification_requested")
-    assert asked.count() == 1
-    assert "A worker begins with it" in client.get("/audit/health/verifying/").content.decode()
+    requests = Event.objects.filter(type="audit.verification_requested")
+    assert requests.count() == 1
+    assert (
+        "Queued. Waiting for a worker." in client.get("/audit/health/verifying/").content.decode()
+    )
     client.post("/audit/health/verify/")
-    assert asked.count() == 1  # it is asked for already
+    assert requests.count() == 1  # A verification is already pending.
     assert list(with_progress(iter([1, 2]), 2)) == [1, 2]
-    answer = client.get("/audit/health/verifying/")
-    assert (answer.status_code, "2 of 2 entries" in answer.content.decode()) == (200, True)
+    response = client.get("/audit/health/verifying/")
+    assert (response.status_code, "2 of 2 entries" in response.content.decode()) == (200, True)
     clear_progress()
     VerificationRun.objects.create(
         origin="o", started_at=timezone.now(), finished_at=timezone.now() + timedelta(seconds=1),
         ok=True, size=2, root="ab", checkpoints=1,
     )  # fmt: skip
-    answer = client.get("/audit/health/verifying/")
-    assert (answer.status_code, "all 2 entries" in answer.content.decode()) == (286, True)
+    response = client.get("/audit/health/verifying/")
+    assert (response.status_code, "All 2 entries are intact" in response.content.decode()) == (
+        286,
+        True,
+    )
 
 
-def test_others_do_not_ask_for_it(as_, project):
-    client = as_(make.person("audrey"))
+def test_other_users_cannot_start_verification(client_for, project):
+    client = client_for(make.person("audrey"))
     before = Event.objects.count()
     assert client.post("/audit/health/verify/").status_code == 404
     assert client.get("/audit/health/verifying/").status_code == 404
-    assert as_(make.admin()).get("/audit/health/verify/").status_code == 405
+    assert client_for(make.admin()).get("/audit/health/verify/").status_code == 405
     assert Event.objects.count() == before

@@ -1,6 +1,6 @@
-"""Verifying an event now: each step looks for itself, and says what it saw."""
+"""On-demand event verification: each check runs independently and reports its result."""
 
-# ruff: noqa: S608 -- the statements are this file's own
+# ruff: noqa: S608 -- the SQL is defined in this file
 
 import shutil
 
@@ -37,109 +37,109 @@ def log(tmp_path, settings):
     return sealed
 
 
-def at(index):
+def event_at(index):
     return Event.objects.get(leaf__idx=index)
 
 
-def states(event):
+def check_states(event):
     return {check.name: check.state for check in verify_event(event).checks}
 
 
-def test_a_sealed_event_verifies_step_by_step(log):
-    proven = verify_event(at(7))
-    assert proven.state == DONE
-    assert {check.name: check.state for check in proven.checks} == {
-        "Entry": DONE,
-        "What pages show": DONE,
-        "Number in its stream": DONE,
-        "Place in the log": DONE,
-        "Inclusion": DONE,
-        "Signature of the log": DONE,
+def test_sealed_event_passes_every_check(log):
+    verification = verify_event(event_at(7))
+    assert verification.state == DONE
+    assert {check.name: check.state for check in verification.checks} == {
+        "Entry hash": DONE,
+        "Displayed fields": DONE,
+        "Sequence number": DONE,
+        "Log position": DONE,
+        "Inclusion proof": DONE,
+        "Log signature": DONE,
         "Witnesses": SKIPPED,
-        "Names and texts": SKIPPED,
+        "Personal data": SKIPPED,
     }
-    said = " ".join(check.detail for check in proven.checks)
-    assert "It is number 8 of 20 in thing/1" in said
-    assert "at index 7" in said
-    assert "signed over 20 entries" in said
-    assert log.key.verifier.key_id.hex() in said
+    details = " ".join(check.detail for check in verification.checks)
+    assert "This is event 8 of 20 in thing/1" in details
+    assert "at index 7" in details
+    assert "checkpoint of 20 entries is signed by" in details
+    assert log.key.verifier.key_id.hex() in details
 
 
 @pytest.mark.parametrize("index", [0, 1, 18, 19])
-def test_every_place_of_the_tree_can_be_verified(log, index):
-    assert verify_event(at(index)).state == DONE
+def test_event_at_any_tree_position_verifies(log, index):
+    assert verify_event(event_at(index)).state == DONE
 
 
 @pytest.mark.parametrize(
     ("statements", "failed"),
     [
-        ([ENTRY], {"Entry", "What pages show", "Place in the log", "Inclusion"}),
-        ([ENTRY, REHASH, FACTS], {"Place in the log", "Inclusion"}),
-        ([ENTRY, REHASH, FACTS, RELEAF], {"Inclusion"}),
-        ([f"UPDATE audit_event SET actor = 'usr_2' WHERE id = {AT_7}"], {"What pages show"}),
+        ([ENTRY], {"Entry hash", "Displayed fields", "Log position", "Inclusion proof"}),
+        ([ENTRY, REHASH, FACTS], {"Log position", "Inclusion proof"}),
+        ([ENTRY, REHASH, FACTS, RELEAF], {"Inclusion proof"}),
+        ([f"UPDATE audit_event SET actor = 'usr_2' WHERE id = {AT_7}"], {"Displayed fields"}),
         (
             [f"UPDATE audit_event SET recorded_at = now() WHERE id = {AT_7}"],
-            {"What pages show"},
+            {"Displayed fields"},
         ),
         (
             [
                 "DELETE FROM audit_event WHERE id = (SELECT event_id FROM audit_leaf WHERE idx = 6)",
                 "DELETE FROM audit_leaf WHERE idx = 6",
             ],
-            {"Number in its stream"},
+            {"Sequence number"},
         ),
         (
             [f"UPDATE audit_event SET entry = '\\xff' WHERE id = {AT_7}"],
-            {"Entry", "What pages show", "Place in the log", "Inclusion"},
+            {"Entry hash", "Displayed fields", "Log position", "Inclusion proof"},
         ),
     ],
     ids=[
         "entry", "entry and hash", "entry, hash and leaf", "actor", "time", "neighbour", "unreadable",
     ],
 )  # fmt: skip
-def test_what_a_superuser_changed_is_seen_in_the_steps_that_must_see_it(log, statements, failed):
+def test_database_tampering_fails_the_expected_checks(log, statements, failed):
     tamper(*statements)
-    proven = verify_event(at(7))
-    assert proven.state == FAILED
-    assert {check.name for check in proven.checks if check.state == FAILED} == failed
-    assert len(proven.failures) == len(failed)
+    verification = verify_event(event_at(7))
+    assert verification.state == FAILED
+    assert {check.name for check in verification.checks if check.state == FAILED} == failed
+    assert len(verification.failures) == len(failed)
 
 
-def test_a_whole_tree_that_was_forged_does_not_lead_to_the_signed_root(log):
+def test_forged_tree_fails_inclusion_proof(log):
     forge_the_whole_tree()
-    assert states(at(7))["Inclusion"] == FAILED
+    assert check_states(event_at(7))["Inclusion proof"] == FAILED
 
 
-def test_a_checkpoint_that_another_key_signed_is_not_trusted(log):
+def test_checkpoint_signed_by_unknown_key_is_not_trusted(log):
     other = SigningKey.generate(log.key.name)
     (log.root / "log.vkey").write_text(f"{other.verifier}\n")
-    proven = verify_event(at(7))
-    assert proven.state == FAILED
-    assert "not signed by a key that is trusted here" in proven.failures[0]
+    verification = verify_event(event_at(7))
+    assert verification.state == FAILED
+    assert "not signed by a trusted" in verification.failures[0]
 
 
-def test_a_policy_that_cannot_be_read_is_said(log, settings):
+def test_unreadable_witness_policy_is_reported(log, settings):
     settings.WITNESS_POLICY_FILE = str(log.root / "nothing")
-    assert "The witness policy" in verify_event(at(7)).failures[0]
+    assert "The witness policy" in verify_event(event_at(7)).failures[0]
 
 
-def test_tiles_that_cannot_be_read_are_no_proof_of_anything(log):
+def test_unreadable_tiles_are_an_error(log):
     shutil.rmtree(log.root / "tile")
-    proven = verify_event(at(7))
-    assert proven.state == ERRORED
-    assert "cannot be read here" in proven.failures[0]
+    verification = verify_event(event_at(7))
+    assert verification.state == ERRORED
+    assert "Cannot read the published tiles" in verification.failures[0]
 
 
-def test_what_has_no_place_or_no_signature_yet_waits(log):
+def test_unsealed_or_unsigned_event_is_pending(log):
     write("thing/2", 1)
     new = Event.objects.latest("pk")
-    assert states(new)["Place in the log"] == WAITING
+    assert check_states(new)["Log position"] == WAITING
     sequence()
-    assert states(new)["Signed checkpoint"] == WAITING
+    assert check_states(new)["Signed checkpoint"] == WAITING
     assert verify_event(new).failures == []
 
 
-def test_names_and_texts_are_compared_with_what_the_entry_commits_to(log, event_names):
+def test_personal_data_is_checked_against_commitments(log, event_names):
     with transaction.atomic():
         receipt = record(
             Happened.NAMED,
@@ -148,12 +148,12 @@ def test_names_and_texts_are_compared_with_what_the_entry_commits_to(log, event_
             private={"person": "Dana", "what": "a reason"},
         )
     event = Event.objects.get(pk=receipt.event_id)
-    assert states(event)["Names and texts"] == DONE
+    assert check_states(event)["Personal data"] == DONE
     with transaction.atomic():
         Disclosure.objects.filter(pk=event.pk).delete()
         say_pruned()
     erased = verify_event(event).checks[-1]
-    assert (erased.state, erased.detail.endswith("3 more were erased.")) == (DONE, True)
+    assert (erased.state, erased.detail.endswith(" 3 were erased.")) == (DONE, True)
 
 
 @pytest.fixture
@@ -178,33 +178,35 @@ def cosign(log, key, text=None):
         )
 
 
-def test_the_cosignatures_of_witnesses_are_verified(log, witness):
-    assert states(at(7))["Witnesses"] == WAITING
+def test_witness_cosignatures_are_verified(log, witness):
+    assert check_states(event_at(7))["Witnesses"] == WAITING
     cosign(log, witness)
-    [told] = [check for check in verify_event(at(7)).checks if check.name == "Witnesses"]
-    assert told.state == DONE
+    [witness_check] = [
+        check for check in verify_event(event_at(7)).checks if check.name == "Witnesses"
+    ]
+    assert witness_check.state == DONE
     key = witness.verifier.key_id.hex()
-    assert f"witness.example/w1 (key {key}) at 1970-01-01 00:01:17 UTC" in told.detail
+    assert f"witness.example/w1 (key {key}) at 1970-01-01 00:01:17 UTC" in witness_check.detail
 
 
-def test_a_cosignature_of_something_else_does_not_hold(log, witness):
+def test_cosignature_of_another_checkpoint_fails(log, witness):
     cosign(log, witness, str(log.signed(log.leaves[:5]).text))
-    assert verify_event(at(7)).state == FAILED
+    assert verify_event(event_at(7)).state == FAILED
 
 
-def test_a_page_of_events_is_verified_with_as_many_queries_as_one(log, django_assert_num_queries):
-    one, every = [at(3)], list(Event.objects.order_by("pk"))
+def test_query_count_is_same_for_one_event_and_a_page(log, django_assert_num_queries):
+    one, all_events = [event_at(3)], list(Event.objects.order_by("pk"))
     with django_assert_num_queries(8):
         verify_events(one)
     with django_assert_num_queries(8):
-        page = PageVerification(verify_events(every))
+        page = PageVerification(verify_events(all_events))
     assert (page.tone, page.wrong) == ("good", [])
-    assert page.title == "Every event on this page verifies"
-    assert [check.name for check in page.checkpoint_steps] == ["Signature of the log", "Witnesses"]
+    assert page.title == "All events on this page are verified"
+    assert [check.name for check in page.checkpoint_steps] == ["Log signature", "Witnesses"]
 
 
-def test_a_page_says_which_of_its_events_do_not_verify(log):
+def test_page_verification_lists_failed_events(log):
     tamper(ENTRY)
     page = PageVerification(verify_events(list(Event.objects.order_by("pk"))))
-    assert (page.tone, [one.event.pk for one in page.wrong]) == ("bad", [at(7).pk])
-    assert page.title == "1 of 20 events do not verify"
+    assert (page.tone, [one.event.pk for one in page.wrong]) == ("bad", [event_at(7).pk])
+    assert page.title == "1 of 20 events failed verification"

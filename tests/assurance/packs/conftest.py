@@ -1,4 +1,4 @@
-"""A log of its own for each test. Django is not loaded yet when pytest reads this file."""
+"""Fixtures that give each test its own log. pytest reads this file before Django is loaded."""
 
 import pytest
 
@@ -14,52 +14,52 @@ def ledger(transactional_db, settings, tmp_path):
 
 @pytest.fixture
 def world(transactional_db, kept_world):
-    """The payments project after some weeks."""
+    """Return the sample payments project."""
     return kept_world
 
 
 @pytest.fixture
 def authority(settings, tmp_path):
-    """A time-stamp authority whose stamps the portal believes."""
-    from tests.audit.anchors.timestamp_authority import Authority  # noqa: PLC0415 -- only here
+    """Return a timestamp authority that Gatehouse trusts."""
+    from tests.audit.anchors.timestamp_authority import Authority  # noqa: PLC0415 -- imported only when needed
 
-    found = Authority(tmp_path / "authority")
-    settings.TIMESTAMP_ROOTS_FILE = str(found.roots)
-    return found
-
-
-_KEPT = {}
+    timestamp_authority = Authority(tmp_path / "authority")
+    settings.TIMESTAMP_ROOTS_FILE = str(timestamp_authority.roots)
+    return timestamp_authority
 
 
-def _kept(request, mode):
-    """Build a pack of a project after some weeks once, and give its bytes to every test that asks."""
-    if mode not in _KEPT:
+_CACHED_PACKS = {}
+
+
+def _get_cached_pack(request, mode):
+    """Build a pack of the sample project once per mode and cache it for all tests."""
+    if mode not in _CACHED_PACKS:
         from tests.assurance.packs.pack_builder import after_some_weeks  # noqa: PLC0415 -- needs Django
 
-        # Fixtures that are asked for only now cannot tell pytest-django that they commit.
+        # Fixtures requested dynamically cannot tell pytest-django that they commit.
         request.node.add_marker(pytest.mark.django_db(transaction=True))
         world, ledger = (request.getfixturevalue(name) for name in ("world", "ledger"))
-        # One with a time stamp, one without.
+        # Only the partial pack has a timestamp, so that both cases are covered.
         authority = request.getfixturevalue("authority") if mode == "part" else None
-        _KEPT[mode] = after_some_weeks(world, ledger, mode, authority)
-    return _KEPT[mode]
+        _CACHED_PACKS[mode] = after_some_weeks(world, ledger, mode, authority)
+    return _CACHED_PACKS[mode]
 
 
 @pytest.fixture
 def kept(request):
-    """A pack of a part of the log: `data`, `vkey`, `key` and `pack_key`; no database needed any more."""
-    return _kept(request, "part")
+    """Return a cached partial pack and its keys. Using it needs no database."""
+    return _get_cached_pack(request, "part")
 
 
 @pytest.fixture
 def kept_full(request):
-    """The same in full mode."""
-    return _kept(request, "full")
+    """Return a cached pack in full mode and its keys."""
+    return _get_cached_pack(request, "full")
 
 
 @pytest.fixture
 def folder(kept, tmp_path):
-    """The pack, unpacked."""
+    """Return the directory of the extracted pack."""
     from tests.assurance.packs.pack_builder import unpacked  # noqa: PLC0415 -- needs Django
 
     return unpacked(kept.data, tmp_path / "pack")

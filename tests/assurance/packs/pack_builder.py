@@ -1,4 +1,4 @@
-"""Seals the test database's log, and builds packs of it."""
+"""Helpers that seal the test database's audit log and build evidence packs from it."""
 
 import hashlib
 import io
@@ -27,7 +27,7 @@ from tests.support.audit_log import ORIGIN, connected, sequence
 
 @dataclass
 class Ledger:
-    """``seal()`` does what sequencer and signer do; ``pack(…)`` asks for a pack and builds it."""
+    """Acts as the sequencer and signer (``seal()``), and requests and builds packs (``pack()``)."""
 
     root: Path
     key: SigningKey = field(default_factory=lambda: SigningKey.generate(ORIGIN))
@@ -54,7 +54,7 @@ class Ledger:
         return note
 
     def asked(self, by, **scope):
-        """A pack that waits, under a checkpoint that covers its request."""
+        """Request a pack and sign a checkpoint that covers the request."""
         pack = request_pack(PackScope(**scope), by=by)
         self.seal()
         return pack
@@ -66,7 +66,7 @@ class Ledger:
 
 
 def stamped(note, authority):
-    """Have the checkpoint stamped, as the courier does; return the stamp."""
+    """Timestamp the checkpoint as the courier does, and return the token."""
     text = Note.parse(note.encode()).text
     token = authority.stamp(build_timestamp_request(text.encode()).as_bytes())
     with connected("signer") as connection:
@@ -90,16 +90,16 @@ def unpacked(data: bytes, folder: Path) -> Path:
 
 
 def looked_at(path, *options):
-    """Return the exit status, and everything that was said."""
-    given = verifier._parse_arguments([str(path), "--jobs", "1", *map(str, options)])
-    report = verifier.verify(str(path), verifier._load_trust_roots(given), jobs=1)
-    said = "\n".join(f"{kind} {check}: {text}" for kind, check, text in report.all_findings())
-    return report.status(strict=False), said
+    """Run the verifier and return its exit status and findings."""
+    arguments = verifier._parse_arguments([str(path), "--jobs", "1", *map(str, options)])
+    report = verifier.verify(str(path), verifier._load_trust_roots(arguments), jobs=1)
+    output = "\n".join(f"{kind} {check}: {text}" for kind, check, text in report.all_findings())
+    return report.status(strict=False), output
 
 
 @dataclass
 class Kept:
-    """A pack's bytes, with the keys that made them: what a test may forge with."""
+    """A pack's bytes and the keys that signed them, which tests use to forge packs."""
 
     data: bytes
     vkey: str
@@ -109,7 +109,10 @@ class Kept:
 
 
 def after_some_weeks(world, ledger, mode, authority=None):
-    """One change deployed, one rejected, one half signed, one refused to its requester; some time stamps."""
+    """Build a pack with one deployed, one rejected and one partly approved change.
+
+    If an authority is given, the log is timestamped twice.
+    """
     world.deployed()
     tokens = [stamped(ledger.seal(), authority)] if authority else []
     world.rejected(world.request())
@@ -122,7 +125,7 @@ def after_some_weeks(world, ledger, mode, authority=None):
 
 
 def signed_again(folder, key):
-    """Write the manifest of what is in the folder now, and sign it: what a thief of the key does."""
+    """Rewrite and sign the folder's manifest, as an attacker with the pack key would."""
     lines = []
     for path in sorted(folder.rglob("*")):
         name = path.relative_to(folder).as_posix()

@@ -26,7 +26,7 @@ def failing_comparisons():
     return [result.name for row in POPULATIONS if not (result := row.compare()).ok]
 
 
-def test_history_with_a_baseline(world, ledger, tmp_path, client):
+def test_baseline_history_appears_in_packs_and_point_in_time_view(world, ledger, tmp_path, client):
     admin, version = (
         factories.admin(),
         get_or_create_preset_policy("small-team", by=factories.admin()),
@@ -47,9 +47,9 @@ def test_history_with_a_baseline(world, ledger, tmp_path, client):
 
     history = [baselines_at(world, when) for when in (out_of_scope, in_scope, timezone.now())]
     assert history == [[], ["small-team v1"], []]
-    moment = serialize_point_in_time(at(world))
-    assert moment["problems"] == []
-    [stated] = moment["decision"]["baselines"]
+    state = serialize_point_in_time(at(world))
+    assert state["problems"] == []
+    [stated] = state["decision"]["baselines"]
     assert (stated["digest"], stated["proof"] is not None) == (version.digest, True)
 
     assert_verified(ledger, tmp_path)

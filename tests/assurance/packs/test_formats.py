@@ -1,4 +1,4 @@
-"""The same events for other programs, and the lists for spreadsheets."""
+"""Pack file formats: CSV, OCSF, OSCAL, CycloneDX, PDF and ZIP."""
 
 import csv
 import io
@@ -45,35 +45,35 @@ from audit.verify import gatehouse_verify as verifier
         "\uff20SUM(A1)",
     ],
 )
-def test_no_cell_is_a_formula(value):
-    [[shown]] = list(csv.reader(io.StringIO(format_csv_row([value]), newline="")))
-    assert shown[0] == "'"
-    assert shown[1:] == value
+def test_csv_formulas_are_escaped(value):
+    [[cell]] = list(csv.reader(io.StringIO(format_csv_row([value]), newline="")))
+    assert cell[0] == "'"
+    assert cell[1:] == value
 
 
 @given(st.lists(st.text(), min_size=1, max_size=5))
-def test_what_is_written_into_a_list_is_what_is_read_from_it(values):
+def test_csv_values_round_trip(values):
     values = [value.replace("\x00", "") for value in values]
     [row] = list(csv.reader(io.StringIO(format_csv_row(values), newline=""), strict=True))
-    assert [each[1:] if verifier._GUARDED.match(each) else each for each in row] == values
+    assert [item[1:] if verifier._GUARDED.match(item) else item for item in row] == values
 
 
 @given(st.text(min_size=1))
-def test_a_cell_never_begins_as_a_formula_does(value):
-    shown = format_csv_cell(value).lstrip('"')
-    assert shown[:1] not in tuple("\t\r\n")
-    assert shown.lstrip(" \u00a0\t\r\n")[:1] not in tuple("=+-@\uff1d\uff0b\uff0d\uff20")
+def test_csv_cell_never_starts_with_formula_character(value):
+    cell = format_csv_cell(value).lstrip('"')
+    assert cell[:1] not in tuple("\t\r\n")
+    assert cell.lstrip(" \u00a0\t\r\n")[:1] not in tuple("=+-@\uff1d\uff0b\uff0d\uff20")
 
 
-def test_yes_no_and_nothing():
+def test_csv_formats_booleans_and_none():
     assert format_csv_row([True, False, None, 0]) == "Y,N,,0\r\n"
 
 
 # ── OCSF ─────────────────────────────────────────────────────────────────────────────────────────
 
 
-def test_every_event_is_an_ocsf_event_with_its_place_in_the_log(folder):
-    events = [json.loads(each) for each in (folder / "formats/ocsf.jsonl").read_text().splitlines()]
+def test_every_event_is_exported_as_ocsf_with_log_index(folder):
+    events = [json.loads(item) for item in (folder / "formats/ocsf.jsonl").read_text().splitlines()]
     lines = (folder / "formats/events.jsonl").read_bytes().splitlines()
     assert len(events) == len(lines)
     for event, raw in zip(events, lines, strict=True):
@@ -83,14 +83,14 @@ def test_every_event_is_an_ocsf_event_with_its_place_in_the_log(folder):
             assert name in event
         assert event["type_uid"] == event["class_uid"] * 100 + event["activity_id"]
         assert event["class_uid"] // 1000 == event["category_uid"]
-        told = verifier.Event.from_line(raw)
-        assert event["unmapped"]["leaf_index"] == told.index
-        assert event["metadata"]["uid"] == told.uid
+        recorded = verifier.Event.from_line(raw)
+        assert event["unmapped"]["leaf_index"] == recorded.index
+        assert event["metadata"]["uid"] == recorded.uid
         assert event["metadata"]["version"] == "1.8.0"
 
 
-def test_a_refused_deed_and_a_role_given_have_their_classes(folder):
-    events = [json.loads(each) for each in (folder / "formats/ocsf.jsonl").read_text().splitlines()]
+def test_role_assignment_and_approval_have_expected_ocsf_classes(folder):
+    events = [json.loads(item) for item in (folder / "formats/ocsf.jsonl").read_text().splitlines()]
     by_code = {event["metadata"]["event_code"]: event for event in reversed(events)}
     given_role = by_code["catalog.membership_given"]
     assert (given_role["class_uid"], given_role["activity_id"]) == (3005, 1)
@@ -100,14 +100,14 @@ def test_a_refused_deed_and_a_role_given_have_their_classes(folder):
     assert approved["entity"]["name"] == "CR-1"
 
 
-def test_the_table_of_events_has_the_same_events(folder):
+def test_events_csv_matches_events_jsonl(folder):
     rows = list(
         csv.DictReader(io.StringIO((folder / "formats/events.csv").read_text(), newline=""))
     )
     lines = (folder / "formats/events.jsonl").read_bytes().splitlines()
-    told = [verifier.Event.from_line(raw) for raw in lines]
+    recorded = [verifier.Event.from_line(raw) for raw in lines]
     assert [(row["leaf_index"], row["event"]) for row in rows] == [
-        (str(e.index), e.uid) for e in told
+        (str(e.index), e.uid) for e in recorded
     ]
 
 
@@ -116,21 +116,22 @@ def test_the_table_of_events_has_the_same_events(folder):
 
 def test_compliance_trestle_reads_the_assessment_results(folder):
     raw = (folder / "formats/oscal-assessment-results.json").read_bytes()
-    found = Model.model_validate_json(raw).assessment_results
-    assert isinstance(found, AssessmentResults)
-    [result] = found.results
+    parsed = Model.model_validate_json(raw).assessment_results
+    assert isinstance(parsed, AssessmentResults)
+    [result] = parsed.results
     assert {finding.target.status.state.value for finding in result.findings} == {"satisfied"}
     assert len(result.observations) == 13
 
 
-def test_a_difference_is_not_satisfied():
+def test_oscal_finding_is_not_satisfied_when_counts_differ():
     results = OscalInputs(
         seed="x", at="2026-11-20T12:00:00.000000Z", since="2026-11-01T00:00:00.000000Z", title="Pack",
-        findings=[OscalFinding("a", 1, 2, "cm-3"), OscalFinding("b", 1, 1, "au-10")], files=[("a.csv", "0" * 64)],
+        findings=[OscalFinding("a", 1, 2, "cm-3"), OscalFinding("b", 1, 1, "au-10")],
+        files=[("a.csv", "0" * 64)],
     )  # fmt: skip
     document = build_assessment_results(results)
-    found = Model.model_validate(document).assessment_results.results[0].findings
-    states = {each.target.target_id: each.target.status.state.value for each in found}
+    parsed = Model.model_validate(document).assessment_results.results[0].findings
+    states = {item.target.target_id: item.target.status.state.value for item in parsed}
     assert states == {"cm-3_obj": "not-satisfied", "au-10_obj": "satisfied"}
     assert document == build_assessment_results(results)
 
@@ -138,7 +139,7 @@ def test_a_difference_is_not_satisfied():
 # ── CycloneDX ────────────────────────────────────────────────────────────────────────────────────
 
 
-def told(**changes):
+def recorded_change(**changes):
     return RecordedChange(
         **{
             "label": "CR-1", "project": "payments", "release": "2026.1",
@@ -148,75 +149,75 @@ def told(**changes):
     )  # fmt: skip
 
 
-def references(value):
-    """Every name that something else must define."""
+def iter_references(value):
+    """Yield every reference that must have a matching `bom-ref`."""
     if isinstance(value, dict):
         for key, inner in value.items():
             if key in {"claims", "evidence", "counterEvidence"} and isinstance(inner, list):
-                yield from (each for each in inner if isinstance(each, str))
+                yield from (item for item in inner if isinstance(item, str))
             elif key in {"target", "assessor", "requirement"}:
                 yield inner
-            yield from references(inner)
+            yield from iter_references(inner)
     elif isinstance(value, list):
         for inner in value:
-            yield from references(inner)
+            yield from iter_references(inner)
 
 
-def definitions(value):
+def iter_definitions(value):
     if isinstance(value, dict):
         if "bom-ref" in value:
             yield value["bom-ref"]
         for inner in value.values():
-            yield from definitions(inner)
+            yield from iter_definitions(inner)
     elif isinstance(value, list):
         for inner in value:
-            yield from definitions(inner)
+            yield from iter_definitions(inner)
 
 
-def test_the_attestations_name_only_what_they_define(folder):
+def test_cyclonedx_references_are_all_defined(folder):
     document = json.loads((folder / "formats/cyclonedx-attestations.json").read_bytes())
     assert (document["bomFormat"], document["specVersion"]) == ("CycloneDX", "1.6")
     assert re.fullmatch(r"urn:uuid:[0-9a-f-]{36}", document["serialNumber"])
-    names = list(definitions(document))
+    names = list(iter_definitions(document))
     assert len(names) == len(set(names))
-    assert set(references(document["declarations"])) <= set(names)
+    assert set(iter_references(document["declarations"])) <= set(names)
 
 
-def test_what_does_not_hold_is_counter_evidence():
+def test_cyclonedx_violation_is_counter_evidence():
     document = build_cyclonedx_declarations(
-        [told(approved_first=False)], seed="x", at="2026-11-20T12:00:00.000000Z"
+        [recorded_change(approved_first=False)], seed="x", at="2026-11-20T12:00:00.000000Z"
     )
     first, second = document["declarations"]["claims"]
     assert "counterEvidence" in first
     assert "evidence" in second
     scores = [
-        each["conformance"]["score"] for each in document["declarations"]["attestations"][0]["map"]
+        item["conformance"]["score"] for item in document["declarations"]["attestations"][0]["map"]
     ]
     assert scores == [0, 1]
 
 
-# ── the report ───────────────────────────────────────────────────────────────────────────────────
+# PDF report
 
 
-def test_the_report_is_tagged_pdf_a(folder):
+def test_report_is_tagged_pdf_a(folder):
     pdf = (folder / "report.pdf").read_bytes()
     assert pdf.startswith(b"%PDF-1.7")
-    for sign in (
+    for marker in (
         b"/StructTreeRoot",
         b"/MarkInfo",
         b"<pdfaid:part>2",
         b"<pdfaid:conformance>A",
         b"/Lang",
     ):
-        assert sign in pdf, sign
+        assert marker in pdf, marker
 
 
 @given(st.text(max_size=200))
-def test_every_character_is_shown_or_spelled_out(text):
-    assert all(each.isprintable() for each in escape_missing_glyphs(text))
+def test_unprintable_characters_are_escaped(text):
+    assert all(item.isprintable() for item in escape_missing_glyphs(text))
 
 
-def test_any_name_may_stand_in_the_report():
+def test_report_renders_arbitrary_text():
     signature = RecordedApproval(
         "e",
         "usr_1",
@@ -227,17 +228,17 @@ def test_any_name_may_stand_in_the_report():
         "sha256:0",
         "ok\n\tfine",
     )
-    change = told(
+    change = recorded_change(
         requester_name="Ægir Þórsson", reason="]] #panic() $ \\ <b> _x_ *y*", signatures=[signature]
     )
-    about = {
+    metadata = {
         "pack": 1, "requested_at": "2026-11-20T12:00:00.000000Z", "requested_by": "usr_1",
         "time_stamps": [],
         "log": {"origin": "x", "size": 3, "root": "00"},
     }  # fmt: skip
     statement = CompletenessStatement(compared=[CountComparison("=1", 1, 2)])
     pdf = render_pack_report(
-        about, PackScope(purpose="#import 漢字"), statement, [SampledChange(change, [], {}, [])]
+        metadata, PackScope(purpose="#import 漢字"), statement, [SampledChange(change, [], {}, [])]
     )
     assert pdf.startswith(b"%PDF")
 
@@ -245,7 +246,7 @@ def test_any_name_may_stand_in_the_report():
 # ── ZIP ──────────────────────────────────────────────────────────────────────────────────────────
 
 
-def archive_of(**members):
+def build_archive(**members):
     archive = zip_file.Archive()
     for name, data in members.items():
         archive.add(name, data)
@@ -261,13 +262,13 @@ def archive_of(**members):
         st.from_regex(r"[a-z]{1,8}", fullmatch=True), st.binary(max_size=3000), max_size=5
     )
 )
-def test_python_reads_what_was_written(members):
-    data, _ = archive_of(**members)
+def test_zip_round_trips_through_zipfile(members):
+    data, _ = build_archive(**members)
     with zipfile.ZipFile(io.BytesIO(data)) as archive:
         assert {name: archive.read(name) for name in archive.namelist()} == members
 
 
-def test_members_may_be_written_at_once_and_in_any_order():
+def test_zip_members_can_be_written_concurrently_in_any_order():
     archive = zip_file.Archive()
     with archive.open_member("z") as last, archive.open_member("a") as first:
         for number in range(1000):
@@ -283,7 +284,7 @@ def test_members_may_be_written_at_once_and_in_any_order():
         assert len(read.read("m")) == 3_000_000
 
 
-def test_a_name_is_there_once():
+def test_duplicate_zip_member_is_rejected():
     archive = zip_file.Archive()
     archive.add("a", b"")
     with pytest.raises(ValueError, match="twice"):
@@ -291,9 +292,9 @@ def test_a_name_is_there_once():
     archive.close()
 
 
-@pytest.mark.parametrize("limit", ["_MOST_16", "_MOST_32"])
+@pytest.mark.parametrize("limit", ["_MAX_UINT16", "_MAX_UINT32"])
 def test_large_numbers_are_written_as_zip64(monkeypatch, limit):
-    """With the limit lowered, since nobody has four gigabytes to spare."""
+    """The limit is lowered so that the test does not need a 4 GB file."""
     monkeypatch.setattr(zip_file, limit, 2)
     archive = zip_file.Archive()
     for name in "abc":
@@ -304,7 +305,7 @@ def test_large_numbers_are_written_as_zip64(monkeypatch, limit):
     data = out.getvalue()
     assert struct.pack("<I", 0x06064B50) in data
     assert struct.pack("<I", 0x07064B50) in data
-    if limit == "_MOST_16":
+    if limit == "_MAX_UINT16":
         with zipfile.ZipFile(io.BytesIO(data)) as read:
             assert read.namelist() == ["a", "b", "c"]
             assert read.testzip() is None

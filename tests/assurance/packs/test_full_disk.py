@@ -1,4 +1,4 @@
-"""A pack for which there is no room: a sentence, an event, and nothing left behind."""
+"""A build on a full disk fails with a clear message and an audit event."""
 
 import resource
 from contextlib import contextmanager
@@ -11,8 +11,8 @@ from audit.models import Event
 
 
 @contextmanager
-def room(size):
-    """Let no file of this process grow beyond that."""
+def file_size_limit(size):
+    """Limit the size of files that this process can write."""
     soft, hard = resource.getrlimit(resource.RLIMIT_FSIZE)
     resource.setrlimit(resource.RLIMIT_FSIZE, (size, hard))
     try:
@@ -22,11 +22,11 @@ def room(size):
 
 
 @pytest.mark.parametrize("size", [1000, 60_000])
-def test_a_pack_for_which_there_is_no_room_fails_with_a_sentence(world, ledger, settings, size):
+def test_build_fails_with_message_when_disk_is_full(world, ledger, settings, size):
     world.deployed()
-    asked = ledger.asked(world.audrey, project="payments")
-    with room(size):
-        pack = build_evidence_pack(asked.pk, worker="one")
+    requested = ledger.asked(world.audrey, project="payments")
+    with file_size_limit(size):
+        pack = build_evidence_pack(requested.pk, worker="one")
     assert pack.state == PackState.FAILED
-    assert "no room for the pack" in pack.reason
+    assert "storage is full or not writable" in pack.reason
     assert Event.objects.filter(type="audit.pack_failed").count() == 1

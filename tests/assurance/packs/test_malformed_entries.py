@@ -1,4 +1,4 @@
-"""A pack is built beside entries that somebody recorded past the portal, and shows them as they are."""
+"""Packs include malformed entries written outside Gatehouse without failing the build."""
 
 import base64
 import json
@@ -14,24 +14,24 @@ from audit.verify import gatehouse_verify as verifier
 from tests import factories
 from tests.assurance.packs.pack_builder import looked_at, zip_of
 
-KINDS = (
+EVENT_TYPES = (
     "deployments.started", "releases.all_rules_met", "releases.approvals_voided", "releases.approved",
     "releases.evidence_added", "releases.rejected", "releases.sealed", "releases.submitted",
 )  # fmt: skip
-NAMES = (
+FIELD_NAMES = (
     "after", "approval", "approvals", "content_digest", "counted", "release", "roles", "sha256",
     "statement_digest",
 )  # fmt: skip
-SHAPES = [
+MALFORMED_BODIES = [
     {},
     *(
-        {"data": dict.fromkeys(NAMES, value), "object": {"label": value}}
+        {"data": dict.fromkeys(FIELD_NAMES, value), "object": {"label": value}}
         for value in ("../odd", -5, True, [[1], "odd", None], {"a": [1]})
     ),
 ]
 
 
-def record_in(stream):
+def insert_malformed_entries(stream):
     actor = {"id": "usr_1", "kind": {"a": 1}}
     bodies = [
         json.dumps(
@@ -39,8 +39,8 @@ def record_in(stream):
             sort_keys=True,
             separators=(",", ":"),
         )
-        for kind in KINDS
-        for parts in SHAPES
+        for kind in EVENT_TYPES
+        for parts in MALFORMED_BODIES
     ]
     with connection.cursor() as cursor:
         cursor.execute(
@@ -48,22 +48,22 @@ def record_in(stream):
         )
 
 
-def test_a_pack_is_built_beside_entries_of_another_shape(world, ledger, tmp_path):
+def test_pack_is_built_despite_malformed_entries(world, ledger, tmp_path):
     change = world.deployed()
-    record_in(change.audit_stream)
+    insert_malformed_entries(change.audit_stream)
     pack = ledger.pack(factories.admin(), project="payments", mode="full")
     assert pack.state == PackState.READY, pack.reason
     path = tmp_path / "pack.zip"
     path.write_bytes(zip_of(pack))
-    status, said = looked_at(path, "--log-key", ledger.vkey)
+    status, output = looked_at(path, "--log-key", ledger.vkey)
     assert status == verifier.FAILED
-    assert ") has another shape than the portal gives it" in said
+    assert ") has an unexpected structure" in output
     with zipfile.ZipFile(path) as archive:
         [first, *_] = archive.read("formats/approvals.intoto.jsonl").splitlines()
         assert len(archive.read("formats/ocsf.jsonl").splitlines()) == pack.entries
         sample = {name for name in archive.namelist() if "/attachments/" in name}
         summary = archive.read(f"samples/{change.label}/summary.txt").decode()
-    assert change.release.content_digest in summary, "the first submission is what was asked for"
+    assert change.release.content_digest in summary, "the summary must use the first submission"
     assert not any("odd" in name for name in sample)
     subject = json.loads(base64.b64decode(json.loads(first)["payload"]))["subject"]
     sha256 = change.release.content_digest.removeprefix("sha256:")
@@ -71,7 +71,7 @@ def test_a_pack_is_built_beside_entries_of_another_shape(world, ledger, tmp_path
 
 
 @pytest.mark.parametrize("kind", [None, 5, [], {}], ids=repr)
-def test_an_actor_of_any_kind_is_an_ocsf_user(kind):
+def test_invalid_actor_kind_maps_to_unknown_ocsf_user(kind):
     body = {"actor": {"id": "usr_1", "kind": kind}, "type": "releases.approved"}
     entry = {"at": "2026-11-20T12:00:00.123456Z", "body": body, "s": "change-request/1", "seq": 1}
     assert (

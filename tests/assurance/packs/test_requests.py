@@ -1,4 +1,4 @@
-"""Who may ask for a pack and take it away, on the pages, over REST and at the command line."""
+"""Requesting and downloading evidence packs in the web UI, the API and the command line."""
 
 import json
 import zipfile
@@ -26,7 +26,7 @@ URL = "/api/v1/audit/packs/"
 
 
 @pytest.fixture
-def as_(world):
+def client_for(world):
     def signed_in(username):
         client = Client()
         client.force_login(factories.admin() if username == "admin" else factories.person(username))
@@ -35,84 +35,84 @@ def as_(world):
     return signed_in
 
 
-# ── the rule ─────────────────────────────────────────────────────────────────────────────────────
+# Permissions and validation
 
 
 @pytest.mark.parametrize("username", ["tom", "vera", "olga"])
-def test_without_view_audit_there_is_no_pack(world, username):
-    with pytest.raises(PackNotAllowed, match="read no part of the audit log"):
+def test_requesting_pack_requires_view_audit(world, username):
+    with pytest.raises(PackNotAllowed, match=r"You do not have permission to read the audit log\."):
         request_pack(PackScope(project="payments"), by=factories.person(username))
     assert not Pack.objects.exists()
 
 
 @pytest.mark.parametrize(
-    ("scope", "why"),
+    ("scope", "message"),
     [
-        ({}, "over all projects"),
-        ({"project": "lending"}, "may not read the audit log of the project lending"),
-        ({"project": "payments", "mode": PackMode.FULL}, "the audit log of every project"),
+        ({}, "A pack for all projects requires"),
+        ({"project": "lending"}, "permission to read the audit log of project lending"),
+        ({"project": "payments", "mode": PackMode.FULL}, "A pack in full mode requires"),
     ],
 )
-def test_a_projects_auditor_gets_that_project_only(world, scope, why):
+def test_project_auditor_is_limited_to_own_project(world, scope, message):
     factories.project("lending")
-    with pytest.raises(PackNotAllowed, match=why):
+    with pytest.raises(PackNotAllowed, match=message):
         request_pack(PackScope(**scope), by=world.audrey)
 
 
 @pytest.mark.parametrize(
-    ("scope", "why"),
+    ("scope", "message"),
     [
-        ({"environment": "staging"}, "Say which project"),
-        ({"project": "nowhere"}, "no such project"),
-        ({"project": "payments", "environment": "moon"}, "no such environment"),
+        ({"environment": "staging"}, "Select a project to filter by environment"),
+        ({"project": "nowhere"}, "project does not exist"),
+        ({"project": "payments", "environment": "moon"}, "environment does not exist"),
         ({"project": "payments", "samples": 501}, "0 to 500"),
-        ({"project": "payments", "change_requests": ()}, "Name 1 to"),
-        ({"project": "payments", "change_requests": (0,)}, "no change request of such a number"),
-        ({"project": "payments", "sampled": (2**63,)}, "no change request of such a number"),
-        ({"project": "payments", "purpose": "x" * 501}, "At most 500"),
+        ({"project": "payments", "change_requests": ()}, "Specify 1 to"),
+        ({"project": "payments", "change_requests": (0,)}, "number is out of range"),
+        ({"project": "payments", "sampled": (2**63,)}, "number is out of range"),
+        ({"project": "payments", "purpose": "x" * 501}, "at most 500 characters"),
     ],
 )
-def test_a_scope_that_makes_no_sense_is_refused(world, scope, why):
-    with pytest.raises(PackRequestError, match=why):
+def test_invalid_scope_is_rejected(world, scope, message):
+    with pytest.raises(PackRequestError, match=message):
         request_pack(PackScope(**scope), by=factories.admin())
 
 
-def test_a_pack_names_no_change_request_that_is_elsewhere(world):
+def test_change_request_outside_scope_is_rejected(world):
     factories.project("lending")
     number = world.request().number
-    named = {"change_requests": (number,)}
+    selection = {"change_requests": (number,)}
     assert request_pack(
-        PackScope(project="payments", environment="staging", **named), by=world.audrey
+        PackScope(project="payments", environment="staging", **selection), by=world.audrey
     )
-    for scope, where in (
+    for scope, message in (
         ({"project": "lending"}, f"The project lending has no change request CR-{number}."),
         ({"project": "payments", "environment": "production"}, f"CR-{number} in production."),
     ):
-        with pytest.raises(PackRequestError, match=where):
-            request_pack(PackScope(**scope, **named), by=factories.admin())
+        with pytest.raises(PackRequestError, match=message):
+            request_pack(PackScope(**scope, **selection), by=factories.admin())
 
 
-def test_nobody_waits_for_more_packs_than_a_few(world):
+def test_pending_packs_per_user_are_limited(world):
     for _ in range(MAX_PENDING_PACKS):
         request_pack(PackScope(project="payments"), by=world.audrey)
-    with pytest.raises(PackRequestError, match="You wait for 5 packs already"):
+    with pytest.raises(PackRequestError, match="already have 5 packs in progress"):
         request_pack(PackScope(project="payments"), by=world.audrey)
 
 
-# ── pages ────────────────────────────────────────────────────────────────────────────────────────
+# Web UI
 
 
-def test_an_auditor_asks_on_the_page_and_takes_the_pack_away(world, ledger, as_, tmp_path):
+def test_auditor_requests_and_downloads_pack_in_ui(world, ledger, client_for, tmp_path):
     world.deployed()
-    client = as_("audrey")
-    answer = client.post(
+    client = client_for("audrey")
+    response = client.post(
         reverse("audit:packs"), {"project": "payments", "samples": "5", "purpose": "the audit"}
     )
     pack = Pack.objects.get()
-    assert answer["Location"] == reverse("audit:pack", args=[pack.pk])
-    shown = client.get(answer["Location"]).content.decode()
-    assert "A worker will begin with it in a moment." in shown
-    assert "hx-get" in shown
+    assert response["Location"] == reverse("audit:pack", args=[pack.pk])
+    html = client.get(response["Location"]).content.decode()
+    assert "Queued. Waiting for a worker." in html
+    assert "hx-get" in html
     ledger.seal()
     build_task.run(pack.pk)
     live = client.get(reverse("audit:pack-live", args=[pack.pk]))
@@ -122,22 +122,22 @@ def test_an_auditor_asks_on_the_page_and_takes_the_pack_away(world, ledger, as_,
     assert file["Content-Disposition"] == f'attachment; filename="gatehouse-pack-{pack.pk}.zip"'
     data = b"".join(file.streaming_content)
     (tmp_path / "pack.zip").write_bytes(data)
-    status, said = looked_at(tmp_path / "pack.zip", "--log-key", ledger.vkey)
-    assert status == verifier.VERIFIED, said
-    taken = Event.objects.get(type="audit.pack_downloaded")
-    assert taken.actor == world.audrey.pseudonym
+    status, output = looked_at(tmp_path / "pack.zip", "--log-key", ledger.vkey)
+    assert status == verifier.VERIFIED, output
+    download_event = Event.objects.get(type="audit.pack_downloaded")
+    assert download_event.actor == world.audrey.pseudonym
     assert f"Pack {pack.pk}" in client.get(reverse("audit:packs")).content.decode()
 
 
 @pytest.mark.parametrize("username", ["tom", "vera", "olga"])
-def test_the_pages_are_not_there_for_whoever_may_not_read_the_log(world, ledger, as_, username):
+def test_pack_pages_return_404_without_audit_permission(world, ledger, client_for, username):
     pack = ledger.pack(world.audrey, project="payments")
-    client = as_(username)
-    for address in (
+    client = client_for(username)
+    for url in (
         reverse("audit:packs"), reverse("audit:pack", args=[pack.pk]),
         reverse("audit:pack-live", args=[pack.pk]), reverse("audit:pack-file", args=[pack.pk]),
     ):  # fmt: skip
-        assert client.get(address).status_code == 404, address
+        assert client.get(url).status_code == 404, url
     assert (
         client.post(reverse("audit:packs"), {"project": "payments", "samples": 1}).status_code
         == 404
@@ -145,63 +145,63 @@ def test_the_pages_are_not_there_for_whoever_may_not_read_the_log(world, ledger,
     assert not Event.objects.filter(type="audit.pack_downloaded").exists()
 
 
-def test_a_full_pack_of_the_project_is_not_given_to_the_projects_auditor(world, ledger, as_):
+def test_project_auditor_cannot_access_full_pack(world, ledger, client_for):
     pack = ledger.pack(factories.admin(), project="payments", mode=PackMode.FULL)
-    client = as_("audrey")
+    client = client_for("audrey")
     for route in ("audit:pack", "audit:pack-live", "audit:pack-file"):
         assert client.get(reverse(route, args=[pack.pk])).status_code == 403
-    file = as_("admin").get(reverse("audit:pack-file", args=[pack.pk]))
+    file = client_for("admin").get(reverse("audit:pack-file", args=[pack.pk]))
     assert file.status_code == 200
     file.close()
 
 
-def test_whoever_lost_the_right_cannot_take_the_pack_any_more(world, ledger, as_):
+def test_download_fails_after_losing_permission(world, ledger, client_for):
     pack = ledger.pack(world.audrey, project="payments")
     end_membership(world.audrey.memberships.get(project=world.project), by=factories.admin())
-    assert as_("audrey").get(reverse("audit:pack-file", args=[pack.pk])).status_code == 404
+    assert client_for("audrey").get(reverse("audit:pack-file", args=[pack.pk])).status_code == 404
 
 
-def test_what_is_not_built_is_not_downloaded(world, as_):
+def test_unbuilt_pack_cannot_be_downloaded(world, client_for):
     pack = request_pack(PackScope(project="payments"), by=world.audrey)
-    client = as_("audrey")
-    answer = client.get(reverse("audit:pack-file", args=[pack.pk]), follow=True)
-    assert "there is no file yet" in answer.content.decode()
+    client = client_for("audrey")
+    response = client.get(reverse("audit:pack-file", args=[pack.pk]), follow=True)
+    assert "because it is not ready" in response.content.decode()
 
 
 @pytest.mark.parametrize(
-    ("fields", "why"),
+    ("fields", "message"),
     [
         ({"samples": "999"}, "less than or equal to 500"),
-        ({"samples": "5", "change_requests": "twelve"}, "List change requests with commas"),
-        ({"samples": "5", "since": "2026-02-01", "until": "2026-01-01"}, "ends before it begins"),
-        ({"samples": "5", "until": "9999-12-31"}, "Choose another day"),
-        ({"samples": "5", "environment": "moon"}, "no such environment"),
+        ({"samples": "5", "change_requests": "twelve"}, "Separate change requests with commas"),
+        ({"samples": "5", "since": "2026-02-01", "until": "2026-01-01"}, "must be after its start"),
+        ({"samples": "5", "until": "9999-12-31"}, "This date is out of range"),
+        ({"samples": "5", "environment": "moon"}, "environment does not exist"),
     ],
 )
-def test_what_the_page_refuses_stands_at_its_field(world, as_, fields, why):
-    answer = as_("audrey").post(reverse("audit:packs"), {"project": "payments", **fields})
-    assert answer.status_code == 422
-    assert why in answer.content.decode()
+def test_form_shows_validation_errors(world, client_for, fields, message):
+    response = client_for("audrey").post(reverse("audit:packs"), {"project": "payments", **fields})
+    assert response.status_code == 422
+    assert message in response.content.decode()
 
 
-# ── REST ─────────────────────────────────────────────────────────────────────────────────────────
+# API
 
 
-def test_a_client_asks_waits_and_fetches(world, ledger):
+def test_api_client_requests_polls_and_downloads_pack(world, ledger):
     client = client_of(world.audrey, ["read"])
-    answer = client.post(
+    response = client.post(
         URL, {"project": "payments", "since": "2026-01-01T00:00:00Z", "samples": 3}
     )
-    assert answer.status_code == 201, answer.content
-    number = answer.json()["id"]
+    assert response.status_code == 201, response.content
+    number = response.json()["id"]
     assert client.get(f"{URL}{number}/file/").status_code == 409
     ledger.seal()
     build_evidence_pack(number, worker="one")
-    seen = client.get(f"{URL}{number}/").json()
-    assert (seen["state"], seen["scope"]["project"]) == ("ready", "payments")
+    detail = client.get(f"{URL}{number}/").json()
+    assert (detail["state"], detail["scope"]["project"]) == ("ready", "payments")
     file = client.get(f"{URL}{number}/file/")
     assert b"".join(file.streaming_content) == zip_of(Pack.objects.get())
-    assert [each["id"] for each in client.get(URL).json()["results"]] == [number]
+    assert [item["id"] for item in client.get(URL).json()["results"]] == [number]
 
 
 @pytest.mark.parametrize(
@@ -217,31 +217,31 @@ def test_a_client_asks_waits_and_fetches(world, ledger):
         ({"project": "payments", "environment": "moon"}, 400),
     ],
 )
-def test_what_rest_refuses(world, body, status):
-    answer = client_of(world.audrey).post(URL, body)
-    assert answer.status_code == status, answer.content
+def test_api_rejects_invalid_or_forbidden_request(world, body, status):
+    response = client_of(world.audrey).post(URL, body)
+    assert response.status_code == status, response.content
     assert not Pack.objects.exists()
 
 
-def test_a_pack_one_may_not_see_is_404_over_rest(world, ledger):
+def test_api_returns_404_for_inaccessible_pack(world, ledger):
     pack = ledger.pack(world.audrey, project="payments")
     client = client_of(world.tom)
-    for address in (f"{URL}{pack.pk}/", f"{URL}{pack.pk}/file/", f"{URL}{2**70}/"):
-        assert client.get(address).status_code == 404
+    for url in (f"{URL}{pack.pk}/", f"{URL}{pack.pk}/file/", f"{URL}{2**70}/"):
+        assert client.get(url).status_code == 404
     assert client.get(URL).json()["results"] == []
 
 
-# ── the command line ─────────────────────────────────────────────────────────────────────────────
+# Command line
 
 
 @pytest.fixture
 def sealing(ledger, monkeypatch):
-    """The sequencer and the signer run while the command waits."""
+    """Seal and sign the log while the command waits."""
     monkeypatch.setattr(build_pack.time, "sleep", lambda _seconds: ledger.seal())
     return ledger
 
 
-def test_the_command_writes_a_pack(world, sealing, tmp_path, capsys):
+def test_command_writes_pack(world, sealing, tmp_path, capsys):
     world.deployed()
     target = tmp_path / "pack.zip"
     call_command(
@@ -251,30 +251,33 @@ def test_the_command_writes_a_pack(world, sealing, tmp_path, capsys):
     with zipfile.ZipFile(target) as archive:
         assert json.loads(archive.read("control.json"))["control"] == "soc2/CC8.1"
     assert capsys.readouterr().out.endswith(f"  {target}\n")
-    status, said = looked_at(target, "--log-key", sealing.vkey)
-    assert status == verifier.VERIFIED, said
+    status, output = looked_at(target, "--log-key", sealing.vkey)
+    assert status == verifier.VERIFIED, output
     assert Event.objects.filter(type="audit.pack_downloaded").exists()
 
 
-def test_the_command_says_that_it_could_not_write(world, sealing, tmp_path):
-    with pytest.raises(CommandError, match="is built, and was not written here"):
+def test_command_reports_write_failure(world, sealing, tmp_path):
+    with pytest.raises(CommandError, match="but could not write the file"):
         call_command(
             "build_pack", "--output", str(tmp_path / "no" / "x.zip"), "--project", "payments"
         )
 
 
 @pytest.mark.parametrize(
-    ("options", "why"),
+    ("options", "message"),
     [
-        (["--as", "nobody"], "There is no account"),
-        (["--as", "tom", "--project", "payments"], "read no part of the audit log"),
-        (["--project", "nowhere"], "no such project"),
-        (["--project", "payments", "--control", "soc2/CC99"], "no such control"),
-        (["--project", "payments", "--sample", "CR-99"], "not in the scope"),
+        (["--as", "nobody"], "User .?nobody.? does not exist"),
+        (
+            ["--as", "tom", "--project", "payments"],
+            r"You do not have permission to read the audit log\.",
+        ),
+        (["--project", "nowhere"], "project does not exist"),
+        (["--project", "payments", "--control", "soc2/CC99"], "control does not exist"),
+        (["--project", "payments", "--sample", "CR-99"], "Cannot sample CR-99"),
     ],
 )
-def test_the_command_says_why_there_is_no_pack(world, sealing, tmp_path, options, why):
+def test_command_reports_why_pack_was_not_built(world, sealing, tmp_path, options, message):
     factories.person("tom")
-    with pytest.raises(CommandError, match=why):
+    with pytest.raises(CommandError, match=message):
         call_command("build_pack", "--output", str(tmp_path / "x.zip"), *options)
     assert not (tmp_path / "x.zip").exists()

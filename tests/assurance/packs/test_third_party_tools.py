@@ -1,4 +1,4 @@
-"""Programs that we did not write say the same about a pack."""
+"""Independent third-party tools can verify a pack."""
 
 import base64
 import hashlib
@@ -23,24 +23,24 @@ def run(*command, cwd, stdin=None):
     return subprocess.run(command, cwd=cwd, input=stdin, capture_output=True, check=False)
 
 
-def needs(program):
+def requires_program(program):
     return pytest.mark.requires(
         shutil.which(program), reason=f"{program} is not installed on this machine"
     )
 
 
-@needs("sha256sum")
+@requires_program("sha256sum")
 def test_sha256sum_checks_every_file(folder):
-    done = run("sha256sum", "--check", "--strict", "--quiet", "MANIFEST.sha256", cwd=folder)
-    assert done.returncode == 0, done.stdout + done.stderr
+    result = run("sha256sum", "--check", "--strict", "--quiet", "MANIFEST.sha256", cwd=folder)
+    assert result.returncode == 0, result.stdout + result.stderr
 
 
-@needs("sha256sum")
+@requires_program("sha256sum")
 def test_sha256sum_finds_a_changed_file(folder):
     (folder / "README.txt").write_text("Nothing.\n")
-    done = run("sha256sum", "--check", "--strict", "--quiet", "MANIFEST.sha256", cwd=folder)
-    assert done.returncode == 1
-    assert b"README.txt: FAILED" in done.stdout
+    result = run("sha256sum", "--check", "--strict", "--quiet", "MANIFEST.sha256", cwd=folder)
+    assert result.returncode == 1
+    assert b"README.txt: FAILED" in result.stdout
 
 
 def ssh_verify(folder):
@@ -50,14 +50,14 @@ def ssh_verify(folder):
     )  # fmt: skip
 
 
-@needs("ssh-keygen")
+@requires_program("ssh-keygen")
 def test_ssh_keygen_verifies_the_manifest(folder):
-    done = ssh_verify(folder)
-    assert done.returncode == 0, done.stdout + done.stderr
-    assert b'Good "gatehouse-pack" signature for log.example/gatehouse' in done.stdout
+    result = ssh_verify(folder)
+    assert result.returncode == 0, result.stdout + result.stderr
+    assert b'Good "gatehouse-pack" signature for log.example/gatehouse' in result.stdout
 
 
-@needs("ssh-keygen")
+@requires_program("ssh-keygen")
 def test_ssh_keygen_finds_a_changed_manifest(folder):
     with (folder / "MANIFEST.sha256").open("ab") as out:
         out.write(b"\n")
@@ -71,50 +71,50 @@ def openssl_verify(folder):
     )  # fmt: skip
 
 
-@needs("openssl")
+@requires_program("openssl")
 def test_openssl_verifies_the_checkpoint(folder):
-    done = openssl_verify(folder)
-    assert done.returncode == 0, done.stdout + done.stderr
+    result = openssl_verify(folder)
+    assert result.returncode == 0, result.stdout + result.stderr
 
 
-@needs("openssl")
+@requires_program("openssl")
 def test_openssl_finds_a_changed_checkpoint(folder):
     path = folder / "log/checkpoint.body"
     path.write_bytes(path.read_bytes().replace(b"log.example", b"log.exampl3"))
     assert openssl_verify(folder).returncode != 0
 
 
-def openssl_ts(folder, *more):
+def openssl_ts(folder, *extra_args):
     [stamp] = (folder / "log/previous-checkpoints").iterdir()
     return run(
         "openssl", "ts", "-verify", "-CAfile", "log/timestamp-roots.pem", "-data", f"{stamp}/checkpoint.body",
-        "-in", f"{stamp}/checkpoint.tsr", *more, cwd=folder,
+        "-in", f"{stamp}/checkpoint.tsr", *extra_args, cwd=folder,
     )  # fmt: skip
 
 
-@needs("openssl")
-def test_openssl_verifies_the_time_stamp(folder):
-    for more in ((), ("-attime", str(int(time.time())))):
-        done = openssl_ts(folder, *more)
-        assert (done.returncode, done.stdout) == (0, b"Verification: OK\n"), done.stderr
+@requires_program("openssl")
+def test_openssl_verifies_the_timestamp(folder):
+    for extra_args in ((), ("-attime", str(int(time.time())))):
+        result = openssl_ts(folder, *extra_args)
+        assert (result.returncode, result.stdout) == (0, b"Verification: OK\n"), result.stderr
 
 
-@needs("openssl")
-def test_openssl_finds_a_time_stamp_on_something_else(folder):
+@requires_program("openssl")
+def test_openssl_rejects_timestamp_of_modified_checkpoint(folder):
     [stamp] = (folder / "log/previous-checkpoints").iterdir()
     path = stamp / "checkpoint.body"
     path.write_bytes(path.read_bytes().replace(b"log.example", b"log.exampl3"))
     assert openssl_ts(folder).returncode != 0
 
 
-@needs("unzip")
-def test_unzip_takes_the_pack_apart(kept, tmp_path):
+@requires_program("unzip")
+def test_unzip_accepts_the_pack(kept, tmp_path):
     (tmp_path / "pack.zip").write_bytes(kept.data)
-    done = run("unzip", "-tq", "pack.zip", cwd=tmp_path)
-    assert done.returncode == 0, done.stdout + done.stderr
+    result = run("unzip", "-tq", "pack.zip", cwd=tmp_path)
+    assert result.returncode == 0, result.stdout + result.stderr
 
 
-def test_pythons_own_zip_reader_agrees(kept, tmp_path):
+def test_zipfile_accepts_the_pack(kept, tmp_path):
     (tmp_path / "pack.zip").write_bytes(kept.data)
     with zipfile.ZipFile(tmp_path / "pack.zip") as archive:
         assert archive.testzip() is None
@@ -122,8 +122,8 @@ def test_pythons_own_zip_reader_agrees(kept, tmp_path):
 
 
 def test_tlog_scales_verifies_the_checkpoint_and_every_proof(folder, kept):
-    seen = Checkpoint.from_text((folder / "log/checkpoint").read_text())
-    seen.verify(scales.Vkey.from_string(kept.vkey))
+    checkpoint = Checkpoint.from_text((folder / "log/checkpoint").read_text())
+    checkpoint.verify(scales.Vkey.from_string(kept.vkey))
     proofs = sorted((folder / "samples").rglob("*.tlog-proof"))
     assert len(proofs) > 20
     for path in proofs:
@@ -133,7 +133,7 @@ def test_tlog_scales_verifies_the_checkpoint_and_every_proof(folder, kept):
         index, hashes = int(lines[1].split()[1]), [base64.b64decode(line) for line in lines[2:]]
         entry = path.parent.parent / "entries" / f"{path.stem}.json"
         leaf = hashlib.sha256(b"\x00" + entry.read_bytes()).digest()
-        InclusionProof(index, seen.size, hashes).check(leaf, seen.root_hash)
+        InclusionProof(index, checkpoint.size, hashes).check(leaf, checkpoint.root_hash)
 
 
 def test_tlog_scales_reads_the_tiles_of_a_full_pack(kept_full, tmp_path):
@@ -145,23 +145,23 @@ def test_tlog_scales_reads_the_tiles_of_a_full_pack(kept_full, tmp_path):
             return file.read_bytes() if file.exists() else None
 
     reader = TilesReader(Backend())
-    seen = reader.get_checkpoint()
-    assert reader.calculate_root_hash() == seen.root_hash
+    checkpoint = reader.get_checkpoint()
+    assert reader.calculate_root_hash() == checkpoint.root_hash
     for line in (folder.parent / "formats/events.jsonl").read_bytes().splitlines():
         event = verifier.Event.from_line(line)
         entry = reader.get_entry(event.index)
         assert hashlib.sha256(b"\x00" + entry).digest() == event.leaf
 
 
-def test_the_leaf_hash_of_an_entry_is_that_of_a_zero_byte_and_the_entry(folder):
+def test_leaf_hash_is_sha256_of_zero_byte_and_entry(folder):
     line = (folder / "samples/CR-1/timeline.csv").read_text().splitlines()[1].split(",")
     entry = folder / f"samples/CR-1/entries/{line[1]}.json"
-    done = run("sh", "-c", f"(printf '\\000'; cat {entry}) | sha256sum", cwd=folder)
-    assert done.stdout.split()[0].decode() == line[-1]
+    result = run("sh", "-c", f"(printf '\\000'; cat {entry}) | sha256sum", cwd=folder)
+    assert result.stdout.split()[0].decode() == line[-1]
 
 
-def test_a_statement_about_an_approval_is_signed_and_says_what_was_approved(folder, kept):
-    """DSSE, as in-toto's own verifiers read it."""
+def test_approval_attestation_is_signed_and_names_its_subject(folder, kept):
+    """Verify the DSSE envelope in the same way as in-toto's verifiers."""
     lines = (folder / "formats/approvals.intoto.jsonl").read_text().splitlines()
     assert len(lines) == 4
     for line in lines:

@@ -1,4 +1,4 @@
-"""Time stamps in packs: which go in, what they show, and what is found when somebody changes them."""
+"""Trusted timestamps in packs: selection, verification and tamper detection."""
 
 import io
 import json
@@ -20,28 +20,28 @@ from audit.verify import gatehouse_verify as verifier
 from tests import factories
 from tests.assurance.packs.pack_builder import looked_at, signed_again, stamped, unpacked, zip_of
 
-PLACE = "log/previous-checkpoints/"
+CHECKPOINTS_DIR = "log/previous-checkpoints/"
 
 
-def sizes_in(data):
+def read_sizes_and_readme(data):
     with zipfile.ZipFile(io.BytesIO(data)) as archive:
-        told = json.loads(archive.read("ipe_statement.json"))["time_stamps"]
-        there = {name.split("/")[2] for name in archive.namelist() if name.startswith(PLACE)}
-        assert {str(each["size"]) for each in told} == there
-        return [each["size"] for each in told], archive.read("README.txt").decode()
+        timestamps = json.loads(archive.read("ipe_statement.json"))["time_stamps"]
+        directories = {
+            name.split("/")[2] for name in archive.namelist() if name.startswith(CHECKPOINTS_DIR)
+        }
+        assert {str(item["size"]) for item in timestamps} == directories
+        return [item["size"] for item in timestamps], archive.read("README.txt").decode()
 
 
 def newest_size():
     return Checkpoint.objects.order_by("-size").first().size
 
 
-# ── which go in ──────────────────────────────────────────────────────────────────────────────────
+# Selection
 
 
 @pytest.mark.slow
-def test_a_pack_has_the_newest_stamp_and_the_first_that_covers_its_period(
-    ledger, authority, tmp_path
-):
+def test_pack_has_newest_timestamp_and_first_covering_its_period(ledger, authority, tmp_path):
     auditor = factories.admin()
     sizes = []
     for name in ("payments", "lending", "cards", "loans"):
@@ -51,76 +51,76 @@ def test_a_pack_has_the_newest_stamp_and_the_first_that_covers_its_period(
         stamped(ledger.seal(), authority)
         sizes.append(newest_size())
     pack = ledger.pack(auditor, until=until)
-    stamped(ledger.seal(), authority)  # after the request: it is not of this pack
+    stamped(ledger.seal(), authority)  # Added after the request, so the pack excludes it.
     data = zip_of(pack)
-    found, readme = sizes_in(data)
-    assert found == [sizes[1], sizes[3]]
-    for size in found:
-        assert f"The log's first {size} entries were there on " in readme
+    included_sizes, readme = read_sizes_and_readme(data)
+    assert included_sizes == [sizes[1], sizes[3]]
+    for size in included_sizes:
+        assert f"the first {size} log entries existed by " in readme
         assert f"-in log/previous-checkpoints/{size}/checkpoint.tsr" in readme
     (tmp_path / "pack.zip").write_bytes(data)
-    status, said = looked_at(tmp_path / "pack.zip", "--log-key", ledger.vkey)
-    assert status == verifier.VERIFIED, said
-    assert said.count("ok time stamps: This log continues the checkpoint over its first") == 2
-    # Without an end, or with one that nothing covers yet, there is the newest alone.
+    status, output = looked_at(tmp_path / "pack.zip", "--log-key", ledger.vkey)
+    assert status == verifier.VERIFIED, output
+    assert output.count("ok time stamps: The log is consistent with the checkpoint at size") == 2
+    # If the period has no end, or no timestamp covers it yet, only the newest is included.
     for scope in ({}, {"until": timezone.now()}):
-        assert len(sizes_in(zip_of(ledger.pack(auditor, **scope)))[0]) == 1
+        assert len(read_sizes_and_readme(zip_of(ledger.pack(auditor, **scope)))[0]) == 1
 
 
-def test_a_pack_without_a_time_stamp_says_so(kept_full, tmp_path):
-    found, readme = sizes_in(kept_full.data)
-    assert (found, "no time stamp from outside is in this pack" in readme) == ([], True)
-    status, said = looked_at(unpacked(kept_full.data, tmp_path / "pack"))
+def test_missing_timestamp_is_reported_as_limitation(kept_full, tmp_path):
+    included_sizes, readme = read_sizes_and_readme(kept_full.data)
+    assert (included_sizes, "The pack has no trusted timestamp" in readme) == ([], True)
+    status, output = looked_at(unpacked(kept_full.data, tmp_path / "pack"))
     assert status == verifier.VERIFIED
-    assert "limit time stamps: The pack has no time stamp" in said
+    assert "limit time stamps: The pack has no trusted timestamp" in output
 
 
-def test_no_pack_is_built_with_a_stamp_that_was_moved(ledger, authority):
+def test_build_rejects_mismatched_or_invalid_timestamp(ledger, authority):
     note = ledger.seal()
     token = stamped(note, authority)
-    kept = Anchor.objects.get()
+    anchor = Anchor.objects.get()
     other = Note.parse(note.encode()).text.replace("\n", "\n1", 1)
-    assert StampedCheckpoint.of(note, token).checkpoint.size == kept.checkpoint.size
-    with pytest.raises(PackBuildError, match="The time stamp is over something else"):
+    assert StampedCheckpoint.of(note, token).checkpoint.size == anchor.checkpoint.size
+    with pytest.raises(PackBuildError, match="The timestamp covers different data"):
         StampedCheckpoint.of(note.replace(Note.parse(note.encode()).text, other), token)
-    with pytest.raises(PackBuildError, match="cannot be read"):
+    with pytest.raises(PackBuildError, match="Cannot parse the timestamp"):
         StampedCheckpoint.of(note, b"no stamp")
 
 
-# ── what is found ────────────────────────────────────────────────────────────────────────────────
+# Verification
 
 
 @pytest.fixture
 def stamp(folder):
-    """The directory of the pack's stamped checkpoint."""
-    [found] = (folder / PLACE).iterdir()
-    return found
+    """Return the directory of the pack's timestamped checkpoint."""
+    [directory] = (folder / CHECKPOINTS_DIR).iterdir()
+    return directory
 
 
-def proof_of(folder):
-    [found] = (folder / "log/consistency").iterdir()
-    return found
+def consistency_proof(folder):
+    [path] = (folder / "log/consistency").iterdir()
+    return path
 
 
-def wrong(folder, kept):
-    """Return what is said to be wrong; all of it is about time stamps."""
-    status, said = looked_at(signed_again(folder, kept.pack_key), "--log-key", kept.vkey)
-    assert status == verifier.FAILED, said
-    found = [line for line in said.splitlines() if line.startswith("wrong ")]
-    assert all(line.startswith("wrong time stamps: ") for line in found), said
-    return " ".join(found)
+def get_failures(folder, kept):
+    """Return the verifier's failures, asserting that all of them concern timestamps."""
+    status, output = looked_at(signed_again(folder, kept.pack_key), "--log-key", kept.vkey)
+    assert status == verifier.FAILED, output
+    failures = [line for line in output.splitlines() if line.startswith("wrong ")]
+    assert all(line.startswith("wrong time stamps: ") for line in failures), output
+    return " ".join(failures)
 
 
-def test_a_stamp_says_when_the_log_was_in_which_state(folder, stamp, kept):
-    status, said = looked_at(folder, "--log-key", kept.vkey)
-    assert status == verifier.VERIFIED, said
-    assert f"over its first {stamp.name} entries, and a stamp over that one says 20" in said
-    assert "limit time stamps: That the authority signed them, and when, is for OpenSSL" in said
+def test_verifier_reports_timestamp_time_and_tree_size(folder, stamp, kept):
+    status, output = looked_at(folder, "--log-key", kept.vkey)
+    assert status == verifier.VERIFIED, output
+    assert f"checkpoint at size {stamp.name}, timestamped 20" in output
+    assert "limit time stamps: The timestamp authority's signatures were not verified" in output
 
 
-def test_a_stamp_moved_to_another_checkpoint_is_caught(folder, stamp, kept):
+def test_timestamp_of_another_checkpoint_is_rejected(folder, stamp, kept):
     (stamp / "checkpoint.tsr").write_bytes(kept.tokens[0])
-    assert f"The time stamp on {stamp.name} entries is over something else" in wrong(folder, kept)
+    assert f"The timestamp at size {stamp.name} covers different data" in get_failures(folder, kept)
 
 
 @pytest.mark.parametrize(
@@ -128,92 +128,98 @@ def test_a_stamp_moved_to_another_checkpoint_is_caught(folder, stamp, kept):
     [b"", b"no stamp", b"\x30\x03\x02\x01\x00", b"\x30\x84\xff\xff\xff\xff", "cut"],
     ids=range(5),
 )
-def test_what_is_no_stamp_is_caught(folder, stamp, kept, token):
-    whole = (stamp / "checkpoint.tsr").read_bytes()
-    (stamp / "checkpoint.tsr").write_bytes(whole[:90] if token == "cut" else token)
-    assert "time stamp" in wrong(folder, kept)
+def test_malformed_timestamp_is_rejected(folder, stamp, kept, token):
+    original = (stamp / "checkpoint.tsr").read_bytes()
+    (stamp / "checkpoint.tsr").write_bytes(original[:90] if token == "cut" else token)
+    assert "timestamp" in get_failures(folder, kept)
 
 
 @pytest.mark.parametrize("name", ["checkpoint", "checkpoint.body", "checkpoint.tsr"])
-def test_a_part_that_is_missing_is_caught(folder, stamp, kept, name):
+def test_missing_timestamp_file_is_detected(folder, stamp, kept, name):
     (stamp / name).unlink()
-    assert f"{stamp.name}/{name} is missing" in wrong(folder, kept)
+    assert f"{stamp.name}/{name} is missing" in get_failures(folder, kept)
 
 
-def test_a_missing_consistency_proof_is_caught(folder, kept):
-    path = proof_of(folder)
+def test_missing_consistency_proof_is_detected(folder, kept):
+    path = consistency_proof(folder)
     path.unlink()
-    assert f"log/consistency/{path.name} is missing" in wrong(folder, kept)
+    assert f"log/consistency/{path.name} is missing" in get_failures(folder, kept)
 
 
-@pytest.mark.parametrize("how", ["changed", "cut", "longer", "empty", "no base64"])
-def test_a_broken_consistency_proof_is_caught(folder, kept, how):
-    path = proof_of(folder)
+@pytest.mark.parametrize("defect", ["changed", "cut", "longer", "empty", "no base64"])
+def test_invalid_consistency_proof_is_rejected(folder, kept, defect):
+    path = consistency_proof(folder)
     lines = path.read_text().splitlines(keepends=True)
     another = f"{'A' * 43}=\n"
     forged = {
         "changed": [another, *lines[1:]], "cut": lines[:-1], "longer": [*lines, another], "empty": [],
         "no base64": ["?\n", *lines[1:]],
     }  # fmt: skip
-    path.write_text("".join(forged[how]))
-    assert "does not show that this log continues the stamped checkpoint" in wrong(folder, kept)
+    path.write_text("".join(forged[defect]))
+    assert "does not prove consistency with the timestamped checkpoint" in get_failures(
+        folder, kept
+    )
 
 
-def test_a_stamped_checkpoint_of_a_fork_is_caught(folder, stamp, kept, authority):
-    """Whoever has the log's key had a second tree stamped; this log does not continue it."""
+def test_timestamped_checkpoint_of_fork_is_rejected(folder, stamp, kept, authority):
+    """An attacker with the log key timestamps a second tree that this log does not extend."""
     fork = Tree(kept.key.name, int(stamp.name), leaf_hash(b"another history"))
     note = sign_checkpoint(fork, [kept.key], at=0)
-    put(stamp, note, authority)
-    assert "does not show that this log continues the stamped checkpoint" in wrong(folder, kept)
+    replace_checkpoint(stamp, note, authority)
+    assert "does not prove consistency with the timestamped checkpoint" in get_failures(
+        folder, kept
+    )
 
 
-def test_a_stamped_checkpoint_signed_by_a_stranger_is_caught(folder, stamp, kept):
+def test_timestamped_checkpoint_with_untrusted_key_is_rejected(folder, stamp, kept):
     text = Note.parse((stamp / "checkpoint").read_bytes()).text
-    thief = SigningKey.generate(kept.key.name)
-    (stamp / "checkpoint").write_bytes(bytes(sign_checkpoint(Tree.from_text(text), [thief], at=0)))
-    assert "is not signed by a key that is trusted here" in wrong(folder, kept)
+    attacker_key = SigningKey.generate(kept.key.name)
+    (stamp / "checkpoint").write_bytes(
+        bytes(sign_checkpoint(Tree.from_text(text), [attacker_key], at=0))
+    )
+    assert "is not signed by a trusted key" in get_failures(folder, kept)
 
 
-def test_a_stamped_checkpoint_under_another_size_is_caught(folder, stamp, kept):
+def test_timestamped_checkpoint_in_wrong_directory_is_rejected(folder, stamp, kept):
     stamp.rename(stamp.with_name("3"))
-    status, said = looked_at(signed_again(folder, kept.pack_key), "--log-key", kept.vkey)
+    status, output = looked_at(signed_again(folder, kept.pack_key), "--log-key", kept.vkey)
     assert status == verifier.FAILED
-    assert f"{PLACE}3/checkpoint is that of {kept.key.name} over {stamp.name} entries" in said
-    assert "It tells time stamps on" in said
+    assert f"{CHECKPOINTS_DIR}3/checkpoint is for {kept.key.name} at size {stamp.name}" in output
+    assert "The statement lists timestamps at sizes" in output
 
 
-def test_a_stamp_that_was_taken_out_is_missed_by_the_statement(folder, kept):
-    shutil.rmtree(folder / PLACE)
-    status, said = looked_at(signed_again(folder, kept.pack_key), "--log-key", kept.vkey)
+def test_removed_timestamp_fails_completeness_check(folder, kept):
+    shutil.rmtree(folder / CHECKPOINTS_DIR)
+    status, output = looked_at(signed_again(folder, kept.pack_key), "--log-key", kept.vkey)
     assert status == verifier.FAILED
-    assert "wrong statement of completeness: It tells time stamps on" in said
+    assert "wrong statement of completeness: The statement lists timestamps at sizes" in output
 
 
-@pytest.mark.parametrize("told", [{"at": "2019-01-01T00:00:00.000000Z"}, {"sha256": "0" * 64}])
-def test_what_the_statement_tells_of_a_stamp_is_that_of_the_stamp(folder, kept, told):
+@pytest.mark.parametrize("overrides", [{"at": "2019-01-01T00:00:00.000000Z"}, {"sha256": "0" * 64}])
+def test_stated_timestamp_must_match_token(folder, kept, overrides):
     path = folder / "ipe_statement.json"
     statement = json.loads(path.read_bytes())
-    statement["time_stamps"][0] |= told
+    statement["time_stamps"][0] |= overrides
     path.write_text(json.dumps(statement))
-    status, said = looked_at(signed_again(folder, kept.pack_key), "--log-key", kept.vkey)
+    status, output = looked_at(signed_again(folder, kept.pack_key), "--log-key", kept.vkey)
     assert status == verifier.FAILED
-    assert "It tells of another time stamp on" in said
+    assert "differs from the one in the pack" in output
 
 
-def test_a_checkpoint_that_an_earlier_key_signed_is_a_limit(folder, stamp, kept):
-    """Who names the log's key of today does not call what its key of yesterday signed wrong."""
+def test_checkpoint_signed_by_earlier_key_is_reported_as_limitation(folder, stamp, kept):
+    """Trusting only the current log key must not fail checkpoints signed before a key rotation."""
     text = Note.parse((stamp / "checkpoint").read_bytes()).text
     before = SigningKey.generate(kept.key.name)
     (stamp / "checkpoint").write_bytes(bytes(sign_checkpoint(Tree.from_text(text), [before], at=0)))
     with (folder / "log.vkey").open("a") as out:
         out.write(f"{before.verifier}\n")
-    status, said = looked_at(signed_again(folder, kept.pack_key), "--log-key", kept.vkey)
-    assert status == verifier.VERIFIED, said
-    assert "an earlier key by the pack's own word" in said
+    status, output = looked_at(signed_again(folder, kept.pack_key), "--log-key", kept.vkey)
+    assert status == verifier.VERIFIED, output
+    assert "an earlier key known only from the pack" in output
 
 
-def put(stamp, note, authority):
-    """Put another checkpoint there, with a stamp that is over it."""
+def replace_checkpoint(stamp, note, authority):
+    """Replace the checkpoint and add a valid timestamp for the replacement."""
     (stamp / "checkpoint").write_bytes(bytes(note))
     (stamp / "checkpoint.body").write_text(note.text)
     request = build_timestamp_request(note.text.encode())

@@ -1,4 +1,4 @@
-"""Whatever people may do, a pack that nobody touched is VERIFIED."""
+"""An unmodified pack verifies after any legitimate sequence of user actions."""
 
 import csv
 from datetime import timedelta
@@ -29,9 +29,9 @@ from tests.portal.pages.sample_project import FAILED
 
 def assert_verified(ledger, folder, **scope):
     pack = ledger.pack(factories.admin(), purpose="the yearly audit", **scope)
-    status, said = looked_at(unpacked(zip_of(pack), folder / "pack"), "--log-key", ledger.vkey)
+    status, output = looked_at(unpacked(zip_of(pack), folder / "pack"), "--log-key", ledger.vkey)
     assert status == verifier.VERIFIED, [
-        line for line in said.splitlines() if line.lower().startswith("wrong")
+        line for line in output.splitlines() if line.lower().startswith("wrong")
     ]
 
 
@@ -39,7 +39,7 @@ def tomorrow():
     return timezone.now() + timedelta(days=1)
 
 
-def test_a_change_that_was_blocked_after_people_were_asked(world, ledger, tmp_path):
+def test_pack_verifies_with_change_blocked_after_approval(world, ledger, tmp_path):
     version = world.version()
     request = world.signed(world.request(world.release(version)), "tom")
     world.evidence(version, FAILED)
@@ -49,7 +49,7 @@ def test_a_change_that_was_blocked_after_people_were_asked(world, ledger, tmp_pa
     assert_verified(ledger, tmp_path)
 
 
-def test_a_change_whose_new_target_has_not_answered_yet(world, ledger, tmp_path):
+def test_pack_verifies_with_change_waiting_for_new_target(world, ledger, tmp_path):
     request = world.request()
     ground = Ground.there()
     ground.on_cluster("http://127.0.0.1:9")
@@ -60,37 +60,39 @@ def test_a_change_whose_new_target_has_not_answered_yet(world, ledger, tmp_path)
     assert_verified(ledger, tmp_path)
 
 
-def test_a_deputy_who_signed(world, ledger, tmp_path):
-    away = create_absence(world.sofia, starts_at=timezone.now(), ends_at=tomorrow(), by=world.sofia)
-    assign_delegate(away, world.sofia.memberships.get(), person=world.vera, by=world.oskar)
+def test_pack_verifies_with_approval_by_delegate(world, ledger, tmp_path):
+    absence = create_absence(
+        world.sofia, starts_at=timezone.now(), ends_at=tomorrow(), by=world.sofia
+    )
+    assign_delegate(absence, world.sofia.memberships.get(), person=world.vera, by=world.oskar)
     world.signed(world.request(), "tom", "vera")
-    end_absence(away, by=world.sofia)
+    end_absence(absence, by=world.sofia)
     assert_verified(ledger, tmp_path)
 
 
 @pytest.mark.slow
-def test_a_week_with_a_waiver_a_freeze_an_emergency_and_a_rollback(world, ledger, tmp_path):
+def test_pack_verifies_with_waiver_freeze_emergency_and_rollback(world, ledger, tmp_path):
     waived = world.request(world.release(tested=False))
     waive_gate(
         waived.number, gate="tests", reason="None yet.", expires_at=tomorrow(), by=world.rashid
     )
     world.deployed(waived)
-    urgent = world.deployed(world.request(kind="emergency", incident="INC-7"))
-    review_emergency(urgent.number, outcome="accepted", notes="It was one.", by=world.rashid)
+    emergency = world.deployed(world.request(kind="emergency", incident="INC-7"))
+    review_emergency(emergency.number, outcome="accepted", notes="It was one.", by=world.rashid)
     world.deployed()
     world.deployed(roll_back(world.staging, reason="It fails.", by=world.priya))
     create_period(
         "freeze", name="Weekend", reason="Rest.", starts_at=timezone.now(), by=factories.admin()
     )
-    through = world.signed(world.request(environment=world.production))
-    override_restrictions(through.number, reason="It must.", by=factories.admin())
-    withdraw(through.number, comment="It need not.", by=world.priya)
+    overridden = world.signed(world.request(environment=world.production))
+    override_restrictions(overridden.number, reason="It must.", by=factories.admin())
+    withdraw(overridden.number, comment="It need not.", by=world.priya)
     retire_environment(world.production, reason="Moved.", by=world.oskar)
     assert_verified(ledger, tmp_path)
 
 
 @pytest.mark.parametrize("name", [None, "staging", "rehearsal"])
-def test_an_environment_that_was_renamed_between_two_changes(world, ledger, tmp_path, name):
+def test_pack_verifies_after_environment_rename(world, ledger, tmp_path, name):
     world.deployed()
     world.staging = rename_environment(world.staging, name="rehearsal", by=world.oskar)
     world.deployed()

@@ -3,13 +3,13 @@ import pytest
 
 @pytest.fixture
 def world(kept_world):
-    """A project in which people ask, sign and carry out by hand."""
+    """Return a sample project with manual deployments."""
     return kept_world
 
 
 @pytest.fixture
 def as_(client):
-    """The test client, signed in as one of the cast."""
+    """Return a function that signs the test client in as a sample user."""
     from tests import factories  # noqa: PLC0415 -- needs Django
 
     def signed_in(username):

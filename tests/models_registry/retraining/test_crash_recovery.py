@@ -1,4 +1,4 @@
-"""kill -9 of a process that has begun a training and not yet written it down."""
+"""Recovery after kill -9 of a process that started a training run but has not recorded it."""
 
 import subprocess
 import sys
@@ -9,16 +9,19 @@ from tests.models_registry.retraining_scenario import fresh
 from tests.support.wait import wait_for
 from tests.support.worker import CHECKOUT, environment
 
-SEE_TO = "import django; django.setup(); from models_registry import retraining as r; r.see_to({})"
+WORKER_SCRIPT = (
+    "import django; django.setup(); from models_registry.workers import retraining_runs; "
+    "retraining_runs.process_retraining_request({})"
+)
 
 
 @pytest.mark.django_db(transaction=True)
-def test_a_killed_process_leaves_one_training(make_bench, tokens):
+def test_killed_worker_does_not_cause_duplicate_run(make_bench, tokens):
     bench = make_bench("jenkins")
     bench.tool.faults = ["hang"]
     request = bench.ask()
     child = subprocess.Popen(
-        [sys.executable, "-c", SEE_TO.format(request.pk)],
+        [sys.executable, "-c", WORKER_SCRIPT.format(request.pk)],
         cwd=CHECKOUT,
         env=environment(
             OUTGOING_ALLOWED_HOSTS="127.0.0.1",

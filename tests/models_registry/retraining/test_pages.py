@@ -1,4 +1,4 @@
-"""Pages and API of retraining: what is shown, to whom, at what cost, and who is refused."""
+"""Retraining pages and API endpoints: content, permissions and query counts."""
 
 import pytest
 from django.db import connection
@@ -15,7 +15,7 @@ from tests.models_registry.scenario import model_of
 from tests.support.api_clients import client_of
 from tests.support.browser import axe_violations
 
-NEW = {
+TRIGGER_FORM = {
     "kind": "webhook",
     "address": "https://train.example.com/",
     "secret": "credit.train",
@@ -28,12 +28,12 @@ NEW = {
 
 @pytest.fixture
 def staffed(db, make_bench):
-    """A bench in a project where each of the cast has their role."""
+    """Return a retraining scenario in a project where every sample user has a role."""
     return make_bench("airflow", model_of(factories.staffed_project("credit")))
 
 
 @pytest.fixture
-def as_(client):
+def client_for(client):
     def signed_in(username):
         client.force_login(factories.person(username))
         return client
@@ -41,58 +41,67 @@ def as_(client):
     return signed_in
 
 
-def at(name, *args):
+def url_for(name, *args):
     return reverse(f"models_registry:{name}", args=args)
 
 
-def text(answer):
-    return " ".join(answer.content.decode().split())
+def page_text(response):
+    return " ".join(response.content.decode().split())
 
 
-def test_whoever_may_asks_on_the_models_page_and_lands_on_the_request(staffed, as_):
-    tom, page = as_("tom"), at("model", staffed.model.pk)
-    assert "Ask for retraining" in text(tom.get(page))
-    asked = tom.post(at("ask-for-retraining", staffed.model.pk), {"reason": "Drift."})
+def test_requesting_retraining_redirects_to_request_page(staffed, client_for):
+    tom, page = client_for("tom"), url_for("model", staffed.model.pk)
+    assert "Request retraining" in page_text(tom.get(page))
+    submitted = tom.post(url_for("ask-for-retraining", staffed.model.pk), {"reason": "Drift."})
     request = RetrainingRequest.objects.get()
-    assert asked.url == at("retraining", request.pk)
-    shown = text(tom.get(asked.url))
-    for words in ("Drift.", "A worker will call the tool in a moment", request.own_id, "Withdraw"):
-        assert words in shown
-    assert "Ask for retraining" not in text(tom.get(page))
-    assert f"RT-{request.pk}" in text(tom.get(page))
+    assert submitted.url == url_for("retraining", request.pk)
+    html = page_text(tom.get(submitted.url))
+    for expected in (
+        "Drift.",
+        "A worker will start the training run shortly",
+        request.own_id,
+        "Withdraw",
+    ):
+        assert expected in html
+    assert "Request retraining" not in page_text(tom.get(page))
+    assert f"RT-{request.pk}" in page_text(tom.get(page))
 
 
-def test_who_comes_second_is_told_although_the_page_offers_nothing_any_more(staffed, as_):
+def test_conflicting_request_shows_error(staffed, client_for):
     first = staffed.ask(by="priya")
-    late = as_("tom").post(at("ask-for-retraining", staffed.model.pk), {"reason": "Drift."})
+    late = client_for("tom").post(
+        url_for("ask-for-retraining", staffed.model.pk), {"reason": "Drift."}
+    )
     assert late.status_code == 409
-    assert f"RT-{first.pk} for credit-risk is open (requested)" in text(late)
+    assert f"already has an open retraining request, RT-{first.pk} (requested)" in page_text(late)
     staffed.work(first)
     withdraw_retraining(first, comment="enough", by=factories.person("priya"))
-    late = as_("tom").post(at("ask-for-retraining", staffed.model.pk), {"reason": "Drift."})
+    late = client_for("tom").post(
+        url_for("ask-for-retraining", staffed.model.pk), {"reason": "Drift."}
+    )
     assert late.status_code == 409
-    assert "was trained again only lately" in text(late)
-    late = as_("priya").post(at("withdraw-retraining", first.pk), {"comment": "no"})
+    assert "is in its retraining cooldown" in page_text(late)
+    late = client_for("priya").post(url_for("withdraw-retraining", first.pk), {"comment": "no"})
     assert late.status_code == 409
-    assert "one cannot withdraw it then" in text(late)
+    assert f"Cannot withdraw RT-{first.pk} because its status is withdrawn" in page_text(late)
 
 
-def test_who_may_only_look_sees_it_and_is_not_offered_anything(staffed, as_):
+def test_viewer_sees_request_without_actions(staffed, client_for):
     request = staffed.ask()
-    vera = as_("vera")
-    shown = text(vera.get(at("retraining", request.pk)))
-    assert "Drift in the north." in shown
-    assert "Withdraw" not in shown
-    assert "What trains it again" not in text(vera.get(at("model", staffed.model.pk)))
+    vera = client_for("vera")
+    html = page_text(vera.get(url_for("retraining", request.pk)))
+    assert "Drift in the north." in html
+    assert "Withdraw" not in html
+    assert "Configure trigger" not in page_text(vera.get(url_for("model", staffed.model.pk)))
 
 
-def test_an_outsider_finds_nothing(staffed, as_):
-    request, olga = staffed.ask(), as_("olga")
+def test_non_member_gets_404(staffed, client_for):
+    request, olga = staffed.ask(), client_for("olga")
     for address in (
-        at("retraining", request.pk),
-        at("retraining-live", request.pk),
-        at("model-trigger", staffed.model.pk),
-        at("project-trigger", "credit"),
+        url_for("retraining", request.pk),
+        url_for("retraining-live", request.pk),
+        url_for("model-trigger", staffed.model.pk),
+        url_for("project-trigger", "credit"),
     ):
         assert olga.get(address).status_code == 404
     api = client_of(factories.person("olga"))
@@ -106,153 +115,163 @@ def test_an_outsider_finds_nothing(staffed, as_):
 
 
 @pytest.mark.parametrize("username", ["vera", "olga"])
-def test_whoever_may_not_changes_nothing_on_these_pages(staffed, as_, username):
+def test_unauthorized_posts_change_nothing(staffed, client_for, username):
     request = staffed.ask()
     RetrainingRequest.objects.update(state="unclear")
     posts = [
         ("ask-for-retraining", [staffed.model.pk], {"reason": "why not"}),
-        ("model-trigger", [staffed.model.pk], NEW),
-        ("project-trigger", ["credit"], NEW),
+        ("model-trigger", [staffed.model.pk], TRIGGER_FORM),
+        ("project-trigger", ["credit"], TRIGGER_FORM),
         ("withdraw-retraining", [request.pk], {"comment": "no"}),
         ("clear-retraining", [request.pk], {"has_begun": "yes", "comment": "no"}),
     ]
-    client = as_(username)
+    client = client_for(username)
     before = Event.objects.count()
     for name, args, fields in posts:
-        answer = client.post(at(name, *args), fields)
-        assert (name, answer.status_code) == (name, 403 if username == "vera" else 404)
+        response = client.post(url_for(name, *args), fields)
+        assert (name, response.status_code) == (name, 403 if username == "vera" else 404)
     assert Event.objects.count() == before
     assert fresh(request).state == "unclear"
 
 
-def test_a_person_says_on_the_page_what_they_saw(staffed, as_):
+def test_user_can_report_whether_run_started(staffed, client_for):
     request = staffed.ask()
     RetrainingRequest.objects.update(state="unclear", called_at=request.requested_at)
-    tom = as_("tom")
-    assert "Look in Airflow" in text(tom.get(at("retraining", request.pk)))
-    refused = tom.post(at("clear-retraining", request.pk), {"has_begun": "yes", "comment": ""})
-    assert refused.status_code == 422
+    tom = client_for("tom")
+    assert "Confirm the run in Airflow" in page_text(tom.get(url_for("retraining", request.pk)))
+    rejected = tom.post(
+        url_for("clear-retraining", request.pk), {"has_begun": "yes", "comment": ""}
+    )
+    assert rejected.status_code == 422
     fields = {"has_begun": "no", "comment": "Nothing there."}
-    assert tom.post(at("clear-retraining", request.pk), fields).status_code == 302
+    assert tom.post(url_for("clear-retraining", request.pk), fields).status_code == 302
     assert fresh(request).state == "requested"
 
 
-def test_the_page_follows_by_itself_until_nothing_more_happens(staffed, as_):
-    request, tom = staffed.ask(), as_("tom")
-    live = at("retraining-live", request.pk)
+def test_live_status_polls_until_request_ends(staffed, client_for):
+    request, tom = staffed.ask(), client_for("tom")
+    live = url_for("retraining-live", request.pk)
     assert tom.get(live).status_code == 200
     staffed.work(request)
-    assert "Triggered" in text(tom.get(live))
+    assert "Triggered" in page_text(tom.get(live))
     fields = {"comment": "Not needed."}
-    assert tom.post(at("withdraw-retraining", request.pk), fields).status_code == 302
+    assert tom.post(url_for("withdraw-retraining", request.pk), fields).status_code == 302
     assert tom.get(live).status_code == 286
-    assert "Not needed." in text(tom.get(live))
+    assert "Not needed." in page_text(tom.get(live))
 
 
-def test_the_cooldown_is_told_and_who_runs_the_project_may_cut_it_short(staffed, as_):
+def test_cooldown_is_shown_and_project_admin_can_override_it(staffed, client_for):
     withdraw_retraining(staffed.begun(), comment="x", by=factories.admin())
-    shown = text(as_("tom").get(at("model", staffed.model.pk)))
-    assert "Trained again only lately" in shown
-    assert "Ask for retraining" not in shown
-    refused = as_("tom").post(at("ask-for-retraining", staffed.model.pk), {"reason": "now"})
-    assert refused.status_code == 409
-    oskar = as_("oskar")
-    assert "Why not wait for the cooldown" in text(oskar.get(at("model", staffed.model.pk)))
+    html = page_text(client_for("tom").get(url_for("model", staffed.model.pk)))
+    assert "This model was retrained recently" in html
+    assert "Request retraining" not in html
+    rejected = client_for("tom").post(
+        url_for("ask-for-retraining", staffed.model.pk), {"reason": "now"}
+    )
+    assert rejected.status_code == 409
+    oskar = client_for("oskar")
+    assert "Reason for overriding the cooldown" in page_text(
+        oskar.get(url_for("model", staffed.model.pk))
+    )
     fields = {"reason": "now", "override": "The data was wrong."}
-    assert oskar.post(at("ask-for-retraining", staffed.model.pk), fields).status_code == 302
+    assert oskar.post(url_for("ask-for-retraining", staffed.model.pk), fields).status_code == 302
     assert RetrainingRequest.objects.first().override == "The data was wrong."
 
 
-def test_the_administrator_says_what_is_called_and_changes_it(staffed, as_):
-    oskar, page = as_("oskar"), at("project-trigger", "credit")
-    assert oskar.post(page, {**NEW, "parameters": "no pair"}).status_code == 422
-    assert oskar.post(page, {**NEW, "secret": "others"}).status_code == 422
-    assert oskar.post(page, NEW).status_code == 302
-    made = RetrainingTrigger.objects.get(model=None)
-    assert made.parameters == {"data": "2026", "rows": "7"}
-    assert (made.cooldown_seconds, made.timeout_seconds) == (7200, 28800)
-    assert "data=2026 rows=7" in text(oskar.get(page))
-    oskar.post(page, {key: value for key, value in NEW.items() if key != "is_active"})
-    made.refresh_from_db()
-    assert not made.is_active
+def test_project_admin_can_create_and_update_trigger(staffed, client_for):
+    oskar, page = client_for("oskar"), url_for("project-trigger", "credit")
+    assert oskar.post(page, {**TRIGGER_FORM, "parameters": "no pair"}).status_code == 422
+    assert oskar.post(page, {**TRIGGER_FORM, "secret": "others"}).status_code == 422
+    assert oskar.post(page, TRIGGER_FORM).status_code == 302
+    trigger = RetrainingTrigger.objects.get(model=None)
+    assert trigger.parameters == {"data": "2026", "rows": "7"}
+    assert (trigger.cooldown_seconds, trigger.timeout_seconds) == (7200, 28800)
+    assert "data=2026 rows=7" in page_text(oskar.get(page))
+    oskar.post(page, {key: value for key, value in TRIGGER_FORM.items() if key != "is_active"})
+    trigger.refresh_from_db()
+    assert not trigger.is_active
 
 
-def test_who_gives_a_model_its_own_trigger_reads_in_whose_place_it_comes(staffed, as_):
-    page = at("model-trigger", staffed.model.pk)
-    oskar = as_("oskar")
+def test_model_trigger_page_names_overridden_default(staffed, client_for):
+    page = url_for("model-trigger", staffed.model.pk)
+    oskar = client_for("oskar")
     RetrainingTrigger.objects.update(model=None)
     address = staffed.trigger.address
-    assert f"for the models of Credit is called ({address})" in text(oskar.get(page))
+    assert f"for the models of Credit ({address})" in page_text(oskar.get(page))
     RetrainingTrigger.objects.update(is_active=False)
-    assert "takes its place" not in text(oskar.get(page))
-    assert oskar.post(page, NEW).status_code == 302
+    assert "overrides the default" not in page_text(oskar.get(page))
+    assert oskar.post(page, TRIGGER_FORM).status_code == 302
     RetrainingTrigger.objects.update(is_active=True)
-    assert "takes its place" not in text(oskar.get(page))
+    assert "overrides the default" not in page_text(oskar.get(page))
 
 
-def test_no_page_asks_more_often_when_there_is_more(staffed, as_):
-    client = as_("oskar")
+def test_query_count_does_not_grow_with_requests(staffed, client_for):
+    client = client_for("oskar")
     request = staffed.begun()
-    pages = [at("model", staffed.model.pk), at("retraining", request.pk), at("models", "credit")]
+    pages = [
+        url_for("model", staffed.model.pk),
+        url_for("retraining", request.pk),
+        url_for("models", "credit"),
+    ]
 
-    def costs():
-        found = []
+    def count_queries():
+        counts = []
         for page in pages:
             client.get(page)
-            with CaptureQueriesContext(connection) as seen:
+            with CaptureQueriesContext(connection) as queries:
                 client.get(page)
-            found.append(len(seen))
-        return found
+            counts.append(len(queries))
+        return counts
 
-    few = costs()
+    baseline = count_queries()
     for _ in range(3):
         withdraw_retraining(request, comment="x", by=factories.admin())
         request = staffed.begun(by="admin", override="The same again.")
-        pages[1] = at("retraining", request.pk)
-    assert costs() == few
+        pages[1] = url_for("retraining", request.pk)
+    assert count_queries() == baseline
 
 
-def test_a_machine_asks_by_the_api_with_the_scope_for_artifacts(staffed):
-    machine = factories.service_account(staffed.model.registry.project, "drift-watch").user
+def test_service_account_requests_retraining_with_artifacts_scope(staffed):
+    service_account = factories.service_account(staffed.model.registry.project, "drift-watch").user
     path = f"/api/v1/models/{staffed.model.pk}/retraining-requests/"
     body = {"reason": "PSI 0.31 in the north.", "origin": "monitor"}
-    refused = client_of(machine, ["read", "releases"]).post(path, body)
-    assert (refused.status_code, refused.json()["required_scope"]) == (403, "artifacts")
-    api = client_of(machine, ["read", "artifacts"])
-    made = api.post(path, body).json()
-    assert (made["state"], made["origin"], made["requested_by"]) == (
+    rejected = client_of(service_account, ["read", "releases"]).post(path, body)
+    assert (rejected.status_code, rejected.json()["required_scope"]) == (403, "artifacts")
+    api = client_of(service_account, ["read", "artifacts"])
+    created = api.post(path, body).json()
+    assert (created["state"], created["origin"], created["requested_by"]) == (
         "requested",
         "monitor",
         "drift-watch",
     )
     again = api.post(path, body)
     assert (again.status_code, again.json()["code"]) == (409, "already_asked")
-    assert again.json()["open_request"] == made["id"]
+    assert again.json()["open_request"] == created["id"]
     hurry()
     staffed.work(RetrainingRequest.objects.get())
-    read = api.get(f"/api/v1/retraining-requests/{made['id']}/").json()
-    assert (read["state"], read["run_id"]) == ("triggered", made["own_id"])
+    detail = api.get(f"/api/v1/retraining-requests/{created['id']}/").json()
+    assert (detail["state"], detail["run_id"]) == ("triggered", created["own_id"])
     (listed,) = api.get("/api/v1/projects/credit/retraining-requests/?origin=monitor").json()[
         "results"
     ]
-    assert listed["id"] == made["id"]
+    assert listed["id"] == created["id"]
     withdrawn = api.post(
-        f"/api/v1/retraining-requests/{made['id']}/withdraw/", {"comment": "false alarm"}
+        f"/api/v1/retraining-requests/{created['id']}/withdraw/", {"comment": "false alarm"}
     )
     assert withdrawn.json()["state"] == "withdrawn"
-    hot = api.post(path, body)
-    assert (hot.status_code, hot.json()["code"]) == (409, "cooling_down")
-    assert "possible_from" in hot.json()
+    during_cooldown = api.post(path, body)
+    assert (during_cooldown.status_code, during_cooldown.json()["code"]) == (409, "cooling_down")
+    assert "possible_from" in during_cooldown.json()
 
 
-def test_a_person_may_not_speak_for_a_monitor(staffed):
+def test_user_cannot_use_monitor_origin(staffed):
     api = client_of(factories.person("tom"))
     path = f"/api/v1/models/{staffed.model.pk}/retraining-requests/"
-    refused = api.post(path, {"reason": "x", "origin": "monitor"})
-    assert (refused.status_code, list(refused.json()["errors"])) == (400, ["origin"])
+    rejected = api.post(path, {"reason": "x", "origin": "monitor"})
+    assert (rejected.status_code, list(rejected.json()["errors"])) == (400, ["origin"])
 
 
-def test_the_api_changes_a_trigger_and_never_tells_a_secret(staffed, tokens):
+def test_api_updates_trigger_without_exposing_secret(staffed, tokens):
     (tokens / "credit.train").write_text("robot:very-secret")
     api = client_of(factories.person("oskar"))
     path = f"/api/v1/retraining-triggers/{staffed.trigger.pk}/"
@@ -262,13 +281,13 @@ def test_the_api_changes_a_trigger_and_never_tells_a_secret(staffed, tokens):
     (listed,) = api.get("/api/v1/projects/credit/retraining-triggers/").json()["results"]
     assert listed["model"] == "credit-risk"
     body = {"kind": "webhook", "address": "https://10.0.0.1/", "secret": "credit", "model": 4711}
-    refused = api.post("/api/v1/projects/credit/retraining-triggers/", body)
-    assert list(refused.json()["errors"]) == ["model"]
+    rejected = api.post("/api/v1/projects/credit/retraining-triggers/", body)
+    assert list(rejected.json()["errors"]) == ["model"]
 
 
 @pytest.mark.browser
 @pytest.mark.django_db(transaction=True)
-def test_axe_finds_nothing_on_these_pages(make_bench, page, live_server):
+def test_pages_have_no_accessibility_violations(make_bench, page, live_server):
     staffed = make_bench("gitlab_trigger", model_of(factories.staffed_project("credit")))
     withdraw_retraining(staffed.begun(), comment="x", by=factories.admin())
     staffed.tool.faults = ["lost"]
@@ -282,9 +301,9 @@ def test_axe_finds_nothing_on_these_pages(make_bench, page, live_server):
         page.set_viewport_size({"width": width, "height": 900})
         page.emulate_media(color_scheme=theme)
         for address in (
-            at("model", staffed.model.pk),
-            at("retraining", request.pk),
-            at("model-trigger", staffed.model.pk),
+            url_for("model", staffed.model.pk),
+            url_for("retraining", request.pk),
+            url_for("model-trigger", staffed.model.pk),
         ):
             page.goto(address)
             assert axe_violations(page) == [], address

@@ -1,4 +1,4 @@
-"""Who may have a model trained again, how often, and what becomes of the request."""
+"""Retraining requests: permissions, cooldown, state transitions and triggers."""
 
 import threading
 from datetime import timedelta
@@ -29,76 +29,77 @@ from tests import factories
 from tests.models_registry.retraining_scenario import fresh, spec_of, told
 from tests.models_registry.scenario import model_of
 
-# ── its life ────────────────────────────────────────────────────────────────────────────────────────
+# State machine
 
 
-def test_what_is_not_in_the_table_is_refused():
-    refused = 0
+def test_undefined_transitions_are_rejected():
+    rejected_count = 0
     for state in RetrainingState:
-        for verb in RetrainingTransition:
+        for transition in RetrainingTransition:
             row = RetrainingRequest(pk=7, state=state, expires_at=timezone.now())
-            if (state, verb) in TRANSITIONS:
-                apply_retraining_transition(row, verb)
-                assert row.state == TRANSITIONS[state, verb]
+            if (state, transition) in TRANSITIONS:
+                apply_retraining_transition(row, transition)
+                assert row.state == TRANSITIONS[state, transition]
                 assert (row.ended_at is None) == (row.state in OPEN_STATES)
                 continue
-            refused += 1
-            with pytest.raises(InvalidRetrainingState, match=r"RT-7 is .*; one cannot .* it then"):
-                apply_retraining_transition(row, verb)
-    assert refused > 30
+            rejected_count += 1
+            with pytest.raises(
+                InvalidRetrainingState, match=r"Cannot .* RT-7 because its status is"
+            ):
+                apply_retraining_transition(row, transition)
+    assert rejected_count > 30
 
 
-def test_what_has_ended_stays_so_but_for_a_version_that_comes_late():
-    ended = set(RetrainingState) - set(OPEN_STATES)
-    assert {(state, verb) for state, verb in TRANSITIONS if state in ended} == {
+def test_ended_request_changes_only_for_late_version():
+    withdraw = set(RetrainingState) - set(OPEN_STATES)
+    assert {(state, transition) for state, transition in TRANSITIONS if state in withdraw} == {
         (RetrainingState.FAILED, RetrainingTransition.RETURN),
         (RetrainingState.EXPIRED, RetrainingTransition.RETURN),
     }
 
 
-# ── asking ──────────────────────────────────────────────────────────────────────────────────────────
+# Requesting
 
 
-def test_asking_leaves_a_row_an_event_and_a_reason(bench):
+def test_request_is_stored_and_audited_with_reason(bench):
     request = bench.ask()
     assert (request.state, request.origin) == ("requested", Origin.PERSON)
-    assert told(request) == [
-        "Tom Becker asked for credit-risk to be trained again: Drift in the north."
-    ]
+    assert told(request) == ["Tom Becker requested retraining of credit-risk: Drift in the north."]
     assert request.expires_at - request.requested_at == timedelta(hours=24)
 
 
-def test_a_reason_is_needed(bench):
+def test_reason_is_required(bench):
     for reason in ("", "   ", "x" * 2001, "\x00"):
         with pytest.raises(InvalidInput):
             bench.ask(reason=reason)
     assert not RetrainingRequest.objects.exists()
 
 
-def test_who_may_only_look_may_not_ask(bench):
+def test_viewer_cannot_request_retraining(bench):
     factories.member("vera", bench.model.registry.project)
-    for somebody in ("vera", "olga"):
+    for username in ("vera", "olga"):
         with pytest.raises(NotPermitted):
-            bench.ask(by=somebody)
+            bench.ask(by=username)
     assert not RetrainingRequest.objects.exists()
 
 
-def test_a_service_account_may_ask_for_a_monitor_and_a_person_may_not_say_so(bench):
-    machine = factories.service_account(bench.model.registry.project, "drift-watch").user
+def test_only_service_account_can_use_monitor_origin(bench):
+    service_account = factories.service_account(bench.model.registry.project, "drift-watch").user
     with pytest.raises(InvalidInput, match="service account"):
         bench.ask(for_monitor=True)
-    assert bench.ask(by=machine.username, for_monitor=True).origin == Origin.MONITOR
+    assert bench.ask(by=service_account.username, for_monitor=True).origin == Origin.MONITOR
 
 
-def test_a_model_has_one_open_request(bench):
+def test_model_can_have_only_one_open_request(bench):
     first = bench.ask()
     with pytest.raises(
-        RetrainingAlreadyRequested, match=rf"RT-{first.pk} for credit-risk is open \(requested\)"
+        RetrainingAlreadyRequested,
+        match=rf"already has an open retraining request, RT-{first.pk} \(requested\)",
     ):
         bench.ask()
 
 
-def test_the_database_itself_holds_one_open_request_per_model(bench, monkeypatch):
+def test_database_enforces_one_open_request_per_model(bench, monkeypatch):
     bench.ask()
     monkeypatch.setattr(
         "models_registry.actions.request_retraining._check_no_open_request", lambda m: None
@@ -108,15 +109,15 @@ def test_the_database_itself_holds_one_open_request_per_model(bench, monkeypatch
 
 
 @pytest.mark.django_db(transaction=True)
-def test_of_two_who_ask_at_once_one_is_told(make_bench):
+def test_only_one_concurrent_request_succeeds(make_bench):
     bench = make_bench()
-    answers = []
+    results = []
 
     def ask():
         try:
-            answers.append(bench.ask().pk)
+            results.append(bench.ask().pk)
         except RetrainingAlreadyRequested:
-            answers.append("told")
+            results.append("duplicate")
         finally:
             connection.close()
 
@@ -125,54 +126,52 @@ def test_of_two_who_ask_at_once_one_is_told(make_bench):
         thread.start()
     for thread in threads:
         thread.join()
-    assert answers.count("told") == 2
+    assert results.count("duplicate") == 2
 
 
-def test_without_a_trigger_nobody_can_ask(bench):
+def test_request_requires_enabled_trigger(bench):
     bench.change(is_active=False)
-    with pytest.raises(NoTrigger, match="switched off"):
+    with pytest.raises(NoTrigger, match="is disabled"):
         bench.ask()
     bench.model = model_of(bench.model.registry.project, "fraud")
-    with pytest.raises(NoTrigger, match="Nobody has said yet how fraud is trained again"):
+    with pytest.raises(NoTrigger, match="fraud has no retraining trigger"):
         bench.ask()
 
 
-def test_a_model_without_its_own_trigger_has_its_projects(bench):
+def test_model_falls_back_to_project_trigger(bench):
     project = bench.model.registry.project
-    whole = create_trigger(
+    default = create_trigger(
         project, None, spec_of(bench.tool, "airflow", "credit"), by=factories.admin()
     )
     assert RetrainingTrigger.objects.get_for_model(bench.model) == bench.trigger
-    assert RetrainingTrigger.objects.get_for_model(model_of(project, "fraud")) == whole
+    assert RetrainingTrigger.objects.get_for_model(model_of(project, "fraud")) == default
 
 
-def test_a_model_that_was_deleted_is_not_trained_again(bench):
+def test_deleted_model_cannot_be_retrained(bench):
     bench.model.gone_at = timezone.now()
     bench.model.save()
     with pytest.raises(InvalidRetrainingState, match="was deleted in MLflow"):
         bench.ask()
 
 
-# ── the cooldown ────────────────────────────────────────────────────────────────────────────────────
+# Cooldown
 
 
-def ended(request):
+def withdraw(request):
     withdraw_retraining(request, comment="enough", by=factories.admin())
 
 
-def test_after_a_training_the_model_is_left_alone_for_a_while(bench):
-    ended(bench.begun())
-    with pytest.raises(
-        CooldownActive, match=r"the next time is possible from 20\d\d-.* UTC on"
-    ) as refused:
+def test_cooldown_blocks_new_request_after_training(bench):
+    withdraw(bench.begun())
+    with pytest.raises(CooldownActive, match=r"retraining cooldown until 20\d\d-.* UTC") as error:
         bench.ask()
-    assert refused.value.extra["possible_from"].endswith("Z")
+    assert error.value.extra["possible_from"].endswith("Z")
     RetrainingRequest.objects.update(called_at=timezone.now() - timedelta(hours=1, seconds=1))
     assert bench.ask()
 
 
-def test_another_trigger_does_not_cool_the_model_faster(bench):
-    ended(bench.begun())
+def test_new_trigger_does_not_reset_cooldown(bench):
+    withdraw(bench.begun())
     RetrainingTrigger.objects.update(model=None)
     project = bench.model.registry.project
     create_trigger(
@@ -182,31 +181,31 @@ def test_another_trigger_does_not_cool_the_model_faster(bench):
         bench.ask()
 
 
-def test_who_runs_the_project_may_cut_it_short_with_a_reason_that_is_told(bench):
+def test_project_admin_can_override_cooldown_with_audited_reason(bench):
     factories.member("oskar", bench.model.registry.project)
-    ended(bench.begun())
+    withdraw(bench.begun())
     with pytest.raises(NotPermitted):
         bench.ask(override="I am in a hurry.")
     request = bench.ask(by="oskar", override="The data was wrong.")
-    assert "The cooldown was cut short: The data was wrong." in told(request)[0]
+    assert "Cooldown override: The data was wrong." in told(request)[0]
 
 
-def test_an_override_that_was_not_needed_is_not_told(bench):
+def test_unneeded_override_is_not_recorded(bench):
     request = bench.ask(by="admin", override="In case of need.")
     assert request.override == ""
-    assert "cut short" not in told(request)[0]
+    assert "Cooldown override" not in told(request)[0]
 
 
-def test_a_call_that_surely_began_nothing_cools_nothing(bench, tokens):
+def test_rejected_call_does_not_start_cooldown(bench, tokens):
     (tokens / "credit.train").write_text("robot:wrong")
     assert bench.begun().state == "failed"
     assert bench.ask()
 
 
-# ── ending ──────────────────────────────────────────────────────────────────────────────────────────
+# Withdrawal, verification and expiry
 
 
-def test_whoever_asked_may_withdraw_and_others_need_to_run_the_project(bench):
+def test_only_requester_or_project_admin_can_withdraw(bench):
     project = bench.model.registry.project
     factories.member("priya", project)
     request = bench.ask()
@@ -216,15 +215,15 @@ def test_whoever_asked_may_withdraw_and_others_need_to_run_the_project(bench):
         withdraw_retraining(request, comment=" ", by=factories.person("tom"))
     withdraw_retraining(request, comment="Found the bug.", by=factories.person("tom"))
     request = fresh(request)
-    assert (request.state, request.sentence) == ("withdrawn", "It was withdrawn.")
+    assert (request.state, request.sentence) == ("withdrawn", "The request was withdrawn.")
     assert told(request)[-1].endswith(f"withdrew RT-{request.pk} of credit-risk: Found the bug.")
     bench.work(request)
     assert bench.tool.begun == []
-    with pytest.raises(InvalidRetrainingState, match="is withdrawn"):
+    with pytest.raises(InvalidRetrainingState, match="its status is withdrawn"):
         withdraw_retraining(request, comment="again", by=factories.person("tom"))
 
 
-def unclear(make_bench):
+def make_unclear_request(make_bench):
     bench = make_bench("gitlab_trigger")
     bench.tool.faults = ["lost"]
     request = bench.work(bench.begun())
@@ -232,30 +231,30 @@ def unclear(make_bench):
     return bench, request
 
 
-def test_a_person_who_looked_says_that_it_was_begun(make_bench):
-    bench, request = unclear(make_bench)
+def test_user_confirms_that_run_started(make_bench):
+    bench, request = make_unclear_request(make_bench)
     tom = factories.person("tom")
     with pytest.raises(InvalidInput):
         verify_retraining_start(request, has_begun=True, comment="", by=tom)
     verify_retraining_start(request, has_begun=True, comment="Pipeline 42.", by=tom)
     assert fresh(request).state == "triggered"
-    assert "says that it was begun: Pipeline 42." in told(request)[-1]
+    assert "was begun: Pipeline 42." in told(request)[-1]
     with pytest.raises(InvalidRetrainingState):
         verify_retraining_start(request, has_begun=True, comment="again", by=tom)
     request = bench.work(request)
-    assert request.try_at == request.expires_at  # a trigger token cannot ask how far it is
+    assert request.try_at == request.expires_at  # A trigger token cannot poll the run's status.
 
 
-def test_a_person_who_looked_has_it_called_again(make_bench):
-    bench, request = unclear(make_bench)
+def test_user_reporting_no_run_triggers_it_again(make_bench):
+    bench, request = make_unclear_request(make_bench)
     with pytest.raises(NotPermitted):
         verify_retraining_start(request, has_begun=False, comment="x", by=factories.person("vera"))
     verify_retraining_start(request, has_begun=False, comment="None.", by=factories.person("tom"))
     assert bench.work(request).state == "triggered"
-    assert len(bench.tool.begun) == 2  # the person erred, and was asked for that
+    assert len(bench.tool.begun) == 2  # The user was wrong, so there is a duplicate run.
 
 
-def test_what_does_not_come_back_in_time_expires(bench):
+def test_request_expires_without_new_version(bench):
     request = bench.begun()
     sweep_retraining()
     assert fresh(request).state == "triggered"
@@ -265,36 +264,40 @@ def test_what_does_not_come_back_in_time_expires(bench):
     request = fresh(request)
     assert request.state == "expired"
     assert told(request)[-1] == (
-        f"RT-{request.pk} of credit-risk ran out: no version with its id has come from MLflow in time."
+        f"RT-{request.pk} of credit-risk expired: no version tagged with the request ID "
+        "appeared in MLflow before the timeout."
     )
     assert len(told(request)) == 3
 
 
-def test_what_could_not_be_begun_in_time_says_why(bench, tokens):
+def test_expired_request_explains_why_run_never_started(bench, tokens):
     (tokens / "credit.train").unlink()
     request = bench.begun()
     assert (request.state, request.called_at) == ("requested", None)
     RetrainingRequest.objects.update(expires_at=timezone.now())
     sweep_retraining()
-    assert "could not be begun in time. The secret credit.train" in told(request)[-1]
+    assert (
+        "could not be started before the timeout. Cannot read the secret credit.train"
+        in told(request)[-1]
+    )
 
 
-# ── what is called ──────────────────────────────────────────────────────────────────────────────────
+# Triggers
 
 
-def test_the_settings_are_told_and_the_secret_is_named_only(bench):
+def test_trigger_changes_are_audited(bench):
     bench.change(cooldown_seconds=60, parameters={"data": "2026-11"})
     events = attach_descriptions(
         Event.objects.filter(stream=bench.trigger.audit_stream).order_by("pk")
     )
     first, second = (event.sentence for event in events)
-    assert first == "Admin chose what trains credit-risk again: Airflow DAG at 127.0.0.1."
+    assert first == "Admin created a retraining trigger for credit-risk: Airflow DAG at 127.0.0.1."
     assert "parameters from data=2026-10 to data=2026-11" in second
-    bench.change()  # the same again
+    bench.change()  # No change, so no event.
     assert Event.objects.filter(stream=bench.trigger.audit_stream).count() == 2
 
 
-UNFIT = {
+INVALID_SETTINGS = {
     "metadata": ("address", {"address": "https://169.254.169.254/api/v2/dags/x"}),
     "plain http": ("address", {"address": "http://airflow.example.com/api/v2/dags/x"}),
     "other path": ("address", {"address": "https://airflow.example.com/dags/x"}),
@@ -318,16 +321,16 @@ UNFIT = {
 }
 
 
-def test_a_trigger_that_could_not_work_is_refused_at_its_field(bench):
-    found = {}
-    for name, (_, change) in UNFIT.items():
-        with pytest.raises(InvalidInput) as refused:
+def test_invalid_trigger_settings_are_rejected_per_field(bench):
+    error_fields = {}
+    for name, (_, change) in INVALID_SETTINGS.items():
+        with pytest.raises(InvalidInput) as error:
             bench.change(**change)
-        found[name] = list(refused.value.fields)
-    assert found == {name: [field] for name, (field, _) in UNFIT.items()}
+        error_fields[name] = list(error.value.fields)
+    assert error_fields == {name: [field] for name, (field, _) in INVALID_SETTINGS.items()}
 
 
-def test_there_is_one_trigger_for_a_model_and_one_for_the_rest(bench):
+def test_one_trigger_per_model_and_one_default_per_project(bench):
     project, spec = bench.model.registry.project, spec_of(bench.tool, "airflow", "credit")
     with pytest.raises(AlreadyExists):
         create_trigger(project, bench.model, spec, by=factories.admin())
@@ -335,17 +338,17 @@ def test_there_is_one_trigger_for_a_model_and_one_for_the_rest(bench):
     with pytest.raises(AlreadyExists):
         create_trigger(project, None, spec, by=factories.admin())
     other = factories.project("payments", environments=[])
-    with pytest.raises(InvalidTrigger, match="no such model"):
+    with pytest.raises(InvalidTrigger, match="does not belong to project"):
         create_trigger(other, bench.model, spec, by=factories.admin())
 
 
-def test_only_who_runs_the_project_says_what_is_called(bench):
+def test_creating_trigger_requires_project_admin(bench):
     project, spec = bench.model.registry.project, spec_of(bench.tool, "airflow", "credit")
     with pytest.raises(NotPermitted):
         create_trigger(project, None, spec, by=factories.person("tom"))
 
 
-def test_of_somebody_erased_the_words_go_and_the_request_stays(bench):
+def test_erasure_removes_reasons_and_keeps_request(bench):
     request = bench.ask(by="admin")
     RetrainingRequest.objects.update(override="In a hurry.")
     assert erase(factories.admin()).counts["reasons"] == 1

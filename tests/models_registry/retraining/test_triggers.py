@@ -1,4 +1,4 @@
-"""Each tool is called once for a request, whatever dies in between."""
+"""Each request starts exactly one training run, even if a worker or a call fails."""
 
 import base64
 import hashlib
@@ -16,18 +16,18 @@ from models_registry.workers import retraining_runs
 from tests.audit.sealed_log import SealedLog
 from tests.models_registry.retraining_scenario import KINDS, fresh, hurry, told
 
-EVERY = list(KINDS)
-LOOKING = ["airflow", "airflow-2", "github", "gitlab", "gitlab_inputs", "jenkins"]
-CERTAIN = [*LOOKING, "webhook"]
+ALL_KINDS = list(KINDS)
+KINDS_WITH_RUN_LOOKUP = ["airflow", "airflow-2", "github", "gitlab", "gitlab_inputs", "jenkins"]
+RETRY_SAFE_KINDS = [*KINDS_WITH_RUN_LOOKUP, "webhook"]
 
 
 class Killed(BaseException):
-    """kill -9, as far as the row can tell."""
+    """Simulates kill -9: the worker stops without updating the row."""
 
 
 @pytest.fixture
 def dies(monkeypatch):
-    """Let the next worker die between the tool's answer and its own commit."""
+    """Kill the next worker after the tool responds but before the worker commits."""
 
     def die(*args, **kwargs):
         monkeypatch.undo_death()
@@ -40,44 +40,46 @@ def dies(monkeypatch):
     monkeypatch.setattr(retraining_progress, "record_run_started", die)
 
 
-@pytest.mark.parametrize("kind", EVERY)
-def test_a_request_is_begun_in_its_tool_with_its_own_id(kind, make_bench):
+@pytest.mark.parametrize("kind", ALL_KINDS)
+def test_request_starts_run_with_its_id(kind, make_bench):
     bench = make_bench(kind)
     request = bench.begun()
     assert bench.tool.begun == [request.own_id]
     assert request.state == "triggered"
     assert request.run_id
-    assert "was begun in" in told(request)[-1]
+    assert "started in" in told(request)[-1]
 
 
-@pytest.mark.parametrize("kind", CERTAIN)
-def test_a_worker_that_died_after_the_call_leaves_one_training(kind, make_bench, dies):
+@pytest.mark.parametrize("kind", RETRY_SAFE_KINDS)
+def test_worker_crash_after_call_does_not_duplicate_run(kind, make_bench, dies):
     bench = make_bench(kind)
     request = bench.ask()
     with pytest.raises(Killed):
         bench.work(request)
     assert len(bench.tool.begun) == 1
-    assert not retraining_runs.process_retraining_request(request.pk)  # its lease holds
+    assert not retraining_runs.process_retraining_request(
+        request.pk
+    )  # The dead worker still holds the lease.
     request = bench.work(request)
     assert request.state == "triggered"
     assert request.run_id
     assert len(bench.tool.begun) == 1
 
 
-def test_what_a_trigger_token_began_unseen_is_left_to_a_person(make_bench, dies):
+def test_crash_with_trigger_token_needs_manual_verification(make_bench, dies):
     bench = make_bench("gitlab_trigger")
     request = bench.ask()
     with pytest.raises(Killed):
         bench.work(request)
     request = bench.work(request)
     assert request.state == "unclear"
-    assert "cannot read which pipelines" in request.sentence
+    assert "cannot list pipelines" in request.sentence
     bench.work(request)
     assert len(bench.tool.begun) == 1
 
 
 @pytest.mark.parametrize("kind", ["airflow", "gitlab", "jenkins"])
-def test_an_answer_that_was_lost_is_looked_for_before_calling_again(kind, make_bench):
+def test_lost_response_looks_up_run_before_retrying(kind, make_bench):
     bench = make_bench(kind)
     bench.tool.faults = ["500-after" if kind == "airflow" else "lost"]
     request = bench.begun()
@@ -88,17 +90,17 @@ def test_an_answer_that_was_lost_is_looked_for_before_calling_again(kind, make_b
 
 
 @pytest.mark.parametrize("kind", ["github", "jenkins", "webhook"])
-def test_a_call_that_did_nothing_is_made_again(kind, make_bench):
+def test_failed_call_is_retried(kind, make_bench):
     bench = make_bench(kind)
     bench.tool.faults = ["500"]
     request = bench.begun()
-    assert "answered 500: boom" in request.sentence
+    assert "returned HTTP 500: boom" in request.sentence
     request = bench.work(request)
     assert (request.state, len(bench.tool.begun)) == ("triggered", 1)
 
 
 @pytest.mark.parametrize("kind", ["github", "gitlab"])
-def test_a_page_instead_of_json_is_said(kind, make_bench):
+def test_html_response_is_reported(kind, make_bench):
     bench = make_bench(kind)
     bench.tool.faults = ["html"]
     request = bench.begun()
@@ -107,16 +109,16 @@ def test_a_page_instead_of_json_is_said(kind, make_bench):
 
 
 @pytest.mark.parametrize("kind", ["jenkins", "webhook"])
-def test_a_redirect_is_not_followed_and_fails_it(kind, make_bench):
+def test_redirect_is_not_followed_and_fails_request(kind, make_bench):
     bench = make_bench(kind)
     bench.tool.faults = ["redirect"]
     request = bench.begun()
     assert request.state == "failed"
-    assert "a redirect, which is not followed" in request.sentence
+    assert "redirects are not followed" in request.sentence
 
 
-@pytest.mark.django_db(transaction=True)  # the database asks for events when a transaction ends
-def test_every_silence_and_every_look_is_written_down(make_bench):
+@pytest.mark.django_db(transaction=True)  # The database checks for audit events at commit.
+def test_retries_and_polls_are_committed(make_bench):
     bench = make_bench("gitlab")
     bench.tool.faults = ["500", "500"]
     request = bench.ask()
@@ -128,15 +130,15 @@ def test_every_silence_and_every_look_is_written_down(make_bench):
         assert (request.state, request.lease_holder) == ("running", "")
 
 
-@pytest.mark.parametrize("kind", EVERY)
-def test_a_refusal_fails_it_with_the_tools_own_reason(kind, make_bench, tokens):
+@pytest.mark.parametrize("kind", ALL_KINDS)
+def test_rejection_fails_request_with_tool_message(kind, make_bench, tokens):
     bench = make_bench(kind)
-    words = {
+    messages = {
         "github": "Unexpected inputs provided",
         "gitlab": "Reference not found",
         "gitlab_inputs": "Unknown input arguments: data",
         "gitlab_trigger": "404 Not Found",
-        "jenkins": "answered 401",
+        "jenkins": "returned HTTP 401",
         "airflow": "'other' not found",
         "airflow-2": "Unauthorized",
     }
@@ -155,18 +157,18 @@ def test_a_refusal_fails_it_with_the_tools_own_reason(kind, make_bench, tokens):
             (tokens / "credit.train").write_text("robot:wrong")
     request = bench.begun()
     assert request.state == "failed"
-    assert words.get(kind, "not you") in request.sentence
+    assert messages.get(kind, "not you") in request.sentence
     assert "failed:" in told(request)[-1]
 
 
 @pytest.mark.parametrize("kind", ["github", "gitlab_trigger", "webhook"])
-def test_a_tool_that_is_away_or_busy_is_called_later_with_growing_pauses(kind, make_bench):
+def test_unavailable_tool_is_retried_with_backoff(kind, make_bench):
     bench = make_bench(kind)
     address = bench.trigger.address
     port = address.split(":")[2].partition("/")[0]
     bench.change(address=address.replace(port, "9"))
     request = bench.begun()
-    assert "did not answer" in request.sentence
+    assert "did not respond" in request.sentence
     assert (request.state, request.called_at) == ("requested", None)
     first = request.try_at - timezone.now()
     second = bench.work(request).try_at - timezone.now()
@@ -176,11 +178,11 @@ def test_a_tool_that_is_away_or_busy_is_called_later_with_growing_pauses(kind, m
     assert bench.work(request).called_at is None
     assert bench.work(request).state == "triggered"
     assert len(bench.tool.begun) == 1
-    assert sum("came to nothing" in each for each in told(request)) == 1
+    assert sum("A call to" in description for description in told(request)) == 1
 
 
 @pytest.mark.parametrize(
-    ("status", "says"),
+    ("status", "make_headers"),
     [
         (403, lambda: {"x-ratelimit-remaining": "0", "x-ratelimit-reset": f"{int(time.time()) + 1800}"}),
         (429, lambda: {"retry-after": "1800", "x-ratelimit-remaining": "7"}),
@@ -188,9 +190,9 @@ def test_a_tool_that_is_away_or_busy_is_called_later_with_growing_pauses(kind, m
     ],
     ids=["hourly", "retry after", "secondary"],
 )  # fmt: skip
-def test_github_is_left_alone_for_as_long_as_its_rate_limit_says(make_bench, status, says):
+def test_github_rate_limit_reset_is_respected(make_bench, status, make_headers):
     bench = make_bench("github")
-    limit = (status, {"message": "API rate limit exceeded for user ID 7."}, says())
+    limit = (status, {"message": "API rate limit exceeded for user ID 7."}, make_headers())
     bench.tool.faults = [limit]
     request = bench.begun()
     assert (request.state, request.called_at) == ("requested", None)
@@ -203,7 +205,7 @@ def test_github_is_left_alone_for_as_long_as_its_rate_limit_says(make_bench, sta
     assert request.try_at - timezone.now() > timedelta(minutes=29)
 
 
-def test_a_limit_without_a_time_is_waited_for_a_minute(make_bench):
+def test_rate_limit_without_reset_time_waits_one_minute(make_bench):
     bench = make_bench("github")
     bench.tool.faults = [(403, {"message": "You have exceeded a secondary rate limit."})]
     request = bench.begun()
@@ -211,28 +213,28 @@ def test_a_limit_without_a_time_is_waited_for_a_minute(make_bench):
     assert request.try_at - timezone.now() > timedelta(seconds=55)
 
 
-def test_a_limit_never_leaves_it_to_a_person_what_became_of_a_call(make_bench, dies):
+def test_rate_limit_does_not_require_manual_verification(make_bench, dies):
     bench = make_bench("github")
     request = bench.ask()
     with pytest.raises(Killed):
         bench.work(request)
-    answers = bench.tool.answer
+    original_handler = bench.tool.answer
     bench.tool.answer = lambda *args: (403, {"message": "API rate limit exceeded."})
     assert bench.work(request).state == "requested"
-    bench.tool.answer = answers
+    bench.tool.answer = original_handler
     assert bench.work(request).state == "triggered"
     assert len(bench.tool.begun) == 1
 
 
 @pytest.mark.parametrize("kind", ["gitlab", "webhook"])
-def test_any_tool_that_names_a_time_is_left_alone_until_then(kind, make_bench):
+def test_retry_after_header_is_respected(kind, make_bench):
     bench = make_bench(kind)
     bench.tool.faults = [(429, {"message": "slow down"}, {"retry-after": "900"})]
     request = bench.begun()
     assert request.try_at - timezone.now() > timedelta(minutes=14)
 
 
-def test_a_jenkins_job_that_never_ran_is_to_be_run_once(make_bench):
+def test_jenkins_job_without_parameters_fails_with_instructions(make_bench):
     bench = make_bench("jenkins")
     bench.tool.declared = set()
     request = bench.begun()
@@ -241,17 +243,17 @@ def test_a_jenkins_job_that_never_ran_is_to_be_run_once(make_bench):
     assert bench.tool.begun == []
 
 
-def test_a_hung_tool_is_given_up_and_looked_after_later(make_bench, monkeypatch):
+def test_timed_out_call_is_looked_up_later(make_bench, monkeypatch):
     monkeypatch.setattr("common.http.guard.READ_TIMEOUT_SECONDS", 0.2)
     bench = make_bench("jenkins")
     bench.tool.faults = ["hang"]
     request = bench.begun()
-    assert "did not answer" in request.sentence
+    assert "did not respond" in request.sentence
     assert bench.work(request).state == "triggered"
     assert len(bench.tool.begun) == 1
 
 
-def test_what_a_call_did_has_time_to_show(make_bench, settings, dies):
+def test_lookup_waits_for_new_run_to_appear(make_bench, settings, dies):
     settings.RETRAINING_SETTLE_SECONDS = 60
     bench = make_bench("github")
     request = bench.ask()
@@ -267,25 +269,23 @@ def test_what_a_call_did_has_time_to_show(make_bench, settings, dies):
 
 
 @pytest.mark.parametrize("kind", ["jenkins", "webhook"])
-def test_a_secret_that_is_gone_for_a_while_makes_nobody_forget_that_a_call_was_made(
-    kind, make_bench, tokens, dies
-):
+def test_missing_secret_does_not_clear_recorded_call(kind, make_bench, tokens, dies):
     bench = make_bench(kind)
     request = bench.ask()
     with pytest.raises(Killed):
         bench.work(request)
     secret = tokens / "credit.train"
-    held = secret.read_text()
+    content = secret.read_text()
     secret.unlink()
     request = bench.work(request)
     assert "RETRAINING_SECRETS_DIR" in request.sentence
     assert request.called_at is not None
-    secret.write_text(held)
+    secret.write_text(content)
     assert bench.work(request).state == "triggered"
     assert len(bench.tool.begun) == 1
 
 
-def test_a_refusal_of_the_second_call_does_not_prove_that_the_first_began_nothing(make_bench):
+def test_rejected_retry_still_starts_cooldown(make_bench):
     bench = make_bench("webhook")
     bench.tool.faults = ["lost"]
     request = bench.begun()
@@ -297,7 +297,7 @@ def test_a_refusal_of_the_second_call_does_not_prove_that_the_first_began_nothin
         bench.ask()
 
 
-def test_a_second_worker_that_comes_too_late_changes_nothing(bench, monkeypatch):
+def test_worker_that_lost_its_lease_changes_nothing(bench, monkeypatch):
     request = bench.ask()
     real = retraining_progress.record_call_attempt
 
@@ -313,17 +313,17 @@ def test_a_second_worker_that_comes_too_late_changes_nothing(bench, monkeypatch)
     assert len(bench.tool.begun) == 1
 
 
-def test_a_worker_that_slept_before_its_call_does_not_make_it(bench, settings):
+def test_worker_with_expired_lease_does_not_call_tool(bench, settings):
     settings.RETRAINING_LEASE_SECONDS = -1
     request = bench.ask()
     assert not retraining_runs.process_retraining_request(request.pk)
     assert bench.tool.begun == []
 
 
-# ── what each tool is told ──────────────────────────────────────────────────────────────────────────
+# Tool-specific requests
 
 
-def test_airflow_gets_the_id_as_the_runs_own_and_in_its_conf(bench):
+def test_airflow_receives_request_id_as_run_id_and_in_conf(bench):
     request = bench.begun()
     run = bench.tool.runs[request.own_id]
     assert run["conf"] == {
@@ -334,7 +334,7 @@ def test_airflow_gets_the_id_as_the_runs_own_and_in_its_conf(bench):
     assert request.run_url.endswith(f"/dags/train_credit/runs/{request.own_id}")
 
 
-def test_an_older_github_that_cannot_name_the_run_is_asked_by_the_runs_name(make_bench):
+def test_older_github_run_is_found_by_name(make_bench):
     bench = make_bench("github")
     bench.tool.knows_details = False
     request = bench.begun()
@@ -344,7 +344,7 @@ def test_an_older_github_that_cannot_name_the_run_is_asked_by_the_runs_name(make
     assert (request.state, request.run_id) == ("running", "42")
 
 
-def test_a_run_without_a_name_of_its_own_is_left_to_a_person(make_bench, dies):
+def test_github_run_without_run_name_needs_manual_verification(make_bench, dies):
     bench = make_bench("github")
     bench.tool.run_name = False
     request = bench.ask()
@@ -356,7 +356,7 @@ def test_a_run_without_a_name_of_its_own_is_left_to_a_person(make_bench, dies):
     assert len(bench.tool.begun) == 1
 
 
-def test_other_requests_runs_are_no_reason_for_doubt(make_bench):
+def test_runs_of_other_requests_are_ignored(make_bench):
     bench = make_bench("github")
     bench.tool.run("gatehouse-00000000-0000-4000-8000-000000000000")
     bench.tool.faults = ["500"]
@@ -364,7 +364,7 @@ def test_other_requests_runs_are_no_reason_for_doubt(make_bench):
     assert bench.work(request).state == "triggered"
 
 
-def test_variables_that_may_not_be_read_are_a_reason_for_doubt(make_bench, dies):
+def test_unreadable_gitlab_variables_need_manual_verification(make_bench, dies):
     bench = make_bench("gitlab")
     bench.tool.shows_variables = False
     request = bench.ask()
@@ -375,7 +375,7 @@ def test_variables_that_may_not_be_read_are_a_reason_for_doubt(make_bench, dies)
     assert "403 Forbidden" in request.sentence
 
 
-def test_inputs_go_as_inputs_and_no_variable_is_set(make_bench):
+def test_gitlab_inputs_trigger_sets_no_variables(make_bench):
     bench = make_bench("gitlab_inputs")
     request = bench.begun()
     (pipeline,) = bench.tool.pipelines
@@ -383,7 +383,7 @@ def test_inputs_go_as_inputs_and_no_variable_is_set(make_bench):
     assert pipeline["name"] == f"Retrain {request.own_id}"
 
 
-def test_a_pipeline_whose_name_says_no_request_is_left_to_a_person(make_bench, dies):
+def test_gitlab_pipeline_without_request_id_needs_manual_verification(make_bench, dies):
     bench = make_bench("gitlab_inputs")
     bench.tool.names_runs = False
     request = bench.ask()
@@ -391,11 +391,14 @@ def test_a_pipeline_whose_name_says_no_request_is_left_to_a_person(make_bench, d
         bench.work(request)
     request = bench.work(request)
     assert request.state == "unclear"
-    assert "workflow name hold inputs.gatehouse_retraining_request" in request.sentence
+    assert (
+        "Add inputs.gatehouse_retraining_request to the pipeline's workflow name"
+        in request.sentence
+    )
     assert len(bench.tool.begun) == 1
 
 
-def test_a_job_that_does_not_declare_the_parameter_is_left_to_a_person(make_bench, dies):
+def test_jenkins_job_without_request_parameter_needs_manual_verification(make_bench, dies):
     bench = make_bench("jenkins")
     bench.tool.declared = {"DATA"}
     request = bench.ask()
@@ -403,17 +406,17 @@ def test_a_job_that_does_not_declare_the_parameter_is_left_to_a_person(make_benc
         bench.work(request)
     request = bench.work(request)
     assert request.state == "unclear"
-    assert "declare the parameter GATEHOUSE_RETRAINING_REQUEST" in request.sentence
+    assert "Declare the parameter GATEHOUSE_RETRAINING_REQUEST" in request.sentence
 
 
-def test_jenkins_asks_for_a_crumb_where_the_secret_is_a_password(make_bench, tokens):
+def test_jenkins_password_authentication_fetches_crumb(make_bench, tokens):
     bench = make_bench("jenkins")
     (tokens / "credit.train").write_text(bench.tool.password)
     assert bench.begun().state == "triggered"
     assert ("GET", "/ci/crumbIssuer/api/json") in bench.tool.calls
 
 
-def test_a_place_in_jenkins_queue_becomes_a_build(make_bench):
+def test_jenkins_queue_item_becomes_build(make_bench):
     bench = make_bench("jenkins")
     request = bench.begun()
     assert request.run_id == "queue/42"
@@ -430,7 +433,7 @@ def test_a_place_in_jenkins_queue_becomes_a_build(make_bench):
     assert (request.state, request.sentence) == ("failed", "The build ended in Jenkins: FAILURE.")
 
 
-def test_a_webhook_is_signed_and_has_the_same_id_when_it_is_sent_again(make_bench):
+def test_webhook_keeps_same_id_on_retry(make_bench):
     bench = make_bench("webhook")
     bench.tool.faults = ["500"]
     request = bench.work(bench.begun())
@@ -442,36 +445,36 @@ def test_a_webhook_is_signed_and_has_the_same_id_when_it_is_sent_again(make_benc
         "value": request.own_id,
     }
     assert message["parameters"] == {"data": "2026-10"}
-    assert message["log_checkpoint"] is None  # nothing of this log is signed
+    assert message["log_checkpoint"] is None  # This log has no signed checkpoint yet.
 
 
 @pytest.mark.django_db(transaction=True)
-def test_a_webhook_holds_the_newest_checkpoint_of_the_log(make_bench, tmp_path, settings):
+def test_webhook_includes_latest_log_checkpoint(make_bench, tmp_path, settings):
     note = SealedLog(tmp_path / "log", settings).grow(3)
     bench = make_bench("webhook")
     bench.begun()
     assert bench.tool.received[0][1]["log_checkpoint"].encode() == bytes(note)
 
 
-def test_the_webhooks_signature_is_over_id_time_and_body(make_bench):
+def test_webhook_signature_covers_id_timestamp_and_body(make_bench):
     bench = make_bench("webhook")
-    kept = []
+    received = []
     answer = bench.tool.answer
     bench.tool.answer = lambda m, p, a, headers, body: (
-        kept.append((headers, body)),
+        received.append((headers, body)),
         answer(m, p, a, headers, body),
     )[1]
     bench.begun()
-    headers, body = kept[0]
+    headers, body = received[0]
     signed = f"{headers['webhook-id']}.{headers['webhook-timestamp']}.".encode() + body
     key = b"0123456789abcdef0123456789abcdef"
     expected = base64.b64encode(hmac.new(key, signed, hashlib.sha256).digest()).decode()
     assert headers["webhook-signature"] == f"v1,{expected}"
 
 
-# ── how far it is ───────────────────────────────────────────────────────────────────────────────────
+# Run status
 
-ENDS = {
+RUN_STATES = {
     "airflow": ("running", "success", "failed"),
     "github": (("in_progress",), ("completed", "success"), ("completed", "failure")),
     "gitlab": ("running", "success", "failed"),
@@ -483,41 +486,41 @@ def set_state(tool, state):
     tool.state(*state) if isinstance(state, tuple) else tool.state(state)
 
 
-@pytest.mark.parametrize("kind", ENDS)
-def test_the_request_follows_its_training(kind, make_bench):
+@pytest.mark.parametrize("kind", RUN_STATES)
+def test_request_state_follows_run_status(kind, make_bench):
     bench = make_bench(kind)
-    running, well, _ = ENDS[kind]
+    running, succeeded, _ = RUN_STATES[kind]
     request = bench.begun()
     assert bench.work(request).state == "triggered"
     set_state(bench.tool, running)
     request = bench.work(request)
     assert request.state == "running"
-    assert "The training of" in told(request)[-1]
-    set_state(bench.tool, well)
+    assert "is running in" in told(request)[-1]
+    set_state(bench.tool, succeeded)
     request = bench.work(request)
     assert request.state == "running"
-    assert "Its version has not come from MLflow yet." in request.sentence
+    assert "Waiting for the new version to appear in MLflow." in request.sentence
 
 
-@pytest.mark.parametrize("kind", ENDS)
-def test_a_training_that_failed_fails_its_request(kind, make_bench):
+@pytest.mark.parametrize("kind", RUN_STATES)
+def test_failed_run_fails_request(kind, make_bench):
     bench = make_bench(kind)
     request = bench.begun()
-    set_state(bench.tool, ENDS[kind][2])
+    set_state(bench.tool, RUN_STATES[kind][2])
     request = bench.work(request)
     assert request.state == "failed"
     assert "fail" in request.sentence
 
 
 @pytest.mark.parametrize("kind", ["airflow", "github", "gitlab"])
-def test_a_training_that_is_gone_fails_its_request(kind, make_bench):
+def test_deleted_run_is_reported(kind, make_bench):
     bench = make_bench(kind)
     request = bench.begun()
     getattr(bench.tool, "runs" if hasattr(bench.tool, "runs") else "pipelines").clear()
-    assert "no more" in bench.work(request).sentence
+    assert "was deleted" in bench.work(request).sentence
 
 
-def test_a_look_that_is_refused_does_not_fail_what_runs(make_bench, tokens):
+def test_rejected_poll_does_not_fail_running_request(make_bench, tokens):
     bench = make_bench("github")
     request = bench.begun()
     (tokens / "credit.train").write_text("expired")
@@ -529,16 +532,16 @@ def test_a_look_that_is_refused_does_not_fail_what_runs(make_bench, tokens):
 
 
 @pytest.mark.parametrize("kind", ["webhook", "gitlab_trigger"])
-def test_what_cannot_be_asked_is_not_asked(kind, make_bench):
+def test_tools_without_status_api_are_not_polled(kind, make_bench):
     request = make_bench(kind).begun()
     assert request.try_at == request.expires_at
 
 
-# ── where it may be ─────────────────────────────────────────────────────────────────────────────────
+# Allowed hosts and invalid responses
 
 
 @pytest.mark.parametrize("kind", ["airflow", "webhook"])
-def test_an_address_that_leads_inside_is_never_called(kind, make_bench, settings):
+def test_private_address_is_never_called(kind, make_bench, settings):
     bench = make_bench(kind)
     address = bench.trigger.address.replace("http://127.0.0.1", "https://localhost")
     bench.change(address=address)
@@ -549,12 +552,12 @@ def test_an_address_that_leads_inside_is_never_called(kind, make_bench, settings
     assert bench.tool.calls == []
 
 
-def test_nonsense_from_a_tool_is_no_answer(make_bench):
+def test_unexpected_json_is_reported(make_bench):
     bench = make_bench("gitlab")
     request = bench.begun()
     RetrainingRequest.objects.update(triggered_at=None, state="requested")
-    for nonsense in ([{"id": "x"}], [7], {"a": 1}):
-        bench.tool.answer = lambda *args, said=nonsense: (200, said)
+    for invalid_body in ([{"id": "x"}], [7], {"a": 1}):
+        bench.tool.answer = lambda *args, body=invalid_body: (200, body)
         hurry()
         retraining_runs.process_retraining_request(request.pk)
-        assert "another form than it documents" in fresh(request).sentence
+        assert "JSON in an unexpected format" in fresh(request).sentence

@@ -1,4 +1,4 @@
-"""A version that comes back through MLflow is linked to its request, and is a version like any other."""
+"""A retrained version is linked to its request and needs approval like any other version."""
 
 from datetime import timedelta
 
@@ -21,7 +21,7 @@ from tests import factories
 from tests.models_registry.retraining_scenario import fresh, told
 from tests.models_registry.scenario import trained
 
-TWO_SIGN = {
+TWO_APPROVALS_POLICY = {
     "schema": "gatehouse.policy/v1",
     "gates": [],
     "approvals": [
@@ -34,7 +34,7 @@ TWO_SIGN = {
 
 @pytest.fixture
 def back(lab, anna, make_bench):
-    """A bench whose model is in the stand-in for MLflow."""
+    """Return a retraining scenario whose model exists in the fake MLflow server."""
     anna.model("credit-risk")
     lab.sync()
     factories.member("dana", lab.project, "developer")
@@ -45,11 +45,11 @@ def only_finding():
     return Finding.objects.get().sentence
 
 
-@pytest.mark.parametrize("where", ["run", "version"])
-def test_a_version_that_says_which_request_it_answers_ends_it(where, back, lab, anna):
+@pytest.mark.parametrize("tagged", ["run", "version"])
+def test_tagged_version_completes_request(tagged, back, lab, anna):
     request = back.begun()
     tag = {RETRAINING_TAG: request.own_id}
-    if where == "run":
+    if tagged == "run":
         trained(anna, tags=tag)
     else:
         anna.version("credit-risk", tags=[{"key": RETRAINING_TAG, "value": request.own_id}])
@@ -57,13 +57,12 @@ def test_a_version_that_says_which_request_it_answers_ends_it(where, back, lab, 
     request = fresh(request)
     assert (request.state, request.version) == ("returned", lab.version("credit-risk"))
     assert told(request)[-1] == (
-        f"RT-{request.pk} of credit-risk came back as credit-risk 1, which needs approval like any "
-        "other version."
+        f"RT-{request.pk} of credit-risk produced credit-risk 1, which needs approval like any other version."
     )
     assert lab.findings == []
 
 
-def test_a_tag_that_is_set_later_links_too(back, lab, anna):
+def test_version_tag_set_later_links_request(back, lab, anna):
     request = back.begun()
     trained(anna)
     lab.sync()
@@ -76,7 +75,7 @@ def test_a_tag_that_is_set_later_links_too(back, lab, anna):
     assert lab.findings == []
 
 
-def test_a_runs_tag_that_was_set_until_its_end_links_too(back, lab, anna):
+def test_run_tag_set_before_run_ends_links_request(back, lab, anna):
     request = back.begun()
     run_id = anna.run(finished=False)
     anna.version("credit-risk", run_id=run_id)
@@ -89,7 +88,7 @@ def test_a_runs_tag_that_was_set_until_its_end_links_too(back, lab, anna):
     assert fresh(request).version == lab.version("credit-risk")
 
 
-def test_a_version_may_come_before_the_worker_has_written_down_the_call(back, lab, anna):
+def test_version_can_arrive_before_call_is_recorded(back, lab, anna):
     request = back.ask()
     trained(anna, tags={RETRAINING_TAG: request.own_id})
     lab.sync()
@@ -99,7 +98,7 @@ def test_a_version_may_come_before_the_worker_has_written_down_the_call(back, la
 
 
 @pytest.mark.parametrize("state", ["failed", "expired"])
-def test_a_version_that_comes_late_is_linked_all_the_same(state, back, lab, anna):
+def test_late_version_is_still_linked(state, back, lab, anna):
     request = back.begun()
     RetrainingRequest.objects.update(state=state, ended_at=timezone.now())
     trained(anna, tags={RETRAINING_TAG: request.own_id})
@@ -108,28 +107,29 @@ def test_a_version_that_comes_late_is_linked_all_the_same(state, back, lab, anna
 
 
 @pytest.mark.parametrize(
-    "said", ["gatehouse-00000000-0000-4000-8000-000000000000", "RT-1", "x" * 4000, "ünsinn\n<b>"]
+    "request_id",
+    ["gatehouse-00000000-0000-4000-8000-000000000000", "RT-1", "x" * 4000, "ünsinn\n<b>"],
 )
-def test_an_id_that_nobody_gave_is_a_finding_and_links_nothing(said, back, lab, anna):
+def test_unknown_request_id_creates_finding(request_id, back, lab, anna):
     request = back.begun()
-    trained(anna, tags={RETRAINING_TAG: said})
+    trained(anna, tags={RETRAINING_TAG: request_id})
     lab.sync()
     assert fresh(request).state == "triggered"
-    assert "but there is none of that id. It is not linked with it." in only_finding()
+    assert "but no request has that ID. The version was not linked." in only_finding()
     lab.sync()
-    assert len(lab.findings) == 1  # once
+    assert len(lab.findings) == 1  # The finding is not repeated.
 
 
-def test_another_models_id_is_a_finding_and_says_nothing_of_the_other(back, lab, anna):
+def test_request_id_of_another_model_creates_finding(back, lab, anna):
     other = back.begun()
     anna.model("fraud")
     trained(anna, "fraud", tags={RETRAINING_TAG: other.own_id})
     lab.sync()
     assert fresh(other).state == "triggered"
-    assert "but that is not for this model." in only_finding()
+    assert "but that request is for another model." in only_finding()
 
 
-def test_a_version_that_is_older_than_its_request_does_not_answer_it(back, lab, anna):
+def test_version_older_than_request_is_not_linked(back, lab, anna):
     trained(anna)
     lab.sync()
     request = back.begun()
@@ -137,19 +137,19 @@ def test_a_version_that_is_older_than_its_request_does_not_answer_it(back, lab, 
     anna.tag("credit-risk", 1, RETRAINING_TAG, request.own_id)
     lab.sync()
     assert fresh(request).state == "triggered"
-    assert f"it was registered before RT-{request.pk} was made" in only_finding()
+    assert f"was registered before RT-{request.pk} was created" in only_finding()
 
 
-def test_a_request_is_answered_once(back, lab, anna):
+def test_request_is_linked_to_only_one_version(back, lab, anna):
     request = back.begun()
     for _ in range(2):
         trained(anna, tags={RETRAINING_TAG: request.own_id})
     lab.sync()
     assert fresh(request).version.number == 1
-    assert "was answered by another version before" in only_finding()
+    assert "is already linked to another version" in only_finding()
 
 
-def test_what_was_withdrawn_is_not_answered(back, lab, anna):
+def test_withdrawn_request_is_not_linked(back, lab, anna):
     request = back.begun()
     withdraw_retraining(request, comment="no", by=factories.admin())
     trained(anna, tags={RETRAINING_TAG: request.own_id})
@@ -158,11 +158,11 @@ def test_what_was_withdrawn_is_not_answered(back, lab, anna):
     assert "was withdrawn" in only_finding()
 
 
-def ask_for(lab, version):
-    """Put the version before the people who sign in staging."""
+def submit_version(lab, version):
+    """Submit a change request that deploys the version to staging and needs two approvals."""
     admin, staging = factories.admin(), lab.project.environments.get(name="staging")
     policy = create_policy(name="two-sign", by=admin)
-    draft = save_policy_version(policy, document=TWO_SIGN, by=admin)
+    draft = save_policy_version(policy, document=TWO_APPROVALS_POLICY, by=admin)
     activate_policy(staging, publish_policy(draft, by=admin), by=admin)
     set_target(staging, TargetSpec(executor="manual"), by=admin)
     release = create_release(
@@ -171,25 +171,25 @@ def ask_for(lab, version):
     return submit(release, staging, reason="Trained again.", by=factories.person("priya"))
 
 
-def sign(asked, username):
-    asked.refresh_from_db()
+def approve_as(change_request, username):
+    change_request.refresh_from_db()
     approve(
-        asked.number,
-        statement_digest=asked.statement.digest,
+        change_request.number,
+        statement_digest=change_request.statement.digest,
         by=factories.person(username),
     )
-    asked.refresh_from_db()
+    change_request.refresh_from_db()
 
 
-def test_the_version_that_came_back_needs_approval_and_not_by_who_asked_for_it(back, lab, anna):
+def test_retraining_requester_cannot_approve_new_version(back, lab, anna):
     request = back.begun(by="tom")
     trained(anna, tags={RETRAINING_TAG: request.own_id})
     lab.sync()
-    asked = ask_for(lab, lab.version("credit-risk").artifact_version)
-    assert asked.state == "awaiting_approval"
-    with pytest.raises(SelfApproval, match="asked for credit-risk 1 to be trained"):
-        sign(asked, "tom")
-    assert asked.state == "awaiting_approval"
-    sign(asked, "dana")
-    sign(asked, "sofia")
-    assert asked.state in {"approved", "queued"}
+    change_request = submit_version(lab, lab.version("credit-risk").artifact_version)
+    assert change_request.state == "awaiting_approval"
+    with pytest.raises(SelfApproval, match="requested the training of credit-risk 1"):
+        approve_as(change_request, "tom")
+    assert change_request.state == "awaiting_approval"
+    approve_as(change_request, "dana")
+    approve_as(change_request, "sofia")
+    assert change_request.state in {"approved", "queued"}

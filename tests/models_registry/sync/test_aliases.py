@@ -1,4 +1,4 @@
-"""After a verified deployment the environment's alias says so in MLflow."""
+"""After a verified deployment, Gatehouse sets the environment's alias in MLflow."""
 
 from datetime import timedelta
 
@@ -23,7 +23,7 @@ from tests.support.api_clients import client_of
 
 @pytest.fixture
 def risk(lab, anna):
-    """Two versions of a model, each in a release."""
+    """Import a model with two versions."""
     anna.model("credit-risk")
     trained(anna)
     trained(anna)
@@ -31,7 +31,7 @@ def risk(lab, anna):
     return lab
 
 
-def release(lab, number):
+def make_release(lab, number):
     version = lab.version("credit-risk", number).artifact_version
     return create_release(
         lab.project,
@@ -41,21 +41,21 @@ def release(lab, number):
     )
 
 
-def verified(lab, number, environment="production", change_request=1):
-    """The release was verified in the environment."""
-    place = lab.project.environments.get(name=environment)
-    queue_alias_updates(place, release(lab, number).pk, change_request=change_request)
+def queue_updates(lab, number, environment="production", change_request=1):
+    """Queue the alias updates that follow a verified deployment."""
+    target = lab.project.environments.get(name=environment)
+    queue_alias_updates(target, make_release(lab, number).pk, change_request=change_request)
 
 
-def set_them(lab):
-    done = registry_sync.set_waiting_aliases(lab.registry.pk)
+def apply_updates(lab):
+    count = registry_sync.set_waiting_aliases(lab.registry.pk)
     registry_sync.process_hints(lab.registry.pk)
-    return done
+    return count
 
 
-def test_the_alias_is_set_in_mlflow_and_is_no_finding(risk, standin):
-    verified(risk, 2)
-    assert set_them(risk) == 1
+def test_alias_is_set_in_mlflow_without_finding(risk, standin):
+    queue_updates(risk, 2)
+    assert apply_updates(risk) == 1
     assert standin.models["credit-risk"]["aliases"] == {"champion": 2}
     risk.sync()
     assert risk.version("credit-risk", 2).aliases == ["champion"]
@@ -63,113 +63,107 @@ def test_the_alias_is_set_in_mlflow_and_is_no_finding(risk, standin):
     assert {"models_registry.alias_ordered", "models_registry.alias_set"} <= set(risk.events())
 
 
-def test_a_champion_that_is_moved_afterwards_is_a_finding(risk, anna):
-    verified(risk, 2)
-    set_them(risk)
+def test_alias_moved_outside_gatehouse_creates_finding(risk, anna):
+    queue_updates(risk, 2)
+    apply_updates(risk)
     anna.alias("credit-risk", "champion", 1)
     risk.sync()
     assert risk.findings == ["alias_moved"]
 
 
-def test_an_alias_moved_back_to_an_earlier_champion_outside_is_a_finding(risk, anna):
-    verified(risk, 1, change_request=1)
-    set_them(risk)
-    verified(risk, 2, change_request=2)
-    set_them(risk)
+def test_alias_moved_back_outside_gatehouse_creates_finding(risk, anna):
+    queue_updates(risk, 1, change_request=1)
+    apply_updates(risk)
+    queue_updates(risk, 2, change_request=2)
+    apply_updates(risk)
     anna.alias("credit-risk", "champion", 1)
     risk.sync()
     assert risk.findings == ["alias_moved"]
 
 
-def test_the_same_deployment_orders_once(risk):
-    place = risk.project.environments.get(name="production")
-    sealed = release(risk, 1)
+def test_same_deployment_queues_one_update(risk):
+    target = risk.project.environments.get(name="production")
+    created = make_release(risk, 1)
     for _ in range(2):
-        queue_alias_updates(place, sealed.pk, change_request=7)
+        queue_alias_updates(target, created.pk, change_request=7)
     assert AliasOrder.objects.count() == 1
 
 
-def test_a_later_deployment_overtakes_an_order_that_was_not_carried_out(risk, standin):
-    verified(risk, 1, change_request=1)
-    verified(risk, 2, change_request=2)
-    assert set_them(risk) == 1
+def test_later_deployment_supersedes_pending_update(risk, standin):
+    queue_updates(risk, 1, change_request=1)
+    queue_updates(risk, 2, change_request=2)
+    assert apply_updates(risk) == 1
     assert standin.models["credit-risk"]["aliases"] == {"champion": 2}
     states = AliasOrder.objects.order_by("pk").values_list("state", flat=True)
     assert list(states) == ["overtaken", "set"]
 
 
-def test_mlflow_that_does_not_answer_is_asked_again_later(risk, standin):
-    verified(risk, 1)
-    standin.faults.append(lambda call, asked: (503, b"", "text/plain"))
-    assert set_them(risk) == 0
+def test_update_is_retried_when_mlflow_is_unavailable(risk, standin):
+    queue_updates(risk, 1)
+    standin.faults.append(lambda call, params: (503, b"", "text/plain"))
+    assert apply_updates(risk) == 0
     order = AliasOrder.objects.get()
     assert (order.state, order.tries) == ("setting", 1)
-    assert "with 503" in order.sentence
+    assert "HTTP 503" in order.sentence
     standin.faults.clear()
-    assert set_them(risk) == 0  # not yet its time
+    assert apply_updates(risk) == 0  # The retry is not due yet.
     risk.hurry()
-    assert set_them(risk) == 1
+    assert apply_updates(risk) == 1
 
 
-def test_a_registry_that_is_switched_off_is_not_called_and_gets_its_alias_when_it_is_on(
-    risk, standin
-):
+def test_update_waits_while_registry_is_disabled(risk, standin):
     risk.change(is_active=False)
-    verified(risk, 2)
-    assert set_them(risk) == 0
+    queue_updates(risk, 2)
+    assert apply_updates(risk) == 0
     assert standin.models["credit-risk"].get("aliases", {}) == {}
-    [sentence] = describe_pending_aliases(risk.version("credit-risk", 2).model)
-    assert sentence.endswith(
-        "Its alias champion is set when the registry main is switched on again."
-    )
+    [message] = describe_pending_aliases(risk.version("credit-risk", 2).model)
+    assert message.endswith("Its alias champion will be set when registry main is enabled again.")
     risk.change(is_active=True)
-    assert set_them(risk) == 1
+    assert apply_updates(risk) == 1
     assert standin.models["credit-risk"]["aliases"] == {"champion": 2}
 
 
-def test_a_version_that_is_gone_in_mlflow_gets_no_alias_and_that_is_said(risk, anna):
-    verified(risk, 1)
+def test_update_for_deleted_version_is_rejected(risk, anna):
+    queue_updates(risk, 1)
     anna.delete_version("credit-risk", 1)
-    assert set_them(risk) == 0
+    assert apply_updates(risk) == 0
     order = AliasOrder.objects.get()
     assert (order.state, order.sentence) == (
         "refused",
-        "MLflow has no version 1 of credit-risk any more.",
+        "Version 1 of credit-risk no longer exists in MLflow.",
     )
     assert "models_registry.alias_refused" in risk.events()
 
 
-def test_what_mlflow_does_not_show_yet_is_said_until_it_does(risk, standin):
+def test_api_lists_pending_updates_until_applied(risk, standin):
     vera = client_of(factories.person("vera"))
 
-    def said():
+    def get_pending():
         return vera.get(f"/api/v1/models/{risk.model('credit-risk').pk}/").json()["unsettled"]
 
-    assert said() == []
-    verified(risk, 1)
-    assert said() == [
-        "credit-risk 1 was deployed to production (CR-1). A worker sets its alias champion in MLflow."
+    assert get_pending() == []
+    queue_updates(risk, 1)
+    assert get_pending() == [
+        "credit-risk 1 was deployed to production (CR-1). Its alias champion will be set in MLflow shortly."
     ]
-    standin.faults.append(lambda call, asked: (503, b"", "text/plain"))
-    set_them(risk)
-    (sentence,) = said()
-    assert "could not be set yet, and is tried again by itself: MLflow answered" in sentence
-    standin.faults[:] = [lambda call, asked: (403, b"{}", "application/json")]
+    standin.faults.append(lambda call, params: (503, b"", "text/plain"))
+    apply_updates(risk)
+    (message,) = get_pending()
+    assert "failed and will be retried automatically: The MLflow request" in message
+    standin.faults[:] = [lambda call, params: (403, b"{}", "application/json")]
     risk.hurry()
-    set_them(risk)
-    (sentence,) = said()
-    assert "its alias champion was refused: MLflow answered" in sentence
+    apply_updates(risk)
+    (message,) = get_pending()
+    assert "its alias champion was rejected: The MLflow request" in message
     standin.faults.clear()
-    verified(risk, 2, change_request=2)
-    set_them(risk)
-    assert said() == []
+    queue_updates(risk, 2, change_request=2)
+    apply_updates(risk)
+    assert get_pending() == []
 
 
-def test_while_one_is_on_its_way_to_mlflow_no_other_for_that_alias_is_sent_after_it(
-    risk, standin, monkeypatch
-):
-    """The slower worker's call would arrive last, and MLflow would show the version before."""
-    verified(risk, 1, change_request=1)
+def test_updates_of_one_alias_are_not_sent_concurrently(risk, standin, monkeypatch):
+    """Otherwise the slower worker's call would arrive last and restore the previous version."""
+    queue_updates(risk, 1, change_request=1)
     late = []
 
     def connected(registry):
@@ -179,9 +173,9 @@ def test_while_one_is_on_its_way_to_mlflow_no_other_for_that_alias_is_sent_after
         def slow(*args):
             if not late:
                 late.append(args)
-                verified(risk, 2, change_request=2)
+                queue_updates(risk, 2, change_request=2)
                 assert registry_sync.set_waiting_aliases(risk.registry.pk) == 0, (
-                    "another worker waits"
+                    "the second worker must wait"
                 )
             set_alias(*args)
 
@@ -190,112 +184,115 @@ def test_while_one_is_on_its_way_to_mlflow_no_other_for_that_alias_is_sent_after
 
     connect = registry_sync.connect
     monkeypatch.setattr(registry_sync, "connect", connected)
-    assert set_them(risk) == 2
+    assert apply_updates(risk) == 2
     assert late
     assert standin.models["credit-risk"]["aliases"] == {"champion": 2}
     risk.sync()
     assert risk.findings == []
 
 
-def test_a_refused_alias_is_tried_again_once_an_hour_and_told_about_once(risk, standin):
-    verified(risk, 1)
-    standin.faults[:] = [lambda call, asked: (403, b"{}", "application/json")]
+def test_rejected_update_is_retried_hourly_and_audited_once(risk, standin):
+    queue_updates(risk, 1)
+    standin.faults[:] = [lambda call, params: (403, b"{}", "application/json")]
     for _ in range(2):
-        set_them(risk)
+        apply_updates(risk)
         order = AliasOrder.objects.get()
         assert order.state == "refused"
         assert order.try_at - timezone.now() > timedelta(minutes=59)
-        assert set_them(risk) == 0
+        assert apply_updates(risk) == 0
         risk.hurry()
     assert risk.events().count("models_registry.alias_refused") == 1
     standin.faults.clear()
-    assert set_them(risk) == 1
+    assert apply_updates(risk) == 1
     assert standin.models["credit-risk"]["aliases"] == {"champion": 1}
     assert describe_pending_aliases(order.model) == []
 
 
-def test_a_refused_alias_of_a_version_that_is_gone_is_not_tried_again(risk, anna):
-    verified(risk, 1)
+def test_rejected_update_for_deleted_version_is_not_retried(risk, anna):
+    queue_updates(risk, 1)
     anna.delete_version("credit-risk", 1)
-    set_them(risk)
+    apply_updates(risk)
     risk.sync()
     risk.hurry()
     assert not AliasOrder.objects.waiting().exists()
 
 
 def choose(lab, alias, environment="production"):
-    place = lab.project.environments.get(name=environment)
-    choose_alias(place, alias, by=factories.person("oskar"))
+    target = lab.project.environments.get(name=environment)
+    choose_alias(target, alias, by=factories.person("oskar"))
 
 
-def refused(lab, standin):
-    verified(lab, 1)
-    standin.faults[:] = [lambda call, asked: (403, b"{}", "application/json")]
-    set_them(lab)
+def make_rejected_update(lab, standin):
+    queue_updates(lab, 1)
+    standin.faults[:] = [lambda call, params: (403, b"{}", "application/json")]
+    apply_updates(lab)
     standin.faults.clear()
 
 
-def test_an_alias_that_was_renamed_is_set_under_its_new_name_only(risk, standin):
-    refused(risk, standin)
+def test_renamed_alias_is_set_only_under_new_name(risk, standin):
+    make_rejected_update(risk, standin)
     choose(risk, "live")
     model = risk.model("credit-risk")
     assert describe_pending_aliases(model) == [
-        "credit-risk 1 was deployed to production (CR-1). A worker sets its alias live in MLflow."
+        "credit-risk 1 was deployed to production (CR-1). Its alias live will be set in MLflow shortly."
     ]
-    left = AliasOrder.objects.get(alias="champion")
-    assert (left.state, left.sentence) == ("overtaken", "production has the alias live now.")
-    assert set_them(risk) == 1
+    superseded = AliasOrder.objects.get(alias="champion")
+    assert (superseded.state, superseded.sentence) == (
+        "overtaken",
+        "production now uses the alias live.",
+    )
+    assert apply_updates(risk) == 1
     risk.hurry()
-    assert set_them(risk) == 0
+    assert apply_updates(risk) == 0
     assert standin.models["credit-risk"]["aliases"] == {"live": 1}
     assert describe_pending_aliases(model) == []
     assert risk.events().count("models_registry.alias_left") == 1
 
 
-def test_an_environment_without_an_alias_asks_for_none_any_more(risk, standin):
-    refused(risk, standin)
+def test_removing_environment_alias_cancels_pending_update(risk, standin):
+    make_rejected_update(risk, standin)
     choose(risk, "")
     risk.hurry()
-    assert set_them(risk) == 0
-    assert AliasOrder.objects.get().sentence == "production has no alias any more."
+    assert apply_updates(risk) == 0
+    assert AliasOrder.objects.get().sentence == "production no longer has an alias."
     assert standin.models["credit-risk"].get("aliases", {}) == {}
     assert describe_pending_aliases(risk.model("credit-risk")) == []
 
 
-def test_a_champion_beside_a_second_production_is_none_any_more(risk, standin):
-    refused(risk, standin)
+def test_second_production_environment_changes_default_alias(risk, standin):
+    make_rejected_update(risk, standin)
     create_environment(risk.project, name="us", tier="production", by=factories.admin())
     risk.hurry()
-    assert set_them(risk) == 1
+    assert apply_updates(risk) == 1
     assert standin.models["credit-risk"]["aliases"] == {"production": 1}
 
 
-def test_an_alias_that_is_renamed_and_renamed_back_is_set(risk, standin):
-    refused(risk, standin)
+def test_alias_renamed_back_is_set(risk, standin):
+    make_rejected_update(risk, standin)
     choose(risk, "live")
     choose(risk, "champion")
-    assert set_them(risk) == 1
+    assert apply_updates(risk) == 1
     assert standin.models["credit-risk"]["aliases"] == {"champion": 1}
 
 
-def test_what_was_replaced_meanwhile_gets_no_alias_under_the_new_name(risk, standin):
-    refused(risk, standin)
-    verified(risk, 2, change_request=2)
+def test_superseded_version_does_not_get_renamed_alias(risk, standin):
+    make_rejected_update(risk, standin)
+    queue_updates(risk, 2, change_request=2)
     choose(risk, "live")
-    assert set_them(risk) == 1
+    assert apply_updates(risk) == 1
     assert standin.models["credit-risk"]["aliases"] == {"live": 2}
 
 
-def test_an_order_without_an_answer_that_came_late_under_the_former_name_is_no_finding(
-    risk, standin, anna
-):
-    verified(risk, 1)
-    standin.faults[:] = [lambda call, asked: (503, b"", "text/plain")]
-    set_them(risk)
+def test_late_update_under_old_alias_creates_no_finding(risk, standin, anna):
+    queue_updates(risk, 1)
+    standin.faults[:] = [lambda call, params: (503, b"", "text/plain")]
+    apply_updates(risk)
     standin.faults.clear()
     choose(risk, "live")
-    anna.alias("credit-risk", "champion", 1)  # MLflow did it, and its answer was lost
-    set_them(risk)
+    anna.alias(
+        "credit-risk", "champion", 1
+    )  # MLflow applied the update, but its response was lost.
+    apply_updates(risk)
     risk.sync()
     assert risk.findings == []
     anna.alias("credit-risk", "champion", 2)
@@ -303,7 +300,7 @@ def test_an_order_without_an_answer_that_came_late_under_the_former_name_is_no_f
     assert risk.findings == ["alias_moved"]
 
 
-def test_unless_chosen_the_alias_is_champion_or_the_environments_name(lab):
+def test_default_alias_is_champion_or_environment_name(lab):
     staging, production = lab.project.environments.order_by("position")
     assert (get_environment_alias(staging), get_environment_alias(production)) == (
         "staging",
@@ -314,13 +311,16 @@ def test_unless_chosen_the_alias_is_champion_or_the_environments_name(lab):
     assert (get_environment_alias(staging), get_environment_alias(production)) == ("", "live")
 
 
-def test_two_production_environments_do_not_share_the_champion(db):
-    made = factories.project(environments=[("eu", "production"), ("us", "production")])
-    assert [get_environment_alias(each) for each in made.environments.all()] == ["eu", "us"]
+def test_two_production_environments_do_not_share_champion(db):
+    project = factories.project(environments=[("eu", "production"), ("us", "production")])
+    assert [get_environment_alias(environment) for environment in project.environments.all()] == [
+        "eu",
+        "us",
+    ]
 
 
 @pytest.mark.parametrize("alias", ["latest", "v1", "V12", "a b", "é", "x" * 101])
-def test_an_alias_that_mlflow_would_not_take_is_refused(lab, alias):
+def test_invalid_alias_is_rejected(lab, alias):
     production = lab.project.environments.get(name="production")
     with pytest.raises(InvalidInput):
         choose_alias(production, alias, by=factories.person("oskar"))

@@ -1,4 +1,4 @@
-"""What is deployed, and gets an alias, is the version that was approved, and not what has its name now."""
+"""Only the approved version is deployed or gets an alias, not another one that reuses its name."""
 
 import io
 import json
@@ -39,7 +39,7 @@ MODEL = "credit-risk"
 
 @pytest.fixture
 def scored(lab, anna):
-    """A model with one version, and staging, where nobody has to sign and people carry out."""
+    """Import one model version and set up staging with manual deployments and no approvals."""
     admin = factories.admin()
     anna.model(MODEL)
     trained(anna)
@@ -55,7 +55,7 @@ def scored(lab, anna):
 
 @pytest.fixture
 def queued(scored):
-    """A change that is approved and about to begin."""
+    """Return an approved change request that is queued for deployment."""
     version = scored.version(MODEL).artifact_version
     release = create_release(
         scored.project, version="1", artifact_versions=[version.pk], by=factories.admin()
@@ -65,65 +65,65 @@ def queued(scored):
     return request
 
 
-def measured(version, f1):
-    """Somebody evaluated it."""
+def add_metrics(version, f1):
+    """Upload evaluation metrics for the version."""
     report = io.BytesIO(json.dumps({"f1": f1}).encode())
     add_evidence(version, kind="metrics", stream=report, by=factories.admin())
 
 
-def go(request):
-    """What a worker does when its hour has come."""
+def deploy(request):
+    """Run the deployment as a worker would, and return the reloaded request."""
     run_deployment(request.number, worker="celery@one")
     request.refresh_from_db()
     return request
 
 
-def test_the_very_version_is_deployed(queued):
-    assert go(queued).state == "deploying"
+def test_unchanged_version_is_deployed(queued):
+    assert deploy(queued).state == "deploying"
     assert ModelVersion.objects.get().confirmed_at is not None
 
 
-def test_a_version_that_was_deleted_after_approval_is_not_deployed(queued, anna):
+def test_version_deleted_after_approval_is_not_deployed(queued, anna):
     anna.delete_version(MODEL, 1)
-    request = go(queued)
+    request = deploy(queued)
     assert request.state == "blocked"
     assert request.blocking == [
-        f"MLflow has no version 1 of {MODEL} any more. Seal a release with a version that is there."
+        f"MLflow has no version 1 of {MODEL} any more. Create a release with a version that exists in MLflow."
     ]
     assert not request.deployments.exists()
 
 
-def test_another_version_under_the_same_name_and_number_is_not_deployed(queued, anna):
+def test_different_version_with_same_name_and_number_is_not_deployed(queued, anna):
     anna.delete_model(MODEL)
     anna.model(MODEL)
     assert trained(anna) == 1
-    request = go(queued)
+    request = deploy(queued)
     assert request.state == "blocked"
     assert "another one has its name now" in request.blocking[0]
 
 
-def test_a_model_that_was_only_renamed_is_deployed(queued, anna):
+def test_renamed_model_is_deployed(queued, anna):
     anna.rename(MODEL, "credit-scoring")
-    assert go(queued).state == "deploying"
+    assert deploy(queued).state == "deploying"
 
 
-def test_files_that_were_written_over_after_approval_are_not_deployed(queued, scored, anna):
+def test_files_overwritten_after_approval_are_not_deployed(queued, scored, anna):
     source = scored.version(MODEL).source.removeprefix("mlflow-artifacts:/")
     anna.file(f"{source}/model.skops", b"other weights")
-    request = go(queued)
+    request = deploy(queued)
     assert request.state == "blocked"
     assert "were changed since it was taken in" in request.blocking[0]
 
 
-@pytest.mark.parametrize("trouble", ["deleted", "store error", "forbidden"])
-def test_unreadable_files_block_the_deployment_until_they_are_back(queued, standin, trouble):
+@pytest.mark.parametrize("fault", ["deleted", "store error", "forbidden"])
+def test_unreadable_files_block_the_deployment_until_they_are_back(queued, standin, fault):
     files = dict(standin.files)
-    if trouble == "deleted":
+    if fault == "deleted":
         standin.files.clear()
     else:
-        response = (500 if trouble == "store error" else 403, b"", "text/plain")
-        standin.faults.append(lambda call, asked: response if call == "file" else None)
-    request = go(queued)
+        response = (500 if fault == "store error" else 403, b"", "text/plain")
+        standin.faults.append(lambda call, params: response if call == "file" else None)
+    request = deploy(queued)
     assert request.state == "blocked"
     assert request.blocking[0].startswith(f"Cannot verify the files of {MODEL} 1.")
     assert not request.deployments.exists()
@@ -135,24 +135,24 @@ def test_unreadable_files_block_the_deployment_until_they_are_back(queued, stand
     assert reevaluate(request.number, by=get_system_user()).state == "queued"
 
 
-def test_a_version_that_failed_new_evidence_after_approval_is_not_deployed(scored):
+def test_version_with_failing_evidence_after_approval_is_not_deployed(scored):
     admin, version = factories.admin(), scored.version(MODEL).artifact_version
     gate = {"name": "quality", "evidence": "metrics", "expression": "evidence.f1 >= 0.8"}
     strict = save_policy_version(
         create_policy(name="strict", by=admin), document={**NOBODY_SIGNS, "gates": [gate]}, by=admin
     )
     activate_policy(scored.staging, publish_policy(strict, by=admin), by=admin)
-    measured(version, 0.9)
+    add_metrics(version, 0.9)
     release = create_release(
         scored.project, version="2", artifact_versions=[version.pk], by=factories.admin()
     )
     request = submit(release, scored.staging, reason="now", by=factories.person("priya"))
     assert request.state == "queued"
-    measured(version, 0.4)
-    assert go(request).state == "blocked"
+    add_metrics(version, 0.4)
+    assert deploy(request).state == "blocked"
 
 
-def test_what_is_found_to_be_gone_by_the_comparison_stops_before_its_hour(queued, scored, anna):
+def test_deletion_found_by_sync_blocks_queued_request(queued, scored, anna):
     anna.delete_version(MODEL, 1)
     scored.sync()
     reevaluate(queued.number, by=get_system_user())
@@ -161,34 +161,34 @@ def test_what_is_found_to_be_gone_by_the_comparison_stops_before_its_hour(queued
     assert "was deleted in MLflow" in queued.blocking[0]
 
 
-def test_while_mlflow_is_silent_its_last_word_counts_for_a_while(queued, standin):
-    standin.faults.append(lambda call, asked: (503, b"", "text/plain"))
-    assert go(queued).state == "deploying"
+def test_recent_sync_allows_deployment_while_mlflow_is_unavailable(queued, standin):
+    standin.faults.append(lambda call, params: (503, b"", "text/plain"))
+    assert deploy(queued).state == "deploying"
 
 
-def test_while_nobody_has_heard_of_mlflow_for_long_nothing_begins(queued, standin):
-    standin.faults.append(lambda call, asked: (503, b"", "text/plain"))
+def test_deployment_waits_when_mlflow_has_been_unavailable_too_long(queued, standin):
+    standin.faults.append(lambda call, params: (503, b"", "text/plain"))
     Sync.objects.update(succeeded_at=timezone.now() - timedelta(hours=1))
-    request = go(queued)
+    request = deploy(queued)
     assert request.state == "scheduled"
-    assert f"nobody can tell whether {MODEL} 1 is still" in request.held_by[0]
+    assert f"cannot confirm that {MODEL} 1 is still" in request.held_by[0]
 
 
-def test_a_registry_that_is_switched_off_is_not_asked_and_holds_nothing(queued, scored, standin):
+def test_disabled_registry_is_not_checked_and_does_not_block(queued, scored, standin):
     scored.change(is_active=False)
     Sync.objects.update(succeeded_at=timezone.now() - timedelta(hours=1))
     standin.calls.clear()
-    assert go(queued).state == "deploying"
+    assert deploy(queued).state == "deploying"
     assert standin.calls == []
 
 
-def test_two_workers_read_the_files_once(queued):
+def test_only_one_worker_checks_the_files(queued):
     later = timezone.now() + timedelta(minutes=1)
     ModelVersion.objects.update(confirming_until=later)
-    assert go(queued).state == "queued"
+    assert deploy(queued).state == "queued"
 
 
-def test_a_late_worker_does_not_end_its_successors_check(scored):
+def test_stale_worker_cannot_end_its_successors_check(scored):
     version = ModelVersion.objects.get()
     late = claim_version_check(version.pk)
     ModelVersion.objects.update(confirming_until=timezone.now())
@@ -200,28 +200,30 @@ def test_a_late_worker_does_not_end_its_successors_check(scored):
     assert (version.confirming_until, version.mismatch) == (successor.confirming_until, "")
 
 
-def aliases(lab, standin):
-    """Set what waits, and return what MLflow shows."""
+def apply_alias_updates(lab, standin):
+    """Apply pending alias updates and return the model's aliases in MLflow."""
     AliasOrder.objects.update(try_at=timezone.now())
     registry_sync.set_waiting_aliases(lab.registry.pk)
     return standin.models[MODEL]["aliases"]
 
 
-def test_an_alias_does_not_land_on_a_stranger(queued, scored, anna, standin):
+def test_alias_is_not_set_on_different_version_with_same_name(queued, scored, anna, standin):
     queue_alias_updates(scored.staging, queued.release_id, change_request=queued.number)
     anna.delete_model(MODEL)
     anna.model(MODEL)
     trained(anna)
-    assert aliases(scored, standin) == {}
+    assert apply_alias_updates(scored, standin) == {}
     order = AliasOrder.objects.get()
     assert order.state == "refused"
     assert "another one has its name now" in order.sentence
 
 
-def test_what_is_barred_gets_no_alias_until_the_bar_is_lifted(queued, scored, standin):
+def test_quarantined_version_gets_alias_only_after_quarantine_is_removed(queued, scored, standin):
     queue_alias_updates(scored.staging, queued.release_id, change_request=queued.number)
     sofia = factories.person("sofia")
-    barred = add_quarantine(scored.version(MODEL).artifact_version, reason="It leaks.", by=sofia)
-    assert aliases(scored, standin) == {}
-    remove_quarantine(barred, reason="It does not.", by=sofia)
-    assert aliases(scored, standin) == {"staging": 1}
+    quarantine = add_quarantine(
+        scored.version(MODEL).artifact_version, reason="It leaks.", by=sofia
+    )
+    assert apply_alias_updates(scored, standin) == {}
+    remove_quarantine(quarantine, reason="It does not.", by=sofia)
+    assert apply_alias_updates(scored, standin) == {"staging": 1}

@@ -1,4 +1,4 @@
-"""What the portal takes in from MLflow, and what it makes of it."""
+"""Importing models, versions, metadata and file digests from MLflow."""
 
 import hashlib
 
@@ -37,7 +37,7 @@ DATASET = {
 }
 
 
-def test_a_registered_model_becomes_an_artifact_and_its_version_an_artifact_version(lab, anna):
+def test_registered_model_is_imported_as_artifact(lab, anna):
     anna.model("credit-risk")
     trained(anna)
     lab.sync()
@@ -54,7 +54,7 @@ def test_a_registered_model_becomes_an_artifact_and_its_version_an_artifact_vers
     ]
 
 
-def test_everything_that_a_reviewer_must_know_is_kept(lab, anna):
+def test_import_stores_run_metadata(lab, anna):
     anna.model("credit-risk")
     trained(
         anna,
@@ -94,8 +94,8 @@ def test_everything_that_a_reviewer_must_know_is_kept(lab, anna):
     assert version.signature["inputs"] == [{"name": "income", "type": "double"}]
 
 
-def evaluated(anna):
-    """A model whose run measured it, and another run twice, on two sets of data."""
+def register_evaluated_model(anna):
+    """Register a model with metrics from its training run and from a second run on two datasets."""
     anna.model("credit-risk")
     run_id = anna.run(finished=False)
     model_id = anna.logged_model(run_id)
@@ -109,17 +109,17 @@ def evaluated(anna):
     return other
 
 
-def test_what_other_runs_measured_of_the_model_is_kept_with_run_and_data(lab, anna):
-    other = evaluated(anna)
+def test_metrics_from_other_runs_are_stored_with_run_and_dataset(lab, anna):
+    other = register_evaluated_model(anna)
     lab.sync()
     version = lab.version("credit-risk")
-    told = {
-        (each["key"], each.get("run"), each.get("dataset"), each.get("dataset_digest")): (
-            each["value"] if each["value"] is not None else each["said"]
+    values = {
+        (metric["key"], metric.get("run"), metric.get("dataset"), metric.get("dataset_digest")): (
+            metric["value"] if metric["value"] is not None else metric["said"]
         )
-        for each in version.metrics
+        for metric in version.metrics
     }
-    assert told == {
+    assert values == {
         ("auc", None, "train", "11111111"): 0.9,
         ("auc", other, "holdout", "22222222"): 0.8,
         ("auc", other, "abroad", "33333333"): 0.6,
@@ -130,13 +130,14 @@ def test_what_other_runs_measured_of_the_model_is_kept_with_run_and_data(lab, an
     assert completed.facts["data"]["snapshot"] == version.snapshot_digest
 
 
-def test_its_own_run_is_believed_before_another_one(lab, anna):
-    other = evaluated(anna)
+def test_training_run_metrics_take_precedence(lab, anna):
+    other = register_evaluated_model(anna)
     lab.sync()
     version = lab.version("credit-risk").artifact_version
     measures = load_version_data([version], at=None)[version.pk].measures
     own, *others = [
-        (str(each.value), each.source, each.dataset) for each in measures.get(("auc", ""))
+        (str(measure.value), measure.source, measure.dataset)
+        for measure in measures.get(("auc", ""))
     ]
     assert own == ("0.9", "MLflow run", "11111111")
     assert set(others) == {
@@ -145,8 +146,8 @@ def test_its_own_run_is_believed_before_another_one(lab, anna):
     }
 
 
-def test_the_page_says_which_run_measured_on_which_data(lab, anna, client):
-    other = evaluated(anna)
+def test_version_page_shows_run_and_dataset_of_each_metric(lab, anna, client):
+    other = register_evaluated_model(anna)
     lab.sync()
     client.force_login(factories.person("vera"))
     page = client.get(reverse("models_registry:version", args=[lab.version("credit-risk").pk]))
@@ -154,23 +155,21 @@ def test_the_page_says_which_run_measured_on_which_data(lab, anna, client):
     assert "<code>22222222</code>" in page.content.decode()
 
 
-def test_an_mlflow_that_does_not_show_the_model_does_not_hold_the_version_up(lab, anna, standin):
-    evaluated(anna)
+def test_forbidden_logged_model_does_not_block_import(lab, anna, standin):
+    register_evaluated_model(anna)
     standin.faults.append(
-        lambda call, asked: (
+        lambda call, params: (
             (403, b"{}", "application/json") if call.startswith("logged-models/") else None
         )
     )
     lab.sync()
     version = lab.version("credit-risk")
     assert version.intake == Intake.COMPLETE
-    assert [each["value"] for each in version.metrics] == [0.9]
-    assert (
-        "What other runs measured of the model is not known: MLflow answered" in version.remarks[-1]
-    )
+    assert [metric["value"] for metric in version.metrics] == [0.9]
+    assert "Could not fetch metrics from other runs: The MLflow request" in version.remarks[-1]
 
 
-def test_the_digest_is_over_the_files_and_anybody_can_compute_it_again(lab, anna, standin):
+def test_file_digest_is_reproducible(lab, anna, standin):
     anna.model("credit-risk")
     trained(anna)
     lab.sync()
@@ -180,71 +179,71 @@ def test_the_digest_is_over_the_files_and_anybody_can_compute_it_again(lab, anna
         {"path": path.removeprefix(prefix), "size": len(content), "sha256": sha256(content)}
         for path, content in sorted(standin.files.items())
     ]
-    whole = {"model": "gatehouse.model-files/v1", "files": files}
+    manifest = {"model": "gatehouse.model-files/v1", "files": files}
     assert version.files == files
-    assert version.artifact_version.digest == f"sha256:{sha256(canonical_event_bytes(whole))}"
+    assert version.artifact_version.digest == f"sha256:{sha256(canonical_event_bytes(manifest))}"
     assert version.digest_basis == DigestBasis.FILES
 
 
-def test_files_out_of_reach_are_said_to_be_so(lab, anna):
+def test_unreadable_files_fall_back_to_metadata_digest(lab, anna):
     anna.model("credit-risk")
     anna.version("credit-risk", source="s3://models/credit/1")
     lab.sync()
     version = lab.version("credit-risk")
     assert version.digest_basis == DigestBasis.RECORD
-    assert "lists the files of a run and of a logged model only" in version.digest_sentence
-    assert "not over its files" in version.digest_sentence
+    assert "can only list the files of a run or a logged model" in version.digest_sentence
+    assert "does not detect changes to the files" in version.digest_sentence
     assert version.artifact_version.uri == "s3://models/credit/1"
 
 
-def test_files_larger_than_the_limit_are_not_read(lab, anna, settings, standin):
+def test_files_over_size_limit_are_not_read(lab, anna, settings, standin):
     settings.MODEL_FILES_MAX_BYTES = 20
     anna.model("credit-risk")
     trained(anna)
     lab.sync()
     version = lab.version("credit-risk")
     assert version.digest_basis == DigestBasis.RECORD
-    assert "more than 20 bytes" in version.digest_sentence
+    assert "exceed the limit of 20 bytes" in version.digest_sentence
     assert not [call for call, path in standin.calls if call == "artifacts" and "MLmodel" in path][
         3:
     ]
 
 
-def test_files_that_are_larger_than_they_are_said_to_be_are_read_up_to_the_limit(
-    lab, anna, settings, standin
-):
+def test_size_limit_applies_when_listed_size_is_wrong(lab, anna, settings, standin):
     settings.MODEL_FILES_MAX_BYTES = 20
     anna.model("credit-risk")
     trained(anna)
-    listed = b'{"files": [{"path": "MLmodel", "is_dir": false, "file_size": 1}]}'
+    listing = b'{"files": [{"path": "MLmodel", "is_dir": false, "file_size": 1}]}'
     standin.faults.append(
-        lambda call, asked: (
-            (200, listed, "application/json") if call == "artifacts" and not asked["path"] else None
+        lambda call, params: (
+            (200, listing, "application/json")
+            if call == "artifacts" and not params["path"]
+            else None
         )
     )
     lab.sync()
     version = lab.version("credit-risk")
     assert (version.digest_basis, version.files) == (DigestBasis.RECORD, [])
-    assert "more than 20 bytes" in version.digest_sentence
+    assert "exceed the limit of 20 bytes" in version.digest_sentence
 
 
-def test_a_version_without_a_run_is_taken_in_with_a_remark(lab, anna):
+def test_version_without_run_is_imported_with_warning(lab, anna):
     anna.model("credit-risk")
     anna.version("credit-risk")
     lab.sync()
     version = lab.version("credit-risk")
-    assert version.remarks[0].startswith("It was registered without a run")
+    assert version.remarks[0].startswith("This version was registered without a run")
     assert version.artifact_version.authors == []
 
 
-def test_a_version_whose_run_is_still_going_on_waits_for_its_end(lab, anna):
+def test_import_waits_for_run_to_finish(lab, anna):
     anna.model("credit-risk")
     run_id = anna.run(metrics=[("auc", 0.7, 0)], finished=False)
     anna.version("credit-risk", run_id=run_id)
     lab.sync()
     waiting = lab.version("credit-risk")
     assert (waiting.intake, waiting.artifact_version) == (Intake.WAITING, None)
-    assert f"Its run {run_id} is still going on" in waiting.digest_sentence
+    assert f"Waiting for run {run_id} to finish" in waiting.digest_sentence
     anna.call(
         "POST",
         "runs/log-batch",
@@ -262,15 +261,15 @@ def test_a_version_whose_run_is_still_going_on_waits_for_its_end(lab, anna):
 @pytest.mark.parametrize(
     "name", ["credit risk", "modèle é", "模型", "...", "a" * 256, 'it\'s "one"']
 )
-def test_any_name_that_mlflow_takes_is_taken_in(lab, anna, name):
+def test_any_valid_mlflow_name_is_imported(lab, anna, name):
     anna.model(name)
     trained(anna, name)
     lab.sync()
     assert lab.version(name).artifact_version.artifact.name
-    assert lab.state.sentence == "Compared: 1 new versions."
+    assert lab.state.sentence == "Sync complete: 1 new versions."
 
 
-def test_two_names_that_look_alike_are_two_artifacts(lab, anna):
+def test_similar_names_become_separate_artifacts(lab, anna):
     for name in ("credit risk", "credit-risk", "credit  risk"):
         anna.model(name)
     lab.sync()
@@ -280,14 +279,14 @@ def test_two_names_that_look_alike_are_two_artifacts(lab, anna):
     assert len(names) == 3
 
 
-def test_a_name_that_another_kind_of_artifact_has_is_not_taken_from_it(lab, anna):
+def test_name_used_by_another_artifact_kind_gets_suffix(lab, anna):
     factories.version(lab.project, "credit-risk")
     anna.model("credit-risk")
     lab.sync()
     assert lab.model("credit-risk").artifact.name.startswith("credit-risk-")
 
 
-def test_only_models_that_match_the_pattern_come_in(lab, anna):
+def test_only_models_matching_pattern_are_imported(lab, anna):
     lab.change(name_pattern="credit-*, fraud")
     for name in ("credit-risk", "fraud", "fraud-2", "weather"):
         anna.model(name)
@@ -296,12 +295,12 @@ def test_only_models_that_match_the_pattern_come_in(lab, anna):
     assert lab.names == ["credit-risk", "fraud"]
 
 
-def test_a_worker_reads_files_for_a_moment_and_then_lets_others_have_their_turn(
+def test_file_reading_runs_in_time_limited_batches(
     lab, anna, monkeypatch, django_capture_on_commit_callbacks
 ):
-    nudged = []
+    enqueued = []
     monkeypatch.setattr(
-        "catalog.workers.enqueue._send", lambda *message: nudged.append(message[:2])
+        "catalog.workers.enqueue._send", lambda *message: enqueued.append(message[:2])
     )
     anna.model("credit-risk")
     trained(anna)
@@ -311,19 +310,19 @@ def test_a_worker_reads_files_for_a_moment_and_then_lets_others_have_their_turn(
     with django_capture_on_commit_callbacks(execute=True), monkeypatch.context() as patched:
         patched.setattr("models_registry.workers.registry_sync.BATCH_SECONDS", 0)
         registry_sync.read_file_batch(lab.registry.pk)
-    assert nudged == [(READ_FILES, lab.registry.pk)]
+    assert enqueued == [(READ_FILES, lab.registry.pk)]
     assert waiting.count() == 2
     cache.add(f"models_registry.reading_files.{lab.registry.pk}", 1)
     registry_sync.read_file_batch(lab.registry.pk)
-    assert waiting.count() == 2, "another process is at it"
+    assert waiting.count() == 2, "another process holds the lock"
     cache.clear()
     with django_capture_on_commit_callbacks(execute=True):
         registry_sync.read_file_batch(lab.registry.pk)
     assert waiting.count() == 0
-    assert len(nudged) == 1
+    assert len(enqueued) == 1
 
 
-def test_who_trained_a_model_is_an_author_of_it(lab, anna):
+def test_trainer_is_an_author_of_the_version(lab, anna):
     anna.model("credit-risk")
     trained(anna, user="anna.k")
     trained(anna, user="tom@example.com")
@@ -331,17 +330,17 @@ def test_who_trained_a_model_is_an_author_of_it(lab, anna):
     versions = [lab.version("credit-risk", number).artifact_version for number in (1, 2)]
     assert versions[0].authors == [{"mlflow": "anna.k"}]
     tom, sofia = factories.person("tom"), factories.person("sofia")
-    found = match_authors(versions)
-    assert list(found.known) == [tom.pk]
-    assert found.unknown == (
-        "credit-risk 1 was made by the MLflow user anna.k, who has no account here",
+    authors = match_authors(versions)
+    assert list(authors.known) == [tom.pk]
+    assert authors.unknown == (
+        "credit-risk 1 was created by the MLflow user anna.k, who has no Gatehouse account",
     )
     add_identity(sofia, kind="mlflow", value="Anna.K", by=factories.admin())
     assert set(match_authors(versions).known) == {tom.pk, sofia.pk}
     assert match_authors(versions).known[sofia.pk] == "trained or registered credit-risk 1"
 
 
-def test_personal_names_stay_outside_of_the_entries(lab, anna):
+def test_personal_names_are_not_stored_in_log_entries(lab, anna):
     from audit.models import Event  # noqa: PLC0415 -- needs Django
 
     anna.model("credit-risk")

@@ -1,7 +1,8 @@
-"""An account that may read the project's models and nothing else: it takes in all that it is shown.
+"""Importing with an MLflow account that can read the project's models and nothing else.
 
-MLflow refuses with 403 and plain text, and to such an account it refuses what does not exist just so
-(mlflow/server/auth, ``make_forbidden_response``; seen on a real server in tests/mlflow/test_permissions.py).
+MLflow denies such an account with a plain-text 403, even for objects that do not exist
+(``make_forbidden_response`` in mlflow/server/auth; confirmed against a real server in
+tests/mlflow/test_permissions.py).
 """
 
 import pytest
@@ -10,7 +11,7 @@ from models_registry.models import DigestBasis, Intake
 from tests.models_registry.scenario import trained
 
 DENIED = (403, b"Permission denied", "text/html; charset=utf-8")
-LEFT_TO_THE_MODEL = (
+MODEL_ENDPOINTS = (
     "registered-models/search",
     "registered-models/get",
     "model-versions/search",
@@ -21,43 +22,41 @@ LEFT_TO_THE_MODEL = (
 
 
 def denied(*calls):
-    return lambda call, asked: DENIED if call in calls else None
+    return lambda call, params: DENIED if call in calls else None
 
 
-def few_rights(call, asked):
+def allow_only_models(call, params):
     if call == "experiments/search":
         return 200, b"{}", "application/json"
-    return None if call in LEFT_TO_THE_MODEL else DENIED
+    return None if call in MODEL_ENDPOINTS else DENIED
 
 
-@pytest.mark.parametrize("count", [1, 12], ids=["asked one by one", "searched for"])
-def test_versions_come_in_although_their_runs_may_not_be_read(lab, anna, standin, count):
+@pytest.mark.parametrize("count", [1, 12], ids=["fetched individually", "searched for"])
+def test_versions_are_imported_when_runs_are_forbidden(lab, anna, standin, count):
     anna.model("credit-risk")
     for _ in range(count):
         trained(anna)
-    standin.faults.append(few_rights)
-    assert lab.sync().sentence == f"Compared: {count} new versions."
+    standin.faults.append(allow_only_models)
+    assert lab.sync().sentence == f"Sync complete: {count} new versions."
     version = lab.version("credit-risk", count)
     assert version.intake == Intake.COMPLETE
-    assert version.remarks[0].startswith(
-        f"MLflow shows no run {version.run_id}: it was deleted, or"
-    )
+    assert version.remarks[0].startswith(f"Run {version.run_id} was deleted in MLflow, or")
     assert version.artifact_version.authors == []
 
 
-def test_files_that_may_not_be_listed_still_say_in_which_format_the_model_is(lab, anna, standin):
+def test_flavors_are_imported_when_file_listing_is_forbidden(lab, anna, standin):
     anna.model("credit-risk")
     trained(anna)
-    standin.faults.append(few_rights)
+    standin.faults.append(allow_only_models)
     lab.sync()
     version = lab.version("credit-risk")
     assert version.digest_basis == DigestBasis.RECORD
-    assert "with 403: Permission denied" in version.digest_sentence
+    assert "HTTP 403: Permission denied" in version.digest_sentence
     assert "sklearn" in version.flavours
     assert version.signature["inputs"] == [{"name": "income", "type": "double"}]
 
 
-def test_a_model_that_is_no_longer_shown_is_named_and_everything_else_is_read(lab, anna, standin):
+def test_hidden_model_is_reported_and_sync_continues(lab, anna, standin):
     for name in ("credit-risk", "fraud"):
         anna.model(name)
         trained(anna, name)
@@ -65,15 +64,16 @@ def test_a_model_that_is_no_longer_shown_is_named_and_everything_else_is_read(la
     anna.delete_model("fraud")
     trained(anna)
     standin.faults.append(
-        lambda call, asked: (
-            DENIED if call == "registered-models/get" and asked["name"] == "fraud" else None
+        lambda call, params: (
+            DENIED if call == "registered-models/get" and params["name"] == "fraud" else None
         )
     )
     state = lab.sync()
     assert state.result == "succeeded"
     assert state.sentence == (
-        "Compared: 1 new versions. The registry's account is no longer shown fraud: deleted, or not to be "
-        "read by it any more. MLflow answered mlflow/registered-models/get with 403: Permission denied."
+        "Sync complete: 1 new versions. The registry's account can no longer see fraud "
+        "(deleted, or access was removed). The MLflow request to "
+        "mlflow/registered-models/get returned HTTP 403: Permission denied."
     )
     assert lab.findings == []
     assert lab.version("fraud").gone_at is None
@@ -82,30 +82,30 @@ def test_a_model_that_is_no_longer_shown_is_named_and_everything_else_is_read(la
     assert lab.state.result == "succeeded"
 
 
-def test_a_version_that_may_not_be_read_is_not_called_deleted(lab, anna, standin):
+def test_forbidden_version_is_not_marked_deleted(lab, anna, standin):
     anna.model("credit-risk")
     trained(anna)
     trained(anna)
     lab.sync()
     anna.delete_version("credit-risk", 1)
     standin.faults.append(denied("model-versions/get"))
-    assert "no longer shown credit-risk 1" in lab.sync().sentence
+    assert "can no longer see credit-risk 1" in lab.sync().sentence
     assert lab.findings == []
     standin.faults.clear()
     lab.sync(every_answer=True)
     assert lab.findings == ["version_deleted"]
 
 
-def test_a_list_that_may_not_be_read_ends_the_sync_in_mlflows_own_words(lab, standin):
+def test_forbidden_search_fails_sync_with_mlflow_message(lab, standin):
     standin.faults.append(denied("registered-models/search"))
     state = lab.sync()
     assert state.result == "refused"
-    assert state.sentence.endswith("registered-models/search with 403: Permission denied.")
+    assert state.sentence.endswith("registered-models/search returned HTTP 403: Permission denied.")
 
 
-def test_whoever_is_not_signed_in_reads_what_mlflow_says_of_it(lab, standin):
-    said = (
+def test_unauthenticated_error_includes_mlflow_message(lab, standin):
+    body = (
         b"You are not authenticated. Please see https://www.mlflow.org/docs/latest/auth on how to."
     )
-    standin.faults.append(lambda call, asked: (401, said, "text/html; charset=utf-8"))
-    assert "with 401: You are not authenticated. Please see" in lab.sync().sentence
+    standin.faults.append(lambda call, params: (401, body, "text/html; charset=utf-8"))
+    assert "HTTP 401: You are not authenticated. Please see" in lab.sync().sentence

@@ -1,4 +1,4 @@
-"""The full comparison: what changed in MLflow is seen, what vanished is asked for, nothing is lost."""
+"""The full sync detects changes and deletions in MLflow and keeps all imported data."""
 
 import pytest
 from django.db import connection
@@ -13,7 +13,7 @@ from tests.models_registry.scenario import Lab, trained
 
 @pytest.fixture
 def risk(lab, anna):
-    """A model with two versions that were taken in."""
+    """Import a model with two versions."""
     anna.model("credit-risk")
     trained(anna)
     trained(anna)
@@ -21,16 +21,16 @@ def risk(lab, anna):
     return lab
 
 
-def test_a_second_comparison_finds_nothing_and_writes_nothing(risk, django_assert_num_queries):
+def test_repeated_sync_writes_nothing(risk, django_assert_num_queries):
     before = list(ModelVersion.objects.order_by("pk").values()), risk.events()
-    assert risk.sync().sentence == "Compared: nothing new."
+    assert risk.sync().sentence == "Sync complete: nothing new."
     assert (list(ModelVersion.objects.order_by("pk").values()), risk.events()) == before
 
 
-def test_a_deleted_version_is_kept_with_everything_and_becomes_a_finding(risk, anna):
+def test_deleted_version_is_kept_and_creates_finding(risk, anna):
     before = risk.version("credit-risk", 2)
     anna.delete_version("credit-risk", 2)
-    assert risk.sync().sentence == "Compared: 1 gone."
+    assert risk.sync().sentence == "Sync complete: 1 deleted."
     version = risk.version("credit-risk", 2)
     assert version.gone_at is not None
     assert (version.source, version.run_id, version.files) == (
@@ -45,7 +45,7 @@ def test_a_deleted_version_is_kept_with_everything_and_becomes_a_finding(risk, a
     assert risk.findings == ["version_deleted"]
 
 
-def test_a_deleted_model_is_kept_and_becomes_a_finding(risk, anna):
+def test_deleted_model_is_kept_and_creates_finding(risk, anna):
     anna.delete_model("credit-risk")
     risk.sync()
     model = RegisteredModel.objects.get()
@@ -54,7 +54,7 @@ def test_a_deleted_model_is_kept_and_becomes_a_finding(risk, anna):
     assert risk.findings == ["model_deleted"]
 
 
-def test_a_model_made_anew_under_the_name_of_a_deleted_one_is_another(risk, anna):
+def test_reused_model_name_becomes_new_artifact(risk, anna):
     anna.delete_model("credit-risk")
     anna.model("credit-risk")
     trained(anna)
@@ -66,7 +66,7 @@ def test_a_model_made_anew_under_the_name_of_a_deleted_one_is_another(risk, anna
     assert new.versions.get().number == 1
 
 
-def test_a_renamed_model_stays_the_same_artifact(risk, anna):
+def test_renamed_model_keeps_its_artifact(risk, anna):
     artifact = risk.model("credit-risk").artifact
     anna.rename("credit-risk", "credit-score")
     risk.sync()
@@ -79,7 +79,7 @@ def test_a_renamed_model_stays_the_same_artifact(risk, anna):
     assert risk.version("credit-score", 3).artifact_version.artifact == artifact
 
 
-def test_an_alias_that_moved_outside_is_a_finding_on_the_model_and_the_environment(risk, anna):
+def test_external_alias_change_creates_finding_for_environment(risk, anna):
     anna.alias("credit-risk", "champion", 1)
     risk.sync()
     anna.alias("credit-risk", "champion", 2)
@@ -101,14 +101,14 @@ def test_an_alias_that_moved_outside_is_a_finding_on_the_model_and_the_environme
     )
 
 
-def test_an_alias_that_stands_for_no_environment_is_a_finding_on_the_model_only(risk, anna):
+def test_alias_without_environment_creates_finding_for_model_only(risk, anna):
     anna.alias("credit-risk", "shadow", 1)
     risk.sync()
     assert Finding.objects.get().environment is None
     assert risk.version("credit-risk").aliases == ["shadow"]
 
 
-def test_aliases_that_were_there_before_the_portal_came_are_no_findings(lab, anna):
+def test_aliases_present_at_first_import_create_no_findings(lab, anna):
     anna.model("credit-risk")
     trained(anna)
     anna.alias("credit-risk", "champion", 1)
@@ -117,14 +117,14 @@ def test_aliases_that_were_there_before_the_portal_came_are_no_findings(lab, ann
     assert lab.model("credit-risk").aliases == {"champion": 1}
 
 
-def test_a_changed_stage_is_a_finding(risk, anna):
+def test_stage_change_creates_finding(risk, anna):
     anna.stage("credit-risk", 1, "Production")
     risk.sync()
     assert risk.version("credit-risk").stage == "Production"
     assert risk.findings == ["stage_changed"]
 
 
-def test_changed_tags_and_descriptions_are_events_and_no_findings(risk, anna):
+def test_tag_and_description_changes_create_events_but_no_findings(risk, anna):
     anna.tag("credit-risk", 1, "reviewed", "yes")
     anna.call("PATCH", "model-versions/update", name="credit-risk", version="1", description="new")
     anna.call("POST", "registered-models/set-tag", name="credit-risk", key="owner", value="risk")
@@ -139,7 +139,7 @@ def test_changed_tags_and_descriptions_are_events_and_no_findings(risk, anna):
     ]
 
 
-def test_the_snapshot_does_not_follow_what_is_changed_later(risk, anna):
+def test_snapshot_ignores_later_changes(risk, anna):
     before = risk.version("credit-risk").snapshot_digest
     run_id = risk.version("credit-risk").run_id
     anna.call("POST", "runs/log-batch", run_id=run_id, params=[{"key": "late", "value": "1"}])
@@ -150,29 +150,27 @@ def test_the_snapshot_does_not_follow_what_is_changed_later(risk, anna):
     assert version.snapshot_digest == before
 
 
-def test_a_version_deleted_in_the_middle_of_a_comparison_leaves_nothing_by_halves(
-    lab, anna, standin
-):
+def test_version_deleted_during_sync_is_imported_completely(lab, anna, standin):
     anna.model("credit-risk")
     for _ in range(3):
         trained(anna)
 
-    def delete(call, asked):
+    def delete(call, params):
         if call == "runs/get":
             standin.after.clear()
             anna.delete_version("credit-risk", 2)
 
     standin.after.append(delete)
     lab.sync()
-    assert lab.sync().sentence == "Compared: 1 gone."
+    assert lab.sync().sentence == "Sync complete: 1 deleted."
     gone = lab.version("credit-risk", 2)
     assert gone.gone_at is not None
     assert gone.trained_by == "anna"
 
 
-@pytest.mark.parametrize("vanish", ["alpha", "beta"])
-def test_rows_that_vanish_while_pages_are_read_hide_no_others(
-    lab, anna, standin, monkeypatch, vanish
+@pytest.mark.parametrize("deleted_from", ["alpha", "beta"])
+def test_deletion_during_pagination_does_not_skip_versions(
+    lab, anna, standin, monkeypatch, deleted_from
 ):
     monkeypatch.setattr("models_registry.clients.mlflow.VERSIONS_PER_PAGE", 3)
     for name in ("alpha", "beta", "gamma"):
@@ -180,31 +178,29 @@ def test_rows_that_vanish_while_pages_are_read_hide_no_others(
         for _ in range(3):
             anna.version(name)
 
-    def delete(call, asked):
-        if call == "model-versions/search" and "filter" not in asked:
+    def delete(call, params):
+        if call == "model-versions/search" and "filter" not in params:
             standin.after.clear()
-            anna.delete_version(vanish, 1)
+            anna.delete_version(deleted_from, 1)
 
     standin.after.append(delete)
     lab.sync()
-    assert ModelVersion.objects.count() == (9 if vanish == "alpha" else 8)
+    assert ModelVersion.objects.count() == (9 if deleted_from == "alpha" else 8)
     lab.sync()
     assert ModelVersion.objects.filter(gone_at=None).count() == 8
-    assert lab.findings == (["version_deleted"] if vanish == "alpha" else [])
+    assert lab.findings == (["version_deleted"] if deleted_from == "alpha" else [])
 
 
 @pytest.mark.slow
-def test_rows_that_are_added_while_pages_are_read_are_taken_in_once(
-    lab, anna, standin, monkeypatch
-):
+def test_versions_added_during_pagination_are_imported_once(lab, anna, standin, monkeypatch):
     monkeypatch.setattr("models_registry.clients.mlflow.VERSIONS_PER_PAGE", 2)
     for name in ("alpha", "beta"):
         anna.model(name)
         for _ in range(3):
             anna.version(name)
 
-    def add(call, asked):
-        if call == "model-versions/search" and "filter" not in asked:
+    def add(call, params):
+        if call == "model-versions/search" and "filter" not in params:
             standin.after.clear()
             anna.version("alpha")
             anna.model("aaa")
@@ -216,7 +212,7 @@ def test_rows_that_are_added_while_pages_are_read_are_taken_in_once(
     assert ModelVersion.objects.count() == 8
 
 
-def test_a_change_seen_by_a_hint_and_taken_back_since_is_not_taken_for_unchanged(risk, anna):
+def test_full_sync_detects_revert_of_change_seen_by_webhook(risk, anna):
     anna.tag("credit-risk", 1, "x", "1")
     risk.sync()
     anna.tag("credit-risk", 1, "x", "2")
@@ -227,7 +223,7 @@ def test_a_change_seen_by_a_hint_and_taken_back_since_is_not_taken_for_unchanged
     assert risk.version("credit-risk").tags == {"x": "1"}
 
 
-def test_one_worker_at_a_time_reads_a_registry(risk):
+def test_only_one_worker_syncs_a_registry(risk):
     registry = lease.claim_sync(risk.registry.pk, holder="first")
     assert not registry_sync.sync(risk.registry.pk)
     lease.report_sync_progress(registry, SyncPhase.VERSIONS, done=1, total=2, holder="first")
@@ -236,27 +232,25 @@ def test_one_worker_at_a_time_reads_a_registry(risk):
     assert registry_sync.sync(risk.registry.pk)
 
 
-def test_a_worker_goes_on_where_another_died(lab, anna, monkeypatch, standin):
+def test_sync_resumes_after_worker_crash(lab, anna, monkeypatch, standin):
     monkeypatch.setattr("models_registry.workers.reconcile.BATCH_SIZE", 2)
     anna.model("credit-risk")
     for _ in range(5):
         trained(anna, files=False)
 
-    say = registry_sync.RegistryReconciler._report_progress
+    report_progress = registry_sync.RegistryReconciler._report_progress
 
-    def die_after_two_portions(self, phase, done=0, total=0):
+    def die_after_two_batches(self, phase, done=0, total=0):
         if phase == SyncPhase.RUNS and done == 4:
             raise KeyboardInterrupt
-        say(self, phase, done, total)
+        report_progress(self, phase, done, total)
 
     with monkeypatch.context() as patched:
-        patched.setattr(
-            registry_sync.RegistryReconciler, "_report_progress", die_after_two_portions
-        )
+        patched.setattr(registry_sync.RegistryReconciler, "_report_progress", die_after_two_batches)
         with pytest.raises(KeyboardInterrupt):
             registry_sync.sync(lab.registry.pk)
     assert ModelVersion.objects.count() == 4
-    assert not registry_sync.sync(lab.registry.pk)  # the dead worker's lease
+    assert not registry_sync.sync(lab.registry.pk)  # The dead worker still holds the lease.
     lab.end_lease()
     before = len([1 for call, _ in standin.calls if call == "runs/get"])
     assert registry_sync.sync(lab.registry.pk)
@@ -264,7 +258,7 @@ def test_a_worker_goes_on_where_another_died(lab, anna, monkeypatch, standin):
     assert len([1 for call, _ in standin.calls if call == "runs/get"]) == before + 1
 
 
-def test_what_an_overtaken_worker_saw_is_not_written(lab, anna, monkeypatch):
+def test_superseded_worker_writes_nothing(lab, anna, monkeypatch):
     anna.model("credit-risk")
     trained(anna)
 
@@ -280,39 +274,37 @@ def test_what_an_overtaken_worker_saw_is_not_written(lab, anna, monkeypatch):
 
 
 @pytest.mark.slow
-def test_no_transaction_is_open_while_mlflow_is_waited_for(
-    transactional_db, standin, anna, settings
-):
+def test_no_transaction_is_open_during_mlflow_requests(transactional_db, standin, anna, settings):
     lab = Lab.make(standin.url)
     anna.model("credit-risk")
     trained(anna)
-    open_ones = []
+    open_counts = []
 
-    def look(call, asked):
-        with connected_as("postgres") as onlooker, onlooker.cursor() as cursor:
+    def count_transactions(call, params):
+        with connected_as("postgres") as observer, observer.cursor() as cursor:
             cursor.execute(
                 "SELECT count(*) FROM pg_stat_activity WHERE datname = %s AND xact_start IS NOT NULL"
                 " AND pid <> pg_backend_pid() AND usename = 'gatehouse_app'",
                 [connection.settings_dict["NAME"]],
             )
-            open_ones.append(cursor.fetchone()[0])
+            open_counts.append(cursor.fetchone()[0])
 
-    standin.after.append(look)
+    standin.after.append(count_transactions)
     lab.sync()
     assert lab.version("credit-risk").intake == Intake.COMPLETE
-    assert open_ones
-    assert set(open_ones) == {0}
+    assert open_counts
+    assert set(open_counts) == {0}
 
 
-@pytest.mark.parametrize("how", ["whole", "one by one"])
-def test_two_models_that_swap_their_names_stay_the_same_artifacts(risk, anna, how):
+@pytest.mark.parametrize("mode", ["whole", "one by one"])
+def test_models_that_swap_names_keep_their_artifacts(risk, anna, mode):
     anna.model("credit-score")
     anna.version("credit-score")
     risk.sync()
     before = {name: risk.model(name).artifact_id for name in ("credit-risk", "credit-score")}
     for old, new in (("risk", "x"), ("score", "risk"), ("x", "score")):
         anna.rename(f"credit-{old}", f"credit-{new}")
-    if how == "whole":
+    if mode == "whole":
         risk.sync()
     else:
         risk.hint("credit-score")
@@ -324,10 +316,10 @@ def test_two_models_that_swap_their_names_stay_the_same_artifacts(risk, anna, ho
     assert risk.findings == ["model_renamed", "model_renamed"]
     assert risk.model("credit-score").former_names == ["credit-risk"]
     assert RegisteredModel.objects.count() == 2
-    assert risk.sync().sentence == "Compared: nothing new."
+    assert risk.sync().sentence == "Sync complete: nothing new."
 
 
-def test_a_model_that_takes_the_name_that_another_one_left_stays_the_same_artifact(risk, anna):
+def test_model_renamed_to_freed_name_keeps_its_artifact(risk, anna):
     anna.model("credit-score")
     risk.sync()
     before = {name: risk.model(name).artifact_id for name in ("credit-risk", "credit-score")}
@@ -340,7 +332,7 @@ def test_a_model_that_takes_the_name_that_another_one_left_stays_the_same_artifa
     assert risk.findings == ["model_renamed", "model_renamed"]
 
 
-def test_a_renamed_model_whose_old_name_another_has_now_stays_the_same_artifact(risk, anna):
+def test_renamed_model_keeps_artifact_when_old_name_is_reused(risk, anna):
     artifact = risk.model("credit-risk").artifact
     anna.rename("credit-risk", "credit-score")
     anna.model("credit-risk")
@@ -353,7 +345,7 @@ def test_a_renamed_model_whose_old_name_another_has_now_stays_the_same_artifact(
 
 
 @pytest.mark.parametrize("end", ["fails", "dies", "fails at a hint"])
-def test_a_change_seen_before_the_end_of_a_comparison_that_had_none_is_seen_to_be_taken_back(
+def test_full_sync_detects_revert_of_change_seen_by_aborted_sync(
     risk, anna, standin, monkeypatch, end
 ):
     anna.tag("credit-risk", 1, "x", "1")
@@ -361,7 +353,7 @@ def test_a_change_seen_before_the_end_of_a_comparison_that_had_none_is_seen_to_b
     anna.tag("credit-risk", 1, "x", "2")
     with monkeypatch.context() as patched:
         if end == "dies":
-            patched.setattr(registry_sync.RegistryReconciler, "_detect_deleted_models", died)
+            patched.setattr(registry_sync.RegistryReconciler, "_detect_deleted_models", die)
             with pytest.raises(KeyboardInterrupt):
                 registry_sync.sync(risk.registry.pk)
             risk.end_lease()
@@ -379,7 +371,7 @@ def test_a_change_seen_before_the_end_of_a_comparison_that_had_none_is_seen_to_b
     assert risk.version("credit-risk").tags == {"x": "1"}
 
 
-def died(*_args, **_options):
+def die(*_args, **_options):
     raise KeyboardInterrupt
 
 
@@ -387,18 +379,18 @@ def unavailable(*_args, **_options):
     raise RegistryUnavailable("MLflow went away.")
 
 
-def test_the_lease_is_renewed_while_many_are_asked_for_that_may_be_gone(risk, anna, monkeypatch):
+def test_lease_is_renewed_while_checking_many_deletions(risk, anna, monkeypatch):
     monkeypatch.setattr("models_registry.workers.reconcile.PROGRESS_INTERVAL", 2)
     for _ in range(3):
         trained(anna, files=False)
     risk.sync()
     for number in range(1, 6):
         anna.delete_version("credit-risk", number)
-    told = []
-    registry_sync.sync(risk.registry.pk, tell=lambda *how_far: told.append(how_far))
-    assert [how_far for how_far in told if how_far[0] == SyncPhase.ABSENCES] == [
+    updates = []
+    registry_sync.sync(risk.registry.pk, tell=lambda *progress: updates.append(progress))
+    assert [progress for progress in updates if progress[0] == SyncPhase.ABSENCES] == [
         (SyncPhase.ABSENCES, 0, 0),
         (SyncPhase.ABSENCES, 2, 5),
         (SyncPhase.ABSENCES, 4, 5),
     ]
-    assert risk.state.sentence == "Compared: 5 gone."
+    assert risk.state.sentence == "Sync complete: 5 deleted."

@@ -1,4 +1,4 @@
-"""MLflow's webhooks: believed only as far as their signature, and only as a hint."""
+"""MLflow webhooks must be signed, and only trigger a sync of the model that they name."""
 
 import base64
 import hashlib
@@ -37,7 +37,7 @@ def hooked(lab, secrets):
 
 @pytest.fixture
 def post(hooked, client):
-    """Deliver as MLflow does; what is given replaces a header."""
+    """Return a function that delivers a webhook as MLflow does. Extra keywords override headers."""
 
     def deliver(document=CREATED, *, key=None, age=0, secret=SECRET, body=None, **headers):
         raw = json.dumps(document).encode() if body is None else body
@@ -50,13 +50,13 @@ def post(hooked, client):
         digest = hmac.new(secret.encode(), signed, hashlib.sha256).digest()
         sent.setdefault("X-MLflow-Signature", f"v1,{base64.b64encode(digest).decode()}")
         sent = {name: value for name, value in sent.items() if value is not None}
-        address = reverse("mlflow-webhook", args=[key or hooked.registry.webhook_key])
-        return client.post(address, raw, content_type="application/json", headers=sent)
+        url = reverse("mlflow-webhook", args=[key or hooked.registry.webhook_key])
+        return client.post(url, raw, content_type="application/json", headers=sent)
 
     return deliver
 
 
-def test_the_signature_is_mlflows_own():
+def test_signature_matches_mlflow_test_vector():
     body = (
         b'{"entity": "model_version_alias", "action": "created", "timestamp": '
         b'"2026-01-01T00:00:00+00:00", "data": {"name": "credit-risk", "alias": "champion", '
@@ -67,23 +67,23 @@ def test_the_signature_is_mlflows_own():
 
 
 @pytest.mark.slow
-def test_a_delivery_makes_the_worker_look_at_the_model(hooked, post, anna):
+def test_delivery_queues_sync_of_model(hooked, post, anna):
     anna.model("credit-risk")
     trained(anna)
-    answer = post()
-    assert answer.json() == {"detail": "Taken; the model is looked at now."}
-    assert not ModelVersion.objects.exists()  # nothing that it says is believed
+    response = post()
+    assert response.json() == {"detail": "Accepted: the model is queued for sync."}
+    assert not ModelVersion.objects.exists()  # The payload itself is never imported.
     hooked.look_at_hints()
     assert hooked.version("credit-risk").artifact_version
     assert not Hint.objects.exists()
 
 
-def test_a_hint_that_comes_at_the_very_end_of_a_look_is_looked_at_too(
+def test_hint_arriving_at_end_of_sync_is_requeued(
     hooked, anna, monkeypatch, django_capture_on_commit_callbacks
 ):
-    """Its own nudge found the registry taken."""
+    """The hint's own task found the registry locked, so the running sync must requeue it."""
     anna.model("credit-risk")
-    release, nudged = lease.release_sync, []
+    release, enqueued = lease.release_sync, []
 
     def late(registry, *, holder):
         Hint.objects.create(registry=registry, model_name="credit-risk")
@@ -91,93 +91,93 @@ def test_a_hint_that_comes_at_the_very_end_of_a_look_is_looked_at_too(
 
     monkeypatch.setattr("models_registry.actions.lease.release_sync", late)
     monkeypatch.setattr(
-        "catalog.workers.enqueue._send", lambda *message: nudged.append(message[:2])
+        "catalog.workers.enqueue._send", lambda *message: enqueued.append(message[:2])
     )
     with django_capture_on_commit_callbacks(execute=True):
         hooked.look_at_hints()
-    assert (SYNC_HINTED_MODELS, hooked.registry.pk) in nudged
+    assert (SYNC_HINTED_MODELS, hooked.registry.pk) in enqueued
 
 
-def test_only_the_model_that_it_names_is_asked_for(hooked, post, anna, standin):
+def test_only_the_named_model_is_synced(hooked, post, anna, standin):
     for name in ("credit-risk", "other"):
         anna.model(name)
         anna.version(name)
     post()
     standin.calls.clear()
     hooked.look_at_hints()
-    assert {asked.get("name") for call, asked in standin.calls if call.endswith("/get")} == {
+    assert {params.get("name") for call, params in standin.calls if call.endswith("/get")} == {
         "credit-risk"
     }
     assert ModelVersion.objects.count() == 1
 
 
-def test_a_replayed_delivery_is_taken_once(post):
+def test_duplicate_delivery_is_ignored(post):
     headers = {"X-MLflow-Delivery-Id": "6f1c2f0e"}
     post(**headers)
     Hint.objects.all().delete()
-    assert post(**headers).json() == {"detail": "This delivery was taken before."}
+    assert post(**headers).json() == {"detail": "Ignored: duplicate delivery."}
     assert not Hint.objects.exists()
 
 
 @pytest.mark.parametrize(
-    ("how", "words"),
+    ("overrides", "message"),
     [
-        ({"secret": "another"}, "signature does not fit"),
-        ({"X-MLflow-Signature": None}, "has the headers"),
-        ({"X-MLflow-Signature": "v1,é"}, "signature does not fit"),
-        ({"X-MLflow-Delivery-Id": ""}, "has the headers"),
-        ({"X-MLflow-Delivery-Id": "x" * 101}, "has the headers"),
-        ({"age": 601}, "seconds ago; at most 600 are taken"),
+        ({"secret": "another"}, "Invalid signature"),
+        ({"X-MLflow-Signature": None}, "X-MLflow-Signature are required"),
+        ({"X-MLflow-Signature": "v1,é"}, "Invalid signature"),
+        ({"X-MLflow-Delivery-Id": ""}, "X-MLflow-Signature are required"),
+        ({"X-MLflow-Delivery-Id": "x" * 101}, "X-MLflow-Signature are required"),
+        ({"age": 601}, "The maximum age is 600 seconds"),
         ({"age": -120}, "was signed -1"),
-        ({"X-MLflow-Timestamp": "soon"}, "no number of seconds"),
+        ({"X-MLflow-Timestamp": "soon"}, "must be a Unix time"),
         ({"body": b"<xml>"}, "not JSON"),
-        ({"body": b'{"data": []}'}, "has no data"),
-        ({"body": b" " * (256 * 1024 + 1)}, "at most 262144 bytes"),
+        ({"body": b'{"data": []}'}, "with a data field"),
+        ({"body": b" " * (256 * 1024 + 1)}, "must not exceed 262144 bytes"),
     ],
     ids=[
         "forged", "unsigned", "nonsense", "no id", "long id", "stale", "ahead", "no time", "no json",
         "no data", "too large",
     ],
 )  # fmt: skip
-def test_what_mlflow_did_not_sign_now_is_refused(post, how, words):
-    answer = post(**how)
-    assert answer.status_code == 403
-    assert answer.json()["code"] == "webhook_refused"
-    assert words in answer.json()["detail"]
+def test_invalid_delivery_is_rejected(post, overrides, message):
+    response = post(**overrides)
+    assert response.status_code == 403
+    assert response.json()["code"] == "webhook_refused"
+    assert message in response.json()["detail"]
     assert not Hint.objects.exists()
     assert not WebhookDelivery.objects.exists()
 
 
-def test_a_changed_body_is_refused_although_it_means_the_same(post):
+def test_reformatted_body_fails_signature_check(post):
     raw = json.dumps(CREATED).encode()
     stamp = str(int(timezone.now().timestamp()))
-    given = signature(SECRET, "1", stamp, raw).decode()
+    valid_signature = signature(SECRET, "1", stamp, raw).decode()
     headers = {
         "X-MLflow-Delivery-Id": "1",
         "X-MLflow-Timestamp": stamp,
-        "X-MLflow-Signature": given,
+        "X-MLflow-Signature": valid_signature,
     }
     assert post(body=raw.replace(b", ", b","), **headers).status_code == 403
     assert post(body=raw, **headers).status_code == 200
 
 
-def test_an_unknown_registry_is_404(post):
+def test_unknown_registry_returns_404(post):
     assert post(key=uuid.uuid4()).status_code == 404
 
 
-def test_a_registry_without_a_secret_takes_no_webhooks(hooked, post):
+def test_registry_without_secret_rejects_webhooks(hooked, post):
     hooked.change(webhook_secret="")
     assert post().status_code == 404
 
 
-def test_a_registry_that_is_switched_off_takes_no_webhooks(hooked, post):
+def test_disabled_registry_rejects_webhooks(hooked, post):
     hooked.change(is_active=False)
     assert post().status_code == 404
 
 
-def test_a_secret_that_cannot_be_read_lets_nothing_in(hooked, post, secrets):
+def test_unreadable_secret_rejects_delivery(hooked, post, secrets):
     (secrets / "credit.webhook").unlink()
-    assert "cannot be read" in post().json()["detail"]
+    assert "webhook secret is unreadable" in post().json()["detail"]
 
 
 @pytest.mark.parametrize(
@@ -192,23 +192,23 @@ def test_a_secret_that_cannot_be_read_lets_nothing_in(hooked, post, secrets):
     ],
     ids=["test", "test alias", "prompt", "nameless", "no name", "long name"],
 )
-def test_a_test_and_what_is_about_no_model_is_taken_and_nothing_follows(post, document):
+def test_and_non_model_deliveries_are_ignored(post, document):
     assert post(document).status_code == 200
     assert not Hint.objects.exists()
 
 
-def test_a_model_of_another_project_is_not_looked_at(hooked, post):
+def test_model_outside_name_pattern_is_ignored(hooked, post):
     hooked.change(name_pattern="fraud-*")
-    assert "does not belong" in post().json()["detail"]
+    assert "does not match the registry's name patterns" in post().json()["detail"]
     assert not Hint.objects.exists()
 
 
-def test_a_real_model_called_like_the_example_is_looked_at(post):
+def test_real_model_named_like_mlflow_example_is_synced(post):
     post({**CREATED, "data": {"name": "example_model", "version": "3", "source": "s3://x"}})
     assert Hint.objects.get().model_name == "example_model"
 
 
-def test_old_deliveries_are_forgotten(post):
+def test_old_deliveries_are_purged(post):
     post()
     WebhookDelivery.objects.update(received_at=timezone.now() - timedelta(days=2))
     post()

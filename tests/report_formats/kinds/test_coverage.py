@@ -1,4 +1,4 @@
-"""Coverage: counted from the lines, whatever the seven formats say of themselves."""
+"""Coverage is computed from the line data of seven formats, ignoring their declared totals."""
 
 import io
 import json
@@ -9,7 +9,7 @@ from report_formats import EvidenceRejected
 from report_formats.kinds.coverage import Coverage
 from report_formats.outcomes import EvidenceOutcome
 
-KIND = Coverage()
+PARSER = Coverage()
 
 COBERTURA = """<?xml version="1.0"?>
 <!DOCTYPE coverage SYSTEM "http://example.org/coverage-04.dtd">
@@ -75,7 +75,7 @@ ISTANBUL = json.dumps(
 )
 
 
-def read(text, kind=KIND):
+def parse(text, kind=PARSER):
     raw = text if isinstance(text, bytes) else text.encode()
     return kind.parse(io.BytesIO(raw), limit=10**7)
 
@@ -94,7 +94,7 @@ def read(text, kind=KIND):
     ids=["Cobertura", "JaCoCo", "Clover", "lcov", "Go", "coverage.py", "Istanbul"],
 )
 def test_three_of_four_lines_are_75_percent_in_every_format(report, branches):
-    parsed = read(report)
+    parsed = parse(report)
     assert parsed.outcome is EvidenceOutcome.PASS
     assert (parsed.facts["lines_covered"], parsed.facts["lines_total"]) == (3, 4)
     assert parsed.facts["line_percent"] == 75
@@ -103,13 +103,13 @@ def test_three_of_four_lines_are_75_percent_in_every_format(report, branches):
     assert parsed.facts.get("branch_percent") == (50 if branches else None)
 
 
-def test_what_the_report_declares_is_shown_and_not_believed():
-    assert read(COBERTURA).facts["declared_line_percent"] == 100
+def test_declared_percentage_is_a_separate_fact():
+    assert parse(COBERTURA).facts["declared_line_percent"] == 100
 
 
-def test_a_share_is_rounded_down():
+def test_percentage_is_rounded_down():
     rows = "".join(f"DA:{line},{int(line <= 15_999)}\n" for line in range(1, 20_001))
-    assert read(f"SF:a.c\n{rows}").facts["line_percent"] == 79.99
+    assert parse(f"SF:a.c\n{rows}").facts["line_percent"] == 79.99
 
 
 @pytest.mark.parametrize(
@@ -121,45 +121,45 @@ def test_a_share_is_rounded_down():
         '<report name="without debug information"><counter type="CLASS" missed="0" covered="9"/></report>',
     ],
 )
-def test_a_report_that_measured_no_line_is_no_pass(report):
-    parsed = read(report)
+def test_report_without_lines_is_inconclusive(report):
+    parsed = parse(report)
     assert parsed.outcome is EvidenceOutcome.INCONCLUSIVE
     assert "line_percent" not in parsed.facts
 
 
-def test_reports_about_several_parts_are_summed_and_about_one_file_never():
+def test_reports_are_summed_without_double_counting_files():
     other = LCOV.replace("src/pay.js", "src/card.js")
-    (both,) = KIND.together([read(LCOV), read(other)])
+    (both,) = PARSER.together([parse(LCOV), parse(other)])
     assert (both.facts["lines_covered"], both.facts["lines_total"]) == (6, 8)
-    (twice,) = KIND.together([read(LCOV), read(LCOV)])
+    (twice,) = PARSER.together([parse(LCOV), parse(LCOV)])
     assert (twice.facts["lines_covered"], twice.facts["lines_total"]) == (3, 4)
 
 
-def test_a_later_report_takes_the_place_of_one_about_the_same_files_only():
-    first, other = read(LCOV), read(LCOV.replace("src/pay.js", "src/card.js"))
-    assert list(KIND.what_stays([first, other], read(LCOV))) == [None, other]
+def test_later_report_replaces_only_report_of_same_files():
+    first, other = parse(LCOV), parse(LCOV.replace("src/pay.js", "src/card.js"))
+    assert list(PARSER.what_stays([first, other], parse(LCOV))) == [None, other]
 
 
-def test_a_report_in_utf_16_is_read():
-    assert read(LCOV.encode("utf-16")).facts["line_percent"] == 75
+def test_utf_16_report_is_parsed():
+    assert parse(LCOV.encode("utf-16")).facts["line_percent"] == 75
 
 
 @pytest.mark.parametrize(
-    ("report", "words"),
+    ("report", "message"),
     [
         ("", "empty file"),
-        ("hello", "none about coverage"),
-        ("<testsuites/>", "outermost element is testsuites"),
+        ("hello", "coverage format is not supported"),
+        ("<testsuites/>", "root element is testsuites"),
         ('{"a.js": {"statementMap": {}}}', "coverage-summary.json"),
-        ("{}", "neither coverage.py's"),
-        ("mode: set\nnonsense\n", "Line 2 is no block"),
-        ("SF:a\nDA:1,many\n", "no count"),
-        (COBERTURA[:300], "cut off"),
-        ('<!DOCTYPE coverage [<!ENTITY a "b">]><coverage/>', "document type"),
+        ("{}", "not a coverage.py report"),
+        ("mode: set\nnonsense\n", "Line 2 of the Go cover profile is invalid"),
+        ("SF:a\nDA:1,many\n", "is many. Expected an integer"),
+        (COBERTURA[:300], "ends unexpectedly"),
+        ('<!DOCTYPE coverage [<!ENTITY a "b">]><coverage/>', "DOCTYPE"),
         ('<!DOCTYPE c SYSTEM "x"><coverage><class filename="&a;"/></coverage>', "not well-formed"),
     ],
 )
-def test_anything_else_is_refused_with_a_sentence(report, words):
-    with pytest.raises(EvidenceRejected) as refused:
-        read(report)
-    assert words in refused.value.message
+def test_invalid_report_is_rejected(report, message):
+    with pytest.raises(EvidenceRejected) as error:
+        parse(report)
+    assert message in error.value.message

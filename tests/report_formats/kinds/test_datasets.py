@@ -1,4 +1,4 @@
-"""Data sets by digest and by the version of a Delta table."""
+"""Dataset reports identify data by digest or by Delta table version."""
 
 import io
 import json
@@ -29,15 +29,15 @@ def parse(document, limit=10**7):
     return DatasetsParser().parse(io.BytesIO(raw), limit=limit)
 
 
-def with_(base, **changes):
+def report_with(base, **changes):
     return report({**base, **changes})
 
 
 def delta(**changes):
-    return with_(LOANS, delta={**LOANS["delta"], **changes})
+    return report_with(LOANS, delta={**LOANS["delta"], **changes})
 
 
-def test_a_delta_version_is_named_by_table_and_version():
+def test_delta_digest_has_table_id_and_version():
     parsed = parse(report(LOANS, SHA))
     loans, validation = parsed.facts["datasets"]
     assert parsed.outcome is EvidenceOutcome.PASS
@@ -45,59 +45,59 @@ def test_a_delta_version_is_named_by_table_and_version():
     assert (loans["strength"], loans["cryptographic"]) == ("strong", False)
     assert loans["delta"]["timestamp"] == "2026-09-21T14:13:20Z"
     assert validation["cryptographic"] is True
-    assert parsed.summary == (
-        "2 data sets: loans, validation; all named by what identifies the content."
-    )
+    assert parsed.summary == ("2 datasets: loans, validation; all with a strong digest.")
 
 
-def test_a_rule_can_ask_for_one_of_them():
+def test_gate_expression_can_select_a_dataset():
     facts = parse(report(LOANS, SHA)).facts
     rule = 'evidence.datasets.exists(d, d.name == "loans" && d.delta.version >= 200)'
     assert compile_rule(rule).evaluate({"evidence": facts})
 
 
-def test_data_without_a_digest_is_read_and_worth_nothing():
+def test_dataset_without_digest_has_strength_none():
     facts = parse(report(LOANS, {"name": "postcodes"})).facts
     assert (facts["weakest"], facts["none"], facts["strong"]) == ("none", 1, 1)
 
 
-def test_a_report_without_data_is_inconclusive():
+def test_report_without_datasets_is_inconclusive():
     assert parse(report()).outcome is EvidenceOutcome.INCONCLUSIVE
 
 
-def test_the_same_data_may_be_there_for_two_uses():
+def test_same_dataset_can_appear_in_two_contexts():
     assert parse(report({**SHA, "context": "a"}, {**SHA, "context": "b"})).facts["total"] == 2
 
 
 @pytest.mark.parametrize(
-    ("document", "sentence"),
+    ("document", "message"),
     [
-        (b"version: 1", "The report is not JSON"),
-        ([], 'A report about data sets is a JSON object with "schema": "gatehouse.datasets/v1".'),
+        (b"version: 1", "The report is not valid JSON"),
+        ([], 'A dataset report must be a JSON object with "schema": "gatehouse.datasets/v1".'),
         ({"schema": "other"}, 'with "schema": "gatehouse.datasets/v1".'),
-        (report(extra=1), "has extra, which gatehouse.datasets/v1 does not know."),
-        (report() | {"datasets": {}}, "A report about data sets has a list named datasets."),
-        (report("loans"), "datasets[0] is no object with a name and a digest or a Delta version."),
-        (with_(SHA, path="x"), "datasets[0] has path, which gatehouse.datasets/v1 does not know."),
-        (with_(SHA, name=" "), "datasets[0].name is no text of from 1 to 200 characters."),
-        (with_(SHA, source=1), "datasets[0].source is no text of at most 1000 characters."),
-        (with_(SHA, digest="abc"), "datasets[0].digest does not begin with how it was made"),
-        (with_(SHA, digest=1), "datasets[0].digest does not begin with how it was made"),
-        (with_(SHA, digest="sha256:ab"), "datasets[0].digest is no sha256: 64 hexadecimal digits"),
-        (with_(SHA, digest="etag:a b"), "datasets[0].digest has no value of at most 200"),
-        (with_(LOANS, digest=SHA["digest"]), "datasets[0] has both digest and delta"),
-        (with_(LOANS, delta=214), "datasets[0].delta is no object with id, version"),
-        (delta(user="x"), "datasets[0].delta has user, which"),
-        (delta(id=""), "datasets[0].delta.id is not the table's id"),
-        (delta(version="214"), "datasets[0].delta.version is no whole number, 0 or more."),
-        (delta(version=True), "datasets[0].delta.version is no whole number, 0 or more."),
-        (delta(timestamp="yesterday"), "datasets[0].delta.timestamp is no time"),
+        (report(extra=1), "has fields that gatehouse.datasets/v1 does not define: extra."),
+        (report() | {"datasets": {}}, "must have a list named datasets"),
+        (report("loans"), "datasets[0] must be an object with a name"),
+        (report_with(SHA, path="x"),
+         "datasets[0] has fields that gatehouse.datasets/v1 does not define: path."),
+        (report_with(SHA, name=" "), "datasets[0].name must be a string of 1 to 200 characters."),
+        (report_with(SHA, source=1), "datasets[0].source must be a string of at most 1000 characters."),
+        (report_with(SHA, digest="abc"), "datasets[0].digest must start with an algorithm"),
+        (report_with(SHA, digest=1), "datasets[0].digest must start with an algorithm"),
+        (report_with(SHA, digest="sha256:ab"),
+         "datasets[0].digest is not a valid sha256 digest. Expected 64"),
+        (report_with(SHA, digest="etag:a b"), "datasets[0].digest must have a value of 1 to 200"),
+        (report_with(LOANS, digest=SHA["digest"]), "datasets[0] has both digest and delta"),
+        (report_with(LOANS, delta=214), "datasets[0].delta must be an object"),
+        (delta(user="x"), "datasets[0].delta has fields that gatehouse.datasets/v1 does not define: user."),
+        (delta(id=""), "datasets[0].delta.id must be the table ID"),
+        (delta(version="214"), "datasets[0].delta.version must be a non-negative integer."),
+        (delta(version=True), "datasets[0].delta.version must be a non-negative integer."),
+        (delta(timestamp="yesterday"), "datasets[0].delta.timestamp is not a valid timestamp"),
         (delta(timestamp="2026-09-01T00:00:00"), "datasets[0].delta.timestamp has no time zone"),
-        (with_(SHA, rows=-1), "datasets[0].rows is no whole number, 0 or more."),
-        (report(SHA, SHA), "The data set validation is there twice."),
+        (report_with(SHA, rows=-1), "datasets[0].rows must be a non-negative integer."),
+        (report(SHA, SHA), "The dataset validation is listed twice."),
         (
             report(*({"name": f"d{n}"} for n in range(MAX_DATASETS + 1))),
-            f"The report has more than {MAX_DATASETS} data sets.",
+            f"The report has more than {MAX_DATASETS} datasets.",
         ),
     ],
     ids=[
@@ -106,7 +106,7 @@ def test_the_same_data_may_be_there_for_two_uses():
         "version-text", "version-truth", "no-time", "no-zone", "rows", "twice", "many",
     ],
 )  # fmt: skip
-def test_everything_else_is_refused_with_its_reason(document, sentence):
-    with pytest.raises(EvidenceRejected) as refused:
+def test_invalid_report_is_rejected(document, message):
+    with pytest.raises(EvidenceRejected) as error:
         parse(document)
-    assert sentence in str(refused.value)
+    assert message in str(error.value)

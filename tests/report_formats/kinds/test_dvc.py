@@ -1,4 +1,4 @@
-"""dvc.lock: which data was read and made, and everything that it is not."""
+"""Parsing dvc.lock files: inputs, outputs, digest strength and invalid files."""
 
 import io
 
@@ -59,13 +59,13 @@ def parse(text, limit=10**7):
 
 def stage(deps="", outs=""):
     lines = ["schema: '2.0'", "stages:", "  train:", "    cmd: train"]
-    for name, listed in (("deps", deps), ("outs", outs)):
-        if listed:
-            lines += [f"    {name}:", *(f"    - {{{each}}}" for each in listed.split(";"))]
+    for name, entries in (("deps", deps), ("outs", outs)):
+        if entries:
+            lines += [f"    {name}:", *(f"    - {{{item}}}" for item in entries.split(";"))]
     return "\n".join(lines)
 
 
-def test_data_is_what_stages_read_and_neither_their_code_nor_their_results():
+def test_datasets_exclude_code_and_final_outputs():
     parsed = parse(LOCK)
     assert parsed.outcome is EvidenceOutcome.PASS
     raw, features = parsed.facts["datasets"]
@@ -77,17 +77,17 @@ def test_data_is_what_stages_read_and_neither_their_code_nor_their_results():
     assert (features["role"], features["made_by"], features["read_by"]) == (
         "made", ["prepare"], ["train"],
     )  # fmt: skip
-    assert [each["name"] for each in parsed.facts["code"]] == ["src/prepare.py"]
-    assert [each["name"] for each in parsed.facts["results"]] == ["model.skops"]
-    assert parsed.summary == "2 data sets, 1 of them from outside the pipeline, in 2 stages."
+    assert [item["name"] for item in parsed.facts["code"]] == ["src/prepare.py"]
+    assert [item["name"] for item in parsed.facts["results"]] == ["model.skops"]
+    assert parsed.summary == "2 datasets, 1 of them from outside the pipeline, in 2 stages."
 
 
-def test_a_rule_can_ask_for_digests_that_are_strong_and_for_those_that_cannot_be_forged():
+def test_gate_expression_can_require_strong_or_cryptographic_digests():
     facts = parse(LOCK).facts
     strong = 'evidence.total > 0 && evidence.weakest == "strong"'
     assert compile_rule(strong).evaluate({"evidence": facts})
-    forged = "evidence.datasets.all(each, each.cryptographic)"
-    assert not compile_rule(forged).evaluate({"evidence": facts})
+    cryptographic = "evidence.datasets.all(each, each.cryptographic)"
+    assert not compile_rule(cryptographic).evaluate({"evidence": facts})
 
 
 @pytest.mark.parametrize(
@@ -102,19 +102,19 @@ def test_a_rule_can_ask_for_digests_that_are_strong_and_for_those_that_cannot_be
     ],
     ids=["md5", "before-3.0", "etag", "hdfs", "cloud", "nothing"],
 )
-def test_what_a_digest_is_worth_depends_on_how_it_was_made(entry, algorithm, strength):
+def test_digest_strength_depends_on_algorithm(entry, algorithm, strength):
     (data,) = parse(stage(deps=entry)).facts["datasets"]
     assert (data["algorithm"], data["strength"]) == (algorithm, strength)
     assert data["digest"].startswith(f"{algorithm}:") == bool(algorithm)
 
 
-def test_data_without_a_digest_is_named_in_the_summary():
+def test_summary_names_datasets_without_digest():
     parsed = parse(stage(deps="path: data/a.csv"))
     assert parsed.facts["weakest"] == "none"
-    assert parsed.summary.endswith("No digest is recorded of data/a.csv.")
+    assert parsed.summary.endswith("No digest is recorded for data/a.csv.")
 
 
-def test_another_state_read_than_made_is_a_definite_no():
+def test_stale_input_fails():
     text = LOCK.replace(THREE, FOUR, 1)
     parsed = parse(text)
     assert parsed.outcome is EvidenceOutcome.FAIL
@@ -122,12 +122,12 @@ def test_another_state_read_than_made_is_a_definite_no():
     assert "Run dvc repro" in parsed.summary
 
 
-def test_a_lock_that_names_no_data_is_inconclusive():
+def test_lock_without_datasets_is_inconclusive():
     assert parse(stage(deps="path: train.py, md5: " + ONE)).outcome is EvidenceOutcome.INCONCLUSIVE
     assert parse("schema: '2.0'\nstages:\n").outcome is EvidenceOutcome.INCONCLUSIVE
 
 
-def test_named_data_sets_have_the_state_that_the_lock_says():
+def test_named_dataset_uses_locked_revision():
     text = stage(deps="path: 'ds://loans'") + (
         "\ndatasets:\n- {name: loans, type: dvc, url: git.example, rev_lock: " + "a" * 40 + "}\n"
     )
@@ -135,50 +135,50 @@ def test_named_data_sets_have_the_state_that_the_lock_says():
     assert data["digest"] == "git:" + "a" * 40
 
 
-def test_scalars_stay_the_text_that_they_are():
+def test_yaml_scalars_stay_strings():
     digits = "12345678901234567890123456789012"
     (data,) = parse(stage(deps=f"path: on, md5: {digits}, hash: md5")).facts["datasets"]
     assert (data["name"], data["digest"]) == ("on", f"md5:{digits}")
 
 
-LAUGHS = "a: &a [x, x]\nb: &b [*a, *a]\nc: &c [*b, *b]\nd: &d [*c, *c]\ne: [*d, *d]"
+BILLION_LAUGHS = "a: &a [x, x]\nb: &b [*a, *a]\nc: &c [*b, *b]\nd: &d [*c, *c]\ne: [*d, *d]"
 
 
 @pytest.mark.parametrize(
-    ("text", "sentence"),
+    ("text", "message"),
     [
         ("", "The report is an empty file."),
-        (b"\xff\xfe", "The report is not UTF-8 text (byte 0)."),
-        ("a: [", "The report is not YAML:"),
-        ("- a", "This is no dvc.lock: that is a mapping with schema: '2.0' and stages."),
-        ("just words", "This is no dvc.lock"),
-        ('{"metrics": []}', "This is no dvc.lock of schema '2.0'; its schema is nothing."),
-        ("outs:\n- md5: x\n  path: a", "This is a .dvc file, which names one data set."),
-        ("stages:\n  a: {cmd: b}", "This has stages and no schema: a dvc.yaml says"),
-        ("schema: '1.0'\nstages: {}", "its schema is 1.0."),
-        ("schema: '2.0'\nstages: []", "The lock has stages, but it is no mapping."),
+        (b"\xff\xfe", "The report is not valid UTF-8 text (byte 0)."),
+        ("a: [", "The report is not valid YAML:"),
+        ("- a", "The file is not a dvc.lock."),
+        ("just words", "The file is not a dvc.lock."),
+        ('{"metrics": []}', "The lock file's schema is missing."),
+        ("outs:\n- md5: x\n  path: a", "This is a .dvc file"),
+        ("stages:\n  a: {cmd: b}", "it looks like dvc.yaml"),
+        ("schema: '1.0'\nstages: {}", "schema is 1.0."),
+        ("schema: '2.0'\nstages: []", "The lock file has an invalid stages field. Expected a mapping."),
         ("schema: '2.0'\nstages: {a: {deps: []}}", "The stage a has no cmd"),
-        ("schema: '2.0'\nstages: {a: {cmd: b, deps: c}}", "The stage a has deps, but it is no list."),
-        ("schema: '2.0'\nstages: {a: {cmd: b, deps: [c]}}", "has an entry of deps that is no mapping."),
-        (stage(deps="md5: " + ONE), "The stage train has an entry without a path"),
-        (stage(deps="path: a, md5: beef"), "The stage train, a: beef is no MD5 of DVC"),
-        (stage(deps="path: a, size: many"), "has the size many, which is no whole number."),
-        (LAUGHS, "The report uses YAML anchors or aliases (line 1)"),
+        ("schema: '2.0'\nstages: {a: {cmd: b, deps: c}}", "The stage a has an invalid deps field"),
+        ("schema: '2.0'\nstages: {a: {cmd: b, deps: [c]}}", "has an invalid entry in deps"),
+        (stage(deps="md5: " + ONE), "The stage train has an entry whose path is missing"),
+        (stage(deps="path: a, md5: beef"), "The stage train, a: beef is not a valid DVC MD5"),
+        (stage(deps="path: a, size: many"), "has the invalid size many"),
+        (BILLION_LAUGHS, "The report uses YAML anchors or aliases (line 1)"),
         ("a: *b", "The report uses YAML anchors or aliases (line 1)"),
         ("!!python/object/apply:os.system [ls]", "The report uses the YAML tag"),
-        ("a: 1\n---\nb: 2", "The report has 2 YAML documents; it must be one."),
-        ("a: 1\na: 2", "The report has the name a twice in one mapping (line 2)."),
-        ("? [a]\n: b", "The report has a name that is no text (line 1)."),
+        ("a: 1\n---\nb: 2", "The report has 2 YAML documents."),
+        ("a: 1\na: 2", "The report has the key a twice in one mapping (line 2)."),
+        ("? [a]\n: b", "The report has a key that is not a string (line 1)."),
         ('a: "\\0"', "The report has a NUL character (line 1)."),
         ("[" * (MAX_DEPTH + 3), f"The report is nested deeper than {MAX_DEPTH} levels (line 1)."),
         ("[" + "1," * MAX_NODES + "]", f"The report has more than {MAX_NODES} values."),
         (
             "schema: '2.0'\nstages:\n" + "\n".join(f"  s{n}: {{cmd: x}}" for n in range(MAX_STAGES + 1)),
-            f"The lock has more than {MAX_STAGES} stages.",
+            f"The lock file has more than {MAX_STAGES} stages.",
         ),
         (
             stage(deps=";".join(f"path: d{n}" for n in range(MAX_ENTRIES + 1))),
-            f"The lock has more than {MAX_ENTRIES} dependencies and outputs.",
+            f"The lock file has more than {MAX_ENTRIES} dependencies and outputs.",
         ),
     ],
     ids=[
@@ -188,12 +188,12 @@ LAUGHS = "a: &a [x, x]\nb: &b [*a, *a]\nc: &c [*b, *b]\nd: &d [*c, *c]\ne: [*d, 
         "many-stages", "many-items",
     ],
 )  # fmt: skip
-def test_everything_else_is_refused_with_its_reason(text, sentence):
-    with pytest.raises(EvidenceRejected) as refused:
+def test_invalid_lock_file_is_rejected(text, message):
+    with pytest.raises(EvidenceRejected) as error:
         parse(text)
-    assert sentence in str(refused.value)
+    assert message in str(error.value)
 
 
-def test_a_file_beyond_the_limit_is_refused():
+def test_file_over_size_limit_is_rejected():
     with pytest.raises(EvidenceRejected, match="larger than 1 KiB"):
         parse("a: " + "x" * 2000, limit=1024)

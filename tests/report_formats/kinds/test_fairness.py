@@ -1,4 +1,4 @@
-"""Fairness by slices: the portal computes what differs, and refuses everything it does not know."""
+"""Fairness reports: Gatehouse computes the differences between slices and rejects unknown fields."""
 
 import io
 import json
@@ -11,7 +11,7 @@ from report_formats.kinds.fairness import MAX_REPORT_BYTES, MAX_SLICES, Fairness
 from report_formats.outcomes import EvidenceOutcome
 
 
-def slice_of(value="f", n=500, attribute="sex", **metrics):
+def make_slice(value="f", n=500, attribute="sex", **metrics):
     return {"attribute": attribute, "value": value, "n": n, "metrics": metrics}
 
 
@@ -24,17 +24,17 @@ def parse(report, limit=10**7):
     return FairnessParser().parse(io.BytesIO(raw), limit=limit)
 
 
-TWO = document(
-    slice_of("f", 412, selection_rate=0.4, tpr=0.7),
-    slice_of("m", 500, selection_rate=0.5, tpr=0.7),
+TWO_SLICES = document(
+    make_slice("f", 412, selection_rate=0.4, tpr=0.7),
+    make_slice("m", 500, selection_rate=0.5, tpr=0.7),
     model="credit 8",
     dataset={"name": "validation", "digest": "sha256:00"},
     reference={"attribute": "sex", "value": "m"},
 )
 
 
-def test_ratio_and_difference_are_computed_here():
-    parsed = parse(TWO)
+def test_ratio_and_difference_are_computed():
+    parsed = parse(TWO_SLICES)
     assert parsed.outcome is EvidenceOutcome.PASS
     assert parsed.facts["attributes"] == {
         "sex": {
@@ -53,11 +53,11 @@ def test_ratio_and_difference_are_computed_here():
         }
     }  # fmt: skip
     assert parsed.facts["lowest_n"] == 412
-    assert parsed.summary == "2 slices by sex; the smallest has 412 cases."
+    assert parsed.summary == "2 slices by sex; the smallest has 412 samples."
 
 
-def test_a_rule_can_read_the_facts():
-    facts = parse(TWO).facts
+def test_gate_expression_can_read_facts():
+    facts = parse(TWO_SLICES).facts
     rule = compile_rule(
         "evidence.attributes.sex.metrics.selection_rate.ratio >= 0.8 && evidence.lowest_n >= 100"
     )
@@ -67,20 +67,22 @@ def test_a_rule_can_read_the_facts():
 @pytest.mark.parametrize(
     ("low", "high", "ratio"), [(0.56, 0.7, 0.8), (0.24, 0.3, 0.8), (0.7999999, 1.0, 0.799999)]
 )
-def test_a_ratio_is_exact_and_never_rounded_up(low, high, ratio):
-    parsed = parse(document(slice_of("f", selection_rate=low), slice_of("m", selection_rate=high)))
+def test_ratio_is_exact_and_never_rounded_up(low, high, ratio):
+    parsed = parse(
+        document(make_slice("f", selection_rate=low), make_slice("m", selection_rate=high))
+    )
     assert parsed.facts["attributes"]["sex"]["metrics"]["selection_rate"]["ratio"] == ratio
 
 
-def test_nobody_selected_has_no_ratio():
-    parsed = parse(document(slice_of("f", selection_rate=0), slice_of("m", selection_rate=0)))
+def test_ratio_is_absent_when_all_rates_are_zero():
+    parsed = parse(document(make_slice("f", selection_rate=0), make_slice("m", selection_rate=0)))
     assert "ratio" not in parsed.facts["attributes"]["sex"]["metrics"]["selection_rate"]
 
 
-@pytest.mark.parametrize("nothing", [b"NaN", b"null"])
-def test_what_a_tool_could_not_compute_is_left_out_and_named(nothing):
-    raw = json.dumps(document(slice_of("f", tpr=0.5), slice_of("m", tpr=0.25))).encode()
-    parsed = parse(raw.replace(b"0.25", nothing))
+@pytest.mark.parametrize("undefined", [b"NaN", b"null"])
+def test_undefined_metric_is_omitted_and_listed(undefined):
+    raw = json.dumps(document(make_slice("f", tpr=0.5), make_slice("m", tpr=0.25))).encode()
+    parsed = parse(raw.replace(b"0.25", undefined))
     assert parsed.facts["undefined"] == ["tpr of sex=m"]
     assert "tpr" not in parsed.facts["attributes"]["sex"]["metrics"]
     json.dumps(dict(parsed.facts), allow_nan=False)
@@ -88,52 +90,56 @@ def test_what_a_tool_could_not_compute_is_left_out_and_named(nothing):
 
 @pytest.mark.parametrize(
     "report",
-    [document(), document(slice_of(selection_rate=0.5)), document(slice_of("f"), slice_of("m"))],
+    [
+        document(),
+        document(make_slice(selection_rate=0.5)),
+        document(make_slice("f"), make_slice("m")),
+    ],
     ids=["no slice", "one slice", "no number"],
 )
-def test_a_report_with_nothing_to_compare_is_inconclusive(report):
+def test_report_with_nothing_to_compare_is_inconclusive(report):
     assert parse(report).outcome is EvidenceOutcome.INCONCLUSIVE
 
 
 @pytest.mark.parametrize(
-    ("report", "words"),
+    ("report", "message"),
     [
         ([], "JSON object with"),
         ({"slices": []}, "JSON object with"),
         ({"schema": "gatehouse.fairness/v2", "slices": []}, "gatehouse.fairness/v1"),
         ({"schema": "gatehouse.fairness/v1"}, "list named slices"),
-        (document(rows=[{"name": "Ada"}]), "no member 'rows'"),
-        (document("f"), "slices[0] is no object"),
-        (document(slice_of(selection_rate=0.5) | {"people": []}), "no member 'people'"),
-        (document(slice_of("", selection_rate=0.5)), "slices[0].value"),
-        (document(slice_of("x" * 101, selection_rate=0.5)), "at most 100 characters"),
-        (document(slice_of(n=-1, selection_rate=0.5)), "whole number, 0 or more"),
-        (document(slice_of(n=True, selection_rate=0.5)), "whole number, 0 or more"),
-        (document(slice_of(n=1.5, selection_rate=0.5)), "whole number, 0 or more"),
-        (document(slice_of(selection_rate=1.2)), "between 0 and 1"),
-        (document(slice_of(selection_rate=-0.1)), "between 0 and 1"),
-        (document(slice_of(selection_rate="0.5")), "no number"),
-        (document(slice_of(selection_rate=True)), "no number"),
-        (document(slice_of(tpr=0.5), slice_of(tpr=0.6)), "twice"),
-        (document(slice_of(**{"f1-score": 0.5})), "letters, digits and underscores"),
-        (document(dataset="d"), "dataset is no object"),
-        (document(*(slice_of(str(n)) for n in range(MAX_SLICES + 1))), "more than 500"),
+        (document(rows=[{"name": "Ada"}]), "unknown field 'rows'"),
+        (document("f"), "slices[0] must be an object"),
+        (document(make_slice(selection_rate=0.5) | {"people": []}), "unknown field 'people'"),
+        (document(make_slice("", selection_rate=0.5)), "slices[0].value"),
+        (document(make_slice("x" * 101, selection_rate=0.5)), "at most 100 characters"),
+        (document(make_slice(n=-1, selection_rate=0.5)), "non-negative integer"),
+        (document(make_slice(n=True, selection_rate=0.5)), "non-negative integer"),
+        (document(make_slice(n=1.5, selection_rate=0.5)), "non-negative integer"),
+        (document(make_slice(selection_rate=1.2)), "between 0 and 1"),
+        (document(make_slice(selection_rate=-0.1)), "between 0 and 1"),
+        (document(make_slice(selection_rate="0.5")), "must be a number"),
+        (document(make_slice(selection_rate=True)), "must be a number"),
+        (document(make_slice(tpr=0.5), make_slice(tpr=0.6)), "twice"),
+        (document(make_slice(**{"f1-score": 0.5})), "letters, digits and underscores"),
+        (document(dataset="d"), "dataset must be an object"),
+        (document(*(make_slice(str(n)) for n in range(MAX_SLICES + 1))), "more than 500"),
         (b"", "empty file"),
-        (b"{", "not JSON"),
-        (b"\xff", "not UTF-8"),
+        (b"{", "not valid JSON"),
+        (b"\xff", "not valid UTF-8"),
         (b'{"schema": "gatehouse.fairness/v1", "slices": [], "slices": []}', "twice"),
         (b'{"schema": "gatehouse.fairness/v1", "model": "\\u0000", "slices": []}', "NUL"),
         (b" " * (MAX_REPORT_BYTES + 1), "larger than 1 MiB"),
         (b"[" * 100_000, "nested too deeply"),
     ],
 )
-def test_anything_else_is_refused_with_the_reason(report, words):
-    with pytest.raises(EvidenceRejected) as refusal:
+def test_invalid_report_is_rejected(report, message):
+    with pytest.raises(EvidenceRejected) as error:
         parse(report)
-    assert words in str(refusal.value)
+    assert message in str(error.value)
 
 
-def test_infinity_is_refused():
-    raw = json.dumps(document(slice_of(cost=7.25))).encode().replace(b"7.25", b"Infinity")
+def test_infinity_is_rejected():
+    raw = json.dumps(document(make_slice(cost=7.25))).encode().replace(b"7.25", b"Infinity")
     with pytest.raises(EvidenceRejected, match="inf"):
         parse(raw)

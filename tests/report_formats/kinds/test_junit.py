@@ -1,4 +1,4 @@
-"""JUnit XML as its many writers write it, and as nobody should."""
+"""Parsing the JUnit XML dialects of different test runners."""
 
 import io
 
@@ -77,7 +77,7 @@ def counts(parsed):
     ],
     ids=["pytest", "surefire", "rerun", "gradle", "jest", "nested", "googletest", "suite-error"],
 )
-def test_every_dialect_is_counted_by_its_cases(document, outcome, expected, seconds):
+def test_tests_are_counted_in_every_dialect(document, outcome, expected, seconds):
     parsed = parse(document)
     assert parsed.outcome == outcome
     assert counts(parsed) == expected
@@ -97,12 +97,12 @@ def test_failures_are_listed_with_name_and_message():
     ]
 
 
-def test_the_summary_says_what_was_counted():
+def test_summary_lists_counts():
     assert parse(PYTEST).summary == "4 tests: 1 passed, 1 failed, 1 ended in an error, 1 skipped."
     assert parse("<testsuite><testcase name='a'/></testsuite>").summary == "1 test: 1 passed."
 
 
-def test_wrong_totals_are_not_believed():
+def test_declared_totals_are_ignored():
     parsed = parse(
         '<testsuites tests="900"><testsuite tests="x"><testcase name="a"/></testsuite></testsuites>'
     )
@@ -122,30 +122,30 @@ def test_wrong_totals_are_not_believed():
         '<testsuite errors="3"><testcase name="a"/></testsuite>',
     ],
 )
-def test_failures_that_are_declared_and_not_shown_are_no_pass(document):
+def test_declared_but_unlisted_failures_are_inconclusive(document):
     parsed = parse(document)
     assert parsed.outcome is EvidenceOutcome.INCONCLUSIVE
-    assert "it shows none" in parsed.summary
+    assert "but it lists none" in parsed.summary
 
 
 @pytest.mark.parametrize(
     ("document", "summary"),
     [
-        ("<testsuites/>", "The report holds no test."),
-        ('<testsuite tests="12" failures="0"/>', "The report holds no test."),
+        ("<testsuites/>", "The report contains no tests."),
+        ('<testsuite tests="12" failures="0"/>', "The report contains no tests."),
         (
             "<testsuite><testcase name='a'><skipped/></testcase></testsuite>",
-            "1 test: 1 skipped. None of them ran.",
+            "1 test: 1 skipped. No tests ran.",
         ),
     ],
 )
-def test_a_report_in_which_nothing_ran_is_inconclusive(document, summary):
+def test_report_without_executed_tests_is_inconclusive(document, summary):
     parsed = parse(document)
     assert parsed.outcome is EvidenceOutcome.INCONCLUSIVE
     assert parsed.summary == summary
 
 
-def test_a_case_has_one_outcome_and_the_worst_counts():
+def test_case_with_several_results_gets_the_worst():
     parsed = parse(
         "<testsuite><testcase name='a'><skipped/><error message='e'/><failure message='f'/>"
         "</testcase></testsuite>"
@@ -154,7 +154,7 @@ def test_a_case_has_one_outcome_and_the_worst_counts():
     assert parsed.facts["failures"] == [{"name": "a", "message": "e"}]
 
 
-def test_only_direct_children_say_what_a_case_is():
+def test_only_direct_children_set_case_result():
     parsed = parse(
         "<testsuite><testcase name='a'><system-out><failure/></system-out></testcase></testsuite>"
     )
@@ -182,12 +182,12 @@ def test_long_names_and_messages_are_clipped():
 
 
 @pytest.mark.parametrize("time", ["", "abc", "nan", "-1", "inf"])
-def test_a_time_that_is_none_is_left_out(time):
+def test_invalid_duration_is_ignored(time):
     parsed = parse(f"<testsuite time='{time}'><testcase name='a' time='0.25'/></testsuite>")
     assert parsed.facts["duration_seconds"] == 0.25
 
 
-def test_a_case_without_a_name_is_a_case():
+def test_case_without_name_is_counted():
     assert parse("<testsuite><testcase/></testsuite>").facts["passed"] == 1
 
 

@@ -1,4 +1,4 @@
-"""JUnit XML as nobody should write it: refused with a sentence, never a pass."""
+"""Malformed JUnit XML is rejected with a clear message and never passes."""
 
 import io
 import zlib
@@ -36,28 +36,28 @@ BOMB = (
 
 
 @pytest.mark.parametrize(
-    ("document", "words"),
+    ("document", "message"),
     [
         (b"", "is an empty file"),
-        (b"   ", "ends in the middle"),
+        (b"   ", "ends unexpectedly"),
         (b"no xml", "not well-formed XML"),
         (b"{}", "not well-formed XML"),
-        (PYTEST[:200].encode(), "ends in the middle"),
-        (PYTEST[:-20].encode(), "ends in the middle"),
+        (PYTEST[:200].encode(), "ends unexpectedly"),
+        (PYTEST[:-20].encode(), "ends unexpectedly"),
         (PYTEST.encode() + b"<again/>", "not well-formed XML: junk after document element"),
         (b"<testsuite><testcase></testsuite>", "mismatched tag (line 1, column 24)"),
         (b"<testsuite>\0</testsuite>", "a NUL"),
         (b"<testsuite>&#0;</testsuite>", "not well-formed XML"),
         (b"<testsuite><testcase name='a\x01'/></testsuite>", "a control character"),
         (b"<testsuite><testcase name='f\xfcr'/></testsuite>", "not in the declared encoding"),
-        (b"<?xml version='1.0' encoding='klingon'?><testsuite/>", "that encoding is not known"),
-        (b"<?xml version='1.0' encoding='utf-16'?><testsuite/>", "encoding its XML declaration"),
-        (b"<?xml version='1.0' encoding='shift-jis'?><testsuite/>", "that encoding is not known"),
+        (b"<?xml version='1.0' encoding='klingon'?><testsuite/>", "XML declaration is unknown"),
+        (b"<?xml version='1.0' encoding='utf-16'?><testsuite/>", "does not match its content"),
+        (b"<?xml version='1.0' encoding='shift-jis'?><testsuite/>", "XML declaration is unknown"),
         (b"<testsuite>&unknown;</testsuite>", "undefined entity"),
-        (BOMB.encode(), "declares a document type"),
+        (BOMB.encode(), "declares a DOCTYPE"),
         (
             b'<!DOCTYPE t SYSTEM "file:///etc/passwd"><testsuite/>',
-            "declares a document type",
+            "declares a DOCTYPE",
         ),
         (b"<html><body/></html>", "root element is <html>"),
         (b"<testcase name='a'/>", "root element is <testcase>"),
@@ -66,21 +66,21 @@ BOMB = (
         (zlib.compress(PYTEST.encode()), "not well-formed XML"),
     ],
 )
-def test_what_is_no_report_is_refused_with_a_sentence(document, words):
-    with pytest.raises(EvidenceRejected) as refused:
+def test_malformed_report_is_rejected(document, message):
+    with pytest.raises(EvidenceRejected) as error:
         parse(document)
-    assert words in refused.value.message
-    assert refused.value.message.endswith(".")
-    assert refused.value.fields == {"file": [refused.value.message]}
+    assert message in error.value.message
+    assert error.value.message.endswith(".")
+    assert error.value.fields == {"file": [error.value.message]}
 
 
-class Endless(io.RawIOBase):
-    """Counts how much was read of a report without an end."""
+class EndlessStream(io.RawIOBase):
+    """An endless report that counts the bytes read from it."""
 
     read_bytes = 0
 
-    def seek(self, place):
-        assert place == 0
+    def seek(self, offset):
+        assert offset == 0
         self.read_bytes = 0
 
     def read(self, size=-1):
@@ -91,25 +91,25 @@ class Endless(io.RawIOBase):
         return b" " * size
 
 
-def test_a_report_is_read_in_blocks_and_no_further_than_the_limit():
-    stream = Endless()
+def test_report_is_read_in_blocks_up_to_size_limit():
+    stream = EndlessStream()
     with pytest.raises(EvidenceRejected, match="larger than 3 MiB"):
         JUnitParser().parse(stream, limit=3 * 1024 * 1024)
     assert stream.read_bytes <= 4 * 1024 * 1024
 
 
-@pytest.mark.parametrize(("limit", "words"), [(100, "100 bytes"), (2048, "2 KiB")])
-def test_the_limit_is_told(limit, words):
-    with pytest.raises(EvidenceRejected, match=words):
+@pytest.mark.parametrize(("limit", "message"), [(100, "100 bytes"), (2048, "2 KiB")])
+def test_error_states_size_limit(limit, message):
+    with pytest.raises(EvidenceRejected, match=message):
         parse(PYTEST * 10, limit=limit)
 
 
-def test_a_report_of_exactly_the_limit_is_read():
+def test_report_of_exactly_size_limit_is_parsed():
     assert parse(PYTEST, limit=len(PYTEST.encode())).facts["tests"] == 4
 
 
 @given(st.binary(max_size=200))
-def test_no_bytes_break_the_parser(raw):
+def test_arbitrary_bytes_do_not_crash_parser(raw):
     try:
         parsed = parse(raw)
     except EvidenceRejected:
@@ -118,10 +118,10 @@ def test_no_bytes_break_the_parser(raw):
 
 
 @given(st.integers(0, len(PYTEST)), st.binary(min_size=1, max_size=6))
-def test_no_damage_makes_a_pass_of_a_failure(where, damage):
+def test_corruption_never_turns_failure_into_pass(position, damage):
     raw = PYTEST.encode()
     try:
-        parsed = parse(raw[:where] + damage + raw[where:])
+        parsed = parse(raw[:position] + damage + raw[position:])
     except EvidenceRejected:
         return
     assert parsed.outcome is not EvidenceOutcome.PASS

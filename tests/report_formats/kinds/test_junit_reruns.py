@@ -1,4 +1,4 @@
-"""What is left of earlier reports when a later one has come: the tests by themselves."""
+"""A later test report supersedes the matching tests of earlier reports."""
 
 from report_formats.readers.junit.reruns import (
     MAX_RENAMED_TESTS,
@@ -11,23 +11,23 @@ from report_formats.readers.junit.summary import CaseResult, Verdict
 OK, BAD = Verdict.PASSED, Verdict.FAILED
 
 
-def ran(*, suite="", began=0, ended=0, **tests):
+def make_run(*, suite="", started=0, ended=0, **tests):
     return RunRecord(
-        started_at=began,
+        started_at=started,
         ended_at=ended,
         suite=compute_test_id(suite) if suite else 0,
         tests=[CaseResult(compute_test_id(name), verdict) for name, verdict in tests.items()],
     )
 
 
-def left(earlier, later):
+def remaining_tests(earlier, later):
     names = {compute_test_id(name): name for name in "abcdefghij"}
     return [
-        [names[test.id] for test in each.tests] for each in remove_superseded_tests(earlier, later)
+        [names[test.id] for test in run.tests] for run in remove_superseded_tests(earlier, later)
     ]
 
 
-def test_what_was_stored_is_what_ran():
+def test_run_record_round_trips():
     runs = RunRecord(
         1.5,
         2.5,
@@ -39,24 +39,26 @@ def test_what_was_stored_is_what_ran():
     assert RunRecord.deserialize(b"") == RunRecord()
 
 
-def test_of_two_legs_that_both_failed_a_re_run_mends_one():
-    legs = [ran(began=1, ended=9, a=BAD, b=OK), ran(began=2, ended=9, a=BAD, b=OK)]
-    assert left(legs, ran(began=10, ended=20, a=OK, b=OK)) == [[], ["a", "b"]]
+def test_rerun_supersedes_one_of_two_failed_jobs():
+    jobs = [make_run(started=1, ended=9, a=BAD, b=OK), make_run(started=2, ended=9, a=BAD, b=OK)]
+    assert remaining_tests(jobs, make_run(started=10, ended=20, a=OK, b=OK)) == [[], ["a", "b"]]
 
 
-def test_the_leg_that_failed_is_the_one_that_ran_again():
-    legs = [ran(began=1, ended=9, a=OK, b=OK), ran(began=2, ended=9, a=BAD, b=OK)]
-    assert left(legs, ran(began=10, ended=20, a=OK, b=OK)) == [["a", "b"], []]
+def test_rerun_supersedes_the_failed_job():
+    jobs = [make_run(started=1, ended=9, a=OK, b=OK), make_run(started=2, ended=9, a=BAD, b=OK)]
+    assert remaining_tests(jobs, make_run(started=10, ended=20, a=OK, b=OK)) == [["a", "b"], []]
 
 
-def test_the_same_report_sent_twice_is_one():
-    report = ran(began=1, ended=9, a=BAD)
-    assert left([report], report) == [[]]
+def test_duplicate_report_supersedes_itself():
+    report = make_run(started=1, ended=9, a=BAD)
+    assert remaining_tests([report], report) == [[]]
 
 
-def test_a_handful_of_tests_of_one_suite_may_all_have_got_other_names():
-    assert left([ran(suite="unit", a=BAD)], ran(suite="unit", b=OK)) == [[]]
-    assert left([ran(suite="unit", a=BAD)], ran(suite="other", b=OK)) == [["a"]]
-    assert left([ran(a=BAD)], ran(b=OK)) == [["a"]]
-    many = ran(suite="unit", **dict.fromkeys("abcdefghij"[: MAX_RENAMED_TESTS + 1], BAD))
-    assert left([many], ran(suite="unit", j=OK)) == [list("abcdef")]
+def test_small_suite_is_superseded_even_if_all_tests_were_renamed():
+    assert remaining_tests([make_run(suite="unit", a=BAD)], make_run(suite="unit", b=OK)) == [[]]
+    assert remaining_tests([make_run(suite="unit", a=BAD)], make_run(suite="other", b=OK)) == [
+        ["a"]
+    ]
+    assert remaining_tests([make_run(a=BAD)], make_run(b=OK)) == [["a"]]
+    many = make_run(suite="unit", **dict.fromkeys("abcdefghij"[: MAX_RENAMED_TESTS + 1], BAD))
+    assert remaining_tests([many], make_run(suite="unit", j=OK)) == [list("abcdef")]

@@ -1,4 +1,4 @@
-"""Every reader and every odd file: a sentence or facts that can be kept, never an unhandled error."""
+"""Every parser handles any file with a clear error or storable facts, never an unhandled exception."""
 
 import io
 import json
@@ -23,14 +23,19 @@ from tests.report_formats.test_detection import REPORTS as SMALL
 LIMIT = 4 * 1024 * 1024
 KINDS = {kind.kind: kind for kind in get_uploadable_kinds()}
 STORED = [
-    json.loads(each.read_text("utf-8"))
-    for each in (Path(__file__).parent / "reports").glob("*.json")
+    json.loads(item.read_text("utf-8"))
+    for item in (Path(__file__).parent / "reports").glob("*.json")
 ]
-_FOUND = {"ruleId": "a", "level": "error", "kind": "fail", "properties": {"security-severity": "9"}}
+_RESULT = {
+    "ruleId": "a",
+    "level": "error",
+    "kind": "fail",
+    "properties": {"security-severity": "9"},
+}
 _DRIVER = {"name": "s", "rules": [{"id": "a", "properties": {"security-severity": "9"}}]}
 SAMPLES = [
-    *STORED, {"version": "2.1.0", "runs": [{"tool": {"driver": _DRIVER}, "results": [_FOUND]}]},
-    *SMALL.values(), *(each[1] for each in OTHERS.values()), *RUNNERS.values(), *BOMS.values(),
+    *STORED, {"version": "2.1.0", "runs": [{"tool": {"driver": _DRIVER}, "results": [_RESULT]}]},
+    *SMALL.values(), *(item[1] for item in OTHERS.values()), *RUNNERS.values(), *BOMS.values(),
     *ONE_CRITICAL.values(), TRIVY, CSAF, CYCLONEDX, openvex(), KeySigner().sign(statement("a" * 64)),
     {"format_version": "1.0", "resource_changes": [{"address": "a", "change": {"actions": ["delete"]}}]},
     "TN:\nSF:a.c\nDA:1,1\nDA:2,0\nBRDA:1,0,0,1\nend_of_record\n",
@@ -38,7 +43,7 @@ SAMPLES = [
     """<coverage line-rate="1"><packages><package><classes><class filename="a"><lines>
         <line number="1" hits="1"/></lines></class></classes></package></packages></coverage>""",
 ]  # fmt: skip
-ODD = (
+UNEXPECTED_VALUES = (
     None,
     [],
     {},
@@ -55,7 +60,7 @@ ODD = (
     "\0",
     "é" * 300,
 )
-NOTHING = {
+NON_REPORTS = {
     "empty": b"",
     "white space": b" \n\t ",
     "a zero": b"0",
@@ -82,25 +87,25 @@ def as_bytes(sample):
     return sample.encode() if isinstance(sample, str) else json.dumps(sample).encode()
 
 
-def read(kind, raw):
-    """Return what the kind says; None where it refused with a sentence."""
+def try_parse(kind, raw):
+    """Return the parsed report, or None if the parser rejected it with a valid message."""
     try:
         read_attestations(io.BytesIO(raw))
         parsed = kind.parse(io.BytesIO(raw), limit=LIMIT)
-    except EvidenceRejected as refusal:
-        said = refusal.message.rstrip()
+    except EvidenceRejected as error:
+        message = error.message.rstrip()
     else:
-        _can_be_kept(kind, parsed)
+        _assert_storable(kind, parsed)
         return parsed
-    assert said.endswith((".", "?"))
-    assert len(said) < 1000
+    assert message.endswith((".", "?"))
+    assert len(message) < 1000
     return None
 
 
-def _can_be_kept(kind, parsed):
-    kept = json.dumps(parsed.facts, allow_nan=False)
-    assert "\\u0000" not in kept
-    kept.encode()
+def _assert_storable(kind, parsed):
+    stored = json.dumps(parsed.facts, allow_nan=False)
+    assert "\\u0000" not in stored
+    stored.encode()
     assert parsed.summary
     assert len(parsed.summary) <= 600
     assert not kind.facts or parsed.facts.keys() <= {*kind.facts, "form", "made_at"}
@@ -109,49 +114,49 @@ def _can_be_kept(kind, parsed):
 
 
 @pytest.mark.parametrize("kind", KINDS.values(), ids=KINDS)
-@pytest.mark.parametrize("raw", NOTHING.values(), ids=NOTHING)
-def test_what_is_no_report_never_passes(kind, raw):
-    parsed = read(kind, raw)
+@pytest.mark.parametrize("raw", NON_REPORTS.values(), ids=NON_REPORTS)
+def test_non_report_never_passes(kind, raw):
+    parsed = try_parse(kind, raw)
     assert parsed is None or parsed.outcome is not EvidenceOutcome.PASS
 
 
 @pytest.mark.parametrize("kind", KINDS.values(), ids=KINDS)
-def test_a_report_of_another_tool_or_cut_off_is_no_error_of_ours(kind):
-    chance = random.Random(16)
+def test_foreign_or_truncated_report_does_not_crash_parser(kind):
+    rng = random.Random(16)
     for sample in SAMPLES:
         raw = as_bytes(sample)
-        read(kind, raw)
+        try_parse(kind, raw)
         for _ in range(3):
-            read(kind, raw[: chance.randrange(len(raw))])
+            try_parse(kind, raw[: rng.randrange(len(raw))])
 
 
 @pytest.mark.parametrize("kind", KINDS.values(), ids=KINDS)
-def test_values_of_other_types_are_no_error_of_ours(kind):
-    chance = random.Random(17)
+def test_values_of_wrong_type_do_not_crash_parser(kind):
+    rng = random.Random(17)
     for sample in SAMPLES:
         if isinstance(sample, dict | list):
             for _ in range(20):
                 changed = json.loads(json.dumps(sample))
-                _change(changed, chance)
-                read(kind, as_bytes(changed))
+                _mutate(changed, rng)
+                try_parse(kind, as_bytes(changed))
 
 
-def _change(value, chance):
-    """Put something odd in some place of the document."""
+def _mutate(value, rng):
+    """Replace a random value in the document with an unexpected one."""
     while True:
-        places = list(value) if isinstance(value, dict) else range(len(value))
-        if not places:
+        keys = list(value) if isinstance(value, dict) else range(len(value))
+        if not keys:
             return
-        place = chance.choice(list(places))
-        inner = value[place]
-        if isinstance(inner, dict | list) and inner and chance.random() < 0.8:
+        key = rng.choice(list(keys))
+        inner = value[key]
+        if isinstance(inner, dict | list) and inner and rng.random() < 0.8:
             value = inner
             continue
-        value[place] = chance.choice(ODD)
+        value[key] = rng.choice(UNEXPECTED_VALUES)
         return
 
 
-def test_the_facts_of_every_kind_are_on_the_page_of_the_manual():
+def test_every_fact_is_documented():
     page = (Path(__file__).parents[3] / "docs/reference/evidence-formats.md").read_text("utf-8")
     for kind in KINDS.values():
         assert f"\n## `{kind.kind}`" in page, kind.kind

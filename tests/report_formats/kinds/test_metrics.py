@@ -1,4 +1,4 @@
-"""Metrics: a plain JSON object whose names a rule can say."""
+"""Metrics reports are plain JSON objects whose names can be used in gate expressions."""
 
 import io
 import json
@@ -22,7 +22,7 @@ def parse(document, limit=LIMIT):
     return MetricsParser().parse(io.BytesIO(raw), limit=limit)
 
 
-def test_the_facts_are_the_object():
+def test_facts_equal_the_uploaded_object():
     document = {
         "schema": "gatehouse.metrics/v1",
         "coverage": 91.5,
@@ -43,62 +43,65 @@ def test_the_facts_are_the_object():
 def test_metrics_without_a_value_are_inconclusive(document):
     parsed = parse(document)
     assert parsed.outcome is EvidenceOutcome.INCONCLUSIVE
-    assert parsed.summary == "The metrics hold no value."
+    assert parsed.summary == "The metrics report contains no values."
 
 
-def test_one_value_is_one_value():
+def test_summary_uses_singular_for_one_value():
     assert parse({"coverage": 1}).summary == "1 value: coverage."
 
 
 @pytest.mark.parametrize(
-    ("raw", "words"),
+    ("raw", "message"),
     [
         (b"", "is an empty file"),
-        (b"[]", "one JSON object"),
-        (b'"text"', "one JSON object"),
-        (b"17", "one JSON object"),
-        (b"null", "one JSON object"),
-        (b"{", "not JSON"),
-        (b'{"a": 1,}', "not JSON"),
+        (b"[]", "must be a JSON object"),
+        (b'"text"', "must be a JSON object"),
+        (b"17", "must be a JSON object"),
+        (b"null", "must be a JSON object"),
+        (b"{", "not valid JSON"),
+        (b'{"a": 1,}', "not valid JSON"),
         (b'{"a": 1} {"b": 2}', "Extra data (line 1, column 10)"),
         (b'{"a": NaN}', "the value NaN"),
         (b'{"a": Infinity}', "the value Infinity"),
         (b'{"a": -Infinity}', "the value -Infinity"),
         (b'{"a": 1e999}', "which is too large"),
-        (b'{"a": 9007199254740992}', "beyond"),
-        (b'{"a": ' + b"9" * 5000 + b"}", "beyond"),
-        (b'{"a": 1, "a": 2}', 'the name "a" twice'),
-        (b'{"x": {"a": 1, "a": 1}}', 'the name "a" twice'),
+        (b'{"a": 9007199254740992}', "outside the range"),
+        (b'{"a": ' + b"9" * 5000 + b"}", "outside the range"),
+        (b'{"a": 1, "a": 2}', 'the key "a" twice'),
+        (b'{"x": {"a": 1, "a": 1}}', 'the key "a" twice'),
         (b'{"a": "\\u0000"}', "a NUL character"),
-        (b'{"a": "\\ud800"}', "half a character"),
-        (b'{"a": "\x00"}', "not JSON"),
-        (b'{"a": "\xff"}', "not UTF-8 text (byte 7)"),
-        ('{"a": "x"}'.encode("utf-16")[:-3], "not UTF-16 text"),
+        (b'{"a": "\\ud800"}', "unpaired Unicode surrogate"),
+        (b'{"a": "\x00"}', "not valid JSON"),
+        (b'{"a": "\xff"}', "not valid UTF-8 text (byte 7)"),
+        ('{"a": "x"}'.encode("utf-16")[:-3], "not valid UTF-16 text"),
         (b'{"a": null}', "a is null"),
         (b'{"a": {"b": null}}', "a.b is null"),
         (b'{"a": [1]}', "a is a list"),
-        (b'{"f1-score": 1, "f1_score": 2}', "that name is taken"),
-        (b'{"val.loss": 1}', "val_loss would do"),
-        (b'{"": 1}', "cannot be used in a rule"),
-        (b'{"1st": 1}', "cannot be used in a rule"),
-        ('{"größe": 1}'.encode(), "gr_e would do"),
-        (b'{"in": 1}', "may not be named in"),
-        (b'{"a": {"true": 1}}', "may not be named true"),
+        (b'{"f1-score": 1, "f1_score": 2}', "which another metric already uses"),
+        (b'{"val.loss": 1}', "for example, val_loss"),
+        (b'{"": 1}', "cannot be used in a gate expression"),
+        (b'{"1st": 1}', "cannot be used in a gate expression"),
+        ('{"größe": 1}'.encode(), "for example, gr_e"),
+        (b'{"in": 1}', "cannot be named in"),
+        (b'{"a": {"true": 1}}', "cannot be named true"),
         (b'{"' + b"a" * 65 + b'": 1}', "at most 64"),
         (b'{"a": "' + b"x" * 1001 + b'"}', "longer than 1000"),
-        (b'{"schema": "gatehouse.metrics/v2"}', "not gatehouse.metrics/v1"),
-        (b'{"schema": 1}', "not gatehouse.metrics/v1"),
-        (b'{"a":' * 6 + b"1" + b"}" * 6, "a.a.a.a.a is nested deeper than the 5 levels"),
+        (b'{"schema": "gatehouse.metrics/v2"}', "schema must be gatehouse.metrics/v1"),
+        (b'{"schema": 1}', "schema must be gatehouse.metrics/v1"),
+        (
+            b'{"a":' * 6 + b"1" + b"}" * 6,
+            "a.a.a.a.a is nested too deeply. Metrics can have at most 5 levels",
+        ),
         (b"[" * 200000, "nested too deeply"),
         (b'{"a":' * 200000, "nested too deeply"),
     ],
 )
-def test_what_is_no_metrics_is_refused_with_a_sentence(raw, words):
-    with pytest.raises(EvidenceRejected) as refused:
+def test_invalid_metrics_are_rejected(raw, message):
+    with pytest.raises(EvidenceRejected) as error:
         parse(raw, limit=10**7)
-    assert words in refused.value.message
-    assert refused.value.message.endswith(".")
-    assert len(refused.value.message) < 400
+    assert message in error.value.message
+    assert error.value.message.endswith(".")
+    assert len(error.value.message) < 400
 
 
 COVERAGE = [
@@ -110,16 +113,16 @@ COVERAGE = [
 
 
 @pytest.mark.parametrize("raw", COVERAGE)
-def test_whoever_sends_a_coverage_report_is_told_what_to_send(raw):
-    with pytest.raises(EvidenceRejected, match="send it as evidence of kind coverage"):
+def test_coverage_report_error_suggests_correct_kind(raw):
+    with pytest.raises(EvidenceRejected, match="Upload it as kind coverage"):
         parse(raw)
 
 
-def test_a_byte_order_mark_is_no_harm():
+def test_byte_order_mark_is_ignored():
     assert parse(b'\xef\xbb\xbf{"a": 1}').facts == {"a": 1}
 
 
-def test_a_report_in_utf_16_is_read():
+def test_utf_16_report_is_parsed():
     assert parse('{"a": 1}'.encode("utf-16")).facts == {"a": 1}
 
 
@@ -132,17 +135,17 @@ def test_a_report_in_utf_16_is_read():
         ("p95%", "p95"),
     ],
 )
-def test_a_name_that_a_rule_cannot_say_becomes_one_that_it_can(written, name):
+def test_metric_names_are_normalized_for_expressions(written, name):
     assert parse({written: 0.85}).facts == {name: 0.85}
     assert parse({"test": {written: 0.85}}).facts == {"test": {name: 0.85}}
 
 
-def test_five_levels_are_enough():
+def test_five_nesting_levels_are_allowed():
     assert parse({"a": {"b": {"c": {"d": {"e": 1}}}}}).outcome is EvidenceOutcome.PASS
 
 
-def test_metrics_are_no_dump():
-    with pytest.raises(EvidenceRejected, match="more than 1000 values"):
+def test_value_count_and_size_are_limited():
+    with pytest.raises(EvidenceRejected, match="more than 1000 metric values"):
         parse({f"m{n}": n for n in range(1001)})
     with pytest.raises(EvidenceRejected, match="larger than 1 MiB"):
         parse(b" " * (MAX_REPORT_BYTES + 1))
@@ -161,7 +164,7 @@ names = st.text(st.characters(max_codepoint=127), min_size=1, max_size=8)
 @given(
     st.dictionaries(names, st.integers(-(10**6), 10**6) | st.floats(allow_nan=False), max_size=5)
 )
-def test_every_name_that_is_accepted_can_be_said_in_a_rule(document):
+def test_every_accepted_name_works_in_gate_expression(document):
     try:
         facts = parse(document).facts
     except EvidenceRejected:
@@ -169,11 +172,13 @@ def test_every_name_that_is_accepted_can_be_said_in_a_rule(document):
     for name, value in facts.items():
         rule = f"evidence.{name} == evidence.{name}"
         assert compile_rule(rule).evaluate({"evidence": facts}) is True
-        assert [one.find({"evidence": facts}) for one in find_references(rule)] == [value]
+        assert [reference.find({"evidence": facts}) for reference in find_references(rule)] == [
+            value
+        ]
 
 
 @given(st.binary(max_size=60) | st.text(max_size=60).map(str.encode))
-def test_no_bytes_break_the_parser(raw):
+def test_arbitrary_bytes_do_not_crash_parser(raw):
     try:
         facts = parse(raw).facts
     except EvidenceRejected:

@@ -1,4 +1,4 @@
-"""A tool's own verdict counts, and a fact that a format does not give is absent."""
+"""A tool's own verdict affects the outcome, and facts that a format lacks are absent."""
 
 import io
 import json
@@ -11,7 +11,7 @@ from report_formats.errors import EvidenceRejected
 LIMIT = 2**20
 
 
-def read(report, *more):
+def parse(report, *more):
     text = report if isinstance(report, str) else "\n".join(map(json.dumps, (report, *more)))
     stream = io.BytesIO(text.encode())
     return detect_report_kind(stream, limit=LIMIT).parse(stream, limit=LIMIT)
@@ -33,8 +33,8 @@ def sarif(**invocation):
 
 
 def cyclonedx(*ratings):
-    flaw = {"id": "CVE-1", "ratings": ratings, "affects": [{"ref": "x"}]}
-    return {"bomFormat": "CycloneDX", "vulnerabilities": [flaw]}
+    vulnerability = {"id": "CVE-1", "ratings": ratings, "affects": [{"ref": "x"}]}
+    return {"bomFormat": "CycloneDX", "vulnerabilities": [vulnerability]}
 
 
 def snyk(*severities, **more):
@@ -87,7 +87,7 @@ WORSE_THAN_COUNTS = {
 
 @pytest.mark.parametrize("tool", WORSE_THAN_COUNTS)
 def test_verdict_worse_than_counts_is_an_error(tool):
-    assert read(WORSE_THAN_COUNTS[tool]).outcome == "error"
+    assert parse(WORSE_THAN_COUNTS[tool]).outcome == "error"
 
 
 @pytest.mark.parametrize(
@@ -95,40 +95,40 @@ def test_verdict_worse_than_counts_is_an_error(tool):
     [jest(success=True), pytest_json(), sarif(toolExecutionNotifications=[{"level": "note"}])],
 )
 def test_clean_run_passes(report):
-    assert read(report).outcome == "pass"
+    assert parse(report).outcome == "pass"
 
 
 def test_aborted_run_stays_an_error_among_other_files():
     kind = detect_report_kind(io.BytesIO(b"<testsuite/>"), limit=LIMIT)
-    [merged] = kind.together([read(jest(success=False)), read(jest())])
+    [merged] = kind.together([parse(jest(success=False)), parse(jest())])
     assert merged.outcome == "error"
 
 
 def test_failed_file_counts_as_an_error_until_it_runs_again():
     kind = detect_report_kind(io.BytesIO(b"<testsuite/>"), limit=LIMIT)
-    failed = read(jest("failed", success=False))
+    failed = parse(jest("failed", success=False))
     assert failed.facts["errors"] == 1
-    assert list(kind.what_stays([failed], read(jest()))) == [None]
+    assert list(kind.what_stays([failed], parse(jest()))) == [None]
 
 
 def test_cases_in_different_files_are_not_retries():
     cases = '<testcase name="a" file="x.py"><failure/></testcase><testcase name="a" file="y.py"/>'
-    facts = read(f"<testsuite>{cases}</testsuite>").facts
+    facts = parse(f"<testsuite>{cases}</testsuite>").facts
     assert (facts["tests"], facts["failed"], facts["flaky"]) == (2, 1, 0)
 
 
 def test_case_that_fails_only_by_its_status_attribute():
-    assert read('<testsuite><testcase name="a" status="failed"/></testsuite>').facts["failed"] == 1
+    assert parse('<testsuite><testcase name="a" status="failed"/></testsuite>').facts["failed"] == 1
 
 
 def test_pytest_rerun_is_flaky_only_if_its_last_attempt_passed():
-    facts = read(pytest_json(outcome="rerun")).facts
+    facts = parse(pytest_json(outcome="rerun")).facts
     assert (facts["passed"], facts["flaky"]) == (1, 1)
-    assert read(pytest_json(outcome="rerun", call="failed")).outcome == "fail"
+    assert parse(pytest_json(outcome="rerun", call="failed")).outcome == "fail"
 
 
 def test_snyk_container_includes_applications():
-    facts = read(snyk("low", applications=[snyk("critical")])).facts
+    facts = parse(snyk("low", applications=[snyk("critical")])).facts
     assert (facts["critical"], facts["low"]) == (1, 1)
 
 
@@ -140,19 +140,19 @@ def test_osv_reads_fixed_versions(event, fixable):
         "vulnerabilities": [{"id": "A", "affected": affected}],
         "groups": [{"ids": ["A"], "max_severity": "9.1"}],
     }
-    assert read({"results": [{"packages": [package]}]}).facts["fixable"]["critical"] == fixable
+    assert parse({"results": [{"packages": [package]}]}).facts["fixable"]["critical"] == fixable
 
 
 @pytest.mark.parametrize("order", [1, -1])
 def test_cyclonedx_worst_rating_counts(order):
     ratings = [{"severity": "medium"}, {"score": 9.8}][::order]
-    assert read(cyclonedx(*ratings)).facts["critical"] == 1
+    assert parse(cyclonedx(*ratings)).facts["critical"] == 1
 
 
-def test_fixable_is_absent_where_the_format_does_not_say_also_in_a_sum():
-    unknown = read(cyclonedx({"severity": "critical"}))
+def test_fixable_is_absent_when_any_report_has_no_fix_data():
+    unknown = parse(cyclonedx({"severity": "critical"}))
     kind = detect_report_kind(io.BytesIO(json.dumps(snyk()).encode()), limit=LIMIT)
-    for parsed in (unknown, *kind.together([unknown, read(snyk("critical"))])):
+    for parsed in (unknown, *kind.together([unknown, parse(snyk("critical"))])):
         assert "critical" not in parsed.facts["fixable"]
         assert parsed.facts["fixable"]["high"] == 0
 
@@ -175,24 +175,24 @@ def test_fixable_is_absent_where_the_format_does_not_say_also_in_a_sum():
     ],
     ids=["tap", "k6", "jmeter", "hadolint", "old-grype", "pip-audit"],
 )
-def test_fact_that_the_format_does_not_give_is_absent(report, absent):
-    assert not absent & read(report).facts.keys()
+def test_facts_that_format_lacks_are_absent(report, absent):
+    assert not absent & parse(report).facts.keys()
 
 
 def test_yarn_audit_may_start_with_a_warning():
     summary = {"type": "auditSummary", "data": {"totalDependencies": 3}}
-    assert read({"type": "warning", "data": "No license field"}, summary).outcome == "pass"
+    assert parse({"type": "warning", "data": "No license field"}, summary).outcome == "pass"
 
 
 @pytest.mark.parametrize("lines", [1, 2])
 def test_yarn_4_audit(lines):
     advisories = [{"value": "x", "children": {"ID": n, "Severity": "high"}} for n in range(lines)]
-    assert read(*advisories).facts["high"] == lines
+    assert parse(*advisories).facts["high"] == lines
 
 
 @pytest.mark.parametrize(("request_succeeded", "requests"), [("true", 2), ("false", 1)])
 def test_jmeter_transaction_counts_unless_its_requests_have_rows(request_succeeded, requests):
-    facts = read(
+    facts = parse(
         "timeStamp,elapsed,label,responseMessage,success\n"
         f"1790000000000,5,cart,,{request_succeeded}\n"
         '1790000000000,5,buy,"Number of samples in transaction : 1, number of failing samples : 1",false\n'
@@ -203,4 +203,4 @@ def test_jmeter_transaction_counts_unless_its_requests_have_rows(request_succeed
 @pytest.mark.parametrize("written", ["2.300", "2,300"])
 def test_locust_percentile_with_grouped_digits_is_rejected(written):
     with pytest.raises(EvidenceRejected, match="column 95%"):
-        read(f"Name;Request Count;Failure Count;95%\nAggregated;5;0;{written}\n")
+        parse(f"Name;Request Count;Failure Count;95%\nAggregated;5;0;{written}\n")

@@ -1,4 +1,4 @@
-"""Load, configuration, APIs, models, quality gates: one set of facts per question."""
+"""Load test, configuration, API, model and quality reports give the same facts for every tool."""
 
 import io
 import json
@@ -14,7 +14,7 @@ PASS, FAIL, ERROR, INCONCLUSIVE = (
     EvidenceOutcome(word) for word in ("pass", "fail", "error", "inconclusive")
 )
 _TIMES = {"avg": 10, "med": 9, "p(90)": 20, "p(95)": 30, "max": 40}
-_OF_K6 = {"http_req_duration": _TIMES, "http_reqs": {"count": 200, "rate": 20}}
+_K6_METRICS = {"http_req_duration": _TIMES, "http_reqs": {"count": 200, "rate": 20}}
 _GATLING = {
     "name": "All Requests",
     "numberOfRequests": {"total": 200, "ok": 199, "ko": 1},
@@ -22,14 +22,14 @@ _GATLING = {
 }
 _CHECKOV = {"check_id": "CKV_1", "check_name": "No root", "resource": "Pod.api", "file_path": "/a"}
 
-# Kind, report, outcome, and some of its facts.
+# Each case has a kind, a report, the expected outcome and a subset of the expected facts.
 REPORTS = {
     "k6, exported": (
         "load",
         {
             "root_group": {},
             "metrics": {
-                **_OF_K6,
+                **_K6_METRICS,
                 "http_req_failed": {"passes": 1, "fails": 199, "value": 0.005},
                 "checks": {"passes": 3, "fails": 1, "value": 0.75, "thresholds": {"rate>0.7": False}},
             },
@@ -43,7 +43,7 @@ REPORTS = {
         {
             "root_group": {},
             "metrics": {
-                **{name: {"values": values} for name, values in _OF_K6.items()},
+                **{name: {"values": values} for name, values in _K6_METRICS.items()},
                 "http_req_failed": {
                     "values": {"passes": 1},
                     "thresholds": {"rate<0.001": {"ok": False}},
@@ -281,35 +281,39 @@ REPORTS = {
 }  # fmt: skip
 
 
-def raw(report):
+def as_stream(report):
     return io.BytesIO((report if isinstance(report, str) else json.dumps(report)).encode())
 
 
-@pytest.mark.parametrize(("kind", "report", "outcome", "some"), REPORTS.values(), ids=REPORTS)
-def test_a_report_is_known_for_what_it_is_and_read(kind, report, outcome, some):
-    look = preview_report(raw(report), limit=10**6)
-    assert [each.kind for each in get_uploadable_kinds() if each.looks_like(look)] == [kind]
-    parsed = get_uploadable_kind(kind).parse(raw(report), limit=10**6)
+@pytest.mark.parametrize(
+    ("kind", "report", "outcome", "expected_facts"), REPORTS.values(), ids=REPORTS
+)
+def test_report_kind_is_detected_and_parsed(kind, report, outcome, expected_facts):
+    preview = preview_report(as_stream(report), limit=10**6)
+    assert [parser.kind for parser in get_uploadable_kinds() if parser.looks_like(preview)] == [
+        kind
+    ]
+    parsed = get_uploadable_kind(kind).parse(as_stream(report), limit=10**6)
     assert parsed.outcome is outcome
-    assert {name: parsed.facts[name] for name in some} == some
+    assert {name: parsed.facts[name] for name in expected_facts} == expected_facts
     list(get_uploadable_kind(kind).rows(parsed.facts))
     json.dumps(parsed.facts, allow_nan=False)
 
 
-@pytest.mark.parametrize("kind", sorted({each[0] for each in REPORTS.values()}))
-def test_two_reports_of_a_kind_can_be_read_together(kind):
+@pytest.mark.parametrize("kind", sorted({report[0] for report in REPORTS.values()}))
+def test_reports_of_same_kind_can_be_combined(kind):
     reports = [
-        get_uploadable_kind(kind).parse(raw(report), limit=10**6)
-        for of, report, *_ in REPORTS.values()
-        if of == kind
+        get_uploadable_kind(kind).parse(as_stream(report), limit=10**6)
+        for report_kind, report, *_ in REPORTS.values()
+        if report_kind == kind
     ]
     assert get_uploadable_kind(kind).together(reports)
 
 
-def test_an_empty_list_does_not_say_that_anything_was_looked_at():
+def test_empty_list_is_rejected_for_config_checks_but_passes_for_api_changes():
     with pytest.raises(EvidenceRejected, match="hadolint -f sarif"):
-        get_uploadable_kind("config_checks").parse(raw([]), limit=10**6)
-    assert get_uploadable_kind("api_changes").parse(raw([]), limit=10**6).outcome is PASS
+        get_uploadable_kind("config_checks").parse(as_stream([]), limit=10**6)
+    assert get_uploadable_kind("api_changes").parse(as_stream([]), limit=10**6).outcome is PASS
 
 
 @pytest.mark.parametrize(
@@ -320,15 +324,15 @@ def test_an_empty_list_does_not_say_that_anything_was_looked_at():
         "timestamp,elapsed,success\n0,30,TRUE\n" + "1,30,true\n" * 198 + "2,30,FALSE\n",
     ],
 )
-def test_a_table_that_a_spreadsheet_saved_says_the_same(table):
-    facts = get_uploadable_kind("load").parse(raw(table), limit=10**6).facts
+def test_csv_saved_by_spreadsheet_gives_same_facts(table):
+    facts = get_uploadable_kind("load").parse(as_stream(table), limit=10**6).facts
     assert (facts["requests"], facts["failed_requests"], facts["p95_ms"]) == (200, 1, 30)
 
 
-def test_a_number_that_is_none_is_refused_and_not_taken_for_nothing():
+def test_invalid_csv_number_is_rejected():
     table = 'Type,Name,Request Count,Failure Count\nGET,/,"1,200",0\n'
-    with pytest.raises(EvidenceRejected, match="'1,200' in the column request count"):
-        get_uploadable_kind("load").parse(raw(table), limit=10**6)
+    with pytest.raises(EvidenceRejected, match="request count has the value '1,200'"):
+        get_uploadable_kind("load").parse(as_stream(table), limit=10**6)
 
 
 @pytest.mark.parametrize(
@@ -340,8 +344,9 @@ def test_a_number_that_is_none_is_refused_and_not_taken_for_nothing():
         ("2026-03-01T12:00:00Z", "2026-03-01T13:01:00+01:00"),
     ],
 )
-def test_a_minute_of_load_is_a_minute_however_its_times_are_written(first, last):
+def test_duration_is_same_for_every_timestamp_format(first, last):
     table = f"timeStamp,elapsed,success\n{first},500,true\n{last},500,true\n"
     assert (
-        get_uploadable_kind("load").parse(raw(table), limit=10**6).facts["duration_seconds"] == 60.5
+        get_uploadable_kind("load").parse(as_stream(table), limit=10**6).facts["duration_seconds"]
+        == 60.5
     )

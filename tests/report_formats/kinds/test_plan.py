@@ -1,4 +1,4 @@
-"""Plans: what would be destroyed is counted, and no value of a resource leaves the file."""
+"""Terraform plans: destructive changes are counted, and resource values are never stored."""
 
 import io
 import json
@@ -23,7 +23,7 @@ def change(address, *actions, **more):
     }
 
 
-def read(*changes, **plan):
+def parse(*changes, **plan):
     document = {
         "format_version": "1.2",
         "resource_changes": changes,
@@ -33,8 +33,8 @@ def read(*changes, **plan):
     return InfrastructurePlan().parse(io.BytesIO(json.dumps(document).encode()), limit=10**7)
 
 
-def test_what_is_replaced_is_destroyed_too():
-    parsed = read(
+def test_replacement_counts_as_destroy():
+    parsed = parse(
         change("aws_db.main", "delete", "create"),
         change("aws_db.main", "delete", deposed="1a2b"),
         change("aws_db.main", "delete", deposed="1a2b"),
@@ -52,23 +52,23 @@ def test_what_is_replaced_is_destroyed_too():
     assert SECRET not in json.dumps(facts)
 
 
-def test_a_long_key_may_be_a_secret():
-    facts = read(change(f'aws_secret.all["{SECRET * 9}"]', "delete")).facts
+def test_long_resource_key_is_redacted():
+    facts = parse(change(f'aws_secret.all["{SECRET * 9}"]', "delete")).facts
     assert facts["destroyed"] == ['aws_secret.all["…"]']
 
 
-def test_a_new_action_that_deletes_is_taken_for_a_replacement():
-    assert read(change("a.b", "delete", "wait", "create")).facts["destroys"] == 1
+def test_unknown_action_with_delete_counts_as_destroy():
+    assert parse(change("a.b", "delete", "wait", "create")).facts["destroys"] == 1
 
 
 @pytest.mark.parametrize(
     ("plan", "outcome"),
     [({}, "pass"), ({"errored": True}, "error"), ({"complete": False}, "inconclusive")],
 )
-def test_no_change_is_a_result_and_half_a_plan_is_none(plan, outcome):
-    assert read(**plan).outcome is EvidenceOutcome(outcome)
+def test_empty_plan_passes_unless_errored_or_partial(plan, outcome):
+    assert parse(**plan).outcome is EvidenceOutcome(outcome)
 
 
-def test_a_format_of_the_future_is_refused():
-    with pytest.raises(EvidenceRejected, match="format 2"):
-        read(format_version="2.0")
+def test_unsupported_format_version_is_rejected():
+    with pytest.raises(EvidenceRejected, match="format version 2"):
+        parse(format_version="2.0")

@@ -1,4 +1,4 @@
-"""Runners' own reports: the same facts as from JUnit, and no pass for a run that died."""
+"""Native test runner reports give the same facts as JUnit, and an aborted run never passes."""
 
 import io
 import json
@@ -9,9 +9,9 @@ from report_formats.kinds.junit import JUnitParser
 from report_formats.outcomes import EvidenceOutcome
 from report_formats.sniffing import preview_report
 
-KIND = JUnitParser()
+PARSER = JUnitParser()
 
-# One test that passed, one that failed with "no", one that was skipped, in each form.
+# Each report has one passed test, one that failed with "no" and one that was skipped.
 FORMS = {
     "playwright": {
         "config": {"env": {"TOKEN": "hunter2"}},
@@ -154,22 +154,22 @@ FORMS = {
 }
 
 
-def raw(report):
+def as_stream(report):
     return io.BytesIO((report if isinstance(report, str) else json.dumps(report)).encode())
 
 
-def read(report):
-    return KIND.parse(raw(report), limit=10**7)
+def parse(report):
+    return PARSER.parse(as_stream(report), limit=10**7)
 
 
 @pytest.mark.parametrize("report", FORMS.values(), ids=FORMS)
-def test_every_runner_says_the_same(report):
-    parsed = read(report)
+def test_every_runner_gives_same_facts(report):
+    parsed = parse(report)
     facts = parsed.facts
     assert parsed.outcome is EvidenceOutcome.FAIL
     assert (facts["tests"], facts["passed"], facts["failed"], facts["skipped"]) == (3, 1, 1, 1)
     assert len(facts["failures"]) == 1
-    assert KIND.looks_like(preview_report(raw(report), limit=10**7))
+    assert PARSER.looks_like(preview_report(as_stream(report), limit=10**7))
 
 
 @pytest.mark.parametrize(
@@ -186,71 +186,73 @@ def test_every_runner_says_the_same(report):
         "ok 1\n",
     ],
 )
-def test_a_run_that_died_is_an_error(report):
-    assert read(report).outcome is EvidenceOutcome.ERROR
+def test_aborted_run_is_an_error(report):
+    assert parse(report).outcome is EvidenceOutcome.ERROR
 
 
 @pytest.mark.parametrize(
     "report", [{"config": {}, "suites": [], "errors": []}, "<robot/>", "1..0\n", "<assemblies/>"]
 )
-def test_no_test_is_no_pass(report):
-    assert read(report).outcome is EvidenceOutcome.INCONCLUSIVE
+def test_report_without_tests_is_inconclusive(report):
+    assert parse(report).outcome is EvidenceOutcome.INCONCLUSIVE
 
 
-def test_a_hook_that_failed_is_an_error_of_each_test_behind_it():
+def test_skipped_by_failed_hook_is_an_error():
     tests = [{"title": "a", "state": "passed"}, {"title": "b", "state": None, "skipped": True}]
     report = {"stats": {"passes": 1}, "results": [{"title": "pay", "tests": tests}]}
-    assert read(report).facts["errors"] == 1
+    assert parse(report).facts["errors"] == 1
 
 
-def test_a_test_that_passed_when_tried_again_is_flaky():
-    tries = [{"error": {"message": "slow"}}, {}]
-    spec = {"title": "a", "tests": [{"status": "flaky", "results": tries}]}
-    facts = read({"config": {}, "errors": [], "suites": [{"title": "s", "specs": [spec]}]}).facts
+def test_that_passed_on_retry_is_flaky():
+    attempts = [{"error": {"message": "slow"}}, {}]
+    spec = {"title": "a", "tests": [{"status": "flaky", "results": attempts}]}
+    facts = parse({"config": {}, "errors": [], "suites": [{"title": "s", "specs": [spec]}]}).facts
     assert (facts["passed"], facts["flaky"], facts["failures"]) == (1, 1, [])
 
 
-GO = '{"Action":"%s","Package":"pay","Test":"%s"}\n'
-OF_PACKAGE = '{"Action":"%s","Package":"pay"}\n'
+TEST_EVENT = '{"Action":"%s","Package":"pay","Test":"%s"}\n'
+PACKAGE_EVENT = '{"Action":"%s","Package":"pay"}\n'
 
 
 @pytest.mark.parametrize(
     ("events", "counts"),
     [
-        # A test that panics never ends, and takes the package with it.
-        (GO % ("run", "TestA") + OF_PACKAGE % "fail", (0, 0, 1, 0)),
-        # What does not compile has no test at all.
-        (OF_PACKAGE % "start" + OF_PACKAGE % "fail", (0, 0, 1, 0)),
-        # gotestsum --rerun-fails runs it again.
+        # A test that panics has no result and fails its package.
+        (TEST_EVENT % ("run", "TestA") + PACKAGE_EVENT % "fail", (0, 0, 1, 0)),
+        # A package that does not compile has no tests.
+        (PACKAGE_EVENT % "start" + PACKAGE_EVENT % "fail", (0, 0, 1, 0)),
+        # gotestsum --rerun-fails reruns the failed test.
         (
-            GO % ("fail", "TestA") + OF_PACKAGE % "fail" + GO % ("pass", "TestA") + OF_PACKAGE % "pass",
+            TEST_EVENT % ("fail", "TestA") + PACKAGE_EVENT % "fail"
+            + TEST_EVENT % ("pass", "TestA") + PACKAGE_EVENT % "pass",
             (1, 0, 0, 1),
         ),
-        # go test -count=2 with one bad run in two.
-        (GO % ("pass", "TestA") + GO % ("fail", "TestA") + OF_PACKAGE % "fail", (1, 1, 0, 0)),
+        # go test -count=2 where one of the two runs fails.
+        (TEST_EVENT % ("pass", "TestA") + TEST_EVENT % ("fail", "TestA") + PACKAGE_EVENT % "fail",
+         (1, 1, 0, 0)),
     ],
 )  # fmt: skip
-def test_a_package_of_go_that_failed_never_passes_unseen(events, counts):
-    facts = read(events).facts
+def test_failed_go_package_is_always_counted(events, counts):
+    facts = parse(events).facts
     assert tuple(facts[name] for name in ("passed", "failed", "errors", "flaky")) == counts
 
 
-def test_a_file_that_jest_could_not_load_is_an_error():
+def test_file_that_jest_cannot_load_is_an_error():
     file = {
         "name": "a.js",
         "status": "failed",
         "message": "Cannot find module",
         "assertionResults": [],
     }
-    parsed = read({"numTotalTests": 0, "testResults": [file]})
+    parsed = parse({"numTotalTests": 0, "testResults": [file]})
     assert (parsed.outcome, parsed.facts["errors"]) == (EvidenceOutcome.FAIL, 1)
 
 
-def test_reports_with_the_environment_in_them_are_not_kept():
-    assert read(FORMS["playwright"]).holds_secrets
-    assert not read(FORMS["nunit"]).holds_secrets
+def test_reports_containing_environment_are_marked_as_secret():
+    assert parse(FORMS["playwright"]).holds_secrets
+    assert not parse(FORMS["nunit"]).holds_secrets
 
 
-def test_the_whole_run_once_more_leaves_nothing_of_the_first():
-    first, again = read(FORMS["ctrf"]), read(FORMS["ctrf"])
-    assert list(KIND.what_stays([first], again)) == [None]
+def test_full_rerun_supersedes_first_report():
+    first, again = parse(FORMS["ctrf"]), parse(FORMS["ctrf"])
+    assert list(PARSER.what_stays([first], again)) == [None]

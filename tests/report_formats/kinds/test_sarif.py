@@ -1,4 +1,4 @@
-"""SARIF logs, counted by severity."""
+"""Parsing SARIF logs and counting findings by severity."""
 
 import io
 import json
@@ -66,12 +66,12 @@ def severity(result):
         ("no object", ["ungraded"]),
     ],
 )
-def test_a_finding_has_the_severity_of_its_score_or_its_level(result, expected):
+def test_severity_comes_from_score_or_level(result, expected):
     assert severity(result) == expected
 
 
 @pytest.mark.parametrize(
-    ("said", "expected"),
+    ("properties", "expected"),
     [
         ({"security-severity": "CRITICAL"}, "critical"),
         ({"security-severity": " Moderate "}, "medium"),
@@ -88,22 +88,22 @@ def test_a_finding_has_the_severity_of_its_score_or_its_level(result, expected):
         ({"tags": ["critical-path"]}, "medium"),
     ],
 )
-def test_one_table_reads_the_words_and_scores_of_every_scanner(said, expected):
-    on_result = {"level": "warning", "properties": said}
+def test_scanner_specific_severity_properties_are_recognized(properties, expected):
+    on_result = {"level": "warning", "properties": properties}
     assert severity(on_result) == [expected]
-    rule = {"id": "r", "defaultConfiguration": {"level": "warning"}, "properties": said}
+    rule = {"id": "r", "defaultConfiguration": {"level": "warning"}, "properties": properties}
     tool = {"driver": {"name": "scanner", "rules": [rule]}}
     facts = parse({"tool": tool, "results": [{"ruleId": "r"}]}).facts
     assert facts[expected] == 1
 
 
-def test_the_severity_that_a_rule_only_describes_is_read():
+def test_severity_is_read_from_rule_description():
     rule = {"id": "r", "shortDescription": {"text": "Critical severity - Injection in left-pad"}}
     tool = {"driver": {"name": "scanner", "rules": [rule]}}
     assert parse({"tool": tool, "results": [{"ruleId": "r", "level": "error"}]}).facts["critical"]
 
 
-def test_the_index_says_which_of_two_rules_with_one_id_is_meant():
+def test_rule_index_selects_among_rules_with_same_id():
     rules = [
         {"id": "CVE-1", "properties": {"security-severity": "5.0"}},
         {"id": "CVE-1", "properties": {"security-severity": "9.8"}},
@@ -112,11 +112,11 @@ def test_the_index_says_which_of_two_rules_with_one_id_is_meant():
     tool = {"driver": {"name": "scanner", "rules": rules}}
     results = [{"ruleId": "CVE-1", "ruleIndex": index} for index in (0, 1, 2)]
     facts = parse({"tool": tool, "results": [*results, {"ruleId": "CVE-1"}]}).facts
-    # Without an index the worst of them is taken.
+    # Without an index, the most severe rule applies.
     assert [facts[name] for name in ("critical", "medium", "low")] == [2, 1, 1]
 
 
-def test_an_index_into_an_extension_is_followed():
+def test_rule_index_into_extension_is_resolved():
     extension = {"rules": [{"id": "deep", "properties": {"security-severity": "9.1"}}]}
     shallow = {"id": "deep", "properties": {"security-severity": "1.0"}}
     tool = {"driver": {"name": "codeql", "rules": [shallow]}, "extensions": [extension]}
@@ -124,7 +124,7 @@ def test_an_index_into_an_extension_is_followed():
     assert parse({"tool": tool, "results": [{"rule": reference}]}).facts["critical"] == 1
 
 
-def test_sarif_1_0_is_read_in_its_own_words():
+def test_sarif_1_0_is_parsed():
     log = {
         "version": "1.0.0",
         "runs": [
@@ -145,30 +145,30 @@ def test_sarif_1_0_is_read_in_its_own_words():
     assert parsed.facts["suppressed"] == 1
 
 
-def test_another_version_is_refused_by_its_name():
+def test_unsupported_version_is_rejected():
     raw = b'{"version": "2.0.0-csd.2.beta.2018-11-28", "runs": []}'
-    with pytest.raises(EvidenceRejected, match=r"This is SARIF 2\.0\.0-csd"):
+    with pytest.raises(EvidenceRejected, match=r"SARIF version 2\.0\.0-csd.* is not supported"):
         SarifParser().parse(io.BytesIO(raw), limit=10**7)
 
 
-def test_of_a_plain_value_that_is_there_twice_the_later_counts():
+def test_last_duplicate_scalar_wins():
     raw = json.dumps({"runs": [run({"properties": {"security-severity": "7.5"}})]})
     twice = raw.replace('"7.5"', '"7.5", "security-severity": "9.3"').encode()
     assert SarifParser().parse(io.BytesIO(twice), limit=10**7).facts["critical"] == 1
 
 
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "utf-32"])
-def test_a_log_is_read_in_the_encoding_that_its_mark_names(encoding):
+def test_byte_order_mark_selects_encoding(encoding):
     raw = json.dumps({"runs": [run({"ruleId": "sql"})]}).encode(encoding)
     assert SarifParser().parse(io.BytesIO(raw), limit=10**7).facts["critical"] == 1
 
 
-def test_what_one_run_found_does_not_hide_that_another_looked_at_nothing():
+def test_run_without_results_makes_log_inconclusive():
     parsed = parse(run({"ruleId": "xss"}), {"tool": {"driver": {"name": "other"}}})
     assert parsed.outcome is EvidenceOutcome.INCONCLUSIVE
 
 
-def test_a_scan_of_no_package_is_no_clean_scan():
+def test_scan_of_no_artifacts_is_inconclusive():
     driver = {"name": "scanner", "properties": {"artifactsScanned": 0}}
     assert parse({"tool": {"driver": driver}, "results": []}).outcome is (
         EvidenceOutcome.INCONCLUSIVE
@@ -196,17 +196,17 @@ def test_findings_are_counted_over_all_runs():
     assert parsed.summary == "scanner found 2 critical, 1 high."
 
 
-def test_medium_findings_alone_are_no_failure_by_themselves():
+def test_medium_findings_alone_pass():
     assert parse(run({"ruleId": "log"})).outcome is EvidenceOutcome.PASS
 
 
-def test_an_empty_list_of_results_is_a_clean_scan():
+def test_empty_results_list_passes():
     parsed = parse(run())
     assert parsed.outcome is EvidenceOutcome.PASS
-    assert parsed.summary == "scanner found nothing."
+    assert parsed.summary == "scanner found no issues."
 
 
-def test_rules_of_extensions_are_known():
+def test_extension_rules_are_resolved_by_id():
     extension = {"rules": [{"id": "deep", "properties": {"security-severity": "9.1"}}]}
     tool = {"driver": {"name": "codeql"}, "extensions": [extension]}
     facts = parse({"tool": tool, "results": [{"ruleId": "deep"}]}).facts
@@ -215,44 +215,44 @@ def test_rules_of_extensions_are_known():
 
 
 @pytest.mark.parametrize(
-    ("runs", "words"),
+    ("runs", "message"),
     [
-        ([], "holds no run"),
-        ([{"tool": {"driver": {"name": "s"}}}], "s reports no results"),
-        ([{"results": None}], "an unnamed scanner reports no results"),
+        ([], "contains no runs"),
+        ([{"tool": {"driver": {"name": "s"}}}], "s did not scan anything"),
+        ([{"results": None}], "an unnamed scanner did not scan anything"),
         ([None], "no results"),
     ],
 )
-def test_a_scan_that_looked_at_nothing_is_inconclusive(runs, words):
+def test_log_without_results_is_inconclusive(runs, message):
     parsed = parse(*runs)
     assert parsed.outcome is EvidenceOutcome.INCONCLUSIVE
-    assert words in parsed.summary
+    assert message in parsed.summary
 
 
-def test_a_scan_that_gave_up_is_an_error():
+def test_unsuccessful_execution_is_an_error():
     parsed = parse(run(invocations=[{"executionSuccessful": False}]))
     assert parsed.outcome is EvidenceOutcome.ERROR
-    assert parsed.summary == "scanner says that it did not finish."
+    assert parsed.summary == "scanner reports that the scan did not finish."
 
 
 @pytest.mark.parametrize(
     "raw", [b"{}", b"[]", b'{"runs": {}}', b'{"runs": 1, "runs": []}', b"<a/>"]
 )
-def test_what_is_no_sarif_log_is_refused(raw):
+def test_non_sarif_file_is_rejected(raw):
     with pytest.raises(EvidenceRejected):
         SarifParser().parse(io.BytesIO(raw), limit=1000)
 
 
-def test_a_log_that_nobody_could_read_is_refused():
+def test_oversized_log_is_rejected():
     with pytest.raises(EvidenceRejected, match="more than 100000 results"):
         parse(run(*[{}] * 60_000), run(*[{}] * 60_000))
     with pytest.raises(EvidenceRejected, match="larger than 16 MiB"):
         SarifParser().parse(io.BytesIO(b" " * (MAX_REPORT_BYTES + 1)), limit=10**9)
 
 
-def test_findings_are_named_with_their_place_and_never_with_what_the_scanner_quotes():
-    place = {"artifactLocation": {"uri": "app/pay.py"}, "region": {"startLine": 12}}
-    said = {"text": "Found the key AKIA0000"}
-    log = run({"ruleId": "xss", "locations": [{"physicalLocation": place}], "message": said})
+def test_findings_include_location_but_not_message():
+    location = {"artifactLocation": {"uri": "app/pay.py"}, "region": {"startLine": 12}}
+    message = {"text": "Found the key AKIA0000"}
+    log = run({"ruleId": "xss", "locations": [{"physicalLocation": location}], "message": message})
     [finding] = parse(log).facts["findings"]
     assert finding == {"id": "xss", "severity": "high", "where": "app/pay.py:12"}

@@ -1,4 +1,4 @@
-"""Bills of materials: the same facts from every form, and licences that are judged as a whole."""
+"""SBOMs give the same facts in every format, and license expressions are evaluated as a whole."""
 
 import io
 import json
@@ -13,13 +13,13 @@ from report_formats import EvidenceRejected
 from report_formats.kinds.sbom import Sbom
 from report_formats.outcomes import EvidenceOutcome
 
-KIND = Sbom()
+PARSER = Sbom()
 IMAGE = GateItem("api", "image", "1", f"sha256:{'a' * 64}")
 DIGEST = "sha256:" + "b" * 64
 _PURL = "pkg:npm/left@1"
 _SPDX_3 = "https://spdx.org/rdf/3.0.1/spdx-context.jsonld"
 
-# An image with one component under "MIT OR GPL-3.0-only", in each form.
+# Each SBOM describes an image with one component licensed as "MIT OR GPL-3.0-only".
 FORMS = {
     "cyclonedx": {
         "bomFormat": "CycloneDX",
@@ -110,14 +110,14 @@ FORMS = {
 }
 
 
-def read(document):
+def parse(document):
     raw = document if isinstance(document, str) else json.dumps(document)
-    return KIND.parse(io.BytesIO(raw.encode()), limit=10**7)
+    return PARSER.parse(io.BytesIO(raw.encode()), limit=10**7)
 
 
 @pytest.mark.parametrize("document", FORMS.values(), ids=FORMS)
-def test_every_form_says_the_same(document):
-    parsed = read(document)
+def test_every_format_gives_same_facts(document):
+    parsed = parse(document)
     assert parsed.outcome is EvidenceOutcome.PASS
     assert parsed.about == (DIGEST,)
     assert parsed.facts["components"] == 1
@@ -135,38 +135,38 @@ def test_every_form_says_the_same(document):
         {"@context": _SPDX_3, "@graph": []},
     ],
 )
-def test_a_bill_without_a_component_is_no_pass(document):
-    assert read(document).outcome is EvidenceOutcome.INCONCLUSIVE
+def test_sbom_without_components_is_inconclusive(document):
+    assert parse(document).outcome is EvidenceOutcome.INCONCLUSIVE
 
 
-def test_another_context_could_mean_anything():
-    with pytest.raises(EvidenceRejected, match="names could mean anything"):
-        read({"@context": "https://example.org/spdx", "@graph": []})
+def test_custom_spdx_context_is_rejected():
+    with pytest.raises(EvidenceRejected, match="uses a custom @context"):
+        parse({"@context": "https://example.org/spdx", "@graph": []})
 
 
-def test_flaws_beside_the_components_are_named():
-    flawed = {**FORMS["cyclonedx"], "vulnerabilities": [{"id": "CVE-1"}]}
-    assert "1 vulnerability too" in read(flawed).summary
+def test_summary_mentions_embedded_vulnerabilities():
+    with_vulnerability = {**FORMS["cyclonedx"], "vulnerabilities": [{"id": "CVE-1"}]}
+    assert "also lists 1 vulnerability" in parse(with_vulnerability).summary
 
 
-def under(*licenses, **rule):
+def check_licenses(*licenses, **rule):
     components = [
         {
             "type": "library",
             "name": f"p{number}",
             "purl": f"pkg:npm/%40acme/p{number}@1",
-            "licenses": [{"license": {"name": each}}] if each else [],
+            "licenses": [{"license": {"name": name}}] if name else [],
         }
-        for number, each in enumerate(licenses)
+        for number, name in enumerate(licenses)
     ]
-    facts = read({"bomFormat": "CycloneDX", "components": components}).facts
-    asked = LicenseCheck(**rule)
-    gate = Gate("licences", licenses=asked, on_fail=OnFail(rule.pop("on_fail", "block")))
-    return evaluate_licenses(gate, asked, IMAGE, facts)
+    facts = parse({"bomFormat": "CycloneDX", "components": components}).facts
+    check = LicenseCheck(**rule)
+    gate = Gate("licences", licenses=check, on_fail=OnFail(rule.pop("on_fail", "block")))
+    return evaluate_licenses(gate, check, IMAGE, facts)
 
 
 @pytest.mark.parametrize(
-    ("licence", "verdict"),
+    ("expression", "verdict"),
     [
         ("MIT OR GPL-3.0-only", "pass"),
         ("MIT AND GPL-3.0-only", "fail"),
@@ -178,22 +178,28 @@ def under(*licenses, **rule):
         ("MIT OR", "inconclusive"),
     ],
 )
-def test_the_whole_expression_decides(licence, verdict):
+def test_license_expression_is_evaluated_as_a_whole(expression, verdict):
     rule = {"deny": ("GPL-*",), "allow": ("GPL-2.0-only WITH Classpath-exception-2.0", "MIT")}
-    assert under(licence, **rule).outcome == verdict
+    assert check_licenses(expression, **rule).outcome == verdict
 
 
-def test_a_licence_that_is_not_on_the_list_is_denied():
-    assert under("MIT", "Zlib", allow=("MIT",)).outcome is GateVerdict.FAIL
+def test_license_not_in_allowlist_is_denied():
+    assert check_licenses("MIT", "Zlib", allow=("MIT",)).outcome is GateVerdict.FAIL
 
 
-def test_unknown_licences_pass_where_the_policy_says_so():
-    assert under("", "in-house", unknown=UnknownLicenseAction.ALLOW).outcome is GateVerdict.PASS
+def test_unknown_licenses_pass_when_policy_allows():
+    assert (
+        check_licenses("", "in-house", unknown=UnknownLicenseAction.ALLOW).outcome
+        is GateVerdict.PASS
+    )
 
 
-def test_an_exception_holds_for_the_package_it_names_only():
+def test_exception_applies_only_to_named_package():
     excepted = ("pkg:npm/%40acme/p0",)
-    assert under("GPL-3.0-only", deny=("GPL-*",), excepted=excepted).outcome is GateVerdict.PASS
-    said = under("GPL-3.0-only", "GPL-3.0-only", deny=("GPL-*",), excepted=excepted)
-    assert said.outcome is GateVerdict.FAIL
-    assert "GPL-3.0-only is denied: pkg:npm/%40acme/p1@1" in said.sentence
+    assert (
+        check_licenses("GPL-3.0-only", deny=("GPL-*",), excepted=excepted).outcome
+        is GateVerdict.PASS
+    )
+    result = check_licenses("GPL-3.0-only", "GPL-3.0-only", deny=("GPL-*",), excepted=excepted)
+    assert result.outcome is GateVerdict.FAIL
+    assert "GPL-3.0-only is denied: pkg:npm/%40acme/p1@1" in result.sentence

@@ -1,4 +1,4 @@
-"""Known vulnerabilities: the same facts from every scanner, and no zero out of nothing."""
+"""Vulnerability reports give the same facts for every scanner, and an empty scan never passes."""
 
 import io
 import json
@@ -10,7 +10,7 @@ from report_formats.kinds.vulnerabilities import Vulnerabilities
 from report_formats.outcomes import EvidenceOutcome
 from report_formats.readers.vulnerabilities import SCANNERS
 
-KIND = Vulnerabilities()
+PARSER = Vulnerabilities()
 PASS, FAIL, ERROR, INCONCLUSIVE = (
     EvidenceOutcome(word) for word in ("pass", "fail", "error", "inconclusive")
 )
@@ -30,9 +30,9 @@ _NUGET = {
     "resolvedVersion": "1",
     "vulnerabilities": [{"severity": "Critical", "advisoryurl": "https://example.org/CVE-1"}],
 }
-_SAY_NO_FIX = {"composer", "nuget", "cyclonedx"}
+_WITHOUT_FIX_DATA = {"composer", "nuget", "cyclonedx"}
 
-# One critical finding with a fix in each form, listed twice where the tool does so.
+# Each report has one fixable critical finding, listed twice if the tool does that.
 ONE_CRITICAL = {
     "trivy": {
         "SchemaVersion": 2,
@@ -138,26 +138,26 @@ ONE_CRITICAL = {
 }
 
 
-def read(document):
+def parse(document):
     raw = document if isinstance(document, bytes) else json.dumps(document).encode()
-    return KIND.parse(io.BytesIO(raw), limit=10**7)
+    return PARSER.parse(io.BytesIO(raw), limit=10**7)
 
 
 @pytest.mark.parametrize("tool", ONE_CRITICAL)
-def test_one_critical_finding_is_one_whoever_found_it(tool):
-    parsed = read(ONE_CRITICAL[tool])
+def test_critical_finding_counts_once_for_every_scanner(tool):
+    parsed = parse(ONE_CRITICAL[tool])
     assert parsed.outcome is FAIL
     assert (parsed.facts["critical"], parsed.facts["total"]) == (1, 1)
-    assert parsed.facts["fixable"].get("critical") == (None if tool in _SAY_NO_FIX else 1)
+    assert parsed.facts["fixable"].get("critical") == (None if tool in _WITHOUT_FIX_DATA else 1)
 
 
-_FLAW_IN_XML = (
+_VULNERABILITY_XML = (
     """<name>CVE-1</name><severity>CRITICAL</severity><cvssV3><baseScore>9.8</baseScore></cvssV3>"""
 )
 IN_XML = {
     "dependency-check": f"""<analysis xmlns="https://jeremylong.github.io/DependencyCheck/dependency-check.4.0.xsd">
         <dependencies><dependency><fileName>zlib.jar</fileName><evidenceCollected><evidence/></evidenceCollected>
-        <vulnerabilities><vulnerability>{_FLAW_IN_XML}</vulnerability><suppressedVulnerability><name>CVE-2</name>
+        <vulnerabilities><vulnerability>{_VULNERABILITY_XML}</vulnerability><suppressedVulnerability><name>CVE-2</name>
         </suppressedVulnerability></vulnerabilities></dependency></dependencies></analysis>""",
     "cyclonedx": """<bom xmlns="http://cyclonedx.org/schema/bom/1.4"><components>
         <component bom-ref="z"><name>zlib.jar</name></component></components><vulnerabilities>
@@ -169,30 +169,30 @@ IN_XML = {
 
 
 @pytest.mark.parametrize("report", IN_XML.values(), ids=IN_XML)
-def test_a_report_in_xml_says_what_it_says_in_json(report):
-    facts = read(report.encode()).facts
+def test_xml_reports_give_same_facts_as_json(report):
+    facts = parse(report.encode()).facts
     assert (facts["critical"], facts["total"], facts["suppressed"]) == (1, 1, 1)
     assert facts["findings"][0]["package"] == "zlib.jar"
 
 
-def test_yarn_writes_a_document_on_each_line():
+def test_yarn_json_lines_are_parsed():
     lines = [
         {"type": "auditAdvisory", "data": {"advisory": _YARN}},
         {"type": "auditAdvisory", "data": {"advisory": _YARN}},
         {"type": "auditSummary", "data": {"totalDependencies": 3}},
     ]
-    assert read("\n".join(map(json.dumps, lines)).encode()).facts["critical"] == 1
+    assert parse("\n".join(map(json.dumps, lines)).encode()).facts["critical"] == 1
 
 
-def test_what_nobody_graded_is_unknown_and_not_low():
-    flaw = {"id": "PYSEC-1", "fix_versions": ["2"]}
-    parsed = read({"dependencies": [{"name": "django", "version": "1", "vulns": [flaw]}]})
+def test_ungraded_finding_is_unknown_not_low():
+    vulnerability = {"id": "PYSEC-1", "fix_versions": ["2"]}
+    parsed = parse({"dependencies": [{"name": "django", "version": "1", "vulns": [vulnerability]}]})
     assert (parsed.facts["unknown"], parsed.facts["low"]) == (1, 0)
-    assert "1 more have no severity" in KIND.remark(parsed.facts, {"critical"})
+    assert "1 more have no severity" in PARSER.remark(parsed.facts, {"critical"})
 
 
-def test_govulncheck_prints_one_document_after_the_other_and_counts_what_is_called():
-    flaws = [
+def test_govulncheck_stream_counts_only_called_code():
+    findings = [
         {"osv": "GO-1", "fixed_version": "v1.1", "trace": [{"module": "jwt", "version": "v1"}]},
         {
             "osv": "GO-1",
@@ -200,31 +200,33 @@ def test_govulncheck_prints_one_document_after_the_other_and_counts_what_is_call
         },
         {"osv": "GO-2", "trace": [{"module": "yaml", "version": "v3"}]},
     ]
-    said = [{"config": {"protocol_version": "v1.0.0"}}, {"progress": {}}]
-    said += [{"finding": each} for each in flaws]
-    facts = read("\n".join(json.dumps(each, indent=2) for each in said).encode()).facts
+    documents = [{"config": {"protocol_version": "v1.0.0"}}, {"progress": {}}]
+    documents += [{"finding": vulnerability} for vulnerability in findings]
+    facts = parse(
+        "\n".join(json.dumps(document, indent=2) for document in documents).encode()
+    ).facts
     assert (facts["unknown"], facts["total"], facts["suppressed"]) == (1, 1, 1)
 
 
-def test_of_a_flaw_that_is_listed_twice_the_worse_severity_counts():
-    listed = [{**_TRIVY, "Severity": "LOW"}, _TRIVY]
-    report = {"SchemaVersion": 2, "Results": [{"Class": "os-pkgs", "Vulnerabilities": listed}]}
-    assert read(report).facts["critical"] == 1
+def test_duplicate_finding_uses_highest_severity():
+    duplicates = [{**_TRIVY, "Severity": "LOW"}, _TRIVY]
+    report = {"SchemaVersion": 2, "Results": [{"Class": "os-pkgs", "Vulnerabilities": duplicates}]}
+    assert parse(report).facts["critical"] == 1
 
 
-def test_secrets_that_were_found_beside_are_no_pass():
+def test_detected_secrets_fail_the_report():
     secret = {"Class": "secret", "Secrets": [{"RuleID": "aws", "Severity": "CRITICAL"}]}
-    parsed = read({"SchemaVersion": 2, "Results": [{"Class": "os-pkgs"}, secret]})
+    parsed = parse({"SchemaVersion": 2, "Results": [{"Class": "os-pkgs"}, secret]})
     assert (parsed.outcome, parsed.facts["total"], parsed.facts["secrets"]) == (FAIL, 0, 1)
 
 
-def test_a_group_of_ids_is_one_flaw_and_malicious_packages_are_critical():
+def test_alias_group_counts_once_and_malicious_package_is_critical():
     package = {
         "package": {"name": "left", "version": "1"},
         "vulnerabilities": [{"id": "GHSA-1"}, {"id": "CVE-1"}, {"id": "MAL-1"}],
         "groups": [{"ids": ["GHSA-1", "CVE-1"], "max_severity": "5.0"}, {"ids": ["MAL-1"]}],
     }
-    facts = read({"results": [{"packages": [package]}]}).facts
+    facts = parse({"results": [{"packages": [package]}]}).facts
     assert (facts["critical"], facts["medium"], facts["total"]) == (1, 1, 2)
 
 
@@ -244,8 +246,8 @@ def test_a_group_of_ids_is_one_flaw_and_malicious_packages_are_critical():
     ],
     ids=["no package", "an ended distribution", "OSV", "npm", "Snyk", "pip-audit"],
 )
-def test_a_scan_of_nothing_is_no_pass(report):
-    assert read(report).outcome is INCONCLUSIVE
+def test_scan_without_packages_is_inconclusive(report):
+    assert parse(report).outcome is INCONCLUSIVE
 
 
 @pytest.mark.parametrize(
@@ -262,32 +264,32 @@ def test_a_scan_of_nothing_is_no_pass(report):
     ],
     ids=["npm", "Snyk", "GitLab", "dependency-check"],
 )
-def test_a_scan_that_did_not_finish_is_an_error(report):
-    assert read(report).outcome is ERROR
+def test_unfinished_scan_is_an_error(report):
+    assert parse(report).outcome is ERROR
 
 
-def test_two_scanners_count_together():
-    (both,) = KIND.together([read(ONE_CRITICAL["trivy"]), read(ONE_CRITICAL["grype"])])
+def test_findings_of_two_scanners_are_summed():
+    (both,) = PARSER.together([parse(ONE_CRITICAL["trivy"]), parse(ONE_CRITICAL["grype"])])
     assert (both.facts["critical"], both.facts["fixable"]["critical"]) == (2, 2)
-    assert "known_exploited" not in both.facts  # Trivy does not say
+    assert "known_exploited" not in both.facts  # Trivy does not report this.
 
 
-def test_no_report_is_known_to_two_scanners():
+def test_each_report_is_recognized_by_exactly_one_scanner():
     for report in ONE_CRITICAL.values():
-        assert sum(each.recognizes(report) for each in SCANNERS) == 1
+        assert sum(scanner.recognizes(report) for scanner in SCANNERS) == 1
 
 
 @pytest.mark.parametrize(
-    ("report", "words"),
+    ("report", "message"),
     [
-        ({"SchemaVersion": 2, "ClusterName": "a", "Findings": []}, "about a cluster"),
-        ({"check_type": "terraform", "results": {}}, "no scanner that is known"),
-        (b"<html/>", "Send JSON"),
-        (b"[]", "no scanner that is known"),
-        (b'{"a"', "not JSON"),
+        ({"SchemaVersion": 2, "ClusterName": "a", "Findings": []}, "covers a whole cluster"),
+        ({"check_type": "terraform", "results": {}}, "report format is not supported"),
+        (b"<html/>", "Upload JSON"),
+        (b"[]", "report format is not supported"),
+        (b'{"a"', "not valid JSON"),
     ],
 )
-def test_anything_else_is_refused_with_a_sentence(report, words):
-    with pytest.raises(EvidenceRejected) as refused:
-        read(report)
-    assert words in refused.value.message
+def test_unsupported_report_is_rejected(report, message):
+    with pytest.raises(EvidenceRejected) as error:
+        parse(report)
+    assert message in error.value.message
