@@ -63,9 +63,14 @@ class Pipeline:
 
     def __init__(self, server):
         self.process = subprocess.Popen(
-            [str(server.python), str(PIPELINE)], env=server.build_client_environment(os.environ),
-            cwd=server.home, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True,
-        )  # fmt: skip
+            [str(server.python), str(PIPELINE)],
+            env=server.build_client_environment(os.environ),
+            cwd=server.home,
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.DEVNULL,
+            text=True,
+        )
 
     def read_response(self):
         # Skip MLflow's own output, which always contains spaces.
