@@ -97,7 +97,7 @@ def _validate_key(key: object, path: str) -> str:
     if type(key) is str and key.isascii():
         return key
     error = CanonicalizationError if type(key) is str else UnsupportedType
-    raise error(path, f"has the name {key!r}; names must be ASCII text.")
+    raise error(path, f"has the key {key!r}. Keys must be ASCII strings.")
 
 
 def _check_scalar(value: object, path: str) -> None:
@@ -107,15 +107,17 @@ def _check_scalar(value: object, path: str) -> None:
                 value.encode()
             except UnicodeEncodeError:
                 raise CanonicalizationError(
-                    path, "is not Unicode text: it holds half a character."
+                    path, "is not valid Unicode because it contains an unpaired surrogate."
                 ) from None
         case int() if abs(value) > MAX_SAFE_INTEGER:
             raise CanonicalizationError(
-                path, f"is {value}, beyond the integers JSON can carry exactly."
+                path, f"is {value}, which is outside the safe integer range of JSON."
             )
         case None | int():
             pass
         case float():
-            raise UnsupportedType(path, f"is {value}, a number with a fraction; use an integer.")
+            raise UnsupportedType(
+                path, f"is {value}, which is not an integer. Use an integer instead."
+            )
         case _:
-            raise UnsupportedType(path, f"is a {type(value).__name__}, which JSON does not know.")
+            raise UnsupportedType(path, f"is a {type(value).__name__}, which is not a JSON type.")

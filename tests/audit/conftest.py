@@ -1,4 +1,4 @@
-"""Connections in other names, and something to record about."""
+"""Shared audit fixtures: test event types, connections as other roles, and a signed log."""
 
 from contextlib import contextmanager
 
@@ -12,14 +12,14 @@ from tests.support.trigger_bypass import unguarded
 
 
 class Happened(EventName):
-    """Events of these tests."""
+    """Event types used only in tests."""
 
     PLAIN = "tests.plain", "{actor} did it."
     NAMED = "tests.named", "{actor} named {person} for {what} in {object} of {project}."
 
 
 class Thing:
-    """A subject that is no model."""
+    """An audit subject that is not a Django model."""
 
     def __init__(self, number=1, project="payments"):
         self.audit_stream = f"thing/{number}"
@@ -28,7 +28,7 @@ class Thing:
 
 
 class Somebody:
-    """An actor that is no model."""
+    """An actor that is not a Django model."""
 
     pseudonym = "usr_5ab1e"
     kind = "person"
@@ -37,35 +37,35 @@ class Somebody:
 
 @pytest.fixture
 def event_names(monkeypatch):
-    """Let the sentences of these tests' events be known."""
+    """Register the description templates of the test event types."""
     from audit.reading import descriptions  # noqa: PLC0415 -- needs Django
 
-    known = dict(descriptions.get_description_templates())
-    known.update({str(member): member.sentence for member in Happened})
-    monkeypatch.setattr(descriptions, "get_description_templates", lambda: known)
+    templates = dict(descriptions.get_description_templates())
+    templates.update({str(member): member.sentence for member in Happened})
+    monkeypatch.setattr(descriptions, "get_description_templates", lambda: templates)
 
 
 @contextmanager
 def connected_as(user):
-    """Let Django talk to the test's database as another role, in a transaction that is undone."""
-    usual = connections["default"]
-    connections["default"] = other = usual.copy()
-    other.settings_dict = usual.settings_dict | {"USER": user}
+    """Connect Django to the test database as another role, in a transaction that is rolled back."""
+    original = connections["default"]
+    connections["default"] = other = original.copy()
+    other.settings_dict = original.settings_dict | {"USER": user}
     other.set_autocommit(False)
     try:
         yield other
     finally:
         other.rollback()
         other.close()
-        connections["default"] = usual
+        connections["default"] = original
 
 
-# ── a log that is sequenced and signed ───────────────────────────────────────────────────────────
+# A sequenced and signed log
 
 
 @pytest.fixture
 def signing(tmp_path, transactional_db):
-    """A signer in a directory of the test."""
+    """A signer that writes to the test's temporary directory."""
     from tests.support.audit_log import Signing  # noqa: PLC0415 -- needs Django
 
     return Signing(tmp_path)
@@ -73,7 +73,7 @@ def signing(tmp_path, transactional_db):
 
 @pytest.fixture
 def superuser_does(transactional_db):
-    """What a superuser can do, past every trigger."""
+    """Return a function that runs SQL as a superuser with the audit triggers disabled."""
     from tests.support.audit_log import url  # noqa: PLC0415 -- needs Django
 
     def run(*statements):
@@ -85,14 +85,14 @@ def superuser_does(transactional_db):
     return run
 
 
-CUT = (
+TRUNCATE_LOG = (
     "DELETE FROM audit_leaf WHERE idx >= {}",
     "DELETE FROM audit_event WHERE id NOT IN (SELECT event_id FROM audit_leaf)",
     "UPDATE audit_stream SET last_seq = (SELECT coalesce(max(stream_seq), 0) FROM audit_event)",
     "DELETE FROM audit_checkpoint",
     "DELETE FROM audit_halt",
 )
-GROWN = "UPDATE audit_tree SET size = {}, frontier = '{}'::bytea[], root = '\\x{}'"
+SET_TREE = "UPDATE audit_tree SET size = {}, frontier = '{}'::bytea[], root = '\\x{}'"
 
 
 @pytest.fixture
@@ -108,7 +108,7 @@ def signed(signing):
 
 @pytest.fixture
 def restored(signed, superuser_does):
-    """The database as it was at some smaller size, checkpoints and all."""
+    """Return a function that simulates restoring the database to a smaller tree size."""
 
     from tests.support.audit_log import rows  # noqa: PLC0415 -- needs Django
 
@@ -117,12 +117,12 @@ def restored(signed, superuser_does):
         frontier = Frontier()
         frontier.extend(leaf for (leaf,) in leaves)
         superuser_does(
-            *(statement.format(size) for statement in CUT),
-            GROWN.format(size, pg_array(frontier.hashes), frontier.root().hex()),
+            *(statement.format(size) for statement in TRUNCATE_LOG),
+            SET_TREE.format(size, pg_array(frontier.hashes), frontier.root().hex()),
         )
 
     return to
 
 
 def pg_array(hashes):
-    return "{" + ",".join(f'"\\\\x{each.hex()}"' for each in hashes) + "}"
+    return "{" + ",".join(f'"\\\\x{digest.hex()}"' for digest in hashes) + "}"

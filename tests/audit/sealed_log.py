@@ -1,4 +1,4 @@
-"""A log that is sealed, signed and published as the test says, with the test's own key."""
+"""A log that tests seal, sign and publish on demand with their own key."""
 
 from pathlib import Path
 
@@ -15,7 +15,7 @@ from tests.support.trigger_bypass import unguarded
 
 
 class SealedLog:
-    """What the signer does, step by step."""
+    """Performs the signer's steps one at a time."""
 
     def __init__(self, root: Path, settings) -> None:
         self.root = root
@@ -26,7 +26,7 @@ class SealedLog:
         (root / VERIFIER_KEYS_FILE).write_text(f"{self.key.verifier}\n")
 
     def grow(self, events: int, stream: str = "thing/1") -> Note:
-        """Record so many events, and seal and publish them."""
+        """Record the given number of events, then seal and publish them."""
         write(stream, events)
         return self.seal()
 
@@ -43,9 +43,9 @@ class SealedLog:
         edge = TreeEdge()
         for tile, data in [*edge.extend(leaves), *edge.partial_tiles()]:
             self.put(tile.path, data)
-        for at in range(0, len(entries), TILE_WIDTH):
-            some = entries[at : at + TILE_WIDTH]
-            self.put(Tile(None, at // TILE_WIDTH, len(some)).path, encode_bundle(some))
+        for start in range(0, len(entries), TILE_WIDTH):
+            bundle = entries[start : start + TILE_WIDTH]
+            self.put(Tile(None, start // TILE_WIDTH, len(bundle)).path, encode_bundle(bundle))
         note = self.signed(leaves)
         self.put(CHECKPOINT_FILE, bytes(note))
         self.remember(note)
@@ -56,12 +56,12 @@ class SealedLog:
         return sign_checkpoint(checkpoint, [self.key], at=0)
 
     def remember(self, note: Note) -> None:
-        said = Checkpoint.from_text(note.text)
+        checkpoint = Checkpoint.from_text(note.text)
         with connected("signer") as signer:
             signer.execute(
                 "INSERT INTO audit_checkpoint (origin, size, root, note) VALUES (%s, %s, %s, %s)"
                 " ON CONFLICT DO NOTHING",
-                [said.origin, said.size, said.root, bytes(note).decode()],
+                [checkpoint.origin, checkpoint.size, checkpoint.root, bytes(note).decode()],
             )
 
     def put(self, path: str, data: bytes) -> None:
@@ -77,7 +77,7 @@ class SealedLog:
 
 
 def tamper(*statements: str) -> None:
-    """What a superuser can do: everything, past every trigger."""
+    """Run SQL as a superuser with all audit triggers disabled."""
     with psycopg.connect(url("postgres")) as superuser:
         tables = [
             table

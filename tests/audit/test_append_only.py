@@ -1,4 +1,4 @@
-"""The database refuses what must never happen to the log, whoever asks by plain SQL."""
+"""The database keeps the audit log append-only, even against direct SQL."""
 
 # ruff: noqa: S608 -- the statements are this file's own
 
@@ -11,7 +11,7 @@ from audit.recording.record import record
 from tests.audit.conftest import Happened, Somebody, Thing, connected_as
 
 BODY = '{"actor":{"id":"usr_1"},"type":"t"}'
-REFUSED = (ProgrammingError, InternalError, NotSupportedError)
+DENIED_ERRORS = (ProgrammingError, InternalError, NotSupportedError)
 
 
 def run(statement, *parameters):
@@ -25,7 +25,7 @@ def an_event(db):
     return Event.objects.get()
 
 
-FOR_THE_APPLICATION = [
+FORBIDDEN_STATEMENTS = [
     "UPDATE audit_event SET entry = ''",
     "UPDATE audit_event SET body = 'x' WHERE false",
     "DELETE FROM audit_event",
@@ -71,9 +71,9 @@ FOR_THE_APPLICATION = [
 ]
 
 
-@pytest.mark.parametrize("statement", FOR_THE_APPLICATION)
-def test_the_application_may_not(an_event, statement):
-    with pytest.raises(REFUSED):
+@pytest.mark.parametrize("statement", FORBIDDEN_STATEMENTS)
+def test_application_role_cannot_modify_log(an_event, statement):
+    with pytest.raises(DENIED_ERRORS):
         run(statement)
     assert Event.objects.get().leaf_hash == an_event.leaf_hash
 
@@ -90,7 +90,7 @@ def test_the_application_may_not(an_event, statement):
     ],
 )
 @pytest.mark.django_db
-def test_not_even_the_owner_changes_the_past(statement):
+def test_owner_cannot_modify_existing_events(statement):
     with connected_as("gatehouse_owner") as owner, owner.cursor() as cursor:
         cursor.execute(f"INSERT INTO audit_event (stream, body) VALUES ('a/1', '{BODY}')")
         with pytest.raises(DatabaseError, match="append-only"):
@@ -98,7 +98,7 @@ def test_not_even_the_owner_changes_the_past(statement):
 
 
 @pytest.mark.django_db
-def test_a_superuser_in_the_mode_of_a_replica_is_refused_too():
+def test_replica_mode_does_not_bypass_append_only_trigger():
     with connected_as("postgres") as superuser, superuser.cursor() as cursor:
         cursor.execute("SET session_replication_role = replica")
         cursor.execute(f"INSERT INTO audit_event (stream, body) VALUES ('a/1', '{BODY}')")
@@ -121,21 +121,21 @@ def test_a_superuser_in_the_mode_of_a_replica_is_refused_too():
     ],
 )
 @pytest.mark.django_db
-def test_an_event_without_its_parts_is_refused(stream, body):
+def test_incomplete_event_is_rejected(stream, body):
     with pytest.raises(DatabaseError):
         run("INSERT INTO audit_event (stream, body) VALUES (%s, %s)", stream, body)
     assert not Event.objects.exists()
 
 
 @pytest.mark.django_db
-def test_an_entry_that_does_not_fit_a_tile_is_refused_by_the_database_as_well():
+def test_database_rejects_oversized_entry():
     body = f'{{"actor":{{"id":"usr_1"}},"data":"{"x" * 66_000}","type":"t"}}'
     with pytest.raises(DatabaseError, match="audit_entry_fits_a_tile"):
         run("INSERT INTO audit_event (stream, body) VALUES ('a/1', %s)", body)
 
 
 @pytest.mark.django_db
-def test_a_temporary_table_does_not_take_the_place_of_the_real_one(an_event):
+def test_temporary_table_does_not_shadow_audit_table(an_event):
     run("CREATE TEMPORARY TABLE audit_stream (stream text primary key, last_seq bigint)")
     run("CREATE TEMPORARY TABLE audit_pending (event_id bigint)")
     receipt = record(Happened.PLAIN, subject=Thing(), by=Somebody())
@@ -146,7 +146,7 @@ def test_a_temporary_table_does_not_take_the_place_of_the_real_one(an_event):
 
 
 @pytest.mark.django_db
-def test_the_sequencer_reads_events_and_empties_the_queue_and_may_do_nothing_else():
+def test_sequencer_role_can_only_read_events_and_drain_queue():
     with connected_as("gatehouse_sequencer") as sequencer, sequencer.cursor() as cursor:
         cursor.execute("SELECT count(*) FROM audit_event")
         cursor.execute("DELETE FROM audit_pending")

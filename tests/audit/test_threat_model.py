@@ -1,4 +1,4 @@
-"""Every line of the threat model names a test, and every test that it names is there."""
+"""Every threat in the threat model cites a test, and every cited test exists."""
 
 import ast
 import re
@@ -8,10 +8,10 @@ import pytest
 
 CHECKOUT = Path(__file__).resolve().parents[2]
 TEXT = (CHECKOUT / "docs/internals/threat-model.md").read_text(encoding="utf-8")
-NAMED = re.compile(r"`(test_\w+)`")
+CITED_TEST = re.compile(r"`(test_\w+)`")
 
 
-def defined():
+def defined_functions():
     names = set()
     for file in (CHECKOUT / "tests").rglob("test_*.py"):
         for node in ast.walk(ast.parse(file.read_text(encoding="utf-8"))):
@@ -20,7 +20,7 @@ def defined():
     return names
 
 
-def lines_of_attacks():
+def threat_rows():
     sections = TEXT.split("\n## ")[1:]
     for section in sections:
         for line in section.splitlines():
@@ -28,16 +28,16 @@ def lines_of_attacks():
                 yield line
 
 
-def test_every_line_names_its_test():
-    lines = list(lines_of_attacks())
+def test_every_threat_cites_a_test():
+    lines = list(threat_rows())
     assert len(lines) > 45
-    assert [line for line in lines if not NAMED.search(line)] == []
+    assert [line for line in lines if not CITED_TEST.search(line)] == []
 
 
 @pytest.mark.slow
-def test_every_test_that_is_named_is_there():
-    assert set(NAMED.findall(TEXT)) - defined() == set()
+def test_every_cited_test_exists():
+    assert set(CITED_TEST.findall(TEXT)) - defined_functions() == set()
 
 
-def test_what_nothing_shows_is_said_plainly():
+def test_undetectable_threats_are_documented():
     assert len(re.findall(r"\*\*nothing\*\*", TEXT)) >= 6

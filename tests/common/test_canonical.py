@@ -1,4 +1,4 @@
-"""One document, one byte string."""
+"""Canonical JSON: each document has exactly one byte representation."""
 
 import datetime as dt
 import enum
@@ -72,19 +72,19 @@ def test_an_event_may_be_nested_more_deeply_than_a_document():
 
 
 @given(documents)
-def test_reading_and_writing_again_gives_the_same_bytes(document):
+def test_canonical_bytes_round_trip(document):
     once = canonical_bytes(document)
     assert canonical_bytes(json.loads(once)) == once
 
 
 @given(st.dictionaries(st.text(st.characters(max_codepoint=127)), st.integers(0, 9)), st.randoms())
-def test_the_order_of_names_does_not_matter(document, random):
+def test_key_order_does_not_matter(document, random):
     names = list(document)
     random.shuffle(names)
     assert canonical_digest({name: document[name] for name in names}) == canonical_digest(document)
 
 
-def test_the_digest_is_a_known_one():
+def test_bytes_and_digest_match_known_values():
     assert canonical_bytes({"b": [1, None, True], "a": "é\n\x7f"}) == (
         '{"a":"é\\n\x7f","b":[1,null,true]}'.encode()
     )
@@ -112,21 +112,21 @@ def test_the_digest_is_a_known_one():
         (b"bytes", "$"),
     ],
 )
-def test_what_two_readers_could_read_differently_is_refused_with_its_path(value, path):
-    with pytest.raises(CanonicalizationError) as refused:
+def test_ambiguous_value_is_rejected_with_its_path(value, path):
+    with pytest.raises(CanonicalizationError) as raised:
         canonical_bytes(value)
-    assert refused.value.path == path
-    assert str(refused.value).startswith(f"{path}: ")
-    assert refused.value.sentence.endswith(".")
+    assert raised.value.path == path
+    assert str(raised.value).startswith(f"{path}: ")
+    assert raised.value.sentence.endswith(".")
 
 
-def test_the_largest_integers_are_kept():
+def test_largest_safe_integers_are_accepted():
     assert canonical_bytes([MAX_SAFE_INTEGER, -MAX_SAFE_INTEGER]) == (
         b"[9007199254740991,-9007199254740991]"
     )
 
 
-def test_a_document_has_a_limited_depth():
+def test_document_depth_is_limited():
     document = []
     for _ in range(MAX_DEPTH):
         document = [document]

@@ -1,4 +1,4 @@
-"""The data of each released version, migrated once and opened by each test in a copy of its own."""
+"""Fixtures that migrate each released version's data once and give each test its own copy."""
 
 from datetime import timedelta
 
@@ -27,7 +27,7 @@ def migrated(stored):
 
 @pytest.fixture
 def upgraded(migrated, settings, monkeypatch):
-    """What the version stored, an hour after it was stopped, in the hands of today's code."""
+    """Open a release's migrated data, with the clock set to an hour after its last event."""
     from django.utils import timezone  # noqa: PLC0415 -- needs Django
 
     from tests.support.database import server  # noqa: PLC0415 -- needs Django
@@ -45,9 +45,9 @@ def upgraded(migrated, settings, monkeypatch):
         for name, storage in settings.STORAGES.items()
     }
     [[stopped]] = stored.rows("SELECT max(recorded_at) FROM audit_event")
-    since = timezone.now() - stopped - timedelta(hours=1)
+    offset = timezone.now() - stopped - timedelta(hours=1)
     now = timezone.now
-    monkeypatch.setattr(timezone, "now", lambda: now() - since)
+    monkeypatch.setattr(timezone, "now", lambda: now() - offset)
     with stored.here():
         yield stored
     stored.drop()

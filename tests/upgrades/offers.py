@@ -1,4 +1,4 @@
-"""What one description of the API (OpenAPI 3.1) offered and another one no longer does, in sentences."""
+"""Find breaking changes between two OpenAPI 3.1 documents."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass, field
@@ -12,142 +12,155 @@ AT_MOST = ("maxLength", "maximum", "exclusiveMaximum", "maxItems", "maxPropertie
 
 @dataclass
 class Offers:
-    """``sentences()`` says what a program written for ``old`` would miss in ``new``."""
+    """Lists the changes in ``new`` that would break a client written for ``old``."""
 
     old: dict[str, Any]
     new: dict[str, Any]
     told: set[tuple[str, str, str]] = field(default_factory=set)
-    """Named schemas that were compared already: what they miss is said once."""
+    """Pairs of named schemas that were already compared, so that each change is reported once."""
 
     def sentences(self) -> list[str]:
         return list(self._everywhere())
 
     def _everywhere(self) -> Iterator[str]:
         for path, before in self.old["paths"].items():
-            now = self.new["paths"].get(path, {})
+            after = self.new["paths"].get(path, {})
             for method in filter(before.get, METHODS):
-                where = f"{method.upper()} {path}"
-                if method in now:
-                    yield from self._call(where, before[method], now[method])
+                location = f"{method.upper()} {path}"
+                if method in after:
+                    yield from self._call(location, before[method], after[method])
                 else:
-                    yield f"{where} is gone."
+                    yield f"{location} was removed."
 
-    def _call(self, where: str, before: dict, now: dict) -> Iterator[str]:
-        yield from self._parameters(where, before, now)
-        asked, asks = before.get("requestBody", {}), now.get("requestBody", {})
-        if asks.get("required") and not asked.get("required"):
-            yield f"{where} needs a body."
-        yield from self._content(f"{where} takes", asked, asks, self._takes)
-        for status, answer in before["responses"].items():
-            if status not in now["responses"]:
-                yield f"{where} no longer answers {status}."
+    def _call(self, location: str, before: dict, after: dict) -> Iterator[str]:
+        yield from self._parameters(location, before, after)
+        old_body, new_body = before.get("requestBody", {}), after.get("requestBody", {})
+        if new_body.get("required") and not old_body.get("required"):
+            yield f"{location} now requires a body."
+        yield from self._content(f"{location} request", old_body, new_body, self._takes)
+        for status, old_response in before["responses"].items():
+            if status not in after["responses"]:
+                yield f"{location} no longer returns {status}."
                 continue
-            gives = now["responses"][status]
-            yield from self._content(f"{where} gives {status}", answer, gives, self._gives)
+            new_response = after["responses"][status]
+            yield from self._content(
+                f"{location} response {status}", old_response, new_response, self._gives
+            )
 
-    def _parameters(self, where: str, before: dict, now: dict) -> Iterator[str]:
-        had = {(one["in"], one["name"]): one for one in before.get("parameters", ())}
-        has = {(one["in"], one["name"]): one for one in now.get("parameters", ())}
-        for key, one in had.items():
-            if key in has:
-                yield from self._takes(f"{where} {key[1]}", one["schema"], has[key]["schema"])
+    def _parameters(self, location: str, before: dict, after: dict) -> Iterator[str]:
+        old_items = {(item["in"], item["name"]): item for item in before.get("parameters", ())}
+        new_items = {(item["in"], item["name"]): item for item in after.get("parameters", ())}
+        for key, item in old_items.items():
+            if key in new_items:
+                yield from self._takes(
+                    f"{location} {key[1]}", item["schema"], new_items[key]["schema"]
+                )
             else:
-                yield f"{where} no longer takes {key[1]} in its {key[0]}."
-        for key, one in has.items():
-            if one.get("required") and not had.get(key, {}).get("required"):
-                yield f"{where} needs {key[1]} in its {key[0]}."
+                yield f"{location} no longer accepts the {key[0]} parameter {key[1]}."
+        for key, item in new_items.items():
+            if item.get("required") and not old_items.get(key, {}).get("required"):
+                yield f"{location} now requires the {key[0]} parameter {key[1]}."
 
-    def _content(self, where: str, before: dict, now: dict, compare: Any) -> Iterator[str]:
+    def _content(self, location: str, before: dict, after: dict, compare: Any) -> Iterator[str]:
         for kind, body in before.get("content", {}).items():
-            if kind not in now.get("content", {}):
-                yield f"{where} no {kind}."
+            if kind not in after.get("content", {}):
+                yield f"{location} no longer supports {kind}."
             elif "schema" in body:
-                yield from compare(f"{where}:", body["schema"], now["content"][kind]["schema"])
+                yield from compare(f"{location}:", body["schema"], after["content"][kind]["schema"])
 
-    # ── what a client sends ──────────────────────────────────────────────────────────────────────
+    # Requests
 
-    def _takes(self, where: str, before: dict, now: dict) -> Iterator[str]:
-        """Whatever was good before is good now."""
-        if self._is_told("takes", before, now):
+    def _takes(self, location: str, before: dict, after: dict) -> Iterator[str]:
+        """Check that every previously valid request is still valid."""
+        if self._is_told("takes", before, after):
             return
         for old in self._alternatives(self.old, before):
             yield from self._nearest(
-                where, old, self._alternatives(self.new, now), self._takes_this
+                location, old, self._alternatives(self.new, after), self._takes_this
             )
 
-    def _takes_this(self, where: str, old: dict, new: dict) -> Iterator[str]:
-        yield from _narrower(where, old, new)
+    def _takes_this(self, location: str, old: dict, new: dict) -> Iterator[str]:
+        yield from _narrower(location, old, new)
         for name in set(new.get("required", ())) - set(old.get("required", ())):
-            yield f"{where} {name} is needed."
-        yield from self._members(where, old, new, self._takes)
+            yield f"{location} {name} is now required."
+        yield from self._members(location, old, new, self._takes)
 
-    # ── what a client reads ──────────────────────────────────────────────────────────────────────
+    # Responses
 
-    def _gives(self, where: str, before: dict, now: dict) -> Iterator[str]:
-        """Whatever was read before is there now; more members and values may have come."""
-        if self._is_told("gives", before, now):
+    def _gives(self, location: str, before: dict, after: dict) -> Iterator[str]:
+        """Check that every previous response field still exists. New fields and values are allowed."""
+        if self._is_told("gives", before, after):
             return
-        had, has = self._alternatives(self.old, before), self._alternatives(self.new, now)
-        kinds = {one.get("type") for one in has} - {one.get("type") for one in had}
-        if kinds and None not in {one.get("type") for one in had}:
-            yield f"{where} may be {' or '.join(sorted(map(str, kinds)))}."
-        for old in had:
-            yield from self._nearest(where, old, has, self._gives_this)
+        old_items, new_items = (
+            self._alternatives(self.old, before),
+            self._alternatives(self.new, after),
+        )
+        kinds = {item.get("type") for item in new_items} - {item.get("type") for item in old_items}
+        if kinds and None not in {item.get("type") for item in old_items}:
+            yield f"{location} may be {' or '.join(sorted(map(str, kinds)))}."
+        for old in old_items:
+            yield from self._nearest(location, old, new_items, self._gives_this)
 
-    def _gives_this(self, where: str, old: dict, new: dict) -> Iterator[str]:
+    def _gives_this(self, location: str, old: dict, new: dict) -> Iterator[str]:
         if missing := [
             value for value in old.get("enum", ()) if value not in new.get("enum", [value])
         ]:
-            yield f"{where} is never {', '.join(map(str, missing))}."
-        left_out = set(new.get("properties", ())) - set(new.get("required", ()))
-        for name in left_out & set(old.get("required", ())):
-            yield f"{where} {name} may be left out."
-        yield from self._members(where, old, new, self._gives)
+            yield f"{location} is never {', '.join(map(str, missing))}."
+        optional = set(new.get("properties", ())) - set(new.get("required", ()))
+        for name in optional & set(old.get("required", ())):
+            yield f"{location} {name} is now optional."
+        yield from self._members(location, old, new, self._gives)
 
-    # ── both ─────────────────────────────────────────────────────────────────────────────────────
+    # Shared by requests and responses
 
-    def _is_told(self, way: str, before: dict, now: dict) -> bool:
-        if "$ref" not in before or "$ref" not in now:
+    def _is_told(self, direction: str, before: dict, after: dict) -> bool:
+        if "$ref" not in before or "$ref" not in after:
             return False
-        key = (way, before["$ref"], now["$ref"])
-        was_told = key in self.told
+        key = (direction, before["$ref"], after["$ref"])
+        was_compared = key in self.told
         self.told.add(key)
-        return was_told
+        return was_compared
 
-    def _nearest(self, where: str, old: dict, news: list[dict], compare: Any) -> Iterator[str]:
-        """Compare with the alternative that misses least."""
-        of_its_kind = [
+    def _nearest(
+        self, location: str, old: dict, candidates: list[dict], compare: Any
+    ) -> Iterator[str]:
+        """Compare with the alternative that has the fewest breaking changes."""
+        same_type = [
             new
-            for new in news
+            for new in candidates
             if None in {old.get("type"), new.get("type")} or old["type"] == new["type"]
         ]
-        if of_its_kind:
-            yield from min((list(compare(where, old, new)) for new in of_its_kind), key=len)
+        if same_type:
+            yield from min((list(compare(location, old, new)) for new in same_type), key=len)
         else:
-            yield f"{where} is never {old['type']}."
+            yield f"{location} is never {old['type']}."
 
-    def _members(self, where: str, old: dict, new: dict, compare: Any) -> Iterator[str]:
-        """Compare the members of objects and the items of lists."""
-        has = new.get("properties", {})
+    def _members(self, location: str, old: dict, new: dict, compare: Any) -> Iterator[str]:
+        """Compare object properties and array items."""
+        new_items = new.get("properties", {})
         for name, schema in old.get("properties", {}).items():
-            if name in has:
-                yield from compare(f"{where} {name}", schema, has[name])
+            if name in new_items:
+                yield from compare(f"{location} {name}", schema, new_items[name])
             else:
-                yield f"{where} {name} is gone."
-        for word, every in (("additionalProperties", "*"), ("items", "[]")):
-            if old.get(word):
+                yield f"{location} {name} was removed."
+        for keyword, label in (("additionalProperties", "*"), ("items", "[]")):
+            if old.get(keyword):
                 yield from compare(
-                    f"{where} {every}", _schema(old[word]), _schema(new.get(word, {}))
+                    f"{location} {label}", _schema(old[keyword]), _schema(new.get(keyword, {}))
                 )
 
     def _alternatives(self, document: dict, schema: dict) -> list[dict]:
-        """A schema as a list of schemas of one type each, without references."""
+        """Flatten a schema into single-type schemas without references."""
         if "$ref" in schema:
             name = schema["$ref"].rpartition("/")[2]
             return self._alternatives(document, document["components"]["schemas"][name])
-        for word in ("oneOf", "anyOf"):
-            if word in schema:
-                return [one for each in schema[word] for one in self._alternatives(document, each)]
+        for keyword in ("oneOf", "anyOf"):
+            if keyword in schema:
+                return [
+                    item
+                    for option in schema[keyword]
+                    for item in self._alternatives(document, option)
+                ]
         if len(schema.get("allOf", ())) == 1:
             return self._alternatives(document, schema["allOf"][0])
         kinds = schema.get("type")
@@ -156,18 +169,18 @@ class Offers:
         return [schema]
 
 
-def _schema(said: Any) -> dict:
-    return said if isinstance(said, dict) else {}
+def _schema(value: Any) -> dict:
+    return value if isinstance(value, dict) else {}
 
 
-def _narrower(where: str, old: dict, new: dict) -> Iterator[str]:
-    """Say which values were good and are not."""
+def _narrower(location: str, old: dict, new: dict) -> Iterator[str]:
+    """Report constraints that reject previously valid values."""
     if "enum" in new:
         for value in old.get("enum", ["anything"]):
             if value not in new["enum"]:
-                yield f"{where} may no longer be {value}."
-    tighter = [word for word in AT_LEAST if new.get(word, -inf) > old.get(word, -inf)]
-    tighter += [word for word in AT_MOST if new.get(word, inf) < old.get(word, inf)]
+                yield f"{location} no longer accepts {value}."
+    tighter = [keyword for keyword in AT_LEAST if new.get(keyword, -inf) > old.get(keyword, -inf)]
+    tighter += [keyword for keyword in AT_MOST if new.get(keyword, inf) < old.get(keyword, inf)]
     tighter += ["pattern"] if new.get("pattern") not in {None, old.get("pattern")} else []
-    for word in tighter:
-        yield f"{where} has the {word} {new[word]}."
+    for keyword in tighter:
+        yield f"{location} now has {keyword} {new[keyword]}."

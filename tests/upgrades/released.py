@@ -1,4 +1,4 @@
-"""The released versions of which something is kept, each in a folder of its name."""
+"""Released versions that have a snapshot, each in a folder named after the version."""
 
 from pathlib import Path
 

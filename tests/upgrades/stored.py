@@ -1,4 +1,4 @@
-"""What a released version stored, opened by the code of today: its database and its files."""
+"""Restore a released version's database and files for use with the current code."""
 
 import gzip
 import json
@@ -18,7 +18,7 @@ from devkit.launcher.binaries import postgres_binary
 from tests.support.database import server
 from tests.upgrades.released import DATABASE, FILES, HERE
 
-# One statement per table: its rows in an order that does not depend on where they lie or on the columns'.
+# Builds one query per table that hashes its rows, regardless of row and column order.
 _ROWS = """
 SELECT format('SELECT count(*), md5(string_agg(row, '''' ORDER BY row)) FROM '
     '(SELECT to_jsonb(t)::text FROM %s t) AS rows(row)', c.oid::regclass), c.relname
@@ -29,12 +29,12 @@ SELECT oid::regprocedure::text, md5(pg_get_functiondef(oid)) FROM pg_proc
 WHERE pronamespace = 'public'::regnamespace AND prokind = 'f'
 """
 _MADE_BY_MIGRATE = {"django_migrations", "django_content_type", "auth_permission"}
-"""These may keep what a later version added: nobody reads it."""
+"""Tables that may keep unused rows from a later version after migrating backward."""
 
 
 @dataclass(frozen=True)
 class Stored:
-    """A database on the session's server, and the directory with its files."""
+    """A database on the test server and the directory with its files."""
 
     version: str
     database: str
@@ -42,7 +42,7 @@ class Stored:
 
     @classmethod
     def lay_out(cls, version: str, home: Path) -> "Stored":
-        """Bring back what lies beside this file, as the version left it."""
+        """Restore the stored database dump and files of a version."""
         with tarfile.open(HERE / version / FILES) as archive:
             archive.extractall(home, filter="data")
         worker = os.environ.get("PYTEST_XDIST_WORKER", "main")
@@ -58,7 +58,7 @@ class Stored:
         return stored
 
     def copied(self, database: str) -> "Stored":
-        """The same rows in a database of its own."""
+        """Copy the rows to a new database."""
         statement = sql.SQL("CREATE DATABASE {} TEMPLATE {} OWNER gatehouse_owner")
         with server().superuser() as superuser:
             names = map(sql.Identifier, (database, self.database))
@@ -70,27 +70,27 @@ class Stored:
 
     @contextmanager
     def here(self, user: str = "gatehouse_app") -> Iterator[None]:
-        """Let Django look into this database."""
-        usual = dict(connection.settings_dict)
+        """Point Django's default connection at this database."""
+        original = dict(connection.settings_dict)
         connection.close()
         connection.settings_dict.update(NAME=self.database, USER=user)
         try:
             yield
         finally:
             connection.close()
-            connection.settings_dict.update(usual)
+            connection.settings_dict.update(original)
 
-    def migrate(self, *where: str) -> None:
-        """As `manage.py migrate` does: forwards to today, or an app to where it was."""
+    def migrate(self, *target: str) -> None:
+        """Run `manage.py migrate`, either to the latest state or to a given app and migration."""
         with self.here("gatehouse_owner"):
-            call_command("migrate", *where, interactive=False, verbosity=0)
+            call_command("migrate", *target, interactive=False, verbosity=0)
 
     def reached(self) -> dict[str, str]:
-        """The last migration of each app."""
+        """Return the latest applied migration of each app."""
         return dict(self.rows("SELECT app, max(name) FROM django_migrations GROUP BY app"))
 
     def rows(self, statement: str, *values: object) -> list[tuple]:
-        """Read past Django."""
+        """Run a query without going through Django."""
         with server().superuser(self.database) as superuser:
             return superuser.execute(statement, values or None).fetchall()
 
@@ -104,7 +104,7 @@ class Stored:
         return tables | dict(self.rows(_FUNCTIONS))
 
     def connect_cluster(self, url: str) -> Path:
-        """Write the kubeconfig that the demo's cluster names; return where it lies."""
+        """Write the kubeconfig that the demo's cluster refers to and return its directory."""
         cluster = {
             "apiVersion": "v1", "kind": "Config", "current-context": "it",
             "clusters": [{"name": "it", "cluster": {"server": url}}],

@@ -1,8 +1,8 @@
-"""Keep what a released version stores: ``python -m tests.upgrades.take CHECKOUT NAME`` (see README.md).
+"""Take a snapshot of a release: ``python -m tests.upgrades.take CHECKOUT NAME`` (see README.md).
 
-The released version runs in its checkout, with its demo. This gives it by its own API what the demo does not
-have, and writes its database, its files and what it promised to its clients to the folder ``NAME`` beside
-this file.
+The release must be running with its demo in its own checkout. This script adds data that the demo
+lacks through the release's API, then writes the database, files, API schema, CI guide and CLI to
+the folder ``NAME`` next to this file.
 """
 
 import argparse
@@ -27,7 +27,7 @@ from tests.upgrades.released import CLIENT, DATABASE, FILES, GUIDE, HERE, SCHEMA
 KEPT = (
     "cluster.json", "evidence", "log", "pack-key", "packs", "signer/key", "signer/state.json", "witness",
 )  # fmt: skip
-"""What is kept of `.gatehouse/`; the database is dumped, and the rest is made anew at every start."""
+"""Files copied from `.gatehouse/`. The database is dumped, and the rest is recreated at startup."""
 
 JUNIT = b'<testsuite name="unit"><testcase classname="t" name="ok"/></testsuite>'
 SARIF = b'{"version": "2.1.0", "runs": [{"tool": {"driver": {"name": "scan"}}, "results": []}]}'
@@ -37,7 +37,7 @@ PATIENCE = 60
 
 
 class Firm:
-    """People and the pipeline of the demo's payments project."""
+    """API clients for the users and the CI account of the demo's payments project."""
 
     def __init__(self, checkout: Path, server: str) -> None:
         self.checkout, self.server = checkout, server
@@ -47,23 +47,23 @@ class Firm:
     def caller(self, account: str) -> Caller:
         if account not in self.callers:
             issue = [sys.executable, "manage.py", "issue_token", account]
-            done = subprocess.run(
+            process = subprocess.run(
                 issue, cwd=self.checkout, check=True, stdout=subprocess.PIPE, text=True
             )
-            self.callers[account] = Caller(self.server, done.stdout.split()[-1])
+            self.callers[account] = Caller(self.server, process.stdout.split()[-1])
         return self.callers[account]
 
     def release(self, version: str) -> dict[str, Any]:
-        """Build, test and seal both images."""
+        """Register both images, upload their evidence and create a release."""
         images = []
         for artifact in ("payments-api", "payments-worker"):
             seed = hashlib.sha256(f"{artifact}:{version}".encode()).hexdigest()
-            built = {
+            payload = {
                 "artifact": artifact, "kind": "image", "version": version, "digest": f"sha256:{seed}",
                 "uri": f"registry.demo.example/payments/{artifact}",
                 "source": {"authors": [{"name": "Dana Kim", "email": "dana@demo.example"}]},
             }  # fmt: skip
-            image = self.ci.post("projects/payments/artifact-versions/", built)["id"]
+            image = self.ci.post("projects/payments/artifact-versions/", payload)["id"]
             evidence = f"artifact-versions/{image}/evidence/"
             self.ci.upload(evidence, "junit", JUNIT)
             self.ci.upload(evidence, "sarif", SARIF)
@@ -74,75 +74,75 @@ class Firm:
             "projects/payments/releases/", sealed, headers={"Idempotency-Key": f"seal-{version}"}
         )
 
-    def ask(self, release: int | str, environment: str, **more: str) -> int:
-        asked = {"release": release, "environment": environment, **more}
-        return self.ci.post("projects/payments/change-requests/", asked)["number"]
+    def ask(self, release: int | str, environment: str, **extra: str) -> int:
+        payload = {"release": release, "environment": environment, **extra}
+        return self.ci.post("projects/payments/change-requests/", payload)["number"]
 
-    def sign(self, number: int, *people: str) -> None:
+    def sign(self, number: int, *usernames: str) -> None:
         self.wait_for(f"change-requests/{number}/", "awaiting_approval")
-        for person in people:
-            caller = self.caller(person)
-            stands = caller.get(f"change-requests/{number}/")["statement_digest"]
-            signed = {"statement_digest": stands, "comment": "I have read it."}
-            caller.post(f"change-requests/{number}/approve/", signed, status=200)
+        for username in usernames:
+            caller = self.caller(username)
+            digest = caller.get(f"change-requests/{number}/")["statement_digest"]
+            payload = {"statement_digest": digest, "comment": "I have read it."}
+            caller.post(f"change-requests/{number}/approve/", payload, status=200)
 
     def wait_for(self, path: str, state: str) -> None:
         by = self.caller("admin")
         deadline = time.monotonic() + PATIENCE
         while (now := by.get(path))["state"] != state:
             if time.monotonic() > deadline:
-                raise SystemExit(f"{path} is {now['state']} and not {state}.")
+                raise SystemExit(f"Timed out: {path} is {now['state']}, expected {state}.")
             time.sleep(0.5)
 
 
-def live(firm: Firm) -> None:
-    """Let happen what the demo does not tell of."""
-    hasty = firm.ask(firm.release("3.5.1")["id"], "staging", kind="emergency", reason=TWICE)
-    firm.sign(hasty, "priya", "sofia")
-    firm.wait_for(f"change-requests/{hasty}/", "deployed")
-    back = firm.ask("2026.11.2", "staging", kind="rollback", reason="Now nothing is paid.")
-    firm.sign(back, "priya")
-    firm.wait_for(f"change-requests/{back}/", "deployed")
-    hotfix = firm.release("3.5.2")["id"]
-    mended = firm.ask(hotfix, "staging", kind="emergency", reason=TWICE)
-    firm.sign(mended, "priya", "sofia")
-    firm.wait_for(f"change-requests/{mended}/", "deployed")
-    waiting = firm.ask(hotfix, "production", kind="emergency", reason=TWICE)
-    firm.sign(waiting, "sofia", "rashid")
+def live(demo: Firm) -> None:
+    """Add emergency changes, a rollback, a scheduled request, a saved view and an evidence pack."""
+    emergency = demo.ask(demo.release("3.5.1")["id"], "staging", kind="emergency", reason=TWICE)
+    demo.sign(emergency, "priya", "sofia")
+    demo.wait_for(f"change-requests/{emergency}/", "deployed")
+    rollback = demo.ask("2026.11.2", "staging", kind="rollback", reason="Now nothing is paid.")
+    demo.sign(rollback, "priya")
+    demo.wait_for(f"change-requests/{rollback}/", "deployed")
+    hotfix = demo.release("3.5.2")["id"]
+    fix = demo.ask(hotfix, "staging", kind="emergency", reason=TWICE)
+    demo.sign(fix, "priya", "sofia")
+    demo.wait_for(f"change-requests/{fix}/", "deployed")
+    waiting = demo.ask(hotfix, "production", kind="emergency", reason=TWICE)
+    demo.sign(waiting, "sofia", "rashid")
     at = (datetime.now(UTC) + timedelta(days=30)).isoformat()
-    later = firm.ask(
-        firm.release("3.6.1")["id"], "staging", reason="After the audit.", not_before=at
+    later = demo.ask(
+        demo.release("3.6.1")["id"], "staging", reason="After the audit.", not_before=at
     )
-    firm.sign(later, "priya", "sofia")
-    add_exceptions(firm)
+    demo.sign(later, "priya", "sofia")
+    add_exceptions(demo)
 
-    auditor = firm.caller("audrey")
+    auditor = demo.caller("audrey")
     emergencies = {"project": "payments", "text": "emergency"}
     auditor.post("audit/views/", {"name": "Emergencies", "filter": emergencies, "share": True})
-    wanted = {"change_requests": [back, mended], "purpose": "What happened with the refunds."}
-    pack = auditor.post("audit/packs/", wanted)
-    firm.wait_for(f"audit/packs/{pack['id']}/", "ready")
+    scope = {"change_requests": [rollback, fix], "purpose": "What happened with the refunds."}
+    pack = auditor.post("audit/packs/", scope)
+    demo.wait_for(f"audit/packs/{pack['id']}/", "ready")
 
 
-def add_exceptions(firm: Firm) -> None:
+def add_exceptions(demo: Firm) -> None:
     """Add a waiver and a delegate, each with a pending approval, and a subscription with a secret."""
-    admin = firm.caller("admin")
+    admin = demo.caller("admin")
     next_week = (datetime.now(UTC) + timedelta(days=7)).isoformat()
     [blocked] = admin.get("change-requests/", project="payments", state="blocked")["results"]
     path = f"change-requests/{blocked['number']}/"
     for gate in {gate["name"] for gate in admin.get(path)["gates"] if gate["outcome"] != "pass"}:
         waiver = {"gate": gate, "reason": "Not reachable in production.", "expires_at": next_week}
-        firm.caller("rashid").post(f"{path}waivers/", waiver)
-    firm.sign(blocked["number"], "priya")
+        demo.caller("rashid").post(f"{path}waivers/", waiver)
+    demo.sign(blocked["number"], "priya")
 
     absence = {"starts_at": datetime.now(UTC).isoformat(), "ends_at": next_week}
-    absence = firm.caller("sofia").post("absences/", absence)
+    absence = demo.caller("sofia").post("absences/", absence)
     members = admin.get("projects/payments/members/")["results"]
     [membership] = [member["id"] for member in members if member["user"] == "sofia"]
     admin.post(f"absences/{absence['id']}/deputies/", {"membership": membership, "person": "ines"})
-    firm.sign(firm.ask(firm.release("3.7.0")["id"], "staging", reason="Faster refunds."), "ines")
+    demo.sign(demo.ask(demo.release("3.7.0")["id"], "staging", reason="Faster refunds."), "ines")
 
-    secrets = firm.checkout / ".gatehouse" / "secrets"
+    secrets = demo.checkout / ".gatehouse" / "secrets"
     (secrets / "release-hook").write_text("whsec_b25seS1mb3ItdGVzdHMtMDEyMzQ1Njc4OQ==")
     subscription = {
         "channel": "webhook", "events": ["waiver_ending"], "project": "payments",
@@ -151,27 +151,27 @@ def add_exceptions(firm: Firm) -> None:
     admin.post("subscriptions/", subscription)
 
 
-def keep(home: Path, place: Path) -> None:
-    """Write the database and the files, at a moment in which nothing was written."""
-    told = dict(
+def keep(home: Path, target: Path) -> None:
+    """Write a consistent snapshot of the database and files, retrying if either changes."""
+    env = dict(
         line.split("=", 1) for line in (home / "env").read_text().splitlines() if "=" in line
     )
-    owner = told["DATABASE_OWNER_URL"]
+    owner = env["DATABASE_OWNER_URL"]
     dump = [postgres_binary("pg_dump"), "--dbname", owner]
     for _ in range(PATIENCE):
         before = _signed(owner)
         files = _packed(home)
         rows = subprocess.run(dump, check=True, capture_output=True).stdout
         if before and before == _signed(owner) and files == _packed(home):
-            (place / FILES).write_bytes(gzip.compress(files, mtime=0))
-            (place / DATABASE).write_bytes(gzip.compress(rows, mtime=0))
+            (target / FILES).write_bytes(gzip.compress(files, mtime=0))
+            (target / DATABASE).write_bytes(gzip.compress(rows, mtime=0))
             return
         time.sleep(1)
-    raise SystemExit("The log never stood still.")
+    raise SystemExit("Cannot take a consistent snapshot because the audit log keeps changing.")
 
 
 def _signed(url: str) -> int:
-    """Return how many events there are, once all of them are signed; else 0."""
+    """Return the number of events if all of them are signed, otherwise 0."""
     with psycopg.connect(url) as connection:
         row = connection.execute(
             "SELECT (SELECT count(*) FROM audit_event), (SELECT max(size) FROM audit_checkpoint)"
@@ -185,33 +185,35 @@ def _packed(home: Path) -> bytes:
         if file.parent.suffix == ".p" and any(
             int(e.name) > int(file.name) for e in file.parent.iterdir()
         ):
-            return None  # the unfinished tile of a smaller tree, which nobody needs any more
+            return None  # an obsolete partial tile
         entry.uid = entry.gid = entry.mtime = 0
         entry.uname = entry.gname = ""
         return entry
 
-    written = io.BytesIO()
-    with tarfile.open(fileobj=written, mode="w") as archive:
+    buffer = io.BytesIO()
+    with tarfile.open(fileobj=buffer, mode="w") as archive:
         for name in KEPT:
             archive.add(home / name, name, filter=nobodys)
-    return written.getvalue()
+    return buffer.getvalue()
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("checkout", type=Path, help="where the released version runs")
-    parser.add_argument("name", help="what it is called")
+    parser.add_argument(
+        "checkout", type=Path, help="checkout in which the released version is running"
+    )
+    parser.add_argument("name", help="name of the snapshot folder")
     parser.add_argument("--port", type=int, default=8123)
-    given = parser.parse_args()
-    place = HERE / given.name
-    live(Firm(given.checkout, f"http://127.0.0.1:{given.port}"))
-    place.mkdir()
-    keep(given.checkout / ".gatehouse", place)
-    schema = (given.checkout / "docs" / "openapi.json").read_bytes()
-    (place / SCHEMA).write_bytes(gzip.compress(schema, mtime=0))
-    shutil.copy(given.checkout / "docs" / "integrations" / "ci-pipelines.md", place / GUIDE)
-    client = (given.checkout / "integrations" / "cli" / "gatehouse.py").read_bytes()
-    (place / CLIENT).write_bytes(gzip.compress(client, mtime=0))
+    args = parser.parse_args()
+    target = HERE / args.name
+    live(Firm(args.checkout, f"http://127.0.0.1:{args.port}"))
+    target.mkdir()
+    keep(args.checkout / ".gatehouse", target)
+    schema = (args.checkout / "docs" / "openapi.json").read_bytes()
+    (target / SCHEMA).write_bytes(gzip.compress(schema, mtime=0))
+    shutil.copy(args.checkout / "docs" / "integrations" / "ci-pipelines.md", target / GUIDE)
+    client = (args.checkout / "integrations" / "cli" / "gatehouse.py").read_bytes()
+    (target / CLIENT).write_bytes(gzip.compress(client, mtime=0))
 
 
 if __name__ == "__main__":

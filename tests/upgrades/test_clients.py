@@ -1,4 +1,4 @@
-"""Programs that were written for a released version work with the code of today."""
+"""Clients written for a released version work with the current code."""
 
 import copy
 import gzip
@@ -23,17 +23,15 @@ def offered_by(version):
 
 
 @pytest.mark.parametrize("version", RELEASED)
-def test_whatever_the_api_offered_it_still_offers(version):
-    now = json.loads(TODAY.read_text(encoding="utf-8"))
-    assert Offers(offered_by(version), now).sentences() == []
+def test_api_has_no_breaking_changes_since_release(version):
+    current = json.loads(TODAY.read_text(encoding="utf-8"))
+    assert Offers(offered_by(version), current).sentences() == []
 
 
 @pytest.mark.requires(shutil.which("jq"), reason="jq is not installed: apt-get install jq")
 @pytest.mark.parametrize("version", sorted(set(RELEASED) - set(WITH_CLIENT)))
 @pytest.mark.django_db(transaction=True)
-def test_a_pipeline_written_for_a_released_version_still_gets_its_verdict(
-    version, live_server, tmp_path
-):
+def test_pipeline_written_for_released_version_gets_verdict(version, live_server, tmp_path):
     from tests.support.api_clients import token_for  # noqa: PLC0415 -- needs Django
     from tests.support.api_scenario import JUNIT, ApiWorld  # noqa: PLC0415 -- needs Django
 
@@ -43,7 +41,7 @@ def test_a_pipeline_written_for_a_released_version_still_gets_its_verdict(
     (tmp_path / "report.xml").write_bytes(JUNIT)
     guide = Guide(HERE / version / GUIDE)
     _, withdraw = guide.blocks("Wait for the verdict")
-    done = run(
+    process = run(
         "set -eu",
         guide.beginning,
         guide.commands(*THE_WAY),
@@ -54,16 +52,16 @@ def test_a_pipeline_written_for_a_released_version_still_gets_its_verdict(
         GATEHOUSE_TOKEN=token_for(world.machine.user, ["read", "artifacts", "releases", "changes"]),
         WORKER=str(worker["id"]),
     )
-    assert done.returncode == 0, done.stdout + done.stderr
+    assert process.returncode == 0, process.stdout + process.stderr
     verdict = json.loads((tmp_path / "verdict.json").read_text())
     assert verdict["decision"] == "blocked", "the other image has no tests"
-    assert "/change-requests/CR-" in done.stdout
-    assert '"withdrawn"' in done.stdout
+    assert "/change-requests/CR-" in process.stdout
+    assert '"withdrawn"' in process.stdout
 
 
 @pytest.mark.parametrize("version", WITH_CLIENT)
 @pytest.mark.django_db(transaction=True)
-def test_a_released_cli_runs_the_commands_of_its_guide(version, live_server, tmp_path):
+def test_released_cli_runs_commands_from_its_guide(version, live_server, tmp_path):
     from releases.models import ChangeRequest  # noqa: PLC0415 -- needs Django
     from tests.integrations.cli.test_client import git  # noqa: PLC0415 -- needs Django
     from tests.support.api_clients import token_for  # noqa: PLC0415 -- needs Django
@@ -76,7 +74,7 @@ def test_a_released_cli_runs_the_commands_of_its_guide(version, live_server, tmp
     (tmp_path / "reports" / "unit.xml").write_bytes(JUNIT)
     git(tmp_path, "init", "--quiet", "--initial-branch=main")
     git(tmp_path, "commit", "--quiet", "--allow-empty", "-m", "First")
-    done = run(
+    process = run(
         "unset -f git crane; set -eu",
         f'python3() {{ {sys.executable} "$@"; }}',
         Guide(HERE / version / GUIDE).commands("Register what was built", "Seal and ask"),
@@ -88,13 +86,13 @@ def test_a_released_cli_runs_the_commands_of_its_guide(version, live_server, tmp
         API_DIGEST=f"sha256:{'1' * 64}",
         WORKER_DIGEST=f"sha256:{'2' * 64}",
     )
-    assert done.returncode == 0, done.stdout + done.stderr
+    assert process.returncode == 0, process.stdout + process.stderr
     request = ChangeRequest.objects.get()
     assert (request.reason, request.release.items.count()) == ("The spring release", 2)
 
 
 @pytest.mark.parametrize("module", ["portal.sandbox_cluster", "devkit.sandbox_cluster"])
-def test_the_sandbox_cluster_starts_under_each_documented_name(module, tmp_path):
+def test_sandbox_cluster_starts_under_each_documented_module_name(module, tmp_path):
     cluster = SandboxProcess.start(tmp_path / "cluster.log", module=module)
     try:
         assert httpx.get(f"{cluster.url}/version").json()["major"] == "1"
@@ -102,7 +100,7 @@ def test_the_sandbox_cluster_starts_under_each_documented_name(module, tmp_path)
         cluster.stop()
 
 
-# ── the comparison itself ────────────────────────────────────────────────────────────────────────
+# Tests of the schema comparison
 
 ASKED = {
     "type": "object",
@@ -141,40 +139,40 @@ GIVES = (*CALL, "responses", "201", "content", "application/json", "schema")
 @pytest.mark.parametrize(
     ("where", "value", "sentence"),
     [
-        (("paths",), {}, "POST /things/ is gone."),
-        ((*CALL, "parameters"), [], "no longer takes q"),
-        ((*CALL, "responses"), {"201": {"content": {}}}, "no longer answers 409"),
-        ((*TAKES, "required"), ["name", "kind"], "kind is needed"),
-        ((*TAKES, "properties", "kind", "enum"), ["a"], "kind may no longer be b"),
-        ((*TAKES, "properties", "name", "maxLength"), 5, "name has the maxLength 5"),
+        (("paths",), {}, "POST /things/ was removed."),
+        ((*CALL, "parameters"), [], "no longer accepts the query parameter q"),
+        ((*CALL, "responses"), {"201": {"content": {}}}, "no longer returns 409"),
+        ((*TAKES, "required"), ["name", "kind"], "kind is now required"),
+        ((*TAKES, "properties", "kind", "enum"), ["a"], "kind no longer accepts b"),
+        ((*TAKES, "properties", "name", "maxLength"), 5, "name now has maxLength 5"),
         ((*TAKES, "properties", "note", "type"), "string", "note is never null"),
-        ((*TAKES, "properties", "note"), None, "note is gone"),
+        ((*TAKES, "properties", "note"), None, "note was removed"),
         ((*GIVES, "properties", "id", "type"), "string", "id is never integer"),
         ((*GIVES, "properties", "id", "type"), ["integer", "null"], "id may be null"),
-        ((*GIVES, "required"), [], "id may be left out"),
+        ((*GIVES, "required"), [], "id is now optional"),
         (("components", "schemas", "Kind", "enum"), ["a", "c"], "kind is never b"),
     ],
 )
-def test_what_an_api_no_longer_offers_is_found(where, value, sentence):
-    now = copy.deepcopy(DOCUMENT)
-    *way, last = where
-    place = now
-    for name in way:
-        place = place[name]
+def test_comparison_detects_breaking_change(where, value, sentence):
+    current = copy.deepcopy(DOCUMENT)
+    *parents, last = where
+    node = current
+    for name in parents:
+        node = node[name]
     if value is None:
-        del place[last]
+        del node[last]
     else:
-        place[last] = value
-    assert sentence in " ".join(Offers(DOCUMENT, now).sentences())
+        node[last] = value
+    assert sentence in " ".join(Offers(DOCUMENT, current).sentences())
 
 
-def test_more_of_everything_is_no_loss():
-    now = copy.deepcopy(DOCUMENT)
-    call = now["paths"]["/things/"]["post"]
-    asked = call["requestBody"]["content"]["application/json"]["schema"]["properties"]
-    asked["more"] = {"type": "integer"}
-    asked["kind"]["enum"].append("c")
-    now["components"]["schemas"]["Kind"]["enum"].append("c")
+def test_comparison_allows_additions():
+    current = copy.deepcopy(DOCUMENT)
+    call = current["paths"]["/things/"]["post"]
+    properties = call["requestBody"]["content"]["application/json"]["schema"]["properties"]
+    properties["more"] = {"type": "integer"}
+    properties["kind"]["enum"].append("c")
+    current["components"]["schemas"]["Kind"]["enum"].append("c")
     call["responses"]["201"]["content"]["application/json"]["schema"]["properties"]["more"] = {}
     call["responses"]["423"] = {}
-    assert Offers(DOCUMENT, now).sentences() == []
+    assert Offers(DOCUMENT, current).sentences() == []

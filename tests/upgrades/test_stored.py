@@ -1,4 +1,4 @@
-"""What released versions stored is whole in the hands of today's code, and goes on from where it was."""
+"""Data stored by released versions stays intact and usable after an upgrade."""
 
 import re
 import shutil
@@ -56,14 +56,14 @@ def signed_in(username):
     return client
 
 
-def test_the_migrations_lead_back_to_what_was_stored(stored, migrated):
-    back = migrated.copied(f"{stored.database}_back")
-    now = back.reached()
+def test_reverse_migrations_restore_original_data(stored, migrated):
+    reverted = migrated.copied(f"{stored.database}_back")
+    now = reverted.reached()
     for app, migration in stored.reached().items():
         if now[app] != migration:
-            back.migrate(app, migration)
-    assert back.content() == stored.content()
-    back.drop()
+            reverted.migrate(app, migration)
+    assert reverted.content() == stored.content()
+    reverted.drop()
 
 
 COLUMNS = """
@@ -73,7 +73,7 @@ FROM information_schema.columns WHERE table_schema = 'public'
 
 
 @pytest.mark.parametrize("stored", ["fa761d8"], indirect=True)
-def test_the_previous_release_can_read_and_insert_on_the_new_schema(stored, migrated):
+def test_previous_release_can_read_and_insert_on_new_schema(stored, migrated):
     """During a rolling upgrade, the old code selects its own columns and omits the new ones on insert."""
     old, new = (
         {(table, column): rest for table, column, *rest in database.rows(COLUMNS)}
@@ -89,14 +89,14 @@ def test_the_previous_release_can_read_and_insert_on_the_new_schema(stored, migr
     assert required == []
 
 
-def test_doctor_nightly_comparison_and_verification_find_nothing(upgraded):
-    # The tests' server forgets when the machine falls, and the doctor says so.
-    bad = [
+def test_doctor_reconciliation_and_verification_pass_after_upgrade(upgraded):
+    # The test server runs without fsync, which the durability check reports.
+    failed = [
         finding
         for finding in run_doctor_checks()
         if not finding.ok and finding.name != "durability"
     ]
-    assert bad == []
+    assert failed == []
     run = run_log_verification()
     assert (run.ok, run.findings) == (True, [])
     assert run.checkpoints > 1
@@ -104,7 +104,7 @@ def test_doctor_nightly_comparison_and_verification_find_nothing(upgraded):
 
 @pytest.fixture
 def seal(upgraded, settings, tmp_path):
-    """Put what happened into the tree, and sign it as before; the files are a copy."""
+    """Return a function that sequences and signs new events in a copy of the stored log files."""
     home = shutil.copytree(upgraded.home, tmp_path / "home")
     settings.LOG_ROOT = home / "log"
     signer = Signer(home / "log", home / "signer/state.json", KeyFile(home / "signer/key"))
@@ -118,7 +118,7 @@ def seal(upgraded, settings, tmp_path):
     return seal
 
 
-def test_the_log_goes_on_with_its_own_keys_and_memory(seal):
+def test_log_continues_with_stored_keys_and_signer_state(seal):
     before = verify_log().size
     run_log_verification()
     seal()
@@ -126,17 +126,19 @@ def test_the_log_goes_on_with_its_own_keys_and_memory(seal):
     assert (after.findings, after.size > before) == ([], True)
 
 
-def test_every_standing_signature_counts_as_before(upgraded):
-    standing = 0
+def test_pending_approvals_stay_valid_after_upgrade(upgraded):
+    approval_count = 0
     for request in ChangeRequest.objects.exclude(statement=None):
         if request.state not in {"awaiting_approval", "blocked", "scheduled"}:
             continue
-        found = evaluate(request, at=timezone.now())
+        evaluation = evaluate(request, at=timezone.now())
         signed = request.approvals.filter(voided_at=None)
-        assert {one.pk for one in found.approvals} == {one.pk for one in signed}, request
-        assert found.digest == request.statement.digest, request
-        standing += len(signed)
-    assert standing > 5
+        assert {approval.pk for approval in evaluation.approvals} == {
+            approval.pk for approval in signed
+        }, request
+        assert evaluation.digest == request.statement.digest, request
+        approval_count += len(signed)
+    assert approval_count > 5
 
 
 @pytest.mark.parametrize("stored", ["fa761d8"], indirect=True)
@@ -162,7 +164,7 @@ def test_reevaluation_keeps_states_and_waivers_and_blocks_nothing_again(upgraded
 
 @pytest.fixture
 def cluster(upgraded, settings, tmp_path):
-    """The cluster as it was, with what runs in it."""
+    """The sandbox cluster, restored with its deployed workloads."""
     state = ["--state", str(upgraded.home / "cluster.json")]
     sandbox = SandboxProcess.start(tmp_path / "cluster.log", 0, *state)
     settings.KUBERNETES_CREDENTIALS_DIR = str(upgraded.connect_cluster(sandbox.url))
@@ -171,24 +173,26 @@ def cluster(upgraded, settings, tmp_path):
 
 
 @pytest.mark.parametrize("kind", ["promotion", "emergency"])
-def test_what_waits_for_one_more_signature_is_carried_to_its_end(upgraded, cluster, kind):
+def test_request_awaiting_last_approval_deploys_after_upgrade(upgraded, cluster, kind):
     waiting = ChangeRequest.objects.filter(kind=kind, state="awaiting_approval")
     request = waiting.get(environment__name="production", project__slug="payments")
     before = request.approvals.count()
     signed = {"statement_digest": request.statement.digest, "comment": "Read it."}
-    answer = client_of(User.objects.get(username="priya")).post(
+    response = client_of(User.objects.get(username="priya")).post(
         f"/api/v1/change-requests/{request.number}/approve/", signed
     )
-    assert answer.status_code == 200, answer.content
+    assert response.status_code == 200, response.content
     assert request.approvals.filter(voided_at=None).count() == before + 1
     deploy_and_wait(request.number, worker="worker")
     request.refresh_from_db()
     assert request.state == "deployed"
 
 
-def test_what_was_signed_and_scheduled_begins_at_its_hour(upgraded, cluster, monkeypatch):
+def test_scheduled_request_deploys_on_time_after_upgrade(upgraded, cluster, monkeypatch):
     request = ChangeRequest.objects.get(state="scheduled", reason="After the audit.")
-    if upgraded.version != "5b7fbe4":  # since then rollbacks pin, and emergencies need a review
+    if (
+        upgraded.version != "5b7fbe4"
+    ):  # in later versions, rollbacks pin and emergency changes need a review
         for number in Review.objects.values_list("change_request", flat=True):
             reviewer = User.objects.get(username="rashid")
             review_emergency(number, outcome="accepted", notes="As planned.", by=reviewer)
@@ -204,15 +208,15 @@ def test_what_was_signed_and_scheduled_begins_at_its_hour(upgraded, cluster, mon
     assert request.state == "deployed"
 
 
-def test_evidence_has_its_bytes(upgraded):
+def test_evidence_files_are_readable_after_upgrade(upgraded):
     digests = set(Evidence.objects.values_list("sha256", flat=True))
     assert digests
     for sha256 in digests:
-        with open_evidence_file(sha256) as kept:
-            assert kept.read(1)
+        with open_evidence_file(sha256) as file:
+            assert file.read(1)
 
 
-def test_an_old_pack_verifies_with_todays_verifier(upgraded, capsys):
+def test_old_pack_verifies_with_current_verifier(upgraded, capsys):
     pack = Pack.objects.get()
     path = storages["packs"].path(pack.stored_name)
     key = (upgraded.home / "log" / "log.vkey").read_text().strip()
@@ -224,8 +228,8 @@ def test_an_old_pack_verifies_with_todays_verifier(upgraded, capsys):
     downloaded.close()
 
 
-def test_a_new_pack_over_everything_verifies(seal, settings, capsys):
-    """Whatever happened there: rollbacks, emergencies, models, signatures that fell away."""
+def test_new_full_pack_verifies_after_upgrade(seal, settings, capsys):
+    """The pack covers rollbacks, emergency changes, models and invalidated approvals."""
     settings.WITNESS_POLICY_FILE = ""
     pack = request_pack(PackScope(mode=PackMode.FULL), by=User.objects.get(username="admin"))
     seal()
@@ -236,16 +240,16 @@ def test_a_new_pack_over_everything_verifies(seal, settings, capsys):
     assert status == verifier.VERIFIED, capsys.readouterr().out
 
 
-def test_a_saved_view_opens_with_what_it_asks_for(upgraded):
+def test_saved_view_keeps_its_filter_after_upgrade(upgraded):
     view = SavedView.objects.get()
     page = signed_in("audrey").get("/audit/", follow=True)
-    address = next(link for link in links_of(page) if view.query in link)
-    page = signed_in("audrey").get(address)
+    url = next(link for link in links_of(page) if view.query in link)
+    page = signed_in("audrey").get(url)
     assert page.status_code == 200
     assert "emergency" in page.content.decode()
 
 
-def test_people_sign_in_with_the_passwords_they_had(upgraded, settings):
+def test_existing_passwords_work_after_upgrade(upgraded, settings):
     settings.PASSWORD_HASHERS = PASSWORD_HASHERS
     assert User.objects.get(username="tom").check_password(PASSWORD)
 
@@ -254,14 +258,14 @@ def links_of(page):
     return [link.replace("&amp;", "&") for link in LINK.findall(page.content.decode())]
 
 
-def test_every_page_that_old_rows_lead_to_opens(upgraded):
-    client, seen, waiting, wrong = signed_in("admin"), Counter(), ["/"], []
-    told = set(waiting)
+def test_every_linked_page_opens_after_upgrade(upgraded):
+    client, visits, waiting, failures = signed_in("admin"), Counter(), ["/"], []
+    queued = set(waiting)
     while waiting:
-        address = waiting.pop()
-        page = client.get(address)
+        url = waiting.pop()
+        page = client.get(url)
         if page.status_code not in {200, 302}:
-            wrong.append((page.status_code, address))
+            failures.append((page.status_code, url))
         if page.streaming:
             page.close()
             continue
@@ -270,10 +274,10 @@ def test_every_page_that_old_rows_lead_to_opens(upgraded):
                 kind = resolve(link.partition("?")[0]).view_name
             except Resolver404:
                 kind = ""
-            if link in told or link.startswith(NO_PAGE) or seen[kind] >= OF_EACH_PAGE:
+            if link in queued or link.startswith(NO_PAGE) or visits[kind] >= OF_EACH_PAGE:
                 continue
-            told.add(link)
-            seen[kind] += 1
+            queued.add(link)
+            visits[kind] += 1
             waiting.append(link)
-    assert wrong == []
-    assert len(seen) > 60
+    assert failures == []
+    assert len(visits) > 60

@@ -1,4 +1,4 @@
-"""The newest checkpoint is stamped once a day, and the stamp is kept and verified."""
+"""The latest checkpoint is timestamped once a day, and the timestamp is stored and verified."""
 
 from datetime import timedelta
 
@@ -38,36 +38,36 @@ def log(tmp_path, settings, authority):
     return SealedLog(tmp_path / "log", settings)
 
 
-def stamp_newest():
+def anchor_latest():
     checkpoint = get_checkpoint_to_anchor(Tree.objects.get())
     return anchor_checkpoint(checkpoint, signer_url=url("signer")) if checkpoint else None
 
 
-def test_a_stamp_is_kept_and_verifies_with_the_rest_of_the_log(log, authority):
+def test_timestamp_is_stored_and_verified_with_log(log, authority):
     note = log.grow(3)
-    stamp = stamp_newest()
-    kept = Anchor.objects.get()
-    assert (kept.checkpoint.size, kept.kind) == (3, "rfc3161")
+    stamp = anchor_latest()
+    anchor = Anchor.objects.get()
+    assert (anchor.checkpoint.size, anchor.kind) == (3, "rfc3161")
     assert "Stamps" in stamp.authority
-    assert authority.verifies(bytes(kept.token), note.text.encode())
+    assert authority.verifies(bytes(anchor.token), note.text.encode())
     assert Event.objects.filter(type="audit.anchored").exists()
     assert verify_log().findings == []
 
 
-def test_the_next_stamp_is_due_a_day_later_and_if_the_log_has_grown(log):
+def test_next_timestamp_is_due_after_a_day_if_log_grew(log):
     assert get_checkpoint_to_anchor(Tree.objects.get()) is None
     log.grow(3)
-    stamp_newest()
+    anchor_latest()
     log.grow(3)
     assert get_checkpoint_to_anchor(Tree.objects.get()) is None
     tamper("UPDATE audit_anchor SET made_at = now() - interval '25 hours'")
     assert get_checkpoint_to_anchor(Tree.objects.get()).size == 7
-    stamp_newest()
+    anchor_latest()
     tamper("UPDATE audit_anchor SET made_at = now() - interval '25 hours'")
     assert get_checkpoint_to_anchor(Tree.objects.get()) is None  # nothing is new
 
 
-def test_the_courier_gets_it_by_itself(log):
+def test_courier_requests_timestamp_automatically(log):
     log.grow(3)
     Courier(None).run_once()
     Courier(None).run_once()
@@ -76,39 +76,39 @@ def test_the_courier_gets_it_by_itself(log):
 
 
 @pytest.mark.parametrize("answer", [(500, b""), (200, b"no stamp"), (200, b"")], ids=str)
-def test_what_is_no_stamp_is_not_kept(log, authority, answer):
+def test_invalid_response_is_not_stored(log, authority, answer):
     log.grow(3)
     authority.answers.append(answer)
     with pytest.raises(InvalidTimestamp):
-        stamp_newest()
+        anchor_latest()
     assert not Anchor.objects.exists()
 
 
-def test_an_authority_that_is_away_is_asked_again_later(log, settings):
+def test_courier_backs_off_when_authority_is_unavailable(log, settings):
     settings.TIMESTAMP_URL = "http://127.0.0.1:9/tsr"
     log.grow(3)
     with pytest.raises(OutgoingUnavailable):
-        stamp_newest()
+        anchor_latest()
     courier = Courier(None)
     courier.run_once()
     settings.TIMESTAMP_URL = "http://[broken"
-    courier.run_once()  # it pauses, and so does not even look
+    courier.run_once()  # backing off, so the URL is not read
     assert not Anchor.objects.exists()
 
 
-def test_an_authority_that_gives_no_stamps_is_an_alarm_until_it_does(log, authority):
+def test_failing_authority_raises_alert_until_it_recovers(log, authority):
     log.grow(3)
     authority.answers.append((500, b""))
     Courier(None).run_once()
-    [alarm] = get_open_integrity_alerts()
-    assert (alarm.kind, alarm.about) == ("unkept", "time stamps")
-    assert "gives no stamps that hold" in alarm.sentence
+    [alert] = get_open_integrity_alerts()
+    assert (alert.kind, alert.about) == ("unkept", "time stamps")
+    assert "is not returning valid timestamps" in alert.sentence
     Courier(None).run_once()
     assert get_open_integrity_alerts() == []
     assert Anchor.objects.count() == 1
 
 
-def test_the_alarm_about_stamps_ends_when_no_authority_is_asked_any_more(log, authority, settings):
+def test_timestamp_alert_resolves_when_authority_is_unconfigured(log, authority, settings):
     log.grow(3)
     authority.answers.append((500, b""))
     Courier(None).run_once()
@@ -117,32 +117,32 @@ def test_the_alarm_about_stamps_ends_when_no_authority_is_asked_any_more(log, au
     courier = Courier(None)
     courier.run_once()
     assert get_open_integrity_alerts() == []
-    assert Alarm.objects.get().lifted_because == "No time-stamp authority is asked any more."
+    assert Alarm.objects.get().lifted_because == "A timestamp authority is no longer configured."
     with CaptureQueriesContext(connection) as queries:
         courier.run_once()
     assert not queries.captured_queries
 
 
-def test_a_stamp_of_an_authority_that_is_not_believed_is_not_kept(log, settings, tmp_path):
+def test_timestamp_from_untrusted_authority_is_rejected(log, settings, tmp_path):
     settings.TIMESTAMP_ROOTS_FILE = str(Authority(tmp_path / "other").roots)
     log.grow(3)
     with pytest.raises(InvalidTimestamp):
-        stamp_newest()
+        anchor_latest()
 
 
-def test_a_clock_that_is_off_raises_an_alarm(log, monkeypatch):
+def test_clock_skew_raises_alert(log, monkeypatch):
     real = module.timezone.now
     log.grow(3)
     monkeypatch.setattr(module.timezone, "now", lambda: real() - timedelta(minutes=10))
     Courier(None).run_once()
     monkeypatch.undo()
-    assert "times in the log may be off" in get_open_integrity_alerts()[0].sentence
+    assert "Times in the audit log may be off" in get_open_integrity_alerts()[0].sentence
 
 
-def test_a_stamp_moved_to_another_checkpoint_is_found(log):
+def test_verification_detects_timestamp_moved_to_another_checkpoint(log):
     log.grow(3)
-    stamp_newest()
+    anchor_latest()
     log.grow(3)
     assert Checkpoint.objects.count() == 2
     tamper("UPDATE audit_anchor SET checkpoint_id = (SELECT max(id) FROM audit_checkpoint)")
-    assert "The time stamp on 7 entries" in " ".join(verify_log().findings)
+    assert "Timestamp at size 7:" in " ".join(verify_log().findings)

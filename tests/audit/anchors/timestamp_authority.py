@@ -1,4 +1,4 @@
-"""A time-stamp authority of the tests' own: certificates and stamps by openssl, over HTTP."""
+"""A local timestamp authority that uses openssl and serves over HTTP."""
 
 import subprocess
 import threading
@@ -38,15 +38,15 @@ ess_cert_id_chain = no
 
 
 def openssl(home: Path, *arguments: str, **options) -> bytes:
-    done = subprocess.run(
+    process = subprocess.run(
         ["openssl", *arguments], check=False, cwd=home, capture_output=True, **options
     )
-    assert done.returncode == 0, done.stderr.decode()
-    return done.stdout
+    assert process.returncode == 0, process.stderr.decode()
+    return process.stdout
 
 
 class Authority:
-    """`roots` is its PEM file; `stamp(query)` answers one; `url` answers over HTTP."""
+    """A timestamp authority. `roots` is its root certificate file, and `serve()` returns its URL."""
 
     def __init__(self, home: Path, *, usage: str = "tsa"):
         home.mkdir(exist_ok=True)
@@ -79,7 +79,7 @@ class Authority:
         return (self.home / "response").read_bytes()
 
     def verifies(self, response: bytes, data: bytes) -> bool:
-        """Ask openssl itself."""
+        """Return whether openssl accepts the response."""
         (self.home / "checked").write_bytes(response)
         (self.home / "data").write_bytes(data)
         command = ["openssl", "ts", "-verify", "-in", "checked", "-data", "data"]

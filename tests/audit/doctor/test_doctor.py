@@ -1,4 +1,4 @@
-"""The doctor finds the log well, and finds each thing that was done to it."""
+"""The audit doctor passes on a healthy log and detects each kind of tampering."""
 
 import json
 import re
@@ -35,7 +35,7 @@ SQL = Path(__file__).resolve().parents[3] / "audit" / "sql"
 
 @pytest.fixture
 def as_superuser(db):
-    """Let the checks run in a superuser's transaction after some statements, and undo all of it."""
+    """Return a function that runs statements and a check as a superuser, then rolls back."""
 
     def run(check, *statements):
         with connected_as("postgres") as superuser:
@@ -47,7 +47,7 @@ def as_superuser(db):
     return run
 
 
-def test_the_kept_hashes_are_those_of_the_sql_files():
+def test_expected_function_hashes_match_sql_files():
     text = "".join(
         (SQL / name).read_text()
         for name in (
@@ -61,7 +61,7 @@ def test_the_kept_hashes_are_those_of_the_sql_files():
 
 
 @pytest.mark.django_db
-def test_every_table_with_a_constraint_trigger_is_on_the_doctors_list():
+def test_every_table_with_constraint_trigger_is_checked():
     with connection.cursor() as cursor:
         cursor.execute(
             "SELECT DISTINCT c.relname FROM pg_trigger t JOIN pg_class c ON c.oid = t.tgrelid"
@@ -71,67 +71,77 @@ def test_every_table_with_a_constraint_trigger_is_on_the_doctors_list():
 
 
 @pytest.mark.django_db
-def test_only_the_speed_of_a_test_server_is_wrong_with_a_test_server():
+def test_only_durability_check_fails_on_test_server():
     make.staffed_project()
     findings = run_doctor_checks()
     assert len(findings) == len(CHECKS)
     assert {f.name: f.sentence for f in findings if not f.ok} == {
-        "durability": "fsync is off: a crash may lose events that people were told of. "
-        "full_page_writes is off: a crash may lose events that people were told of."
+        "durability": (
+            "fsync is off, so a crash can lose committed events. full_page_writes is off, so a "
+            "crash can lose committed events."
+        )
     }
 
 
 @pytest.mark.django_db
-def test_the_command_says_a_sentence_per_check_and_exits_1_when_one_is_bad():
-    told = StringIO()
-    with pytest.raises(SystemExit) as refused:
-        call_command("audit_doctor", stdout=told, no_color=True)
-    assert refused.value.code == 1
-    lines = told.getvalue().splitlines()
+def test_command_prints_one_line_per_check_and_exits_1_on_failure():
+    stdout = StringIO()
+    with pytest.raises(SystemExit) as raised:
+        call_command("audit_doctor", stdout=stdout, no_color=True)
+    assert raised.value.code == 1
+    lines = stdout.getvalue().splitlines()
     assert len(lines) == len(CHECKS)
     assert sum(line.startswith("ok ") for line in lines) == len(CHECKS) - 1
 
 
 @pytest.mark.django_db
-def test_the_command_writes_json(monkeypatch):
+def test_command_writes_json(monkeypatch):
     monkeypatch.setattr("audit.doctor.checks.CHECKS", [check_triggers, check_streams])
-    told = StringIO()
-    call_command("audit_doctor", "--json", stdout=told)
-    document = json.loads(told.getvalue())
+    stdout = StringIO()
+    call_command("audit_doctor", "--json", stdout=stdout)
+    document = json.loads(stdout.getvalue())
     assert document["ok"] is True
     assert [check["name"] for check in document["checks"]] == ["triggers", "streams"]
     assert all(set(check) == {"name", "ok", "sentence"} for check in document["checks"])
 
 
-def test_a_superuser_is_no_way_to_connect(as_superuser):
-    found = as_superuser(check_connection)
-    assert not found.ok
-    assert "postgres, a superuser" in found.sentence
+def test_connection_check_fails_for_superuser(as_superuser):
+    finding = as_superuser(check_connection)
+    assert not finding.ok
+    assert "postgres, a superuser" in finding.sentence
 
 
-DEEDS = [
-    (check_roles, "ALTER ROLE gatehouse_app CREATEDB", "gatehouse_app is CREATEDB"),
+WEAKENED_PROTECTIONS = [
+    (check_roles, "ALTER ROLE gatehouse_app CREATEDB", "gatehouse_app must not have CREATEDB"),
     (check_roles, "ALTER ROLE gatehouse_sequencer RENAME TO somebody", "does not exist"),
     (
         check_connection,
         "SET SESSION AUTHORIZATION gatehouse_owner",
-        "to whom the audit tables belong",
+        "which owns the audit tables",
     ),
     (check_ownership, "GRANT gatehouse_owner TO gatehouse_app", "is a member of gatehouse_owner"),
-    (check_ownership, "ALTER TABLE audit_event OWNER TO postgres", "belongs to postgres"),
+    (check_ownership, "ALTER TABLE audit_event OWNER TO postgres", "is owned by postgres"),
     (
         check_privileges,
         "GRANT DELETE ON audit_event TO gatehouse_app",
-        "holds DELETE on audit_event",
+        "must not have DELETE on audit_event",
     ),
-    (check_privileges, "GRANT TRUNCATE ON audit_pending TO PUBLIC", "holds TRUNCATE"),
-    (check_privileges, "GRANT UPDATE ON audit_disclosure TO gatehouse_app", "holds UPDATE"),
+    (check_privileges, "GRANT TRUNCATE ON audit_pending TO PUBLIC", "must not have TRUNCATE"),
+    (check_privileges, "GRANT UPDATE ON audit_disclosure TO gatehouse_app", "must not have UPDATE"),
     (check_privileges, "REVOKE SELECT ON audit_stream FROM gatehouse_app", "lacks SELECT"),
     (check_privileges, "GRANT INSERT (recorded_at) ON audit_event TO gatehouse_app", "recorded_at"),
-    (check_privileges, "GRANT UPDATE (facts) ON audit_event TO gatehouse_app", "update columns"),
-    (check_privileges, "GRANT CREATE ON SCHEMA public TO gatehouse_app", "may create things"),
+    (
+        check_privileges,
+        "GRANT UPDATE (facts) ON audit_event TO gatehouse_app",
+        "can update these columns",
+    ),
+    (
+        check_privileges,
+        "GRANT CREATE ON SCHEMA public TO gatehouse_app",
+        "has the CREATE privilege",
+    ),
     (check_privileges, "ALTER ROLE gatehouse_app RENAME TO somebody", "no role gatehouse_app"),
-    (check_triggers, "ALTER TABLE audit_event DISABLE TRIGGER ALL", "not enabled always"),
+    (check_triggers, "ALTER TABLE audit_event DISABLE TRIGGER ALL", "not set to ENABLE ALWAYS"),
     (check_triggers, "DROP TRIGGER audit_event_refuses_change ON audit_event", "is missing"),
     (
         check_triggers,
@@ -148,20 +158,20 @@ DEEDS = [
             "CREATE OR REPLACE FUNCTION audit_refuse_change() RETURNS trigger LANGUAGE plpgsql "
             "AS 'BEGIN RETURN NEW; END'"
         ),
-        "audit_refuse_change is not the one",
+        "audit_refuse_change does not match",
     ),
     (check_functions, "DROP FUNCTION audit_protect()", "audit_protect is missing"),
     (
         check_audited_tables,
         "ALTER TABLE releases_approval DISABLE TRIGGER releases_approval_needs_an_event",
-        "releases_approval can change without an event",
+        "releases_approval can be changed without an audit event",
     ),
     (
         check_audited_tables,
         "DROP TRIGGER releases_release_needs_an_event ON releases_release",
-        "releases_release can change",
+        "releases_release can be changed",
     ),
-    (check_durability, "SET LOCAL synchronous_commit = off", "synchronous_commit is off:"),
+    (check_durability, "SET LOCAL synchronous_commit = off", "synchronous_commit is off, so"),
     (check_durability, "ALTER ROLE gatehouse_app SET synchronous_commit = off", "for the role"),
     (
         check_durability,
@@ -186,27 +196,51 @@ DEEDS = [
             "INSERT INTO audit_event (stream, body) "
             'VALUES (\'project/1\', \'{"actor":{"id":"a"},"type":"t"}\')'
         ),
-        "1 entries were written as postgres, a superuser",
+        "1 entries were written by postgres, a superuser",
     ),
-    (check_roles, "ALTER ROLE gatehouse_signer SUPERUSER", "gatehouse_signer is a superuser"),
+    (
+        check_roles,
+        "ALTER ROLE gatehouse_signer SUPERUSER",
+        "gatehouse_signer must not have SUPERUSER",
+    ),
     (
         check_privileges,
         "GRANT UPDATE ON audit_leaf TO gatehouse_sequencer",
-        "sequencer holds UPDATE",
+        "sequencer must not have UPDATE",
     ),
-    (check_privileges, "GRANT INSERT ON audit_leaf TO gatehouse_app", "gatehouse_app holds INSERT"),
-    (check_privileges, "GRANT DELETE ON audit_halt TO gatehouse_signer", "signer holds DELETE"),
-    (check_privileges, "GRANT INSERT ON audit_leaf TO gatehouse_signer", "signer holds INSERT"),
-    (check_triggers, "ALTER TABLE audit_leaf DISABLE TRIGGER ALL", "audit_leaf is not enabled"),
+    (
+        check_privileges,
+        "GRANT INSERT ON audit_leaf TO gatehouse_app",
+        "gatehouse_app must not have INSERT",
+    ),
+    (
+        check_privileges,
+        "GRANT DELETE ON audit_halt TO gatehouse_signer",
+        "signer must not have DELETE",
+    ),
+    (
+        check_privileges,
+        "GRANT INSERT ON audit_leaf TO gatehouse_signer",
+        "signer must not have INSERT",
+    ),
+    (
+        check_triggers,
+        "ALTER TABLE audit_leaf DISABLE TRIGGER ALL",
+        "audit_leaf is not set to ENABLE ALWAYS",
+    ),
     (check_triggers, "DROP TRIGGER audit_tree_only_grows ON audit_tree", "is missing"),
 ]
 
 
-@pytest.mark.parametrize(("check", "deed", "sentence"), DEEDS, ids=[deed for _, deed, _ in DEEDS])
-def test_the_doctor_sees(as_superuser, check, deed, sentence):
-    found = as_superuser(check, deed)
-    assert not found.ok
-    assert sentence in found.sentence
+@pytest.mark.parametrize(
+    ("check", "deed", "sentence"),
+    WEAKENED_PROTECTIONS,
+    ids=[deed for _, deed, _ in WEAKENED_PROTECTIONS],
+)
+def test_doctor_detects_weakened_protection(as_superuser, check, deed, sentence):
+    finding = as_superuser(check, deed)
+    assert not finding.ok
+    assert sentence in finding.sentence
 
 
 WRITTEN = """INSERT INTO audit_event (stream, body)
@@ -227,53 +261,61 @@ SEQUENCED = """INSERT INTO audit_leaf (idx, event_id, leaf_hash)
 SIGNED = "INSERT INTO audit_checkpoint (origin, size, root, note) VALUES ('', {}, 'x', 'y')"
 TAMPERINGS = [
     (check_streams, "DELETE FROM audit_event WHERE stream_seq = 2", "project/1 has 2 events"),
-    (check_streams, "DELETE FROM audit_event WHERE stream_seq = 3", "counter says 3"),
-    (check_streams, "UPDATE audit_stream SET last_seq = 7", "counter says 7"),
-    (check_streams, "DELETE FROM audit_stream", "counter says 0"),
+    (check_streams, "DELETE FROM audit_event WHERE stream_seq = 3", "counter is 3"),
+    (check_streams, "UPDATE audit_stream SET last_seq = 7", "counter is 7"),
+    (check_streams, "DELETE FROM audit_stream", "counter is 0"),
     (
         check_queue,
         "DELETE FROM audit_pending WHERE event_id = (SELECT min(id) FROM audit_event)",
-        "3 events, 0 leaves of the tree and 2 events",
+        "3 events, but 0 in the tree and 2 queued",
     ),
     (
         check_queue,
         "INSERT INTO audit_pending VALUES (99999)",
-        "1 entries of the queue are no events",
+        "1 queue items refer to missing events",
     ),
-    (check_entries, "UPDATE audit_event SET leaf_hash = 'x' WHERE stream_seq = 1", "not hash"),
-    (check_entries, "UPDATE audit_event SET facts = '{}' WHERE stream_seq = 1", "something else"),
+    (
+        check_entries,
+        "UPDATE audit_event SET leaf_hash = 'x' WHERE stream_seq = 1",
+        "does not match its leaf hash",
+    ),
+    (
+        check_entries,
+        "UPDATE audit_event SET facts = '{}' WHERE stream_seq = 1",
+        "columns do not match",
+    ),
     (
         check_entries,
         "UPDATE audit_event SET recorded_at = now() - interval '1 day'",
-        "something else",
+        "columns do not match",
     ),
-    (check_entries, "UPDATE audit_event SET entry = 'no json'", "not what is written here"),
+    (check_entries, "UPDATE audit_event SET entry = 'no json'", "cannot be parsed"),
     (check_entries, 'UPDATE audit_event SET entry = \'{"b":1, "a":2}\'', "not canonical"),
     (
         check_queue,
         _after(SEQUENCED, "INSERT INTO audit_pending SELECT id FROM audit_event"),
-        "leaf already",
+        "already in the tree",
     ),
-    (check_tree, SEQUENCED, "says that it has 0 leaves, and there are 3, from 0 to 2"),
-    (check_tree, "UPDATE audit_tree SET size = 1", "says that it has 1 leaves"),
-    (check_tree, "UPDATE audit_tree SET root = 'x'", "do not lead to the root"),
+    (check_tree, SEQUENCED, "size is 0, but there are 3 leaves, numbered 0 to 2"),
+    (check_tree, "UPDATE audit_tree SET size = 1", "stored tree size is 1,"),
+    (check_tree, "UPDATE audit_tree SET root = 'x'", "do not match the stored root hash"),
     (
         check_tree,
         _after(SEQUENCED, "UPDATE audit_leaf SET leaf_hash = 'x' WHERE idx = 1"),
-        "1 leaves have",
+        "1 leaves do not match",
     ),
-    (check_tree, _after(SEQUENCED, "DELETE FROM audit_event"), "3 leaves have another hash"),
+    (check_tree, _after(SEQUENCED, "DELETE FROM audit_event"), "3 leaves do not match"),
     (check_sealing, "INSERT INTO audit_halt (said_by, reason) VALUES ('x', 'No.')", "No."),
-    (check_sealing, SIGNED.format(5), "5 entries is signed, and the tree has 0"),
-    (check_sealing, SIGNED.format(0), "signed root of 0 entries is not the tree's"),
+    (check_sealing, SIGNED.format(5), "covers 5 entries, but the tree has only 0"),
+    (check_sealing, SIGNED.format(0), "signed root hash at size 0 does not match"),
 ]
 
 
 @pytest.mark.parametrize(
     ("check", "deed", "sentence"), TAMPERINGS, ids=[deed for _, deed, _ in TAMPERINGS]
 )
-def test_the_doctor_sees_what_a_superuser_did_to_the_contents(as_superuser, check, deed, sentence):
+def test_doctor_detects_tampered_contents(as_superuser, check, deed, sentence):
     assert as_superuser(check, WRITTEN).ok
-    found = as_superuser(check, WRITTEN, UNLOCKED, deed)
-    assert not found.ok
-    assert sentence in found.sentence
+    finding = as_superuser(check, WRITTEN, UNLOCKED, deed)
+    assert not finding.ok
+    assert sentence in finding.sentence

@@ -1,4 +1,4 @@
-"""An S3 store with object lock on loopback, which checks signatures and errs as the test says."""
+"""A local S3 server with Object Lock that checks request signatures and can inject errors."""
 
 import threading
 from io import BytesIO
@@ -20,7 +20,7 @@ def error(status, code, message="No."):
 
 
 class S3Server:
-    """``rules`` see each request first: one that returns a response answers it."""
+    """Each request goes through ``rules`` first. A rule that returns a response short-circuits it."""
 
     def __init__(self, context=None):
         self.scheme = "https" if context else "http"
@@ -43,7 +43,7 @@ class S3Server:
 
     def _answer(self, environ, start):
         request = Request(environ)
-        body = request.get_data()  # read once; werkzeug keeps it, and moto gets it anew
+        body = request.get_data()  # werkzeug caches the body; moto gets a new stream below
         self.seen.append(request)
         if not is_signed(request, self.scheme):
             return error(403, "SignatureDoesNotMatch")(environ, start)
@@ -59,17 +59,17 @@ class S3Server:
 
 
 def is_signed(request, scheme):
-    """Whether what arrived is what was signed: method, address, host, headers and the body's digest."""
+    """Return whether the signature matches the method, URL, host, headers and body digest."""
     fields = dict(
         part.strip().split("=", 1)
         for part in request.headers["Authorization"].partition(" ")[2].split(",")
     )
     query = request.query_string.decode()
     url = f"{scheme}://{request.headers['Host']}{quote(request.path)}{'?' + query if query else ''}"
-    arrived = AWSRequest(request.method, url, data=request.get_data())
+    received = AWSRequest(request.method, url, data=request.get_data())
     for name in fields["SignedHeaders"].split(";"):
-        arrived.headers[name] = request.headers[name]
-    arrived.context["timestamp"] = request.headers["X-Amz-Date"]
+        received.headers[name] = request.headers[name]
+    received.context["timestamp"] = request.headers["X-Amz-Date"]
     auth = S3SigV4Auth(Credentials(KEY_ID, SECRET), "s3", REGION)
-    text = auth.string_to_sign(arrived, auth.canonical_request(arrived))
-    return auth.signature(text, arrived) == fields["Signature"]
+    text = auth.string_to_sign(received, auth.canonical_request(received))
+    return auth.signature(text, received) == fields["Signature"]

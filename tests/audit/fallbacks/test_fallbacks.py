@@ -1,4 +1,4 @@
-"""Checkpoints by mail, in a Git repository, in a store that keeps what it was given."""
+"""Checkpoint copies by email, in a Git repository and in an append-only directory."""
 
 import subprocess
 from smtplib import SMTPRecipientsRefused
@@ -14,11 +14,11 @@ from audit.tlog.notes import open_checkpoint
 from tests.audit.sealed_log import SealedLog
 
 
-def git(place, *arguments):
-    done = subprocess.run(
-        ["git", "-C", str(place), *arguments], capture_output=True, text=True, check=True
+def git(directory, *arguments):
+    process = subprocess.run(
+        ["git", "-C", str(directory), *arguments], capture_output=True, text=True, check=True
     )
-    return done.stdout
+    return process.stdout
 
 
 @pytest.fixture
@@ -29,39 +29,39 @@ def repository(tmp_path):
     return copy
 
 
-def test_a_store_keeps_what_it_was_given(tmp_path):
+def test_directory_store_never_overwrites_checkpoint(tmp_path):
     store = AppendOnlyDirectory(str(tmp_path))
     store.put("log/00000000000000000005", b"five")
     store.put("log/00000000000000000005", b"five")
-    with pytest.raises(NotKept, match="another checkpoint of the same size"):
+    with pytest.raises(NotKept, match="different checkpoint of the same size"):
         store.put("log/00000000000000000005", b"other five")
     [file] = (tmp_path / "log").iterdir()
     assert file.read_bytes() == b"five"
     assert file.stat().st_mode & 0o222 == 0
 
 
-def test_a_store_that_is_missing_is_told(tmp_path):
-    with pytest.raises(NotKept, match="is missing"):
+def test_directory_store_fails_when_path_is_unusable(tmp_path):
+    with pytest.raises(NotKept, match="does not exist"):
         AppendOnlyDirectory(str(tmp_path / "nothing")).put("a", b"a")
     (tmp_path / "file").write_text("")
     with pytest.raises(NotKept):
         AppendOnlyDirectory(str(tmp_path)).put("file/a", b"a")
 
 
-def test_each_checkpoint_is_a_commit_and_is_pushed(repository):
+def test_each_checkpoint_is_committed_and_pushed(repository):
     assert commit_checkpoint(repository, "o.example/log", 1, b"one\n")
     assert not commit_checkpoint(repository, "o.example/log", 1, b"one\n")
     assert commit_checkpoint(repository, "o.example/log", 2, b"two\n")
     remote = git(repository, "remote", "get-url", "origin").strip()
-    told = git(remote, "log", "--format=%s%n%an", "--all")
-    assert told.split("\n")[:3] == [
+    history = git(remote, "log", "--format=%s%n%an", "--all")
+    assert history.split("\n")[:3] == [
         "o.example/log: 2 entries",
         "Gatehouse",
         "o.example/log: 1 entries",
     ]
 
 
-def test_git_that_refuses_is_told(tmp_path, repository):
+def test_git_failure_is_reported(tmp_path, repository):
     (tmp_path / "plain").mkdir()
     with pytest.raises(NotKept, match="git add"):
         commit_checkpoint(tmp_path / "plain", "o.example/log", 1, b"one\n")
@@ -71,7 +71,7 @@ def test_git_that_refuses_is_told(tmp_path, repository):
 
 
 @pytest.mark.django_db(transaction=True)
-def test_the_newest_checkpoint_goes_to_every_place(tmp_path, settings, repository, mailoutbox):
+def test_latest_checkpoint_goes_to_every_destination(tmp_path, settings, repository, mailoutbox):
     log = SealedLog(tmp_path / "log", settings)
     (tmp_path / "store").mkdir()
     settings.CHECKPOINT_STORE_PLACE = str(tmp_path / "store")
@@ -82,10 +82,10 @@ def test_the_newest_checkpoint_goes_to_every_place(tmp_path, settings, repositor
 
     note = log.grow(3)
     assert distribute_checkpoint() == email_latest_checkpoint() == []
-    [kept] = (tmp_path / "store").glob("*/*")
+    [stored] = (tmp_path / "store").glob("*/*")
     [committed] = (repository / "checkpoints").iterdir()
     [mail] = mailoutbox
-    assert kept.read_bytes() == committed.read_bytes() == bytes(note)
+    assert stored.read_bytes() == committed.read_bytes() == bytes(note)
     assert mail.to == ["auditor@example.org"]
     assert bytes(note).decode() in mail.body
     [(name, content, _)] = mail.attachments
@@ -94,20 +94,18 @@ def test_the_newest_checkpoint_goes_to_every_place(tmp_path, settings, repositor
 
 
 @pytest.mark.django_db(transaction=True)
-def test_a_place_that_is_away_keeps_the_others_from_nothing(tmp_path, settings, repository):
+def test_failing_destination_does_not_block_others(tmp_path, settings, repository):
     log = SealedLog(tmp_path / "log", settings)
     log.grow(3)
     settings.CHECKPOINT_STORE_PLACE = str(tmp_path / "missing")
     settings.CHECKPOINT_GIT_DIRECTORY = str(repository)
-    [trouble] = distribute_checkpoint()
-    assert "is missing" in trouble
+    [error] = distribute_checkpoint()
+    assert "does not exist" in error
     assert (repository / "checkpoints").is_dir()
 
 
 @pytest.mark.django_db(transaction=True)
-def test_what_a_mail_server_says_of_people_does_not_get_into_the_log(
-    tmp_path, settings, monkeypatch
-):
+def test_recipient_address_from_smtp_error_is_not_logged(tmp_path, settings, monkeypatch):
     SealedLog(tmp_path / "log", settings).grow(1)
     settings.CHECKPOINT_MAIL_TO = ["auditor@example.org"]
 
@@ -115,15 +113,15 @@ def test_what_a_mail_server_says_of_people_does_not_get_into_the_log(
         raise SMTPRecipientsRefused({"auditor@example.org": (550, b"unknown")})
 
     monkeypatch.setattr("django.core.mail.EmailMessage.send", refuses)
-    [trouble] = email_latest_checkpoint()
-    assert "auditor@example.org" in trouble
+    [error] = email_latest_checkpoint()
+    assert "auditor@example.org" in error
     event = Event.objects.get(type="audit.alarm_raised")
     assert (event.facts["data"]["kind"], event.facts["data"]["about"]) == ("unkept", "mail")
     assert b"auditor@example.org" not in bytes(event.entry)
 
 
 @pytest.mark.django_db(transaction=True)
-def test_without_a_place_nothing_is_handed_out(tmp_path, settings):
+def test_nothing_is_distributed_without_destinations(tmp_path, settings):
     SealedLog(tmp_path / "log", settings).grow(3)
     settings.CHECKPOINT_STORE_PLACE = settings.CHECKPOINT_GIT_DIRECTORY = ""
     settings.CHECKPOINT_MAIL_TO = []

@@ -1,4 +1,4 @@
-"""Checkpoints in a bucket with object lock, over HTTP with a store that has one."""
+"""Checkpoint copies in an S3 bucket with Object Lock, tested against a local server."""
 
 import itertools
 import re
@@ -47,7 +47,7 @@ def server():
 
 @pytest.fixture
 def store(server, settings, tmp_path, monkeypatch):
-    """The store with an empty bucket of its own, set up for Gatehouse."""
+    """The S3 server with a new empty bucket that Gatehouse is configured to use."""
     credentials = tmp_path / "credentials"
     credentials.write_text(
         f"[default]\naws_access_key_id = {KEY_ID}\naws_secret_access_key = {SECRET}\n"
@@ -82,12 +82,12 @@ def versions(store):
     return store.client.list_object_versions(Bucket=store.bucket).get("Versions", [])
 
 
-def test_a_checkpoint_is_locked_and_read_again(store, settings):
+def test_checkpoint_is_locked_and_read_back(store, settings):
     put(settings)
-    held = store.client.get_object(Bucket=store.bucket, Key=KEY)
-    assert held["Body"].read() == b"five\n"
-    assert held["ObjectLockMode"] == "COMPLIANCE"
-    days = (held["ObjectLockRetainUntilDate"] - timezone.now()) / timedelta(days=1)
+    stored = store.client.get_object(Bucket=store.bucket, Key=KEY)
+    assert stored["Body"].read() == b"five\n"
+    assert stored["ObjectLockMode"] == "COMPLIANCE"
+    days = (stored["ObjectLockRetainUntilDate"] - timezone.now()) / timedelta(days=1)
     assert 399 < days <= 400
     assert store.methods()[:4] == ["GET", "GET", "PUT", "GET"]
     [sent] = [request for request in store.seen if request.method == "PUT"]
@@ -99,50 +99,50 @@ def test_a_checkpoint_is_locked_and_read_again(store, settings):
         )
 
 
-def test_mode_and_days_are_the_operators(store, settings):
+def test_lock_mode_and_retention_are_configurable(store, settings):
     settings.CHECKPOINT_S3_LOCK_MODE = "GOVERNANCE"
     settings.CHECKPOINT_S3_LOCK_DAYS = 30
     settings.CHECKPOINT_STORE_PLACE = f"s3://{store.bucket}"
     put(settings)
-    held = store.client.get_object(Bucket=store.bucket, Key=NAME)
-    assert held["ObjectLockMode"] == "GOVERNANCE"
-    assert held["ObjectLockRetainUntilDate"] < timezone.now() + timedelta(days=31)
+    stored = store.client.get_object(Bucket=store.bucket, Key=NAME)
+    assert stored["ObjectLockMode"] == "GOVERNANCE"
+    assert stored["ObjectLockRetainUntilDate"] < timezone.now() + timedelta(days=31)
 
 
-def test_the_same_checkpoint_again_is_nothing_new(store, settings):
+def test_storing_same_checkpoint_is_idempotent(store, settings):
     put(settings)
     put(settings)
     assert len(versions(store)) == 1
 
 
-def test_another_checkpoint_of_the_same_size_is_refused_and_told(store, settings):
+def test_different_checkpoint_of_same_size_is_rejected(store, settings):
     put(settings)
-    with pytest.raises(NotKept, match="holds another checkpoint of the same size"):
+    with pytest.raises(NotKept, match="contains a different checkpoint of the same size"):
         put(settings, b"other five\n")
     assert len(versions(store)) == 1
 
 
-def test_who_was_faster_with_another_checkpoint_is_told(store, settings):
+def test_concurrent_upload_of_different_checkpoint_is_detected(store, settings):
     def puts_first(request):
         if request.method == "PUT":
             store.rules.clear()
             store.client.put_object(Bucket=store.bucket, Key=KEY, Body=b"faster\n")
 
     store.rules.append(puts_first)
-    with pytest.raises(NotKept, match="holds another checkpoint of the same size"):
+    with pytest.raises(NotKept, match="contains a different checkpoint of the same size"):
         put(settings)
     assert len(versions(store)) == 1
 
 
-def test_a_bucket_without_object_lock_is_refused_and_gets_nothing(store, settings):
+def test_bucket_without_object_lock_is_rejected_before_upload(store, settings):
     make_bucket(store, "unlocked", is_locked=False)
     settings.CHECKPOINT_STORE_PLACE = "s3://unlocked"
-    with pytest.raises(NotKept, match="has no object lock"):
+    with pytest.raises(NotKept, match="does not have Object Lock enabled"):
         put(settings)
     assert "Contents" not in store.client.list_objects_v2(Bucket="unlocked")
 
 
-def test_a_bucket_that_is_not_there_is_told(store, settings):
+def test_missing_bucket_is_reported(store, settings):
     settings.CHECKPOINT_STORE_PLACE = "s3://no-such-bucket"
     with pytest.raises(NotKept, match=r"The bucket no-such-bucket at 127.* does not exist"):
         put(settings)
@@ -151,51 +151,51 @@ def test_a_bucket_that_is_not_there_is_told(store, settings):
 @pytest.mark.parametrize(
     ("method", "status", "code", "sentence"),
     [
-        ("GET", 403, "AccessDenied", "may not be used so by this account"),
-        ("PUT", 403, "AccessDenied", "may not be used so by this account"),
-        ("GET", 403, "InvalidAccessKeyId", "does not know the account"),
-        ("GET", 403, "RequestTimeTooSkewed", "this machine's clock is off"),
-        ("GET", 400, "ExpiredToken", "has ended"),
-        ("PUT", 500, "InternalError", "answered .500 InternalError: No"),
-        ("GET", 503, "SlowDown", "answered .503 SlowDown: No"),
+        ("GET", 403, "AccessDenied", "denied access to this account"),
+        ("PUT", 403, "AccessDenied", "denied access to this account"),
+        ("GET", 403, "InvalidAccessKeyId", "does not recognize the access key"),
+        ("GET", 403, "RequestTimeTooSkewed", "clock is out of sync"),
+        ("GET", 400, "ExpiredToken", "session token .* has expired"),
+        ("PUT", 500, "InternalError", "returned an error .500 InternalError: No"),
+        ("GET", 503, "SlowDown", "returned an error .503 SlowDown: No"),
         ("GET", 302, "Found", "302"),
     ],
 )
-def test_what_the_store_refuses_is_a_sentence(store, settings, method, status, code, sentence):
+def test_s3_error_is_explained(store, settings, method, status, code, sentence):
     store.rules.append(lambda r: error(status, code) if r.method == method else None)
     with pytest.raises(NotKept, match=sentence):
         put(settings)
 
 
-def test_a_wrong_secret_is_told_without_the_secret(store, settings, tmp_path):
+def test_wrong_secret_is_reported_without_leaking_it(store, settings, tmp_path):
     wrong = tmp_path / "wrong"
     wrong.write_text(
         f"[default]\naws_access_key_id = {KEY_ID}\naws_secret_access_key = another secret\n"
     )
     settings.CHECKPOINT_S3_CREDENTIALS_FILE = str(wrong)
-    with pytest.raises(NotKept, match="does not believe the secret") as told:
+    with pytest.raises(NotKept, match="rejected the secret key") as raised:
         put(settings)
-    assert "another secret" not in str(told.value)
+    assert "another secret" not in str(raised.value)
 
 
-def test_a_store_that_stumbles_once_is_asked_again(store, settings):
-    def stumbles(request):
+def test_transient_s3_error_is_retried(store, settings):
+    def fail_once(request):
         if request.method == "PUT":
             store.rules.clear()
             return error(500, "InternalError")
         return None
 
-    store.rules.append(stumbles)
+    store.rules.append(fail_once)
     put(settings)
     assert store.methods().count("PUT") == 2
     assert len(versions(store)) == 1
 
 
-def test_a_store_that_says_nothing_is_left_after_a_few_tries(store, settings, monkeypatch):
+def test_unresponsive_store_fails_after_max_attempts(store, settings, monkeypatch):
     monkeypatch.setattr(guard, "READ_TIMEOUT_SECONDS", 0.1)
     with socket.create_server(("127.0.0.1", 0)) as silent:
         settings.CHECKPOINT_S3_ENDPOINT = f"http://127.0.0.1:{silent.getsockname()[1]}"
-        with pytest.raises(NotKept, match="did not answer"):
+        with pytest.raises(NotKept, match="did not respond"):
             put(settings)
         silent.settimeout(0.1)
         calls = 0
@@ -208,46 +208,46 @@ def test_a_store_that_says_nothing_is_left_after_a_few_tries(store, settings, mo
     assert calls == s3.MAX_ATTEMPTS
 
 
-def test_a_store_that_knows_no_conditions_gets_the_checkpoint_all_the_same(store, settings):
-    def knows_none(request):
+def test_upload_succeeds_without_conditional_write_support(store, settings):
+    def reject_conditional_write(request):
         return error(501, "NotImplemented") if "If-None-Match" in request.headers else None
 
-    store.rules.append(knows_none)
+    store.rules.append(reject_conditional_write)
     put(settings)
     assert len(versions(store)) == 1
 
 
-def test_a_store_that_forgets_the_lock_is_told(store, settings):
-    def forgets(request):
+def test_store_that_ignores_lock_is_reported(store, settings):
+    def drop_lock_headers(request):
         for name in list(request.environ):
             if name.startswith("HTTP_X_AMZ_OBJECT_LOCK"):
                 del request.environ[name]
 
-    store.rules.append(forgets)
-    with pytest.raises(NotKept, match=r"does not say that it is locked .*s3:GetObjectRetention"):
+    store.rules.append(drop_lock_headers)
+    with pytest.raises(NotKept, match=r"does not report .* as locked .*s3:GetObjectRetention"):
         put(settings)
 
 
-def test_a_store_that_keeps_nothing_is_told(store, settings):
+def test_store_that_discards_upload_is_reported(store, settings):
     store.rules.append(lambda r: Response() if r.method == "PUT" else None)
-    with pytest.raises(NotKept, match="although it was just put there"):
+    with pytest.raises(NotKept, match="although the upload succeeded"):
         put(settings)
 
 
-def test_a_store_inside_the_network_is_called_when_the_operator_names_it(store, settings):
+def test_private_endpoint_requires_allowed_hosts_entry(store, settings):
     settings.OUTGOING_ALLOWED_HOSTS = []
     with pytest.raises(NotKept, match="OUTGOING_ALLOWED_HOSTS"):
         put(settings)
     assert store.seen == []
 
 
-def test_a_store_whose_certificates_cannot_be_read_is_not_called(store, settings, tmp_path):
+def test_unreadable_ca_file_is_reported(store, settings, tmp_path):
     settings.CHECKPOINT_S3_CA_FILE = str(tmp_path / "missing.pem")
-    with pytest.raises(NotKept, match="holds no certificates"):
+    with pytest.raises(NotKept, match="Cannot load certificates"):
         put(settings)
 
 
-def test_a_store_with_a_certificate_of_its_own_is_believed_by_its_file(store, settings, tmp_path):
+def test_private_certificate_is_trusted_through_ca_file(store, settings, tmp_path):
     authority = Authority()
     authority.write(tmp_path / "ca.pem")
     authority.issue(tmp_path, "store", "127.0.0.1")
@@ -268,7 +268,7 @@ def test_a_store_with_a_certificate_of_its_own_is_believed_by_its_file(store, se
     "place",
     ["", "bucket", "/srv/checkpoints", "s3://", "s3://B", "s3://bucket/a b", "s3://a/../x y"],
 )
-def test_a_place_that_is_no_bucket_is_refused(store, place):
+def test_invalid_bucket_url_is_rejected(store, place):
     with pytest.raises(NotKept, match="s3://bucket/prefix"):
         LockedBucket(place)
 
@@ -283,69 +283,69 @@ def test_a_place_that_is_no_bucket_is_refused(store, place):
         "\ufffe[",
     ],
 )
-def test_a_file_without_credentials_is_told_without_its_content(store, settings, tmp_path, text):
+def test_invalid_credentials_file_is_reported_without_its_content(store, settings, tmp_path, text):
     file = tmp_path / "no-credentials"
     file.write_bytes(text.encode("utf-16" if "\ufffe" in text else "utf-8"))
     settings.CHECKPOINT_S3_CREDENTIALS_FILE = str(file)
-    with pytest.raises(NotKept, match="holds no credentials") as told:
+    with pytest.raises(NotKept, match="contains no valid credentials") as raised:
         LockedBucket(settings.CHECKPOINT_STORE_PLACE)
-    assert "a secret" not in str(told.value)
+    assert "a secret" not in str(raised.value)
 
 
-def test_credentials_that_are_nowhere_are_told(store, settings, tmp_path):
-    for file, sentence in ((str(tmp_path / "none"), "cannot be read"), ("", "names no file")):
+def test_missing_credentials_file_is_reported(store, settings, tmp_path):
+    for file, sentence in ((str(tmp_path / "none"), "Cannot read"), ("", "is not set")):
         settings.CHECKPOINT_S3_CREDENTIALS_FILE = file
         with pytest.raises(NotKept, match=sentence):
             LockedBucket(settings.CHECKPOINT_STORE_PLACE)
 
 
-def test_aws_is_called_by_region_and_bucket(settings, monkeypatch, store):
+def test_default_endpoint_uses_bucket_and_region(settings, monkeypatch, store):
     settings.CHECKPOINT_S3_ENDPOINT = ""
-    asked = []
+    hosts = []
 
     def look_up(host, *args, **options):
-        asked.append(host)
+        hosts.append(host)
         raise OSError
 
     monkeypatch.setattr(guard.socket, "getaddrinfo", look_up)
-    with pytest.raises(NotKept, match="could not be resolved"):
+    with pytest.raises(NotKept, match="Cannot resolve the host"):
         put(settings)
-    assert set(asked) == {f"{store.bucket}.s3.{REGION}.amazonaws.com"}
+    assert set(hosts) == {f"{store.bucket}.s3.{REGION}.amazonaws.com"}
 
 
 @pytest.mark.django_db(transaction=True)
-def test_a_bucket_that_keeps_nothing_is_an_alarm_until_it_does(store, settings, tmp_path):
+def test_failing_bucket_raises_alert_until_it_recovers(store, settings, tmp_path):
     log = SealedLog(tmp_path / "log", settings)
     settings.CHECKPOINT_GIT_DIRECTORY = str(tmp_path / "no-repository")
     log.grow(3)
     store.rules.append(lambda _: error(500, "InternalError"))
-    assert len(distribute_checkpoint()) == 2  # each place is tried, and each says what is wrong
-    alarms = Alarm.objects.filter(kind="unkept", lifted_at=None)
-    assert sorted(alarms.values_list("about", flat=True)) == ["git", "store"]
+    assert len(distribute_checkpoint()) == 2  # each destination is tried and reports its error
+    alerts = Alarm.objects.filter(kind="unkept", lifted_at=None)
+    assert sorted(alerts.values_list("about", flat=True)) == ["git", "store"]
 
     store.rules.clear()
     settings.CHECKPOINT_GIT_DIRECTORY = ""
     assert distribute_checkpoint() == []
-    assert not alarms.exists()
-    [kept] = versions(store)
-    assert kept["Key"].endswith("/00000000000000000003")
+    assert not alerts.exists()
+    [version] = versions(store)
+    assert version["Key"].endswith("/00000000000000000003")
 
 
 @pytest.mark.django_db(transaction=True)
-def test_a_store_that_does_not_exist_is_told(settings, tmp_path):
+def test_unknown_store_class_is_reported(settings, tmp_path):
     SealedLog(tmp_path / "log", settings).grow(1)
     settings.CHECKPOINT_STORE = "audit.fallbacks.nowhere.Store"
     settings.CHECKPOINT_STORE_PLACE = "somewhere"
-    [trouble] = distribute_checkpoint()
-    assert "CHECKPOINT_STORE names no store" in trouble
+    [error] = distribute_checkpoint()
+    assert "Cannot import CHECKPOINT_STORE" in error
 
 
-def test_only_who_uses_a_bucket_loads_the_client():
-    """Others would have its megabytes in every process of the web; ruff keeps botocore to the folder."""
+def test_only_bucket_store_imports_s3_client():
+    """Importing botocore would add megabytes to every web process. Ruff limits it to this package."""
     loads = re.compile(
         r"^\s*(?:from|import) audit\.fallbacks\.(?:s3|locked_bucket)\b", re.MULTILINE
     )
-    found = [
+    importers = [
         str(file.relative_to(CHECKOUT))
         for app in (
             "assurance",
@@ -359,4 +359,4 @@ def test_only_who_uses_a_bucket_loads_the_client():
         for file in (CHECKOUT / app).rglob("*.py")
         if loads.search(file.read_text(encoding="utf-8"))
     ]
-    assert found == ["audit/fallbacks/locked_bucket.py"]
+    assert importers == ["audit/fallbacks/locked_bucket.py"]

@@ -1,4 +1,4 @@
-"""Whoever receives a webhook receives the newest checkpoint with it."""
+"""Webhook payloads include the latest checkpoint."""
 
 import pytest
 
@@ -10,11 +10,11 @@ from tests.audit.sealed_log import SealedLog
 pytestmark = pytest.mark.django_db(transaction=True)
 
 
-def test_before_the_first_checkpoint_there_is_none(db):
+def test_attachment_is_none_before_first_checkpoint(db):
     assert get_checkpoint_attachment() is None
 
 
-def test_the_newest_checkpoint_is_enclosed_and_signed(tmp_path, settings):
+def test_attachment_is_latest_signed_checkpoint(tmp_path, settings):
     log = SealedLog(tmp_path / "log", settings)
     log.grow(3)
     log.grow(3)
@@ -22,5 +22,5 @@ def test_the_newest_checkpoint_is_enclosed_and_signed(tmp_path, settings):
     assert checkpoint.size == 6
 
 
-def test_it_is_part_of_the_message_to_an_executor():
+def test_webhook_executor_uses_checkpoint_attachment():
     assert delivery.get_checkpoint_attachment is get_checkpoint_attachment

@@ -1,4 +1,4 @@
-"""An alarm is raised once, recorded, and stays open until it is lifted."""
+"""An integrity alert is raised once, recorded, and stays open until it is resolved."""
 
 import pytest
 from django.db import DatabaseError, connection, transaction
@@ -19,27 +19,27 @@ def events():
     return list(Event.objects.order_by("pk").values_list("type", "facts__outcome"))
 
 
-def test_an_alarm_leaves_an_event():
+def test_raising_alert_records_event():
     raise_integrity_alert(IntegrityAlertKind.WITNESS, "It holds more.", about="w1")
     assert events() == [("audit.alarm_raised", "failure")]
-    assert [alarm.sentence for alarm in get_open_integrity_alerts()] == ["It holds more."]
+    assert [alert.sentence for alert in get_open_integrity_alerts()] == ["It holds more."]
 
 
-def test_the_same_alarm_again_changes_its_sentence_only():
+def test_raising_open_alert_again_only_updates_message():
     raise_integrity_alert(IntegrityAlertKind.WITNESS, "It holds 7.", about="w1")
     raise_integrity_alert(IntegrityAlertKind.WITNESS, "It holds 9.", about="w1")
-    assert [alarm.sentence for alarm in get_open_integrity_alerts()] == ["It holds 9."]
+    assert [alert.sentence for alert in get_open_integrity_alerts()] == ["It holds 9."]
     assert len(events()) == 1
 
 
-def test_alarms_about_two_things_are_two():
+def test_alerts_for_different_subjects_are_separate():
     raise_integrity_alert(IntegrityAlertKind.WITNESS, "It holds 7.", about="w1")
     raise_integrity_alert(IntegrityAlertKind.WITNESS, "It holds 7.", about="w2")
     raise_integrity_alert(IntegrityAlertKind.SILENCE, "Nothing happened.")
     assert len(get_open_integrity_alerts()) == 3
 
 
-def test_a_lifted_alarm_says_why_and_may_be_raised_again():
+def test_resolved_alert_stores_reason_and_can_be_raised_again():
     raise_integrity_alert(IntegrityAlertKind.WITNESS, "It holds 7.", about="w1")
     resolve_integrity_alert(IntegrityAlertKind.WITNESS, "It cosigned 8.", about="w1")
     assert get_open_integrity_alerts() == []
@@ -52,13 +52,13 @@ def test_a_lifted_alarm_says_why_and_may_be_raised_again():
     ]
 
 
-def test_to_lift_what_is_not_raised_is_nothing():
+def test_resolving_without_open_alert_does_nothing():
     resolve_integrity_alert(IntegrityAlertKind.WITNESS, "It cosigned 8.", about="w1")
     assert events() == []
 
 
 @pytest.mark.parametrize("statement", ["UPDATE {} SET ok = true", "DELETE FROM {}"])
-def test_what_a_verification_found_cannot_be_changed(statement):
+def test_verification_runs_are_append_only(statement):
     VerificationRun.objects.create(
         origin="o", started_at=timezone.now(), ok=False, size=1, root="", checkpoints=0
     )

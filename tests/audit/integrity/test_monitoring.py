@@ -1,4 +1,4 @@
-"""The watch: what is late, missing or silent raises an alarm, and lifts it when it is right again."""
+"""Log monitoring raises an alert for delays and missing heartbeats, and resolves it on recovery."""
 
 # ruff: noqa: S608 -- the statements are this file's own
 
@@ -29,81 +29,81 @@ def log(tmp_path, settings):
     return SealedLog(tmp_path / "log", settings)
 
 
-def alarms():
+def check_alerts():
     check_log_health()
-    return {alarm.kind: alarm.sentence for alarm in get_open_integrity_alerts()}
+    return {alert.kind: alert.sentence for alert in get_open_integrity_alerts()}
 
 
-def test_a_good_log_raises_none(log):
-    assert alarms() == {}
+def test_healthy_log_raises_no_alert(log):
+    assert check_alerts() == {}
     log.grow(5)
-    assert alarms() == {}
+    assert check_alerts() == {}
 
 
-def test_an_event_that_is_not_sealed_in_time_raises_one(log, monkeypatch):
+def test_sealing_delay_raises_alert(log, monkeypatch):
     write("thing/1")
-    assert alarms() == {}
+    assert check_alerts() == {}
     monkeypatch.setattr(watching, "MAX_SEALING_DELAY", timedelta(0))
-    assert "Does the sequencer run?" in alarms()["sealing"]
+    assert "Check that the sequencer is running" in check_alerts()["sealing"]
     monkeypatch.undo()
     log.seal()
-    assert alarms() == {}
+    assert check_alerts() == {}
 
 
-def test_a_tree_that_is_not_signed_in_time_raises_one(log, monkeypatch):
+def test_signing_delay_raises_alert(log, monkeypatch):
     log.grow(3)
     write("thing/1", 2)
     sequence()
-    assert alarms() == {}
+    assert check_alerts() == {}
     monkeypatch.setattr(watching, "MAX_SIGNING_DELAY", timedelta(0))
-    assert "5 entries, and only 3 are signed" in alarms()["sealing"]
+    assert "Only 3 of 5 entries are signed" in check_alerts()["sealing"]
 
 
-def test_a_signer_that_signs_nothing_raises_one_although_events_go_on_arriving(log):
+def test_stalled_signer_raises_alert_while_events_keep_arriving(log):
     log.grow(3)
     write("thing/1", 2)
     sequence()
     tamper("UPDATE audit_event SET recorded_at = now() - interval '3 minutes'")
     write("thing/1")
     sequence()
-    assert "6 entries, and only 3 are signed" in alarms()["sealing"]
+    assert "Only 3 of 6 entries are signed" in check_alerts()["sealing"]
     log.seal()
-    assert alarms() == {}
+    assert check_alerts() == {}
 
 
-def test_a_halted_log_says_why(log):
+def test_halt_alert_includes_reason(log):
     with connected("signer") as signer:
         signer.execute("INSERT INTO audit_halt (said_by, reason) VALUES ('signer', 'It shrank.')")
-    assert "It shrank." in alarms()["sealing"]
+    assert "It shrank." in check_alerts()["sealing"]
     assert Halt.objects.count() == 1
 
 
-def test_silence_raises_one_and_a_heartbeat_ends_it(log):
+def test_missing_heartbeat_raises_alert_until_next_heartbeat(log):
     heartbeat()
     tamper("UPDATE audit_event SET recorded_at = now() - interval '3 hours'")
-    assert "not even the hourly sign of life" in alarms()["silence"]
+    assert "including the hourly heartbeat" in check_alerts()["silence"]
     heartbeat()
-    assert "silence" not in alarms()
+    assert "silence" not in check_alerts()
 
 
-def test_a_heartbeat_is_an_event(log):
+def test_heartbeat_records_event(log):
     heartbeat()
     [event] = Event.objects.all()
     assert (event.type, event.stream) == ("audit.heartbeat", "audit-log/1")
 
 
-def test_a_log_that_was_never_verified_raises_one_after_its_first_night(log):
+def test_unverified_log_raises_alert_after_first_night(log):
     log.grow(1)
-    assert alarms() == {}
+    assert check_alerts() == {}
     tamper("UPDATE audit_checkpoint SET signed_at = now() - interval '40 hours'")
-    assert "was not verified since" in alarms()["unverified"]
+    assert "has not been verified since" in check_alerts()["unverified"]
     VerificationRun.objects.create(
         origin=ORIGIN, started_at=timezone.now(), ok=True, size=1, root="", checkpoints=0
     )
-    assert "unverified" not in alarms()
+    assert "unverified" not in check_alerts()
 
 
-def test_a_verification_that_is_missing_is_asked_for_once(log):
+def test_overdue_verification_is_enqueued_once(log):
     log.grow(1)
     empty_queues()
     verifying.watch()
@@ -113,26 +113,26 @@ def test_a_verification_that_is_missing_is_asked_for_once(log):
     empty_queues()
 
 
-def test_without_cosignatures_one_is_raised_where_a_policy_asks_for_them(
+def test_missing_cosignatures_raise_alert_when_policy_requires_them(
     log, settings, tmp_path, monkeypatch, witness_policy_of
 ):
     log.grow(3)
     monkeypatch.setattr(watching, "MAX_WITNESS_DELAY", timedelta(0))
-    assert alarms() == {}
+    assert check_alerts() == {}
     settings.WITNESS_POLICY_FILE = witness_policy_of(log)
-    assert "0 of 3 entries are witnessed" in alarms()["unwitnessed"]
+    assert "0 of 3 entries are witnessed" in check_alerts()["unwitnessed"]
     with connected("signer") as signer:
         [[checkpoint]] = rows("SELECT id FROM audit_checkpoint")
         signer.execute("INSERT INTO audit_quorum (checkpoint_id) VALUES (%s)", [checkpoint])
-    assert "unwitnessed" not in alarms()
+    assert "unwitnessed" not in check_alerts()
 
 
-def test_a_policy_that_cannot_be_read_raises_one(log, settings, tmp_path):
+def test_unreadable_witness_policy_raises_alert(log, settings, tmp_path):
     settings.WITNESS_POLICY_FILE = str(tmp_path / "missing")
-    assert "The witness policy" in alarms()["unwitnessed"]
+    assert "witness policy" in check_alerts()["unwitnessed"]
 
 
-def test_the_silences_of_a_time_are_told(log):
+def test_heartbeat_gaps_are_listed_for_period(log):
     write("thing/1", 4)
     now = timezone.now()
     for hours, ordinal in ((10, 1), (9, 2), (4, 3)):
@@ -140,5 +140,5 @@ def test_the_silences_of_a_time_are_told(log):
             f"UPDATE audit_event SET recorded_at = now() - interval '{hours} hours'"
             f" WHERE stream_seq = {ordinal}"
         )
-    found = list(find_heartbeat_gaps(now - timedelta(days=1), now + timedelta(days=1)))
-    assert [round((each.until - each.since).total_seconds() / 3600) for each in found] == [5, 4]
+    gaps = list(find_heartbeat_gaps(now - timedelta(days=1), now + timedelta(days=1)))
+    assert [round((gap.until - gap.since).total_seconds() / 3600) for gap in gaps] == [5, 4]

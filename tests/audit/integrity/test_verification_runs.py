@@ -1,4 +1,4 @@
-"""A verification leaves a row, an event, and an alarm while it fails."""
+"""A verification run stores a row and an event, and raises an alert while it fails."""
 
 import pytest
 from django.db import connection
@@ -18,7 +18,7 @@ def log(tmp_path, settings):
     return SealedLog(tmp_path / "log", settings)
 
 
-def test_a_good_log_leaves_a_good_run(log):
+def test_valid_log_records_successful_run(log):
     log.grow(5)
     run = run_log_verification()
     assert (run.ok, run.size, run.checkpoints, run.findings) == (True, 5, 1, [])
@@ -26,15 +26,15 @@ def test_a_good_log_leaves_a_good_run(log):
     assert get_open_integrity_alerts() == []
 
 
-def test_a_bad_log_raises_an_alarm_until_it_verifies_again(log):
+def test_failed_run_raises_alert_until_log_verifies(log):
     log.grow(5)
     tamper("UPDATE audit_event SET actor = 'usr_2' WHERE stream_seq = 3")
     verify()
     run = VerificationRun.objects.get()
     assert not run.ok
-    assert "The columns beside the entry of leaf 2" in run.findings[0]
-    [alarm] = get_open_integrity_alerts()
-    assert "does not verify: The columns" in alarm.sentence
+    assert "The event columns for leaf 2" in run.findings[0]
+    [alert] = get_open_integrity_alerts()
+    assert "verification failed: The event columns" in alert.sentence
     kinds = set(Event.objects.filter(stream="audit-log/1").values_list("type", flat=True))
     assert kinds == {"audit.verification_failed", "audit.alarm_raised"}
 
@@ -44,23 +44,23 @@ def test_a_bad_log_raises_an_alarm_until_it_verifies_again(log):
     assert VerificationRun.objects.count() == 2
 
 
-def test_a_table_that_does_not_agree_fails_the_run_too(log):
+def test_reconciliation_mismatch_fails_run(log):
     log.grow(5)
     tamper("DELETE FROM catalog_role WHERE false", "UPDATE catalog_role SET built_in = false")
     run = run_log_verification()
-    assert any("Roles of one's own: the tables hold" in finding for finding in run.findings)
+    assert any("Custom roles:" in finding for finding in run.findings)
 
 
-def test_the_comparison_with_the_tables_has_more_time_than_a_page(log, monkeypatch):
+def test_reconciliation_uses_longer_statement_timeout(log, monkeypatch):
     log.grow(1)
-    seen = []
+    timeouts = []
 
-    def looking():
+    def record_timeout():
         with connection.cursor() as cursor:
             cursor.execute("SELECT current_setting('statement_timeout')")
-            seen.extend(cursor.fetchone())
+            timeouts.extend(cursor.fetchone())
         return []
 
-    monkeypatch.setattr("assurance.actions.verify_log.reconcile", looking)
+    monkeypatch.setattr("assurance.actions.verify_log.reconcile", record_timeout)
     assert run_log_verification().ok
-    assert seen == ["2h"]
+    assert timeouts == ["2h"]

@@ -1,4 +1,4 @@
-"""The payments project after some weeks, and two who look after personal data."""
+"""Fixtures for privacy tests: a project with some history and two privacy officers."""
 
 import pytest
 
@@ -13,7 +13,7 @@ def ledger(transactional_db, settings, tmp_path):
     signing = Signing(tmp_path)
 
     class Published(Ledger):
-        """Signed and published by the signer itself: a receipt holds a proof from the published files."""
+        """A ledger published by the real signer, because receipts need proofs from the published files."""
 
         def seal(self, *more_keys, at=0):
             sequence()
@@ -31,7 +31,7 @@ def world(kept_world):
 
 @pytest.fixture
 def officers(db):
-    """Vera and Dora, who look after personal data."""
+    """Vera and Dora, who have the manage_privacy permission."""
     from catalog.actions.set_global_permissions import set_global_permissions  # noqa: PLC0415 -- needs Django
     from tests import factories  # noqa: PLC0415 -- needs Django
 
@@ -44,16 +44,16 @@ def officers(db):
 
 @pytest.fixture
 def erased(ledger, officers):
-    """Erase a person: ask, confirm, carry out, seal, prove."""
+    """Return a function that requests, confirms and runs an erasure, then issues the receipt."""
     from assurance.privacy.erasure_receipts import issue_erasure_receipt  # noqa: PLC0415 -- needs Django
     from audit.privacy.models import Erasure  # noqa: PLC0415 -- needs Django
     from catalog.actions.confirm_erasure import confirm_erasure  # noqa: PLC0415 -- needs Django
     from catalog.actions.erase_user import erase_user  # noqa: PLC0415 -- needs Django
     from catalog.actions.request_erasure import request_erasure  # noqa: PLC0415 -- needs Django
 
-    def run(person):
+    def run(user):
         vera, dora = officers
-        erasure = request_erasure(person, basis="withdrawn", by=vera)
+        erasure = request_erasure(user, basis="withdrawn", by=vera)
         confirm_erasure(erasure.pk, by=dora)
         erase_user(erasure.pk)
         ledger.seal()
@@ -65,22 +65,22 @@ def erased(ledger, officers):
 
 @pytest.fixture
 def superuser_brings_back(transactional_db):
-    """What a restored backup does: the account and the key are as they were, the log is not."""
+    """Simulate a backup restore that brings back an account and its key but leaves the log as is."""
     import psycopg  # noqa: PLC0415 -- only here
 
     from catalog.models import User  # noqa: PLC0415 -- needs Django
     from tests.support.audit_log import url  # noqa: PLC0415 -- needs Django
 
     class Backup:
-        def remember(self, person):
+        def remember(self, user):
             with psycopg.connect(url("postgres")) as connection:
                 key = connection.execute(
-                    "SELECT wrapped FROM audit_subjectkey WHERE subject = %s", [person.pseudonym]
+                    "SELECT wrapped FROM audit_subjectkey WHERE subject = %s", [user.pseudonym]
                 ).fetchone()
-            return User.objects.filter(pk=person.pk).values().get(), key
+            return User.objects.filter(pk=user.pk).values().get(), key
 
-        def restore(self, kept):
-            row, (wrapped,) = kept
+        def restore(self, snapshot):
+            row, (wrapped,) = snapshot
             User.objects.filter(pk=row["id"]).update(**row)
             with (
                 psycopg.connect(url("postgres")) as connection,

@@ -1,4 +1,4 @@
-"""Names and free text are kept under the key of whom they concern, and under no other."""
+"""Names and free text are encrypted with the key of their data subject only."""
 
 import base64
 import json
@@ -45,20 +45,20 @@ def destroy(subject):
     subject_keys.evict_subject_keys(subject)
 
 
-def test_nothing_in_the_row_says_a_name():
+def test_disclosure_row_contains_no_plaintext():
     write(person=personal_name(Tom()), comment="He asked for it.")
-    kept = str(Disclosure.objects.get().sealed)
+    stored = str(Disclosure.objects.get().sealed)
     raw = "".join(
         base64.b64decode(text).decode("latin-1")
         for fields in Disclosure.objects.get().sealed.values()
         for text in fields.values()
     )
     for word in ("Priya", "Tom", "Becker", "asked"):
-        assert word not in kept
+        assert word not in stored
         assert word not in raw
 
 
-def test_each_value_is_under_the_key_of_whom_it_concerns():
+def test_each_value_is_encrypted_with_its_subjects_key():
     write(
         person=personal_name(Tom()), comment="He asked for it.", known=personal_text(Tom(), "tommy")
     )
@@ -69,7 +69,7 @@ def test_each_value_is_under_the_key_of_whom_it_concerns():
     }
 
 
-def test_without_its_key_a_value_is_erased_and_the_others_stay():
+def test_destroying_key_erases_only_that_subjects_values():
     event = write(person=personal_name(Tom()), comment="He asked for it.")
     destroy("usr_70b")
     assert get_disclosed_values([event])[event] == {
@@ -78,14 +78,14 @@ def test_without_its_key_a_value_is_erased_and_the_others_stay():
     }
 
 
-def test_what_concerns_two_people_goes_with_either_of_them():
+def test_shared_value_is_erased_with_either_subject():
     event = write(person=PersonalText("Tom and Sofia", "usr_70b", "usr_50f1a"))
     assert get_disclosed_values([event])[event]["person"] == "Tom and Sofia"
     destroy("usr_50f1a")
     assert get_disclosed_values([event])[event] == {"actor": "Priya Raman"}
 
 
-def test_of_an_erased_subject_nothing_more_is_kept():
+def test_new_values_of_erased_subject_are_not_stored():
     write(person=personal_name(Tom()))
     destroy("usr_70b")
     event = write(person=personal_name(Tom()))
@@ -94,18 +94,18 @@ def test_of_an_erased_subject_nothing_more_is_kept():
     assert "usr_70b" not in Disclosure.objects.get(pk=event).sealed
 
 
-def test_a_value_moved_to_another_field_or_person_is_not_shown():
+def test_value_moved_to_another_field_is_not_disclosed():
     event = write(person=personal_name(Tom()), comment="He asked for it.")
     row = Disclosure.objects.get(pk=event)
-    mine = row.sealed["usr_5ab1e"]
-    mine["actor"], mine["comment"] = mine["comment"], mine["actor"]
+    own_fields = row.sealed["usr_5ab1e"]
+    own_fields["actor"], own_fields["comment"] = own_fields["comment"], own_fields["actor"]
     row.delete()
     say_pruned()
     Disclosure.objects.create(event_id=event, sealed=row.sealed)
     assert get_disclosed_values([event])[event] == {"person": "Tom Becker"}
 
 
-def test_a_key_is_kept_wrapped_and_opens_for_its_subject_only():
+def test_subject_key_is_wrapped_and_bound_to_its_subject():
     write()
     wrapped = bytes(SubjectKey.objects.get().wrapped)
     key = unwrap_key("usr_5ab1e", wrapped)
@@ -115,17 +115,17 @@ def test_a_key_is_kept_wrapped_and_opens_for_its_subject_only():
         unwrap_key("usr_70b", wrapped)
 
 
-def test_a_portal_started_with_another_secret_says_so_and_shows_nothing(settings):
+def test_wrong_privacy_key_fails_reads_and_writes(settings):
     event = write()
     settings.PRIVACY_KEY = "another-secret-0123456789-0123456789-0123"
     subject_keys.evict_subject_keys()
-    with pytest.raises(WrongPrivacyKey, match="with the former one"):
+    with pytest.raises(WrongPrivacyKey, match="with the previous key"):
         get_disclosed_values([event])
     with pytest.raises(WrongPrivacyKey), transaction.atomic():
         write()
 
 
-def test_a_new_secret_in_front_of_the_old_one_opens_what_the_old_one_wrapped(settings):
+def test_previous_secret_still_unwraps_keys_after_rotation(settings):
     event = write()
     old = settings.PRIVACY_KEY
     settings.PRIVACY_KEY = f"another-secret-0123456789-0123456789-0123\n{old}\n"
@@ -135,19 +135,19 @@ def test_a_new_secret_in_front_of_the_old_one_opens_what_the_old_one_wrapped(set
     assert uses_current_secret(wrap_key("usr_5ab1e", unwrap_key("usr_5ab1e", wrapped)))
 
 
-def test_keys_are_wrapped_anew_and_the_old_secret_is_needed_no_more(settings):
+def test_rewrapping_makes_previous_secret_unnecessary(settings):
     event = write()
     new = "another-secret-0123456789-0123456789-0123"
     settings.PRIVACY_KEY = f"{new}\n{settings.PRIVACY_KEY}"
-    told = StringIO()
-    call_command("rewrap_subject_keys", stdout=told)
-    assert "1 keys were wrapped anew" in told.getvalue()
+    output = StringIO()
+    call_command("rewrap_subject_keys", stdout=output)
+    assert "Re-encrypted 1 keys" in output.getvalue()
     assert rewrap_subject_keys() == 0
     settings.PRIVACY_KEY = new
     assert get_disclosed_values([event])[event] == {"actor": "Priya Raman"}
 
 
-def test_the_doctor_sees_another_secret_and_a_key_that_came_back(settings):
+def test_doctor_detects_wrong_secret_and_restored_key(settings):
     write()
     assert check_personal_data().ok
     record(
@@ -157,15 +157,15 @@ def test_the_doctor_sees_another_secret_and_a_key_that_came_back(settings):
         subject_id="usr_5ab1e",
         commitments=1,
     )
-    found = check_personal_data()
-    assert "a restore brought it back" in found.sentence
+    finding = check_personal_data()
+    assert "a restore brought back the key" in finding.sentence
     destroy("usr_5ab1e")
     assert check_personal_data().ok
     record(Happened.PLAIN, subject=Thing(), by=Tom())
     settings.PRIVACY_KEY = "another-secret-0123456789-0123456789-0123"
-    found = check_personal_data()
-    assert not found.ok
-    assert "wrapped with another PRIVACY_KEY" in found.sentence
+    finding = check_personal_data()
+    assert not finding.ok
+    assert "encrypted with a different PRIVACY_KEY" in finding.sentence
 
 
 @pytest.mark.parametrize(
@@ -177,13 +177,13 @@ def test_the_doctor_sees_another_secret_and_a_key_that_came_back(settings):
         "UPDATE audit_subjectkey SET made_at = now()",
     ],
 )
-def test_the_application_may_neither_remove_nor_rename_a_key(statement):
+def test_application_role_cannot_delete_or_rename_key(statement):
     write()
     with pytest.raises(DatabaseError), transaction.atomic(), connection.cursor() as cursor:
         cursor.execute(statement)
 
 
-def test_a_destroyed_key_does_not_come_back():
+def test_destroyed_key_cannot_be_restored():
     write()
     wrapped = bytes(SubjectKey.objects.get().wrapped)
     destroy("usr_5ab1e")
@@ -195,27 +195,27 @@ def test_a_destroyed_key_does_not_come_back():
         cursor.execute("UPDATE audit_subjectkey SET wrapped = %s, destroyed_at = NULL", [wrapped])
 
 
-def test_no_key_is_in_the_logs(caplog):
+def test_keys_and_values_are_not_logged(caplog):
     with caplog.at_level(logging.DEBUG):
         event = write(comment="He asked for it.")
         get_disclosed_values([event])
     key = unwrap_key("usr_5ab1e", bytes(SubjectKey.objects.get().wrapped)).raw
-    told = caplog.text
-    assert key.hex() not in told
-    assert base64.b64encode(key).decode() not in told
-    assert str(key) not in told
-    assert json.dumps("He asked for it.")[1:-1] not in told
+    output = caplog.text
+    assert key.hex() not in output
+    assert base64.b64encode(key).decode() not in output
+    assert str(key) not in output
+    assert json.dumps("He asked for it.")[1:-1] not in output
 
 
 @pytest.mark.django_db(transaction=True)
-class TestWhatAProcessRemembers:
-    def test_the_second_event_asks_for_no_key(self, django_assert_num_queries):
+class TestKeyCache:
+    def test_second_event_uses_cached_key(self, django_assert_num_queries):
         with transaction.atomic():
             write()
         with transaction.atomic(), django_assert_num_queries(1):
             write()
 
-    def test_a_key_that_was_rolled_back_is_not_remembered(self):
+    def test_rolled_back_key_is_not_cached(self):
         with transaction.atomic():
             write()
             transaction.set_rollback(True)
@@ -225,7 +225,7 @@ class TestWhatAProcessRemembers:
         subject_keys.evict_subject_keys()
         assert get_disclosed_values([event])[event] == {"actor": "Priya Raman", "comment": "said"}
 
-    def test_a_key_that_was_rolled_back_with_a_part_of_the_transaction_is_not_remembered(self):
+    def test_key_rolled_back_to_savepoint_is_not_cached(self):
         with transaction.atomic():
             point = transaction.savepoint()
             write()
@@ -235,16 +235,16 @@ class TestWhatAProcessRemembers:
         with transaction.atomic():
             third = write(comment="third")
         subject_keys.evict_subject_keys()
-        told = get_disclosed_values([first, second, third])
-        assert [told[each]["comment"] for each in (first, second, third)] == [
+        output = get_disclosed_values([first, second, third])
+        assert [output[event_id]["comment"] for event_id in (first, second, third)] == [
             "first", "second", "third",
         ]  # fmt: skip
 
-    def test_what_is_written_with_a_remembered_key_after_the_erasure_can_be_read_by_nobody(self):
+    def test_value_written_with_cached_key_after_erasure_is_unreadable(self):
         with transaction.atomic():
             write()
         with transaction.atomic(), connection.cursor() as cursor:
-            # Another process destroys it; this one remembers.
+            # Another process destroys the key while this one still has it cached.
             say_erased("usr_5ab1e")
             cursor.execute("UPDATE audit_subjectkey SET wrapped = NULL, destroyed_at = now()")
         with transaction.atomic():

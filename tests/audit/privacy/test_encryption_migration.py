@@ -1,4 +1,4 @@
-"""What stood in plain text is sealed by the migration, under the keys that the actions choose now."""
+"""The migration encrypts plaintext values with the same subject keys that actions use."""
 
 import base64
 from importlib import import_module
@@ -33,12 +33,12 @@ CASES = {
 
 
 @pytest.mark.parametrize(("facts", "field", "subject"), CASES.values(), ids=CASES)
-def test_a_value_goes_under_the_key_of_whom_it_concerns(facts, field, subject):
+def test_migration_picks_key_of_data_subject(facts, field, subject):
     assert migration.whom_it_concerns(facts, field) == subject
 
 
 @pytest.mark.django_db
-def test_plain_rows_are_sealed_and_say_what_they_said():
+def test_migration_encrypts_plaintext_rows_and_preserves_values():
     with connected_as("gatehouse_owner") as owner, transaction.atomic():
         with owner.cursor() as cursor:
             cursor.execute("DELETE FROM audit_disclosure")
@@ -56,7 +56,7 @@ def test_plain_rows_are_sealed_and_say_what_they_said():
         state = MigrationLoader(connection).project_state(("audit", "0007_evidence_packs"))
         for operation in migration.Migration.operations[:2]:
             operation.state_forwards("audit", state)
-        # The key that the event made is another than the one that the migration makes.
+        # The migration creates its own key, so delete the one that the event created.
         with owner.cursor() as cursor:
             cursor.execute("ALTER TABLE audit_subjectkey DISABLE TRIGGER USER")
             cursor.execute("DELETE FROM audit_subjectkey")

@@ -1,4 +1,4 @@
-"""An erasure takes two, leaves nothing to read, and breaks no proof."""
+"""An erasure needs two users, leaves no readable personal data, and keeps all proofs valid."""
 
 import io
 import json
@@ -48,16 +48,16 @@ from tests.assurance.packs.pack_builder import looked_at, signed_again, unpacked
 pytestmark = pytest.mark.django_db(transaction=True)
 
 
-def soon():
+def in_30_days():
     return timezone.now() + timedelta(days=30)
 
 
-def told():
+def descriptions():
     return [event.sentence for event in attach_descriptions(Event.objects.order_by("pk"))]
 
 
-def everything():
-    """Every text of the database but the entries, which hold no names by themselves."""
+def dump_all_rows():
+    """Return every row in the database as text, with its table name."""
     with connection.cursor() as cursor:
         cursor.execute(
             "SELECT table_name FROM information_schema.tables"
@@ -71,8 +71,8 @@ def everything():
     return rows
 
 
-class TestWhatIsErased:
-    def test_nothing_in_the_database_says_the_name_any_more(self, world, erased):
+class TestErasedData:
+    def test_name_is_removed_from_every_table(self, world, erased):
         tom = world.tom
         User.objects.filter(pk=tom.pk).update(
             full_name="Tomasz Beckerle", email="tomasz@example.org"
@@ -82,18 +82,18 @@ class TestWhatIsErased:
         world.version("model", authors=[{"name": "Tomasz Beckerle", "email": "tomasz@example.org"}])
         world.request()
         world.deployed()
-        issue_token(tom, name="laptop of Tomasz", scopes=["read"], expires_at=soon(), by=tom)
+        issue_token(tom, name="laptop of Tomasz", scopes=["read"], expires_at=in_30_days(), by=tom)
         erased(tom)
-        found = [
+        matches = [
             (table, row)
-            for table, row in everything()
+            for table, row in dump_all_rows()
             if any(word in row for word in ("Beckerle", "tbeckerle", "tomasz@", "Tomasz"))
         ]
-        assert found == []
+        assert matches == []
 
-    def test_the_account_is_a_pseudonym_that_nobody_can_use(self, world, erased):
+    def test_account_is_pseudonymized_and_disabled(self, world, erased):
         pseudonym = world.tom.pseudonym
-        issue_token(world.tom, name="x", scopes=["read"], expires_at=soon(), by=world.tom)
+        issue_token(world.tom, name="x", scopes=["read"], expires_at=in_30_days(), by=world.tom)
         erased(world.tom)
         tom = User.objects.get(pseudonym=pseudonym)
         assert (tom.username, tom.display_name, tom.email) == (pseudonym, pseudonym, "")
@@ -103,40 +103,43 @@ class TestWhatIsErased:
         with pytest.raises(InvalidState, match="was erased"):
             reactivate_user(tom, by=factories.admin())
 
-    def test_a_session_ends(self, world, client, erased):
+    def test_session_is_ended(self, world, client, erased):
         client.force_login(world.tom)
         assert client.get("/").status_code == 200
         erased(world.tom)
         assert client.get("/").status_code == 302
 
-    def test_what_was_decided_stays_and_what_was_typed_goes(self, world, erased):
+    def test_decisions_are_retained_and_free_text_is_erased(self, world, erased):
         deployed = world.deployed()
         rejected = world.rejected(world.request(world.release()))
         erased(world.sofia)
-        signatures = Approval.objects.filter(person__erased_at__isnull=False)
-        assert {each.change_request_id for each in signatures} == {deployed.pk, rejected.pk}
-        assert {each.person_name for each in signatures} == {"(erased)"}
-        assert {each.comment for each in signatures} <= {"", "(erased)"}
-        assert signatures.get(change_request=rejected).decision == "rejected"
+        approvals = Approval.objects.filter(person__erased_at__isnull=False)
+        assert {approval.change_request_id for approval in approvals} == {deployed.pk, rejected.pk}
+        assert {approval.person_name for approval in approvals} == {"(erased)"}
+        assert {approval.comment for approval in approvals} <= {"", "(erased)"}
+        assert approvals.get(change_request=rejected).decision == "rejected"
         priya = ChangeRequest.objects.get(pk=deployed.pk)
         assert priya.reason == "The spring release."
         erased(world.priya)
         assert ChangeRequest.objects.get(pk=deployed.pk).reason == "(erased)"
 
-    def test_sentences_say_erased_and_the_key_is_gone(self, world, erased):
+    def test_descriptions_show_erased_and_key_is_destroyed(self, world, erased):
         world.deployed()
         sofia = world.sofia.pseudonym
         before = Disclosure.objects.count()
         erasure = erased(world.sofia)
-        assert any(sentence.startswith("(erased) approved") for sentence in told())
-        assert not any("Sofia" in sentence for sentence in told())
+        assert any(description.startswith("(erased) approved") for description in descriptions())
+        assert not any("Sofia" in description for description in descriptions())
         assert SubjectKey.objects.get(pk=sofia).wrapped is None
         assert Disclosure.objects.count() >= before
         assert not any(sofia in str(row.sealed) for row in Disclosure.objects.all())
-        assert any(f"The personal data of {sofia} was erased" in sentence for sentence in told())
+        assert any(
+            f"The personal data of {sofia} was erased" in description
+            for description in descriptions()
+        )
         assert erasure.counts["names under signatures"] == 1
 
-    def test_who_wrote_what_stays_known_by_the_pseudonym(self, world, erased):
+    def test_authorship_is_retained_under_pseudonym(self, world, erased):
         tom = world.tom
         User.objects.filter(pk=tom.pk).update(email="tom@example.com")
         version = world.version("model", authors=[{"name": "Tom", "email": "Tom@Example.com"}])
@@ -150,16 +153,14 @@ class TestWhatIsErased:
         assert "authors" not in get_disclosed_values([event.pk])[event.pk]
         assert "authors" in event.facts["private"]
 
-    def test_the_log_and_the_tables_verify_afterwards(self, world, erased):
+    def test_log_and_tables_verify_after_erasure(self, world, erased):
         world.deployed()
         erased(world.sofia)
         erased(world.priya)
         assert verify_log().findings == []
-        assert [each.sentence for each in reconcile() if not each.ok] == []
+        assert [item.sentence for item in reconcile() if not item.ok] == []
 
-    def test_why_somebody_paused_a_destination_goes_and_the_words_of_others_stay(
-        self, world, erased
-    ):
+    def test_only_erased_users_pause_reason_is_removed(self, world, erased):
         admin = factories.admin()
         mine, theirs = (
             create_destination(
@@ -173,11 +174,11 @@ class TestWhatIsErased:
         pause_destination(theirs.pk, why="A new cable.", by=admin)
         User.objects.filter(pk=tom.pk).update(is_superuser=False)
         erased(User.objects.get(pk=tom.pk))
-        said = Destination.objects.order_by("name").values_list("paused_because", flat=True)
-        assert list(said) == ["(erased)", "A new cable."]
+        output = Destination.objects.order_by("name").values_list("paused_because", flat=True)
+        assert list(output) == ["(erased)", "A new cable."]
         assert Destination.objects.filter(is_paused=True).count() == 2
 
-    def test_new_events_about_an_erased_person_disclose_nothing_of_them(self, world, erased):
+    def test_new_events_disclose_nothing_about_erased_user(self, world, erased):
         erased(world.tom)
         tom = User.objects.get(erased_at__isnull=False)
         record_failed_sign_in(tom.username)
@@ -186,17 +187,15 @@ class TestWhatIsErased:
 
 
 class TestReceipts:
-    def test_a_receipt_lists_what_opens_nothing_any_more_and_verifies(
-        self, world, erased, tmp_path, ledger
-    ):
+    def test_receipt_lists_erased_commitments_and_verifies(self, world, erased, tmp_path, ledger):
         world.deployed()
         sofia = world.sofia.pseudonym
         erasure = erased(world.sofia)
         path = tmp_path / erasure.file_name
         path.write_bytes(bytes(erasure.receipt))
-        status, said = looked_at(path, "--log-key", ledger.vkey)
-        assert status == 0, said
-        assert "open nothing any more" in said
+        status, output = looked_at(path, "--log-key", ledger.vkey)
+        assert status == 0, output
+        assert "can no longer be opened" in output
         with zipfile.ZipFile(path) as archive:
             receipt = json.loads(archive.read("receipt.json"))
             lines = [json.loads(line) for line in archive.read("commitments.jsonl").splitlines()]
@@ -208,21 +207,21 @@ class TestReceipts:
             assert line["field"] not in get_disclosed_values([event.pk]).get(event.pk, {})
         assert {line["field"] for line in lines} >= {"actor", "comment", "person"}
 
-    def test_its_manifest_verifies_with_openssh(self, world, erased, tmp_path):
+    def test_receipt_manifest_verifies_with_openssh(self, world, erased, tmp_path):
         erasure = erased(world.tom)
         with zipfile.ZipFile(io.BytesIO(bytes(erasure.receipt))) as archive:
             archive.extractall(tmp_path)
         verify = (
             "ssh-keygen -Y verify -f allowed_signers -I log.example/gatehouse -n gatehouse-pack"
         )
-        for command, given in (
+        for command, stdin in (
             ("sha256sum --check --quiet MANIFEST.sha256", b""),
             (f"{verify} -s MANIFEST.sha256.sig", (tmp_path / "MANIFEST.sha256").read_bytes()),
         ):
-            done = subprocess.run(
-                command.split(), check=False, cwd=tmp_path, capture_output=True, input=given
+            result = subprocess.run(
+                command.split(), check=False, cwd=tmp_path, capture_output=True, input=stdin
             )
-            assert done.returncode == 0, done.stderr
+            assert result.returncode == 0, result.stderr
 
     @pytest.mark.parametrize(
         ("member", "old", "new"),
@@ -231,9 +230,9 @@ class TestReceipts:
             ("commitments.jsonl", b'"field":"person"', b'"field":"nobody"'),
             ("entry.json", b'"basis":"withdrawn"', b'"basis":"objection"'),
         ],
-        ids=["the story", "the list", "the entry"],
+        ids=["receipt", "commitments", "entry"],
     )
-    def test_an_edited_receipt_does_not_verify(
+    def test_edited_receipt_fails_verification(
         self, world, erased, tmp_path, ledger, member, old, new, settings
     ):
 
@@ -242,19 +241,17 @@ class TestReceipts:
         content = (folder / member).read_bytes()
         assert old in content
         (folder / member).write_bytes(content.replace(old, new))
-        status, said = looked_at(folder, "--log-key", ledger.vkey)
-        assert status == 1, said
-        # Not even by whoever has the key that signs receipts.
+        status, output = looked_at(folder, "--log-key", ledger.vkey)
+        assert status == 1, output
+        # Signing the edited receipt with the real pack key does not help.
         signed_again(folder, load_or_create_pack_key(Path(django_settings.PACK_KEY_FILE)))
-        status, said = looked_at(folder, "--log-key", ledger.vkey)
-        assert status == 1, said
+        status, output = looked_at(folder, "--log-key", ledger.vkey)
+        assert status == 1, output
 
 
 class TestPacks:
     @pytest.mark.slow
-    def test_packs_taken_away_before_and_built_afterwards_verify(
-        self, world, ledger, erased, tmp_path
-    ):
+    def test_packs_from_before_and_after_erasure_verify(self, world, ledger, erased, tmp_path):
         world.deployed()
         world.rejected(world.request(world.release()))
         before = tmp_path / "before.zip"
@@ -265,12 +262,12 @@ class TestPacks:
         after = tmp_path / "after.zip"
         after.write_bytes(zip_of(ledger.pack(world.audrey, project="payments", samples=5)))
         for pack in (before, after):
-            status, said = looked_at(pack, "--log-key", ledger.vkey)
-            assert status == 0, said
-        assert "names and texts were erased or withheld" in said
+            status, output = looked_at(pack, "--log-key", ledger.vkey)
+            assert status == 0, output
+        assert "names and texts were erased or withheld" in output
         assert not any(name in b"".join(members(after)) for name in (b"Sofia", b"Priya Raman"))
 
-    def test_kept_packs_that_name_the_person_are_removed_and_the_receipt_says_so(
+    def test_stored_packs_naming_user_are_removed_and_listed_in_receipt(
         self, world, ledger, erased
     ):
         world.deployed()
@@ -284,11 +281,11 @@ class TestPacks:
         with zipfile.ZipFile(io.BytesIO(bytes(erasure.receipt))) as archive:
             receipt = json.loads(archive.read("receipt.json"))
         assert receipt["packs_removed"] == [pack.pk]
-        assert [each["by"] for each in receipt["packs_taken_away_before"]] == [
+        assert [item["by"] for item in receipt["packs_taken_away_before"]] == [
             world.audrey.pseudonym
         ]
 
-    def test_a_pack_built_while_somebody_was_erased_is_built_again(
+    def test_pack_is_rebuilt_when_erasure_runs_during_build(
         self, world, ledger, officers, monkeypatch
     ):
         world.deployed()
@@ -305,10 +302,13 @@ class TestPacks:
         monkeypatch.setattr(building, "_store_file", keep_late)
         waiting = build_evidence_pack(pack.pk, worker="one")
         assert waiting.state == "waiting"
-        assert "built again" in waiting.reason
-        done = build_evidence_pack(pack.pk, worker="one")
-        assert done.state == "ready"
-        with storages["packs"].open(done.stored_name) as stream, zipfile.ZipFile(stream) as archive:
+        assert "will be rebuilt" in waiting.reason
+        result = build_evidence_pack(pack.pk, worker="one")
+        assert result.state == "ready"
+        with (
+            storages["packs"].open(result.stored_name) as stream,
+            zipfile.ZipFile(stream) as archive,
+        ):
             assert not any(b"Sofia" in archive.read(name) for name in archive.namelist())
 
 
@@ -318,20 +318,18 @@ def members(path):
 
 
 class TestFaults:
-    def test_neither_a_hold_nor_an_erasure_changes_without_an_event(self, world, officers):
+    def test_holds_and_erasures_cannot_change_without_event(self, world, officers):
         vera, _ = officers
         hold = place_legal_hold(kind="project", about="payments", reason="Matter 12/26.", by=vera)
         erasure = request_erasure(factories.person("zoe"), basis="withdrawn", by=vera)
-        for deed in (
+        for change in (
             hold.delete,
             lambda: Erasure.objects.filter(pk=erasure.pk).update(state="withdrawn"),
         ):
             with pytest.raises(IntegrityError, match="left no audit event"), transaction.atomic():
-                deed()
+                change()
 
-    def test_a_worker_that_dies_while_erasing_leaves_everything_as_it_was(
-        self, world, officers, monkeypatch
-    ):
+    def test_worker_crash_during_erasure_changes_nothing(self, world, officers, monkeypatch):
         vera, dora = officers
         erasure = request_erasure(world.tom, basis="withdrawn", by=vera)
         confirm_erasure(erasure.pk, by=dora)
@@ -347,7 +345,7 @@ class TestFaults:
         assert SubjectKey.objects.get(pk=world.tom.pseudonym).wrapped is not None
         assert erase_user(erasure.pk).state == "erased"
 
-    def test_a_worker_that_dies_before_the_receipt_leaves_it_to_the_next_and_one_is_issued(
+    def test_receipt_is_issued_once_after_worker_crashes(
         self, world, officers, ledger, monkeypatch
     ):
         vera, dora = officers
@@ -356,13 +354,13 @@ class TestFaults:
         erasure = request_erasure(world.sofia, basis="withdrawn", by=vera)
         confirm_erasure(erasure.pk, by=dora)
         erase_user(erasure.pk)
-        assert not issue_erasure_receipt(erasure.pk)  # nothing is sealed that far
+        assert not issue_erasure_receipt(erasure.pk)  # the erasure event is not sealed yet
         ledger.seal()
 
         def killed(*_, **__):
             raise KeyboardInterrupt
 
-        for step in ("remove_files_of_removed_packs", "_issue", "_zip_of", "record"):
+        for step in ("remove_files_of_removed_packs", "_save_receipt", "_build_zip", "record"):
             with monkeypatch.context() as broken:
                 broken.setattr(receipts, step, killed)
                 with pytest.raises(KeyboardInterrupt):
@@ -375,13 +373,13 @@ class TestFaults:
         assert Event.objects.filter(type="audit.erasure_proven").count() == 1
         assert Erasure.objects.get().packs == [pack.pk]
 
-    def test_what_a_restore_brings_back_is_erased_again_by_itself(
+    def test_restored_personal_data_is_erased_again(
         self, world, erased, ledger, superuser_brings_back
     ):
         tom = world.tom
-        kept = superuser_brings_back.remember(tom)
+        snapshot = superuser_brings_back.remember(tom)
         erased(tom)
-        superuser_brings_back.restore(kept)
+        superuser_brings_back.restore(snapshot)
         assert User.objects.get(pk=tom.pk).display_name == tom.display_name
         assert repeat_erasures_after_restore() == 1
         assert repeat_erasures_after_restore() == 0
@@ -389,5 +387,5 @@ class TestFaults:
         renewed = Erasure.objects.get(renewed=True)
         ledger.seal()
         assert issue_erasure_receipt(renewed.pk)
-        assert any("A restore brought back" in sentence for sentence in told())
-        assert [each.sentence for each in reconcile() if not each.ok] == []
+        assert any("A restore brought back" in description for description in descriptions())
+        assert [item.sentence for item in reconcile() if not item.ok] == []

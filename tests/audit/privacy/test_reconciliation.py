@@ -1,4 +1,4 @@
-"""Holds, erasures and prunings in the tables and in the log are the same, and are found if not."""
+"""Reconciliation detects legal holds, erasures and retention runs that differ from the log."""
 
 # ruff: noqa: S608 -- the statements are this file's own
 
@@ -26,7 +26,7 @@ pytestmark = pytest.mark.django_db(transaction=True)
 
 @pytest.fixture
 def history(world, ledger, officers, erased, monkeypatch):
-    """Each kind of thing: asked for, confirmed, withdrawn, carried out; held, lifted, pruned."""
+    """Erasures in every state, active and released legal holds, and pruned data."""
     vera, dora = officers
     withdrawn = request_erasure(world.tom, basis="withdrawn", by=vera)
     confirm_erasure(withdrawn.pk, by=dora)
@@ -39,18 +39,18 @@ def history(world, ledger, officers, erased, monkeypatch):
         far_in_the_future.setattr(pruning, "timezone", later)
         assert prune_expired_data()
     place_legal_hold(kind="project", about="payments", reason="Matter 12/26.", by=vera)
-    lifted = place_legal_hold(
+    released = place_legal_hold(
         kind="subject", about=world.tom.username, reason="Matter 13/26.", by=vera
     )
-    release_legal_hold(lifted.pk, by=dora)
+    release_legal_hold(released.pk, by=dora)
     for days in (90, None, 60):
         set_retention("addresses", days=days, by=vera)
     set_retention("sign_ins", days=None, by=vera)
     return world
 
 
-def complaints():
-    return " ".join(each.sentence for each in reconcile() if not each.ok)
+def reconciliation_errors():
+    return " ".join(result.sentence for result in reconcile() if not result.ok)
 
 
 def as_application(statement):
@@ -58,97 +58,103 @@ def as_application(statement):
         cursor.execute(statement)
 
 
-def past_every_trigger(statement):
+def run_without_triggers(statement):
     with psycopg.connect(url("postgres")) as superuser:
         superuser.execute("SET session_replication_role = replica")
         superuser.execute(statement)
 
 
 BY_THE_APPLICATION = {
-    "destroys somebody's key": (
+    "destroys a user's key": (
         "UPDATE audit_subjectkey SET wrapped = NULL, destroyed_at = now() WHERE wrapped IS NOT NULL",
         ": destroyed in the tables and nothing in the log.",
     ),
-    "sets a period in silence": (
+    "changes a retention period": (
         "UPDATE audit_retentionperiod SET days = 30 WHERE name = 'addresses'",
         "addresses: 30 in the tables and 60 in the log.",
     ),
-    "removes a period in silence": (
+    "deletes a retention period": (
         "DELETE FROM audit_retentionperiod WHERE name = 'sign_ins'",
-        "sign_ins: nothing in the tables and without end in the log.",
+        "sign_ins: nothing in the tables and unlimited in the log.",
     ),
-    "invents a pruning": (
+    "inserts a retention run": (
         "INSERT INTO audit_pruning (name, before, counts, event) VALUES ('evidence', now(), '{}', 1)",
-        "Prunings of what was over: the tables hold",
+        "Retention runs: ",
     ),
-    "forgets the prunings": ("DELETE FROM audit_pruning", "the tables hold 0, and the log says"),
-    "lets a report be removed": (
+    "deletes the retention runs": (
+        "DELETE FROM audit_pruning",
+        "Retention runs: 0 in the database, but",
+    ),
+    "marks evidence as pruned": (
         "UPDATE releases_evidence SET pruned_at = now()",
-        "Reports whose time was over: the tables hold",
+        "Evidence files deleted by retention: ",
     ),
 }
 BY_A_SUPERUSER = {
-    "removes a hold": ("DELETE FROM audit_legalhold WHERE lifted_at IS NULL", "Legal holds: the"),
-    "lifts a hold": (
-        "UPDATE audit_legalhold SET lifted_at = now(), lifted_by_id = placed_by_id",
-        "Lifted legal holds: the tables hold 2, and the log says 1.",
+    "deletes a hold": (
+        "DELETE FROM audit_legalhold WHERE lifted_at IS NULL",
+        "Legal holds: 1 in the database, but 2 in the audit log.",
     ),
-    "invents an erasure": (
+    "releases a hold": (
+        "UPDATE audit_legalhold SET lifted_at = now(), lifted_by_id = placed_by_id",
+        "Released legal holds: 2 in the database, but 1 in the audit log.",
+    ),
+    "completes an erasure": (
         "UPDATE audit_erasure SET state = 'erased' WHERE state = 'requested'",
-        "Erasures that were carried out: the tables hold 2, and the log says 1.",
+        "Completed erasures: 2 in the database, but 1 in the audit log.",
     ),
     "confirms an erasure": (
         "UPDATE audit_erasure SET confirmed_at = now() WHERE state = 'requested'",
-        "Erasures that a second person confirmed: the tables hold 3, and the log says 2.",
+        "Erasures confirmed by a second user: 3 in the database, but 2 in the audit log.",
     ),
     "withdraws an erasure": (
         "UPDATE audit_erasure SET state = 'withdrawn' WHERE state = 'requested'",
-        "Withdrawn erasures: the tables hold 2, and the log says 1.",
+        "Withdrawn erasures: 2 in the database, but 1 in the audit log.",
     ),
     "removes an erasure": (
         "DELETE FROM audit_erasure WHERE state = 'proven'",
-        "Erasures with a receipt: the tables hold 0, and the log says 1.",
+        "Erasures with a receipt: 0 in the database, but 1 in the audit log.",
     ),
 }
 
 
-def test_the_application_or_a_superuser_who_changes_personal_data_past_the_portal_is_found(history):
+def test_direct_changes_by_application_role_or_superuser_are_detected(history):
     history.evidence(history.version("younger"))
-    assert complaints() == ""
-    counted = {each.name: each.rows for each in reconcile()}
+    assert reconciliation_errors() == ""
+    counted = {result.name: result.rows for result in reconcile()}
     for name in (
-        "Legal holds", "Lifted legal holds", "Erasures", "Erasures that a second person confirmed",
-        "Withdrawn erasures", "Erasures that were carried out", "Erasures with a receipt",
-        "Destroyed keys of people", "Prunings of what was over", "Periods of retention that were set here",
-        "Reports whose time was over",
+        "Legal holds", "Released legal holds", "Erasures", "Erasures confirmed by a second user",
+        "Withdrawn erasures", "Completed erasures", "Erasures with a receipt",
+        "Destroyed user keys", "Retention runs", "Custom retention periods",
+        "Evidence files deleted by retention",
     ):  # fmt: skip
         assert counted[name] > 0, name
     missed = [
-        (deed, told)
-        for deed, (statement, expected) in (BY_THE_APPLICATION | BY_A_SUPERUSER).items()
-        if expected not in (told := found_after(statement, deed in BY_THE_APPLICATION))
+        (change, errors)
+        for change, (statement, expected) in (BY_THE_APPLICATION | BY_A_SUPERUSER).items()
+        if expected not in (errors := errors_after(statement, change in BY_THE_APPLICATION))
     ]
     assert missed == []
 
 
-def found_after(statement, by_the_application):
-    """Do it, look, and undo it."""
+def errors_after(statement, by_the_application):
+    """Run the statement, return the reconciliation errors, and undo the change."""
     if by_the_application:
         connection.set_autocommit(False)
         try:
             as_application(statement)
-            return complaints()
+            return reconciliation_errors()
         finally:
             connection.rollback()
             connection.set_autocommit(True)
     table = statement.split()[1] if statement.startswith("UPDATE") else statement.split()[2]
-    with psycopg.connect(url("postgres")) as kept:
-        kept.execute("SET session_replication_role = replica")
-        kept.execute(f"CREATE TEMPORARY TABLE kept AS TABLE {table}")
-        kept.commit()
+    with psycopg.connect(url("postgres")) as backup:
+        backup.execute("SET session_replication_role = replica")
+        backup.execute(f"CREATE TEMPORARY TABLE kept AS TABLE {table}")
+        backup.commit()
         try:
-            past_every_trigger(statement)
-            return complaints()
+            run_without_triggers(statement)
+            return reconciliation_errors()
         finally:
-            kept.execute(f"DELETE FROM {table}")
-            kept.execute(f"INSERT INTO {table} OVERRIDING SYSTEM VALUE TABLE kept")
+            backup.execute(f"DELETE FROM {table}")
+            backup.execute(f"INSERT INTO {table} OVERRIDING SYSTEM VALUE TABLE kept")

@@ -1,4 +1,4 @@
-"""What `record()` writes, byte by byte, and what it refuses to write."""
+"""The exact bytes that `record()` writes, and the input that it rejects."""
 
 import base64
 import hashlib
@@ -21,22 +21,28 @@ from audit.recording.origin import Origin, use_origin
 from audit.recording.record import MAX_BODY_BYTES, MAX_FREE_TEXT, compute_commitment, record
 from tests.audit.conftest import Happened, Somebody, Thing
 
-AWKWARD = 'quotes " and \\ slash / tab \t line \n bell \x07 del \x7f é 🚀 \u2028 </script>'
+SPECIAL_CHARACTERS = (
+    'quotes " and \\ slash / tab \t line \n bell \x07 del \x7f é 🚀 \u2028 </script>'
+)
 
 
 def write(subject=None, **data):
     return record(Happened.PLAIN, subject=subject or Thing(), by=Somebody(), **data)
 
 
-def opened():
+def decrypted_disclosures():
     with connection.cursor() as cursor:
         cursor.execute(DISCLOSURES_SQL, {"ids": list(Event.objects.values_list("pk", flat=True))})
         return list(decrypt_disclosure_rows(cursor.fetchall()).values())
 
 
 @pytest.mark.django_db
-def test_the_entry_is_exactly_the_canonical_json_of_its_parts():
-    facts = {"z": 1, "a": [True, None, -7, {"b": AWKWARD, "A": ""}], "text": AWKWARD}
+def test_entry_is_canonical_json_of_its_parts():
+    facts = {
+        "z": 1,
+        "a": [True, None, -7, {"b": SPECIAL_CHARACTERS, "A": ""}],
+        "text": SPECIAL_CHARACTERS,
+    }
     with use_origin(Origin("api", "req-1")):
         receipt = write(**facts)
     event = Event.objects.get()
@@ -65,7 +71,7 @@ def test_the_entry_is_exactly_the_canonical_json_of_its_parts():
 
 
 @pytest.mark.django_db
-def test_the_leaf_hash_is_that_of_rfc_6962():
+def test_leaf_hash_follows_rfc_6962():
     receipt = write()
     event = Event.objects.get()
     expected = hashlib.sha256(b"\x00" + bytes(event.entry)).digest()
@@ -73,7 +79,7 @@ def test_the_leaf_hash_is_that_of_rfc_6962():
 
 
 @pytest.mark.django_db
-def test_the_receipt_names_what_was_written():
+def test_receipt_matches_stored_event():
     receipt = write()
     event = Event.objects.get()
     assert (event.pk, event.uid) == (receipt.event_id, receipt.uid)
@@ -87,18 +93,18 @@ def test_the_receipt_names_what_was_written():
 
 
 @pytest.mark.django_db
-def test_times_have_six_digits_even_where_they_are_zeros():
+def test_timestamps_always_have_six_fractional_digits():
     for _ in range(30):
         write()
-    ats = [json.loads(bytes(event.entry))["at"] for event in Event.objects.order_by("pk")]
-    assert all(re.fullmatch(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6}Z", at) for at in ats)
-    assert ats == sorted(ats)
-    assert len(set(ats)) > 1  # the clock of each event, not of its transaction
+    timestamps = [json.loads(bytes(event.entry))["at"] for event in Event.objects.order_by("pk")]
+    assert all(re.fullmatch(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6}Z", at) for at in timestamps)
+    assert timestamps == sorted(timestamps)
+    assert len(set(timestamps)) > 1  # each event has its own timestamp, even within one transaction
     assert format_utc(datetime(2026, 11, 20, 12, tzinfo=UTC)) == "2026-11-20T12:00:00.000000Z"
 
 
 @pytest.mark.django_db
-def test_each_stream_is_numbered_by_itself():
+def test_each_stream_is_numbered_independently():
     for number in (1, 2, 1, 1, 2):
         write(Thing(number))
     numbers = Event.objects.order_by("pk").values_list("stream", "stream_seq")
@@ -108,13 +114,13 @@ def test_each_stream_is_numbered_by_itself():
 
 
 @pytest.mark.django_db(transaction=True)
-def test_eight_writers_leave_no_gap_and_no_number_twice_in_the_order_of_their_times():
+def test_concurrent_writers_get_contiguous_numbers_in_time_order():
     def work(_):
         try:
             for _ in range(12):
                 with transaction.atomic():
                     write()
-                with transaction.atomic():  # what is undone leaves no gap either
+                with transaction.atomic():  # a rollback leaves no gap
                     write()
                     transaction.set_rollback(True)
         finally:
@@ -130,14 +136,14 @@ def test_eight_writers_leave_no_gap_and_no_number_twice_in_the_order_of_their_ti
 
 
 @pytest.mark.django_db(transaction=True)
-def test_outside_a_transaction_nothing_is_recorded():
+def test_recording_outside_transaction_fails():
     with pytest.raises(RuntimeError, match="share the transaction"):
         write()
     assert not Event.objects.exists()
 
 
 @pytest.mark.django_db(transaction=True)
-def test_an_event_goes_with_the_change_that_was_undone():
+def test_event_is_rolled_back_with_transaction():
     with transaction.atomic():
         write()
         transaction.set_rollback(True)
@@ -164,14 +170,14 @@ def test_an_event_goes_with_the_change_that_was_undone():
     ],
     ids=str,
 )
-def test_what_has_no_one_form_is_refused(data, error):
+def test_data_without_canonical_form_is_rejected(data, error):
     with pytest.raises(error):
         write(**data)
     assert not Event.objects.exists()
 
 
 @pytest.mark.django_db
-def test_the_largest_exact_integers_are_recorded():
+def test_largest_safe_integers_are_recorded():
     write(most=2**53 - 1, least=-(2**53 - 1), none=0)
     assert Event.objects.get().facts["data"] == {
         "most": 2**53 - 1,
@@ -181,20 +187,20 @@ def test_the_largest_exact_integers_are_recorded():
 
 
 @pytest.mark.django_db
-def test_the_largest_body_fits_an_entry_and_one_byte_more_is_refused_with_a_sentence():
+def test_body_size_limit_is_exact():
     write(Thing("x" * 60), filler="")
     first = Event.objects.get()
     overhead = len(json.dumps(first.facts, separators=(",", ":"), ensure_ascii=False).encode())
     write(Thing("x" * 60), filler="a" * (MAX_BODY_BYTES - overhead))
     assert len(bytes(Event.objects.latest("pk").entry)) <= 65_535
-    with pytest.raises(NotRecordable) as refused:
+    with pytest.raises(NotRecordable) as raised:
         write(Thing("x" * 60), filler="a" * (MAX_BODY_BYTES - overhead + 1))
-    assert f"{MAX_BODY_BYTES + 1} bytes" in refused.value.message
+    assert f"{MAX_BODY_BYTES + 1} bytes" in raised.value.message
     assert Event.objects.count() == 2
 
 
 @pytest.mark.django_db
-def test_names_and_free_text_are_in_no_entry():
+def test_entry_contains_no_names_or_free_text():
     with use_origin(Origin("page", "req-2", "203.0.113.7")):
         record(
             Happened.NAMED,
@@ -211,12 +217,12 @@ def test_names_and_free_text_are_in_no_entry():
 
 
 @pytest.mark.django_db
-def test_what_is_disclosed_verifies_against_the_entry():
-    private = {"person": "Inês Duarte", "comment": AWKWARD}
+def test_disclosed_values_match_commitments():
+    private = {"person": "Inês Duarte", "comment": SPECIAL_CHARACTERS}
     with use_origin(Origin("page", "req-3", "2001:db8::7")):
         record(Happened.NAMED, subject=Thing(), by=Somebody(), private=private, what="it")
     committed = json.loads(bytes(Event.objects.get().entry))["body"]["private"]
-    [disclosed] = opened()
+    [disclosed] = decrypted_disclosures()
     assert {field: value for field, (_, value) in disclosed.items()} == {
         **private,
         "actor": "Priya Raman",
@@ -235,29 +241,30 @@ def test_what_is_disclosed_verifies_against_the_entry():
 
 
 @pytest.mark.django_db
-def test_the_salt_of_every_value_is_its_own():
+def test_each_value_has_unique_salt():
     record(Happened.PLAIN, subject=Thing(), by=Somebody(), private={"a": "same", "b": "same"})
     record(Happened.PLAIN, subject=Thing(), by=Somebody(), private={"a": "same", "b": "same"})
-    salts = [salt for values in opened() for salt, _ in values.values()]
+    salts = [salt for values in decrypted_disclosures() for salt, _ in values.values()]
     assert len(set(salts)) == len(salts) == 6
     assert all(len(base64.b64decode(salt)) == 32 for salt in salts)
 
 
 @pytest.mark.django_db
-def test_private_text_that_cannot_be_kept_is_made_to_fit_and_still_verifies():
+def test_invalid_private_text_is_sanitized_and_still_verifies():
     typed = {"nul": "a\x00b", "half": "x\ud83dy", "long": "é" * (MAX_FREE_TEXT + 5)}
     record(Happened.PLAIN, subject=Thing(), by=Somebody(), private=typed)
-    [kept] = opened()
-    assert (kept["nul"][1], kept["half"][1]) == ("ab", "x?y")
-    assert kept["long"][1] == "é" * MAX_FREE_TEXT
+    [stored] = decrypted_disclosures()
+    assert (stored["nul"][1], stored["half"][1]) == ("ab", "x?y")
+    assert stored["long"][1] == "é" * MAX_FREE_TEXT
     committed = Event.objects.get().facts["private"]
     assert all(
-        compute_commitment(f, v, base64.b64decode(s)) == committed[f] for f, (s, v) in kept.items()
+        compute_commitment(f, v, base64.b64decode(s)) == committed[f]
+        for f, (s, v) in stored.items()
     )
 
 
 @pytest.mark.django_db
-def test_the_action_does_not_write_events_through_the_model():
+def test_events_cannot_be_saved_or_deleted_through_model():
     write()
     event = Event.objects.get()
     with pytest.raises(TypeError, match="written by"):
@@ -267,7 +274,7 @@ def test_the_action_does_not_write_events_through_the_model():
 
 
 @pytest.mark.django_db
-def test_its_statement_is_prepared_once_a_connection():
+def test_insert_is_prepared_once_per_connection():
     write()
     write()
     with connection.cursor() as cursor:
@@ -278,7 +285,7 @@ def test_its_statement_is_prepared_once_a_connection():
 
 
 @pytest.mark.django_db
-def test_an_undone_transaction_records_nothing_more():
+def test_recording_fails_in_transaction_marked_for_rollback():
     with transaction.atomic():
         transaction.set_rollback(True)
         with pytest.raises(TransactionManagementError):

@@ -1,4 +1,4 @@
-"""Entries of the largest size that a tile's bundle can say, all the way through the log and out again."""
+"""Entries of the maximum size that a bundle allows can be sealed, verified and exported."""
 
 import json
 
@@ -13,7 +13,7 @@ from tests.support.audit_log import connected, rows, sequence
 
 pytestmark = pytest.mark.django_db(transaction=True)
 
-LARGEST = 65_535
+MAX_ENTRY_BYTES = 65_535
 FULL_BUNDLE = 256
 INSERT = "INSERT INTO audit_event (stream, body) VALUES (%s, %s)"
 
@@ -27,7 +27,7 @@ def body(filler):
 
 @pytest.fixture
 def insert():
-    """Insert an event whose entry has so many bytes, each into a stream of its own."""
+    """Return a function that inserts an entry of an exact size into its own stream."""
     with connected("app") as app:
         app.execute(INSERT, ["thing/000", body("")])
         ((envelope,),) = rows("SELECT octet_length(entry) FROM audit_event")
@@ -41,18 +41,16 @@ def insert():
         yield of
 
 
-def test_one_byte_more_is_refused_by_the_database(insert):
-    insert(1, LARGEST)
+def test_database_rejects_entry_over_size_limit(insert):
+    insert(1, MAX_ENTRY_BYTES)
     with pytest.raises(psycopg.errors.CheckViolation, match="audit_entry_fits_a_tile"):
-        insert(2, LARGEST + 1)
-    assert rows("SELECT max(octet_length(entry)) FROM audit_event") == [(LARGEST,)]
+        insert(2, MAX_ENTRY_BYTES + 1)
+    assert rows("SELECT max(octet_length(entry)) FROM audit_event") == [(MAX_ENTRY_BYTES,)]
 
 
-def test_a_bundle_of_the_largest_entries_is_sealed_signed_verified_and_exported(
-    signing, insert, settings
-):
+def test_bundle_of_maximum_size_entries_is_signed_verified_and_exported(signing, insert, settings):
     for number in range(1, FULL_BUNDLE):
-        insert(number, LARGEST, "é" if number % 2 else "🚀")
+        insert(number, MAX_ENTRY_BYTES, "é" if number % 2 else "🚀")
     sequence()
     assert signing.sign()
     settings.LOG_ROOT = signing.root
@@ -61,4 +59,4 @@ def test_a_bundle_of_the_largest_entries_is_sealed_signed_verified_and_exported(
     assert report.status(strict=False) == verifier.VERIFIED, report.all_findings()
     assert verify_log().findings == []
     lines = b"".join(export_audit_log(BulkExportOptions(), by=get_system_actor())).splitlines()
-    assert sum(len(line) > LARGEST for line in lines) == FULL_BUNDLE - 1
+    assert sum(len(line) > MAX_ENTRY_BYTES for line in lines) == FULL_BUNDLE - 1

@@ -1,4 +1,4 @@
-"""A restored database is brought back to what was signed, or a new log is opened that says where it ended."""
+"""After a restore, lost entries are imported again, or a new log continues from the last checkpoint."""
 
 import json
 import shutil
@@ -27,7 +27,7 @@ CHECKS = (
 )  # fmt: skip
 
 
-TAKEN = """
+INSERT_WITH_UID = """
 INSERT INTO audit_event
     (uid, xid, recorded_at, db_user, stream, stream_seq, type, actor, facts, entry, leaf_hash)
 SELECT '{}', xid, recorded_at, db_user, 'x/1', 1, type, actor, facts, entry, leaf_hash
@@ -37,12 +37,12 @@ FROM audit_event LIMIT 1
 
 @pytest.fixture
 def recover(signed, monkeypatch):
-    """Run the command where the signer runs, as the owner."""
+    """Return a function that runs recover_log with the signer's environment and the owner role."""
     for name, value in signed.environment.items():
         monkeypatch.setenv(name, value)
 
     def run(*arguments, role="owner"):
-        usual = connection.settings_dict["USER"]
+        original = connection.settings_dict["USER"]
         connection.close()
         connection.settings_dict["USER"] = f"gatehouse_{role}"
         out = StringIO()
@@ -50,96 +50,98 @@ def recover(signed, monkeypatch):
             call_command("recover_log", *arguments, stdout=out)
         finally:
             connection.close()
-            connection.settings_dict["USER"] = usual
+            connection.settings_dict["USER"] = original
         return out.getvalue()
 
     return run
 
 
-def refuse(signed):
-    """Let the signer look, and halt everything."""
-    with pytest.raises(LogMismatch) as refused:
+def halt_on_mismatch(signed):
+    """Make the signer detect the mismatch and halt sequencing."""
+    with pytest.raises(LogMismatch) as raised:
         signed.sign()
     with connect(url("signer")) as connection_:
-        halt_sequencing(connection_, str(refused.value))
+        halt_sequencing(connection_, str(raised.value))
 
 
-def content():
-    """Every entry in the order of the tree."""
+def all_entries():
+    """Return all entries in tree order."""
     return [bytes(event.entry) for event in Event.objects.order_by("leaf__idx")]
 
 
-def assert_well():
+def assert_healthy():
     assert_whole()
     assert [check().sentence for check in CHECKS if not check().ok] == []
     assert not Halt.objects.exists()
 
 
 @pytest.mark.parametrize("size", [0, 1, 13, 19])
-def test_lost_entries_come_back_from_the_published_files(signed, restored, recover, size):
-    before = content()
+def test_lost_entries_are_imported_from_published_files(signed, restored, recover, size):
+    before = all_entries()
     restored(size)
-    refuse(signed)
-    assert "restored from an older state" in recover()
-    told = recover("--reimport")
-    assert f"{size} leaves were as they were signed, {20 - size} entries came back" in told
+    halt_on_mismatch(signed)
+    assert "restored from an older backup" in recover()
+    output = recover("--reimport")
+    assert f"{size} leaves matched the signed log, {20 - size} entries were imported" in output
     sequence()
-    assert content()[:20] == before
+    assert all_entries()[:20] == before
     newest = Event.objects.order_by("-leaf__idx").values_list("type", flat=True)[:2]
     assert list(newest) == ["audit.alarm_raised", "audit.log_recovered"]
-    assert_well()
+    assert_healthy()
     assert_streams_in_order()
-    # And life goes on: the streams' numbers too.
+    # Recording resumes, and stream numbers continue.
     write(times=2)
     sequence()
     signed.sign()
     assert_published(signed, 24)
 
 
-def test_what_was_recorded_since_the_restore_waits_for_new_places(signed, restored, recover):
-    before = content()
+def test_events_recorded_after_restore_are_requeued(signed, restored, recover):
+    before = all_entries()
     restored(15)
     write("thing/2", 9)
     sequence()
     write("thing/3", 2)
-    refuse(signed)
-    assert "15 leaves were as they were signed, 5 entries came back, and 9 wait" in recover(
+    halt_on_mismatch(signed)
+    assert "15 leaves matched the signed log, 5 entries were imported and 9 were queued" in recover(
         "--reimport"
     )
     sequence()
-    assert content()[:20] == before
-    assert_well()
+    assert all_entries()[:20] == before
+    assert_healthy()
     assert_streams_in_order()
     signed.sign()
     assert_published(signed, 33)
 
 
-def test_numbers_that_were_given_again_leave_a_new_log_only(signed, restored, recover):
+def test_reimport_fails_when_stream_number_was_reused(signed, restored, recover):
     restored(15)
     write("thing/1")
-    refuse(signed)
-    held = Tree.objects.values().get(), Event.objects.count()
-    with pytest.raises(CommandError, match="Number 16 of the stream thing/1 was given to another"):
+    halt_on_mismatch(signed)
+    before = Tree.objects.values().get(), Event.objects.count()
+    with pytest.raises(
+        CommandError, match="event 16 of the stream thing/1 because its number was reused"
+    ):
         recover("--reimport")
-    assert (Tree.objects.values().get(), Event.objects.count()) == held
+    assert (Tree.objects.values().get(), Event.objects.count()) == before
     assert Halt.objects.exists()
 
 
-def test_a_new_log_begins_with_the_last_checkpoint_of_the_old_one(signed, restored, recover):
+def test_new_log_starts_with_last_checkpoint_of_old_log(signed, restored, recover):
     old = {path: path.read_bytes() for path in signed.root.rglob("*") if path.is_file()}
     note = signed.files.checkpoint()
     proof = signed.files.inclusion_path(17, 20)
-    lost = content()[17]
+    lost = all_entries()[17]
     restored(15)
     write("thing/1", 3)
-    refuse(signed)
-    assert f"{ORIGIN}/2 is open" in recover("--open-new")
+    halt_on_mismatch(signed)
+    assert f"Opened {ORIGIN}/2." in recover("--open-new")
     assert Tree.objects.get().incarnation == 2
     first = Event.objects.get(leaf__idx=0)
     assert (first.type, first.stream, first.stream_seq) == ("audit.log_reopened", "audit-log/2", 1)
     assert first.facts["data"]["checkpoint"].encode() == note
     sequence()
-    assert_well()
+    assert_healthy()
     assert_streams_in_order()
     assert Leaf.objects.count() == 20
     signed.sign()
@@ -148,16 +150,16 @@ def test_a_new_log_begins_with_the_last_checkpoint_of_the_old_one(signed, restor
     checkpoint, _, _ = open_checkpoint((new / "checkpoint").read_bytes(), [key.verifier])
     assert checkpoint == Checkpoint(f"{ORIGIN}/2", 20, bytes(Tree.objects.get().root))
     assert (new / "log.vkey").read_text() == f"{key.verifier}\n"
-    # What was published stays, and its proofs hold.
+    # The old log's files are unchanged, and its proofs still verify.
     assert all(path.read_bytes() == data for path, data in old.items())
     ended, _, _ = open_checkpoint(note, [signed.key.verifier])
     check_inclusion(17, 20, leaf_hash(lost), proof, ended.root)
     assert json.loads((signed.home / "state.json.1").read_bytes())["size"] == 20
-    # And the third one is the second one's successor.
+    # A third log can succeed the second.
     restored(15)
-    with pytest.raises(LogMismatch, match="/2, and 20 are signed"):
+    with pytest.raises(LogMismatch, match="/2, but 20 are signed"):
         signed.sign()
-    assert f"{ORIGIN}/3 is open" in recover("--open-new")
+    assert f"Opened {ORIGIN}/3." in recover("--open-new")
     sequence()
     signed.sign()
     assert Note.parse((signed.root / "3" / "checkpoint").read_bytes()).text.startswith(
@@ -165,31 +167,31 @@ def test_a_new_log_begins_with_the_last_checkpoint_of_the_old_one(signed, restor
     )
 
 
-def test_an_opening_that_was_cut_short_is_finished(signed, restored, recover):
+def test_interrupted_open_new_can_be_completed(signed, restored, recover):
     restored(15)
     state = signed.state_file.read_bytes()
     recover("--open-new")
     signed.state_file.write_bytes(state)
-    refuse(signed)
+    halt_on_mismatch(signed)
     events = Event.objects.count()
-    assert "/2 is open" in recover("--open-new")
+    assert f"Opened {ORIGIN}/2." in recover("--open-new")
     assert Event.objects.count() == events
     Halt.objects.exists()
 
 
-def test_files_that_are_not_whole_bring_nothing_back(signed, restored, recover):
+def test_damaged_published_files_are_not_imported(signed, restored, recover):
     restored(15)
     good = signed.home / "good"
     shutil.copytree(signed.root, good)
     cases = {
-        "tile/0/000.p/20": (lambda data: data[:-32], "is cut short"),
-        "tile/entries/000.p/20": (lambda data: data[:-3], "cannot be read"),
-        "tile/0/000.p/": (lambda data: bytes(len(data)), "do not lead to the root"),
+        "tile/0/000.p/20": (lambda data: data[:-32], "is truncated"),
+        "tile/entries/000.p/20": (lambda data: data[:-3], "Cannot read the published file"),
+        "tile/0/000.p/": (lambda data: bytes(len(data)), "do not match the root hash"),
     }
-    for path, (bend, says) in cases.items():
+    for path, (damage, message) in cases.items():
         file = signed.root / (path + "20" if path.endswith("/") else path)
-        file.write_bytes(bend(file.read_bytes()))
-        with pytest.raises(CommandError, match=says):
+        file.write_bytes(damage(file.read_bytes()))
+        with pytest.raises(CommandError, match=message):
             recover("--reimport")
         shutil.rmtree(signed.root)
         shutil.copytree(good, signed.root)
@@ -198,18 +200,16 @@ def test_files_that_are_not_whole_bring_nothing_back(signed, restored, recover):
     assert Tree.objects.get().size == 20
 
 
-def test_an_event_that_took_the_id_of_a_lost_one_is_not_taken_for_it(
-    signed, restored, recover, superuser_does
-):
+def test_reimport_fails_when_different_event_has_same_id(signed, restored, recover, superuser_does):
     lost = Event.objects.get(leaf__idx=17).uid
     restored(15)
-    superuser_does(TAKEN.format(lost))
-    with pytest.raises(CommandError, match=f"The event {lost} in the database is another than"):
+    superuser_does(INSERT_WITH_UID.format(lost))
+    with pytest.raises(CommandError, match=f"Event {lost} in the database differs"):
         recover("--reimport")
     assert Tree.objects.get().size == 15
 
 
-def test_a_checkpoint_that_lags_behind_the_memory_is_not_kept_for_it(signed, restored, recover):
+def test_checkpoint_older_than_signer_state_is_not_stored(signed, restored, recover):
     before = signed.files.checkpoint()
     write()
     sequence()
@@ -220,20 +220,20 @@ def test_a_checkpoint_that_lags_behind_the_memory_is_not_kept_for_it(signed, res
     assert not Kept.objects.exists()
 
 
-def test_only_the_owner_recovers(signed, restored, recover):
+def test_recovery_requires_owner_role(signed, restored, recover):
     restored(15)
-    for way in ("--reimport", "--open-new"):
+    for option in ("--reimport", "--open-new"):
         with pytest.raises(CommandError, match="GATEHOUSE_DB_ROLE=owner"):
-            recover(way, role="app")
+            recover(option, role="app")
 
 
-def test_a_signer_without_memory_has_nothing_to_recover(signed, recover):
+def test_recovery_fails_without_signer_state_file(signed, recover):
     signed.state_file.unlink()
-    with pytest.raises(CommandError, match="has no memory"):
+    with pytest.raises(CommandError, match=r"state file .* does not exist"):
         recover("--reimport")
 
 
-def test_a_log_that_is_well_is_said_to_be_well(signed, recover):
-    assert "at least as much as was signed" in recover()
-    with pytest.raises(CommandError, match="no account nobody"):
+def test_healthy_log_needs_no_recovery(signed, recover):
+    assert "at least as many entries as were signed" in recover()
+    with pytest.raises(CommandError, match="User nobody does not exist"):
         recover("--reimport", "--by", "nobody")

@@ -1,4 +1,4 @@
-"""What people type, as a question to the index."""
+"""Parsing of search input into a full-text query."""
 
 import pytest
 
@@ -21,18 +21,18 @@ from assurance.log.search_query import SearchTerm, build_tsquery, parse_search_t
     ],
     ids=str,
 )
-def test_words_are_taken_as_people_write_them(typed, words):
+def test_search_input_is_split_into_terms(typed, words):
     assert [term.word for term in parse_search_terms(typed)] == words
 
 
-def test_a_hyphen_before_a_word_excludes_it():
+def test_leading_hyphen_excludes_term():
     assert parse_search_terms("approved -priya") == [
         SearchTerm("approved"),
         SearchTerm("priya", excluded=True),
     ]
 
 
-def test_no_more_than_twelve_words_are_looked_for():
+def test_search_is_limited_to_twelve_terms():
     assert len(parse_search_terms(" ".join(f"w{number}" for number in range(100)))) == 12
 
 
@@ -40,7 +40,7 @@ def test_no_more_than_twelve_words_are_looked_for():
 @pytest.mark.parametrize(
     "typed", ["o'neil", "back\\slash", "a'b\\'c", "';drop", "x:*&y", "é", "日本"]
 )
-def test_whatever_is_typed_is_a_question_and_never_an_error(typed):
+def test_any_input_produces_valid_tsquery(typed):
     from django.db import connection  # noqa: PLC0415 -- needs Django
 
     with connection.cursor() as cursor:

@@ -1,4 +1,4 @@
-"""Finding events by the words that people read, whether they are in the index or not."""
+"""Full-text search finds events whether or not they are indexed yet."""
 
 import pytest
 from django.db import transaction
@@ -24,22 +24,22 @@ EVERYTHING = AuditScope(is_global=True, projects=())
 pytestmark = pytest.mark.django_db(transaction=True)
 
 
-def search(text, reach=EVERYTHING, **more):
-    found = find_events(reach, {"text": text, **more})
-    return [event.stream for event in get_event_page(found.parts, oldest_first=True).events]
+def search(text, scope=EVERYTHING, **filters):
+    result = find_events(scope, {"text": text, **filters})
+    return [event.stream for event in get_event_page(result.parts, oldest_first=True).events]
 
 
-def happen(number=1, project="payments", by=None, **data):
+def record_event(number=1, project="payments", by=None, **data):
     with transaction.atomic():
         return record(Happened.PLAIN, subject=Thing(number, project), by=by or Somebody(), **data)
 
 
 @pytest.fixture(params=["indexed", "not yet indexed", "not yet sealed"])
-def told(request, event_names):
-    """Three things; what is found does not depend on how far the index has come."""
-    happen(1, label="payments-api 3.1.0", digest=f"sha256:{'ab' * 32}")
-    happen(2, project="credit", count=4711, nested={"list": ["deep", {"er": "Deepest"}]})
-    happen(3, what="Café naïve")
+def three_events(request, event_names):
+    """Three events, at each stage of sealing and indexing."""
+    record_event(1, label="payments-api 3.1.0", digest=f"sha256:{'ab' * 32}")
+    record_event(2, project="credit", count=4711, nested={"list": ["deep", {"er": "Deepest"}]})
+    record_event(3, what="Café naïve")
     if request.param != "not yet sealed":
         sequence()
     if request.param == "indexed":
@@ -67,31 +67,31 @@ def told(request, event_names):
     ],
     ids=str,
 )
-def test_an_event_is_found_by_what_its_entry_says(told, typed, numbers):
+def test_event_is_found_by_entry_content(three_events, typed, numbers):
     assert search(typed) == [f"thing/{number}" for number in numbers]
 
 
-def test_a_search_stays_within_ones_reach(told):
+def test_search_is_limited_to_audit_scope(three_events):
     assert search("did", AuditScope(is_global=False, projects=("credit",))) == ["thing/2"]
     assert search("did", AuditScope(is_global=False, projects=())) == []
 
 
-def test_an_event_is_found_by_its_uid_and_its_leaf_hash(told):
+def test_event_is_found_by_uid_and_leaf_hash(three_events):
     event = Event.objects.get(stream="thing/2")
     assert search(str(event.uid)) == ["thing/2"]
     assert search(bytes(event.leaf_hash).hex()[:20]) == ["thing/2"]
 
 
-def test_the_name_of_a_person_leads_to_what_they_did_and_what_was_done_to_them(event_names):
+def test_user_name_finds_events_by_and_about_user(event_names):
     dana = factories.person("dana")
-    happen(1, by=dana)
-    happen(2, account=dana.pseudonym)
-    happen(3)
+    record_event(1, by=dana)
+    record_event(2, account=dana.pseudonym)
+    record_event(3)
     for typed in ("dana", dana.full_name, dana.full_name.split()[-1][:4], f"{dana.full_name} did"):
         assert [s for s in search(typed) if s.startswith("thing")] == ["thing/1", "thing/2"]
 
 
-def test_names_and_free_text_are_not_in_the_index(event_names):
+def test_names_and_free_text_are_not_indexed(event_names):
     with transaction.atomic():
         record(
             Happened.NAMED,
@@ -108,16 +108,16 @@ def test_names_and_free_text_are_not_in_the_index(event_names):
     assert search("confidential") == []
 
 
-def test_the_index_is_filled_in_batches_and_goes_on_where_it_was(event_names):
+def test_indexing_resumes_in_batches(event_names):
     for number in range(7):
-        happen(number)
+        record_event(number)
     sequence()
     assert [index_next_batch(3) for _ in range(4)] == [3, 3, 1, 0]
     assert Words.objects.count() == 7
 
 
-def test_the_index_begins_again_with_a_new_log_and_keeps_what_it_has(event_names):
-    happen(1)
+def test_indexing_restarts_for_new_log_without_duplicates(event_names):
+    record_event(1)
     sequence()
     index_next_batch()
     WordsCursor.objects.update(origin="another log")
@@ -126,38 +126,38 @@ def test_the_index_begins_again_with_a_new_log_and_keeps_what_it_has(event_names
     assert Words.objects.count() == 1
 
 
-def test_a_leaf_of_no_event_does_not_keep_the_others_out_of_the_index(event_names):
+def test_leaf_without_event_does_not_block_indexing(event_names):
     for number in range(3):
-        happen(number)
+        record_event(number)
     sequence()
     with connected("postgres") as superuser, unguarded(superuser, "audit_leaf"):
         superuser.execute("UPDATE audit_leaf SET event_id = 4711 WHERE idx = 1")
     assert index_next_batch() == 3
     assert Words.objects.count() == 2
-    happen(4)
+    record_event(4)
     sequence()
     assert index_next_batch() == 1
     assert search("thing/4") == ["thing/4"]
 
 
-def test_who_finds_somebody_else_indexing_leaves_it_to_them(event_names):
-    happen(1)
+def test_indexing_is_skipped_while_cursor_is_locked(event_names):
+    record_event(1)
     sequence()
     with connected("app") as other, other.transaction():
         other.execute("SELECT FROM audit_wordscursor FOR UPDATE")
         assert index_next_batch() == 0
 
 
-def test_what_cannot_all_be_looked_at_is_said(event_names, monkeypatch):
+def test_search_reports_skipped_unindexed_events(event_names, monkeypatch):
     for number in range(4):
-        happen(number)
+        record_event(number)
     monkeypatch.setattr(module, "MAX_UNINDEXED_EVENTS", 3)
-    found = find_events(EVERYTHING, {"text": "did"})
-    assert found.overlooked
-    assert len(get_event_page(found.parts).events) == 3
+    result = find_events(EVERYTHING, {"text": "did"})
+    assert result.overlooked
+    assert len(get_event_page(result.parts).events) == 3
 
 
-def test_a_rare_word_is_found_by_the_index(event_names):
+def test_rare_word_query_uses_index(event_names):
     with connected("postgres") as superuser, unguarded(superuser, "audit_words"):
         superuser.execute(
             "INSERT INTO audit_words SELECT n, array_to_tsvector(ARRAY['common', 'w' || n])"
@@ -168,23 +168,21 @@ def test_a_rare_word_is_found_by_the_index(event_names):
     assert "audit_by_words" in str(plan)
 
 
-@pytest.mark.parametrize("beside", [1, 4, 1000])
+@pytest.mark.parametrize("window", [1, 4, 1000])
 @pytest.mark.parametrize("oldest_first", [True, False])
-def test_pages_of_a_search_are_the_same_however_near_it_looks_first(
-    event_names, monkeypatch, beside, oldest_first
-):
+def test_search_pages_do_not_depend_on_scan_window(event_names, monkeypatch, window, oldest_first):
     for number in range(9):
-        happen(number)
+        record_event(number)
     sequence()
     index_next_batch()
     monkeypatch.setattr(pagination, "PAGE_SIZE", 2)
-    monkeypatch.setattr(search_pagination, "SCAN_WINDOW", beside)
-    found = find_events(EVERYTHING, {"text": "did -thing/4"})
+    monkeypatch.setattr(search_pagination, "SCAN_WINDOW", window)
+    result = find_events(EVERYTHING, {"text": "did -thing/4"})
     order = {"oldest_first": oldest_first}
-    after, turned = None, 0
-    while (page := get_event_page(found.parts, after=after, **order)).after:
-        assert paginate_matches(found, after=after, **order) == page
-        after, turned = page.after, turned + 1
-        back = paginate_matches(found, before=after, **order)
-        assert back == get_event_page(found.parts, before=after, **order)
-    assert turned == 3
+    after, page_count = None, 0
+    while (page := get_event_page(result.parts, after=after, **order)).after:
+        assert paginate_matches(result, after=after, **order) == page
+        after, page_count = page.after, page_count + 1
+        back = paginate_matches(result, before=after, **order)
+        assert back == get_event_page(result.parts, before=after, **order)
+    assert page_count == 3

@@ -1,4 +1,4 @@
-"""One batch after the other: dense, in order, and by one sequencer at a time."""
+"""The sequencer appends events in order and without gaps, one batch and one leader at a time."""
 
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
@@ -17,12 +17,12 @@ pytestmark = pytest.mark.django_db(transaction=True)
 
 
 def indexed():
-    """What is in the tree, in its order."""
+    """Return the sequenced events in tree order."""
     return list(Event.objects.filter(leaf__isnull=False).order_by("leaf__idx"))
 
 
 def assert_whole():
-    """The tree is dense, is that of its leaves, and holds every event or its place in the queue."""
+    """Assert that leaves are contiguous and match the root, and each event is sequenced or queued."""
     leaves = list(Leaf.objects.order_by("idx"))
     tree = Tree.objects.get()
     assert [leaf.idx for leaf in leaves] == list(range(tree.size))
@@ -34,13 +34,13 @@ def assert_whole():
 
 
 def assert_streams_in_order():
-    seen = {}
+    last_seq = {}
     for event in indexed():
-        assert event.stream_seq == seen.get(event.stream, 0) + 1, event
-        seen[event.stream] = event.stream_seq
+        assert event.stream_seq == last_seq.get(event.stream, 0) + 1, event
+        last_seq[event.stream] = event.stream_seq
 
 
-def test_the_tree_begins_empty():
+def test_tree_starts_empty():
     tree = Tree.objects.get()
     assert (tree.size, tree.incarnation, tree.origin) == (0, 1, "")
     assert bytes(tree.root) == EMPTY_ROOT
@@ -48,7 +48,7 @@ def test_the_tree_begins_empty():
     assert Tree.objects.get().origin == ORIGIN
 
 
-def test_what_was_recorded_before_there_was_a_sequencer_is_put_in_by_id():
+def test_existing_events_are_sequenced_by_id():
     write("thing/1", 3)
     write("thing/2", 2)
     write("thing/1", 2)
@@ -60,7 +60,7 @@ def test_what_was_recorded_before_there_was_a_sequencer_is_put_in_by_id():
     assert_whole()
 
 
-def test_a_backlog_drains_in_bounded_batches():
+def test_backlog_drains_in_bounded_batches():
     write(times=1000)
     with connected("sequencer") as connection:
         assert [sequence_batch(connection, 300) for _ in range(5)] == [300, 300, 300, 100, 0]
@@ -68,7 +68,7 @@ def test_a_backlog_drains_in_bounded_batches():
     assert_streams_in_order()
 
 
-def test_a_batch_that_finds_nothing_changes_nothing():
+def test_empty_batch_changes_nothing():
     write()
     sequence()
     before = Tree.objects.values().get()
@@ -78,7 +78,7 @@ def test_a_batch_that_finds_nothing_changes_nothing():
     assert Tree.objects.values().get() == before
 
 
-def test_one_sequencer_leads_by_the_row_s_lock():
+def test_row_lock_elects_one_leader():
     write()
     with connected("sequencer") as first, connected("sequencer") as second, first.transaction():
         first.execute("SELECT FROM audit_tree FOR UPDATE")
@@ -88,13 +88,13 @@ def test_one_sequencer_leads_by_the_row_s_lock():
     assert sequence() == 1
 
 
-def test_nobody_else_can_take_the_lead():
+def test_other_roles_cannot_lock_tree():
     for role in ("app", "signer"):
         with connected(role) as connection, pytest.raises(psycopg.errors.InsufficientPrivilege):
             connection.execute("SELECT FROM audit_tree FOR UPDATE")
 
 
-def test_a_transaction_that_commits_late_is_not_passed_over():
+def test_late_commit_is_not_skipped():
     with connected("app") as late, late.transaction():
         insert(late, "thing/1")
         write("thing/2")
@@ -109,8 +109,8 @@ _WAITING = "SELECT 1 FROM pg_locks WHERE locktype = 'advisory' AND NOT granted"
 
 
 @contextmanager
-def held_back(stream):
-    """Another transaction that has drawn an event's id and not yet its number in the stream."""
+def delayed_insert(stream):
+    """Block another transaction after it has taken an event ID but before it gets its stream number."""
     statement = (
         "INSERT INTO audit_event (stream, body) VALUES (%s, %s || pg_advisory_lock(7)::text)"
     )
@@ -121,17 +121,17 @@ def held_back(stream):
 
     with connected("app") as holder, ThreadPoolExecutor() as pool:
         holder.execute("SELECT pg_advisory_lock(7)")
-        done = pool.submit(write_late)
+        future = pool.submit(write_late)
         try:
             wait_for(lambda: rows(_WAITING))
             yield
         finally:
             holder.execute("SELECT pg_advisory_unlock(7)")
-            done.result()
+            future.result()
 
 
-def test_of_two_transactions_that_meet_in_a_stream_the_first_one_s_event_comes_first():
-    with held_back("thing/1"):
+def test_concurrent_events_in_stream_are_sequenced_in_stream_order():
+    with delayed_insert("thing/1"):
         write("thing/2")
         write("thing/1")
         write("thing/3")
@@ -142,20 +142,22 @@ def test_of_two_transactions_that_meet_in_a_stream_the_first_one_s_event_comes_f
     assert_whole()
 
 
-def test_a_batch_that_ends_between_the_two_leaves_the_second_for_the_next():
-    with held_back("thing/1"):
+def test_event_waits_when_its_predecessor_is_outside_batch():
+    with delayed_insert("thing/1"):
         write("thing/2", 3)
         write("thing/1", 2)
         write("thing/3", 3)
     with connected("sequencer") as connection:
-        assert sequence_batch(connection, 4) == 3  # thing/2; the late one waits for what it follows
+        assert (
+            sequence_batch(connection, 4) == 3
+        )  # only thing/2; the late event waits for its predecessor
         assert sequence_batch(connection, 5) == 5
         assert sequence_batch(connection, 5) == 1
     assert_streams_in_order()
     assert_whole()
 
 
-def test_a_halted_log_takes_nothing_in_and_says_why():
+def test_halted_log_rejects_sequencing_with_reason():
     write()
     rows_before = Leaf.objects.count()
     with connected("signer") as signer:
@@ -166,7 +168,7 @@ def test_a_halted_log_takes_nothing_in_and_says_why():
     assert Pending.objects.exists()
 
 
-def test_a_halted_sequencer_says_so_once_and_never_that_it_goes_on(caplog, monkeypatch):
+def test_halted_sequencer_logs_reason_once(caplog, monkeypatch):
     monkeypatch.setattr("audit.sequencer.run.RETRY_SECONDS", 0.01)
     write()
     with connected("signer") as signer:
@@ -178,16 +180,18 @@ def test_a_halted_sequencer_says_so_once_and_never_that_it_goes_on(caplog, monke
     assert [record.getMessage() for record in caplog.records] == ["It rains."]
 
 
-def test_a_tree_whose_row_contradicts_itself_halts_the_sequencer(superuser_does):
+def test_corrupt_tree_row_halts_sequencer(superuser_does):
     write(times=3)
     sequence()
     superuser_does("UPDATE audit_tree SET frontier = '{}'")
     write()
-    with pytest.raises(SequencerHalted, match="of size 3 has no frontier of 0 hashes"):
+    with pytest.raises(
+        SequencerHalted, match="frontier of 0 hashes is invalid for a tree of size 3"
+    ):
         sequence()
 
 
-DEEDS = [
+FORBIDDEN_STATEMENTS = [
     "UPDATE audit_leaf SET leaf_hash = 'x'",
     "DELETE FROM audit_leaf",
     "TRUNCATE audit_leaf",
@@ -205,11 +209,11 @@ DEEDS = [
     "TRUNCATE audit_quorum",
     "INSERT INTO audit_pending VALUES (1)",
 ]
-MAY = {
+ALLOWED_BY_ROLE = {
     "app": set(),
     "sequencer": set(),
-    "signer": {"INSERT INTO audit_checkpoint"},  # what it is there for
-    # What the doctor sees, and what recovery needs.
+    "signer": {"INSERT INTO audit_checkpoint"},  # the signer's job
+    # The doctor detects these, and recovery needs them.
     "owner": {
         "INSERT INTO audit_checkpoint",
         "INSERT INTO audit_pending",
@@ -218,13 +222,13 @@ MAY = {
 }
 
 
-@pytest.mark.parametrize("role", MAY)
-def test_the_tree_cannot_be_bent(role):
+@pytest.mark.parametrize("role", ALLOWED_BY_ROLE)
+def test_no_role_can_modify_tree(role):
     write()
     sequence()
-    for deed in DEEDS:
-        if any(deed.startswith(allowed) for allowed in MAY[role]):
+    for statement in FORBIDDEN_STATEMENTS:
+        if any(statement.startswith(allowed) for allowed in ALLOWED_BY_ROLE[role]):
             continue
         with connected(role) as connection, pytest.raises(psycopg.Error):
-            connection.execute(deed)
+            connection.execute(statement)
     assert_whole()

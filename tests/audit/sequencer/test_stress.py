@@ -1,6 +1,6 @@
-"""Writers that do everything awkward at once, several sequencers, and kill -9: nothing lost, nothing twice.
+"""No event is lost or duplicated with concurrent writers, several sequencers and SIGKILL.
 
-GATEHOUSE_TORTURE=<seconds or kills> makes both tests longer.
+Set GATEHOUSE_TORTURE=<seconds or kills> to run both tests longer.
 """
 
 import os
@@ -21,22 +21,22 @@ from tests.support.audit_log import ORIGIN, connected, insert, rows, sequence, u
 from tests.support.wait import wait_for
 from tests.support.worker import CHECKOUT, environment
 
-MUCH = int(os.environ.get("GATEHOUSE_TORTURE", "0"))
+TORTURE = int(os.environ.get("GATEHOUSE_TORTURE", "0"))
 pytestmark = [
     pytest.mark.django_db(transaction=True),
     pytest.mark.slow,
     pytest.mark.drill,
-    pytest.mark.timeout(300 + 10 * MUCH),
+    pytest.mark.timeout(300 + 10 * TORTURE),
 ]
 
-SECONDS = MUCH or 6
-KILLS = MUCH or 20
+SECONDS = TORTURE or 6
+KILLS = TORTURE or 20
 WRITERS = 16
 STREAMS = [f"thing/{number}" for number in range(20)]
 
 
-class Awkward(threading.Thread):
-    """Long and short transactions, early ids, savepoints and rollbacks, in streams that others write too."""
+class RandomWriter(threading.Thread):
+    """Writes to shared streams with long and short transactions, early IDs, savepoints and rollbacks."""
 
     def __init__(self, seed, stopping):
         super().__init__()
@@ -57,7 +57,7 @@ class Awkward(threading.Thread):
                 connection.execute("SELECT pg_current_xact_id()")
                 self._pause()
             for stream in sorted(self.random.sample(STREAMS, self.random.randint(1, 3))):
-                if chance() < 0.5:  # as an action does: the aggregate's lock first
+                if chance() < 0.5:  # lock the aggregate first, as actions do
                     connection.execute("SELECT pg_advisory_xact_lock(hashtext(%s))", [stream])
                 with connection.transaction() as savepoint:
                     insert(connection, stream)
@@ -76,7 +76,7 @@ class Awkward(threading.Thread):
 
 
 def writers(stopping):
-    threads = [Awkward(seed, stopping) for seed in range(WRITERS)]
+    threads = [RandomWriter(seed, stopping) for seed in range(WRITERS)]
     for thread in threads:
         thread.start()
     return threads
@@ -88,7 +88,7 @@ def committed_by(threads):
     return sum(thread.committed for thread in threads)
 
 
-def test_whatever_writers_do_nothing_is_lost_doubled_or_out_of_its_stream_s_order():
+def test_concurrent_writers_cause_no_loss_duplicates_or_reordering():
     stopping = threading.Event()
     sequencers = [Sequencer(url("sequencer"), ORIGIN, batch=200) for _ in range(3)]
     running = [threading.Thread(target=sequencer.run) for sequencer in sequencers]
@@ -98,7 +98,7 @@ def test_whatever_writers_do_nothing_is_lost_doubled_or_out_of_its_stream_s_orde
         threads = writers(stopping)
         for _ in range(SECONDS // 6):
             time.sleep(6)
-            # The tests' server has no autovacuum, and the queue's index would be read through dead rows.
+            # The test server has no autovacuum, so dead rows would slow down the queue's index.
             rows("VACUUM audit_pending")
         stopping.set()
         committed = committed_by(threads)
@@ -114,7 +114,7 @@ def test_whatever_writers_do_nothing_is_lost_doubled_or_out_of_its_stream_s_orde
     assert_streams_in_order()
 
 
-def test_a_sequencer_that_is_killed_at_any_moment_leaves_a_whole_tree():
+def test_tree_stays_consistent_when_sequencer_is_killed():
     stopping, chance = threading.Event(), random.Random(7)
     threads = writers(stopping)
     with connected("sequencer") as reader:

@@ -1,4 +1,4 @@
-"""What the signer does not sign: another tree than the one it remembers, in whatever way it came about."""
+"""The signer refuses to sign a tree that is inconsistent with its state file."""
 
 import json
 import shutil
@@ -16,53 +16,53 @@ from tests.support.audit_log import ORIGIN, Signing, sequence, url, write
 RENAMED = "UPDATE audit_tree SET origin = 'log.example/gatehouse/2', incarnation = 2"
 
 
-def before(signing):
+def snapshot(signing):
     return (signing.files.checkpoint(), signing.state_file.read_bytes())
 
 
-def assert_refused(signing, says, error=LogMismatch):
-    held = before(signing)
+def assert_refused(signing, message, error=LogMismatch):
+    original = snapshot(signing)
     signing.again()
-    with pytest.raises(error, match=says):
+    with pytest.raises(error, match=message):
         signing.sign()
-    assert before(signing) == held
+    assert snapshot(signing) == original
 
 
-def test_a_database_restored_from_a_backup_is_told_by_its_size(signed, restored):
+def test_restored_database_is_detected_by_size(signed, restored):
     restored(15)
-    assert_refused(signed, f"holds 15 entries of {ORIGIN}, and 20 are signed: it was restored")
+    assert_refused(signed, f"has 15 entries of {ORIGIN}, but 20 are signed. It was restored")
 
 
-def test_a_restored_database_that_grew_as_far_again_is_told_by_its_root(signed, restored):
+def test_restored_database_of_same_size_is_detected_by_root(signed, restored):
     restored(15)
     write("thing/2", 5)
     sequence()
-    assert_refused(signed, "is another than the one that was signed")
+    assert_refused(signed, "differs from the signed tree")
 
 
-def test_a_restored_database_that_grew_further_is_told_by_its_entries(signed, restored):
+def test_restored_database_of_larger_size_is_detected_by_entries(signed, restored):
     restored(15)
     write("thing/2", 9)
     sequence()
-    assert_refused(signed, "Among the entries 0 to 19 .* another than the one that was signed")
+    assert_refused(signed, "entries 0 to 19 .* differs from the signed entry")
 
 
-def test_an_emptied_database_is_told(signed, restored, superuser_does):
+def test_emptied_database_is_detected(signed, restored, superuser_does):
     restored(0)
-    assert_refused(signed, "holds 0 entries")
+    assert_refused(signed, "has 0 entries")
     superuser_does("UPDATE audit_tree SET origin = ''")
-    assert_refused(signed, "holds 0 entries")
+    assert_refused(signed, "has 0 entries")
 
 
-def test_another_database_is_told_by_its_name(signed, superuser_does):
+def test_different_database_is_detected_by_origin(signed, superuser_does):
     superuser_does(RENAMED)
     assert_refused(
-        signed, "holds the log log.example/gatehouse/2, and log.example/gatehouse was signed"
+        signed, "the log log.example/gatehouse/2, but the signed log is log.example/gatehouse"
     )
 
 
 TAMPERINGS = {
-    "an entry that waits for its signature": "UPDATE audit_event SET entry = entry || ' ' WHERE id = "
+    "an unsigned entry": "UPDATE audit_event SET entry = entry || ' ' WHERE id = "
     "(SELECT event_id FROM audit_leaf WHERE idx = 22)",
     "an entry and its hash": "UPDATE audit_event SET entry = 'x', leaf_hash = sha256('\\x0078'::bytea)"
     " WHERE id = (SELECT event_id FROM audit_leaf WHERE idx = 22)",
@@ -70,10 +70,10 @@ TAMPERINGS = {
     "UPDATE audit_tree SET root = sha256('x')",
     "a signed entry of the last bundle": "UPDATE audit_event SET entry = 'x' WHERE id = "
     "(SELECT event_id FROM audit_leaf WHERE idx = 3)",
-    "an event that is gone": "DELETE FROM audit_event WHERE id = "
+    "a deleted event": "DELETE FROM audit_event WHERE id = "
     "(SELECT event_id FROM audit_leaf WHERE idx = 22)",
-    "a leaf that is gone": "DELETE FROM audit_leaf WHERE idx = 21",
-    "two leaves that changed places": "UPDATE audit_leaf SET event_id = -event_id WHERE idx IN (21, 22);"
+    "a deleted leaf": "DELETE FROM audit_leaf WHERE idx = 21",
+    "two swapped leaves": "UPDATE audit_leaf SET event_id = -event_id WHERE idx IN (21, 22);"
     "UPDATE audit_leaf l SET event_id = -o.event_id FROM audit_leaf o WHERE l.idx IN (21, 22) AND "
     "o.idx = 43 - l.idx",
     "the root": "UPDATE audit_tree SET root = sha256('x')",
@@ -82,102 +82,102 @@ TAMPERINGS = {
 
 
 @pytest.mark.parametrize("deed", TAMPERINGS.values(), ids=TAMPERINGS)
-def test_what_a_superuser_bends_before_it_is_signed_is_not_signed(signed, superuser_does, deed):
+def test_tree_tampered_before_signing_is_not_signed(signed, superuser_does, deed):
     write("thing/2", 5)
     sequence()
     superuser_does(*deed.split(";"))
-    assert_refused(signed, "another than the one|do not lead to the root|is missing")
+    assert_refused(signed, "differs from the signed|do not match the stored root|is missing")
 
 
-def test_a_refusal_halts_every_sequencer_and_the_halt_says_why(signed, restored):
+def test_mismatch_halts_sequencers_with_reason(signed, restored):
     restored(15)
     service = SignerService(url("signer"), signed.again())
 
-    def say(sentence):
+    def log_status(sentence):
         service.stopping.set()
-        said.append(sentence)
+        messages.append(sentence)
 
-    said = []
-    service._log_status = say
+    messages = []
+    service._log_status = log_status
     service.run()
-    assert "restored from an older state" in said[0]
-    assert [halt.reason for halt in Halt.objects.all()] == said
+    assert "restored from an older backup" in messages[0]
+    assert [halt.reason for halt in Halt.objects.all()] == messages
     write("thing/2")
     with pytest.raises(SequencerHalted, match=r"manage\.py recover_log"):
         sequence()
 
 
-def test_a_sequencer_that_sees_the_published_log_does_not_even_begin(signed, restored):
+def test_sequencer_does_not_start_behind_published_log(signed, restored):
     restored(15)
     with pytest.raises(
-        SequencerHalted, match=r"20 entries of .* are published, and the database holds 15"
+        SequencerHalted, match=r"20 entries of .* are published, but the database has only 15"
     ):
         Sequencer(url("sequencer"), ORIGIN, signed.root).connect()
     Sequencer(url("sequencer"), ORIGIN, signed.root / "elsewhere").connect().close()
 
 
-# ── the signer's own memory ──────────────────────────────────────────────────────────────────────
+# The signer's state file
 
 
-def test_a_lost_memory_is_not_made_up(signed):
+def test_signer_fails_when_state_file_is_missing(signed):
     signed.state_file.unlink()
     signed.again()
     with pytest.raises(
-        CannotSign, match=r"20 entries of .* are published, and the signer's memory"
+        CannotSign, match=r"20 entries of .* are published, but the signer's state file"
     ):
         signed.sign()
     assert not signed.state_file.exists()
 
 
-def test_a_lost_memory_is_taken_from_the_published_checkpoint_when_told_so(signed):
-    kept = json.loads(signed.state_file.read_bytes())
+def test_adopt_rebuilds_state_from_published_checkpoint(signed):
+    original = json.loads(signed.state_file.read_bytes())
     signed.state_file.unlink()
     write(times=3)
     sequence()
     signed.again(adopting=True)
     assert signed.sign()
     assert signed.checkpoint.size == 23
-    again = json.loads(signed.state_file.read_bytes())
-    assert again["keys"] == kept["keys"]
+    adopted = json.loads(signed.state_file.read_bytes())
+    assert adopted["keys"] == original["keys"]
 
 
-def test_nothing_is_adopted_that_the_database_does_not_hold(signed, restored, superuser_does):
+def test_adopt_fails_when_database_does_not_match(signed, restored, superuser_does):
     signed.state_file.unlink()
     superuser_does(
         "UPDATE audit_event SET entry = 'x' WHERE id = (SELECT min(id) FROM audit_event)"
     )
     signed.again(adopting=True)
-    with pytest.raises(LogMismatch, match="do not lead to the root"):
+    with pytest.raises(LogMismatch, match="do not match the stored root"):
         signed.sign()
     restored(15)
-    with pytest.raises(LogMismatch, match="restored from an older state"):
+    with pytest.raises(LogMismatch, match="restored from an older backup"):
         signed.sign()
 
 
-def test_an_older_copy_of_the_memory_is_told_by_the_published_checkpoint(signed):
+def test_outdated_state_file_is_detected(signed):
     copy = signed.state_file.read_bytes()
     write()
     sequence()
     signed.sign()
     signed.state_file.write_bytes(copy)
-    assert_refused(signed, "put back from an older copy", CannotSign)
+    assert_refused(signed, "The file was restored from an older backup", CannotSign)
 
 
 @pytest.mark.parametrize("torn", [b"", b"{", b"[]", b'{"format": 1}', b"\xff", b"null"])
-def test_a_torn_memory_is_named(signed, torn):
+def test_corrupt_state_file_is_reported(signed, torn):
     signed.state_file.write_bytes(torn)
-    assert_refused(signed, "memory .*state.json cannot be used", CannotSign)
+    assert_refused(signed, "Cannot use the signer's state file .*state.json", CannotSign)
 
 
-def test_a_memory_that_was_bent_is_told_by_its_root(signed):
+def test_modified_state_file_is_detected_by_root(signed):
     state = json.loads(signed.state_file.read_bytes())
     state["edge"][0].pop()
     state["size"] -= 1
     signed.state_file.write_text(json.dumps(state))
-    assert_refused(signed, "its root is not that of its tree", CannotSign)
+    assert_refused(signed, "root hash does not match its tree", CannotSign)
 
 
-def test_a_signer_that_stopped_before_it_published_does_so_when_it_starts(signed):
+def test_unpublished_checkpoint_is_published_on_restart(signed):
     old = signed.files.checkpoint()
     write()
     sequence()
@@ -193,7 +193,7 @@ def test_a_signer_that_stopped_before_it_published_does_so_when_it_starts(signed
 
 
 @pytest.mark.parametrize("lost", ["", "tile/0", "tile/entries", "checkpoint"])
-def test_files_that_are_lost_are_published_anew(signed, superuser_does, lost):
+def test_missing_files_are_republished(signed, superuser_does, lost):
     write(times=280)
     sequence()
     signed.sign()
@@ -201,29 +201,29 @@ def test_files_that_are_lost_are_published_anew(signed, superuser_does, lost):
     sequence()
     signed.sign()
     before = {path: path.read_bytes() for path in signed.root.rglob("*") if path.is_file()}
-    gone = signed.root / lost
-    if gone.is_file():
-        gone.unlink()
-    elif gone.exists():
-        shutil.rmtree(gone)
+    removed = signed.root / lost
+    if removed.is_file():
+        removed.unlink()
+    elif removed.exists():
+        shutil.rmtree(removed)
     signed.again()
     signed.sign()
     needed = {signed.root / tile.path for tile in iter_tiles(320)} | {signed.root / "checkpoint"}
     assert all(path.read_bytes() == before[path] for path in needed)
 
 
-def test_lost_files_are_not_made_up_from_entries_that_were_changed(signed, superuser_does):
+def test_missing_files_are_not_rebuilt_from_modified_entries(signed, superuser_does):
     shutil.rmtree(signed.root / "tile")
     superuser_does(
         "UPDATE audit_event SET entry = 'x' WHERE id = (SELECT min(id) FROM audit_event)"
     )
-    assert_refused(signed, "do not lead to the root")
+    assert_refused(signed, "do not match the stored root")
 
 
-def test_a_full_disk_costs_nothing_but_time(signed, monkeypatch):
+def test_signer_recovers_from_full_disk(signed, monkeypatch):
     write(times=300)
     sequence()
-    held = before(signed)
+    original = snapshot(signed)
 
     def full(*_):
         raise OSError(28, "No space left on device")
@@ -234,14 +234,14 @@ def test_a_full_disk_costs_nothing_but_time(signed, monkeypatch):
             signed.again()
             with pytest.raises(OSError, match="No space"):
                 signed.sign()
-    assert signed.files.checkpoint() == held[0]
+    assert signed.files.checkpoint() == original[0]
     signed.again()
     assert signed.sign()
     assert signed.checkpoint.size == 320
     assert not list(signed.root.rglob(".*"))
 
 
-def test_a_second_signer_waits_for_the_first(signed, tmp_path):
+def test_second_signer_waits_for_lock(signed, tmp_path):
     first, second = (SignerService(url("signer"), signed.again()) for _ in range(2))
     lock = first._acquire_lock()
     second.stopping.wait = lambda _seconds: second.stopping.set()
@@ -251,16 +251,16 @@ def test_a_second_signer_waits_for_the_first(signed, tmp_path):
     second._acquire_lock().close()
 
 
-def test_a_new_signer_does_not_write_over_a_log_that_other_keys_signed(signed, tmp_path):
+def test_new_signer_does_not_overwrite_log_signed_by_other_keys(signed, tmp_path):
     (tmp_path / "other").mkdir()
     other = Signing(tmp_path / "other")
     shutil.copytree(signed.root, other.root)
-    held = other.files.checkpoint()
+    original = other.files.checkpoint()
     for adopting in (False, True):
         other.again(adopting=adopting)
-        with pytest.raises(CannotSign, match="signed by none of the keys"):
+        with pytest.raises(CannotSign, match="not signed by any key"):
             other.sign()
-    assert other.files.checkpoint() == held
+    assert other.files.checkpoint() == original
     assert not other.state_file.exists()
     shutil.rmtree(other.root)
     assert other.sign()
@@ -268,17 +268,17 @@ def test_a_new_signer_does_not_write_over_a_log_that_other_keys_signed(signed, t
 
 
 @pytest.mark.parametrize("torn", [b"", b"log.example/gatehouse\n20\n"])
-def test_without_a_memory_a_torn_checkpoint_is_not_taken_for_none(signed, torn):
+def test_corrupt_checkpoint_without_state_file_blocks_signing(signed, torn):
     signed.state_file.unlink()
     (signed.root / "checkpoint").write_bytes(torn)
     signed.again()
-    with pytest.raises(CannotSign, match="is torn, or signed by none of the keys"):
+    with pytest.raises(CannotSign, match="is corrupt or not signed by any key"):
         signed.sign()
     assert not signed.state_file.exists()
 
 
 @pytest.mark.parametrize("name", ["tile/0/000", "tile/1/000.p/1", "tile/entries/001.p/64"])
-def test_files_that_are_torn_are_published_anew_at_the_next_start(signed, name):
+def test_truncated_files_are_republished_on_restart(signed, name):
     write(times=300)
     sequence()
     signed.sign()

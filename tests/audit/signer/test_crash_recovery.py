@@ -1,6 +1,6 @@
-"""kill -9 of sequencer and signer between any two steps: what is published is always whole and never forked.
+"""The published log stays complete and never forks when the sequencer or signer is killed.
 
-GATEHOUSE_TORTURE=<kills> makes it longer.
+Set GATEHOUSE_TORTURE=<kills> to run longer.
 """
 
 import contextlib
@@ -28,7 +28,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.drill, pytest.mark.timeout(300 + 20 
 
 
 class Reader(threading.Thread):
-    """Somebody who follows the published log and believes nothing."""
+    """Follows the published log and verifies every checkpoint."""
 
     def __init__(self, signing):
         super().__init__()
@@ -38,12 +38,12 @@ class Reader(threading.Thread):
         while not self.stopping.wait(0.02):
             with contextlib.suppress(FileNotFoundError):
                 try:
-                    self._look()
+                    self._verify_latest()
                 except (TlogError, AssertionError) as error:
                     self.trouble.append(error)
                     return
 
-    def _look(self):
+    def _verify_latest(self):
         now, files = self.signing.checkpoint, self.signing.files
         if self.seen and now == self.seen[-1]:
             return
@@ -66,7 +66,7 @@ def start(name, signing):
     )  # fmt: skip
 
 
-def test_whenever_they_are_killed_readers_see_one_log_that_only_grows(signing):
+def test_published_log_stays_append_only_when_processes_are_killed(signing):
     chance, stopping = random.Random(11), threading.Event()
 
     def busy():

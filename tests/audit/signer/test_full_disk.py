@@ -1,4 +1,4 @@
-"""A disk that is really full: the kernel refuses every further byte, and the log is neither lost nor torn."""
+"""The log stays intact when the kernel rejects the signer's writes, as on a full disk."""
 
 import resource
 import subprocess
@@ -30,16 +30,14 @@ def signer(signed):
 
 
 @pytest.mark.parametrize("room", [0, 100, 20_000])
-def test_a_signer_without_room_publishes_nothing_and_goes_on_when_there_is_some(
-    signed, signer, room
-):
-    """No room for anything; for the memory but not for a checkpoint's tiles; for all but a bundle."""
-    held = signed.files.checkpoint()
+def test_signer_publishes_nothing_until_disk_space_is_available(signed, signer, room):
+    """The limits allow no file, the state file but no tiles, and everything except a bundle."""
+    before = signed.files.checkpoint()
     limit(signer, room)
     write(times=EVENTS)
     sequence()
-    assert "could not be written" in signer.stdout.readline()
-    assert signed.files.checkpoint() == held
+    assert "Cannot write a file" in signer.stdout.readline()
+    assert signed.files.checkpoint() == before
     assert signer.poll() is None
     limit(signer, resource.RLIM_INFINITY)
     wait_for(lambda: signed.checkpoint.size == 20 + EVENTS)

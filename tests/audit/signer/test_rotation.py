@@ -1,4 +1,4 @@
-"""A key gives way to another: announced in the log, signing together, each verifiable for its time."""
+"""Key rotation: a new key is announced in the log, cosigns for a while, then replaces the old key."""
 
 import json
 from io import StringIO
@@ -18,7 +18,7 @@ from tests import factories as make
 from tests.support.audit_log import ORIGIN, connected, sequence, write
 
 
-def told(command, /, *arguments, **options):
+def run_command(command, /, *arguments, **options):
     out = StringIO()
     call_command(command, *arguments, stdout=out, **options)
     return out.getvalue().strip()
@@ -33,18 +33,18 @@ def grow(signing):
 
 def signers(signing, *keys):
     signatures = Note.parse(signing.files.checkpoint()).signatures
-    return [next(key for key in keys if each.is_by(key.verifier)) for each in signatures]
+    return [next(key for key in keys if signature.is_by(key.verifier)) for signature in signatures]
 
 
 def announce(key):
     make.person("kim")
-    told("announce_signer_key", str(key.verifier), by="kim")
+    run_command("announce_signer_key", str(key.verifier), by="kim")
 
 
-def test_a_rotation_from_the_first_key_to_the_second(signing):
-    old, new = signing.key, SigningKey.parse(told("signer_key", name=ORIGIN))
+def test_key_rotation_keeps_every_checkpoint_verifiable(signing):
+    old, new = signing.key, SigningKey.parse(run_command("signer_key", name=ORIGIN))
     grow(signing)
-    # The new key is in the file before it is announced: it does not sign.
+    # The new key does not sign until it is announced.
     signing.use(old, new)
     grow(signing)
     assert signers(signing, old, new) == [old]
@@ -54,10 +54,10 @@ def test_a_rotation_from_the_first_key_to_the_second(signing):
     signing.sign()
     event = Event.objects.get(type="audit.key_rotated")
     assert parse_announced_key(bytes(event.entry)) == str(new.verifier)
-    # From the next step on both sign, so that those who know one of them may learn of the other.
+    # Both keys now sign, so verifiers that know one key can learn the other.
     grow(signing)
     assert signers(signing, old, new) == [old, new]
-    # Then the old one goes.
+    # Remove the old key.
     signing.use(new)
     signing.key = new
     signing.again()
@@ -70,30 +70,31 @@ def test_a_rotation_from_the_first_key_to_the_second(signing):
         (str(old.verifier), False),
         (str(new.verifier), True),
     ]
-    # Every checkpoint there ever was is verified by a key of its time.
-    for kept in Checkpoint.objects.all():
-        of_its_time = [
+    # Every checkpoint verifies with a key that was active at its size.
+    for checkpoint in Checkpoint.objects.all():
+        active_keys = [
             VerifierKey.parse(use["vkey"])
             for use in history
-            if use["since"] <= kept.size and (use["until"] is None or kept.size <= use["until"])
+            if use["since"] <= checkpoint.size
+            and (use["until"] is None or checkpoint.size <= use["until"])
         ]
-        assert open_checkpoint(kept.note.encode(), of_its_time)
+        assert open_checkpoint(checkpoint.note.encode(), active_keys)
 
 
-def test_a_key_that_nobody_announced_signs_nothing(signing):
+def test_unannounced_key_cannot_sign(signing):
     grow(signing)
-    stolen_place = SigningKey.generate(ORIGIN)
-    signing.use(stolen_place)
+    unannounced = SigningKey.generate(ORIGIN)
+    signing.use(unannounced)
     write()
     sequence()
     signing.again()
     with pytest.raises(CannotSign, match="was announced in the log"):
         signing.sign()
     with pytest.raises(InvalidSignature):
-        open_checkpoint(signing.files.checkpoint(), [stolen_place.verifier])
+        open_checkpoint(signing.files.checkpoint(), [unannounced.verifier])
 
 
-def test_what_only_looks_like_an_announcement_is_none(signing):
+def test_lookalike_announcement_is_ignored(signing):
     other = SigningKey.generate(ORIGIN)
     assert parse_announced_key(b'{"body":{"type":"a","x":"audit.key_rotated"}}') is None
     grow(signing)
@@ -106,9 +107,9 @@ def test_what_only_looks_like_an_announcement_is_none(signing):
 @pytest.mark.parametrize(
     "data", [None, "{}", '{"vkey":null}', '{"vkey":["x"]}', '{"vkey":"x"}', '{"vkey":"a+b+c"}']
 )
-def test_an_announcement_past_the_portal_stops_nobody(signing, data):
-    said = f'"data":{data},' if data else ""
-    body = f'{{"actor":{{"id":"usr_1"}},{said}"type":"audit.key_rotated"}}'
+def test_malformed_announcement_does_not_block_signing(signing, data):
+    data_field = f'"data":{data},' if data else ""
+    body = f'{{"actor":{{"id":"usr_1"}},{data_field}"type":"audit.key_rotated"}}'
     with connected("app") as app:
         app.execute("INSERT INTO audit_event (stream, body) VALUES ('audit-log/1', %s)", [body])
     sequence()
@@ -116,32 +117,32 @@ def test_an_announcement_past_the_portal_stops_nobody(signing, data):
     assert SignerState.load(signing.state_file).announced == ()
 
 
-def test_a_key_that_is_announced_again_and_again_is_remembered_once(signing):
+def test_repeated_announcement_is_stored_once(signing):
     new = SigningKey.generate(ORIGIN)
     announce(new)
-    told("announce_signer_key", str(new.verifier), by="kim")
+    run_command("announce_signer_key", str(new.verifier), by="kim")
     sequence()
     signing.sign()
     assert SignerState.load(signing.state_file).announced == (str(new.verifier),)
 
 
 @pytest.mark.django_db
-def test_what_is_no_key_is_not_announced():
+def test_announcement_rejects_invalid_key_or_user():
     make.person("kim")
-    with pytest.raises(CommandError, match="no verifier key"):
-        told("announce_signer_key", "x+y+z", by="kim")
-    with pytest.raises(CommandError, match="no account"):
-        told("announce_signer_key", "x+y+z", by="nobody")
+    with pytest.raises(CommandError, match="not a valid verifier key"):
+        run_command("announce_signer_key", "x+y+z", by="kim")
+    with pytest.raises(CommandError, match="User nobody does not exist"):
+        run_command("announce_signer_key", "x+y+z", by="nobody")
     assert not Event.objects.filter(type="audit.key_rotated").exists()
     assert issubclass(NotRecordable, ValueError)
 
 
-def test_a_key_is_made_and_its_public_half_is_shown(monkeypatch):
+def test_signer_key_command_generates_key_and_prints_public_key(monkeypatch):
     monkeypatch.setenv("PUBLIC_URL", "https://gatehouse.example.com:8443")
-    key = told("signer_key")
+    key = run_command("signer_key")
     assert key.startswith("PRIVATE+KEY+gatehouse.example.com/gatehouse+")
     monkeypatch.setattr("sys.stdin", StringIO(f"{key}\n"))
-    assert told("signer_key", public=True) == str(SigningKey.parse(key).verifier)
-    assert SigningKey.parse(told("signer_key", ml_dsa=True, name="cosigner")).type == 6
-    with pytest.raises(CommandError, match="no name"):
-        told("signer_key", name="a b")
+    assert run_command("signer_key", public=True) == str(SigningKey.parse(key).verifier)
+    assert SigningKey.parse(run_command("signer_key", ml_dsa=True, name="cosigner")).type == 6
+    with pytest.raises(CommandError, match="Invalid log or key name"):
+        run_command("signer_key", name="a b")

@@ -1,4 +1,4 @@
-"""What the signer signs and publishes, and that strangers' tools verify it."""
+"""The signer's published files, verified with third-party tools."""
 
 import json
 import os
@@ -28,7 +28,7 @@ def leaf_hashes():
 
 
 def assert_published(signing, size):
-    """Every tile and bundle of the checkpoint is there, and is what it must be."""
+    """Assert that every tile and bundle of the checkpoint is published and correct."""
     hashes = leaf_hashes()[:size]
     checkpoint = signing.checkpoint
     assert (checkpoint.origin, checkpoint.size) == (ORIGIN, size)
@@ -45,26 +45,26 @@ def assert_published(signing, size):
             assert len(data) == 32 * tile.width
 
 
-def test_nothing_is_signed_before_there_is_something(signing):
+def test_empty_log_is_not_signed(signing):
     assert not signing.sign()
     sequence()
     assert not signing.sign()
     assert not signing.state_file.exists()
 
 
-def test_a_checkpoint_is_published_with_its_tiles_and_kept(signing):
+def test_checkpoint_is_published_with_tiles_and_stored(signing):
     write(times=3)
     sequence()
     assert signing.sign()
     assert_published(signing, 3)
-    kept = Checkpoint.objects.get()
-    assert (kept.origin, kept.size, bytes(kept.root)) == (ORIGIN, 3, signing.checkpoint.root)
-    assert kept.note.encode() == signing.files.checkpoint()
+    stored = Checkpoint.objects.get()
+    assert (stored.origin, stored.size, bytes(stored.root)) == (ORIGIN, 3, signing.checkpoint.root)
+    assert stored.note.encode() == signing.files.checkpoint()
     assert (signing.root / "log.vkey").read_text() == f"{signing.key.verifier}\n"
     assert not signing.sign()
 
 
-def test_a_log_grows_over_the_ends_of_tiles_and_a_restart_changes_nothing(signing):
+def test_log_grows_across_tile_boundaries_and_restarts(signing):
     sizes = []
     for times in (1, 254, 1, 1, 300, 1000, 19):
         write(f"thing/{times}", times)
@@ -73,7 +73,7 @@ def test_a_log_grows_over_the_ends_of_tiles_and_a_restart_changes_nothing(signin
         assert signing.sign()
         sizes.append(Leaf.objects.count())
         assert_published(signing, sizes[-1])
-    # What became full is there once.
+    # Partial tiles are removed once the tile is full.
     assert not (signing.root / "tile/0/000.p").exists()
     assert not (signing.root / "tile/entries/001.p").exists()
     hashes = leaf_hashes()
@@ -87,7 +87,7 @@ def test_a_log_grows_over_the_ends_of_tiles_and_a_restart_changes_nothing(signin
                 check_inclusion(index, size, hashes[index], path, compute_root(hashes[:size]))
 
 
-def test_the_reader_of_others_reads_the_directory(signing):
+def test_third_party_reader_reads_published_log(signing):
     write(times=300)
     sequence()
     signing.sign()
@@ -96,11 +96,11 @@ def test_the_reader_of_others_reads_the_directory(signing):
     entry = reader.get_entry(299)
     assert json.loads(entry)["seq"] == 300
     tool = [str(Path(sys.executable).with_name("tlog-tiles")), "get-leaf", "--check"]
-    done = subprocess.run([*tool, str(signing.root), "299"], capture_output=True, check=False)
-    assert done.stdout == entry, done.stderr
+    process = subprocess.run([*tool, str(signing.root), "299"], capture_output=True, check=False)
+    assert process.stdout == entry, process.stderr
 
 
-def test_cosignatures_of_witnesses_stay_on_their_checkpoint_and_leave_with_it(signing):
+def test_cosignatures_are_kept_until_next_checkpoint(signing):
     write()
     sequence()
     signing.sign()
@@ -118,7 +118,7 @@ def test_cosignatures_of_witnesses_stay_on_their_checkpoint_and_leave_with_it(si
     assert len(Note.parse(signing.files.checkpoint()).signatures) == 1
 
 
-def test_a_post_quantum_key_cosigns(signing):
+def test_post_quantum_key_cosigns(signing):
     cosigner = SigningKey.generate("cosigner.example/log", SignatureType.ML_DSA_44_COSIGNATURE)
     signing.use(signing.key, cosigner)
     write()
@@ -126,104 +126,104 @@ def test_a_post_quantum_key_cosigns(signing):
     signing.sign()
     keys = [signing.key.verifier, cosigner.verifier]
     _, verified, _ = open_checkpoint(signing.files.checkpoint(), keys)
-    assert [each.key for each in verified] == keys
+    assert [item.key for item in verified] == keys
     assert verified[1].time > 1_700_000_000
 
 
-def test_what_is_visible_is_made_durable_before_it_is_signed(transactional_db):
+def test_wait_until_durable_flushes_wal(transactional_db):
     with connect(url("signer")) as connection:
         before = connection.execute("SELECT pg_current_wal_flush_lsn()").fetchone()[0]
-        seen = connection.execute("SELECT pg_current_wal_insert_lsn()").fetchone()[0]
+        inserted = connection.execute("SELECT pg_current_wal_insert_lsn()").fetchone()[0]
         wait_until_durable(connection)
         after = connection.execute(
             "SELECT pg_current_wal_flush_lsn() >= %s::pg_lsn, pg_current_wal_flush_lsn() > %s::pg_lsn",
-            [seen, before],
+            [inserted, before],
         ).fetchone()
     assert after == (True, True)
 
 
 @pytest.fixture
-def deeds(signing, monkeypatch):
-    """What the signer does, in its order: files that it flushes and renames, and steps in between."""
-    told, flush, rename = [], os.fsync, Path.replace
+def signer_calls(signing, monkeypatch):
+    """Record the signer's steps, file flushes and renames in order."""
+    calls, flush, rename = [], os.fsync, Path.replace
 
-    def noting(module, name):
+    def spy_on(module, name):
         real = getattr(module, name)
 
         def step(*args, **kwargs):
-            told.append(name)
+            calls.append(name)
             return real(*args, **kwargs)
 
         monkeypatch.setattr(module, name, step)
 
     def flushed(handle):
-        told.append(("flush", Path(f"/proc/self/fd/{handle}").resolve()))
+        calls.append(("flush", Path(f"/proc/self/fd/{handle}").resolve()))
         flush(handle)
 
     def renamed(path, target):
-        told.append(("rename", path, target))
+        calls.append(("rename", path, target))
         return rename(path, target)
 
-    for name in ("wait_until_durable", "sign_checkpoint", "keep_checkpoint"):
-        noting(signing_module, name)
-    noting(growth_module, "entries")
+    for name in ("wait_until_durable", "sign_checkpoint", "store_checkpoint"):
+        spy_on(signing_module, name)
+    spy_on(growth_module, "iter_entry_chunks")
     monkeypatch.setattr(os, "fsync", flushed)
     monkeypatch.setattr(Path, "replace", renamed)
-    return told
+    return calls
 
 
 @pytest.mark.skipif(
-    not Path("/proc/self/fd").exists(), reason="the names of open files are in /proc"
+    not Path("/proc/self/fd").exists(), reason="requires /proc to resolve open file names"
 )
-def test_each_step_is_on_the_disk_before_the_next(signing, deeds):
+def test_each_step_is_flushed_before_next(signing, signer_calls):
     write(times=300)
     sequence()
     signing.sign()
-    renames = {each[2]: number for number, each in enumerate(deeds) if each[0] == "rename"}
+    renames = {item[2]: number for number, item in enumerate(signer_calls) if item[0] == "rename"}
     tiles = [number for path, number in renames.items() if "tile" in path.parts]
     assert len(tiles) == len(list(iter_tiles(300)))
-    memory, checkpoint = renames[signing.state_file], renames[signing.root / "checkpoint"]
-    steps = ["wait_until_durable", "entries", "sign_checkpoint", "keep_checkpoint"]
-    durable, read, signed, kept = map(deeds.index, steps)
-    assert durable < read < min(tiles) < max(tiles) < memory < signed < checkpoint < kept
-    # Each file's content is flushed before it has its name, and its name before the next step.
-    nexts = dict.fromkeys(tiles, memory) | {memory: signed, checkpoint: kept}
-    for number, following in nexts.items():
-        _, path, target = deeds[number]
-        assert ("flush", path) in deeds[:number]
-        assert ("flush", target.parent) in deeds[number:following]
+    state, checkpoint = renames[signing.state_file], renames[signing.root / "checkpoint"]
+    steps = ["wait_until_durable", "iter_entry_chunks", "sign_checkpoint", "store_checkpoint"]
+    durable, read, signed, stored = map(signer_calls.index, steps)
+    assert durable < read < min(tiles) < max(tiles) < state < signed < checkpoint < stored
+    # Each file is flushed before its rename, and its directory is flushed before the next step.
+    next_steps = dict.fromkeys(tiles, state) | {state: signed, checkpoint: stored}
+    for number, following in next_steps.items():
+        _, path, target = signer_calls[number]
+        assert ("flush", path) in signer_calls[:number]
+        assert ("flush", target.parent) in signer_calls[number:following]
 
 
 @pytest.mark.parametrize(
-    ("content", "says"),
+    ("content", "message"),
     [
-        (None, "cannot be used"), ("", "holds those of 0"), ("no key", "begins with PRIVATE"),
-        ("\udcff", "cannot be used"),
+        (None, "Cannot use the key file"), ("", "but has 0 names"), ("no key", "must start with PRIVATE"),
+        ("\udcff", "Cannot use the key file"),
     ],
 )  # fmt: skip
-def test_a_key_file_that_cannot_be_used_is_named(signing, content, says):
+def test_unusable_key_file_is_reported(signing, content, message):
     write()
     sequence()
     signing.key_file.unlink()
     if content is not None:
         signing.key_file.write_bytes(content.encode("utf-8", "surrogateescape"))
-    with pytest.raises(CannotSign, match=says) as refused:
+    with pytest.raises(CannotSign, match=message) as raised:
         signing.sign()
-    assert str(signing.key_file) in str(refused.value)
+    assert str(signing.key_file) in str(raised.value)
 
 
-def test_two_names_in_one_key_file_are_refused(signing):
+def test_key_file_with_two_log_names_is_rejected(signing):
     signing.use(signing.key, SigningKey.generate("other.example"))
     write()
     sequence()
-    with pytest.raises(CannotSign, match="holds those of 2"):
+    with pytest.raises(CannotSign, match="but has 2 names"):
         signing.sign()
 
 
-def test_a_key_of_another_name_does_not_sign(tmp_path, transactional_db):
+def test_key_for_another_log_cannot_sign(tmp_path, transactional_db):
     signing = Signing(tmp_path)
     signing.use(SigningKey.generate("other.example"))
     write()
     sequence()
-    with pytest.raises(CannotSign, match="Give both one name"):
+    with pytest.raises(CannotSign, match="Use the same name for both"):
         signing.sign()

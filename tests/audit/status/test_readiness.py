@@ -1,4 +1,4 @@
-"""/readyz says why recorded events do not get their place in the log."""
+"""/readyz reports why recorded events are not being sequenced."""
 
 import pytest
 
@@ -9,12 +9,12 @@ pytestmark = pytest.mark.django_db(transaction=True)
 
 RECORDED = "UPDATE audit_event SET recorded_at = clock_timestamp() - interval '{} s'"
 SEQUENCED = "UPDATE audit_tree SET sequenced_at = clock_timestamp() - interval '{} s'"
-WAIT = "no sequencer gives it to them"
+WAIT = "Check that the sequencer is running"
 
 
 @pytest.fixture
 def ago(superuser_does):
-    """Let what waits have been recorded, and the tree have grown, so many seconds ago."""
+    """Return a function that backdates the pending events and the last sequencing by some seconds."""
 
     def shift(recorded, sequenced):
         superuser_does(RECORDED.format(recorded), SEQUENCED.format(sequenced))
@@ -22,11 +22,11 @@ def ago(superuser_does):
     return shift
 
 
-def test_a_log_without_events_is_well():
+def test_empty_log_is_ready():
     assert get_sequencer_status() == "ok"
 
 
-def test_events_may_wait_for_a_moment_but_not_for_ever(ago):
+def test_long_pending_event_fails_readiness(ago):
     write()
     assert get_sequencer_status() == "ok"
     ago(recorded=60, sequenced=60)
@@ -35,16 +35,16 @@ def test_events_may_wait_for_a_moment_but_not_for_ever(ago):
     assert get_sequencer_status() == "ok"
 
 
-def test_a_backlog_that_is_being_worked_off_is_no_trouble(ago):
+def test_draining_backlog_is_ready(ago):
     write(times=3)
     ago(recorded=3600, sequenced=1)
     assert get_sequencer_status() == "ok"
 
 
-def test_a_halt_is_told_in_its_own_words(client):
+def test_halt_reason_is_reported(client):
     with connected("signer") as signer:
         signer.execute("INSERT INTO audit_halt (said_by, reason) VALUES ('signer', 'It rains.')")
     assert get_sequencer_status() == "It rains."
-    answer = client.get("/readyz")
-    assert answer.status_code == 503
-    assert answer.json()["parts"]["sequencer"] == "It rains."
+    response = client.get("/readyz")
+    assert response.status_code == 503
+    assert response.json()["parts"]["sequencer"] == "It rains."

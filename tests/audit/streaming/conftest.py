@@ -1,4 +1,4 @@
-"""A log, places to send it to, and somebody who may."""
+"""Fixtures for streaming tests: a log, destinations and an administrator."""
 
 import pytest
 
@@ -20,7 +20,7 @@ def admin(transactional_db):
 
 @pytest.fixture
 def secrets(tmp_path, settings):
-    """The directory of secrets, with one that signs."""
+    """The secrets directory, with one signing secret."""
     directory = tmp_path / "secrets"
     directory.mkdir()
     (directory / "siem").write_text("whsec_c2VjcmV0LW9mLXRoZS1zaWVt\n")
@@ -40,7 +40,7 @@ def receiver():
 
 @pytest.fixture
 def webhook(log, admin, secrets, receiver):
-    """A destination that the receiver takes for."""
+    """A webhook destination that sends to the receiver."""
     from tests.audit.streaming.destinations import made  # noqa: PLC0415 -- needs Django
 
     return made(admin, kind="webhook", url=receiver.url, signing_secret="siem")

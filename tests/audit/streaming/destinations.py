@@ -1,4 +1,4 @@
-"""Destinations of the tests, and what arrived at them."""
+"""Helpers that create streaming destinations and read the records they received."""
 
 import json
 from pathlib import Path
@@ -16,7 +16,7 @@ def made(by, *, name="siem", from_now=False, **fields) -> Destination:
 
 
 def send(destination: Destination, *, worker="one") -> Destination:
-    """Let a streamer have its turns, without the pauses between them; return the row as it is then."""
+    """Deliver batches until none is due, and return the refreshed destination."""
     while deliver_pending(destination.pk, worker=worker):
         pass
     destination.refresh_from_db()
@@ -24,7 +24,7 @@ def send(destination: Destination, *, worker="one") -> Destination:
 
 
 def at_once(destination: Destination) -> Destination:
-    """Let the pause be over."""
+    """Clear the destination's backoff."""
     Destination.objects.filter(pk=destination.pk).update(not_before=None)
     return destination
 
@@ -42,14 +42,14 @@ def path_of(destination: Destination) -> Path:
 
 
 def lines_of(path: Path) -> list[dict]:
-    """The entries in a file; what is no JSON and what is no entry is left out."""
-    found = []
+    """Return the entries in a file, skipping invalid JSON and other records."""
+    records = []
     for line in path.read_bytes().splitlines():
         try:
-            found.append(json.loads(line))
+            records.append(json.loads(line))
         except ValueError:
             continue
-    return [each for each in found if "leaf_index" in each]
+    return [record for record in records if "leaf_index" in record]
 
 
 def indexes(records) -> list[int]:

@@ -1,4 +1,4 @@
-"""A syslog server over TLS on loopback, with its own authority, that may ask for a client's certificate."""
+"""A local syslog server over TLS with its own CA and optional client certificate authentication."""
 
 import re
 import socket
@@ -70,7 +70,7 @@ def pem(certificate):
 
 
 class LogServer:
-    """`messages` holds what was framed well; `manners` is how it ends: notify, close, silent, reset."""
+    """Collects well-framed `messages`. `manners` sets how it disconnects: notify, close, silent or reset."""
 
     def __init__(self, home, authority, *, address="127.0.0.1", asks_for_certificate=False):
         home.mkdir(exist_ok=True)
@@ -94,40 +94,40 @@ class LogServer:
             except OSError:
                 return
             try:
-                self._take(plain)
+                self._handle(plain)
             except (OSError, ssl.SSLError):
                 plain.close()
 
-    def _take(self, plain):
+    def _handle(self, plain):
         tls = self.context.wrap_socket(plain, server_side=True, suppress_ragged_eofs=False)
         self.clients.append(tls.getpeercert())
-        read = b""
+        data = b""
         while chunk := tls.recv(65536):
-            read += chunk
+            data += chunk
             if self.manners == "reset":
                 linger = b"\x01\x00\x00\x00\x00\x00\x00\x00"
                 tls.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, linger)
                 tls.close()
                 return
-        self.messages += list(unframed(read))
+        self.messages += list(unframed(data))
         if self.manners == "notify":
             tls.unwrap()
         if self.manners == "silent":
-            self.held.append(tls)  # neither answers nor closes
+            self.held.append(tls)  # neither responds nor closes
             return
         tls.close()
 
     def stop(self):
         self.socket.close()
-        for each in self.held:
-            each.close()
+        for tls in self.held:
+            tls.close()
 
 
-def unframed(read):
+def unframed(data):
     """RFC 5425, 4.3: MSG-LEN SP SYSLOG-MSG."""
-    while read:
-        count = _COUNT.match(read)
+    while data:
+        count = _COUNT.match(data)
         length = int(count[1])
-        message, read = read[count.end() : count.end() + length], read[count.end() + length :]
+        message, data = data[count.end() : count.end() + length], data[count.end() + length :]
         assert len(message) == length
         yield message

@@ -1,4 +1,4 @@
-"""A file of JSON lines: appended to, on the disk when it counts, rotated and torn at any moment."""
+"""The JSON Lines destination: appending, durability, rotation and truncated lines."""
 
 import fcntl
 import json
@@ -14,20 +14,20 @@ from tests.audit.streaming.destinations import at_once, indexes, lines_of, path_
 pytestmark = pytest.mark.django_db(transaction=True)
 
 
-def everything():
+def all_indexes():
     return list(range(Leaf.objects.count()))
 
 
-def test_every_entry_is_a_line_and_the_checkpoint_the_last_one(file, log):
+def test_file_has_one_line_per_entry_and_ends_with_checkpoint(file, log):
     log.grow(4)
     send(file)
     lines = [json.loads(line) for line in path_of(file).read_bytes().splitlines()]
-    assert indexes(lines[:-1]) == everything()
+    assert indexes(lines[:-1]) == all_indexes()
     checkpoint, _, _ = open_checkpoint(lines[-1]["checkpoint"].encode(), [log.key.verifier])
-    assert checkpoint.size == lines[-1]["checkpoint_size"] == len(everything())
+    assert checkpoint.size == lines[-1]["checkpoint_size"] == len(all_indexes())
 
 
-def test_it_counts_when_the_disk_has_it(file, log, monkeypatch):
+def test_cursor_advances_only_after_fsync(file, log, monkeypatch):
     order = []
     real = os.fsync
     monkeypatch.setattr(transport.os, "fsync", lambda fd: (order.append("fsync"), real(fd)))
@@ -44,11 +44,11 @@ def test_it_counts_when_the_disk_has_it(file, log, monkeypatch):
     send(file)
     assert (file.next_index, file.trouble) == (
         reached,
-        "audit.jsonl cannot be written: Input/output error.",
+        "Cannot write audit.jsonl: Input/output error.",
     )
 
 
-def test_a_file_that_was_rotated_away_is_begun_anew_and_nothing_is_missing(file, log):
+def test_rotation_loses_no_entries(file, log):
     path = path_of(file)
     log.grow(3)
     send(file)
@@ -56,10 +56,10 @@ def test_a_file_that_was_rotated_away_is_begun_anew_and_nothing_is_missing(file,
     log.grow(3)
     send(file)
     both = lines_of(path.with_suffix(".1")) + lines_of(path)
-    assert indexes(both) == everything()
+    assert indexes(both) == all_indexes()
 
 
-def test_a_torn_last_line_is_ended_and_comes_once_more_as_a_whole(file, log):
+def test_truncated_last_line_is_terminated_before_appending(file, log):
     path = path_of(file)
     log.grow(3)
     send(file)
@@ -68,10 +68,10 @@ def test_a_torn_last_line_is_ended_and_comes_once_more_as_a_whole(file, log):
     log.grow(3)
     send(file)
     assert path.read_bytes().startswith(whole + b'{"id":"torn off in the mid\n{"id":')
-    assert indexes(lines_of(path)) == everything()
+    assert indexes(lines_of(path)) == all_indexes()
 
 
-def test_what_is_no_file_of_ours_is_not_written(file, log, tmp_path):
+def test_only_regular_files_are_written(file, log, tmp_path):
     path = path_of(file)
     path.parent.mkdir(exist_ok=True)
     log.grow(1)
@@ -79,19 +79,19 @@ def test_what_is_no_file_of_ours_is_not_written(file, log, tmp_path):
     target.write_text("mine")
     path.symlink_to(target)
     send(file)
-    assert "cannot be written" in file.trouble
+    assert "Cannot write audit.jsonl" in file.trouble
     assert target.read_text() == "mine"
     path.unlink()
     os.mkfifo(path)
     send(at_once(file))
-    assert "cannot be written" in file.trouble
+    assert "Cannot write audit.jsonl" in file.trouble
     path.unlink()
     path.mkdir()
     send(at_once(file))
     assert (file.next_index, file.failures) == (0, 3)
 
 
-def test_a_file_that_somebody_else_holds_is_tried_later(file, log):
+def test_locked_file_is_retried(file, log):
     path = path_of(file)
     path.parent.mkdir(exist_ok=True)
     log.grow(1)
@@ -100,4 +100,4 @@ def test_a_file_that_somebody_else_holds_is_tried_later(file, log):
         send(file)
         assert file.failures == 1
     send(at_once(file))
-    assert indexes(lines_of(path)) == everything()
+    assert indexes(lines_of(path)) == all_indexes()

@@ -1,4 +1,4 @@
-"""A destination that is far behind or refuses too much is an alarm like those about the log itself."""
+"""A destination that lags or rejects too many entries raises an integrity alert."""
 
 import pytest
 from django.core.cache import cache
@@ -20,98 +20,105 @@ pytestmark = pytest.mark.django_db(transaction=True)
 
 
 @pytest.fixture
-def impatient(settings):
+def low_thresholds(settings):
     settings.STREAMING_ALARM_SECONDS = 0
     settings.STREAMING_ALARM_DEAD_LETTERS = 1
 
 
-def alarms():
+def open_alerts():
     return list(
         Alarm.objects.filter(kind="stream", lifted_at=None).values_list("about", "sentence")
     )
 
 
-def refuse(destination, *numbers):
+def add_undelivered_events(destination, *numbers):
     for number in numbers:
         DeadLetter.objects.create(
             destination=destination, origin="", index=number, reason="No.", tries=3
         )
 
 
-def test_a_destination_that_is_up_to_date_or_little_behind_is_none(file, log):
+def test_small_lag_raises_no_alert(file, log):
     log.grow(3)
     check_destinations()
     send(file)
-    refuse(file, 1, 2)
+    add_undelivered_events(file, 1, 2)
     check_destinations()
-    assert alarms() == []
+    assert open_alerts() == []
 
 
-def test_one_that_is_behind_raises_one_until_it_is_not(file, log, impatient):
+def test_lag_raises_alert_until_destination_catches_up(file, log, low_thresholds):
     log.grow(3)
     for _ in range(3):
         check_destinations()
-    [(about, sentence)] = alarms()
+    [(about, message)] = open_alerts()
     assert about == "siem"
-    assert sentence == (
-        "The destination siem lacks entries of the log that are older than 0 minutes. "
-        "Does the streamer run?"
+    assert message == (
+        "The destination siem is more than 0 minutes behind the audit log. Check that the "
+        "streamer is running."
     )
     raised = Event.objects.filter(type="audit.alarm_raised")
     assert [event.facts["data"]["about"] for event in raised] == ["siem"]
     log.seal()
     send(file)
     check_destinations()
-    assert alarms() == []
+    assert open_alerts() == []
     assert Event.objects.filter(type="audit.alarm_lifted").count() == 1
 
 
-def test_it_says_that_it_is_paused_or_does_not_take_what_is_sent(
-    webhook, receiver, log, admin, impatient
+def test_alert_says_whether_destination_is_failing_or_paused(
+    webhook, receiver, log, admin, low_thresholds
 ):
     receiver.answers = [(503, {}, b"")]
     log.grow(1)
     send(webhook)
     check_destinations()
-    assert "does not take what is sent" in alarms()[0][1]
+    assert "Delivery is failing" in open_alerts()[0][1]
     pause_destination(webhook.pk, why="maintenance", by=admin)
     check_destinations()
-    assert alarms()[0][1].endswith("It is paused.")
+    assert open_alerts()[0][1].endswith("The destination is paused.")
 
 
-def test_too_many_refused_entries_raise_one_until_somebody_decides(file, log, admin, impatient):
+def test_undelivered_events_raise_alert_until_dismissed(file, log, admin, low_thresholds):
     log.grow(1)
     send(file)
-    refuse(file, 1)
+    add_undelivered_events(file, 1)
     check_destinations()
-    assert alarms() == []
-    refuse(file, 2)
+    assert open_alerts() == []
+    add_undelivered_events(file, 2)
     check_destinations()
-    [(_, sentence)] = alarms()
-    assert sentence == "The destination siem refused 2 entries for good, and does not have them."
+    [(_, message)] = open_alerts()
+    assert (
+        message
+        == "The destination siem permanently rejected 2 entries, which are still undelivered."
+    )
     dismiss_dead_letters(file.pk, indexes=[2], why="It is known.", by=admin)
     check_destinations()
-    assert alarms() == []
+    assert open_alerts() == []
 
 
-def test_nobody_waits_for_what_was_removed_or_renamed(file, log, admin, impatient):
+def test_alert_resolves_when_destination_is_removed_or_renamed(file, log, admin, low_thresholds):
     log.grow(1)
     check_destinations()
     update_destination(file.pk, {"name": "other"}, by=admin)
     check_destinations()
-    assert [about for about, _ in alarms()] == ["other"]
+    assert [about for about, _ in open_alerts()] == ["other"]
     remove_destination(file.pk, by=admin)
     check_destinations()
-    assert alarms() == []
+    assert open_alerts() == []
 
 
-def test_it_stands_on_every_page_and_in_the_metrics(file, log, admin, client, impatient):
+def test_alert_appears_in_banner_and_metrics(file, log, admin, client, low_thresholds):
     log.grow(1)
-    watch()  # the task
+    watch()  # the Celery task
     cache.delete(_CACHE_KEY)
     client.force_login(admin, backend="django.contrib.auth.backends.ModelBackend")
-    assert "The destination siem lacks entries" in client.get("/projects/").content.decode()
     assert (
-        "The destination siem lacks entries" in client.get(reverse("audit:health")).content.decode()
+        "The destination siem is more than 0 minutes behind"
+        in client.get("/projects/").content.decode()
+    )
+    assert (
+        "The destination siem is more than 0 minutes behind"
+        in client.get(reverse("audit:health")).content.decode()
     )
     assert 'audit_alarms{kind="stream"} 1' in client.get("/metrics").content.decode()

@@ -1,4 +1,4 @@
-"""Every sealed entry arrives, in the order of the log and at least once, with its place in the log."""
+"""Every sealed entry is delivered at least once, in log order, with its leaf index."""
 
 import base64
 import hashlib
@@ -26,17 +26,15 @@ from tests.support.audit_log import sequence, write
 pytestmark = pytest.mark.django_db(transaction=True)
 
 
-def everything() -> list[int]:
-    """The indexes of all that is sealed."""
+def all_indexes() -> list[int]:
+    """Return the indexes of all sealed entries."""
     return list(range(Leaf.objects.count()))
 
 
-# ── what arrives ─────────────────────────────────────────────────────────────────────────────────
+# Payloads
 
 
-def test_a_record_carries_leaf_index_leaf_hash_and_the_checkpoint_that_covers_it(
-    webhook, receiver, log
-):
+def test_record_has_leaf_index_leaf_hash_and_checkpoint_size(webhook, receiver, log):
     log.grow(3)
     first = Checkpoint.objects.get().size
     log.grow(2)
@@ -51,9 +49,7 @@ def test_a_record_carries_leaf_index_leaf_hash_and_the_checkpoint_that_covers_it
         assert record["checkpoint_size"] == (first if index < first else second)
 
 
-def test_the_entry_is_there_byte_for_byte_so_that_its_leaf_can_be_hashed_again(
-    webhook, receiver, log
-):
+def test_entry_bytes_are_sent_unchanged(webhook, receiver, log):
     log.grow(3)
     send(webhook)
     body = receiver.received[0][1]
@@ -64,7 +60,7 @@ def test_the_entry_is_there_byte_for_byte_so_that_its_leaf_can_be_hashed_again(
         assert hashlib.sha256(b"\x00" + bytes(event.entry)).hexdigest() == record["leaf_hash"]
 
 
-def test_the_message_is_signed_over_id_time_and_body(webhook, receiver, log):
+def test_message_signature_covers_id_timestamp_and_body(webhook, receiver, log):
     log.grow(2)
     send(webhook)
     headers, body = receiver.received[0]
@@ -74,7 +70,7 @@ def test_the_message_is_signed_over_id_time_and_body(webhook, receiver, log):
     assert "authorization" not in headers
 
 
-def test_the_newest_checkpoint_is_enclosed_with_every_message(webhook, receiver, log):
+def test_message_includes_latest_checkpoint(webhook, receiver, log):
     log.grow(2)
     log.grow(2)
     send(webhook)
@@ -83,12 +79,12 @@ def test_the_newest_checkpoint_is_enclosed_with_every_message(webhook, receiver,
     assert checkpoint.size == Leaf.objects.count()
 
 
-def test_what_is_not_signed_yet_is_not_sent(webhook, receiver, log):
+def test_unsigned_entries_are_not_sent(webhook, receiver, log):
     log.grow(2)
     write("thing/1", 3)
     send(webhook)
     sent = len(records_of(receiver))
-    sequence()  # in the tree, and under no checkpoint
+    sequence()  # sequenced but not signed
     send(webhook)
     assert len(records_of(receiver)) == sent
     log.seal()
@@ -96,7 +92,7 @@ def test_what_is_not_signed_yet_is_not_sent(webhook, receiver, log):
     assert indexes(records_of(receiver)) == list(range(sent + 3))
 
 
-def test_names_and_free_text_do_not_leave_with_the_entry(webhook, receiver, log, admin):
+def test_names_and_free_text_are_not_sent(webhook, receiver, log, admin):
     send(webhook)
     log.seal()
     send(webhook)
@@ -108,7 +104,7 @@ def test_names_and_free_text_do_not_leave_with_the_entry(webhook, receiver, log,
     assert admin.display_name.encode() not in receiver.received[-1][1]
 
 
-def test_records_may_be_ocsf_with_their_place_in_the_log(log, admin, secrets, receiver):
+def test_ocsf_records_include_log_position(log, admin, secrets, receiver):
     destination = made(
         admin, kind="webhook", url=receiver.url, signing_secret="siem", format="ocsf"
     )
@@ -118,13 +114,13 @@ def test_records_may_be_ocsf_with_their_place_in_the_log(log, admin, secrets, re
     leaves = {leaf.idx: bytes(leaf.leaf_hash).hex() for leaf in Leaf.objects.all()}
     assert [r["unmapped"]["leaf_index"] for r in records] == sorted(leaves)
     for record in records:
-        place = record["unmapped"]
-        assert place["leaf_hash"] == leaves[place["leaf_index"]]
-        assert place["checkpoint_size"] == len(leaves)
+        position = record["unmapped"]
+        assert position["leaf_hash"] == leaves[position["leaf_index"]]
+        assert position["checkpoint_size"] == len(leaves)
         assert record["type_uid"] == record["class_uid"] * 100 + record["activity_id"]
 
 
-def test_records_may_come_as_lines_with_the_checkpoint_last(log, admin, secrets, receiver):
+def test_ndjson_layout_ends_with_checkpoint(log, admin, secrets, receiver):
     (secrets / "hec").write_text("Splunk 1234-abcd\n")
     destination = made(
         admin, kind="webhook", url=receiver.url, signing_secret="siem", layout="lines",
@@ -140,7 +136,7 @@ def test_records_may_come_as_lines_with_the_checkpoint_last(log, admin, secrets,
     assert headers["authorization"] == "Splunk 1234-abcd"
 
 
-def test_an_entry_that_was_changed_is_not_sent(webhook, receiver, log):
+def test_modified_entry_is_not_sent(webhook, receiver, log):
     log.grow(3)
     tamper(
         "UPDATE audit_event SET entry = 'forged'"
@@ -149,10 +145,10 @@ def test_an_entry_that_was_changed_is_not_sent(webhook, receiver, log):
     send(webhook)
     webhook.refresh_from_db()
     assert receiver.received == []
-    assert "Entry 1 is not the one that was put into the log" in webhook.trouble
+    assert "Entry 1 was modified" in webhook.trouble
 
 
-def test_an_entry_whose_bytes_are_gone_is_told_by_its_place(webhook, receiver, log):
+def test_missing_entry_is_sent_as_placeholder(webhook, receiver, log):
     log.grow(3)
     tamper("DELETE FROM audit_event WHERE id = (SELECT event_id FROM audit_leaf WHERE idx = 1)")
     send(webhook)
@@ -162,50 +158,48 @@ def test_an_entry_whose_bytes_are_gone_is_told_by_its_place(webhook, receiver, l
     assert records[1]["leaf_hash"] == bytes(Leaf.objects.get(idx=1).leaf_hash).hex()
 
 
-# ── the cursor ───────────────────────────────────────────────────────────────────────────────────
+# Cursor
 
 
-def test_the_cursor_moves_after_the_acknowledgement_only(webhook, receiver, log):
+def test_cursor_advances_only_after_acknowledgment(webhook, receiver, log):
     receiver.answers = [(500, {}, b"out of order"), (200, {}, b"")]
     log.grow(2)
     send(webhook)
     assert (webhook.next_index, webhook.failures) == (0, 1)
-    assert webhook.trouble == "The destination answered 500: out of order"
+    assert webhook.trouble == "The destination returned HTTP 500: out of order"
     send(at_once(webhook))
-    assert (webhook.next_index, webhook.failures, webhook.trouble) == (len(everything()), 0, "")
+    assert (webhook.next_index, webhook.failures, webhook.trouble) == (len(all_indexes()), 0, "")
 
 
-def test_a_batch_is_sent_again_under_the_same_ids_though_more_was_sealed_since(
-    webhook, receiver, log
-):
+def test_retried_batch_keeps_its_ids_when_log_grows(webhook, receiver, log):
     receiver.answers = [(503, {}, b""), (200, {}, b"")]
     log.grow(2)
     send(webhook)
     log.grow(5)
     send(at_once(webhook))
-    first, again, rest = receiver.received
-    assert first[0]["webhook-id"] == again[0]["webhook-id"] != rest[0]["webhook-id"]
-    one, two = (json.loads(body)["records"] for _, body in (first, again))
+    first, retried, rest = receiver.received
+    assert first[0]["webhook-id"] == retried[0]["webhook-id"] != rest[0]["webhook-id"]
+    one, two = (json.loads(body)["records"] for _, body in (first, retried))
     assert one == two
     ids = [record["id"] for record in records_of(receiver)[len(one) :]]
     assert len(ids) == len(set(ids)) == Leaf.objects.count()
 
 
-def test_batches_are_bounded_in_number_and_in_bytes(webhook, receiver, log, monkeypatch):
+def test_batches_are_limited_by_count_and_size(webhook, receiver, log, monkeypatch):
     monkeypatch.setattr(WebhookTransport, "max_records", 4)
     log.grow(9)
     send(webhook)
     sizes = [len(m["records"]) for m in messages_of(receiver)]
-    assert (sum(sizes), max(sizes)) == (len(everything()), 4)
+    assert (sum(sizes), max(sizes)) == (len(all_indexes()), 4)
     monkeypatch.setattr(WebhookTransport, "max_bytes", 700)
     log.grow(5)
     send(webhook)
     for message in messages_of(receiver)[len(sizes) :]:
-        size = sum(len(orjson.dumps(each["entry"])) for each in message["records"])
+        size = sum(len(orjson.dumps(item["entry"])) for item in message["records"])
         assert len(message["records"]) == 1 or size <= 700
 
 
-def test_a_destination_may_begin_with_what_comes(log, admin, secrets, receiver):
+def test_destination_can_start_at_current_position(log, admin, secrets, receiver):
     log.grow(5)
     destination = made(
         admin, kind="webhook", url=receiver.url, signing_secret="siem", from_now=True
@@ -214,22 +208,25 @@ def test_a_destination_may_begin_with_what_comes(log, admin, secrets, receiver):
     assert before == Leaf.objects.count()
     log.grow(1)
     send(destination)
-    assert indexes(records_of(receiver)) == [before, before + 1]  # its own creation comes first
+    assert indexes(records_of(receiver)) == [
+        before,
+        before + 1,
+    ]  # the first one is the destination's creation event
 
 
-def test_a_log_that_was_opened_anew_is_sent_from_its_first_entry(webhook, receiver, log):
+def test_reopened_log_is_sent_from_first_entry(webhook, receiver, log):
     log.grow(2)
     send(webhook)
     Destination.objects.filter(pk=webhook.pk).update(origin="another.example/log")
     send(webhook)
     records = records_of(receiver)
-    assert indexes(records) == 2 * everything()
+    assert indexes(records) == 2 * all_indexes()
 
 
-# ── back-pressure ────────────────────────────────────────────────────────────────────────────────
+# Backpressure
 
 
-def test_who_asks_us_to_wait_is_not_called_before(webhook, receiver, log):
+def test_delivery_respects_retry_after(webhook, receiver, log):
     log.grow(1)
     for status, header, seconds in ((429, "17", 17), (503, "120", 120), (503, "9" * 12, 3600)):
         receiver.answers = [(status, {"Retry-After": header}, b"")]
@@ -241,38 +238,36 @@ def test_who_asks_us_to_wait_is_not_called_before(webhook, receiver, log):
         assert len(receiver.received) == before + 1
 
 
-def test_a_date_to_wait_for_that_is_past_lets_it_go_on_at_once(webhook, receiver, log):
+def test_retry_after_in_past_allows_immediate_retry(webhook, receiver, log):
     past = {"Retry-After": "Fri, 31 Dec 1999 23:59:59 GMT"}
     receiver.answers = [(429, past, b""), (200, {}, b"")]
     log.grow(1)
     send(send(webhook))
-    assert (webhook.next_index, len(receiver.received)) == (len(everything()), 2)
+    assert (webhook.next_index, len(receiver.received)) == (len(all_indexes()), 2)
 
 
-def test_pauses_double_up_to_a_longest_and_differ_by_chance():
-    for failures, longest in ((1, 2), (2, 4), (5, 32), (9, 300), (5000, 300)):
-        drawn = {get_backoff_seconds(failures) for _ in range(50)}
-        assert all(longest / 2 <= each <= longest for each in drawn)
-        assert len(drawn) > 1
+def test_backoff_doubles_up_to_maximum_with_jitter():
+    for failures, maximum in ((1, 2), (2, 4), (5, 32), (9, 300), (5000, 300)):
+        delays = {get_backoff_seconds(failures) for _ in range(50)}
+        assert all(maximum / 2 <= item <= maximum for item in delays)
+        assert len(delays) > 1
 
 
-def test_trouble_with_the_place_throws_no_record_away(webhook, receiver, log):
+def test_transient_errors_drop_no_records(webhook, receiver, log):
     statuses = [301, 401, 403, 404, 405, 408, 409, 410, 500, 502]
     receiver.answers = [(status, {}, b"no") for status in statuses]
     log.grow(1)
     for status in statuses:
         send(at_once(webhook))
-        assert webhook.trouble == f"The destination answered {status}: no"
+        assert webhook.trouble == f"The destination returned HTTP {status}: no"
     assert (webhook.next_index, webhook.failures) == (0, len(statuses))
     assert not webhook.dead_letters.exists()
 
 
-# ── guarded ──────────────────────────────────────────────────────────────────────────────────────
+# Outgoing request guard and secrets
 
 
-def test_an_address_inside_is_not_called_unless_the_operator_allows_it(
-    webhook, receiver, log, settings
-):
+def test_private_address_requires_allowed_hosts_entry(webhook, receiver, log, settings):
     settings.OUTGOING_ALLOWED_HOSTS = []
     log.grow(1)
     send(webhook)
@@ -280,7 +275,7 @@ def test_an_address_inside_is_not_called_unless_the_operator_allows_it(
     assert "OUTGOING_ALLOWED_HOSTS" in webhook.trouble
 
 
-def test_without_its_secret_nothing_is_sent(webhook, receiver, log, secrets):
+def test_nothing_is_sent_without_signing_secret(webhook, receiver, log, secrets):
     log.grow(1)
     for content in ("", "whsec_!!", "whsec_", "\n", None):
         (secrets / "siem").unlink()
@@ -292,7 +287,7 @@ def test_without_its_secret_nothing_is_sent(webhook, receiver, log, secrets):
     assert receiver.received == []
 
 
-def test_a_secret_that_a_receiver_repeats_is_shown_nowhere(log, admin, secrets, receiver, caplog):
+def test_secret_echoed_by_receiver_is_redacted(log, admin, secrets, receiver, caplog):
     (secrets / "door").write_text("Bearer open-sesame-42")
     destination = made(
         admin, kind="webhook", url=receiver.url, signing_secret="siem", authorization_secret="door"
@@ -300,11 +295,13 @@ def test_a_secret_that_a_receiver_repeats_is_shown_nowhere(log, admin, secrets, 
     receiver.answers = [(403, {}, b"Bearer open-sesame-42 is not welcome; open-sesame-42!")]
     log.grow(1)
     send(destination)
-    assert destination.trouble.startswith("The destination answered 403: [removed] is not welcome")
+    assert destination.trouble.startswith(
+        "The destination returned HTTP 403: [removed] is not welcome"
+    )
     assert "open-sesame" not in destination.trouble + caplog.text
 
 
-def test_an_authorization_that_is_no_header_is_not_sent(log, admin, secrets, receiver):
+def test_invalid_authorization_header_is_not_sent(log, admin, secrets, receiver):
     (secrets / "door").write_text("Bearer open\r\nx-evil: 1")
     destination = made(
         admin, kind="webhook", url=receiver.url, signing_secret="siem", authorization_secret="door"
@@ -316,26 +313,26 @@ def test_an_authorization_that_is_no_header_is_not_sent(log, admin, secrets, rec
     assert "evil" not in destination.trouble
 
 
-# ── the lease ────────────────────────────────────────────────────────────────────────────────────
+# Lease
 
 
-def test_two_streamers_do_not_send_to_one_destination_at_once(webhook, receiver, log):
+def test_lease_prevents_concurrent_delivery(webhook, receiver, log):
     log.grow(2)
-    told = []
+    results = []
 
     def another(_body):
         from django.db import connection  # noqa: PLC0415 -- the receiver's thread has its own
 
-        told.append(deliver_pending(webhook.pk, worker="two"))
+        results.append(deliver_pending(webhook.pk, worker="two"))
         connection.close()
 
     receiver.when_called.append(another)
     send(webhook)
-    assert told == [False]
-    assert indexes(records_of(receiver)) == everything()
+    assert results == [False]
+    assert indexes(records_of(receiver)) == all_indexes()
 
 
-def test_who_lost_the_lease_does_not_move_the_cursor(webhook, receiver, log):
+def test_worker_that_lost_lease_does_not_advance_cursor(webhook, receiver, log):
     log.grow(2)
 
     def taken(_body):
@@ -349,52 +346,50 @@ def test_who_lost_the_lease_does_not_move_the_cursor(webhook, receiver, log):
     assert (webhook.next_index, webhook.lease_holder) == (0, "two")
 
 
-def test_a_lease_that_ran_out_is_taken_over_and_the_same_batch_is_sent(webhook, receiver, log):
+def test_expired_lease_is_taken_over_and_same_batch_is_sent(webhook, receiver, log):
     log.grow(2)
-    held = sending.claim_destination(webhook.pk, worker="dead")
-    sending.DeliverySession(held)._write(sending_until=2, origin=get_signed_log()[0])
+    claimed = sending.claim_destination(webhook.pk, worker="dead")
+    sending.DeliverySession(claimed)._write(sending_until=2, origin=get_signed_log()[0])
     log.grow(3)
     assert not deliver_pending(webhook.pk, worker="two")
     Destination.objects.filter(pk=webhook.pk).update(lease_until=timezone.now() - timedelta(1))
     send(webhook, worker="two")
     first, second = (indexes(message["records"]) for message in messages_of(receiver))
-    assert (first, first + second) == ([0, 1], everything())
+    assert (first, first + second) == ([0, 1], all_indexes())
 
 
-# ── how far behind ───────────────────────────────────────────────────────────────────────────────
+# Lag
 
 
-def test_the_lag_is_entries_and_the_age_of_the_oldest(
-    webhook, receiver, log, django_assert_num_queries
-):
+def test_lag_reports_entry_count_and_age(webhook, receiver, log, django_assert_num_queries):
     log.grow(4)
     others = [
         made(webhook.created_by, name=f"other-{n}", kind="file", file_name=f"{n}.jsonl")
         for n in range(3)
     ]
     with django_assert_num_queries(4):
-        behind = get_streaming_lags([webhook, *others])
-    assert {lag.entries for lag in behind.values()} == {len(everything())}
-    assert all(lag.seconds > 0 for lag in behind.values())
+        lags = get_streaming_lags([webhook, *others])
+    assert {lag.entries for lag in lags.values()} == {len(all_indexes())}
+    assert all(lag.seconds > 0 for lag in lags.values())
     send(webhook)
     assert get_streaming_lags([webhook])[webhook.pk].entries == 0
     assert get_streaming_lags([webhook])[webhook.pk].seconds == 0
 
 
-def test_the_metrics_say_it(webhook, log, client):
+def test_metrics_report_destination_lag(webhook, log, client):
     log.grow(4)
     text = client.get("/metrics").content.decode()
-    assert f'audit_stream_behind_entries{{destination="siem"}} {len(everything())}.0\n' in text
+    assert f'audit_stream_behind_entries{{destination="siem"}} {len(all_indexes())}.0\n' in text
     for name in ("behind_seconds", "dead_letters", "failures", "paused"):
         assert f'audit_stream_{name}{{destination="siem"}}' in text
 
 
-def test_another_kind_of_answer_does_not_stop_the_streamer(log, admin, secrets):
+def test_connection_error_is_recorded_as_failure(log, admin, secrets):
     receiver = Receiver()
     url = receiver.url
-    receiver.stop()  # nobody listens there any more
+    receiver.stop()  # the port is now closed
     destination = made(admin, kind="webhook", url=url, signing_secret="siem")
     log.grow(1)
     send(destination)
-    assert "did not answer" in destination.trouble
+    assert "did not respond" in destination.trouble
     assert destination.failures == 1

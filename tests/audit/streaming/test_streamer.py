@@ -1,4 +1,4 @@
-"""The streamer: a hung destination delays nobody, a killed one is taken over, a test record is answered."""
+"""The streamer process: isolation of hung destinations, crash recovery and test events."""
 
 import multiprocessing
 import os
@@ -41,7 +41,7 @@ KILLS = int(os.environ.get("GATEHOUSE_TORTURE", "6"))
 
 @pytest.fixture
 def running(monkeypatch):
-    """A streamer in a thread; `stop()` is called at the end."""
+    """A streamer that runs in a thread until the test ends."""
     monkeypatch.setattr(streamer_module, "POLL_INTERVAL_SECONDS", 0.02)
     streamer = Streamer()
 
@@ -58,7 +58,7 @@ def running(monkeypatch):
 
 @pytest.fixture
 def hung():
-    """Somebody who takes the connection and never says anything."""
+    """A server that accepts connections and never responds."""
     listening = socket.create_server(("127.0.0.1", 0))
     taken = []
 
@@ -72,13 +72,13 @@ def hung():
     threading.Thread(target=serve, daemon=True).start()
     port = listening.getsockname()[1]
     yield SimpleNamespace(url=f"http://127.0.0.1:{port}/", taken=taken)
-    for each in taken:
-        each.close()
+    for accepted in taken:
+        accepted.close()
     listening.close()
 
 
 def transactions():
-    """Those that are open, by session and beginning."""
+    """Return the process ID and start time of each open transaction."""
     return set(
         rows(
             "SELECT pid, xact_start FROM pg_stat_activity WHERE xact_start IS NOT NULL"
@@ -87,7 +87,7 @@ def transactions():
     )
 
 
-def test_a_hung_destination_holds_no_transaction_no_lock_and_no_other_destination(
+def test_hung_destination_blocks_no_transaction_lock_or_other_destination(
     log, admin, secrets, hung, monkeypatch, request
 ):
     stuck = made(admin, name="stuck", kind="webhook", url=hung.url, signing_secret="siem")
@@ -96,24 +96,24 @@ def test_a_hung_destination_holds_no_transaction_no_lock_and_no_other_destinatio
     request.getfixturevalue("running")
     wait_for(lambda: hung.taken)
     wait_for(lambda: Destination.objects.get(pk=file.pk).next_index == Leaf.objects.count())
-    # While it hangs, every transaction that there is ends soon, and nobody holds what a writer needs: one who
-    # wants the tables for himself alone gets them.
+    # While the destination hangs, no transaction stays open, so an exclusive lock on the audit
+    # tables succeeds.
     open_now = transactions()
     wait_for(lambda: not open_now & transactions())
-    with connected("postgres") as alone, alone.transaction():
-        alone.execute("SET LOCAL lock_timeout = '5s'")
-        alone.execute("LOCK TABLE audit_event, audit_leaf, audit_pending, audit_stream")
+    with connected("postgres") as superuser, superuser.transaction():
+        superuser.execute("SET LOCAL lock_timeout = '5s'")
+        superuser.execute("LOCK TABLE audit_event, audit_leaf, audit_pending, audit_stream")
     assert Destination.objects.get(pk=stuck.pk).is_busy
     write("thing/1", 3)
     log.seal()
     wait_for(lambda: Destination.objects.get(pk=file.pk).next_index == Leaf.objects.count())
     stuck.refresh_from_db()
     assert (stuck.next_index, stuck.is_busy) == (0, True)
-    for each in hung.taken:
-        each.close()  # or the thread would wait for its time to run out
+    for accepted in hung.taken:
+        accepted.close()  # otherwise the thread would wait for its timeout
 
 
-def test_a_test_record_is_sent_and_answered_also_while_paused(webhook, receiver, log):
+def test_event_is_sent_while_paused(webhook, receiver, log):
     log.grow(1)
     pause_destination(webhook.pk, why="maintenance", by=webhook.created_by)
     request_test_event(webhook.pk, by=webhook.created_by)
@@ -127,30 +127,28 @@ def test_a_test_record_is_sent_and_answered_also_while_paused(webhook, receiver,
     request_test_event(webhook.pk, by=webhook.created_by)
     send(webhook)
     assert not webhook.test_succeeded
-    assert webhook.test_result == "The destination answered 401: who are you"
+    assert webhook.test_result == "The destination returned HTTP 401: who are you"
 
 
-def test_a_test_record_does_not_wait_for_the_pause_of_a_destination_in_trouble(
-    webhook, receiver, log
-):
+def test_event_skips_backoff(webhook, receiver, log):
     receiver.answers = [(503, {"Retry-After": "900"}, b""), (200, {}, b"")]
     log.grow(1)
     send(webhook)
     request_test_event(webhook.pk, by=webhook.created_by)
     send(webhook)
     assert webhook.test_succeeded
-    # And it goes on, since the place is well again.
+    # Delivery resumes because the destination works again.
     assert webhook.next_index == Leaf.objects.count()
 
 
-def test_the_command_sends_what_is_missing_and_ends(file, log):
+def test_streamer_once_sends_pending_entries_and_exits(file, log):
     log.grow(3)
     call_command("streamer", "--once")
     assert indexes(lines_of(path_of(file))) == list(range(Leaf.objects.count()))
 
 
-def streamer_of_its_own():
-    """A process that sends until it is killed; it has this one's settings, and connections of its own."""
+def fork_streamer():
+    """Fork a streamer with this process's settings and its own database connections."""
     connection.close()
     process = multiprocessing.get_context("fork").Process(target=lambda: Streamer().run())
     process.start()
@@ -160,26 +158,24 @@ def streamer_of_its_own():
 @pytest.mark.slow
 @pytest.mark.drill
 @pytest.mark.timeout(300 + 20 * KILLS)
-def test_whenever_it_is_killed_every_entry_is_there_in_order_and_nothing_is_torn(
-    file, log, monkeypatch
-):
+def test_no_entry_is_lost_or_reordered_when_streamer_is_killed(file, log, monkeypatch):
     monkeypatch.setattr(JsonLinesTransport, "max_records", 20)
     write("thing/1", 2000)
     log.seal()
     path, chance = path_of(file), random.Random(12)
     for _ in range(KILLS):
-        process = streamer_of_its_own()
+        process = fork_streamer()
         time.sleep(chance.uniform(0.05, 0.4))
         process.kill()
         process.join()
         if path.exists() and chance.random() < 0.5:
-            with path.open("ab") as torn:  # what a crash of the machine does
+            with path.open("ab") as torn:  # simulate a power failure
                 torn.write(b'{"torn":')
         past = timezone.now() - timedelta(seconds=1)
         Destination.objects.exclude(lease_until=None).update(lease_until=past)
     send(at_once(file))
-    seen = indexes(lines_of(path))
+    received = indexes(lines_of(path))
     assert file.next_index == Leaf.objects.count()
-    assert sorted(set(seen)) == list(range(Leaf.objects.count()))
-    # It may go back to what was not acknowledged, and never leaves anything out.
-    assert all(later - earlier <= 1 for earlier, later in pairwise(seen))
+    assert sorted(set(received)) == list(range(Leaf.objects.count()))
+    # Unacknowledged entries may be repeated, but none is skipped.
+    assert all(later - earlier <= 1 for earlier, later in pairwise(received))

@@ -1,4 +1,4 @@
-"""RFC 5424 messages over TLS, counted by octets, verified against a server of the tests' own."""
+"""RFC 5424 messages over TLS with octet-counting framing, tested against a local server."""
 
 import json
 import re
@@ -37,19 +37,19 @@ def server(tmp_path, authority, secrets):
 
 
 @pytest.fixture
-def syslogged(log, admin, server):
+def syslog_destination(log, admin, server):
     return made(admin, kind="syslog", host="127.0.0.1", port=server.port, ca_file="ca.pem")
 
 
-def told(server):
-    return [json.loads(MESSAGE.fullmatch(each)[7]) for each in server.messages]
+def received_records(server):
+    return [json.loads(MESSAGE.fullmatch(message)[7]) for message in server.messages]
 
 
-def test_every_entry_is_a_message_and_the_checkpoint_the_last_one(syslogged, server, log):
+def test_one_message_per_entry_and_checkpoint_last(syslog_destination, server, log):
     log.grow(3)
-    send(syslogged)
-    assert syslogged.trouble == ""
-    *entries, checkpoint = told(server)
+    send(syslog_destination)
+    assert syslog_destination.trouble == ""
+    *entries, checkpoint = received_records(server)
     assert indexes(entries) == list(range(Leaf.objects.count()))
     assert open_checkpoint(checkpoint["checkpoint"].encode(), [log.key.verifier])
     header = MESSAGE.fullmatch(server.messages[-2])
@@ -59,7 +59,7 @@ def test_every_entry_is_a_message_and_the_checkpoint_the_last_one(syslogged, ser
     assert header[6] == f'[meta sequenceId="{len(entries)}"]'.encode()
 
 
-def test_lengths_are_counted_in_octets_and_lines_may_hold_anything():
+def test_frame_length_is_counted_in_octets():
     line = json.dumps({"text": "Grüße\n✓"}, ensure_ascii=False).encode()
     record = Record(
         "id", 2**31, "tests." + "x" * 60 + " é", "2026-01-01T00:00:00.000000Z", "denied", line
@@ -72,18 +72,18 @@ def test_lengths_are_counted_in_octets_and_lines_may_hold_anything():
     assert parts[6] == b'[meta sequenceId="2"]'
 
 
-def test_a_server_whose_certificate_we_do_not_trust_gets_nothing(syslogged, server, log, secrets):
+def test_untrusted_server_receives_nothing(syslog_destination, server, log, secrets):
     log.grow(1)
     Authority("Somebody else").write(secrets / "ca.pem")
-    send(syslogged)
-    assert "is not trusted" in syslogged.trouble
+    send(syslog_destination)
+    assert "is not trusted" in syslog_destination.trouble
     (secrets / "ca.pem").unlink()
-    send(at_once(syslogged))
-    assert "ca.pem cannot be read" in syslogged.trouble
-    assert (server.messages, syslogged.next_index) == ([], 0)
+    send(at_once(syslog_destination))
+    assert "Cannot read the file ca.pem" in syslog_destination.trouble
+    assert (server.messages, syslog_destination.next_index) == ([], 0)
 
 
-def test_a_certificate_of_another_host_is_not_enough(log, admin, secrets, tmp_path, authority):
+def test_certificate_for_another_host_is_rejected(log, admin, secrets, tmp_path, authority):
     server = LogServer(tmp_path / "other", authority, address="127.0.0.9")
     authority.write(secrets / "ca.pem")
     destination = made(admin, kind="syslog", host="127.0.0.1", port=server.port, ca_file="ca.pem")
@@ -94,43 +94,41 @@ def test_a_certificate_of_another_host_is_not_enough(log, admin, secrets, tmp_pa
     server.stop()
 
 
-def test_a_server_may_ask_for_our_certificate(log, admin, secrets, tmp_path, authority):
+def test_client_certificate_authentication(log, admin, secrets, tmp_path, authority):
     server = LogServer(tmp_path / "strict", authority, asks_for_certificate=True)
     authority.write(secrets / "ca.pem")
-    where = {"kind": "syslog", "host": "127.0.0.1", "port": server.port, "ca_file": "ca.pem"}
-    without = made(admin, name="without", **where)
+    fields = {"kind": "syslog", "host": "127.0.0.1", "port": server.port, "ca_file": "ca.pem"}
+    without = made(admin, name="without", **fields)
     authority.issue(secrets, "us")
-    with_one = made(admin, name="with-one", certificate_file="us.pem", key_file="us.key", **where)
+    with_certificate = made(
+        admin, name="with-one", certificate_file="us.pem", key_file="us.key", **fields
+    )
     log.grow(1)
     assert send(without).next_index == 0
     assert without.failures == 1
     assert server.messages == []
-    assert send(with_one).trouble == ""
-    assert indexes(told(server)[:-1]) == list(range(Leaf.objects.count()))
+    assert send(with_certificate).trouble == ""
+    assert indexes(received_records(server)[:-1]) == list(range(Leaf.objects.count()))
     assert server.clients[-1]["subject"] == ((("commonName", "us"),),)
     server.stop()
 
 
-def test_it_counts_only_when_the_server_ends_the_connection_in_good_order(
-    syslogged, server, log, monkeypatch
-):
+def test_cursor_advances_only_after_clean_shutdown(syslog_destination, server, log, monkeypatch):
     monkeypatch.setattr(syslog, "READ_TIMEOUT_SECONDS", 0.5)
     log.grow(2)
     for manners in ("silent", "reset"):
         server.manners = manners
-        send(at_once(syslogged))
-        assert (syslogged.next_index, manners) == (0, manners)
-        assert "did not take the records" in syslogged.trouble
-    server.manners = "close"  # without the alert, as some do
-    send(at_once(syslogged))
-    assert syslogged.next_index == Leaf.objects.count()
+        send(at_once(syslog_destination))
+        assert (syslog_destination.next_index, manners) == (0, manners)
+        assert "Cannot send records" in syslog_destination.trouble
+    server.manners = "close"  # without close_notify, as some servers do
+    send(at_once(syslog_destination))
+    assert syslog_destination.next_index == Leaf.objects.count()
 
 
-def test_a_log_server_inside_is_called_only_when_the_operator_allows_it(
-    syslogged, server, log, settings
-):
+def test_private_server_requires_allowed_hosts_entry(syslog_destination, server, log, settings):
     settings.OUTGOING_ALLOWED_HOSTS = []
     log.grow(1)
-    send(syslogged)
-    assert "OUTGOING_ALLOWED_HOSTS" in syslogged.trouble
+    send(syslog_destination)
+    assert "OUTGOING_ALLOWED_HOSTS" in syslog_destination.trouble
     assert server.clients == []

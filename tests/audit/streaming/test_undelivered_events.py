@@ -1,4 +1,4 @@
-"""What a destination refuses for good is put aside with its reason; everything else goes on."""
+"""Entries that a destination permanently rejects are stored as undelivered while streaming continues."""
 
 import json
 
@@ -22,25 +22,25 @@ pytestmark = pytest.mark.django_db(transaction=True)
 
 
 @pytest.fixture
-def particular(receiver):
-    """The receiver refuses messages that hold one of these indexes, and keeps what it took in `.taken`."""
+def picky_receiver(receiver):
+    """A receiver that rejects batches with an index in `.refused` and records the rest in `.taken`."""
     receiver.refused, receiver.taken = set(), []
 
-    def judge(body):
+    def respond(body):
         message = json.loads(body)
-        held = indexes(message["records"])
-        if receiver.refused & set(held):
+        batch = indexes(message["records"])
+        if receiver.refused & set(batch):
             receiver.answers = [(422, {}, b"I do not take this")]
         else:
-            receiver.taken += held
+            receiver.taken += batch
             receiver.answers = [(200, {}, b"")]
 
-    receiver.when_called.append(judge)
+    receiver.when_called.append(respond)
     return receiver
 
 
-def sent(destination):
-    """Let it be sent until nothing is left to try, without the pauses."""
+def drain(destination):
+    """Deliver until nothing is left to try, skipping the backoff."""
     before = None
     while before != (destination.next_index, destination.tries, destination.is_paused):
         before = (destination.next_index, destination.tries, destination.is_paused)
@@ -48,138 +48,140 @@ def sent(destination):
     return destination
 
 
-def test_the_record_at_fault_is_put_aside_after_its_tries_and_the_others_arrive(
-    webhook, particular, log
-):
+def test_rejected_record_is_set_aside_and_others_are_delivered(webhook, picky_receiver, log):
     log.grow(9)
-    particular.refused = {4}
-    sent(webhook)
-    assert sorted(particular.taken) == [n for n in range(Leaf.objects.count()) if n != 4]
-    assert particular.taken == sorted(particular.taken)  # still in the order of the log
-    letter = DeadLetter.objects.get()
-    assert (letter.index, letter.tries) == (4, MAX_ATTEMPTS)
-    assert letter.reason == "The destination answered 422: I do not take this"
-    alone = [m for m in particular.received if indexes(json.loads(m[1])["records"]) == [4]]
+    picky_receiver.refused = {4}
+    drain(webhook)
+    assert sorted(picky_receiver.taken) == [n for n in range(Leaf.objects.count()) if n != 4]
+    assert picky_receiver.taken == sorted(picky_receiver.taken)  # still in log order
+    undelivered = DeadLetter.objects.get()
+    assert (undelivered.index, undelivered.tries) == (4, MAX_ATTEMPTS)
+    assert undelivered.reason == "The destination returned HTTP 422: I do not take this"
+    alone = [m for m in picky_receiver.received if indexes(json.loads(m[1])["records"]) == [4]]
     assert len(alone) == MAX_ATTEMPTS
-    told = Event.objects.get(type="audit.stream_record_refused")
-    assert (told.facts["data"]["index"], told.facts["outcome"]) == (4, "failure")
+    event = Event.objects.get(type="audit.stream_record_refused")
+    assert (event.facts["data"]["index"], event.facts["outcome"]) == (4, "failure")
 
 
-def test_a_refusal_of_what_tells_of_a_refusal_is_not_told_again(webhook, particular, log):
+def test_rejected_rejection_event_records_no_further_event(webhook, picky_receiver, log):
     log.grow(2)
-    particular.refused = {1}
-    sent(webhook)
-    log.seal()  # the event about entry 1 is in the log now, and is refused too
-    particular.refused.add(Leaf.objects.count() - 1)
-    sent(webhook)
+    picky_receiver.refused = {1}
+    drain(webhook)
+    log.seal()  # seals the event about entry 1, which is rejected too
+    picky_receiver.refused.add(Leaf.objects.count() - 1)
+    drain(webhook)
     assert DeadLetter.objects.count() == 2
     assert Event.objects.filter(type="audit.stream_record_refused").count() == 1
 
 
-def test_a_destination_that_refuses_everything_stands_still_and_loses_little(
-    webhook, particular, log, monkeypatch
+def test_destination_is_paused_after_consecutive_rejections(
+    webhook, picky_receiver, log, monkeypatch
 ):
     monkeypatch.setattr(sending, "MAX_CONSECUTIVE_REJECTIONS", 4)
     log.grow(12)
-    particular.refused = set(range(100))
-    sent(webhook)
+    picky_receiver.refused = set(range(100))
+    drain(webhook)
     assert webhook.is_paused
-    assert webhook.paused_because.startswith("it refused 4 entries in a row")
+    assert webhook.paused_because.startswith("the destination rejected 4 entries in a row")
     assert (DeadLetter.objects.count(), webhook.next_index) == (4, 4)
     assert MAX_CONSECUTIVE_REJECTIONS == 20
     paused = Event.objects.get(type="audit.stream_paused")
     assert paused.facts["outcome"] == "error"
-    particular.refused = set()
+    picky_receiver.refused = set()
     resume_destination(webhook.pk, by=webhook.created_by)
-    sent(webhook)
-    assert particular.taken == list(range(4, Leaf.objects.count()))
+    drain(webhook)
+    assert picky_receiver.taken == list(range(4, Leaf.objects.count()))
 
 
-def test_a_dead_letter_is_sent_again_when_somebody_asks(webhook, particular, log):
+def test_undelivered_event_is_resent_on_retry(webhook, picky_receiver, log):
     log.grow(4)
-    particular.refused = {2}
-    sent(webhook)
-    with pytest.raises(StreamingInvalidState, match="None of these entries"):
+    picky_receiver.refused = {2}
+    drain(webhook)
+    with pytest.raises(StreamingInvalidState, match="nothing to retry"):
         retry_dead_letters(webhook.pk, indexes=[3], by=webhook.created_by)
     retry_dead_letters(webhook.pk, indexes=[2], by=webhook.created_by)
-    sent(webhook)  # refused once more
-    letter = DeadLetter.objects.get()
-    assert (letter.again_at, letter.delivered_at, letter.tries) == (None, None, MAX_ATTEMPTS + 1)
-    particular.refused = set()
+    drain(webhook)  # rejected again
+    undelivered = DeadLetter.objects.get()
+    assert (undelivered.again_at, undelivered.delivered_at, undelivered.tries) == (
+        None,
+        None,
+        MAX_ATTEMPTS + 1,
+    )
+    picky_receiver.refused = set()
     assert retry_dead_letters(webhook.pk, by=webhook.created_by) == 1
-    sent(webhook)
-    letter.refresh_from_db()
-    assert letter.delivered_at is not None
-    assert 2 in particular.taken
-    same = [record for record in records_of(particular) if record["leaf_index"] == 2]
-    assert len({json.dumps(record) for record in same}) == 1  # every time the same, under one id
+    drain(webhook)
+    undelivered.refresh_from_db()
+    assert undelivered.delivered_at is not None
+    assert 2 in picky_receiver.taken
+    attempts = [record for record in records_of(picky_receiver) if record["leaf_index"] == 2]
+    assert (
+        len({json.dumps(record) for record in attempts}) == 1
+    )  # every attempt sends the same record and ID
 
 
-def test_what_is_sent_again_to_a_place_in_trouble_waits_for_it(webhook, particular, log):
+def test_retry_stays_queued_during_transient_failure(webhook, picky_receiver, log):
     log.grow(3)
-    particular.refused = {1}
-    sent(webhook)
-    particular.when_called.clear()
-    particular.answers = [(503, {"Retry-After": "60"}, b"")]
+    picky_receiver.refused = {1}
+    drain(webhook)
+    picky_receiver.when_called.clear()
+    picky_receiver.answers = [(503, {"Retry-After": "60"}, b"")]
     retry_dead_letters(webhook.pk, by=webhook.created_by)
     send(webhook)
     assert DeadLetter.objects.get().again_at is not None
     assert webhook.failures == 1
 
 
-# ── dismissed ────────────────────────────────────────────────────────────────────────────────────
+# Dismissing
 
 
 @pytest.fixture
-def refused(webhook, particular, log):
-    """The webhook, without entries 1 and 2."""
+def refused(webhook, picky_receiver, log):
+    """The webhook destination, after it rejected entries 1 and 2."""
     log.grow(4)
-    particular.refused = {1, 2}
-    return sent(webhook)
+    picky_receiver.refused = {1, 2}
+    return drain(webhook)
 
 
-def test_who_dismisses_dead_letters_says_why_and_the_log_keeps_it(refused, admin):
-    with pytest.raises(StreamingError, match="Say why"):
+def test_dismissal_requires_reason_and_is_audited(refused, admin):
+    with pytest.raises(StreamingError, match="Enter a reason"):
         dismiss_dead_letters(refused.pk, why="  ", by=admin)
     assert (
         dismiss_dead_letters(refused.pk, indexes=[1], why="Twice the size it takes.", by=admin) == 1
     )
-    assert [each.index for each in DeadLetter.objects.open()] == [2]
+    assert [item.index for item in DeadLetter.objects.open()] == [2]
     assert get_streaming_lags([refused])[refused.pk].dead_letters == 1
-    [told] = attach_descriptions(Event.objects.filter(type="audit.stream_dismissed"))
-    assert told.sentence == (
-        f"{admin.display_name} decided that the destination siem shall do without entry 1, which it "
-        "refused: Twice the size it takes."
+    [event] = attach_descriptions(Event.objects.filter(type="audit.stream_dismissed"))
+    assert event.sentence == (
+        f"{admin.display_name} dismissed entry 1, which the destination siem had rejected: "
+        "Twice the size it takes."
     )
-    assert told.facts["data"]["indexes"] == [1]
-    assert b"size" not in bytes(Event.objects.get(pk=told.pk).entry)
+    assert event.facts["data"]["indexes"] == [1]
+    assert b"size" not in bytes(Event.objects.get(pk=event.pk).entry)
 
 
-def test_what_is_no_open_dead_letter_is_not_dismissed(refused, admin):
+def test_only_open_undelivered_events_can_be_dismissed(refused, admin):
     retry_dead_letters(refused.pk, indexes=[2], by=admin)
-    for wrong in ([0], [1, 3], [2], []):
-        with pytest.raises(StreamingInvalidState, match="Not all of these"):
-            dismiss_dead_letters(refused.pk, indexes=wrong, why="Enough.", by=admin)
+    for invalid in ([0], [1, 3], [2], []):
+        with pytest.raises(StreamingInvalidState, match="no longer undelivered"):
+            dismiss_dead_letters(refused.pk, indexes=invalid, why="Enough.", by=admin)
     assert dismiss_dead_letters(refused.pk, why="Enough.", by=admin) == 1
-    with pytest.raises(StreamingInvalidState, match="None of these"):
+    with pytest.raises(StreamingInvalidState, match="nothing to retry"):
         retry_dead_letters(refused.pk, indexes=[1], by=admin)
     assert not DeadLetter.objects.filter(index=2).exclude(dismissed_at=None).exists()
 
 
-def test_a_replay_offers_what_was_dismissed_and_a_new_refusal_is_a_dead_letter_again(
-    refused, particular, admin
-):
+def test_replay_resends_dismissed_events_and_reopens_rejected_ones(refused, picky_receiver, admin):
     dismiss_dead_letters(refused.pk, why="Enough.", by=admin)
-    particular.refused = {2}
+    picky_receiver.refused = {2}
     replay_destination(refused.pk, from_index=0, by=admin)
     refused.refresh_from_db()
-    sent(refused)
-    assert [each.index for each in DeadLetter.objects.open()] == [2]
+    drain(refused)
+    assert [item.index for item in DeadLetter.objects.open()] == [2]
     assert DeadLetter.objects.get(index=1).delivered_at is not None
 
 
-def test_the_database_refuses_to_dismiss_or_remove_one_without_an_event(refused):
-    for deed in (
+def test_database_rejects_dismissal_or_deletion_without_event(refused):
+    for statement in (
         "UPDATE audit_deadletter SET dismissed_at = now() WHERE index = 1",
         "DELETE FROM audit_deadletter WHERE index = 1",
     ):
@@ -187,31 +189,31 @@ def test_the_database_refuses_to_dismiss_or_remove_one_without_an_event(refused)
             pytest.raises(IntegrityError, match=f"log-destination/{refused.pk}"),
             connection.cursor() as cursor,
         ):
-            cursor.execute(deed)
+            cursor.execute(statement)
     assert DeadLetter.objects.open().count() == 2
 
 
-def test_what_the_application_marks_as_delivered_is_still_a_gap_at_the_place(refused, particular):
-    """Nothing here shows it: the application is who says what arrived."""
-    [letter, *_] = DeadLetter.objects.open()
+def test_falsely_marked_delivery_leaves_gap_at_destination(refused, picky_receiver):
+    """Gatehouse cannot detect this, because the application role records deliveries."""
+    [undelivered, *_] = DeadLetter.objects.open()
     with connection.cursor() as cursor:
         cursor.execute(
-            "UPDATE audit_deadletter SET delivered_at = now() WHERE id = %s", [letter.pk]
+            "UPDATE audit_deadletter SET delivered_at = now() WHERE id = %s", [undelivered.pk]
         )
-    assert letter not in DeadLetter.objects.open()
-    sent(refused)
-    assert letter.index not in particular.taken
-    assert max(particular.taken) > letter.index
+    assert undelivered not in DeadLetter.objects.open()
+    drain(refused)
+    assert undelivered.index not in picky_receiver.taken
+    assert max(picky_receiver.taken) > undelivered.index
 
 
-def test_what_the_application_passes_over_is_a_gap_at_the_place(webhook, particular, log):
-    """It writes the cursor, so that it can move it; the indexes are dense, so that the place sees it."""
+def test_skipped_entries_leave_gap_at_destination(webhook, picky_receiver, log):
+    """The application role can move the cursor, but the destination sees the gap in the indexes."""
     log.grow(6)
     with connection.cursor() as cursor:
         cursor.execute("UPDATE audit_destination SET next_index = 3")
     webhook.refresh_from_db()
-    sent(webhook)
+    drain(webhook)
     log.grow(1)
-    sent(webhook)
-    assert particular.taken[0] == 3
-    assert set(range(max(particular.taken))) - set(particular.taken) == {0, 1, 2}
+    drain(webhook)
+    assert picky_receiver.taken[0] == 3
+    assert set(range(max(picky_receiver.taken))) - set(picky_receiver.taken) == {0, 1, 2}

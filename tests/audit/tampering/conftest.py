@@ -1,4 +1,4 @@
-"""A sealed, published log that somebody then tampers with."""
+"""A sealed and published log for tests to tamper with."""
 
 import pytest
 
@@ -15,7 +15,7 @@ def log(tmp_path, settings):
 
 @pytest.fixture
 def findings():
-    """What the verification says."""
+    """Return a function that verifies the log and joins its findings."""
     from audit.integrity.verification import verify_log  # noqa: PLC0415 -- needs Django
 
     return lambda: " ".join(verify_log().findings)

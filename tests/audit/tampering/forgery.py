@@ -1,4 +1,4 @@
-"""What somebody can do who is a superuser of the database: change one entry, and make the rest agree."""
+"""Simulate a database superuser who changes one entry and updates everything else to match."""
 
 # ruff: noqa: S608 -- the statements are this file's own
 
@@ -19,12 +19,12 @@ FACTS = (
 )
 
 
-def set_the_tree(size=None):
-    """Let the tree's row say what its leaves lead to."""
+def recompute_tree(size=None):
+    """Update the tree's row to match its leaves."""
     leaves = [bytes(leaf) for (leaf,) in rows("SELECT leaf_hash FROM audit_leaf ORDER BY idx")]
     frontier = Frontier()
     frontier.extend(leaves[:size])
-    hashes = ", ".join(f"'\\x{each.hex()}'" for each in frontier.hashes)
+    hashes = ", ".join(f"'\\x{digest.hex()}'" for digest in frontier.hashes)
     tamper(
         f"UPDATE audit_tree SET size = {frontier.size}, root = '\\x{frontier.root().hex()}',"
         f" frontier = ARRAY[{hashes}]::bytea[]"
@@ -32,13 +32,13 @@ def set_the_tree(size=None):
 
 
 def forge_the_whole_tree():
-    """Change the entry of leaf 7 and make everything in the database agree with it."""
+    """Change the entry of leaf 7 and update the rest of the database to match."""
     tamper(ENTRY, REHASH, FACTS, RELEAF)
-    set_the_tree()
+    recompute_tree()
 
 
 def cut_back(size):
-    """Remove every entry from that leaf on."""
+    """Delete every entry from the given index onward."""
     tamper(
         f"DELETE FROM audit_event WHERE id IN (SELECT event_id FROM audit_leaf WHERE idx >= {size})",
         f"DELETE FROM audit_leaf WHERE idx >= {size}",
@@ -47,4 +47,4 @@ def cut_back(size):
         "DELETE FROM audit_stream WHERE last_seq = 0",
         f"DELETE FROM audit_checkpoint WHERE size > {size}",
     )
-    set_the_tree()
+    recompute_tree()

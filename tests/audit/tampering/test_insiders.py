@@ -1,4 +1,4 @@
-"""Whoever has a sign-in to the database: what they are refused, what they can do, and what shows it."""
+"""For each database role: the changes that are denied, and how the possible ones are detected."""
 
 # ruff: noqa: S608 -- the statements are this file's own
 
@@ -36,13 +36,13 @@ from tests.support.trigger_bypass import unguarded
 
 pytestmark = pytest.mark.django_db(transaction=True)
 
-OF_THE_LOG = (
+LOG_TABLES = (
     "leaf", "tree", "checkpoint", "cosignature", "quorum", "anchor", "halt", "refusedentry",
 )  # fmt: skip
 
 
-def differing():
-    return [each.sentence for each in reconcile() if not each.ok]
+def reconciliation_errors():
+    return [result.sentence for result in reconcile() if not result.ok]
 
 
 def as_application(statement):
@@ -50,54 +50,54 @@ def as_application(statement):
         cursor.execute(statement)
 
 
-def test_the_owner_who_switches_the_triggers_off_is_told_by_the_doctor_and_the_verification(
-    log, findings
-):
+def test_owner_disabling_triggers_is_detected(log, findings):
     with connected("owner") as owner:
         owner.execute("ALTER TABLE audit_event DISABLE TRIGGER audit_event_refuses_change")
         assert not check_triggers().ok
         owner.execute(f"UPDATE audit_event SET entry = 'x' WHERE id = {AT_7}")
         owner.execute("ALTER TABLE audit_event ENABLE ALWAYS TRIGGER audit_event_refuses_change")
     assert check_triggers().ok
-    assert "The entry of leaf 7 was changed" in findings()
+    assert "The entry for leaf 7 was modified" in findings()
 
 
-def test_the_application_that_lifts_an_alarm_by_itself_is_found(log):
+def test_alert_resolved_by_application_role_is_detected(log):
     raise_integrity_alert(IntegrityAlertKind.WITNESS, "It holds 9.", about="w1")
     as_application("UPDATE audit_alarm SET lifted_at = now()")
     assert get_open_integrity_alerts() == []
-    assert "Lifted alarms about the log" in " ".join(differing())
+    assert "Resolved audit log alerts" in " ".join(reconciliation_errors())
 
 
-def test_the_application_that_deletes_an_alarm_is_found(log):
+def test_alert_deleted_by_application_role_is_detected(log):
     raise_integrity_alert(IntegrityAlertKind.WITNESS, "It holds 9.", about="w1")
     as_application("DELETE FROM audit_alarm")
-    assert "Alarms about the log: the tables hold 0, and the log says 1" in " ".join(differing())
+    assert "Audit log alerts: 0 in the database, but 1 in the audit log" in " ".join(
+        reconciliation_errors()
+    )
 
 
-def test_the_application_that_invents_a_good_verification_is_found(log):
+def test_forged_verification_run_is_detected(log):
     run_log_verification()
     as_application(
         "INSERT INTO audit_verificationrun (origin, started_at, ok, size, root, checkpoints, findings)"
         " SELECT origin, started_at, true, 99, root, checkpoints, findings FROM audit_verificationrun"
     )
-    assert "Verifications of the log" in " ".join(differing())
+    assert "Audit log verifications" in " ".join(reconciliation_errors())
 
 
-def test_the_application_cannot_write_what_only_signer_and_sequencer_write(log):
-    for table in OF_THE_LOG:
-        for deed in ("INSERT INTO {} SELECT * FROM {}", "DELETE FROM {}"):
-            statement = deed.replace("{}", f"audit_{table}")
+def test_application_role_cannot_write_signer_or_sequencer_tables(log):
+    for table in LOG_TABLES:
+        for template in ("INSERT INTO {} SELECT * FROM {}", "DELETE FROM {}"):
+            statement = template.replace("{}", f"audit_{table}")
             with connected("app") as app, pytest.raises(psycopg.errors.InsufficientPrivilege):
                 app.execute(statement)
 
 
-def test_the_application_does_not_delete_names_without_an_erasure_or_a_pruning(log):
-    record_something()
+def test_deleting_names_requires_erasure_or_pruning_event(log):
+    create_release()
     before = Disclosure.objects.count()
     with pytest.raises(IntegrityError, match="removed without an erasure or a pruning"):
         Disclosure.objects.all().delete()
-    # An event of before, or of somebody else, is no excuse.
+    # An event from an earlier transaction does not authorize the deletion.
     with transaction.atomic():
         say_pruned()
     with pytest.raises(IntegrityError, match="removed without an erasure or a pruning"):
@@ -109,7 +109,7 @@ def test_the_application_does_not_delete_names_without_an_erasure_or_a_pruning(l
     assert not Disclosure.objects.exists()
 
 
-def test_the_application_does_not_destroy_a_key_that_the_log_does_not_say_to_be_erased(log):
+def test_destroying_key_requires_erasure_event(log):
     tom = make.person("tom").pseudonym
     statements = (
         f"UPDATE audit_subjectkey SET wrapped = NULL, destroyed_at = now() WHERE subject = '{tom}'",
@@ -124,8 +124,8 @@ def test_the_application_does_not_destroy_a_key_that_the_log_does_not_say_to_be_
     assert SubjectKey.objects.get(pk=tom).wrapped is None
 
 
-def test_a_superuser_who_deletes_names_breaks_no_proof(log, findings):
-    record_something()
+def test_deleting_names_breaks_no_proof(log, findings):
+    create_release()
     log.seal()
     with connected("postgres") as superuser, unguarded(superuser, "audit_disclosure"):
         superuser.execute("DELETE FROM audit_disclosure")
@@ -134,7 +134,7 @@ def test_a_superuser_who_deletes_names_breaks_no_proof(log, findings):
     assert "(erased)" in event.sentence
 
 
-def record_something():
+def create_release():
     project = make.project()
     with transaction.atomic():
         release = Release.objects.create(
@@ -144,9 +144,9 @@ def record_something():
     return release
 
 
-def test_nothing_shows_an_approval_that_the_application_itself_invents(log, findings):
-    """The portal's own code decides who somebody is: only a key in the approver's hand would show it."""
-    release, sofia = record_something(), make.person("sofia")
+def test_approval_forged_by_application_is_not_detected(log, findings):
+    """Gatehouse authenticates approvers itself, so only a key held by the approver would reveal this."""
+    release, sofia = create_release(), make.person("sofia")
     with transaction.atomic():
         request = ChangeRequest.objects.create(
             project=release.project,
@@ -166,27 +166,27 @@ def test_nothing_shows_an_approval_that_the_application_itself_invents(log, find
         record(ReleaseEvent.APPROVED, subject=request, by=sofia, private={"comment": ""}, **words)
     log.seal()
     assert findings() == ""
-    assert differing() == []
+    assert reconciliation_errors() == []
 
 
-def test_the_application_that_makes_somebody_a_superuser_is_found(log):
+def test_unaudited_superuser_grant_is_detected(log):
     tom = make.person("tom")
-    assert differing() == []
+    assert reconciliation_errors() == []
     as_application("UPDATE catalog_user SET is_superuser = true WHERE username = 'tom'")
-    told = f"{tom.pseudonym}: superuser in the tables and nothing in the log."
-    assert told in " ".join(differing())
+    message = f"{tom.pseudonym}: superuser in the tables and nothing in the log."
+    assert message in " ".join(reconciliation_errors())
 
 
-def test_the_application_that_takes_somebody_for_the_portal_itself_is_found(log):
+def test_unaudited_change_to_system_account_is_detected(log):
     tom = make.person("tom")
     as_application("UPDATE catalog_user SET kind = 'system' WHERE username = 'tom'")
-    told = f"{tom.pseudonym}: system in the tables and nothing in the log."
-    assert told in " ".join(differing())
+    message = f"{tom.pseudonym}: system in the tables and nothing in the log."
+    assert message in " ".join(reconciliation_errors())
 
 
-def test_the_application_that_gives_portal_permissions_by_a_group_is_found(log):
+def test_global_permission_granted_through_group_is_detected(log):
     tom = make.person("tom")
-    assert differing() == []
+    assert reconciliation_errors() == []
     as_application("INSERT INTO auth_group (name) VALUES ('friends')")
     as_application(
         "INSERT INTO auth_group_permissions (group_id, permission_id) SELECT g.id, p.id"
@@ -196,38 +196,38 @@ def test_the_application_that_gives_portal_permissions_by_a_group_is_found(log):
         f"INSERT INTO catalog_user_groups (user_id, group_id) SELECT {tom.pk}, id FROM auth_group"
     )
     assert has_global_permission(User.objects.get(pk=tom.pk), GlobalPermission.MANAGE_PRIVACY)
-    told = f"{tom.pseudonym}: manage_privacy in the tables and nothing in the log."
-    assert told in " ".join(differing())
+    message = f"{tom.pseudonym}: manage_privacy in the tables and nothing in the log."
+    assert message in " ".join(reconciliation_errors())
 
 
-def test_the_application_that_gives_or_takes_portal_permissions_is_found(log):
+def test_unaudited_global_permission_change_is_detected(log):
     admin = make.admin()
     tom = set_global_permissions(make.person("tom"), permissions=["manage_people"], by=admin)
     vera = set_global_permissions(make.person("vera"), permissions=["manage_privacy"], by=admin)
-    assert differing() == []
+    assert reconciliation_errors() == []
     as_application(
         "UPDATE catalog_user_user_permissions SET permission_id ="
         " (SELECT id FROM auth_permission WHERE codename = 'manage_privacy')"
         f" WHERE user_id = {tom.pk}"
     )
     as_application(f"DELETE FROM catalog_user_user_permissions WHERE user_id = {vera.pk}")
-    told = " ".join(differing())
-    assert f"{tom.pseudonym}: manage_privacy in the tables and manage_people in the log." in told
-    assert f"{vera.pseudonym}: nothing in the tables and manage_privacy in the log." in told
+    message = " ".join(reconciliation_errors())
+    assert f"{tom.pseudonym}: manage_privacy in the tables and manage_people in the log." in message
+    assert f"{vera.pseudonym}: nothing in the tables and manage_privacy in the log." in message
 
 
-def test_the_application_neither_takes_out_of_the_index_nor_changes_it(log):
+def test_application_role_cannot_modify_search_index(log):
     index_next_batch()
-    for deed in (
+    for template in (
         "DELETE FROM audit_words",
         "UPDATE audit_words SET words = ''",
         "TRUNCATE audit_words",
     ):
         with pytest.raises(DatabaseError, match="permission denied"):
-            as_application(deed)
+            as_application(template)
 
 
-def test_the_words_of_an_entry_are_its_own_whatever_the_application_says(log):
+def test_search_index_ignores_words_supplied_by_application_role(log):
     as_application(
         "INSERT INTO audit_words (event_id, words)"
         f" SELECT id, array_to_tsvector(ARRAY['nothing']) FROM audit_event WHERE id = {AT_7}"
@@ -239,52 +239,52 @@ def test_the_words_of_an_entry_are_its_own_whatever_the_application_says(log):
     assert words == own != ""
 
 
-def test_the_application_that_moves_the_cursor_of_the_index_past_entries_is_found(log, findings):
+def test_skipped_search_index_entries_are_detected(log, findings):
     index_next_batch(5)
     assert findings() == ""
     as_application("UPDATE audit_wordscursor SET size = 20")
     assert index_next_batch() == 0
-    assert "15 entries are not in the index, although it says to have them" in findings()
+    assert "15 entries are marked as indexed but are missing" in findings()
 
 
-def test_a_superuser_who_hides_an_entry_from_the_search_is_found(log, findings):
+def test_entry_hidden_from_search_is_detected(log, findings):
     index_next_batch()
     assert findings() == ""
     with connected("postgres") as superuser:
         superuser.execute(f"UPDATE audit_words SET words = '' WHERE event_id = {AT_7}")
-        assert "The index has other words for entry 7 than the entry itself." in findings()
+        assert "The search index does not match entry 7." in findings()
         superuser.execute(f"DELETE FROM audit_words WHERE event_id = {AT_7}")
-    assert "1 entries are not in the index, although it says to have them" in findings()
+    assert "1 entries are marked as indexed but are missing" in findings()
 
 
-def test_every_entry_has_its_night_on_which_its_words_are_drawn_again(log, findings, monkeypatch):
+def test_nightly_index_check_rotates_through_all_entries(log, findings, monkeypatch):
     index_next_batch()
     with connected("postgres") as superuser:
         superuser.execute(f"UPDATE audit_words SET words = '' WHERE event_id = {AT_7}")
     monkeypatch.setattr(consistency, "INDEX_CHECK_BATCH_SIZE", 8)
     days = [datetime(2026, 11, day, tzinfo=UTC) for day in range(1, 9)]
-    found = []
+    detected = []
     for day in days:
         monkeypatch.setattr(consistency, "timezone", SimpleNamespace(now=lambda day=day: day))
-        found.append("other words for entry 7" in findings())
-    assert found.count(True) == 2  # of four nights it has one
+        detected.append("search index does not match entry 7" in findings())
+    assert detected.count(True) == 2  # checked on one night in four
 
 
-def test_a_log_that_grows_leads_the_nights_around_no_entry(monkeypatch):
+def test_nightly_index_check_skips_no_entry_as_log_grows(monkeypatch):
     monkeypatch.setattr(consistency, "INDEX_CHECK_BATCH_SIZE", 8)
-    never = []
-    for begin, growth, entry in product(range(1, 33), (1, 2, 4), (0, 7, 8, 19)):
+    unchecked = []
+    for start, growth, entry in product(range(1, 33), (1, 2, 4), (0, 7, 8, 19)):
         drawn = False
         for night in range(24):
-            now = datetime(2026, 11, 1, tzinfo=UTC) + timedelta(days=begin + night)
+            now = datetime(2026, 11, 1, tzinfo=UTC) + timedelta(days=start + night)
             monkeypatch.setattr(consistency, "timezone", SimpleNamespace(now=lambda now=now: now))
             size = 20 + growth * night
             monkeypatch.setattr(consistency, "fetch_rows", lambda _, size=size: [(size,)])
             first, end = consistency._get_todays_index_range()
             drawn = drawn or first <= entry < end
         if not drawn:
-            never.append((begin, growth, entry))
-    assert never == []
+            unchecked.append((start, growth, entry))
+    assert unchecked == []
 
 
 @pytest.mark.parametrize(
@@ -299,23 +299,23 @@ def test_a_log_that_grows_leads_the_nights_around_no_entry(monkeypatch):
         ("audit.pruned", '{"name":"evidence","sha256":"odd"}'),
     ],
 )
-def test_an_event_of_another_shape_does_not_stop_the_comparison(log, kind, data):
+def test_malformed_event_does_not_break_reconciliation(log, kind, data):
     as_application(
         "INSERT INTO audit_event (stream, body) VALUES ('project/1', '"
         f'{{"actor":{{"id":"usr_1"}},"data":{data},"object":{{"id":"usr_2","label":"odd"}},'
         f'"project":"odd","type":"{kind}"}}\')'
     )
-    assert any(name in " ".join(differing()) for name in ("odd: ", "usr_2: "))
+    assert any(name in " ".join(reconciliation_errors()) for name in ("odd: ", "usr_2: "))
 
 
-def test_a_sequencer_that_drops_an_event_is_found(log, findings):
+def test_event_dropped_by_sequencer_is_detected(log, findings):
     write("thing/1")
     with connected("sequencer") as sequencer:
         sequencer.execute("DELETE FROM audit_pending")
-    assert "1 events are neither sealed nor wait for it" in findings()
+    assert "1 events are neither sealed nor queued" in findings()
 
 
-def test_a_sequencer_that_invents_a_leaf_is_found_and_not_signed(signed, settings):
+def test_leaf_forged_by_sequencer_is_detected_and_not_signed(signed, settings):
     settings.LOG_ROOT = signed.root
     write("thing/1")
     with connected("sequencer") as sequencer:
@@ -327,10 +327,10 @@ def test_a_sequencer_that_invents_a_leaf_is_found_and_not_signed(signed, setting
         sequencer.execute("UPDATE audit_tree SET size = 21")
     with pytest.raises(LogMismatch):
         signed.sign()
-    assert "The entry of leaf 20 was changed" in " ".join(verify_log().findings)
+    assert "The entry for leaf 20 was modified" in " ".join(verify_log().findings)
 
 
-def test_a_sequencer_that_turns_a_stream_around_is_found(log, findings):
+def test_stream_reordered_by_sequencer_is_detected(log, findings):
     write("thing/3", 2)
     leaves = [bytes(leaf) for (leaf,) in rows("SELECT leaf_hash FROM audit_leaf ORDER BY idx")]
     later = rows("SELECT id, leaf_hash FROM audit_event WHERE stream = 'thing/3' ORDER BY id DESC")
@@ -347,13 +347,13 @@ def test_a_sequencer_that_turns_a_stream_around_is_found(log, findings):
             "UPDATE audit_tree SET size = %s, frontier = %s, root = %s",
             [frontier.size, frontier.hashes, frontier.root()],
         )
-    assert "thing/3 #1 stands behind #2 in the tree" in findings()
+    assert "thing/3 #2 comes after #1 in the tree" in findings()
 
 
-def test_a_signer_s_sign_in_to_the_database_signs_nothing(log, findings):
+def test_checkpoint_forged_with_signer_role_is_detected(log, findings):
     with connected("signer") as signer:
         signer.execute(
             "INSERT INTO audit_checkpoint (origin, size, root, note)"
             " SELECT origin, 13, sha256('x'), replace(note, '20', '13') FROM audit_checkpoint WHERE size = 20"
         )
-    assert "The checkpoint of 13 entries:" in findings()
+    assert "The checkpoint at size 13 is invalid:" in findings()

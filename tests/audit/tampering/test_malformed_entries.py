@@ -1,4 +1,4 @@
-"""Whoever has the application's sign-in records what they like: it stops nobody who reads the log."""
+"""Malformed entries inserted with the application role do not break anything that reads the log."""
 
 import json
 import re
@@ -36,16 +36,16 @@ NAMES = (
     "key_sha256", "membership", "name", "permissions", "policy", "role", "roles", "sha256",
     "statement_digest", "subject_id", "superuser", "team", "up_to", "why",
 )  # fmt: skip
-"""What some SQL, or a moment, reads of ``data``."""
+"""The fields of ``data`` that SQL queries or the point-in-time view read."""
 
 DEEP = 5000
-"""Levels, and digits: beyond what Python reads, and within what PostgreSQL keeps."""
+"""A nesting depth and digit count that PostgreSQL accepts but Python cannot parse."""
 
 VALUES = {
     "text": "odd", "nothing": "", "none": None, "a number": -5, "a large one": 10**30, "yes": True,
     "a list": [[1], "odd", None], "an empty list": [], "an object": {"permissions": [{}], "a": [1]},
 }  # fmt: skip
-WHOLE = {
+MALFORMED_PARTS = {
     **{
         name: {"data": dict.fromkeys(NAMES, value), "object": {"id": value, "label": value, "type": value}}
         for name, value in VALUES.items()
@@ -57,7 +57,7 @@ WHOLE = {
 }  # fmt: skip
 
 
-ODD_HEADS = [
+MALFORMED_BODIES = [
     '{"actor":{"id":"usr_1"},"type":{"of":"no event"},"data":{"why":"odd"}}',
     '{"actor":{"id":"usr_1"},"type":["releases.approved"],"data":{"why":"odd"}}',
     '{"actor":{"id":"no pseudonym / but this"},"type":"releases.approved"}',
@@ -67,33 +67,37 @@ ODD_HEADS = [
         for depth in (300, 700)
     ),
 ]
-"""What is before the parts is odd, or Python reads what it cannot write again."""
+"""Bodies with a malformed type or actor, or that Python can parse but not serialize."""
 
 
 def statements():
-    """Everything that packs, controls and reconciliations ask the log."""
+    """Yield every query that packs, controls and reconciliation run against the log."""
     for source in LISTS:
         yield source.streams
-        yield from (each.sql for each in source.populations)
-        yield from (sql for each in source.reconciliations for sql in (each.expected, each.actual))
+        yield from (population.sql for population in source.populations)
+        yield from (
+            sql
+            for reconciliation in source.reconciliations
+            for sql in (reconciliation.expected, reconciliation.actual)
+        )
     for source in CHECKS:
         yield from source.shared.values()
-        yield from (each.sql for each in source.checks)
-    for each in COMPARISONS:
-        yield repr(each)
-        yield " ".join(f"'{event}'" for event in getattr(each, "events", ()))
+        yield from (check.sql for check in source.checks)
+    for comparison in COMPARISONS:
+        yield repr(comparison)
+        yield " ".join(f"'{event}'" for event in getattr(comparison, "events", ()))
 
 
 def kinds():
-    """The kinds of entries that any of them reads, or that a moment does."""
-    asked = re.findall(r"'([a-z_]+\.[a-z_]+)'", " ".join(statements()))
-    asked += [str(kind) for kind in (*event_schemas._SCHEMAS, DeploymentEvent.ATTESTED)]
-    return sorted({*asked} & get_description_templates().keys())
+    """Return the event types that those queries or the point-in-time view read."""
+    values = re.findall(r"'([a-z_]+\.[a-z_]+)'", " ".join(statements()))
+    values += [str(kind) for kind in (*event_schemas._SCHEMAS, DeploymentEvent.ATTESTED)]
+    return sorted({*values} & get_description_templates().keys())
 
 
 @pytest.fixture
 def world(db):
-    """A project in which all has been done that the lists are about."""
+    """A project with data for every list in an evidence pack."""
     from tests.portal.pages.sample_project import World  # noqa: PLC0415 -- needs Django
 
     world = World.make()
@@ -115,18 +119,18 @@ def world(db):
     return world
 
 
-def record_past_the_portal(world):
-    """Record entries of every kind that is read, of every shape, about everything that is there."""
+def insert_malformed_entries(world):
+    """Insert entries of every type and malformed shape into every stream."""
     actor = {"id": world.tom.pseudonym}
     bodies = [
         json.dumps({"actor": actor, "type": kind, "project": "payments", **parts})
         for kind in kinds()
-        for parts in WHOLE.values()
+        for parts in MALFORMED_PARTS.values()
     ]
     bodies += [
         f'{{"actor":{json.dumps(actor)},"data":{data},"type":"releases.approved"}}'
         for data in ("[" * DEEP + "]" * DEEP, f'{{"approval":{"9" * DEEP}}}')
-    ] + ODD_HEADS
+    ] + MALFORMED_BODIES
     with connection.cursor() as cursor:
         cursor.execute(
             "INSERT INTO audit_event (stream, body)"
@@ -135,47 +139,45 @@ def record_past_the_portal(world):
         )
 
 
-def test_every_list_and_comparison_of_a_pack_is_drawn_beside_them(world):
-    record_past_the_portal(world)
-    asked = dict.fromkeys(PARAMETERS) | {"size": 10**6}
+def test_pack_queries_tolerate_malformed_entries(world):
+    insert_malformed_entries(world)
+    values = dict.fromkeys(PARAMETERS) | {"size": 10**6}
     with connection.cursor() as cursor:
         for source in LISTS:
-            for each in source.populations:
-                cursor.execute(each.sql, asked)
-            for each in source.reconciliations:
-                cursor.execute(f"SELECT ({each.expected}) - ({each.actual})", asked)
+            for item in source.populations:
+                cursor.execute(item.sql, values)
+            for item in source.reconciliations:
+                cursor.execute(f"SELECT ({item.expected}) - ({item.actual})", values)
 
 
-def test_every_check_of_a_control_is_counted_beside_them(world):
-    record_past_the_portal(world)
-    question = ControlScope(projects=None)
-    counted = run_checks(list(get_all_checks().values()), question, whole=True)
+def test_control_checks_tolerate_malformed_entries(world):
+    insert_malformed_entries(world)
+    scope = ControlScope(projects=None)
+    counted = run_checks(list(get_all_checks().values()), scope, whole=True)
     with connection.cursor() as cursor:
         for name, check in get_all_checks().items():
-            cursor.execute(build_check_rows_sql(check), question.parameters)
+            cursor.execute(build_check_rows_sql(check), scope.parameters)
             assert counted[name].cases >= 0
 
 
-def test_what_the_tables_hold_is_compared_with_the_log_beside_them(world):
+def test_reconciliation_tolerates_malformed_entries(world):
     with connection.cursor() as cursor:
         cursor.execute(
             "INSERT INTO audit_event (stream, body) VALUES ('team/1', %s)",
             ['{"actor":{"id":"usr_1"},"type":"catalog.team_member_added"}'],
         )
-    assert "What has no name: nothing in the tables" in " ".join(
-        each.sentence for each in reconcile()
-    )
-    record_past_the_portal(world)
-    assert all(each.sentence for each in reconcile())
+    assert "(unnamed): nothing in the tables" in " ".join(item.sentence for item in reconcile())
+    insert_malformed_entries(world)
+    assert all(item.sentence for item in reconcile())
 
 
-def ran(moment):
-    return [(each.number, each.version.artifact.name) for each in moment.running.runs]
+def ran(state):
+    return [(item.number, item.version.artifact.name) for item in state.running.runs]
 
 
-def test_a_moment_is_computed_beside_them_and_says_which_it_left_out(world):
+def test_point_in_time_view_ignores_and_reports_malformed_entries(world):
     then = timezone.now()
-    record_past_the_portal(world)
+    insert_malformed_entries(world)
     read_twice = {
         "actor": {"id": "usr_1"}, "data": {"environment": "staging"}, "object": {"id": "odd"},
         "project": "payments", "type": "releases.deployed",
@@ -185,31 +187,33 @@ def test_a_moment_is_computed_beside_them_and_says_which_it_left_out(world):
             "INSERT INTO audit_event (stream, body) VALUES (%s, %s)",
             [world.change.audit_stream, json.dumps(read_twice)],
         )
-    place = Environment.objects.select_related("project").get(pk=world.staging.pk)
-    reach = AuditScope(is_global=True, projects=("payments",))
+    environment = Environment.objects.select_related("project").get(pk=world.staging.pk)
+    scope = AuditScope(is_global=True, projects=("payments",))
     before, now = (
-        get_point_in_time_state(place, then, reach),
-        get_point_in_time_state(place, timezone.now(), reach),
+        get_point_in_time_state(environment, then, scope),
+        get_point_in_time_state(environment, timezone.now(), scope),
     )
     assert before.problems == []
     assert ran(now) == ran(before) == [(world.change.number, "payments-api")]
     assert now.running.newest == before.running.newest == world.change
-    assert [right.holders for right in now.rights] == [right.holders for right in before.rights]
-    assert any("(catalog.membership_given) does not say" in each for each in now.odd)
-    assert now.problems[-1] == f"And {len(now.odd) - 20} more entries of another shape."
+    assert [permission.holders for permission in now.rights] == [
+        permission.holders for permission in before.rights
+    ]
+    assert any("(catalog.membership_given) is malformed" in item for item in now.odd)
+    assert now.problems[-1] == f"{len(now.odd) - 20} more malformed events were ignored."
     assert len(set(now.problems)) == len(now.problems)
 
 
 @pytest.mark.slow
-def test_pages_and_the_api_show_them(world, client):
-    record_past_the_portal(world)
+def test_pages_and_api_show_malformed_entries(world, client):
+    insert_malformed_entries(world)
     client.force_login(factories.admin())
     newest = Event.objects.latest("pk").pk
     with connection.cursor() as cursor:
         cursor.execute("SELECT audit_words_of(stream, uid, leaf_hash, facts) FROM audit_event")
     for stream in world.streams:
         assert client.get(f"/audit/streams/{stream}/").status_code == 200
-    for pk in range(newest - len(WHOLE) - 2 - len(ODD_HEADS), newest + 1):
+    for pk in range(newest - len(MALFORMED_PARTS) - 2 - len(MALFORMED_BODIES), newest + 1):
         assert client.get(f"/audit/events/{pk}/").status_code == 200
         assert client.get(f"/api/v1/audit/events/{pk}/").status_code == 200
     assert client.get("/audit/").status_code == 200
@@ -219,14 +223,14 @@ def test_pages_and_the_api_show_them(world, client):
     )
 
 
-def test_somebody_is_erased_who_attested_what_is_no_deployment(world):
+def test_erasure_tolerates_malformed_manual_verification_events(world):
     world.streams = [world.change.audit_stream]
-    record_past_the_portal(world)
+    insert_malformed_entries(world)
     assert erase(world.tom).counts == {"attestations": 0}
 
 
 @pytest.mark.parametrize("sealed", ["[]", "5", '{"usr_1": []}', '{"usr_1": {"actor": 5}}'])
-def test_what_stands_beside_an_entry_has_one_form(world, sealed):
+def test_database_rejects_malformed_disclosure(world, sealed):
     with (
         pytest.raises(IntegrityError, match="disclosure_is_by_owner_and_field"),
         transaction.atomic(),
@@ -236,7 +240,7 @@ def test_what_stands_beside_an_entry_has_one_form(world, sealed):
 
 
 @pytest.mark.parametrize("text", ["odd", "", "A", "é", "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"])
-def test_text_that_nobody_sealed_is_lost_and_stops_no_page(world, text):
+def test_undecryptable_value_is_shown_as_erased(world, text):
     event = Event.objects.filter(actor=world.tom.pseudonym).latest("pk")
     with connection.cursor() as cursor:
         cursor.execute(
@@ -246,5 +250,5 @@ def test_text_that_nobody_sealed_is_lost_and_stops_no_page(world, text):
         [pk] = cursor.fetchone()
         sealed = json.dumps({world.tom.pseudonym: {"actor": text}})
         cursor.execute("INSERT INTO audit_disclosure VALUES (%s, %s)", [pk, sealed])
-    shown = attach_descriptions(Event.objects.filter(pk__in=[event.pk, pk]).order_by("pk"))
-    assert [each.actor_name for each in shown] == [world.tom.display_name, "(erased)"]
+    events = attach_descriptions(Event.objects.filter(pk__in=[event.pk, pk]).order_by("pk"))
+    assert [item.actor_name for item in events] == [world.tom.display_name, "(erased)"]

@@ -1,4 +1,4 @@
-"""An entry that two readers could read differently gets into the table, and not into the tree."""
+"""An entry that parsers could read differently is stored but never added to the tree."""
 
 import json
 from io import StringIO
@@ -26,13 +26,13 @@ from tests.audit.sealed_log import tamper
 from tests.support.audit_log import connected, sequence, write
 
 ACTOR = '"actor":{"id":"usr_1"}'
-TRAPS = {
-    "says a thing twice": f'{{{ACTOR},"type":"tests.plain","type":"tests.other"}}',
-    "says a thing twice further in": f'{{{ACTOR},"data":{{"a":1,"a":2}},"type":"t"}}',
-    "says a thing twice in two spellings": f'{{{ACTOR},"data":{{"a":1,"\\u0061":2}},"type":"t"}}',
+AMBIGUOUS = {
+    "duplicate key": f'{{{ACTOR},"type":"tests.plain","type":"tests.other"}}',
+    "duplicate key further in": f'{{{ACTOR},"data":{{"a":1,"a":2}},"type":"t"}}',
+    "duplicate key in two spellings": f'{{{ACTOR},"data":{{"a":1,"\\u0061":2}},"type":"t"}}',
     "is in another order": f'{{"type":"t",{ACTOR}}}',
     "is in another order further in": f'{{{ACTOR},"data":{{"b":1,"a":2}},"type":"t"}}',
-    "has room between": f'{{{ACTOR}, "type":"t"}}',
+    "has whitespace": f'{{{ACTOR}, "type":"t"}}',
     "has a line break at its end": f'{{{ACTOR},"type":"t"}}\n',
     "escapes what needs no escape": f'{{{ACTOR},"type":"\\u0074"}}',
     "escapes a slash": f'{{{ACTOR},"data":{{"a":"\\/"}},"type":"t"}}',
@@ -64,7 +64,7 @@ HARMLESS = {
 }
 
 
-def attempt(body, stream="thing/9"):
+def insert_event(body, stream="thing/9"):
     with connected("app") as app:
         app.execute("INSERT INTO audit_event (stream, body) VALUES (%s, %s)", [stream, body])
 
@@ -73,37 +73,37 @@ def findings():
     return " ".join(verify_log(with_files=False).findings)
 
 
-def alarms():
+def check_alerts():
     check_log_health()
-    return {alarm.kind: alarm.sentence for alarm in get_open_integrity_alerts()}
+    return {alert.kind: alert.sentence for alert in get_open_integrity_alerts()}
 
 
 @pytest.mark.django_db(transaction=True)
-def test_the_application_that_writes_an_entry_of_two_meanings_gets_it_refused():
-    for trap, body in TRAPS.items():
-        attempt(body, trap)
+def test_ambiguous_entries_are_rejected():
+    for trap, body in AMBIGUOUS.items():
+        insert_event(body, trap)
     write("thing/1")
     sequence()
-    refused = {each.event.stream: each for each in RefusedEntry.objects.all()}
-    assert set(refused) == set(TRAPS)
-    for each in refused.values():
-        assert find_entry_error(bytes(each.event.entry)) == each.reason
+    rejected = {item.event.stream: item for item in RefusedEntry.objects.all()}
+    assert set(rejected) == set(AMBIGUOUS)
+    for item in rejected.values():
+        assert find_entry_error(bytes(item.event.entry)) == item.reason
     assert [leaf.event.stream for leaf in Leaf.objects.all()] == ["thing/1"]
-    first = refused["says a thing twice"]
-    assert f"Somebody recorded past the portal. Event {first.pk}" in alarms()["refused"]
-    assert f"Event {first.pk} (says a thing twice #1, recorded by gatehouse_app" in findings()
+    first = rejected["duplicate key"]
+    assert f"without going through Gatehouse. Event {first.pk}" in check_alerts()["refused"]
+    assert f"Event {first.pk} (duplicate key #1, recorded by gatehouse_app" in findings()
     assert check_queue().ok
-    with pytest.raises(NotSealed, match="kept out of the log"):
+    with pytest.raises(NotSealed, match="the log rejected it"):
         build_inclusion_proof(first.event)
     proven = verify_event(first.event)
     assert proven.state == "failed"
-    assert "It was kept out of the log." in " ".join(proven.failures)
+    assert "The sequencer rejected this event." in " ".join(proven.failures)
 
 
 @pytest.mark.django_db(transaction=True)
-def test_what_only_looks_dangerous_is_put_into_the_tree():
+def test_unusual_but_valid_entries_are_sequenced():
     for data in HARMLESS.values():
-        attempt(
+        insert_event(
             canonical_event_bytes({"actor": {"id": "usr_1"}, "data": data, "type": "t"}).decode()
         )
     assert sequence() == len(HARMLESS)
@@ -113,7 +113,7 @@ def test_what_only_looks_dangerous_is_put_into_the_tree():
         assert verifier.parse_entry(bytes(event.entry))["id"] == str(event.uid)
 
 
-def test_what_every_entry_has_is_not_taken_for_a_number():
+def test_digests_ids_and_timestamps_are_not_mistaken_for_numbers():
     data = {
         "digest": "sha256:12e4" + "0" * 60,
         "image": "registry.example.com:5000/part:1.27.0",
@@ -131,11 +131,11 @@ def test_what_every_entry_has_is_not_taken_for_a_number():
     "stream", ["", "x" * 201, "x" * 30_000, "thing/é", "thing/\n1", 'thing/"1', "thing/\\1", "\x7f"],
     ids=["none", "long", "endless", "accent", "line", "quote", "backslash", "control"],
 )  # fmt: skip
-def test_a_stream_that_verifiers_would_not_read_is_refused(log, stream):
-    attempt(f'{{{ACTOR},"type":"t"}}', stream)
+def test_invalid_stream_name_is_rejected(log, stream):
+    insert_event(f'{{{ACTOR},"type":"t"}}', stream)
     write("x" * 200)
     log.seal()
-    assert "The name of its stream" in RefusedEntry.objects.get().reason
+    assert "The stream name must have" in RefusedEntry.objects.get().reason
     report = verifier.verify(
         str(log.root), verifier.TrustRoots([verifier.Key.parse(str(log.key.verifier))])
     )
@@ -153,9 +153,9 @@ anything = st.recursive(
 
 @given(data=st.dictionaries(texts, anything, max_size=4), how=st.integers(0, 5))
 @pytest.mark.slow
-def test_what_the_sequencer_lets_in_every_verifier_reads(data, how):
+def test_verifier_parses_every_entry_that_sequencer_accepts(data, how):
     body = {"actor": {"id": "usr_1"}, "data": data, "type": "t"}
-    said = {
+    content = {
         "at": "2026-03-03T14:05:00.000000Z",
         "body": body,
         "db": "x",
@@ -164,21 +164,21 @@ def test_what_the_sequencer_lets_in_every_verifier_reads(data, how):
         "seq": 1,
         "v": 1,
     }
-    ways = {"sort_keys": how % 2 == 0, "ensure_ascii": how // 2 == 1}
+    options = {"sort_keys": how % 2 == 0, "ensure_ascii": how // 2 == 1}
     if how < 4:
-        ways["separators"] = (",", ":")
-    entry = json.dumps(said, **ways).encode()
+        options["separators"] = (",", ":")
+    entry = json.dumps(content, **options).encode()
     if find_entry_error(entry) is None:
-        assert verifier.parse_entry(entry) == said
-        assert orjson.loads(entry) == said
+        assert verifier.parse_entry(entry) == content
+        assert orjson.loads(entry) == content
     try:
-        is_ours = canonical_event_bytes(said) == entry
+        is_canonical = canonical_event_bytes(content) == entry
     except (TypeError, ValueError):
-        is_ours = False
-    assert (find_entry_error(entry) is None) == is_ours
+        is_canonical = False
+    assert (find_entry_error(entry) is None) == is_canonical
 
 
-def test_the_depth_that_is_let_in_is_one_that_python_reads_anywhere():
+def test_nesting_depth_is_limited():
     def nested(levels):
         body = f'{{{ACTOR},"data":{{"a":{"[" * levels}{"]" * levels}}},"type":"t"}}'
         return (
@@ -186,13 +186,15 @@ def test_the_depth_that_is_let_in_is_one_that_python_reads_anywhere():
         ).encode()
 
     assert find_entry_error(nested(MAX_NESTING_DEPTH - 3)) is None
-    assert f"deeper than {MAX_NESTING_DEPTH}" in find_entry_error(nested(MAX_NESTING_DEPTH - 2))
+    assert f"more than {MAX_NESTING_DEPTH} levels" in find_entry_error(
+        nested(MAX_NESTING_DEPTH - 2)
+    )
 
 
 @pytest.mark.django_db(transaction=True)
-def test_refused_entries_hold_nothing_up():
+def test_rejected_entries_do_not_block_sequencing():
     for number in range(12):
-        attempt(TRAPS["says a thing twice"])
+        insert_event(AMBIGUOUS["duplicate key"])
         write(f"thing/{number}")
     with connected("sequencer") as connection:
         assert [sequence_batch(connection, 5) for _ in range(6)] == [5, 5, 5, 5, 4, 0]
@@ -201,88 +203,88 @@ def test_refused_entries_hold_nothing_up():
 
 
 @pytest.mark.django_db(transaction=True)
-def test_the_alarm_stands_until_somebody_says_what_came_of_it(log):
-    attempt(TRAPS["says a thing twice"])
+def test_alert_stays_open_until_rejected_entries_are_reviewed(log):
+    insert_event(AMBIGUOUS["duplicate key"])
     log.seal()
-    assert "refused" in alarms()
-    told = StringIO()
-    call_command("refused_entries", stdout=told)
-    assert "1 refused entries that nobody has looked into." in told.getvalue()
+    assert "refused" in check_alerts()
+    output = StringIO()
+    call_command("refused_entries", stdout=output)
+    assert "1 rejected entries need review." in output.getvalue()
     make.person("dana")
-    call_command("refused_entries", "--settle", "A stolen password.", "--by", "dana", stdout=told)
-    assert "refused" not in alarms()
+    call_command("refused_entries", "--settle", "A stolen password.", "--by", "dana", stdout=output)
+    assert "refused" not in check_alerts()
     log.seal()
     assert verify_log().findings == []
-    with pytest.raises(CommandError, match="nobody has looked into"):
-        call_command("refused_entries", "--settle", "Again.", "--by", "dana", stdout=told)
-    attempt(TRAPS["has room between"])
+    with pytest.raises(CommandError, match="no rejected entries to review"):
+        call_command("refused_entries", "--settle", "Again.", "--by", "dana", stdout=output)
+    insert_event(AMBIGUOUS["has whitespace"])
     log.seal()
-    assert "refused" in alarms()
+    assert "refused" in check_alerts()
 
 
 @pytest.mark.django_db(transaction=True)
 @pytest.mark.parametrize("up_to", ['"many"', "[1]", "null", "9007199254740991", "1e400", "-1e400"])
-def test_who_settles_past_the_portal_neither_silences_the_watch_nor_settles_what_comes(log, up_to):
-    attempt(f'{{{ACTOR},"data":{{"up_to":{up_to}}},"type":"audit.refusals_settled"}}')
-    attempt(TRAPS["says a thing twice"])
+def test_forged_review_event_does_not_suppress_alert(log, up_to):
+    insert_event(f'{{{ACTOR},"data":{{"up_to":{up_to}}},"type":"audit.refusals_settled"}}')
+    insert_event(AMBIGUOUS["duplicate key"])
     log.seal()
-    assert "refused" in alarms()
-    assert "It is not in the canonical form" in findings()
+    assert "refused" in check_alerts()
+    assert "The entry is not canonical JSON" in findings()
 
 
 @pytest.mark.django_db(transaction=True)
-def test_a_stranger_finds_each_gap_of_a_refused_entry_explained_in_the_log(log):
-    def looked():
+def test_verifier_accepts_gaps_of_reviewed_rejected_entries(log):
+    def run_verifier():
         keys = [verifier.Key.parse(str(log.key.verifier))]
         report = verifier.verify(str(log.root), verifier.TrustRoots(keys))
         return report.status(strict=False), " ".join(sentence for *_, sentence in report.findings)
 
     write("thing/1")
-    attempt(TRAPS["says a thing twice"], "thing/1")
-    attempt(TRAPS["is in another order"], "thing/1")
-    attempt(TRAPS["has room between"], "x" * 300)
+    insert_event(AMBIGUOUS["duplicate key"], "thing/1")
+    insert_event(AMBIGUOUS["is in another order"], "thing/1")
+    insert_event(AMBIGUOUS["has whitespace"], "x" * 300)
     write("thing/1")
     log.seal()
-    status, said = looked()
+    status, content = run_verifier()
     assert status == verifier.FAILED
-    assert "the stream thing/1 goes from 13 to 16" in said
+    assert "the stream thing/1 jumps from event 13 to 16" in content
     [receipt] = resolve_rejected_entries("A stolen password.", by=make.person("dana"))
     assert Event.objects.get(pk=receipt.event_id).facts["data"]["refused"] == [
         ["thing/1", 14],
         ["thing/1", 15],
     ]
     log.seal()
-    status, said = looked()
-    assert status == verifier.VERIFIED, said
-    assert "that the log itself explains: 1." in said
+    status, content = run_verifier()
+    assert status == verifier.VERIFIED, content
+    assert "that the log explains: 1." in content
 
 
 @pytest.mark.django_db(transaction=True)
-def test_what_was_refused_is_settled_in_events_that_have_room_for_it(log, monkeypatch):
+def test_review_is_split_across_events(log, monkeypatch):
     monkeypatch.setattr("audit.actions.resolve_rejected.MAX_ENTRIES_PER_EVENT", 2)
     for _ in range(5):
-        attempt(TRAPS["says a thing twice"])
+        insert_event(AMBIGUOUS["duplicate key"])
     log.seal()
     receipts = resolve_rejected_entries("A stolen password.", by=make.person("dana"))
-    told = [Event.objects.get(pk=receipt.event_id).facts["data"] for receipt in receipts]
-    assert [each["entries"] for each in told] == [2, 2, 1]
-    assert "refused" not in alarms()
+    output = [Event.objects.get(pk=receipt.event_id).facts["data"] for receipt in receipts]
+    assert [item["entries"] for item in output] == [2, 2, 1]
+    assert "refused" not in check_alerts()
 
 
 @pytest.mark.django_db(transaction=True)
-def test_a_sequencer_that_seals_what_it_should_refuse_is_found(log, monkeypatch):
-    attempt(TRAPS["says a thing twice"])
+def test_sealed_malformed_entry_is_detected(log, monkeypatch):
+    insert_event(AMBIGUOUS["duplicate key"])
     monkeypatch.setattr("audit.sequencer.batch._validate_entries", lambda *_: None)
     log.seal()
     assert Leaf.objects.count() == 21
-    assert "The entry of leaf 20 should not be in the tree." in findings()
+    assert "The entry for leaf 20 is malformed and should have been rejected." in findings()
 
 
 @pytest.mark.django_db(transaction=True)
-def test_whoever_refuses_an_entry_that_is_whole_is_found(log):
+def test_wrongly_rejected_entry_is_detected(log):
     write("thing/1")
     tamper(
         "INSERT INTO audit_refusedentry (event_id, reason) SELECT event_id, 'No.' FROM audit_pending",
         "DELETE FROM audit_pending",
     )
-    assert "nothing is wrong with its entry" in " ".join(verify_log().findings)
+    assert "although its entry is valid" in " ".join(verify_log().findings)

@@ -1,4 +1,4 @@
-"""Somebody has the database and the signer's key: only who stands outside can tell."""
+"""With both the database and the signer's key, a rewrite is detectable only from outside Gatehouse."""
 
 import pytest
 
@@ -28,7 +28,7 @@ def witnessed(log, tmp_path):
 
 
 def rewrite_everything(log):
-    """Change one entry, sign the tree that it makes with the real key, and publish that."""
+    """Change one entry, then sign the resulting tree with the real key and publish it."""
     forge_the_whole_tree()
     tamper(
         "DELETE FROM audit_cosignature", "DELETE FROM audit_quorum", "DELETE FROM audit_checkpoint"
@@ -36,45 +36,43 @@ def rewrite_everything(log):
     log.seal()
 
 
-def test_nothing_in_the_house_shows_a_history_rewritten_with_the_signers_key(log, findings):
+def test_internal_verification_misses_history_rewritten_with_signer_key(log, findings):
     rewrite_everything(log)
     assert findings() == ""
 
 
-def test_a_witness_refuses_a_history_rewritten_with_the_signers_key(log, witnessed):
+def test_witness_rejects_rewritten_history(log, witnessed):
     rewrite_everything(log)
     assert witnessed.run_once() == 0
-    assert "the log was forked" in get_open_integrity_alerts()[0].sentence
+    assert "The log was forked" in get_open_integrity_alerts()[0].sentence
 
 
-def test_a_witness_refuses_what_is_built_on_a_rewritten_history(log, witnessed):
+def test_witness_rejects_extension_of_rewritten_history(log, witnessed):
     rewrite_everything(log)
     log.grow(40)
     assert witnessed.run_once() == 0
-    assert "the log was forked" in get_open_integrity_alerts()[0].sentence
+    assert "The log was forked" in get_open_integrity_alerts()[0].sentence
 
 
-def test_a_witness_refuses_a_history_cut_back_with_the_signers_key(log, witnessed):
+def test_witness_rejects_truncated_history(log, witnessed):
     cut_back(12)
     tamper("DELETE FROM audit_cosignature", "DELETE FROM audit_quorum")
     log.seal()
     assert witnessed.run_once() == 0
-    assert "entries that were published are missing here" in get_open_integrity_alerts()[0].sentence
+    assert "Published entries are missing" in get_open_integrity_alerts()[0].sentence
 
 
-def test_a_kept_checkpoint_contradicts_a_history_rewritten_with_the_signers_key(
-    log, tmp_path, settings
-):
+def test_stored_checkpoint_contradicts_rewritten_history(log, tmp_path, settings):
     (tmp_path / "store").mkdir()
     settings.CHECKPOINT_STORE_PLACE = str(tmp_path / "store")
     assert distribute_checkpoint() == []
     rewrite_everything(log)
-    [trouble] = distribute_checkpoint()
-    assert "holds another checkpoint of the same size" in trouble
+    [error] = distribute_checkpoint()
+    assert "contains a different checkpoint of the same size" in error
 
 
-def test_no_proof_leads_from_a_kept_checkpoint_to_a_rewritten_history(log):
-    """Whoever kept one, by mail or from a webhook, asks for this proof."""
+def test_rewritten_history_has_no_consistency_proof(log):
+    """Anyone who saved a checkpoint from an email or webhook can request this proof."""
     before = compute_root(log.leaves)
     rewrite_everything(log)
     log.grow(30)
@@ -83,8 +81,8 @@ def test_no_proof_leads_from_a_kept_checkpoint_to_a_rewritten_history(log):
         check_consistency(20, 50, path, before, compute_root(log.leaves))
 
 
-def test_nothing_shows_what_a_stolen_key_signs_on_top_of_the_true_history(log, witnessed, findings):
-    """Entries that are invented and only added are a continuation like any other."""
+def test_entries_appended_with_stolen_key_are_not_detected(log, witnessed, findings):
+    """Forged entries that are only appended look like any other growth of the log."""
     log.grow(1, "forged/1")
     assert witnessed.run_once() == 1
     assert findings() == ""

@@ -1,4 +1,4 @@
-"""A superuser of PostgreSQL can change everything in it; the verification shows what was changed."""
+"""A PostgreSQL superuser can change anything, and log verification reports the change."""
 
 # ruff: noqa: S608 -- the statements are this file's own
 
@@ -21,64 +21,64 @@ from tests.support.audit_log import connected, rows, write
 pytestmark = pytest.mark.django_db(transaction=True)
 
 ATTACKS = {
-    "changes an entry": ([ENTRY], "The entry of leaf 7 was changed"),
-    "changes an entry and its columns": ([ENTRY, FACTS], "The entry of leaf 7 was changed"),
-    "changes an entry and its hash": ([ENTRY, REHASH, FACTS], "The entry of leaf 7 was changed"),
+    "changes an entry": ([ENTRY], "The entry for leaf 7 was modified"),
+    "changes an entry and its columns": ([ENTRY, FACTS], "The entry for leaf 7 was modified"),
+    "changes an entry and its hash": ([ENTRY, REHASH, FACTS], "The entry for leaf 7 was modified"),
     "changes an entry, its hash and its leaf": (
         [ENTRY, REHASH, FACTS, RELEAF],
-        "do not lead to the root that was signed",
+        "do not match the signed root hash",
     ),
     "makes an entry unreadable": (
         [f"UPDATE audit_event SET entry = '\\xff' WHERE id = {AT_7}"],
-        "The entry of leaf 7 was changed",
+        "The entry for leaf 7 was modified",
     ),
     "changes what the pages show": (
         [f'UPDATE audit_event SET facts = facts || \'{{"outcome": "x"}}\' WHERE id = {AT_7}'],
-        "The columns beside the entry of leaf 7",
+        "The event columns for leaf 7 do not match",
     ),
     "changes the actor": (
         [f"UPDATE audit_event SET actor = 'usr_2' WHERE id = {AT_7}"],
-        "The columns beside the entry of leaf 7",
+        "The event columns for leaf 7 do not match",
     ),
-    "changes the kind": (
+    "changes the type": (
         [f"UPDATE audit_event SET type = 'other' WHERE id = {AT_7}"],
-        "The columns beside the entry of leaf 7",
+        "The event columns for leaf 7 do not match",
     ),
     "changes the project": (
         [f"UPDATE audit_event SET project = 'other' WHERE id = {AT_7}"],
-        "The columns beside the entry of leaf 7",
+        "The event columns for leaf 7 do not match",
     ),
     "changes the time": (
         [f"UPDATE audit_event SET recorded_at = recorded_at - interval '1 day' WHERE id = {AT_7}"],
-        "The columns beside the entry of leaf 7",
+        "The event columns for leaf 7 do not match",
     ),
     "changes the database user": (
         [f"UPDATE audit_event SET db_user = 'somebody' WHERE id = {AT_7}"],
-        "The columns beside the entry of leaf 7",
+        "The event columns for leaf 7 do not match",
     ),
     "moves an event to another stream": (
         [f"UPDATE audit_event SET stream = 'thing/3' WHERE id = {AT_7}"],
-        "The columns beside the entry of leaf 7",
+        "The event columns for leaf 7 do not match",
     ),
     "deletes an event": (
         [f"DELETE FROM audit_event WHERE id = {AT_7}"],
-        "The event of leaf 7 is gone",
+        "The event for leaf 7 is missing",
     ),
     "deletes an event and its leaf": (
         [
             f"DELETE FROM audit_event WHERE id = {AT_7}",
             "DELETE FROM audit_leaf WHERE idx = 7",
         ],
-        "The leaves 7 to 7 are missing",
+        "Leaves 7 to 7 are missing",
     ),
     "swaps two leaves": (
         [
             "UPDATE audit_leaf SET idx = idx + 100 WHERE idx IN (7, 8)",
             "UPDATE audit_leaf SET idx = 115 - idx WHERE idx IN (107, 108)",
         ],
-        "do not lead to the root",
+        "do not match the signed root hash",
     ),
-    "adds an event past the queue": (
+    "adds an event without queueing it": (
         [
             (
                 "INSERT INTO audit_event (uid, xid, recorded_at, db_user, stream, stream_seq, type, actor,"
@@ -86,106 +86,104 @@ ATTACKS = {
                 f" type, actor, facts, entry, leaf_hash FROM audit_event WHERE id = {AT_7}"
             )
         ],
-        "1 events are neither sealed nor wait",
+        "1 events are neither sealed nor queued",
     ),
-    "adds a stranger to the queue": (
+    "queues a nonexistent event": (
         ["INSERT INTO audit_pending VALUES (999999)"],
-        "1 entries of the queue are no events",
+        "1 queue items refer to missing",
     ),
     "sets a stream's counter": (
         ["UPDATE audit_stream SET last_seq = 99 WHERE stream = 'thing/1'"],
-        "its counter says 99",
+        "its counter is 99",
     ),
-    "sets the tree's size": (["UPDATE audit_tree SET size = 19"], "The tree says that it has 19"),
+    "sets the tree's size": (["UPDATE audit_tree SET size = 19"], "The stored tree size is 19"),
     "sets the tree's root": (
         ["UPDATE audit_tree SET root = sha256('x')"],
-        "do not lead to the root that the tree says",
+        "do not match the stored root hash",
     ),
     "sets the tree's frontier": (
         ["UPDATE audit_tree SET frontier[1] = sha256('x')"],
-        "The frontier of the tree",
+        "do not match the stored tree frontier",
     ),
     "changes a checkpoint": (
         ["UPDATE audit_checkpoint SET note = replace(note, '20', '21')"],
-        "The checkpoint of 20 entries:",
+        "The checkpoint at size 20 is invalid:",
     ),
     "changes a checkpoint's row": (
         ["UPDATE audit_checkpoint SET root = sha256('x')"],
-        "says something else than its row",
+        "does not match its database row",
     ),
-    "gives a cosignature to a checkpoint": (
+    "forges a cosignature": (
         [
             (
                 "INSERT INTO audit_cosignature (checkpoint_id, name, key_id, line, stated_at)"
                 " SELECT id, 'w', 'x', 'no line', now() FROM audit_checkpoint"
             )
         ],
-        "The cosignature of w on",
+        "The cosignature of w at size",
     ),
 }
 
 
 @pytest.mark.parametrize("attack", ATTACKS)
-def test_a_superuser_who(log, findings, attack):
+def test_superuser_tampering_is_detected(log, findings, attack):
     assert findings() == ""
-    statements, told = ATTACKS[attack]
+    statements, message = ATTACKS[attack]
     tamper(*statements)
-    assert told in findings()
+    assert message in findings()
 
 
-def test_a_superuser_who_rewrites_the_whole_tree_contradicts_the_checkpoints(log, findings):
+def test_rewritten_tree_contradicts_checkpoints(log, findings):
     forge_the_whole_tree()
-    assert "do not lead to the root that was signed" in findings()
+    assert "do not match the signed root hash" in findings()
 
 
-def test_a_superuser_who_removes_the_checkpoints_too_contradicts_what_is_published(log, findings):
+def test_rewritten_tree_without_checkpoints_contradicts_published_files(log, findings):
     forge_the_whole_tree()
     tamper("DELETE FROM audit_checkpoint")
-    told = findings()
-    assert "do not lead to the root that was published" in told
-    assert "The published tile/0/000.p/20 differs from the database at leaf 7" in told
-    assert "differs from the database at entry 7" in told
+    message = findings()
+    assert "do not match the published root hash" in message
+    assert "The published tile/0/000.p/20 differs from the database at leaf 7" in message
+    assert "differs from the database at entry 7" in message
 
 
-def test_a_superuser_who_cuts_the_log_back_contradicts_what_is_published(log, findings):
+def test_truncated_log_contradicts_published_files(log, findings):
     cut_back(12)
     assert findings() == (
-        "20 entries are published, and the tree has 12: the database was restored from an older state."
+        "20 entries are published, but the tree has only 12. The database was restored from an older backup."
     )
 
 
-def test_a_superuser_who_keeps_an_event_from_the_sequencer_is_found(log, findings):
+def test_event_removed_from_queue_is_detected(log, findings):
     write("thing/1", 1)
     with connected("postgres") as superuser:
         superuser.execute("DELETE FROM audit_pending")
-    assert "1 events are neither sealed nor wait for it" in findings()
+    assert "1 events are neither sealed nor queued" in findings()
 
 
-def test_the_leaf_hash_is_that_of_rfc_6962(log):
+def test_stored_leaf_hashes_follow_rfc_6962(log):
     for entry, leaf in rows("SELECT entry, leaf_hash FROM audit_event"):
         assert hashlib.sha256(b"\x00" + bytes(entry)).digest() == bytes(leaf)
 
 
-def test_a_superuser_who_sets_the_clock_back_is_found(log, findings):
+def test_clock_set_back_is_detected(log, findings):
     tamper(
         "UPDATE audit_event SET recorded_at = recorded_at - interval '1 day' WHERE stream_seq = 8"
     )
-    assert "thing/1 #8 says an earlier time than the event before it" in findings()
+    assert "thing/1 #8 has an earlier timestamp than the previous event" in findings()
 
 
-def test_a_superuser_who_removes_an_event_before_it_is_sealed_is_found_by_the_gap(log, findings):
+def test_unsealed_event_deletion_is_detected_by_gap(log, findings):
     write("thing/1", 1)
     tamper(
         "DELETE FROM audit_event WHERE id IN (SELECT event_id FROM audit_pending)",
         "DELETE FROM audit_pending",
     )
-    assert "its counter says 13" in findings()
+    assert "its counter is 13" in findings()
 
 
-def test_nothing_shows_an_event_that_a_superuser_removes_with_its_number_before_it_is_sealed(
-    log, findings
-):
-    """The window of a second before sealing: only the row in the tables may still tell of it."""
+def test_unsealed_event_deletion_with_counter_reset_is_not_detected(log, findings):
+    """In the second before sealing, only the related row in the application tables can reveal this."""
     write("thing/1", 1)
     tamper(
         "DELETE FROM audit_event WHERE id IN (SELECT event_id FROM audit_pending)",

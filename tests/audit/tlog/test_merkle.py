@@ -1,4 +1,4 @@
-"""The tree against its definition, known answers, another implementation, and every way to bend a proof."""
+"""The Merkle tree, checked against RFC 6962, test vectors, another implementation and invalid proofs."""
 
 import hashlib
 
@@ -21,7 +21,7 @@ from audit.tlog.merkle import (
     subtree_root,
 )
 
-# The eight leaves and roots with which implementations of RFC 6962 compare themselves.
+# The standard RFC 6962 test vectors: eight leaves and their roots.
 ENTRIES = [
     "", "00", "10", "2021", "3031", "40414243", "5051525354555657",
     "606162636465666768696a6b6c6d6e6f",
@@ -42,8 +42,8 @@ def leaves(size):
     return [leaf_hash(b"entry %d" % number) for number in range(size)]
 
 
-def defined(hashes):
-    """MTH of RFC 6962, section 2.1, as it is written there."""
+def reference_root(hashes):
+    """Compute MTH exactly as RFC 6962, section 2.1 defines it."""
     if not hashes:
         return hashlib.sha256(b"").digest()
     if len(hashes) == 1:
@@ -51,41 +51,41 @@ def defined(hashes):
     k = 1
     while k * 2 < len(hashes):
         k *= 2
-    return node_hash(defined(hashes[:k]), defined(hashes[k:]))
+    return node_hash(reference_root(hashes[:k]), reference_root(hashes[k:]))
 
 
 def nodes(hashes):
-    return lambda height, index: defined(hashes[index << height : (index + 1) << height])
+    return lambda height, index: reference_root(hashes[index << height : (index + 1) << height])
 
 
-def test_the_roots_are_the_known_ones():
+def test_roots_match_test_vectors():
     hashes = [leaf_hash(bytes.fromhex(entry)) for entry in ENTRIES]
     assert compute_root([]).hex() == hashlib.sha256(b"").hexdigest() == EMPTY_ROOT.hex()
     assert [compute_root(hashes[: size + 1]).hex() for size in range(8)] == ROOTS
 
 
-def test_a_growing_tree_has_the_root_of_its_definition_at_every_size():
+def test_incremental_root_matches_definition_at_every_size():
     hashes, frontier = leaves(300), Frontier()
     for size in range(300):
-        assert frontier.root() == defined(hashes[:size])
+        assert frontier.root() == reference_root(hashes[:size])
         frontier.extend([hashes[size]])
 
 
-def test_a_frontier_is_taken_up_where_it_was_kept():
-    hashes, kept = leaves(100), Frontier()
-    kept.extend(hashes[:37])
-    again = Frontier(kept.size, kept.hashes)
-    again.extend(hashes[37:])
-    assert again.root() == compute_root(hashes)
-    with pytest.raises(ValueError, match="no frontier of 2 hashes"):
-        Frontier(37, kept.hashes[:2])
+def test_frontier_resumes_from_stored_state():
+    hashes, stored = leaves(100), Frontier()
+    stored.extend(hashes[:37])
+    resumed = Frontier(stored.size, stored.hashes)
+    resumed.extend(hashes[37:])
+    assert resumed.root() == compute_root(hashes)
+    with pytest.raises(ValueError, match="frontier of 2 hashes is invalid"):
+        Frontier(37, stored.hashes[:2])
 
 
-def test_every_small_proof_verifies_here_and_elsewhere():
+def test_small_proofs_verify_in_both_implementations():
     hashes = leaves(40)
     at = nodes(hashes)
     for size in range(1, 41):
-        root = defined(hashes[:size])
+        root = reference_root(hashes[:size])
         assert subtree_root(0, size, at) == root
         for index in range(size):
             path = inclusion_path(index, size, at)
@@ -93,12 +93,12 @@ def test_every_small_proof_verifies_here_and_elsewhere():
             InclusionProof(index, size, path).check(hashes[index], root)
         for old in range(1, size + 1):
             path = consistency_path(old, size, at)
-            check_consistency(old, size, path, defined(hashes[:old]), root)
-            ConsistencyProof(old, size, path).check(defined(hashes[:old]), root)
+            check_consistency(old, size, path, reference_root(hashes[:old]), root)
+            ConsistencyProof(old, size, path).check(reference_root(hashes[:old]), root)
 
 
-def bent(path, garbage):
-    """Every other proof that one might try."""
+def corrupted_paths(path, garbage):
+    """Yield corrupted variants of a proof."""
     yield [*path, garbage]
     yield [garbage, *path]
     yield [*path, b""]
@@ -107,20 +107,20 @@ def bent(path, garbage):
         yield path[1:]
         yield []
         yield [*path[:-1], path[-1][:-1]]
-        for number, each in enumerate(path):
-            yield [*path[:number], bytes([each[0] ^ 16]) + each[1:], *path[number + 1 :]]
+        for number, digest in enumerate(path):
+            yield [*path[:number], bytes([digest[0] ^ 16]) + digest[1:], *path[number + 1 :]]
     if len(path) > 1 and path != path[::-1]:
         yield path[::-1]
 
 
 @given(st.integers(1, 80), st.data())
-def test_a_bent_inclusion_proof_is_refused(size, data):
-    index = data.add_population(st.integers(0, size - 1))
+def test_corrupted_inclusion_proof_is_rejected(size, data):
+    index = data.draw(st.integers(0, size - 1))
     hashes = leaves(size)
-    root, path = defined(hashes), inclusion_path(index, size, nodes(hashes))
+    root, path = reference_root(hashes), inclusion_path(index, size, nodes(hashes))
     leaf = hashes[index]
     for garbage in (leaf, root, EMPTY_ROOT):
-        for wrong in bent(path, garbage):
+        for wrong in corrupted_paths(path, garbage):
             with pytest.raises(InvalidProof):
                 check_inclusion(index, size, leaf, wrong, root)
     for other in {-1, index + 1, index - 1, index ^ 2, index + size, size} - {index}:
@@ -140,13 +140,13 @@ def test_a_bent_inclusion_proof_is_refused(size, data):
 
 
 @given(st.integers(2, 80), st.data())
-def test_a_bent_consistency_proof_is_refused(new, data):
-    old = data.add_population(st.integers(1, new - 1))
+def test_corrupted_consistency_proof_is_rejected(new, data):
+    old = data.draw(st.integers(1, new - 1))
     hashes = leaves(new)
-    roots = defined(hashes[:old]), defined(hashes)
+    roots = reference_root(hashes[:old]), reference_root(hashes)
     path = consistency_path(old, new, nodes(hashes))
     for garbage in (*roots, EMPTY_ROOT):
-        for wrong in bent(path, garbage):
+        for wrong in corrupted_paths(path, garbage):
             with pytest.raises(InvalidProof):
                 check_consistency(old, new, wrong, *roots)
     for sizes in ((0, new), (new, old), (new, new), (old, old), (-1, new), (old, new * 2)):
@@ -157,22 +157,22 @@ def test_a_bent_consistency_proof_is_refused(new, data):
             check_consistency(old, new, path, *wrong)
 
 
-def test_a_proof_of_another_length_of_the_same_tree_is_refused():
-    # A verifier that does not compare the sizes takes this for leaf 5 of a tree of four.
+def test_proof_for_index_beyond_tree_is_rejected():
+    # A verifier that ignores the sizes would accept this as leaf 5 of a tree of size 4.
     hashes = leaves(8)
     path = inclusion_path(5, 8, nodes(hashes))
     with pytest.raises(InvalidProof, match="has no leaf"):
-        check_inclusion(5, 4, hashes[5], path, defined(hashes))
+        check_inclusion(5, 4, hashes[5], path, reference_root(hashes))
 
 
-def test_equal_sizes_are_consistent_if_they_are_the_same_tree():
-    root = defined(leaves(5))
+def test_equal_sizes_are_consistent_only_with_equal_roots():
+    root = reference_root(leaves(5))
     check_consistency(5, 5, [], root, root)
-    with pytest.raises(InvalidProof, match="only if they are the same"):
+    with pytest.raises(InvalidProof, match="must have the same root hash"):
         check_consistency(5, 5, [], root, EMPTY_ROOT)
 
 
-def test_nothing_is_proved_about_the_empty_tree():
+def test_proof_generation_rejects_invalid_sizes():
     hashes = leaves(3)
     for sizes in ((0, 3), (3, 2), (-1, 1)):
         with pytest.raises(ValueError, match="no consistency proof"):

@@ -1,4 +1,4 @@
-"""Signed notes, checkpoints and proofs; `openssl` and another implementation agree."""
+"""Signed notes, checkpoints and proofs, cross-checked with `openssl` and another implementation."""
 
 import base64
 import subprocess
@@ -37,7 +37,7 @@ def key(request):
     return SigningKey.generate(ORIGIN, request.param)
 
 
-def test_go_s_example_key_signs_go_s_example_text():
+def test_signature_matches_go_example():
     key = SigningKey.parse(GO_SECRET)
     assert str(key.verifier) == GO_PUBLIC
     assert key.encoded == GO_SECRET
@@ -47,49 +47,49 @@ def test_go_s_example_key_signs_go_s_example_text():
     assert note.verify([VerifierKey.parse(GO_PUBLIC)])[0].key.name == "PeterNeumann"
 
 
-def test_a_key_survives_being_written(key):
-    assert SigningKey.parse(key.written) == key
+def test_key_serialization_round_trips(key):
+    assert SigningKey.parse(key.encoded) == key
     assert VerifierKey.parse(str(key.verifier)) == key.verifier
-    assert key.written.split("+")[-1] not in repr(key)
+    assert key.encoded.split("+")[-1] not in repr(key)
 
 
-def test_a_checkpoint_is_opened_by_the_key_that_signed_it(key):
+def test_checkpoint_verifies_with_signing_key(key):
     raw = bytes(sign_checkpoint(HEAD, [key], at=1_800_000_000))
     checkpoint, [verified], note = open_checkpoint(raw, [key.verifier])
     assert checkpoint == HEAD
     assert verified.time == (1_800_000_000 if key.type.is_cosignature else None)
     assert bytes(note) == raw
-    # And by somebody else's reader.
+    # Another implementation verifies it too.
     read = tlog.Checkpoint.from_text(raw.decode())
     read.verify(signing.Vkey.from_string(str(key.verifier)))
 
 
-def test_any_other_byte_breaks_the_signature(key):
+def test_changing_any_byte_breaks_signature(key):
     raw = bytes(sign_checkpoint(HEAD, [key], at=7))
     for at in range(0, len(raw), 1 if len(raw) < 500 else 37):
-        bent = raw[:at] + bytes([raw[at] ^ 1]) + raw[at + 1 :]
+        tampered = raw[:at] + bytes([raw[at] ^ 1]) + raw[at + 1 :]
         with pytest.raises(TlogError):
-            open_checkpoint(bent, [key.verifier])
+            open_checkpoint(tampered, [key.verifier])
 
 
-def test_the_key_of_another_name_or_type_is_another_key(key):
+def test_different_key_or_key_name_does_not_verify(key):
     raw = bytes(sign_checkpoint(HEAD, [key], at=7))
-    for other in (key.named("other.example"), SigningKey.generate(ORIGIN, key.type)):
-        with pytest.raises(InvalidSignature, match="not signed by a key that is trusted"):
+    for other in (key.with_name("other.example"), SigningKey.generate(ORIGIN, key.type)):
+        with pytest.raises(InvalidSignature, match="not signed by a trusted key"):
             open_checkpoint(raw, [other.verifier])
 
 
-def test_unknown_signatures_are_ignored_and_a_known_one_must_hold():
-    key, stranger = SigningKey.generate(ORIGIN), SigningKey.generate("stranger.example")
-    note = sign_checkpoint(HEAD, [stranger, key], at=0)
+def test_unknown_signatures_are_ignored_and_known_ones_must_verify():
+    key, unknown = SigningKey.generate(ORIGIN), SigningKey.generate("stranger.example")
+    note = sign_checkpoint(HEAD, [unknown, key], at=0)
     assert len(note.verify([key.verifier])) == 1
-    assert len(note.verify([key.verifier, stranger.verifier])) == 2
-    forged = Signature(stranger.name, stranger.verifier.key_id, b"\x00" * 64)
-    bent = note.with_signatures([forged])
-    assert len(bent.signatures) == 2
-    assert len(bent.verify([key.verifier])) == 1
+    assert len(note.verify([key.verifier, unknown.verifier])) == 2
+    forged = Signature(unknown.name, unknown.verifier.key_id, b"\x00" * 64)
+    tampered = note.with_signatures([forged])
+    assert len(tampered.signatures) == 2
+    assert len(tampered.verify([key.verifier])) == 1
     with pytest.raises(InvalidSignature, match="stranger"):
-        bent.verify([key.verifier, stranger.verifier])
+        tampered.verify([key.verifier, unknown.verifier])
     with pytest.raises(InvalidSignature, match="no key"):
         note.verify([])
 
@@ -106,13 +106,13 @@ def test_openssl_verifies_the_signature(tmp_path):
     (tmp_path / "sig").write_bytes(note.signatures[0].payload)
     command = ["openssl", "pkeyutl", "-verify", "-pubin", "-inkey", "log.pem", "-rawin"]
     command += ["-in", "body", "-sigfile", "sig"]
-    done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
-    assert "Verified Successfully" in done.stdout, done.stderr
+    process = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
+    assert "Verified Successfully" in process.stdout, process.stderr
     (tmp_path / "body").write_bytes(note.text.encode() + b"x")
     assert subprocess.run(command, cwd=tmp_path, capture_output=True, check=False).returncode
 
 
-def test_another_implementation_s_signatures_are_read():
+def test_signatures_from_another_implementation_verify():
     signers = [
         signing.PlainEd25519Signer(ORIGIN, b"1" * 32),
         signing.MLDSA44CosignatureSigner("witness.example/w", b"2" * 32),
@@ -121,7 +121,7 @@ def test_another_implementation_s_signatures_are_read():
     keys = [VerifierKey.parse(signer.vkey.serialize()) for signer in signers]
     checkpoint, verified, _ = open_checkpoint(raw, keys)
     assert checkpoint == HEAD
-    assert [each.key.type for each in verified] == [1, 6]
+    assert [signature.key.type for signature in verified] == [1, 6]
     assert verified[1].time > 1_700_000_000
 
 
@@ -137,12 +137,12 @@ def test_another_implementation_s_signatures_are_read():
         b"t\n\n" + b"\xe2\x80\x94 a AAAAAAA=\n" * 101, b"t\n\n\xe2\x80\x94 a AAAAAAB=\n",
     ],
 )  # fmt: skip
-def test_what_is_no_note_is_refused(raw):
+def test_malformed_note_is_rejected(raw):
     with pytest.raises(MalformedDocument):
         Note.parse(raw)
 
 
-def test_a_note_may_hold_empty_lines_and_sixteen_signatures():
+def test_note_can_have_empty_lines_and_sixteen_signatures():
     keys = [SigningKey.generate(f"k{number}") for number in range(16)]
     text = "one\n\n\ntwo\n"
     lines = tuple(Signature(k.name, k.verifier.key_id, k.sign(text)) for k in keys)
@@ -160,12 +160,12 @@ def test_a_note_may_hold_empty_lines_and_sixteen_signatures():
         "o\n\u0661\n" + "A" * 43 + "=\n", "o\n1\n" + "A" * 43 + "\n", "o+\n1\n" + "A" * 43 + "=\n",
     ],
 )  # fmt: skip
-def test_what_is_no_checkpoint_is_refused(text):
+def test_malformed_checkpoint_is_rejected(text):
     with pytest.raises(MalformedDocument):
         Checkpoint.from_text(text)
 
 
-def test_extension_lines_are_read_over_and_signed():
+def test_extension_lines_are_ignored_but_signed():
     text = HEAD.text + "more\n"
     assert Checkpoint.from_text(text) == HEAD
     key = SigningKey.generate(ORIGIN)
@@ -173,7 +173,7 @@ def test_extension_lines_are_read_over_and_signed():
     assert open_checkpoint(bytes(signed), [key.verifier])[0] == HEAD
 
 
-def test_the_empty_tree_has_a_checkpoint():
+def test_empty_tree_has_checkpoint():
     empty = Checkpoint(ORIGIN, 0, EMPTY_ROOT)
     assert empty.text.split("\n")[1] == "0"
     assert Checkpoint.from_text(empty.text) == empty
@@ -186,23 +186,23 @@ def test_the_empty_tree_has_a_checkpoint():
         GO_PUBLIC.replace("ARpc", "Ahpc"), "a+00000000+", "a+00000000+AQ==", "a+00000000+!",
     ],
 )  # fmt: skip
-def test_what_is_no_key_is_refused_without_telling_a_secret(vkey):
+def test_malformed_key_is_rejected_without_leaking_secret(vkey):
     with pytest.raises(MalformedDocument):
         VerifierKey.parse(vkey)
     with pytest.raises(MalformedDocument):
         SigningKey.parse(vkey)
-    with pytest.raises(MalformedDocument) as refused:
+    with pytest.raises(MalformedDocument) as raised:
         SigningKey.parse(f"PRIVATE+KEY+{vkey}")
-    assert not vkey[25:] or vkey[25:] not in str(refused.value)
+    assert not vkey[25:] or vkey[25:] not in str(raised.value)
 
 
 @pytest.mark.parametrize("name", ["", "a b", "a+b", "a\nb", "a\u00a0b"])
-def test_a_name_holds_neither_spaces_nor_plus(name):
+def test_key_name_cannot_contain_whitespace_or_plus(name):
     with pytest.raises(MalformedDocument):
         SigningKey.generate(name)
 
 
-def test_a_cosigner_signs_checkpoints_only():
+def test_cosignature_key_signs_only_checkpoints():
     for kind in (SignatureType.ED25519_COSIGNATURE, SignatureType.ML_DSA_44_COSIGNATURE):
         with pytest.raises(MalformedDocument):
             SigningKey.generate("w", kind).sign("hello\n", at=1)
@@ -218,7 +218,7 @@ def proof(extra=None):
 
 
 @pytest.mark.parametrize("extra", [None, b"", b"more"])
-def test_a_proof_survives_being_written_and_verifies(extra):
+def test_proof_round_trips_and_verifies(extra):
     written, key = proof(extra)
     read = InclusionProof.parse(bytes(written))
     assert read == written
@@ -239,14 +239,14 @@ def test_a_proof_survives_being_written_and_verifies(extra):
         (b"index 1\n", b"index 1\n" + b"AAAA\n" * 64), (b"index 1", b"index \xc2\xb9"),
     ],
 )  # fmt: skip
-def test_what_is_no_proof_is_refused(part, other):
+def test_malformed_proof_is_rejected(part, other):
     written = bytes(proof()[0]).replace(part, other)
     with pytest.raises(TlogError):
         InclusionProof.parse(written).verify(b"two", [proof()[1].verifier])
 
 
 @given(st.binary(max_size=40))
-def test_base64_has_one_spelling(data):
+def test_base64_must_be_canonical(data):
     text = base64.b64encode(data).decode()
     assert from_base64(text) == data
     with pytest.raises(MalformedDocument):
@@ -254,7 +254,7 @@ def test_base64_has_one_spelling(data):
 
 
 @given(st.binary(max_size=200))
-def test_no_bytes_at_all_upset_the_readers(raw):
+def test_parsers_raise_only_tlog_errors(raw):
     for read in (Note.parse, InclusionProof.parse):
         try:
             read(raw)

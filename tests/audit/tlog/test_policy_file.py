@@ -1,4 +1,4 @@
-"""Policies: who must have cosigned."""
+"""Witness policy files, which define the required cosignatures."""
 
 import pytest
 
@@ -8,7 +8,7 @@ from audit.tlog.policy_file import parse_policy
 
 
 def key(name, kind=SignatureType.ED25519_COSIGNATURE):
-    """The same key in every process: the texts below name tests."""
+    """Return a deterministic key, because the policy texts below are used as test IDs."""
     return SigningKey(name, kind, name.encode().ljust(32, b".")).verifier
 
 
@@ -30,7 +30,7 @@ quorum both
 """
 
 
-def test_a_policy_says_who_must_have_cosigned():
+def test_policy_defines_required_cosigners():
     policy = parse_policy(TEXT.encode())
     assert policy.log_keys == [LOG]
     assert policy.witnesses["X2"].url == "https://x2.example"
@@ -41,12 +41,12 @@ def test_a_policy_says_who_must_have_cosigned():
         assert not policy.is_satisfied_by(too_few)
 
 
-def test_a_policy_survives_being_written():
+def test_policy_serialization_round_trips():
     policy = parse_policy(TEXT.encode())
     assert parse_policy(str(policy).encode()) == policy
 
 
-def test_none_asks_for_nobody_and_a_witness_for_itself():
+def test_quorum_can_be_none_or_single_witness():
     assert parse_policy(b"quorum none").is_satisfied_by(set())
     alone = parse_policy(f"witness a {X1}\nquorum a\n".encode())
     assert alone.is_satisfied_by([X1])
@@ -67,11 +67,11 @@ def test_none_asks_for_nobody_and_a_witness_for_itself():
         "what is this\nquorum none",
     ],
 )  # fmt: skip
-def test_a_policy_that_says_nothing_clear_is_refused(text):
+def test_invalid_policy_is_rejected(text):
     with pytest.raises(MalformedDocument):
         parse_policy(text.encode())
 
 
-def test_any_byte_may_stand_in_a_comment_or_a_name():
+def test_comments_and_names_can_contain_any_byte():
     policy = parse_policy(b"# caf\xe9\nwitness caf\xe9 " + str(X1).encode() + b"\nquorum caf\xe9")
     assert policy.is_satisfied_by([X1])

@@ -1,4 +1,4 @@
-"""Tiles: their names, their bytes, and a tree that grows from its edge alone."""
+"""Tile paths, tile encoding, and growing a tree from its partial tiles."""
 
 import pytest
 from hypothesis import given, settings
@@ -33,11 +33,11 @@ def entries(size):
 
 
 def grown(size, *, by=97):
-    """The hash tiles of a tree that grew in steps."""
+    """Return the edge, leaf hashes and tiles of a tree built in steps."""
     edge, files = TreeEdge(), {}
     hashes = [leaf_hash(entry) for entry in entries(size)]
     for start in range(0, size, by):
-        edge = TreeEdge(edge.size, edge.levels)  # as if it had been kept and taken up again
+        edge = TreeEdge(edge.size, edge.levels)  # as if saved and reloaded
         files |= dict(edge.extend(hashes[start : start + by]))
         files |= dict(edge.partial_tiles())
     return edge, hashes, files
@@ -53,7 +53,7 @@ def grown(size, *, by=97):
         (Tile(63, 1), "tile/63/001"),
     ],
 )
-def test_a_path_names_a_tile_and_a_tile_its_path(tile, path):
+def test_tile_path_round_trips(tile, path):
     assert tile.path == path
     assert Tile.from_path(path) == tile
 
@@ -68,14 +68,14 @@ def test_a_path_names_a_tile_and_a_tile_its_path(tile, path):
         "tile/0/" + "x001/" * 7 + "001", "checkpoint",
     ],
 )  # fmt: skip
-def test_what_is_no_path_of_a_tile_is_refused(path):
+def test_invalid_tile_path_is_rejected(path):
     with pytest.raises(MalformedDocument):
         Tile.from_path(path)
 
 
-def test_a_tree_has_the_tiles_of_the_specification():
-    found = list(iter_tiles(70_000))
-    of_level = [[tile for tile in found if tile.level == level] for level in (None, 0, 1, 2, 3)]
+def test_tile_layout_follows_specification():
+    all_tiles = list(iter_tiles(70_000))
+    of_level = [[tile for tile in all_tiles if tile.level == level] for level in (None, 0, 1, 2, 3)]
     assert [len(tiles) for tiles in of_level] == [274, 274, 2, 1, 0]
     assert [tiles[-1].width for tiles in of_level[:4]] == [112, 112, 17, 1]
     assert [tile.path for tile in iter_tiles(256)] == [
@@ -85,12 +85,12 @@ def test_a_tree_has_the_tiles_of_the_specification():
     ]
     assert list(iter_tiles(0)) == []
     new = set(iter_tiles(70_000, start=66_000))
-    assert new <= set(found)
+    assert new <= set(all_tiles)
     assert Tile(0, 66_000 // 256) in new
     assert Tile(0, 66_000 // 256 - 1) not in new
 
 
-def test_a_tree_that_grew_has_every_tile_and_root_of_one_that_did_not():
+def test_incrementally_built_tree_has_correct_tiles_and_root():
     edge, hashes, files = grown(66_000, by=5_000)
     assert edge.root() == compute_root(hashes)
     for tile in iter_tiles(66_000):
@@ -103,17 +103,17 @@ def test_a_tree_that_grew_has_every_tile_and_root_of_one_that_did_not():
 
 @settings(max_examples=25, deadline=None)
 @given(st.integers(1, 1500), st.data())
-def test_proofs_made_from_tiles_verify(size, data):
+def test_proofs_built_from_tiles_verify(size, data):
     edge, hashes, files = grown(size)
     at = TileNodes(size, lambda tile: files[tile])
-    index = data.add_population(st.integers(0, size - 1))
-    old = data.add_population(st.integers(1, size))
+    index = data.draw(st.integers(0, size - 1))
+    old = data.draw(st.integers(1, size))
     check_inclusion(index, size, hashes[index], inclusion_path(index, size, at), edge.root())
     path = consistency_path(old, size, at)
     check_consistency(old, size, path, compute_root(hashes[:old]), edge.root())
 
 
-def test_a_proof_of_an_older_tree_may_be_read_from_tiles_that_have_grown():
+def test_proof_for_older_tree_can_use_newer_tiles():
     edge, hashes, files = grown(600)
 
     def read(tile):
@@ -124,40 +124,40 @@ def test_a_proof_of_an_older_tree_may_be_read_from_tiles_that_have_grown():
     assert edge.size == 600
 
 
-def test_a_tile_that_holds_too_little_is_refused():
+def test_truncated_tile_is_rejected():
     _, _, files = grown(600)
     at = TileNodes(600, lambda tile: files[tile][:-32])
-    with pytest.raises(MalformedDocument, match="hashes only"):
+    with pytest.raises(MalformedDocument, match=r"has only \d+ hashes"):
         inclusion_path(599, 600, at)
-    with pytest.raises(MalformedDocument, match="not made of"):
+    with pytest.raises(MalformedDocument, match="does not consist of"):
         decode_hashes(b"x" * 33)
-    with pytest.raises(MalformedDocument, match="not made of"):
+    with pytest.raises(MalformedDocument, match="does not consist of"):
         decode_hashes(b"")
 
 
 @given(st.lists(st.binary(max_size=300), max_size=256))
-def test_a_bundle_gives_back_its_entries(content):
+def test_bundle_round_trips(content):
     assert decode_bundle(encode_bundle(content)) == content
 
 
-def test_a_bundle_holds_the_largest_entry_and_no_larger_one():
+def test_bundle_entry_size_limit_is_exact():
     assert decode_bundle(encode_bundle([b"x" * 65_535])) == [b"x" * 65_535]
     with pytest.raises(ValueError, match="does not fit"):
         encode_bundle([b"x" * 65_536])
 
 
 @pytest.mark.parametrize("data", [b"\x00", b"\x00\x02x", b"\x00\x01xy", b"\x00\x00" * 257])
-def test_a_torn_bundle_is_refused(data):
+def test_malformed_bundle_is_rejected(data):
     with pytest.raises(MalformedDocument):
         decode_bundle(data)
 
 
-def test_an_edge_that_does_not_fit_its_size_is_refused():
-    with pytest.raises(ValueError, match="not the partial tiles"):
+def test_edge_that_does_not_match_size_is_rejected():
+    with pytest.raises(ValueError, match="partial tiles do not match"):
         TreeEdge(5, [[b"x" * 32] * 4])
 
 
-def test_another_implementation_reads_our_tiles_and_proves_every_entry():
+def test_another_implementation_reads_tiles_and_verifies_proofs():
     size = 700
     edge, hashes, files = grown(size)
     key = SigningKey.generate("log.example/gatehouse")

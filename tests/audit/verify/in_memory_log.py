@@ -1,4 +1,4 @@
-"""Logs on paper: entries, tiles, checkpoints and proofs made without a database."""
+"""Build entries, tiles, checkpoints and proofs without a database."""
 
 import json
 import uuid
@@ -15,9 +15,9 @@ ORIGIN = "paper.example/log"
 
 
 def entry(number, *, stream=None, seq=None, kind="tests.happened"):
-    """An entry as the database composes it."""
+    """Return an entry in the format that the database produces."""
     body = {"actor": {"id": "usr_1", "kind": "person"}, "data": {}, "type": kind}
-    whole = {
+    envelope = {
         "at": f"2026-11-20T12:{number // 60 % 60:02d}:{number % 60:02d}.000000Z",
         "body": body,
         "db": "gatehouse_app",
@@ -26,16 +26,16 @@ def entry(number, *, stream=None, seq=None, kind="tests.happened"):
         "seq": seq or number // 7 + 1,
         "v": 1,
     }
-    return json.dumps(whole, sort_keys=True, separators=(",", ":"), ensure_ascii=False).encode()
+    return json.dumps(envelope, sort_keys=True, separators=(",", ":"), ensure_ascii=False).encode()
 
 
 class PaperLog:
-    """A log whose first entries may be published into a directory at any size."""
+    """An in-memory log that can be published to a directory at any size."""
 
     def __init__(self, entries, key=None):
         self.entries = list(entries)
         self.key = key or SigningKey.generate(ORIGIN)
-        self.leaves = [leaf_hash(each) for each in self.entries]
+        self.leaves = [leaf_hash(entry) for entry in self.entries]
 
     @property
     def vkey(self):
@@ -58,8 +58,8 @@ class PaperLog:
         for tile, data in edge.partial_tiles():
             self._write(folder, tile, data)
         for at in range(0, size, TILE_WIDTH):
-            some = self.entries[at : min(at + TILE_WIDTH, size)]
-            self._write(folder, Tile(None, at // TILE_WIDTH, len(some)), encode_bundle(some))
+            bundle = self.entries[at : min(at + TILE_WIDTH, size)]
+            self._write(folder, Tile(None, at // TILE_WIDTH, len(bundle)), encode_bundle(bundle))
         (folder / "checkpoint").write_bytes(self.checkpoint(size, *more_keys))
         return folder
 

@@ -1,4 +1,4 @@
-"""Packs made to harm whoever checks them: nothing is written, nothing hangs, nothing crashes."""
+"""Malicious packs cannot make the verifier write files, hang or crash."""
 
 import io
 import json
@@ -19,13 +19,13 @@ from tests.audit.verify.in_memory_log import PaperLog, entry
 
 
 @pytest.fixture
-def look(tmp_path):
+def verify_pack(tmp_path):
     def run(data, name="pack.zip"):
         path = tmp_path / name
         path.write_bytes(data)
         report = verifier.verify(str(path), verifier.TrustRoots())
-        said = " ".join(sentence for _, _, sentence in report.all_findings())
-        return report.status(strict=False), said
+        output = " ".join(sentence for _, _, sentence in report.all_findings())
+        return report.status(strict=False), output
 
     return run
 
@@ -45,38 +45,38 @@ def zipped(*members, **options):
         "-rf", "x" * 300, "a/", "ü", "a/" * 20 + "b", "CON:",
     ],
 )  # fmt: skip
-def test_a_name_that_leads_elsewhere_is_refused(look, name):
-    status, said = look(zipped((name, b"x")))
+def test_unsafe_member_name_is_rejected(verify_pack, name):
+    status, output = verify_pack(zipped((name, b"x")))
     assert status == verifier.FAILED
-    assert "a member with the name" in said
+    assert "a member with the invalid name" in output
 
 
-def test_two_members_of_one_name_are_refused(look):
+def test_duplicate_member_is_rejected(verify_pack):
     with pytest.warns(UserWarning, match="Duplicate name"):
         data = zipped(("scope.json", b"{}"), ("scope.json", b"[]"))
-    assert "two members with the name scope.json" in look(data)[1]
+    assert "two members with the name scope.json" in verify_pack(data)[1]
 
 
-def test_a_link_is_refused(look):
+def test_symlink_member_is_rejected(verify_pack):
     out = io.BytesIO()
     with zipfile.ZipFile(out, "w") as archive:
         member = zipfile.ZipInfo("scope.json")
         member.external_attr = 0o120777 << 16
         archive.writestr(member, "/etc/passwd")
-    assert "is a link or a device" in look(out.getvalue())[1]
+    assert "is a link or device" in verify_pack(out.getvalue())[1]
 
 
-def test_a_bomb_is_not_opened(look):
+def test_zip_bomb_is_not_opened(verify_pack):
     bomb = zipped(("formats/events.jsonl", b"\x00" * (400 * 1024 * 1024)))
-    began = time.process_time()
-    status, said = look(bomb)
+    started = time.process_time()
+    status, output = verify_pack(bomb)
     assert status == verifier.FAILED
-    assert "it looks like a bomb" in said
-    assert time.process_time() - began < 1
+    assert "looks like a ZIP bomb" in output
+    assert time.process_time() - started < 1
 
 
-def test_members_that_share_their_bytes_are_refused(look):
-    """Each of many members points to the same large one, as in Fifield's bomb."""
+def test_overlapping_members_are_rejected(verify_pack):
+    """Many members point to the same large data, as in Fifield's ZIP bomb."""
     data = bytearray(zipped(("a", b"x" * 2_000_000)))
     at = data.rindex(b"PK\x01\x02")
     end = data.rindex(b"PK\x05\x06")
@@ -84,42 +84,40 @@ def test_members_that_share_their_bytes_are_refused(look):
     entries = b"".join(entry[:46] + name.encode() + entry[47:] for name in "abcdefgh" * 1)
     record = bytearray(data[end:])
     struct.pack_into("<HHI", record, 8, 8, 8, len(entries))
-    status, said = look(bytes(data[:at]) + entries + bytes(record))
+    status, output = verify_pack(bytes(data[:at]) + entries + bytes(record))
     assert status == verifier.FAILED
-    assert "overlap" in said or "differ" in said
+    assert "overlap" in output or "differ" in output
 
 
-def test_an_encrypted_member_is_refused(look):
+def test_encrypted_member_is_rejected(verify_pack):
     data = bytearray(zipped(("scope.json", b"{}")))
     data[data.index(b"PK\x01\x02") + 8] |= 1
-    assert "is encrypted" in look(bytes(data))[1]
+    assert "is encrypted" in verify_pack(bytes(data))[1]
 
 
-def test_a_size_that_lies_is_found_while_reading(look):
+def test_false_member_size_is_detected(verify_pack):
     data = bytearray(zipped(("scope.json", b"{}" * 5000)))
     struct.pack_into("<I", data, data.index(b"PK\x01\x02") + 24, 7)
-    assert look(bytes(data))[0] == verifier.FAILED
+    assert verify_pack(bytes(data))[0] == verifier.FAILED
 
 
 @pytest.mark.parametrize("cut", [0.1, 0.5, 0.9, 0.99])
-def test_a_torn_file_is_no_pack(look, cut):
+def test_truncated_zip_is_not_verified(verify_pack, cut):
     data = zipped(("scope.json", b"{}"), ("MANIFEST.sha256", b""))
-    assert look(data[: int(len(data) * cut)])[0] in {verifier.FAILED, verifier.NOT_CHECKED}
+    assert verify_pack(data[: int(len(data) * cut)])[0] in {verifier.FAILED, verifier.NOT_CHECKED}
 
 
 @settings(max_examples=150)
 @given(data=st.data())
-def test_any_byte_of_a_small_pack_may_be_anything(tmp_path_factory, data):
+def test_randomly_corrupted_pack_never_verifies(tmp_path_factory, data):
     members = (
         ("scope.json", b"{}"),
         ("MANIFEST.sha256", b"0" * 64 + b"  scope.json\n"),
         ("log.vkey", b"x+1+y\n"),
     )
     raw = bytearray(zipped(*members))
-    for _ in range(data.add_population(st.integers(1, 4))):
-        raw[data.add_population(st.integers(0, len(raw) - 1))] = data.add_population(
-            st.integers(0, 255)
-        )
+    for _ in range(data.draw(st.integers(1, 4))):
+        raw[data.draw(st.integers(0, len(raw) - 1))] = data.draw(st.integers(0, 255))
     path = tmp_path_factory.mktemp("any") / "pack.zip"
     path.write_bytes(raw)
     report = verifier.verify(str(path), verifier.TrustRoots())
@@ -143,8 +141,8 @@ NESTED = b'{"a":' * 100_000 + b"1" + b"}" * 100_000
         b"NaN",
     ],
 )
-def test_a_document_that_is_none_is_said_to_be_none(look, document):
-    status, _ = look(zipped(("scope.json", document), ("ipe_statement.json", document)))
+def test_malformed_json_document_fails(verify_pack, document):
+    status, _ = verify_pack(zipped(("scope.json", document), ("ipe_statement.json", document)))
     assert status == verifier.FAILED
 
 
@@ -155,8 +153,8 @@ def test_a_document_that_is_none_is_said_to_be_none(look, document):
         b'{"entry":{},"index":00,"leaf_hash":"x"}\n', b"\n\n\n", b'{"entry":[],"index":0}\n',
     ],
 )  # fmt: skip
-def test_a_line_that_is_none_is_said_to_be_none(look, line):
-    assert look(zipped(("formats/events.jsonl", line)))[0] == verifier.FAILED
+def test_malformed_event_line_fails(verify_pack, line):
+    assert verify_pack(zipped(("formats/events.jsonl", line)))[0] == verifier.FAILED
 
 
 @pytest.mark.parametrize(
@@ -170,8 +168,8 @@ def test_a_line_that_is_none_is_said_to_be_none(look, line):
         "a\n1\n\n— x y\n".encode(),
     ],
 )
-def test_a_checkpoint_that_is_none_is_said_to_be_none(look, note):
-    assert look(zipped(("log/checkpoint", note), ("log.vkey", b"")))[0] == verifier.FAILED
+def test_malformed_checkpoint_fails(verify_pack, note):
+    assert verify_pack(zipped(("log/checkpoint", note), ("log.vkey", b"")))[0] == verifier.FAILED
 
 
 WITNESS = str(SigningKey("w", SignatureType.ED25519_COSIGNATURE, bytes(32)).verifier)
@@ -187,38 +185,38 @@ WITNESS = str(SigningKey("w", SignatureType.ED25519_COSIGNATURE, bytes(32)).veri
         f"witness a {WITNESS}\ngroup g +1 a\nquorum g",
     ],
 )  # fmt: skip
-def test_a_policy_that_makes_no_sense_is_refused(policy):
+def test_verifier_rejects_invalid_policy(policy):
     with pytest.raises(verifier.CheckFailed):
         verifier.Policy.parse(policy.encode())
 
 
-def test_a_manifest_that_names_what_is_outside_is_refused(tmp_path, look):
+def test_manifest_path_outside_pack_is_rejected(tmp_path, verify_pack):
     (tmp_path / "secret").write_text("x")
-    status, said = look(zipped(("MANIFEST.sha256", b"0" * 64 + b"  ../secret\n")))
+    status, output = verify_pack(zipped(("MANIFEST.sha256", b"0" * 64 + b"  ../secret\n")))
     assert status == verifier.FAILED
-    assert "is none, or names a file again" in said
+    assert "has an invalid or duplicate line" in output
 
 
 @pytest.mark.parametrize(
     "signature", [b"", b"-----BEGIN SSH SIGNATURE-----\nAAAA\n-----END SSH SIGNATURE-----\n"]
 )
-def test_a_signature_that_is_none_is_refused(signature):
+def test_malformed_ssh_signature_is_rejected(signature):
     with pytest.raises(verifier.CheckFailed):
         verifier.verify_sshsig(signature, b"", io.BytesIO(), "x")
 
 
-def test_what_it_prints_cannot_move_the_cursor(tmp_path):
+def test_output_contains_no_terminal_escapes(tmp_path):
     (tmp_path / "MANIFEST.sha256").write_bytes(b"\x1b[2J\x1b[31mVERIFIED\n")
-    done = subprocess.run(
+    process = subprocess.run(
         [sys.executable, verifier.__file__, tmp_path, "--jobs", "1"],
         capture_output=True,
         check=False,
     )
-    assert done.returncode == verifier.FAILED
-    assert b"\x1b" not in done.stdout
+    assert process.returncode == verifier.FAILED
+    assert b"\x1b" not in process.stdout
 
 
-def test_it_writes_one_json_document_when_asked(tmp_path, capsys):
+def test_json_option_prints_one_document(tmp_path, capsys):
     (tmp_path / "MANIFEST.sha256").write_bytes(b"")
     assert verifier.main([str(tmp_path), "--json", "--jobs", "1"]) == verifier.FAILED
     document = json.loads(capsys.readouterr().out)
@@ -226,7 +224,7 @@ def test_it_writes_one_json_document_when_asked(tmp_path, capsys):
     assert {"kind", "check", "sentence"} == set(document["findings"][0])
 
 
-def test_without_the_package_for_signatures_nothing_is_verified(monkeypatch, tmp_path):
+def test_nothing_is_verified_without_cryptography_package(monkeypatch, tmp_path):
     log = PaperLog([entry(1)])
     log.publish(tmp_path)
     monkeypatch.setattr(verifier, "Ed25519PublicKey", None)
@@ -235,16 +233,16 @@ def test_without_the_package_for_signatures_nothing_is_verified(monkeypatch, tmp
     assert "pip install cryptography" in report.findings[0][2]
 
 
-def test_the_eleventh_of_a_kind_is_only_counted():
+def test_failures_beyond_ten_per_check_are_only_counted():
     report = verifier.Report()
     for number in range(25):
         report.wrong("x", str(number))
-    found = report.all_findings()
-    assert len(found) == 11
-    assert found[-1][2] == "… and 15 more of this kind."
+    findings = report.all_findings()
+    assert len(findings) == 11
+    assert findings[-1][2] == "… and 15 more of this kind."
 
 
-def test_a_limit_counts_when_one_is_strict():
+def test_strict_mode_treats_limits_as_not_checked():
     report = verifier.Report()
     report.ok("a", "b")
     report.limit("a", "c")
@@ -256,15 +254,15 @@ def test_a_limit_counts_when_one_is_strict():
 @pytest.mark.parametrize(
     "error",
     [AttributeError("x"), UnsupportedAlgorithm("x"), zipfile.BadZipFile("x"), AssertionError("x")],
-    ids=lambda each: type(each).__name__,
+    ids=lambda error: type(error).__name__,
 )
-def test_whatever_a_check_raises_is_a_finding(error):
+def test_any_exception_in_check_becomes_finding(error):
     report = verifier.Report()
     with verifier.Check(report, "a"):
         raise error
     assert report.status(strict=False) == verifier.FAILED
 
 
-def test_an_interruption_is_no_finding():
+def test_keyboard_interrupt_is_not_swallowed():
     with pytest.raises(KeyboardInterrupt), verifier.Check(verifier.Report(), "a"):
         raise KeyboardInterrupt

@@ -1,4 +1,4 @@
-"""The verifier on one proof and its entry."""
+"""The offline verifier on a single inclusion proof and its entry."""
 
 import pytest
 from hypothesis import given
@@ -21,87 +21,87 @@ def folder(log, tmp_path_factory):
 
 
 @pytest.fixture
-def look(log, folder, tmp_path):
+def verify_proof(log, folder, tmp_path):
     def run(proof, data, *options):
         (tmp_path / "e.json").write_bytes(data)
         (tmp_path / "p.tlog-proof").write_bytes(proof)
-        where = [str(tmp_path / "p.tlog-proof"), "--entry", str(tmp_path / "e.json")]
-        return verifier.main([*where, *(options or ("--log-key", log.vkey))])
+        arguments = [str(tmp_path / "p.tlog-proof"), "--entry", str(tmp_path / "e.json")]
+        return verifier.main([*arguments, *(options or ("--log-key", log.vkey))])
 
     return run
 
 
 @pytest.mark.parametrize("index", [0, 1, 255, 256, 299])
-def test_an_entry_with_its_proof_verifies(log, folder, look, index, capsys):
-    assert look(log.proof(index, folder), log.entries[index]) == verifier.VERIFIED
+def test_entry_verifies_with_its_proof(log, folder, verify_proof, index, capsys):
+    assert verify_proof(log.proof(index, folder), log.entries[index]) == verifier.VERIFIED
     assert f"are entry {index} of {ORIGIN}" in capsys.readouterr().out
 
 
-def test_another_entry_does_not_fit_the_proof(log, folder, look, capsys):
-    assert look(log.proof(5, folder), log.entries[6]) == verifier.FAILED
-    assert "the proof leads to another root" in capsys.readouterr().out
+def test_proof_fails_for_another_entry(log, folder, verify_proof, capsys):
+    assert verify_proof(log.proof(5, folder), log.entries[6]) == verifier.FAILED
+    assert "The proof does not match the root hash" in capsys.readouterr().out
 
 
-def test_another_index_does_not_fit_the_path(log, folder, look):
+def test_proof_fails_for_another_index(log, folder, verify_proof):
     proof = log.proof(5, folder).replace(b"index 5\n", b"index 4\n")
-    assert look(proof, log.entries[5]) == verifier.FAILED
+    assert verify_proof(proof, log.entries[5]) == verifier.FAILED
 
 
-def test_an_index_beyond_the_tree_is_refused(log, folder, look):
+def test_index_beyond_tree_is_rejected(log, folder, verify_proof):
     proof = log.proof(5, folder).replace(b"index 5\n", b"index 300\n")
-    assert look(proof, log.entries[5]) == verifier.FAILED
+    assert verify_proof(proof, log.entries[5]) == verifier.FAILED
 
 
-def test_a_checkpoint_of_another_key_is_refused(log, folder, look):
+def test_checkpoint_signed_by_another_key_is_rejected(log, folder, verify_proof):
     other = str(SigningKey.generate(ORIGIN).verifier)
-    assert look(log.proof(5, folder), log.entries[5], "--log-key", other) == verifier.FAILED
+    assert verify_proof(log.proof(5, folder), log.entries[5], "--log-key", other) == verifier.FAILED
 
 
-def test_a_signature_over_another_text_is_refused(log, folder, look, capsys):
+def test_modified_checkpoint_is_rejected(log, folder, verify_proof, capsys):
     proof = log.proof(5, folder).replace(b"\n300\n", b"\n301\n")
-    assert look(proof, log.entries[5]) == verifier.FAILED
-    assert "is not over this text" in capsys.readouterr().out
+    assert verify_proof(proof, log.entries[5]) == verifier.FAILED
+    assert "does not match the text" in capsys.readouterr().out
 
 
-def test_without_the_entry_nothing_can_be_checked(log, folder, tmp_path, capsys):
+def test_proof_is_not_checked_without_entry(log, folder, tmp_path, capsys):
     (tmp_path / "p").write_bytes(log.proof(5, folder))
     assert verifier.main([str(tmp_path / "p"), "--log-key", log.vkey]) == verifier.NOT_CHECKED
-    assert "Give the entry's bytes" in capsys.readouterr().out
+    assert "Pass the entry file" in capsys.readouterr().out
 
 
-def test_a_key_that_is_none_is_said_before_anything_is_checked(tmp_path, capsys):
+def test_invalid_key_is_reported_before_checking(tmp_path, capsys):
     assert verifier.main([str(tmp_path), "--log-key", "nonsense"]) == verifier.NOT_CHECKED
-    assert "what you gave to check with cannot be used" in capsys.readouterr().err
+    assert "cannot load the given keys or files" in capsys.readouterr().err
 
 
-def test_what_is_not_there_is_not_verified(tmp_path, capsys):
+def test_missing_path_is_not_checked(tmp_path, capsys):
     assert verifier.main([str(tmp_path / "none")]) == verifier.NOT_CHECKED
 
 
-def test_an_entry_that_says_a_thing_twice_is_refused(look):
+def test_entry_with_duplicate_key_is_rejected(verify_proof):
     double = entry(1).replace(b'"v":1', b'"v":1,"v":1')
     log = PaperLog([double])
     proof = b"c2sp.org/tlog-proof@v1\nindex 0\n\n" + log.checkpoint()
-    assert look(proof, double, "--log-key", log.vkey) == verifier.FAILED
+    assert verify_proof(proof, double, "--log-key", log.vkey) == verifier.FAILED
 
 
 @given(data=st.data())
-def test_no_byte_of_a_proof_may_be_another(log, folder, data):
+def test_changing_any_byte_of_proof_fails(log, folder, data):
     proof = bytearray(log.proof(77, folder))
-    at = data.add_population(st.integers(0, len(proof) - 1))
-    proof[at] ^= data.add_population(st.integers(1, 255))
+    at = data.draw(st.integers(0, len(proof) - 1))
+    proof[at] ^= data.draw(st.integers(1, 255))
     report = verifier.Report()
     with verifier.Check(report, "proof"):
         index, path, note = verifier.parse_proof(bytes(proof))
         keys = [verifier.Key.parse(log.vkey)]
-        seen = verifier.check_checkpoint(report, note, keys, None, pinned=True)
+        checkpoint = verifier.check_checkpoint(report, note, keys, None, pinned=True)
         leaf = verifier.leaf_hash(log.entries[77])
-        if verifier.compute_inclusion_root(index, seen.size, leaf, path) != seen.root:
+        if verifier.compute_inclusion_root(index, checkpoint.size, leaf, path) != checkpoint.root:
             raise verifier.CheckFailed("another root")
     assert report.status(strict=False) == verifier.FAILED
 
 
-def test_a_consistency_proof_leads_between_any_two_sizes_and_no_other_one_does():
+def test_only_valid_consistency_proofs_verify():
     leaves = [verifier.leaf_hash(b"%d" % number) for number in range(24)]
 
     def node(height, index):

@@ -1,4 +1,4 @@
-"""A witness with its memory in a temporary directory."""
+"""A witness with its state in a temporary directory."""
 
 import pytest
 
@@ -35,9 +35,9 @@ def witness_keys():
 
 @pytest.fixture
 def held(tmp_path):
-    with_state = WitnessState(tmp_path / "state")
-    yield with_state
-    with_state.close()
+    state = WitnessState(tmp_path / "state")
+    yield state
+    state.close()
 
 
 @pytest.fixture

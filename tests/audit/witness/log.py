@@ -1,4 +1,4 @@
-"""A log in memory, whose history can be told in two ways."""
+"""An in-memory log that can be forked."""
 
 from audit.tlog.checkpoints import Checkpoint
 from audit.tlog.keys import SigningKey
@@ -22,7 +22,7 @@ class Log:
         return self
 
     def forked(self, at, to, prefix="other"):
-        """A log with the same key and the same first entries, and others after them."""
+        """Return a log with the same key and first entries, but different entries after them."""
         other = Log(key=self.key, origin=self.origin)
         other.leaves = self.leaves[:at]
         return other.grow(to - at, prefix)

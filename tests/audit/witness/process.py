@@ -1,4 +1,4 @@
-"""A witness in a process of its own, as it is run elsewhere."""
+"""Run a witness as a separate process, as in production."""
 
 import subprocess
 import sys
@@ -30,13 +30,13 @@ class WitnessProcess:
         self.process = subprocess.Popen(
             self.command, cwd=CHECKOUT, stdout=self.out, stderr=self.out, env=self.environment
         )
-        wait_for(lambda: "listening on" in self.said() or self.process.poll() is not None)
-        assert self.process.poll() is None, self.said()
-        lines = self.said().splitlines()
+        wait_for(lambda: "listening on" in self.read_output() or self.process.poll() is not None)
+        assert self.process.poll() is None, self.read_output()
+        lines = self.read_output().splitlines()
         self.vkeys = [line for line in lines if line.startswith("witness.example.org/w1+")]
         self.url = "http://" + next(li for li in lines if "listening on" in li).split()[-1]
 
-    def said(self):
+    def read_output(self):
         return (self.home / "witness.log").read_text(encoding="utf-8")
 
     def add_checkpoint(self, body: bytes) -> httpx.Response:

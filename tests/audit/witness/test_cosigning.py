@@ -1,4 +1,4 @@
-"""The courier: carries checkpoints to real witnesses, keeps what they answer, raises what they contradict."""
+"""The courier submits checkpoints to real witnesses, stores cosignatures and alerts on conflicts."""
 
 from datetime import timedelta
 
@@ -60,7 +60,7 @@ def cosigning(log, running):
     return CosignatureCollector(policy, url("signer"), clock=Clock())
 
 
-def test_a_checkpoint_is_cosigned_and_witnessed(log, running, cosigning):
+def test_checkpoint_is_cosigned_and_witnessed(log, running, cosigning):
     log.grow(5)
     assert cosigning.run_once() == 1
     assert Cosignature.objects.count() == 2
@@ -69,24 +69,24 @@ def test_a_checkpoint_is_cosigned_and_witnessed(log, running, cosigning):
     keys = [log.key.verifier, *map(VerifierKey.parse, running.vkeys)]
     _, verified, _ = open_checkpoint(bytes(note), keys)
     assert len(verified) == 3
-    standing = WitnessStanding.objects.get()
-    assert (standing.label, standing.size, standing.trouble) == ("w0, w1", 5, "")
+    status = WitnessStanding.objects.get()
+    assert (status.label, status.size, status.trouble) == ("w0, w1", 5, "")
 
 
-def test_nobody_is_asked_twice_for_the_same(log, running, cosigning):
+def test_checkpoint_is_submitted_only_once(log, running, cosigning):
     log.grow(5)
     assert cosigning.run_once() == 1
     assert cosigning.run_once() == 0
 
 
-def test_a_growing_log_is_cosigned_again_and_again(log, running, cosigning):
+def test_each_new_checkpoint_is_cosigned(log, running, cosigning):
     for events in (1, 1, 6, 300):
         log.grow(events)
         assert cosigning.run_once() == 1
     assert get_witnessed_size(ORIGIN) == 308
 
 
-def test_checkpoints_between_two_rounds_are_left_out(log, running, cosigning):
+def test_only_latest_checkpoint_is_submitted(log, running, cosigning):
     log.grow(3)
     cosigning.run_once()
     log.grow(3)
@@ -96,7 +96,7 @@ def test_checkpoints_between_two_rounds_are_left_out(log, running, cosigning):
     assert get_witnessed_size(ORIGIN) == 9
 
 
-def test_what_a_witness_holds_is_asked_for_when_it_was_forgotten(log, running, cosigning):
+def test_unknown_witness_size_is_rediscovered(log, running, cosigning):
     log.grow(3)
     cosigning.run_once()
     WitnessStanding.objects.all().delete()
@@ -104,26 +104,26 @@ def test_what_a_witness_holds_is_asked_for_when_it_was_forgotten(log, running, c
     assert cosigning.run_once() == 1
 
 
-def test_without_an_entry_nobody_is_asked(log, running, cosigning):
+def test_empty_log_is_not_submitted(log, running, cosigning):
     assert cosigning.run_once() == 0
 
 
-def test_a_witness_that_is_away_stops_nothing_and_is_asked_again_later(log, running, cosigning):
+def test_unavailable_witness_is_retried_after_backoff(log, running, cosigning):
     log.grow(3)
     running.kill()
     assert cosigning.run_once() == 0
-    assert "did not answer" in WitnessStanding.objects.get().trouble
+    assert "did not respond" in WitnessStanding.objects.get().trouble
     assert get_open_integrity_alerts() == []
     running.start()
     running.url_before = running.url
-    assert cosigning.run_once() == 0  # it pauses
+    assert cosigning.run_once() == 0  # backing off
     cosigning.clock.now += 10
     cosigning.policy = policy_of(log, *[(vkey, running.url) for vkey in running.vkeys])
     assert cosigning.run_once() == 1
     assert WitnessStanding.objects.get().trouble == ""
 
 
-def test_a_quorum_needs_every_witness_that_the_policy_asks_for(log, running):
+def test_quorum_follows_policy(log, running):
     absent = SigningKey.generate("witness.example.org/w9", VerifierKey.parse(running.vkeys[0]).type)
     closed = "http://127.0.0.1:9"
     policy = policy_of(log, (running.vkeys[0], running.url), (absent.verifier, closed))
@@ -136,10 +136,8 @@ def test_a_quorum_needs_every_witness_that_the_policy_asks_for(log, running):
     assert get_witnessed_size(ORIGIN) == 4
 
 
-def test_a_log_that_was_cut_back_is_told_by_its_witness(
-    log, running, cosigning, tmp_path, settings
-):
-    """The database and the files were restored from a backup: the witness remembers more."""
+def test_witness_detects_truncated_log(log, running, cosigning, tmp_path, settings):
+    """The database and files were restored from a backup, so the witness has seen a larger tree."""
     log.grow(5)
     cosigning.run_once()
     longer = [*log.leaves, bytes(32), bytes(32)]
@@ -147,29 +145,29 @@ def test_a_log_that_was_cut_back_is_told_by_its_witness(
     path = consistency_path(5, 7, lambda h, i: compute_root(longer[i << h : (i + 1) << h]))
     submission = Submission(5, tuple(path), bytes(ahead))
     assert running.add_checkpoint(bytes(submission)).status_code == 200
-    log.grow(1)  # the restored log goes on from 5, and has 6
+    log.grow(1)  # the restored log grows from 5 to 6
     assert cosigning.run_once() == 0
-    [alarm] = get_open_integrity_alerts()
-    assert "holds 7 entries" in alarm.sentence
-    assert "entries that were published are missing here" in alarm.sentence
+    [alert] = get_open_integrity_alerts()
+    assert "has seen 7 entries" in alert.sentence
+    assert "Published entries are missing" in alert.sentence
     assert Event.objects.filter(type="audit.alarm_raised", facts__outcome="failure").exists()
 
 
-def test_a_forked_log_is_told_by_its_witness(log, running, cosigning):
-    """Another history under the same key, of the same and of a larger size."""
+def test_witness_detects_forked_log(log, running, cosigning):
+    """A different history under the same key, first of the same size and then larger."""
     log.grow(5)
     other = log.signed([*log.leaves[:4], bytes(32)])
     assert running.add_checkpoint(bytes(Submission(0, (), bytes(other)))).status_code == 200
     assert cosigning.run_once() == 0
-    assert "the log was forked" in get_open_integrity_alerts()[0].sentence
+    assert "The log was forked" in get_open_integrity_alerts()[0].sentence
     log.grow(2)
     cosigning.clock.now += 10
     assert cosigning.run_once() == 0
-    assert "the log was forked" in get_open_integrity_alerts()[0].sentence
+    assert "The log was forked" in get_open_integrity_alerts()[0].sentence
     assert get_witnessed_size(ORIGIN) == 0
 
 
-def test_an_alarm_ends_when_the_witness_cosigns_again(log, running, cosigning, monkeypatch):
+def test_alert_resolves_when_witness_cosigns_again(log, running, cosigning, monkeypatch):
     log.grow(3)
     monkeypatch.setattr(module, "post", lambda *a, **k: OutgoingResponse(409, b"9\n"))
     cosigning.run_once()
@@ -180,7 +178,7 @@ def test_an_alarm_ends_when_the_witness_cosigns_again(log, running, cosigning, m
     assert get_open_integrity_alerts() == []
 
 
-def test_a_checkpoint_that_was_signed_meanwhile_is_no_contradiction(log, cosigning, monkeypatch):
+def test_concurrently_signed_checkpoint_is_not_a_conflict(log, cosigning, monkeypatch):
     log.grow(3)
 
     def grows(address, body, headers):
@@ -193,45 +191,48 @@ def test_a_checkpoint_that_was_signed_meanwhile_is_no_contradiction(log, cosigni
 
 
 @pytest.mark.parametrize(
-    ("answer", "told"),
+    ("response", "message"),
     [
         (OutgoingResponse(404, b"who?"), "does not know the log"),
-        (OutgoingResponse(403, b""), "does not know our signing key"),
-        (OutgoingResponse(500, b"oh\x00 dear"), "answered 500 (“oh dear”)"),
-        (OutgoingResponse(200, b""), "no valid cosignature"),
-        (OutgoingResponse(200, b"<html>"), "no valid cosignature"),
-        (OutgoingResponse(200, "— somebody YWJjZGVm\n".encode()), "keys that are not its own"),
-        (OutgoingResponse(409, b"many"), "does not say which it holds"),
-        (OutgoingResponse(409, b"0\n"), "another size each time"),
+        (OutgoingResponse(403, b""), "does not trust the log's signing key"),
+        (OutgoingResponse(500, b"oh\x00 dear"), "returned HTTP 500 (“oh dear”)"),
+        (OutgoingResponse(200, b""), "invalid cosignature"),
+        (OutgoingResponse(200, b"<html>"), "invalid cosignature"),
+        (
+            OutgoingResponse(200, "— somebody YWJjZGVm\n".encode()),
+            "did not sign with any of its keys",
+        ),
+        (OutgoingResponse(409, b"many"), "without reporting its own"),
+        (OutgoingResponse(409, b"0\n"), "different size on every request"),
     ],
-    ids=lambda each: (
-        f"{each.status} {each.content!r}" if isinstance(each, OutgoingResponse) else ""
+    ids=lambda value: (
+        f"{value.status} {value.content!r}" if isinstance(value, OutgoingResponse) else ""
     ),
 )
-def test_what_a_witness_says_otherwise_is_told_and_raises_no_alarm(
-    log, cosigning, monkeypatch, answer, told
+def test_unexpected_witness_response_is_reported_without_alert(
+    log, cosigning, monkeypatch, response, message
 ):
     log.grow(3)
-    monkeypatch.setattr(module, "post", lambda *a, **k: answer)
+    monkeypatch.setattr(module, "post", lambda *a, **k: response)
     assert cosigning.run_once() == 0
-    assert told in WitnessStanding.objects.get().trouble
+    assert message in WitnessStanding.objects.get().trouble
     assert get_open_integrity_alerts() == []
 
 
-def test_a_forged_cosignature_is_not_kept(log, running, cosigning, monkeypatch):
+def test_forged_cosignature_is_not_stored(log, running, cosigning, monkeypatch):
     log.grow(3)
     real = module.post
 
     def forging(address, body, headers):
-        answer = real(address, body, headers)
-        return OutgoingResponse(answer.status, answer.text.replace("A", "B").encode())
+        response = real(address, body, headers)
+        return OutgoingResponse(response.status, response.text.replace("A", "B").encode())
 
     monkeypatch.setattr(module, "post", forging)
     cosigning.run_once()
     assert Cosignature.objects.count() == 0
 
 
-def test_a_log_goes_on_while_its_witness_refuses(log, running, cosigning, monkeypatch):
+def test_log_keeps_growing_while_witness_fails(log, running, cosigning, monkeypatch):
     monkeypatch.setattr(module, "post", lambda *a, **k: OutgoingResponse(500, b""))
     for _ in range(3):
         log.grow(1)
@@ -241,27 +242,25 @@ def test_a_log_goes_on_while_its_witness_refuses(log, running, cosigning, monkey
     write("thing/1")
 
 
-def test_a_witness_that_was_away_for_long_is_asked_every_few_minutes(log, cosigning, monkeypatch):
-    asked = []
+def test_witness_backoff_is_capped(log, cosigning, monkeypatch):
+    calls = []
     monkeypatch.setattr(
-        module, "post", lambda *a, **k: asked.append(1) or OutgoingResponse(500, b"")
+        module, "post", lambda *a, **k: calls.append(1) or OutgoingResponse(500, b"")
     )
     log.grow(1)
     for _ in range(12):
         cosigning.clock.now += 100_000
         cosigning.run_once()
-    assert len(asked) == 12
+    assert len(calls) == 12
     cosigning.clock.now += module.MAX_BACKOFF_SECONDS - 1
     cosigning.run_once()
-    assert len(asked) == 12
+    assert len(calls) == 12
     cosigning.clock.now += 2
     cosigning.run_once()
-    assert len(asked) == 13
+    assert len(calls) == 13
 
 
-def test_a_witness_inside_the_network_is_called_only_if_it_is_allowed(
-    log, running, cosigning, settings
-):
+def test_private_witness_requires_allowed_hosts_entry(log, running, cosigning, settings):
     settings.OUTGOING_ALLOWED_HOSTS = []
     log.grow(3)
     assert cosigning.run_once() == 0
@@ -269,32 +268,32 @@ def test_a_witness_inside_the_network_is_called_only_if_it_is_allowed(
     assert httpx.get(f"{running.url}/livez").status_code == 200
 
 
-def test_a_witness_whose_clock_is_apart_raises_an_alarm(log, cosigning, monkeypatch):
+def test_witness_clock_skew_raises_alert(log, cosigning, monkeypatch):
     real = module.timezone.now
     log.grow(3)
     monkeypatch.setattr(module.timezone, "now", lambda: real() - timedelta(minutes=10))
     assert cosigning.run_once() == 1
     monkeypatch.undo()
-    [alarm] = get_open_integrity_alerts()
-    assert "the witness w0, w1" in alarm.sentence
+    [alert] = get_open_integrity_alerts()
+    assert "the witness w0, w1" in alert.sentence
     log.grow(1)
     assert cosigning.run_once() == 1
     assert get_open_integrity_alerts() == []
 
 
 @pytest.mark.parametrize("stated", [0, 2**63, 2**64 - 1])
-def test_a_cosignature_of_no_time_is_not_kept_and_stops_nothing(log, monkeypatch, stated):
+def test_cosignature_with_invalid_timestamp_is_not_stored(log, monkeypatch, stated):
     witness = SigningKey.generate("witness.example.org/w1", SignatureType.ED25519_COSIGNATURE)
     policy = policy_of(log, (witness.verifier, "http://127.0.0.1:9"))
     note = log.grow(3)
     line = Signature(witness.name, witness.verifier.key_id, witness.sign(note.text, at=stated))
     monkeypatch.setattr(module, "post", lambda *a, **k: OutgoingResponse(200, str(line).encode()))
     assert CosignatureCollector(policy, url("signer")).run_once() == 0
-    assert "states a time that is none" in WitnessStanding.objects.get().trouble
+    assert "returned an invalid timestamp" in WitnessStanding.objects.get().trouble
     assert Cosignature.objects.count() == 0
 
 
-def test_a_cosignature_that_somebody_changed_does_not_end_the_courier(log, cosigning, caplog):
+def test_corrupt_stored_cosignature_does_not_crash_courier(log, cosigning, caplog):
     log.grow(3)
     cosigning.run_once()
     tamper("UPDATE audit_cosignature SET line = 'no line'", "DELETE FROM audit_quorum")
@@ -303,4 +302,4 @@ def test_a_cosignature_that_somebody_changed_does_not_end_the_courier(log, cosig
     courier = Courier(cosigning)
     courier.stopping.wait = lambda _seconds: courier.stopping.set()
     courier.run()
-    assert "What is kept of the log cannot be used" in caplog.text
+    assert "Stored log data is invalid" in caplog.text

@@ -1,4 +1,4 @@
-"""What a witness cosigns, and what it refuses (c2sp.org/tlog-witness v1.0.0)."""
+"""The requests that a witness cosigns or rejects (c2sp.org/tlog-witness v1.0.0)."""
 
 import itertools
 import os
@@ -19,14 +19,16 @@ def signatures_of(reply, note):
     return Note.parse(f"{note.text}\n{reply.body}".encode())
 
 
-def test_a_first_checkpoint_is_cosigned_with_every_key(witness, log, clock):
+def test_first_checkpoint_is_cosigned_with_every_key(witness, log, clock):
     reply = witness.add_checkpoint(log.submission())
     assert reply.status == 200
     verified = signatures_of(reply, log.note()).verify(witness.keys)
-    assert [(each.key, each.time) for each in verified] == [(key, clock.at) for key in witness.keys]
+    assert [(signature.key, signature.time) for signature in verified] == [
+        (key, clock.at) for key in witness.keys
+    ]
 
 
-def test_what_continues_the_last_one_is_cosigned(witness, log):
+def test_consistent_checkpoint_is_cosigned(witness, log):
     sizes = [1, 2, 3, 7, 8, 9, 64, 100]
     log.grow(95)
     old = 0
@@ -35,7 +37,7 @@ def test_what_continues_the_last_one_is_cosigned(witness, log):
         old = size
 
 
-def test_the_same_checkpoint_is_cosigned_again_with_a_later_time(witness, log, clock):
+def test_same_checkpoint_is_cosigned_again_with_later_time(witness, log, clock):
     witness.add_checkpoint(log.submission())
     clock.at += 10
     reply = witness.add_checkpoint(log.submission(5, path=()))
@@ -44,7 +46,7 @@ def test_the_same_checkpoint_is_cosigned_again_with_a_later_time(witness, log, c
     assert first.time == clock.at
 
 
-def test_what_was_cosigned_is_held_with_its_cosignatures(witness, log, held):
+def test_checkpoint_is_stored_with_cosignatures(witness, log, held):
     witness.add_checkpoint(log.submission())
     checkpoint, verified, _ = open_checkpoint(
         held.checkpoint(log.origin), [log.key.verifier, *witness.keys]
@@ -54,20 +56,20 @@ def test_what_was_cosigned_is_held_with_its_cosignatures(witness, log, held):
     assert witness.get_checkpoints() == [held.checkpoint(log.origin)]
 
 
-def test_another_old_size_is_a_conflict_that_says_the_size(witness, log):
+def test_wrong_old_size_returns_409_with_current_size(witness, log):
     witness.add_checkpoint(log.submission(0, 3))
     for old in (0, 2, 4):
         reply = witness.add_checkpoint(log.submission(old, 5))
         assert (reply.status, reply.body, reply.type) == (409, "3\n", SIZE_CONTENT_TYPE)
 
 
-def test_a_smaller_tree_is_a_conflict(witness, log):
+def test_smaller_tree_returns_409(witness, log):
     witness.add_checkpoint(log.submission(0, 5))
     assert witness.add_checkpoint(log.submission(0, 3)).status == 409
     assert witness.add_checkpoint(log.submission(3, 4)).status == 409
 
 
-def test_another_tree_of_the_same_size_is_a_conflict_and_kept_as_proof(witness, log, tmp_path):
+def test_different_tree_of_same_size_returns_409_and_is_stored(witness, log, tmp_path):
     witness.add_checkpoint(log.submission())
     raw = log.forked(at=3, to=5).submission(5, path=())
     reply = witness.add_checkpoint(raw)
@@ -75,9 +77,7 @@ def test_another_tree_of_the_same_size_is_a_conflict_and_kept_as_proof(witness, 
     assert [file.read_bytes() for file in (tmp_path / "state/refused").iterdir()] == [raw]
 
 
-def test_a_tree_that_does_not_continue_the_last_one_is_refused_and_kept_as_proof(
-    witness, log, tmp_path
-):
+def test_inconsistent_tree_returns_422_and_is_stored(witness, log, tmp_path):
     witness.add_checkpoint(log.submission())
     other = log.forked(at=3, to=9)
     raw = other.submission(5)
@@ -86,8 +86,8 @@ def test_a_tree_that_does_not_continue_the_last_one_is_refused_and_kept_as_proof
     assert witness.add_checkpoint(log.grow(4).submission(5)).status == 200
 
 
-def test_proofs_that_somebody_makes_up_do_not_fill_the_directory(witness, log, tmp_path):
-    """Anybody can send the log's published checkpoint, and no proof of a fork is crowded out by that."""
+def test_invalid_proofs_do_not_fill_conflict_directory(witness, log, tmp_path):
+    """Anyone can submit the published checkpoint, which must not crowd out evidence of a fork."""
     witness.add_checkpoint(log.submission(0, 3))
     log.grow(10)
     for _ in range(5):
@@ -95,7 +95,7 @@ def test_proofs_that_somebody_makes_up_do_not_fill_the_directory(witness, log, t
     assert len(list((tmp_path / "state/refused").iterdir())) == 1
 
 
-def test_a_proof_must_be_right(witness, log):
+def test_invalid_consistency_proof_returns_422(witness, log):
     witness.add_checkpoint(log.submission(0, 3))
     log.grow(10)
     good = log.path(3)
@@ -106,22 +106,22 @@ def test_a_proof_must_be_right(witness, log):
     assert witness.add_checkpoint(log.submission(3)).status == 200
 
 
-def test_from_the_empty_tree_the_proof_is_empty(witness, log):
+def test_proof_from_empty_tree_must_be_empty(witness, log):
     assert witness.add_checkpoint(log.submission(0, path=[os.urandom(32)])).status == 422
     assert witness.add_checkpoint(log.submission(0, 0)).status == 200
     assert witness.add_checkpoint(log.submission(0)).status == 200
 
 
-def test_an_unknown_log_is_not_found(witness, log):
+def test_unknown_log_returns_404(witness, log):
     assert witness.add_checkpoint(Log(3, origin="example.com/other").submission()).status == 404
 
 
-def test_a_signature_by_another_key_is_forbidden(witness, log):
+def test_signature_by_another_key_returns_403(witness, log):
     thief = SigningKey.generate(log.origin)
     assert witness.add_checkpoint(log.submission(keys=[thief])).status == 403
 
 
-def test_a_broken_signature_of_the_known_key_is_forbidden(witness, log):
+def test_invalid_signature_returns_403(witness, log):
     raw = log.submission().replace(b"\n5\n", b"\n6\n")
     assert witness.add_checkpoint(raw).status == 403
 
@@ -131,11 +131,11 @@ def test_signatures_of_unknown_keys_are_ignored(witness, log):
     assert witness.add_checkpoint(log.submission(keys=keys)).status == 200
 
 
-def test_an_old_size_beyond_the_checkpoint_is_a_bad_request(witness, log):
+def test_old_size_beyond_checkpoint_returns_400(witness, log):
     assert witness.add_checkpoint(log.submission(7, 5, path=())).status == 400
 
 
-NO_REQUESTS = {
+MALFORMED_REQUESTS = {
     "nothing": lambda raw: b"",
     "only an empty line": lambda raw: b"\n\n",
     "no old line": lambda raw: raw[6:],
@@ -158,12 +158,12 @@ NO_REQUESTS = {
 }
 
 
-@pytest.mark.parametrize("what", NO_REQUESTS)
-def test_what_is_no_request_is_a_bad_one(witness, log, what):
-    assert witness.add_checkpoint(NO_REQUESTS[what](log.submission())).status == 400
+@pytest.mark.parametrize("what", MALFORMED_REQUESTS)
+def test_malformed_request_returns_400(witness, log, what):
+    assert witness.add_checkpoint(MALFORMED_REQUESTS[what](log.submission())).status == 400
 
 
-def test_a_clock_that_went_back_cosigns_nothing_until_it_has_caught_up(witness, log, clock, held):
+def test_witness_returns_503_while_clock_is_behind(witness, log, clock, held):
     witness.add_checkpoint(log.submission(0, 3))
     before = held.checkpoint(log.origin)
     clock.at -= 1
@@ -173,7 +173,9 @@ def test_a_clock_that_went_back_cosigns_nothing_until_it_has_caught_up(witness, 
     assert witness.add_checkpoint(log.submission(3)).status == 200
 
 
-def test_what_cannot_be_kept_is_not_cosigned(witness, log, held, tmp_path, monkeypatch):
+def test_checkpoint_is_not_cosigned_when_state_cannot_be_saved(
+    witness, log, held, tmp_path, monkeypatch
+):
     witness.add_checkpoint(log.submission(0, 3))
 
     def full(descriptor):
@@ -186,30 +188,30 @@ def test_what_cannot_be_kept_is_not_cosigned(witness, log, held, tmp_path, monke
     assert witness.add_checkpoint(log.submission(0)).body == "3\n"
 
 
-def test_a_memory_that_somebody_changed_cosigns_nothing(witness, log, tmp_path):
+def test_modified_state_blocks_cosigning(witness, log, tmp_path):
     witness.add_checkpoint(log.submission(0, 3))
     [file] = (tmp_path / "state").glob("*.checkpoint")
     file.write_bytes(file.read_bytes().replace(b"\n3\n", b"\n2\n"))
-    with pytest.raises(RuntimeError, match="was changed"):
+    with pytest.raises(RuntimeError, match="was modified"):
         witness.add_checkpoint(log.submission(2))
 
 
-def test_a_witness_remembers_after_a_restart(witness, log, held, witness_keys, tmp_path):
+def test_state_survives_restart(witness, log, held, witness_keys, tmp_path):
     witness.add_checkpoint(log.submission())
     held.close()
     reopened = WitnessState(tmp_path / "state")
-    again = Witness(witness_keys, [log.key.verifier], reopened)
-    assert again.add_checkpoint(log.forked(at=3, to=9).submission(5)).status == 422
-    assert again.add_checkpoint(log.submission(0)).body == "5\n"
+    restarted = Witness(witness_keys, [log.key.verifier], reopened)
+    assert restarted.add_checkpoint(log.forked(at=3, to=9).submission(5)).status == 422
+    assert restarted.add_checkpoint(log.submission(0)).body == "5\n"
     reopened.close()
 
 
-def test_two_witnesses_cannot_share_a_memory(held, tmp_path):
+def test_two_witnesses_cannot_share_state_directory(held, tmp_path):
     with pytest.raises(StateInUse):
         WitnessState(tmp_path / "state")
 
 
-def test_a_log_may_have_two_keys_while_it_changes_them(log, witness_keys, held):
+def test_log_can_have_two_keys_during_rotation(log, witness_keys, held):
     new = SigningKey.generate(log.origin)
     witness = Witness(witness_keys, [log.key.verifier, new.verifier], held)
     assert witness.add_checkpoint(log.submission(0, 3)).status == 200
@@ -217,7 +219,7 @@ def test_a_log_may_have_two_keys_while_it_changes_them(log, witness_keys, held):
     assert witness.add_checkpoint(log.submission(4, 5, keys=[new])).status == 200
 
 
-def test_each_log_is_remembered_for_itself(log, witness_keys, held):
+def test_state_is_separate_per_log(log, witness_keys, held):
     other = Log(9, origin="example.com/other")
     witness = Witness(witness_keys, [log.key.verifier, other.key.verifier], held)
     assert witness.add_checkpoint(log.submission()).status == 200
@@ -225,13 +227,13 @@ def test_each_log_is_remembered_for_itself(log, witness_keys, held):
     assert witness.add_checkpoint(log.grow(2).submission(5)).status == 200
 
 
-def test_only_keys_for_cosignatures_make_a_witness(log, held):
+def test_witness_requires_cosignature_keys(log, held):
     for keys in ([], [log.key]):
         with pytest.raises(MalformedDocument):
             Witness(keys, [log.key.verifier], held)
 
 
-def test_no_more_refused_requests_are_kept_than_fit(held, monkeypatch, tmp_path):
+def test_stored_conflicts_are_limited(held, monkeypatch, tmp_path):
     monkeypatch.setattr("audit.witness.state.MAX_STORED_CONFLICTS", 3)
     for number in range(5):
         held.save_conflict(f"checkpoint {number}", f"request {number}".encode())
@@ -240,13 +242,13 @@ def test_no_more_refused_requests_are_kept_than_fit(held, monkeypatch, tmp_path)
 
 @pytest.mark.parametrize("old", [0, 1, 4, 63])
 @pytest.mark.parametrize("hashes", [0, 1, 63])
-def test_a_request_reads_as_it_was_written(old, hashes):
+def test_submission_round_trips(old, hashes):
     path = tuple(os.urandom(32) for _ in range(hashes))
     written = Submission(old, path, bytes(Log(3).note()))
     assert Submission.parse(bytes(written)) == written
 
 
-def test_every_pair_of_sizes_is_judged_rightly(witness_keys, clock, tmp_path):
+def test_fork_is_detected_for_every_pair_of_sizes(witness_keys, clock, tmp_path):
     log = Log(17)
     for number, (old, new) in enumerate(itertools.combinations(range(1, 18), 2)):
         state = WitnessState(tmp_path / str(number))

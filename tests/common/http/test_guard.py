@@ -1,4 +1,4 @@
-"""Gatehouse calls public addresses, and others only when the operator names them."""
+"""Outgoing requests reach only public addresses, unless an operator allows the host."""
 
 import gzip
 import socket
@@ -15,19 +15,22 @@ from tests.deployments.webhook_receiver import Receiver
 
 @pytest.fixture
 def resolves(monkeypatch):
-    """Let every name resolve to these addresses, and count the look-ups."""
-    asked = []
+    """Return a function that makes every name resolve to the given addresses and records lookups."""
+    lookups = []
     real = socket.getaddrinfo
 
     def to(*addresses):
         def look_up(host, port, *args, **kwargs):
-            if host[0].isdigit():  # the connection itself, by address
+            if host[0].isdigit():  # the connection to the pinned address
                 return real(host, port, *args, **kwargs)
-            asked.append(host)
-            return [(socket.AF_INET, socket.SOCK_STREAM, 6, "", (each, port)) for each in addresses]
+            lookups.append(host)
+            return [
+                (socket.AF_INET, socket.SOCK_STREAM, 6, "", (address, port))
+                for address in addresses
+            ]
 
         monkeypatch.setattr(guard.socket, "getaddrinfo", look_up)
-        return asked
+        return lookups
 
     return to
 
@@ -60,21 +63,21 @@ def resolves(monkeypatch):
         "5f00::1",
     ],
 )
-def test_a_name_that_leads_inside_is_refused(resolves, settings, address):
+def test_host_resolving_to_private_address_is_blocked(resolves, settings, address):
     settings.OUTGOING_ALLOWED_HOSTS = []
     resolves(address)
-    with pytest.raises(OutgoingBlocked, match=r"not a public address|never calls it"):
+    with pytest.raises(OutgoingBlocked, match=r"not a public address|never connects to"):
         post("https://hooks.example.com/", b"{}", {})
 
 
 @pytest.mark.parametrize("address", ["93.184.215.14", "2606:2800:220:1::1", "64:ff9b::5db8:d70e"])
-def test_a_public_address_is_called(resolves, settings, address):
+def test_public_address_is_allowed(resolves, settings, address):
     settings.OUTGOING_ALLOWED_HOSTS = []
     resolves(address)
     assert resolve_host("hooks.example.com", 443) == [address]
 
 
-def test_a_name_with_one_inner_address_among_public_ones_is_refused(resolves, settings):
+def test_host_with_any_private_address_is_blocked(resolves, settings):
     settings.OUTGOING_ALLOWED_HOSTS = []
     resolves("93.184.215.14", "127.0.0.1")
     with pytest.raises(OutgoingBlocked):
@@ -98,38 +101,38 @@ def test_a_name_with_one_inner_address_among_public_ones_is_refused(resolves, se
         "https:///path",
     ],
 )
-def test_what_is_no_plain_https_address_is_refused(url):
+def test_invalid_or_non_https_url_is_blocked(url):
     with pytest.raises(OutgoingBlocked):
         check_url(url)
 
 
-def test_http_is_for_hosts_that_the_operator_names(settings):
+def test_http_is_accepted_for_allowed_hosts(settings):
     settings.OUTGOING_ALLOWED_HOSTS = ["runner.internal"]
     assert check_url("http://RUNNER.internal:8080/x") == "runner.internal"
 
 
-def test_the_connection_goes_to_the_address_that_was_checked(resolves, settings):
+def test_connection_uses_validated_address(resolves, settings):
     settings.OUTGOING_ALLOWED_HOSTS = ["runner.internal"]
     receiver = Receiver()
     port = receiver.server.server_address[1]
-    asked = resolves("127.0.0.1")
-    answer = post(f"http://runner.internal:{port}/x", b"{}", {"content-type": "application/json"})
+    lookups = resolves("127.0.0.1")
+    response = post(f"http://runner.internal:{port}/x", b"{}", {"content-type": "application/json"})
     receiver.stop()
-    assert answer.status == 202
-    assert asked == ["runner.internal"]
+    assert response.status == 202
+    assert lookups == ["runner.internal"]
     assert receiver.received[0][0]["host"] == f"runner.internal:{port}"
 
 
-def test_a_name_that_does_not_resolve_is_no_answer(settings, monkeypatch):
+def test_unresolvable_host_is_unavailable(settings, monkeypatch):
     def fails(*args, **kwargs):
         raise socket.gaierror
 
     monkeypatch.setattr(guard.socket, "getaddrinfo", fails)
-    with pytest.raises(OutgoingUnavailable, match="could not be resolved"):
+    with pytest.raises(OutgoingUnavailable, match="Cannot resolve the host"):
         post("https://hooks.example.com/", b"{}", {})
 
 
-def test_a_proxy_of_the_environment_is_not_used(monkeypatch):
+def test_proxy_environment_variables_are_ignored(monkeypatch):
     receiver = Receiver()
     monkeypatch.setenv("HTTP_PROXY", "http://127.0.0.1:9")
     monkeypatch.setenv("http_proxy", "http://127.0.0.1:9")
@@ -139,7 +142,7 @@ def test_a_proxy_of_the_environment_is_not_used(monkeypatch):
     receiver.stop()
 
 
-def test_somebody_who_does_not_answer_is_left(monkeypatch):
+def test_request_times_out_when_server_is_silent(monkeypatch):
     monkeypatch.setattr(guard, "READ_TIMEOUT_SECONDS", 0.3)
     with socket.create_server(("127.0.0.1", 0)) as silent:
         port = silent.getsockname()[1]
@@ -170,16 +173,16 @@ def test_request_times_out_when_response_headers_never_end(monkeypatch):
             thread.join()
 
 
-def test_somebody_who_answers_drop_by_drop_is_left_when_the_time_is_over(monkeypatch):
+def test_slow_response_body_is_cut_off_at_total_timeout(monkeypatch):
     monkeypatch.setattr(guard, "TOTAL_TIMEOUT_SECONDS", 0.5)
-    over = threading.Event()
+    finished = threading.Event()
 
     def drip(server):
         connection, _ = server.accept()
         with connection:
             connection.recv(65536)
             connection.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: 100000\r\n\r\n")
-            while not over.wait(0.1):
+            while not finished.wait(0.1):
                 try:
                     connection.sendall(b"x")
                 except OSError:
@@ -189,31 +192,31 @@ def test_somebody_who_answers_drop_by_drop_is_left_when_the_time_is_over(monkeyp
         server.settimeout(10)
         thread = threading.Thread(target=drip, args=(server,))
         thread.start()
-        answer = post(f"http://127.0.0.1:{server.getsockname()[1]}/", b"{}", {})
-        over.set()
+        response = post(f"http://127.0.0.1:{server.getsockname()[1]}/", b"{}", {})
+        finished.set()
         thread.join()
-    assert answer.status == 200
+    assert response.status == 200
 
 
-def test_an_answer_is_not_unpacked():
+def test_response_is_not_decompressed():
     receiver = Receiver()
-    packed = gzip.compress(b"0" * 50_000_000)
-    receiver.answers = [(200, {"content-encoding": "gzip"}, packed)]
-    answer = post(receiver.url, b"{}", {})
+    compressed = gzip.compress(b"0" * 50_000_000)
+    receiver.answers = [(200, {"content-encoding": "gzip"}, compressed)]
+    response = post(receiver.url, b"{}", {})
     receiver.stop()
-    assert (answer.content, answer.is_complete) == (packed, True)
+    assert (response.content, response.is_complete) == (compressed, True)
     assert receiver.received[0][0]["accept-encoding"] == "identity"
 
 
-def test_the_certificate_is_checked_against_the_name_and_not_the_address(resolves, settings):
-    """Nobody trusts a certificate of our own: the handshake is refused, which is what counts here."""
+def test_tls_uses_host_name_instead_of_address(resolves, settings):
+    """The handshake fails because the server has no certificate. Only the SNI name matters here."""
     settings.OUTGOING_ALLOWED_HOSTS = ["runner.internal"]
     resolves("127.0.0.1")
-    asked_for = []
+    server_names = []
 
     def serve(server):
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        context.sni_callback = lambda sock, name, ctx: asked_for.append(name)
+        context.sni_callback = lambda sock, name, ctx: server_names.append(name)
         connection, _ = server.accept()
         with connection:
             try:
@@ -228,4 +231,4 @@ def test_the_certificate_is_checked_against_the_name_and_not_the_address(resolve
         with pytest.raises(OutgoingUnavailable):
             post(f"https://runner.internal:{server.getsockname()[1]}/", b"{}", {})
         thread.join()
-    assert asked_for == ["runner.internal"]
+    assert server_names == ["runner.internal"]
