@@ -9,17 +9,17 @@ from tests.upgrades.released import RELEASED
 
 @pytest.fixture(scope="module", params=RELEASED)
 def stored(request, django_db_setup, django_db_blocker, tmp_path_factory):
-    from tests.upgrades.stored import Stored  # noqa: PLC0415 -- needs Django
+    from tests.upgrades.stored import Snapshot  # noqa: PLC0415 -- needs Django
 
     with django_db_blocker.unblock():
-        stored = Stored.lay_out(request.param, tmp_path_factory.mktemp("released"))
+        stored = Snapshot.restore(request.param, tmp_path_factory.mktemp("released"))
         yield stored
         stored.drop()
 
 
 @pytest.fixture(scope="module")
 def migrated(stored):
-    upgraded = stored.copied(f"{stored.database}_migrated")
+    upgraded = stored.copy(f"{stored.database}_migrated")
     upgraded.migrate()
     yield upgraded
     upgraded.drop()
@@ -32,7 +32,7 @@ def upgraded(migrated, settings, monkeypatch):
 
     from tests.support.database import server  # noqa: PLC0415 -- needs Django
 
-    stored = migrated.copied(f"{migrated.database}_opened")
+    stored = migrated.copy(f"{migrated.database}_opened")
     home = stored.home
     settings.LOG_ROOT = home / "log"
     settings.WITNESS_POLICY_FILE = str(home / "witness" / "policy")
@@ -48,6 +48,6 @@ def upgraded(migrated, settings, monkeypatch):
     offset = timezone.now() - stopped - timedelta(hours=1)
     now = timezone.now
     monkeypatch.setattr(timezone, "now", lambda: now() - offset)
-    with stored.here():
+    with stored.connected():
         yield stored
     stored.drop()

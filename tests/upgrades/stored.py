@@ -33,7 +33,7 @@ _MADE_BY_MIGRATE = {"django_migrations", "django_content_type", "auth_permission
 
 
 @dataclass(frozen=True)
-class Stored:
+class Snapshot:
     """A database on the test server and the directory with its files."""
 
     version: str
@@ -41,7 +41,7 @@ class Stored:
     home: Path
 
     @classmethod
-    def lay_out(cls, version: str, home: Path) -> "Stored":
+    def restore(cls, version: str, home: Path) -> "Snapshot":
         """Restore the stored database dump and files of a version."""
         with tarfile.open(HERE / version / FILES) as archive:
             archive.extractall(home, filter="data")
@@ -57,7 +57,7 @@ class Stored:
         )  # fmt: skip
         return stored
 
-    def copied(self, database: str) -> "Stored":
+    def copy(self, database: str) -> "Snapshot":
         """Copy the rows to a new database."""
         statement = sql.SQL("CREATE DATABASE {} TEMPLATE {} OWNER gatehouse_owner")
         with server().superuser() as superuser:
@@ -69,7 +69,7 @@ class Stored:
         server().drop(self.database)
 
     @contextmanager
-    def here(self, user: str = "gatehouse_app") -> Iterator[None]:
+    def connected(self, user: str = "gatehouse_app") -> Iterator[None]:
         """Point Django's default connection at this database."""
         original = dict(connection.settings_dict)
         connection.close()
@@ -82,10 +82,10 @@ class Stored:
 
     def migrate(self, *target: str) -> None:
         """Run `manage.py migrate`, either to the latest state or to a given app and migration."""
-        with self.here("gatehouse_owner"):
+        with self.connected("gatehouse_owner"):
             call_command("migrate", *target, interactive=False, verbosity=0)
 
-    def reached(self) -> dict[str, str]:
+    def latest_migrations(self) -> dict[str, str]:
         """Return the latest applied migration of each app."""
         return dict(self.rows("SELECT app, max(name) FROM django_migrations GROUP BY app"))
 

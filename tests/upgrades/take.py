@@ -24,7 +24,7 @@ from devkit.launcher.binaries import postgres_binary
 from tests.e2e.api_client import Caller
 from tests.upgrades.released import CLIENT, DATABASE, FILES, GUIDE, HERE, SCHEMA
 
-KEPT = (
+SNAPSHOT_FILES = (
     "cluster.json", "evidence", "log", "pack-key", "packs", "signer/key", "signer/state.json", "witness",
 )  # fmt: skip
 """Files copied from `.gatehouse/`. The database is dumped, and the rest is recreated at startup."""
@@ -32,11 +32,11 @@ KEPT = (
 JUNIT = b'<testsuite name="unit"><testcase classname="t" name="ok"/></testsuite>'
 SARIF = b'{"version": "2.1.0", "runs": [{"tool": {"driver": {"name": "scan"}}, "results": []}]}'
 COVERAGE = b"SF:refunds.py\nDA:1,1\nend_of_record\n"
-TWICE = "Refunds are paid twice."
-PATIENCE = 60
+EMERGENCY_REASON = "Refunds are paid twice."
+TIMEOUT_SECONDS = 60
 
 
-class Firm:
+class Demo:
     """API clients for the users and the CI account of the demo's payments project."""
 
     def __init__(self, checkout: Path, server: str) -> None:
@@ -74,11 +74,11 @@ class Firm:
             "projects/payments/releases/", sealed, headers={"Idempotency-Key": f"seal-{version}"}
         )
 
-    def ask(self, release: int | str, environment: str, **extra: str) -> int:
+    def submit(self, release: int | str, environment: str, **extra: str) -> int:
         payload = {"release": release, "environment": environment, **extra}
         return self.ci.post("projects/payments/change-requests/", payload)["number"]
 
-    def sign(self, number: int, *usernames: str) -> None:
+    def approve(self, number: int, *usernames: str) -> None:
         self.wait_for(f"change-requests/{number}/", "awaiting_approval")
         for username in usernames:
             caller = self.caller(username)
@@ -88,32 +88,34 @@ class Firm:
 
     def wait_for(self, path: str, state: str) -> None:
         by = self.caller("admin")
-        deadline = time.monotonic() + PATIENCE
+        deadline = time.monotonic() + TIMEOUT_SECONDS
         while (now := by.get(path))["state"] != state:
             if time.monotonic() > deadline:
                 raise SystemExit(f"Timed out: {path} is {now['state']}, expected {state}.")
             time.sleep(0.5)
 
 
-def live(demo: Firm) -> None:
+def add_history(demo: Demo) -> None:
     """Add emergency changes, a rollback, a scheduled request, a saved view and an evidence pack."""
-    emergency = demo.ask(demo.release("3.5.1")["id"], "staging", kind="emergency", reason=TWICE)
-    demo.sign(emergency, "priya", "sofia")
+    emergency = demo.submit(
+        demo.release("3.5.1")["id"], "staging", kind="emergency", reason=EMERGENCY_REASON
+    )
+    demo.approve(emergency, "priya", "sofia")
     demo.wait_for(f"change-requests/{emergency}/", "deployed")
-    rollback = demo.ask("2026.11.2", "staging", kind="rollback", reason="Now nothing is paid.")
-    demo.sign(rollback, "priya")
+    rollback = demo.submit("2026.11.2", "staging", kind="rollback", reason="Now nothing is paid.")
+    demo.approve(rollback, "priya")
     demo.wait_for(f"change-requests/{rollback}/", "deployed")
     hotfix = demo.release("3.5.2")["id"]
-    fix = demo.ask(hotfix, "staging", kind="emergency", reason=TWICE)
-    demo.sign(fix, "priya", "sofia")
+    fix = demo.submit(hotfix, "staging", kind="emergency", reason=EMERGENCY_REASON)
+    demo.approve(fix, "priya", "sofia")
     demo.wait_for(f"change-requests/{fix}/", "deployed")
-    waiting = demo.ask(hotfix, "production", kind="emergency", reason=TWICE)
-    demo.sign(waiting, "sofia", "rashid")
+    waiting = demo.submit(hotfix, "production", kind="emergency", reason=EMERGENCY_REASON)
+    demo.approve(waiting, "sofia", "rashid")
     at = (datetime.now(UTC) + timedelta(days=30)).isoformat()
-    later = demo.ask(
+    later = demo.submit(
         demo.release("3.6.1")["id"], "staging", reason="After the audit.", not_before=at
     )
-    demo.sign(later, "priya", "sofia")
+    demo.approve(later, "priya", "sofia")
     add_exceptions(demo)
 
     auditor = demo.caller("audrey")
@@ -124,7 +126,7 @@ def live(demo: Firm) -> None:
     demo.wait_for(f"audit/packs/{pack['id']}/", "ready")
 
 
-def add_exceptions(demo: Firm) -> None:
+def add_exceptions(demo: Demo) -> None:
     """Add a waiver and a delegate, each with a pending approval, and a subscription with a secret."""
     admin = demo.caller("admin")
     next_week = (datetime.now(UTC) + timedelta(days=7)).isoformat()
@@ -133,14 +135,16 @@ def add_exceptions(demo: Firm) -> None:
     for gate in {gate["name"] for gate in admin.get(path)["gates"] if gate["outcome"] != "pass"}:
         waiver = {"gate": gate, "reason": "Not reachable in production.", "expires_at": next_week}
         demo.caller("rashid").post(f"{path}waivers/", waiver)
-    demo.sign(blocked["number"], "priya")
+    demo.approve(blocked["number"], "priya")
 
     absence = {"starts_at": datetime.now(UTC).isoformat(), "ends_at": next_week}
     absence = demo.caller("sofia").post("absences/", absence)
     members = admin.get("projects/payments/members/")["results"]
     [membership] = [member["id"] for member in members if member["user"] == "sofia"]
     admin.post(f"absences/{absence['id']}/deputies/", {"membership": membership, "person": "ines"})
-    demo.sign(demo.ask(demo.release("3.7.0")["id"], "staging", reason="Faster refunds."), "ines")
+    demo.approve(
+        demo.submit(demo.release("3.7.0")["id"], "staging", reason="Faster refunds."), "ines"
+    )
 
     secrets = demo.checkout / ".gatehouse" / "secrets"
     (secrets / "release-hook").write_text("whsec_b25seS1mb3ItdGVzdHMtMDEyMzQ1Njc4OQ==")
@@ -151,18 +155,18 @@ def add_exceptions(demo: Firm) -> None:
     admin.post("subscriptions/", subscription)
 
 
-def keep(home: Path, target: Path) -> None:
+def write_snapshot(home: Path, target: Path) -> None:
     """Write a consistent snapshot of the database and files, retrying if either changes."""
     env = dict(
         line.split("=", 1) for line in (home / "env").read_text().splitlines() if "=" in line
     )
     owner = env["DATABASE_OWNER_URL"]
     dump = [postgres_binary("pg_dump"), "--dbname", owner]
-    for _ in range(PATIENCE):
-        before = _signed(owner)
-        files = _packed(home)
+    for _ in range(TIMEOUT_SECONDS):
+        before = _count_signed_events(owner)
+        files = _archive_files(home)
         rows = subprocess.run(dump, check=True, capture_output=True).stdout
-        if before and before == _signed(owner) and files == _packed(home):
+        if before and before == _count_signed_events(owner) and files == _archive_files(home):
             (target / FILES).write_bytes(gzip.compress(files, mtime=0))
             (target / DATABASE).write_bytes(gzip.compress(rows, mtime=0))
             return
@@ -170,7 +174,7 @@ def keep(home: Path, target: Path) -> None:
     raise SystemExit("Cannot take a consistent snapshot because the audit log keeps changing.")
 
 
-def _signed(url: str) -> int:
+def _count_signed_events(url: str) -> int:
     """Return the number of events if all of them are signed, otherwise 0."""
     with psycopg.connect(url) as connection:
         row = connection.execute(
@@ -179,8 +183,8 @@ def _signed(url: str) -> int:
     return row[0] if row and row[0] == row[1] else 0
 
 
-def _packed(home: Path) -> bytes:
-    def nobodys(entry: tarfile.TarInfo) -> tarfile.TarInfo | None:
+def _archive_files(home: Path) -> bytes:
+    def normalize(entry: tarfile.TarInfo) -> tarfile.TarInfo | None:
         file = home / entry.name
         if file.parent.suffix == ".p" and any(
             int(e.name) > int(file.name) for e in file.parent.iterdir()
@@ -192,8 +196,8 @@ def _packed(home: Path) -> bytes:
 
     buffer = io.BytesIO()
     with tarfile.open(fileobj=buffer, mode="w") as archive:
-        for name in KEPT:
-            archive.add(home / name, name, filter=nobodys)
+        for name in SNAPSHOT_FILES:
+            archive.add(home / name, name, filter=normalize)
     return buffer.getvalue()
 
 
@@ -206,9 +210,9 @@ def main() -> None:
     parser.add_argument("--port", type=int, default=8123)
     args = parser.parse_args()
     target = HERE / args.name
-    live(Firm(args.checkout, f"http://127.0.0.1:{args.port}"))
+    add_history(Demo(args.checkout, f"http://127.0.0.1:{args.port}"))
     target.mkdir()
-    keep(args.checkout / ".gatehouse", target)
+    write_snapshot(args.checkout / ".gatehouse", target)
     schema = (args.checkout / "docs" / "openapi.json").read_bytes()
     (target / SCHEMA).write_bytes(gzip.compress(schema, mtime=0))
     shutil.copy(args.checkout / "docs" / "integrations" / "ci-pipelines.md", target / GUIDE)

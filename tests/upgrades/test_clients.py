@@ -12,20 +12,20 @@ import pytest
 
 from tests.support.ci_guide import THE_WAY, Guide, run
 from tests.support.cluster import SandboxProcess
-from tests.upgrades.offers import Offers
 from tests.upgrades.released import CLIENT, GUIDE, HERE, RELEASED, SCHEMA, WITH_CLIENT
+from tests.upgrades.schema_comparison import SchemaComparison
 
-TODAY = Path(__file__).parents[2] / "docs" / "openapi.json"
+CURRENT_SCHEMA = Path(__file__).parents[2] / "docs" / "openapi.json"
 
 
-def offered_by(version):
+def load_schema(version):
     return json.loads(gzip.decompress((HERE / version / SCHEMA).read_bytes()))
 
 
 @pytest.mark.parametrize("version", RELEASED)
 def test_api_has_no_breaking_changes_since_release(version):
-    current = json.loads(TODAY.read_text(encoding="utf-8"))
-    assert Offers(offered_by(version), current).sentences() == []
+    current = json.loads(CURRENT_SCHEMA.read_text(encoding="utf-8"))
+    assert SchemaComparison(load_schema(version), current).breaking_changes() == []
 
 
 @pytest.mark.requires(shutil.which("jq"), reason="jq is not installed: apt-get install jq")
@@ -102,7 +102,7 @@ def test_sandbox_cluster_starts_under_each_documented_module_name(module, tmp_pa
 
 # Tests of the schema comparison
 
-ASKED = {
+REQUEST_SCHEMA = {
     "type": "object",
     "required": ["name"],
     "properties": {
@@ -111,7 +111,7 @@ ASKED = {
         "note": {"type": ["string", "null"]},
     },
 }
-GIVEN = {
+RESPONSE_SCHEMA = {
     "type": "object",
     "required": ["id"],
     "properties": {"id": {"type": "integer"}, "kind": {"$ref": "#/components/schemas/Kind"}},
@@ -122,9 +122,9 @@ DOCUMENT = {
         "/things/": {
             "post": {
                 "parameters": [{"in": "query", "name": "q", "schema": {"type": "string"}}],
-                "requestBody": {"content": {"application/json": {"schema": ASKED}}},
+                "requestBody": {"content": {"application/json": {"schema": REQUEST_SCHEMA}}},
                 "responses": {
-                    "201": {"content": {"application/json": {"schema": GIVEN}}},
+                    "201": {"content": {"application/json": {"schema": RESPONSE_SCHEMA}}},
                     "409": {},
                 },
             }
@@ -132,28 +132,28 @@ DOCUMENT = {
     },
 }
 CALL = ("paths", "/things/", "post")
-TAKES = (*CALL, "requestBody", "content", "application/json", "schema")
-GIVES = (*CALL, "responses", "201", "content", "application/json", "schema")
+REQUEST_PATH = (*CALL, "requestBody", "content", "application/json", "schema")
+RESPONSE_PATH = (*CALL, "responses", "201", "content", "application/json", "schema")
 
 
 @pytest.mark.parametrize(
-    ("where", "value", "sentence"),
+    ("where", "value", "message"),
     [
         (("paths",), {}, "POST /things/ was removed."),
         ((*CALL, "parameters"), [], "no longer accepts the query parameter q"),
         ((*CALL, "responses"), {"201": {"content": {}}}, "no longer returns 409"),
-        ((*TAKES, "required"), ["name", "kind"], "kind is now required"),
-        ((*TAKES, "properties", "kind", "enum"), ["a"], "kind no longer accepts b"),
-        ((*TAKES, "properties", "name", "maxLength"), 5, "name now has maxLength 5"),
-        ((*TAKES, "properties", "note", "type"), "string", "note is never null"),
-        ((*TAKES, "properties", "note"), None, "note was removed"),
-        ((*GIVES, "properties", "id", "type"), "string", "id is never integer"),
-        ((*GIVES, "properties", "id", "type"), ["integer", "null"], "id may be null"),
-        ((*GIVES, "required"), [], "id is now optional"),
+        ((*REQUEST_PATH, "required"), ["name", "kind"], "kind is now required"),
+        ((*REQUEST_PATH, "properties", "kind", "enum"), ["a"], "kind no longer accepts b"),
+        ((*REQUEST_PATH, "properties", "name", "maxLength"), 5, "name now has maxLength 5"),
+        ((*REQUEST_PATH, "properties", "note", "type"), "string", "note is never null"),
+        ((*REQUEST_PATH, "properties", "note"), None, "note was removed"),
+        ((*RESPONSE_PATH, "properties", "id", "type"), "string", "id is never integer"),
+        ((*RESPONSE_PATH, "properties", "id", "type"), ["integer", "null"], "id may be null"),
+        ((*RESPONSE_PATH, "required"), [], "id is now optional"),
         (("components", "schemas", "Kind", "enum"), ["a", "c"], "kind is never b"),
     ],
 )
-def test_comparison_detects_breaking_change(where, value, sentence):
+def test_comparison_detects_breaking_change(where, value, message):
     current = copy.deepcopy(DOCUMENT)
     *parents, last = where
     node = current
@@ -163,7 +163,7 @@ def test_comparison_detects_breaking_change(where, value, sentence):
         del node[last]
     else:
         node[last] = value
-    assert sentence in " ".join(Offers(DOCUMENT, current).sentences())
+    assert message in " ".join(SchemaComparison(DOCUMENT, current).breaking_changes())
 
 
 def test_comparison_allows_additions():
@@ -175,4 +175,4 @@ def test_comparison_allows_additions():
     current["components"]["schemas"]["Kind"]["enum"].append("c")
     call["responses"]["201"]["content"]["application/json"]["schema"]["properties"]["more"] = {}
     call["responses"]["423"] = {}
-    assert Offers(DOCUMENT, current).sentences() == []
+    assert SchemaComparison(DOCUMENT, current).breaking_changes() == []

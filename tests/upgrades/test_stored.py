@@ -43,9 +43,9 @@ from tests.support.database import server
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
 PASSWORD = "gatehouse-demo"
-OF_EACH_PAGE = 2
+MAX_VISITS_PER_VIEW = 2
 LINK = re.compile(r'href="(/[^"#]*)')
-NO_PAGE = ("/accounts/logout/", "/static/", "/api/")
+SKIPPED_PREFIXES = ("/accounts/logout/", "/static/", "/api/")
 
 
 def signed_in(username):
@@ -57,9 +57,9 @@ def signed_in(username):
 
 
 def test_reverse_migrations_restore_original_data(stored, migrated):
-    reverted = migrated.copied(f"{stored.database}_back")
-    now = reverted.reached()
-    for app, migration in stored.reached().items():
+    reverted = migrated.copy(f"{stored.database}_back")
+    now = reverted.latest_migrations()
+    for app, migration in stored.latest_migrations().items():
         if now[app] != migration:
             reverted.migrate(app, migration)
     assert reverted.content() == stored.content()
@@ -274,7 +274,11 @@ def test_every_linked_page_opens_after_upgrade(upgraded):
                 kind = resolve(link.partition("?")[0]).view_name
             except Resolver404:
                 kind = ""
-            if link in queued or link.startswith(NO_PAGE) or visits[kind] >= OF_EACH_PAGE:
+            if (
+                link in queued
+                or link.startswith(SKIPPED_PREFIXES)
+                or visits[kind] >= MAX_VISITS_PER_VIEW
+            ):
                 continue
             queued.add(link)
             visits[kind] += 1

@@ -6,45 +6,45 @@ from math import inf
 from typing import Any
 
 METHODS = ("get", "put", "post", "delete", "patch")
-AT_LEAST = ("minLength", "minimum", "exclusiveMinimum", "minItems", "minProperties")
-AT_MOST = ("maxLength", "maximum", "exclusiveMaximum", "maxItems", "maxProperties")
+LOWER_BOUNDS = ("minLength", "minimum", "exclusiveMinimum", "minItems", "minProperties")
+UPPER_BOUNDS = ("maxLength", "maximum", "exclusiveMaximum", "maxItems", "maxProperties")
 
 
 @dataclass
-class Offers:
+class SchemaComparison:
     """Lists the changes in ``new`` that would break a client written for ``old``."""
 
     old: dict[str, Any]
     new: dict[str, Any]
-    told: set[tuple[str, str, str]] = field(default_factory=set)
+    compared: set[tuple[str, str, str]] = field(default_factory=set)
     """Pairs of named schemas that were already compared, so that each change is reported once."""
 
-    def sentences(self) -> list[str]:
-        return list(self._everywhere())
+    def breaking_changes(self) -> list[str]:
+        return list(self._compare_paths())
 
-    def _everywhere(self) -> Iterator[str]:
+    def _compare_paths(self) -> Iterator[str]:
         for path, before in self.old["paths"].items():
             after = self.new["paths"].get(path, {})
             for method in filter(before.get, METHODS):
                 location = f"{method.upper()} {path}"
                 if method in after:
-                    yield from self._call(location, before[method], after[method])
+                    yield from self._compare_operation(location, before[method], after[method])
                 else:
                     yield f"{location} was removed."
 
-    def _call(self, location: str, before: dict, after: dict) -> Iterator[str]:
+    def _compare_operation(self, location: str, before: dict, after: dict) -> Iterator[str]:
         yield from self._parameters(location, before, after)
         old_body, new_body = before.get("requestBody", {}), after.get("requestBody", {})
         if new_body.get("required") and not old_body.get("required"):
             yield f"{location} now requires a body."
-        yield from self._content(f"{location} request", old_body, new_body, self._takes)
+        yield from self._content(f"{location} request", old_body, new_body, self._compare_request)
         for status, old_response in before["responses"].items():
             if status not in after["responses"]:
                 yield f"{location} no longer returns {status}."
                 continue
             new_response = after["responses"][status]
             yield from self._content(
-                f"{location} response {status}", old_response, new_response, self._gives
+                f"{location} response {status}", old_response, new_response, self._compare_response
             )
 
     def _parameters(self, location: str, before: dict, after: dict) -> Iterator[str]:
@@ -52,7 +52,7 @@ class Offers:
         new_items = {(item["in"], item["name"]): item for item in after.get("parameters", ())}
         for key, item in old_items.items():
             if key in new_items:
-                yield from self._takes(
+                yield from self._compare_request(
                     f"{location} {key[1]}", item["schema"], new_items[key]["schema"]
                 )
             else:
@@ -70,26 +70,29 @@ class Offers:
 
     # Requests
 
-    def _takes(self, location: str, before: dict, after: dict) -> Iterator[str]:
+    def _compare_request(self, location: str, before: dict, after: dict) -> Iterator[str]:
         """Check that every previously valid request is still valid."""
-        if self._is_told("takes", before, after):
+        if self._mark_compared("takes", before, after):
             return
         for old in self._alternatives(self.old, before):
-            yield from self._nearest(
-                location, old, self._alternatives(self.new, after), self._takes_this
+            yield from self._compare_closest(
+                location,
+                old,
+                self._alternatives(self.new, after),
+                self._compare_request_alternative,
             )
 
-    def _takes_this(self, location: str, old: dict, new: dict) -> Iterator[str]:
-        yield from _narrower(location, old, new)
+    def _compare_request_alternative(self, location: str, old: dict, new: dict) -> Iterator[str]:
+        yield from _find_tighter_constraints(location, old, new)
         for name in set(new.get("required", ())) - set(old.get("required", ())):
             yield f"{location} {name} is now required."
-        yield from self._members(location, old, new, self._takes)
+        yield from self._compare_children(location, old, new, self._compare_request)
 
     # Responses
 
-    def _gives(self, location: str, before: dict, after: dict) -> Iterator[str]:
+    def _compare_response(self, location: str, before: dict, after: dict) -> Iterator[str]:
         """Check that every previous response field still exists. New fields and values are allowed."""
-        if self._is_told("gives", before, after):
+        if self._mark_compared("gives", before, after):
             return
         old_items, new_items = (
             self._alternatives(self.old, before),
@@ -99,9 +102,11 @@ class Offers:
         if kinds and None not in {item.get("type") for item in old_items}:
             yield f"{location} may be {' or '.join(sorted(map(str, kinds)))}."
         for old in old_items:
-            yield from self._nearest(location, old, new_items, self._gives_this)
+            yield from self._compare_closest(
+                location, old, new_items, self._compare_response_alternative
+            )
 
-    def _gives_this(self, location: str, old: dict, new: dict) -> Iterator[str]:
+    def _compare_response_alternative(self, location: str, old: dict, new: dict) -> Iterator[str]:
         if missing := [
             value for value in old.get("enum", ()) if value not in new.get("enum", [value])
         ]:
@@ -109,19 +114,19 @@ class Offers:
         optional = set(new.get("properties", ())) - set(new.get("required", ()))
         for name in optional & set(old.get("required", ())):
             yield f"{location} {name} is now optional."
-        yield from self._members(location, old, new, self._gives)
+        yield from self._compare_children(location, old, new, self._compare_response)
 
     # Shared by requests and responses
 
-    def _is_told(self, direction: str, before: dict, after: dict) -> bool:
+    def _mark_compared(self, direction: str, before: dict, after: dict) -> bool:
         if "$ref" not in before or "$ref" not in after:
             return False
         key = (direction, before["$ref"], after["$ref"])
-        was_compared = key in self.told
-        self.told.add(key)
+        was_compared = key in self.compared
+        self.compared.add(key)
         return was_compared
 
-    def _nearest(
+    def _compare_closest(
         self, location: str, old: dict, candidates: list[dict], compare: Any
     ) -> Iterator[str]:
         """Compare with the alternative that has the fewest breaking changes."""
@@ -135,7 +140,7 @@ class Offers:
         else:
             yield f"{location} is never {old['type']}."
 
-    def _members(self, location: str, old: dict, new: dict, compare: Any) -> Iterator[str]:
+    def _compare_children(self, location: str, old: dict, new: dict, compare: Any) -> Iterator[str]:
         """Compare object properties and array items."""
         new_items = new.get("properties", {})
         for name, schema in old.get("properties", {}).items():
@@ -173,14 +178,18 @@ def _schema(value: Any) -> dict:
     return value if isinstance(value, dict) else {}
 
 
-def _narrower(location: str, old: dict, new: dict) -> Iterator[str]:
+def _find_tighter_constraints(location: str, old: dict, new: dict) -> Iterator[str]:
     """Report constraints that reject previously valid values."""
     if "enum" in new:
         for value in old.get("enum", ["anything"]):
             if value not in new["enum"]:
                 yield f"{location} no longer accepts {value}."
-    tighter = [keyword for keyword in AT_LEAST if new.get(keyword, -inf) > old.get(keyword, -inf)]
-    tighter += [keyword for keyword in AT_MOST if new.get(keyword, inf) < old.get(keyword, inf)]
+    tighter = [
+        keyword for keyword in LOWER_BOUNDS if new.get(keyword, -inf) > old.get(keyword, -inf)
+    ]
+    tighter += [
+        keyword for keyword in UPPER_BOUNDS if new.get(keyword, inf) < old.get(keyword, inf)
+    ]
     tighter += ["pattern"] if new.get("pattern") not in {None, old.get("pattern")} else []
     for keyword in tighter:
         yield f"{location} now has {keyword} {new[keyword]}."
