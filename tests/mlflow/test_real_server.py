@@ -146,15 +146,15 @@ def test_signed_webhook_triggers_import(
     anna.version(name, run_id=anna.run())
     hints = Hint.objects.filter(registry=lab.registry, model_name=name)
     assert wait_for(hints)
-    lab.look_at_hints()
+    lab.process_hints()
     if not ModelVersion.objects.filter(model__name=name).exists():
         assert wait_for(hints)  # The first delivery was about the model, before it had a version.
-        lab.look_at_hints()
+        lab.process_hints()
     assert lab.version(name).trained_by == "anna"
 
     anna.alias(name, "champion", 1)
     assert wait_for(hints)
-    lab.look_at_hints()
+    lab.process_hints()
     assert lab.findings == ["alias_set"]
     anna.call("DELETE", f"webhooks/{hook}")
     anna.close()

@@ -52,18 +52,18 @@ class Bench:
         spec = TriggerSpec(**{**current, **changes})
         self.trigger = change_trigger(self.trigger, spec, by=factories.admin())
 
-    def ask(self, by="tom", **more):
+    def request(self, by="tom", **more):
         more = {"reason": "Drift in the north.", **more}
         return request_retraining(self.model, by=factories.person(by), **more)
 
-    def work(self, request):
+    def process(self, request):
         """Process the request as a worker would, and return it reloaded."""
         hurry()
         retraining_runs.process_retraining_request(request.pk)
         return fresh(request)
 
-    def begun(self, **more):
-        return self.work(self.ask(**more))
+    def start_run(self, **more):
+        return self.process(self.request(**more))
 
 
 def spec_of(tool, kind, slug, **more):

@@ -57,7 +57,7 @@ class Lab:
         registry_sync.read_waiting_files(self.registry.pk)
         return self.state
 
-    def hurry(self):
+    def make_due(self):
         """Make pending imports and alias updates due now."""
         ModelVersion.objects.update(intake_due_at=timezone.now())
         AliasOrder.objects.update(try_at=timezone.now())
@@ -72,9 +72,9 @@ class Lab:
     def hint(self, name):
         """Sync one model, as after a webhook."""
         Hint.objects.create(registry=self.registry, model_name=name)
-        self.look_at_hints()
+        self.process_hints()
 
-    def look_at_hints(self):
+    def process_hints(self):
         """Process pending webhook hints as a worker would."""
         assert registry_sync.process_hints(self.registry.pk)
         registry_sync.read_waiting_files(self.registry.pk)
@@ -83,7 +83,7 @@ class Lab:
         """Expire the sync lease of a dead worker."""
         Sync.objects.update(lease_until=timezone.now())
 
-    def fresh(self):
+    def reconnect_and_sync(self):
         """Sync the registry over new connections."""
         from models_registry.clients import transport  # noqa: PLC0415 -- loads MLflow's client
 

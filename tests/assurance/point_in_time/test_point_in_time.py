@@ -214,7 +214,10 @@ def test_role_applies_only_in_its_environment_until_expiry(world):
         world.production, EventHistory("payments", soon + timedelta(seconds=1))
     )
     assert "Dana" not in {
-        entry.name for grant in later for entry in grant.holders if grant.title == "deploy"
+        entry.name
+        for grant in later
+        for entry in grant.holders
+        if grant.permission == Permission.DEPLOY
     }
 
 

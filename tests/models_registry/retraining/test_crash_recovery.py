@@ -19,7 +19,7 @@ WORKER_SCRIPT = (
 def test_killed_worker_does_not_cause_duplicate_run(make_bench, tokens):
     bench = make_bench("jenkins")
     bench.tool.faults = ["hang"]
-    request = bench.ask()
+    request = bench.request()
     child = subprocess.Popen(
         [sys.executable, "-c", WORKER_SCRIPT.format(request.pk)],
         cwd=CHECKOUT,
@@ -32,5 +32,5 @@ def test_killed_worker_does_not_cause_duplicate_run(make_bench, tokens):
     child.kill()
     child.wait()
     assert fresh(request).called_at is not None
-    assert bench.work(request).state == "triggered"
+    assert bench.process(request).state == "triggered"
     assert bench.tool.begun == [request.own_id]

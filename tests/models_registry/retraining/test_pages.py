@@ -68,13 +68,13 @@ def test_requesting_retraining_redirects_to_request_page(staffed, client_for):
 
 
 def test_conflicting_request_shows_error(staffed, client_for):
-    first = staffed.ask(by="priya")
+    first = staffed.request(by="priya")
     late = client_for("tom").post(
         url_for("ask-for-retraining", staffed.model.pk), {"reason": "Drift."}
     )
     assert late.status_code == 409
     assert f"already has an open retraining request, RT-{first.pk} (requested)" in page_text(late)
-    staffed.work(first)
+    staffed.process(first)
     withdraw_retraining(first, comment="enough", by=factories.person("priya"))
     late = client_for("tom").post(
         url_for("ask-for-retraining", staffed.model.pk), {"reason": "Drift."}
@@ -87,7 +87,7 @@ def test_conflicting_request_shows_error(staffed, client_for):
 
 
 def test_viewer_sees_request_without_actions(staffed, client_for):
-    request = staffed.ask()
+    request = staffed.request()
     vera = client_for("vera")
     html = page_text(vera.get(url_for("retraining", request.pk)))
     assert "Drift in the north." in html
@@ -96,7 +96,7 @@ def test_viewer_sees_request_without_actions(staffed, client_for):
 
 
 def test_non_member_gets_404(staffed, client_for):
-    request, olga = staffed.ask(), client_for("olga")
+    request, olga = staffed.request(), client_for("olga")
     for address in (
         url_for("retraining", request.pk),
         url_for("retraining-live", request.pk),
@@ -116,7 +116,7 @@ def test_non_member_gets_404(staffed, client_for):
 
 @pytest.mark.parametrize("username", ["vera", "olga"])
 def test_unauthorized_posts_change_nothing(staffed, client_for, username):
-    request = staffed.ask()
+    request = staffed.request()
     RetrainingRequest.objects.update(state="unclear")
     posts = [
         ("ask-for-retraining", [staffed.model.pk], {"reason": "why not"}),
@@ -135,7 +135,7 @@ def test_unauthorized_posts_change_nothing(staffed, client_for, username):
 
 
 def test_user_can_report_whether_run_started(staffed, client_for):
-    request = staffed.ask()
+    request = staffed.request()
     RetrainingRequest.objects.update(state="unclear", called_at=request.requested_at)
     tom = client_for("tom")
     assert "Confirm the run in Airflow" in page_text(tom.get(url_for("retraining", request.pk)))
@@ -149,10 +149,10 @@ def test_user_can_report_whether_run_started(staffed, client_for):
 
 
 def test_live_status_polls_until_request_ends(staffed, client_for):
-    request, tom = staffed.ask(), client_for("tom")
+    request, tom = staffed.request(), client_for("tom")
     live = url_for("retraining-live", request.pk)
     assert tom.get(live).status_code == 200
-    staffed.work(request)
+    staffed.process(request)
     assert "Triggered" in page_text(tom.get(live))
     fields = {"comment": "Not needed."}
     assert tom.post(url_for("withdraw-retraining", request.pk), fields).status_code == 302
@@ -161,7 +161,7 @@ def test_live_status_polls_until_request_ends(staffed, client_for):
 
 
 def test_cooldown_is_shown_and_project_admin_can_override_it(staffed, client_for):
-    withdraw_retraining(staffed.begun(), comment="x", by=factories.admin())
+    withdraw_retraining(staffed.start_run(), comment="x", by=factories.admin())
     html = page_text(client_for("tom").get(url_for("model", staffed.model.pk)))
     assert "This model was retrained recently" in html
     assert "Request retraining" not in html
@@ -207,7 +207,7 @@ def test_model_trigger_page_names_overridden_default(staffed, client_for):
 
 def test_query_count_does_not_grow_with_requests(staffed, client_for):
     client = client_for("oskar")
-    request = staffed.begun()
+    request = staffed.start_run()
     pages = [
         url_for("model", staffed.model.pk),
         url_for("retraining", request.pk),
@@ -226,7 +226,7 @@ def test_query_count_does_not_grow_with_requests(staffed, client_for):
     baseline = count_queries()
     for _ in range(3):
         withdraw_retraining(request, comment="x", by=factories.admin())
-        request = staffed.begun(by="admin", override="The same again.")
+        request = staffed.start_run(by="admin", override="The same again.")
         pages[1] = url_for("retraining", request.pk)
     assert count_queries() == baseline
 
@@ -248,7 +248,7 @@ def test_service_account_requests_retraining_with_artifacts_scope(staffed):
     assert (again.status_code, again.json()["code"]) == (409, "already_asked")
     assert again.json()["open_request"] == created["id"]
     hurry()
-    staffed.work(RetrainingRequest.objects.get())
+    staffed.process(RetrainingRequest.objects.get())
     detail = api.get(f"/api/v1/retraining-requests/{created['id']}/").json()
     assert (detail["state"], detail["run_id"]) == ("triggered", created["own_id"])
     (listed,) = api.get("/api/v1/projects/credit/retraining-requests/?origin=monitor").json()[
@@ -289,9 +289,9 @@ def test_api_updates_trigger_without_exposing_secret(staffed, tokens):
 @pytest.mark.django_db(transaction=True)
 def test_pages_have_no_accessibility_violations(make_bench, page, live_server):
     staffed = make_bench("gitlab_trigger", model_of(factories.staffed_project("credit")))
-    withdraw_retraining(staffed.begun(), comment="x", by=factories.admin())
+    withdraw_retraining(staffed.start_run(), comment="x", by=factories.admin())
     staffed.tool.faults = ["lost"]
-    request = staffed.work(staffed.begun(by="oskar", override="Now."))
+    request = staffed.process(staffed.start_run(by="oskar", override="Now."))
     assert request.state == "unclear"
     client = Client()
     client.force_login(factories.person("oskar"))

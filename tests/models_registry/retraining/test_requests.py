@@ -62,7 +62,7 @@ def test_ended_request_changes_only_for_late_version():
 
 
 def test_request_is_stored_and_audited_with_reason(bench):
-    request = bench.ask()
+    request = bench.request()
     assert (request.state, request.origin) == ("requested", Origin.PERSON)
     assert told(request) == ["Tom Becker requested retraining of credit-risk: Drift in the north."]
     assert request.expires_at - request.requested_at == timedelta(hours=24)
@@ -71,7 +71,7 @@ def test_request_is_stored_and_audited_with_reason(bench):
 def test_reason_is_required(bench):
     for reason in ("", "   ", "x" * 2001, "\x00"):
         with pytest.raises(InvalidInput):
-            bench.ask(reason=reason)
+            bench.request(reason=reason)
     assert not RetrainingRequest.objects.exists()
 
 
@@ -79,33 +79,33 @@ def test_viewer_cannot_request_retraining(bench):
     factories.member("vera", bench.model.registry.project)
     for username in ("vera", "olga"):
         with pytest.raises(NotPermitted):
-            bench.ask(by=username)
+            bench.request(by=username)
     assert not RetrainingRequest.objects.exists()
 
 
 def test_only_service_account_can_use_monitor_origin(bench):
     service_account = factories.service_account(bench.model.registry.project, "drift-watch").user
     with pytest.raises(InvalidInput, match="service account"):
-        bench.ask(for_monitor=True)
-    assert bench.ask(by=service_account.username, for_monitor=True).origin == Origin.MONITOR
+        bench.request(for_monitor=True)
+    assert bench.request(by=service_account.username, for_monitor=True).origin == Origin.MONITOR
 
 
 def test_model_can_have_only_one_open_request(bench):
-    first = bench.ask()
+    first = bench.request()
     with pytest.raises(
         RetrainingAlreadyRequested,
         match=rf"already has an open retraining request, RT-{first.pk} \(requested\)",
     ):
-        bench.ask()
+        bench.request()
 
 
 def test_database_enforces_one_open_request_per_model(bench, monkeypatch):
-    bench.ask()
+    bench.request()
     monkeypatch.setattr(
         "models_registry.actions.request_retraining._check_no_open_request", lambda m: None
     )
     with pytest.raises(AlreadyExists):
-        bench.ask()
+        bench.request()
 
 
 @pytest.mark.django_db(transaction=True)
@@ -115,7 +115,7 @@ def test_only_one_concurrent_request_succeeds(make_bench):
 
     def ask():
         try:
-            results.append(bench.ask().pk)
+            results.append(bench.request().pk)
         except RetrainingAlreadyRequested:
             results.append("duplicate")
         finally:
@@ -132,10 +132,10 @@ def test_only_one_concurrent_request_succeeds(make_bench):
 def test_request_requires_enabled_trigger(bench):
     bench.change(is_active=False)
     with pytest.raises(NoTrigger, match="is disabled"):
-        bench.ask()
+        bench.request()
     bench.model = model_of(bench.model.registry.project, "fraud")
     with pytest.raises(NoTrigger, match="fraud has no retraining trigger"):
-        bench.ask()
+        bench.request()
 
 
 def test_model_falls_back_to_project_trigger(bench):
@@ -151,7 +151,7 @@ def test_deleted_model_cannot_be_retrained(bench):
     bench.model.gone_at = timezone.now()
     bench.model.save()
     with pytest.raises(InvalidRetrainingState, match="was deleted in MLflow"):
-        bench.ask()
+        bench.request()
 
 
 # Cooldown
@@ -162,44 +162,44 @@ def withdraw(request):
 
 
 def test_cooldown_blocks_new_request_after_training(bench):
-    withdraw(bench.begun())
+    withdraw(bench.start_run())
     with pytest.raises(CooldownActive, match=r"retraining cooldown until 20\d\d-.* UTC") as error:
-        bench.ask()
+        bench.request()
     assert error.value.extra["possible_from"].endswith("Z")
     RetrainingRequest.objects.update(called_at=timezone.now() - timedelta(hours=1, seconds=1))
-    assert bench.ask()
+    assert bench.request()
 
 
 def test_new_trigger_does_not_reset_cooldown(bench):
-    withdraw(bench.begun())
+    withdraw(bench.start_run())
     RetrainingTrigger.objects.update(model=None)
     project = bench.model.registry.project
     create_trigger(
         project, bench.model, spec_of(bench.tool, "airflow", "credit"), by=factories.admin()
     )
     with pytest.raises(CooldownActive):
-        bench.ask()
+        bench.request()
 
 
 def test_project_admin_can_override_cooldown_with_audited_reason(bench):
     factories.member("oskar", bench.model.registry.project)
-    withdraw(bench.begun())
+    withdraw(bench.start_run())
     with pytest.raises(NotPermitted):
-        bench.ask(override="I am in a hurry.")
-    request = bench.ask(by="oskar", override="The data was wrong.")
+        bench.request(override="I am in a hurry.")
+    request = bench.request(by="oskar", override="The data was wrong.")
     assert "Cooldown override: The data was wrong." in told(request)[0]
 
 
 def test_unneeded_override_is_not_recorded(bench):
-    request = bench.ask(by="admin", override="In case of need.")
+    request = bench.request(by="admin", override="In case of need.")
     assert request.override == ""
     assert "Cooldown override" not in told(request)[0]
 
 
 def test_rejected_call_does_not_start_cooldown(bench, tokens):
     (tokens / "credit.train").write_text("robot:wrong")
-    assert bench.begun().state == "failed"
-    assert bench.ask()
+    assert bench.start_run().state == "failed"
+    assert bench.request()
 
 
 # Withdrawal, verification and expiry
@@ -208,7 +208,7 @@ def test_rejected_call_does_not_start_cooldown(bench, tokens):
 def test_only_requester_or_project_admin_can_withdraw(bench):
     project = bench.model.registry.project
     factories.member("priya", project)
-    request = bench.ask()
+    request = bench.request()
     with pytest.raises(NotPermitted):
         withdraw_retraining(request, comment="no", by=factories.person("priya"))
     with pytest.raises(InvalidInput):
@@ -217,7 +217,7 @@ def test_only_requester_or_project_admin_can_withdraw(bench):
     request = fresh(request)
     assert (request.state, request.sentence) == ("withdrawn", "The request was withdrawn.")
     assert told(request)[-1].endswith(f"withdrew RT-{request.pk} of credit-risk: Found the bug.")
-    bench.work(request)
+    bench.process(request)
     assert bench.tool.begun == []
     with pytest.raises(InvalidRetrainingState, match="its status is withdrawn"):
         withdraw_retraining(request, comment="again", by=factories.person("tom"))
@@ -226,7 +226,7 @@ def test_only_requester_or_project_admin_can_withdraw(bench):
 def make_unclear_request(make_bench):
     bench = make_bench("gitlab_trigger")
     bench.tool.faults = ["lost"]
-    request = bench.work(bench.begun())
+    request = bench.process(bench.start_run())
     assert request.state == "unclear"
     return bench, request
 
@@ -241,7 +241,7 @@ def test_user_confirms_that_run_started(make_bench):
     assert "was begun: Pipeline 42." in told(request)[-1]
     with pytest.raises(InvalidRetrainingState):
         verify_retraining_start(request, has_begun=True, comment="again", by=tom)
-    request = bench.work(request)
+    request = bench.process(request)
     assert request.try_at == request.expires_at  # A trigger token cannot poll the run's status.
 
 
@@ -250,12 +250,12 @@ def test_user_reporting_no_run_triggers_it_again(make_bench):
     with pytest.raises(NotPermitted):
         verify_retraining_start(request, has_begun=False, comment="x", by=factories.person("vera"))
     verify_retraining_start(request, has_begun=False, comment="None.", by=factories.person("tom"))
-    assert bench.work(request).state == "triggered"
+    assert bench.process(request).state == "triggered"
     assert len(bench.tool.begun) == 2  # The user was wrong, so there is a duplicate run.
 
 
 def test_request_expires_without_new_version(bench):
-    request = bench.begun()
+    request = bench.start_run()
     sweep_retraining()
     assert fresh(request).state == "triggered"
     RetrainingRequest.objects.update(expires_at=timezone.now())
@@ -272,7 +272,7 @@ def test_request_expires_without_new_version(bench):
 
 def test_expired_request_explains_why_run_never_started(bench, tokens):
     (tokens / "credit.train").unlink()
-    request = bench.begun()
+    request = bench.start_run()
     assert (request.state, request.called_at) == ("requested", None)
     RetrainingRequest.objects.update(expires_at=timezone.now())
     sweep_retraining()
@@ -349,7 +349,7 @@ def test_creating_trigger_requires_project_admin(bench):
 
 
 def test_erasure_removes_reasons_and_keeps_request(bench):
-    request = bench.ask(by="admin")
+    request = bench.request(by="admin")
     RetrainingRequest.objects.update(override="In a hurry.")
     assert erase(factories.admin()).counts["reasons"] == 1
     request = fresh(request)

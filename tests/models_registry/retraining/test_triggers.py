@@ -43,7 +43,7 @@ def dies(monkeypatch):
 @pytest.mark.parametrize("kind", ALL_KINDS)
 def test_request_starts_run_with_its_id(kind, make_bench):
     bench = make_bench(kind)
-    request = bench.begun()
+    request = bench.start_run()
     assert bench.tool.begun == [request.own_id]
     assert request.state == "triggered"
     assert request.run_id
@@ -53,14 +53,14 @@ def test_request_starts_run_with_its_id(kind, make_bench):
 @pytest.mark.parametrize("kind", RETRY_SAFE_KINDS)
 def test_worker_crash_after_call_does_not_duplicate_run(kind, make_bench, dies):
     bench = make_bench(kind)
-    request = bench.ask()
+    request = bench.request()
     with pytest.raises(Killed):
-        bench.work(request)
+        bench.process(request)
     assert len(bench.tool.begun) == 1
     assert not retraining_runs.process_retraining_request(
         request.pk
     )  # The dead worker still holds the lease.
-    request = bench.work(request)
+    request = bench.process(request)
     assert request.state == "triggered"
     assert request.run_id
     assert len(bench.tool.begun) == 1
@@ -68,13 +68,13 @@ def test_worker_crash_after_call_does_not_duplicate_run(kind, make_bench, dies):
 
 def test_crash_with_trigger_token_needs_manual_verification(make_bench, dies):
     bench = make_bench("gitlab_trigger")
-    request = bench.ask()
+    request = bench.request()
     with pytest.raises(Killed):
-        bench.work(request)
-    request = bench.work(request)
+        bench.process(request)
+    request = bench.process(request)
     assert request.state == "unclear"
     assert "cannot list pipelines" in request.sentence
-    bench.work(request)
+    bench.process(request)
     assert len(bench.tool.begun) == 1
 
 
@@ -82,9 +82,9 @@ def test_crash_with_trigger_token_needs_manual_verification(make_bench, dies):
 def test_lost_response_looks_up_run_before_retrying(kind, make_bench):
     bench = make_bench(kind)
     bench.tool.faults = ["500-after" if kind == "airflow" else "lost"]
-    request = bench.begun()
+    request = bench.start_run()
     assert (request.state, request.tries) == ("requested", 1)
-    request = bench.work(request)
+    request = bench.process(request)
     assert request.state == "triggered"
     assert len(bench.tool.begun) == 1
 
@@ -93,9 +93,9 @@ def test_lost_response_looks_up_run_before_retrying(kind, make_bench):
 def test_failed_call_is_retried(kind, make_bench):
     bench = make_bench(kind)
     bench.tool.faults = ["500"]
-    request = bench.begun()
+    request = bench.start_run()
     assert "returned HTTP 500: boom" in request.sentence
-    request = bench.work(request)
+    request = bench.process(request)
     assert (request.state, len(bench.tool.begun)) == ("triggered", 1)
 
 
@@ -103,7 +103,7 @@ def test_failed_call_is_retried(kind, make_bench):
 def test_html_response_is_reported(kind, make_bench):
     bench = make_bench(kind)
     bench.tool.faults = ["html"]
-    request = bench.begun()
+    request = bench.start_run()
     assert "with a web page instead of JSON" in request.sentence
     assert request.state == "requested"
 
@@ -112,7 +112,7 @@ def test_html_response_is_reported(kind, make_bench):
 def test_redirect_is_not_followed_and_fails_request(kind, make_bench):
     bench = make_bench(kind)
     bench.tool.faults = ["redirect"]
-    request = bench.begun()
+    request = bench.start_run()
     assert request.state == "failed"
     assert "redirects are not followed" in request.sentence
 
@@ -121,12 +121,12 @@ def test_redirect_is_not_followed_and_fails_request(kind, make_bench):
 def test_retries_and_polls_are_committed(make_bench):
     bench = make_bench("gitlab")
     bench.tool.faults = ["500", "500"]
-    request = bench.ask()
-    assert [bench.work(request).tries for _ in range(2)] == [1, 2]
-    assert bench.work(request).state == "triggered"
+    request = bench.request()
+    assert [bench.process(request).tries for _ in range(2)] == [1, 2]
+    assert bench.process(request).state == "triggered"
     bench.tool.state("running")
     for _ in range(2):
-        request = bench.work(request)
+        request = bench.process(request)
         assert (request.state, request.lease_holder) == ("running", "")
 
 
@@ -155,7 +155,7 @@ def test_rejection_fails_request_with_tool_message(kind, make_bench, tokens):
             bench.tool.answer = lambda *args: (403, {"error": "not you"})
         case _:
             (tokens / "credit.train").write_text("robot:wrong")
-    request = bench.begun()
+    request = bench.start_run()
     assert request.state == "failed"
     assert messages.get(kind, "not you") in request.sentence
     assert "failed:" in told(request)[-1]
@@ -167,16 +167,16 @@ def test_unavailable_tool_is_retried_with_backoff(kind, make_bench):
     address = bench.trigger.address
     port = address.split(":")[2].partition("/")[0]
     bench.change(address=address.replace(port, "9"))
-    request = bench.begun()
+    request = bench.start_run()
     assert "did not respond" in request.sentence
     assert (request.state, request.called_at) == ("requested", None)
     first = request.try_at - timezone.now()
-    second = bench.work(request).try_at - timezone.now()
+    second = bench.process(request).try_at - timezone.now()
     assert second > first * 1.5
     bench.change(address=address)
     bench.tool.faults = ["429"]
-    assert bench.work(request).called_at is None
-    assert bench.work(request).state == "triggered"
+    assert bench.process(request).called_at is None
+    assert bench.process(request).state == "triggered"
     assert len(bench.tool.begun) == 1
     assert sum("A call to" in description for description in told(request)) == 1
 
@@ -194,13 +194,13 @@ def test_github_rate_limit_reset_is_respected(make_bench, status, make_headers):
     bench = make_bench("github")
     limit = (status, {"message": "API rate limit exceeded for user ID 7."}, make_headers())
     bench.tool.faults = [limit]
-    request = bench.begun()
+    request = bench.start_run()
     assert (request.state, request.called_at) == ("requested", None)
     assert "API rate limit exceeded" in request.sentence
     assert timedelta(minutes=29) < request.try_at - timezone.now() <= timedelta(minutes=30)
-    assert bench.work(request).state == "triggered"
+    assert bench.process(request).state == "triggered"
     bench.tool.answer = lambda *args: limit
-    request = bench.work(request)
+    request = bench.process(request)
     assert request.state == "triggered"
     assert request.try_at - timezone.now() > timedelta(minutes=29)
 
@@ -208,21 +208,21 @@ def test_github_rate_limit_reset_is_respected(make_bench, status, make_headers):
 def test_rate_limit_without_reset_time_waits_one_minute(make_bench):
     bench = make_bench("github")
     bench.tool.faults = [(403, {"message": "You have exceeded a secondary rate limit."})]
-    request = bench.begun()
+    request = bench.start_run()
     assert request.state == "requested"
     assert request.try_at - timezone.now() > timedelta(seconds=55)
 
 
 def test_rate_limit_does_not_require_manual_verification(make_bench, dies):
     bench = make_bench("github")
-    request = bench.ask()
+    request = bench.request()
     with pytest.raises(Killed):
-        bench.work(request)
+        bench.process(request)
     original_handler = bench.tool.answer
     bench.tool.answer = lambda *args: (403, {"message": "API rate limit exceeded."})
-    assert bench.work(request).state == "requested"
+    assert bench.process(request).state == "requested"
     bench.tool.answer = original_handler
-    assert bench.work(request).state == "triggered"
+    assert bench.process(request).state == "triggered"
     assert len(bench.tool.begun) == 1
 
 
@@ -230,14 +230,14 @@ def test_rate_limit_does_not_require_manual_verification(make_bench, dies):
 def test_retry_after_header_is_respected(kind, make_bench):
     bench = make_bench(kind)
     bench.tool.faults = [(429, {"message": "slow down"}, {"retry-after": "900"})]
-    request = bench.begun()
+    request = bench.start_run()
     assert request.try_at - timezone.now() > timedelta(minutes=14)
 
 
 def test_jenkins_job_without_parameters_fails_with_instructions(make_bench):
     bench = make_bench("jenkins")
     bench.tool.declared = set()
-    request = bench.begun()
+    request = bench.start_run()
     assert request.state == "failed"
     assert "Run it once in Jenkins" in request.sentence
     assert bench.tool.begun == []
@@ -247,58 +247,58 @@ def test_timed_out_call_is_looked_up_later(make_bench, monkeypatch):
     monkeypatch.setattr("common.http.guard.READ_TIMEOUT_SECONDS", 0.2)
     bench = make_bench("jenkins")
     bench.tool.faults = ["hang"]
-    request = bench.begun()
+    request = bench.start_run()
     assert "did not respond" in request.sentence
-    assert bench.work(request).state == "triggered"
+    assert bench.process(request).state == "triggered"
     assert len(bench.tool.begun) == 1
 
 
 def test_lookup_waits_for_new_run_to_appear(make_bench, settings, dies):
     settings.RETRAINING_SETTLE_SECONDS = 60
     bench = make_bench("github")
-    request = bench.ask()
+    request = bench.request()
     with pytest.raises(Killed):
-        bench.work(request)
+        bench.process(request)
     hidden, bench.tool.runs = bench.tool.runs, []
-    request = bench.work(request)
+    request = bench.process(request)
     assert request.state == "requested"
     assert request.try_at > timezone.now() + timedelta(seconds=30)
     bench.tool.runs = hidden
-    assert bench.work(request).state == "triggered"
+    assert bench.process(request).state == "triggered"
     assert len(bench.tool.begun) == 1
 
 
 @pytest.mark.parametrize("kind", ["jenkins", "webhook"])
 def test_missing_secret_does_not_clear_recorded_call(kind, make_bench, tokens, dies):
     bench = make_bench(kind)
-    request = bench.ask()
+    request = bench.request()
     with pytest.raises(Killed):
-        bench.work(request)
+        bench.process(request)
     secret = tokens / "credit.train"
     content = secret.read_text()
     secret.unlink()
-    request = bench.work(request)
+    request = bench.process(request)
     assert "RETRAINING_SECRETS_DIR" in request.sentence
     assert request.called_at is not None
     secret.write_text(content)
-    assert bench.work(request).state == "triggered"
+    assert bench.process(request).state == "triggered"
     assert len(bench.tool.begun) == 1
 
 
 def test_rejected_retry_still_starts_cooldown(make_bench):
     bench = make_bench("webhook")
     bench.tool.faults = ["lost"]
-    request = bench.begun()
+    request = bench.start_run()
     assert (request.state, len(bench.tool.begun)) == ("requested", 1)
     bench.tool.answer = lambda *args: (409, {"error": "known already"})
-    request = bench.work(request)
+    request = bench.process(request)
     assert (request.state, request.called_at is not None) == ("failed", True)
     with pytest.raises(CooldownActive):
-        bench.ask()
+        bench.request()
 
 
 def test_worker_that_lost_its_lease_changes_nothing(bench, monkeypatch):
-    request = bench.ask()
+    request = bench.request()
     real = retraining_progress.record_call_attempt
 
     def taken_over(row, *, holder):
@@ -309,13 +309,13 @@ def test_worker_that_lost_its_lease_changes_nothing(bench, monkeypatch):
     assert not retraining_runs.process_retraining_request(request.pk)
     assert fresh(request).state == "requested"
     monkeypatch.setattr(retraining_progress, "record_call_attempt", real)
-    assert bench.work(request).state == "triggered"
+    assert bench.process(request).state == "triggered"
     assert len(bench.tool.begun) == 1
 
 
 def test_worker_with_expired_lease_does_not_call_tool(bench, settings):
     settings.RETRAINING_LEASE_SECONDS = -1
-    request = bench.ask()
+    request = bench.request()
     assert not retraining_runs.process_retraining_request(request.pk)
     assert bench.tool.begun == []
 
@@ -324,7 +324,7 @@ def test_worker_with_expired_lease_does_not_call_tool(bench, settings):
 
 
 def test_airflow_receives_request_id_as_run_id_and_in_conf(bench):
-    request = bench.begun()
+    request = bench.start_run()
     run = bench.tool.runs[request.own_id]
     assert run["conf"] == {
         "data": "2026-10",
@@ -337,20 +337,20 @@ def test_airflow_receives_request_id_as_run_id_and_in_conf(bench):
 def test_older_github_run_is_found_by_name(make_bench):
     bench = make_bench("github")
     bench.tool.knows_details = False
-    request = bench.begun()
+    request = bench.start_run()
     assert (request.state, request.run_id) == ("triggered", "")
     bench.tool.state("in_progress")
-    request = bench.work(request)
+    request = bench.process(request)
     assert (request.state, request.run_id) == ("running", "42")
 
 
 def test_github_run_without_run_name_needs_manual_verification(make_bench, dies):
     bench = make_bench("github")
     bench.tool.run_name = False
-    request = bench.ask()
+    request = bench.request()
     with pytest.raises(Killed):
-        bench.work(request)
-    request = bench.work(request)
+        bench.process(request)
+    request = bench.process(request)
     assert request.state == "unclear"
     assert "run-name" in request.sentence
     assert len(bench.tool.begun) == 1
@@ -360,24 +360,24 @@ def test_runs_of_other_requests_are_ignored(make_bench):
     bench = make_bench("github")
     bench.tool.run("gatehouse-00000000-0000-4000-8000-000000000000")
     bench.tool.faults = ["500"]
-    request = bench.begun()
-    assert bench.work(request).state == "triggered"
+    request = bench.start_run()
+    assert bench.process(request).state == "triggered"
 
 
 def test_unreadable_gitlab_variables_need_manual_verification(make_bench, dies):
     bench = make_bench("gitlab")
     bench.tool.shows_variables = False
-    request = bench.ask()
+    request = bench.request()
     with pytest.raises(Killed):
-        bench.work(request)
-    request = bench.work(request)
+        bench.process(request)
+    request = bench.process(request)
     assert request.state == "unclear"
     assert "403 Forbidden" in request.sentence
 
 
 def test_gitlab_inputs_trigger_sets_no_variables(make_bench):
     bench = make_bench("gitlab_inputs")
-    request = bench.begun()
+    request = bench.start_run()
     (pipeline,) = bench.tool.pipelines
     assert pipeline["variables"] == {}
     assert pipeline["name"] == f"Retrain {request.own_id}"
@@ -386,10 +386,10 @@ def test_gitlab_inputs_trigger_sets_no_variables(make_bench):
 def test_gitlab_pipeline_without_request_id_needs_manual_verification(make_bench, dies):
     bench = make_bench("gitlab_inputs")
     bench.tool.names_runs = False
-    request = bench.ask()
+    request = bench.request()
     with pytest.raises(Killed):
-        bench.work(request)
-    request = bench.work(request)
+        bench.process(request)
+    request = bench.process(request)
     assert request.state == "unclear"
     assert (
         "Add inputs.gatehouse_retraining_request to the pipeline's workflow name"
@@ -401,10 +401,10 @@ def test_gitlab_pipeline_without_request_id_needs_manual_verification(make_bench
 def test_jenkins_job_without_request_parameter_needs_manual_verification(make_bench, dies):
     bench = make_bench("jenkins")
     bench.tool.declared = {"DATA"}
-    request = bench.ask()
+    request = bench.request()
     with pytest.raises(Killed):
-        bench.work(request)
-    request = bench.work(request)
+        bench.process(request)
+    request = bench.process(request)
     assert request.state == "unclear"
     assert "Declare the parameter GATEHOUSE_RETRAINING_REQUEST" in request.sentence
 
@@ -412,31 +412,31 @@ def test_jenkins_job_without_request_parameter_needs_manual_verification(make_be
 def test_jenkins_password_authentication_fetches_crumb(make_bench, tokens):
     bench = make_bench("jenkins")
     (tokens / "credit.train").write_text(bench.tool.password)
-    assert bench.begun().state == "triggered"
+    assert bench.start_run().state == "triggered"
     assert ("GET", "/ci/crumbIssuer/api/json") in bench.tool.calls
 
 
 def test_jenkins_queue_item_becomes_build(make_bench):
     bench = make_bench("jenkins")
-    request = bench.begun()
+    request = bench.start_run()
     assert request.run_id == "queue/42"
-    request = bench.work(request)
+    request = bench.process(request)
     assert (request.state, request.run_id) == ("triggered", "queue/42")
     assert "quiet period" in request.sentence
     bench.tool.start()
     bench.tool.forget()
-    request = bench.work(bench.work(request))
+    request = bench.process(bench.process(request))
     assert (request.state, request.run_id) == ("running", "build/1")
     assert request.run_url == f"{bench.tool.address}/1/"
     bench.tool.end("FAILURE")
-    request = bench.work(request)
+    request = bench.process(request)
     assert (request.state, request.sentence) == ("failed", "The build ended in Jenkins: FAILURE.")
 
 
 def test_webhook_keeps_same_id_on_retry(make_bench):
     bench = make_bench("webhook")
     bench.tool.faults = ["500"]
-    request = bench.work(bench.begun())
+    request = bench.process(bench.start_run())
     assert bench.tool.begun == [request.own_id]
     headers, message = bench.tool.received[0]
     assert headers["webhook-id"] == headers["idempotency-key"] == request.own_id
@@ -452,7 +452,7 @@ def test_webhook_keeps_same_id_on_retry(make_bench):
 def test_webhook_includes_latest_log_checkpoint(make_bench, tmp_path, settings):
     note = SealedLog(tmp_path / "log", settings).grow(3)
     bench = make_bench("webhook")
-    bench.begun()
+    bench.start_run()
     assert bench.tool.received[0][1]["log_checkpoint"].encode() == bytes(note)
 
 
@@ -464,7 +464,7 @@ def test_webhook_signature_covers_id_timestamp_and_body(make_bench):
         received.append((headers, body)),
         answer(m, p, a, headers, body),
     )[1]
-    bench.begun()
+    bench.start_run()
     headers, body = received[0]
     signed = f"{headers['webhook-id']}.{headers['webhook-timestamp']}.".encode() + body
     key = b"0123456789abcdef0123456789abcdef"
@@ -490,14 +490,14 @@ def set_state(tool, state):
 def test_request_state_follows_run_status(kind, make_bench):
     bench = make_bench(kind)
     running, succeeded, _ = RUN_STATES[kind]
-    request = bench.begun()
-    assert bench.work(request).state == "triggered"
+    request = bench.start_run()
+    assert bench.process(request).state == "triggered"
     set_state(bench.tool, running)
-    request = bench.work(request)
+    request = bench.process(request)
     assert request.state == "running"
     assert "is running in" in told(request)[-1]
     set_state(bench.tool, succeeded)
-    request = bench.work(request)
+    request = bench.process(request)
     assert request.state == "running"
     assert "Waiting for the new version to appear in MLflow." in request.sentence
 
@@ -505,9 +505,9 @@ def test_request_state_follows_run_status(kind, make_bench):
 @pytest.mark.parametrize("kind", RUN_STATES)
 def test_failed_run_fails_request(kind, make_bench):
     bench = make_bench(kind)
-    request = bench.begun()
+    request = bench.start_run()
     set_state(bench.tool, RUN_STATES[kind][2])
-    request = bench.work(request)
+    request = bench.process(request)
     assert request.state == "failed"
     assert "fail" in request.sentence
 
@@ -515,25 +515,25 @@ def test_failed_run_fails_request(kind, make_bench):
 @pytest.mark.parametrize("kind", ["airflow", "github", "gitlab"])
 def test_deleted_run_is_reported(kind, make_bench):
     bench = make_bench(kind)
-    request = bench.begun()
+    request = bench.start_run()
     getattr(bench.tool, "runs" if hasattr(bench.tool, "runs") else "pipelines").clear()
-    assert "was deleted" in bench.work(request).sentence
+    assert "was deleted" in bench.process(request).sentence
 
 
 def test_rejected_poll_does_not_fail_running_request(make_bench, tokens):
     bench = make_bench("github")
-    request = bench.begun()
+    request = bench.start_run()
     (tokens / "credit.train").write_text("expired")
-    request = bench.work(request)
+    request = bench.process(request)
     assert (request.state, request.called_at is not None) == ("triggered", True)
     assert "Bad credentials" in request.sentence
     (tokens / "credit.train").unlink()
-    assert "RETRAINING_SECRETS_DIR" in bench.work(request).sentence
+    assert "RETRAINING_SECRETS_DIR" in bench.process(request).sentence
 
 
 @pytest.mark.parametrize("kind", ["webhook", "gitlab_trigger"])
 def test_tools_without_status_api_are_not_polled(kind, make_bench):
-    request = make_bench(kind).begun()
+    request = make_bench(kind).start_run()
     assert request.try_at == request.expires_at
 
 
@@ -546,7 +546,7 @@ def test_private_address_is_never_called(kind, make_bench, settings):
     address = bench.trigger.address.replace("http://127.0.0.1", "https://localhost")
     bench.change(address=address)
     settings.OUTGOING_ALLOWED_HOSTS = []
-    request = bench.begun()
+    request = bench.start_run()
     assert request.state == "failed"
     assert "not a public address" in request.sentence
     assert bench.tool.calls == []
@@ -554,7 +554,7 @@ def test_private_address_is_never_called(kind, make_bench, settings):
 
 def test_unexpected_json_is_reported(make_bench):
     bench = make_bench("gitlab")
-    request = bench.begun()
+    request = bench.start_run()
     RetrainingRequest.objects.update(triggered_at=None, state="requested")
     for invalid_body in ([{"id": "x"}], [7], {"a": 1}):
         bench.tool.answer = lambda *args, body=invalid_body: (200, body)

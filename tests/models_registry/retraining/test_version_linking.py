@@ -47,7 +47,7 @@ def only_finding():
 
 @pytest.mark.parametrize("tagged", ["run", "version"])
 def test_tagged_version_completes_request(tagged, back, lab, anna):
-    request = back.begun()
+    request = back.start_run()
     tag = {RETRAINING_TAG: request.own_id}
     if tagged == "run":
         trained(anna, tags=tag)
@@ -63,7 +63,7 @@ def test_tagged_version_completes_request(tagged, back, lab, anna):
 
 
 def test_version_tag_set_later_links_request(back, lab, anna):
-    request = back.begun()
+    request = back.start_run()
     trained(anna)
     lab.sync()
     assert fresh(request).state == "triggered"
@@ -76,30 +76,30 @@ def test_version_tag_set_later_links_request(back, lab, anna):
 
 
 def test_run_tag_set_before_run_ends_links_request(back, lab, anna):
-    request = back.begun()
+    request = back.start_run()
     run_id = anna.run(finished=False)
     anna.version("credit-risk", run_id=run_id)
     lab.sync()
     pair = {"key": RETRAINING_TAG, "value": request.own_id}
     anna.call("POST", "runs/log-batch", run_id=run_id, tags=[pair])
     anna.end(run_id)
-    lab.hurry()
+    lab.make_due()
     lab.sync()
     assert fresh(request).version == lab.version("credit-risk")
 
 
 def test_version_can_arrive_before_call_is_recorded(back, lab, anna):
-    request = back.ask()
+    request = back.request()
     trained(anna, tags={RETRAINING_TAG: request.own_id})
     lab.sync()
     assert fresh(request).state == "returned"
-    back.work(request)
+    back.process(request)
     assert back.tool.begun == []
 
 
 @pytest.mark.parametrize("state", ["failed", "expired"])
 def test_late_version_is_still_linked(state, back, lab, anna):
-    request = back.begun()
+    request = back.start_run()
     RetrainingRequest.objects.update(state=state, ended_at=timezone.now())
     trained(anna, tags={RETRAINING_TAG: request.own_id})
     lab.sync()
@@ -111,7 +111,7 @@ def test_late_version_is_still_linked(state, back, lab, anna):
     ["gatehouse-00000000-0000-4000-8000-000000000000", "RT-1", "x" * 4000, "ünsinn\n<b>"],
 )
 def test_unknown_request_id_creates_finding(request_id, back, lab, anna):
-    request = back.begun()
+    request = back.start_run()
     trained(anna, tags={RETRAINING_TAG: request_id})
     lab.sync()
     assert fresh(request).state == "triggered"
@@ -121,7 +121,7 @@ def test_unknown_request_id_creates_finding(request_id, back, lab, anna):
 
 
 def test_request_id_of_another_model_creates_finding(back, lab, anna):
-    other = back.begun()
+    other = back.start_run()
     anna.model("fraud")
     trained(anna, "fraud", tags={RETRAINING_TAG: other.own_id})
     lab.sync()
@@ -132,7 +132,7 @@ def test_request_id_of_another_model_creates_finding(back, lab, anna):
 def test_version_older_than_request_is_not_linked(back, lab, anna):
     trained(anna)
     lab.sync()
-    request = back.begun()
+    request = back.start_run()
     RetrainingRequest.objects.update(requested_at=timezone.now() + timedelta(hours=1))
     anna.tag("credit-risk", 1, RETRAINING_TAG, request.own_id)
     lab.sync()
@@ -141,7 +141,7 @@ def test_version_older_than_request_is_not_linked(back, lab, anna):
 
 
 def test_request_is_linked_to_only_one_version(back, lab, anna):
-    request = back.begun()
+    request = back.start_run()
     for _ in range(2):
         trained(anna, tags={RETRAINING_TAG: request.own_id})
     lab.sync()
@@ -150,7 +150,7 @@ def test_request_is_linked_to_only_one_version(back, lab, anna):
 
 
 def test_withdrawn_request_is_not_linked(back, lab, anna):
-    request = back.begun()
+    request = back.start_run()
     withdraw_retraining(request, comment="no", by=factories.admin())
     trained(anna, tags={RETRAINING_TAG: request.own_id})
     lab.sync()
@@ -182,7 +182,7 @@ def approve_as(change_request, username):
 
 
 def test_retraining_requester_cannot_approve_new_version(back, lab, anna):
-    request = back.begun(by="tom")
+    request = back.start_run(by="tom")
     trained(anna, tags={RETRAINING_TAG: request.own_id})
     lab.sync()
     change_request = submit_version(lab, lab.version("credit-risk").artifact_version)

@@ -107,7 +107,7 @@ def test_update_is_retried_when_mlflow_is_unavailable(risk, standin):
     assert "HTTP 503" in order.sentence
     standin.faults.clear()
     assert apply_updates(risk) == 0  # The retry is not due yet.
-    risk.hurry()
+    risk.make_due()
     assert apply_updates(risk) == 1
 
 
@@ -151,7 +151,7 @@ def test_api_lists_pending_updates_until_applied(risk, standin):
     (message,) = get_pending()
     assert "failed and will be retried automatically: The MLflow request" in message
     standin.faults[:] = [lambda call, params: (403, b"{}", "application/json")]
-    risk.hurry()
+    risk.make_due()
     apply_updates(risk)
     (message,) = get_pending()
     assert "its alias champion was rejected: The MLflow request" in message
@@ -200,7 +200,7 @@ def test_rejected_update_is_retried_hourly_and_audited_once(risk, standin):
         assert order.state == "refused"
         assert order.try_at - timezone.now() > timedelta(minutes=59)
         assert apply_updates(risk) == 0
-        risk.hurry()
+        risk.make_due()
     assert risk.events().count("models_registry.alias_refused") == 1
     standin.faults.clear()
     assert apply_updates(risk) == 1
@@ -213,7 +213,7 @@ def test_rejected_update_for_deleted_version_is_not_retried(risk, anna):
     anna.delete_version("credit-risk", 1)
     apply_updates(risk)
     risk.sync()
-    risk.hurry()
+    risk.make_due()
     assert not AliasOrder.objects.waiting().exists()
 
 
@@ -242,7 +242,7 @@ def test_renamed_alias_is_set_only_under_new_name(risk, standin):
         "production now uses the alias live.",
     )
     assert apply_updates(risk) == 1
-    risk.hurry()
+    risk.make_due()
     assert apply_updates(risk) == 0
     assert standin.models["credit-risk"]["aliases"] == {"live": 1}
     assert describe_pending_aliases(model) == []
@@ -252,7 +252,7 @@ def test_renamed_alias_is_set_only_under_new_name(risk, standin):
 def test_removing_environment_alias_cancels_pending_update(risk, standin):
     make_rejected_update(risk, standin)
     choose(risk, "")
-    risk.hurry()
+    risk.make_due()
     assert apply_updates(risk) == 0
     assert AliasOrder.objects.get().sentence == "production no longer has an alias."
     assert standin.models["credit-risk"].get("aliases", {}) == {}
@@ -262,7 +262,7 @@ def test_removing_environment_alias_cancels_pending_update(risk, standin):
 def test_second_production_environment_changes_default_alias(risk, standin):
     make_rejected_update(risk, standin)
     create_environment(risk.project, name="us", tier="production", by=factories.admin())
-    risk.hurry()
+    risk.make_due()
     assert apply_updates(risk) == 1
     assert standin.models["credit-risk"]["aliases"] == {"production": 1}
 

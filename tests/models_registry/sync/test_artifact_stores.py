@@ -86,7 +86,7 @@ def test_inaccessible_store_falls_back_to_metadata_digest(lab, anna, bucket):
         "MLflow cannot read the files itself: The MLflow request"
     )
     for _ in range(3):
-        lab.hurry()
+        lab.make_due()
         lab.sync()
     version = lab.version("credit-risk")
     assert (version.intake, version.digest_basis) == (Intake.COMPLETE, DigestBasis.RECORD)
@@ -106,7 +106,7 @@ def test_files_hosted_by_mlflow_are_retried_until_readable(lab, anna, standin):
     )
     for _ in range(6):
         lab.sync()
-        lab.hurry()
+        lab.make_due()
     assert lab.version("credit-risk").intake == Intake.WAITING
     standin.faults.clear()
     lab.sync()
@@ -119,5 +119,5 @@ def test_waiting_for_run_does_not_count_as_attempt(lab, anna, bucket):
     anna.version("credit-risk", source=f"s3://models/0/{run_id}/artifacts/model", run_id=run_id)
     for _ in range(5):
         lab.sync()
-        lab.hurry()
+        lab.make_due()
     assert ModelVersion.objects.get().intake_tries == 0

@@ -121,7 +121,7 @@ def test_interrupted_file_download_is_retried(lab, anna, standin):
     standin.faults.clear()
     lab.sync()
     assert lab.version("credit-risk").intake == Intake.WAITING  # The retry is not due yet.
-    lab.hurry()
+    lab.make_due()
     lab.sync()
     assert lab.version("credit-risk").intake == Intake.COMPLETE
 
@@ -187,7 +187,7 @@ def test_host_resolving_to_metadata_address_is_not_called(lab, settings, monkeyp
 
 def test_private_address_requires_allowlist_entry(lab, settings):
     settings.OUTGOING_ALLOWED_HOSTS = []
-    assert "is not a public address" in lab.fresh().sentence
+    assert "is not a public address" in lab.reconnect_and_sync().sentence
 
 
 def test_redirect_is_not_followed(lab, standin):
@@ -203,7 +203,7 @@ def test_proxy_environment_variables_are_ignored(lab, monkeypatch):
         monkeypatch.delenv(name, raising=False)
     monkeypatch.setenv("HTTP_PROXY", "http://127.0.0.1:9")
     monkeypatch.setenv("http_proxy", "http://127.0.0.1:9")
-    assert lab.fresh().result == "succeeded"
+    assert lab.reconnect_and_sync().result == "succeeded"
 
 
 def test_missing_secret_is_reported(lab, secrets):

@@ -251,7 +251,7 @@ def test_import_waits_for_run_to_finish(lab, anna):
         metrics=[{"key": "auc", "value": 0.8, "timestamp": 1, "step": 1}],
     )
     anna.end(run_id)
-    lab.hurry()
+    lab.make_due()
     lab.sync()
     version = lab.version("credit-risk")
     assert version.intake == Intake.COMPLETE

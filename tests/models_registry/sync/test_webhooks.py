@@ -73,7 +73,7 @@ def test_delivery_queues_sync_of_model(hooked, post, anna):
     response = post()
     assert response.json() == {"detail": "Accepted: the model is queued for sync."}
     assert not ModelVersion.objects.exists()  # The payload itself is never imported.
-    hooked.look_at_hints()
+    hooked.process_hints()
     assert hooked.version("credit-risk").artifact_version
     assert not Hint.objects.exists()
 
@@ -94,7 +94,7 @@ def test_hint_arriving_at_end_of_sync_is_requeued(
         "catalog.workers.enqueue._send", lambda *message: enqueued.append(message[:2])
     )
     with django_capture_on_commit_callbacks(execute=True):
-        hooked.look_at_hints()
+        hooked.process_hints()
     assert (SYNC_HINTED_MODELS, hooked.registry.pk) in enqueued
 
 
@@ -104,7 +104,7 @@ def test_only_the_named_model_is_synced(hooked, post, anna, standin):
         anna.version(name)
     post()
     standin.calls.clear()
-    hooked.look_at_hints()
+    hooked.process_hints()
     assert {params.get("name") for call, params in standin.calls if call.endswith("/get")} == {
         "credit-risk"
     }

@@ -202,4 +202,4 @@ def test_exception_applies_only_to_named_package():
     )
     result = check_licenses("GPL-3.0-only", "GPL-3.0-only", deny=("GPL-*",), excepted=excepted)
     assert result.outcome is GateVerdict.FAIL
-    assert "GPL-3.0-only is denied: pkg:npm/%40acme/p1@1" in result.sentence
+    assert "GPL-3.0-only is denied: pkg:npm/%40acme/p1@1" in result.message
