@@ -47,7 +47,7 @@ def set_retention(name: str, *, days: int | None, by: User) -> RetentionClass:
             subject=AuditLogSubject(),
             by=by,
             name=name,
-            title=current.title.lower(),
+            title=current.title,
             before=format_retention_period(current.days),
             after=format_retention_period(days),
             days=days,

@@ -106,7 +106,7 @@ class SetRetentionPage(FormPage):
 
     def perform_action(self, fields: dict[str, Any]) -> str:
         retention = set_retention(self.kwargs["name"], days=fields["days"], by=self.caller)
-        return f"Saved the retention period for {retention.title.lower()}: {retention.period}."
+        return f"Saved the retention period for {retention.title}: {retention.period}."
 
     def get_success_url(self) -> str:
         return reverse("catalog:privacy")

@@ -72,7 +72,7 @@ def test_every_retention_class_has_unique_name_and_description():
 APPS = (
     "assurance", "audit", "catalog", "models_registry", "releases", "deployments", "integrations", "portal",
 )  # fmt: skip
-NAMES = {"private", "private_name", "_people"}
+NAMES = {"private", "private_name", "_get_authors"}
 """Names of the variables and functions that provide an event's private values."""
 
 
@@ -126,9 +126,9 @@ class TestPeriods:
         assert set_retention("addresses", days=90, by=vera).days == 90
         assert set_retention("addresses", days=None, by=vera).period == "indefinite"
         name = vera.display_name
-        assert [sentence for sentence in descriptions() if "network addresses" in sentence] == [
-            f"{name} changed the retention period for network addresses from 400 days to 90 days.",
-            f"{name} changed the retention period for network addresses from 90 days to indefinite.",
+        assert [sentence for sentence in descriptions() if "IP addresses" in sentence] == [
+            f"{name} changed the retention period for IP addresses from 400 days to 90 days.",
+            f"{name} changed the retention period for IP addresses from 90 days to indefinite.",
         ]
 
 

@@ -146,7 +146,7 @@ def test_new_log_starts_with_last_checkpoint_of_old_log(signed, restored, recove
     assert Leaf.objects.count() == 20
     signed.sign()
     new = signed.root / "2"
-    key = signed.key.named(f"{ORIGIN}/2")
+    key = signed.key.with_name(f"{ORIGIN}/2")
     checkpoint, _, _ = open_checkpoint((new / "checkpoint").read_bytes(), [key.verifier])
     assert checkpoint == Checkpoint(f"{ORIGIN}/2", 20, bytes(Tree.objects.get().root))
     assert (new / "log.vkey").read_text() == f"{key.verifier}\n"

@@ -129,7 +129,7 @@ def test_repeated_announcement_is_stored_once(signing):
 @pytest.mark.django_db
 def test_announcement_rejects_invalid_key_or_user():
     make.person("kim")
-    with pytest.raises(CommandError, match="not a valid verifier key"):
+    with pytest.raises(CommandError, match="Invalid verifier key"):
         run_command("announce_signer_key", "x+y+z", by="kim")
     with pytest.raises(CommandError, match="User nobody does not exist"):
         run_command("announce_signer_key", "x+y+z", by="nobody")

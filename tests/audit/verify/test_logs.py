@@ -401,7 +401,7 @@ def test_malformed_event_is_reported_and_replay_continues(kind, data):
     malformed = entry(1, stream="change-request/1", seq=2, kind=kind)
     malformed = malformed.replace(b'"data":{}', b'"data":' + data.encode())
     for number, raw in enumerate([submitted, malformed, entry(2, stream="a", seq=1)]):
-        replay.tell(verifier.Event.from_entry(number, b"", verifier.parse_entry(raw)))
+        replay.replay(verifier.Event.from_entry(number, b"", verifier.parse_entry(raw)))
     [(status, check, output)] = report.findings
     assert (status, check) == ("wrong", "events")
     assert output.startswith(f"Entry 1 ({kind}) has an unexpected structure")
@@ -411,8 +411,8 @@ def test_malformed_event_is_reported_and_replay_continues(kind, data):
 def test_change_with_malformed_environment_matches_no_environment_scope():
     change = verifier.Change(1, 0, "", {"project": "payments", "data": {"environment": ["odd"]}})
     replay = verifier.HistoryReplay(verifier.Report())
-    assert not replay.is_in(change, {"environment": "production"})
-    assert replay.is_in(change, {"project": "payments"})
+    assert not replay.is_in_scope(change, {"environment": "production"})
+    assert replay.is_in_scope(change, {"project": "payments"})
 
 
 def test_decreasing_sequence_number_always_fails(tmp_path):

@@ -236,7 +236,7 @@ def test_nothing_is_verified_without_cryptography_package(monkeypatch, tmp_path)
 def test_failures_beyond_ten_per_check_are_only_counted():
     report = verifier.Report()
     for number in range(25):
-        report.wrong("x", str(number))
+        report.fail("x", str(number))
     findings = report.all_findings()
     assert len(findings) == 11
     assert findings[-1][2] == "… and 15 more of this kind."
