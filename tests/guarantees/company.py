@@ -1,4 +1,4 @@
-"""The project, people and policies that every run of the state machine starts with."""
+"""The project, users and policies that every run of the state machine starts with."""
 
 from catalog.actions.add_identity import add_identity
 from catalog.actions.create_role import create_role
@@ -69,12 +69,12 @@ class Company:
         for name, roles in ROLES.items():
             for role in Role.objects.filter(slug__in=roles):
                 grant_membership(self.project, role=role, user=self.users[name], by=admin)
-        portal_permissions = {
+        global_permissions = {
             COMPANY_CALENDAR_MANAGER: GlobalPermission.MANAGE_GLOBAL_CALENDAR,
             "selin": GlobalPermission.MANAGE_USERS,
             **dict.fromkeys(POLICY_EDITORS, GlobalPermission.EDIT_POLICIES),
         }
-        for name, permission in portal_permissions.items():
+        for name, permission in global_permissions.items():
             set_global_permissions(self.users[name], permissions=[permission.value], by=admin)
         self._add_indirect_approvers()
         self.versions = {policy: _publish(policy) for policy in [*POLICIES.values(), BASELINE]}

@@ -14,7 +14,8 @@ EXCLUDED = {
         deployments.actions.start_rollback deployments.actions.suspend
         deployments.actions.suspend.resume_now deployments.actions.fail
         deployments.actions.finish deployments.actions.time_out_deployment deployments.actions.release_lease
-        deployments.actions.report_rollback_unavailable deployments.actions.record_transient_error deployments.actions.report
+        deployments.actions.report_rollback_unavailable deployments.actions.record_transient_error
+        deployments.actions.report
     """,
     "They observe a target or handle its findings, and start no deployment.": """
         deployments.actions.accept_finding deployments.actions.request_connection_test
@@ -43,7 +44,7 @@ EXCLUDED = {
         deployments.actions.confirm_live_state deployments.actions.reinstate_environment
         deployments.actions.unarchive_project
     """,
-    "Authentication and portal administration, which the guarantees assume to be trusted.": """
+    "Authentication and global administration, which the guarantees assume to be trusted.": """
         catalog.actions.issue_token catalog.actions.record_sign_in.record_failed_sign_in
         catalog.actions.record_sign_in catalog.actions.record_sign_in.record_sign_out
         catalog.actions.set_password catalog.actions.set_global_permissions

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 
 Rules = tuple[tuple[str, int], ...]
-"""Approval rules: a role, and how many people with that role must approve."""
+"""Approval rules: a role, and the number of users with that role who must approve."""
 
 
 @dataclass(frozen=True)

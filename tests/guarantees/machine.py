@@ -29,7 +29,7 @@ class GuaranteeMachine(AlertRules, ConfigurationRules, DelegationRules, Protecte
         """Start in the middle of a project's life, so that short runs reach interesting states."""
         self.approval_order = approval_order
         self.remaining = []
-        self.attempts = cycle([self.ask_ci_gate, self.start_worker, self.ask_ci_gate])
+        self.attempts = cycle([self.query_ci_gate, self.start_worker, self.query_ci_gate])
         for _ in range(3 if was_rolled_back else 2):
             self.ship(self.create_request(self.create_build()))
         if was_rolled_back:
@@ -49,22 +49,22 @@ class GuaranteeMachine(AlertRules, ConfigurationRules, DelegationRules, Protecte
         into CI would never try some.
         """
         self.remaining = self.remaining or sorted(STEPS)
-        name = data.add_population(st.sampled_from(self.remaining))
+        name = data.draw(st.sampled_from(self.remaining))
         self.remaining.remove(name)
         self.ledger.now += timedelta(minutes=20)
-        getattr(self, name)(**data.add_population(STEPS[name]))
+        getattr(self, name)(**data.draw(STEPS[name]))
 
     @step(hours=st.sampled_from([80, 3, 30]))
     def pass_time(self, hours):
-        """Workers have not run yet: whatever is asked next must notice the time by itself."""
+        """Advance the clock without running workers, so the next check must detect expiry itself."""
         self.ledger.now += timedelta(hours=hours)
         self.log(f"{hours} hours pass")
 
     @invariant()
-    def nothing_is_cleared_against_a_guarantee(self):
-        """Try to deploy before any worker has reacted to the last step, then let workers and people act.
+    def check_guarantees(self):
+        """Try to deploy before workers react to the last step, then run workers and approvers.
 
-        There is always an open request afterwards, so that the next step has something to affect.
+        There is always an open request afterward, so that the next step has something to affect.
         """
         if not self.has_changed:
             return
@@ -83,7 +83,7 @@ class GuaranteeMachine(AlertRules, ConfigurationRules, DelegationRules, Protecte
         self.has_changed = False
 
     def try_to_deploy(self):
-        """Ask for each queued request, as a CI gate or as a worker in turns, and undo the attempt."""
+        """Try each queued request, alternating between a CI gate and a worker, then roll back."""
         attempt = next(self.attempts)
         queue = ChangeRequest.objects.filter(state__in=["queued", "deploying"]).order_by("number")
         cleared = []

@@ -1,4 +1,4 @@
-"""Every write action is in the state machine, or is listed with the reason why it need not be."""
+"""Every write action is either in the state machine or excluded with a reason."""
 
 import ast
 from pathlib import Path
@@ -43,8 +43,8 @@ def is_action(function: ast.FunctionDef, module_name: str, is_action_module: boo
     return opens_transaction and takes_user
 
 
-def find_modelled() -> set[str]:
-    """Return what the rules import. The linter rejects unused imports."""
+def find_modeled() -> set[str]:
+    """Return the dotted names that the rules import. The linter rejects unused imports."""
     return {
         f"{node.module}.{alias.name}"
         for path in HERE.glob("rules/*.py")
@@ -59,12 +59,12 @@ def matches(action: str, entry: str) -> bool:
     return action in {entry, f"{entry}.{entry.rpartition('.')[2]}"}
 
 
-def test_every_action_is_modelled_or_excluded_with_a_reason():
+def test_every_action_is_modeled_or_excluded_with_a_reason():
     entries = [entry for names in EXCLUDED.values() for entry in names.split()]
-    unknown = find_actions() - find_modelled()
-    missing = sorted(name for name in unknown if not any(matches(name, one) for one in entries))
+    unknown = find_actions() - find_modeled()
+    missing = sorted(name for name in unknown if not any(matches(name, entry) for entry in entries))
     assert missing == [], (
         "Add a step in tests/guarantees/rules/, or list it in excluded_actions.py."
     )
     stale = [entry for entry in entries if not any(matches(name, entry) for name in unknown)]
-    assert stale == [], "These are modelled now, or no longer exist."
+    assert stale == [], "These are now modeled, or no longer exist."

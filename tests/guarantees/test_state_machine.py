@@ -1,4 +1,4 @@
-"""Users with ordinary roles act in random order, and nothing is ever cleared against G1 to G5.
+"""Run actions in random order as ordinary users, and check that no clearance violates G1 to G5.
 
 `make soak` runs the same test for longer, with a random seed.
 """
@@ -23,20 +23,20 @@ RUNS = int(os.environ.get("SOAK_RUNS", "6"))
 SEED = int(os.environ.get("SOAK_SEED", "1"))
 FEATURES = {
     "promotion", "emergency", "rollback", "standard", "waived", "overridden", "delegated", "automatic",
-    "baseline", "protected", "ask_ci_gate", "start_worker", "second person",
+    "baseline", "protected", "query_ci_gate", "start_worker", "second approver",
 }  # fmt: skip
 
 
 @pytest.mark.slow
 @pytest.mark.timeout(max(600, RUNS * 30))
-def test_no_sequence_of_actions_deploys_against_a_guarantee(db, monkeypatch):
+def test_no_action_sequence_violates_a_guarantee(db, monkeypatch):
     company, clearances, machines = Company(), Counter(), []
     start = datetime.now(UTC) + timedelta(minutes=1)
 
     class Clock(datetime):
         @classmethod
         def now(cls, tz=None):
-            """Time is the ledger's, and never stands still."""
+            """Return the ledger's time, advancing it on every call."""
             machines[-1].ledger.now += timedelta(microseconds=1)
             return machines[-1].ledger.now
 

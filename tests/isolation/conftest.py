@@ -28,7 +28,7 @@ def lena(lending):
 
 @pytest.fixture
 def server():
-    from tests.support.fake_rest_api import Forge  # noqa: PLC0415 -- only for those who ask
+    from tests.support.fake_rest_api import Forge  # noqa: PLC0415 -- only some tests need it
 
     server = Forge()
     yield server

@@ -1,4 +1,4 @@
-"""A hidden project with a marker in every kind of object, and a neighbour that shares what can be shared.
+"""A hidden project with a marker in every kind of object, and a neighbor project that shares objects with it.
 
 The hidden project is created first, so its objects have the lowest primary keys.
 """
@@ -85,11 +85,11 @@ HIDDEN = f"{MARKER}-project"
 STAGING, PRODUCTION = f"{MARKER}-staging", f"{MARKER}-production"
 ARTIFACT, MODEL = f"{MARKER}-api", f"{MARKER}-model"
 RELEASE = f"1.0.0-{MARKER}"
-MACHINE, SOURCE = f"{MARKER}-ci", f"{MARKER}-alerts"
+SERVICE_ACCOUNT, SOURCE = f"{MARKER}-ci", f"{MARKER}-alerts"
 TEXT = f"The text is {MARKER}."
 URL = f"https://{MARKER}.example.com"
 
-NEIGHBOUR = "lending"
+NEIGHBOR = "lending"
 SHARED_DIGEST = factories.digest("a base image that both projects ship")
 SHARED_DATA = f"md5:{ONE}"
 
@@ -100,10 +100,10 @@ def in_days(days):
 
 @dataclass
 class Scenario:
-    """``lena`` holds every powerful role in the neighbour; ``olga`` has no role anywhere."""
+    """``lena`` has every privileged role in the neighbor project; ``olga`` has no roles."""
 
     hidden: World
-    neighbour: World
+    neighbor: World
 
     @classmethod
     def create_projects(cls) -> "Scenario":
@@ -114,33 +114,33 @@ class Scenario:
         staging = create_environment(project, name=STAGING, tier="staging", by=admin)
         production = create_environment(project, name=PRODUCTION, tier="production", by=admin)
         hidden = World(project, staging, production)
-        other = factories.project(NEIGHBOUR)
-        neighbour = World(other, *other.environments.order_by("position"))
+        other = factories.project(NEIGHBOR)
+        neighbor = World(other, *other.environments.order_by("position"))
         hidden.policy("standard")
-        for world in (hidden, neighbour):
+        for world in (hidden, neighbor):
             for username in ("priya", "tom", "sofia", "rashid", "oskar"):
                 factories.member(username, world.project)
             factories.member("omar", world.project, "operator")
             for environment in (world.staging, world.production):
                 set_target(environment, TargetSpec(executor="manual"), by=admin)
-        for environment in (neighbour.staging, neighbour.production):
+        for environment in (neighbor.staging, neighbor.production):
             activate_policy(
                 environment, PolicyVersion.objects.get(policy__name="standard"), by=admin
             )
         for role in ("project-admin", "release-manager", "auditor", "operator", "security"):
             factories.member("lena", other, role)
-        return cls(hidden, neighbour)
+        return cls(hidden, neighbor)
 
     def populate(self) -> None:
         plant_changes(self.hidden)
         plant_models(self.hidden)
         plant_settings(self.hidden)
         plant_integrations(self.hidden)
-        share(self.hidden, self.neighbour)
-        plant_controls(self.hidden, self.neighbour)
+        share(self.hidden, self.neighbor)
+        plant_controls(self.hidden, self.neighbor)
 
 
-def seal(world, label, report=PASSED, **fields):
+def create_marked_release(world, label, report=PASSED, **fields):
     commits = [{"id": "a" * 40, "title": TEXT}]
     version = factories.version(world.project, ARTIFACT, label, commits=commits, **fields)
     stream = io.BytesIO(report.replace(b'classname="t"', f'classname="{MARKER}"'.encode()))
@@ -156,12 +156,12 @@ def seal(world, label, report=PASSED, **fields):
 
 def plant_changes(world):
     admin = factories.admin()
-    world.deployed(world.request(seal(world, RELEASE), reason=TEXT))
-    emergency = seal(world, f"1.1.0-{MARKER}", digest=SHARED_DIGEST)
+    world.deployed(world.request(create_marked_release(world, RELEASE), reason=TEXT))
+    emergency = create_marked_release(world, f"1.1.0-{MARKER}", digest=SHARED_DIGEST)
     world.deployed(world.request(emergency, kind="emergency", reason=TEXT))
     Review.objects.update(notes=TEXT)
     roll_back(world.staging, reason=TEXT, by=admin)
-    request = world.request(seal(world, f"1.2.0-{MARKER}", FAILED), reason=TEXT)
+    request = world.request(create_marked_release(world, f"1.2.0-{MARKER}", FAILED), reason=TEXT)
     waive_gate(request.number, gate="tests", reason=TEXT, expires_at=in_days(9), by=world.rashid)
     add_comment(request.number, text=TEXT, kind="question", person=world.tom, by=world.sofia)
     request.refresh_from_db()
@@ -234,16 +234,16 @@ def plant_settings(world):
     TargetTest.objects.filter(target=target).update(sentence=TEXT)
     artifact = project.artifacts.get(name=ARTIFACT)
     add_binding(world.staging, artifact, BindingSpec(workload=MARKER, container=MARKER), by=admin)
-    machine = factories.service_account(project, MACHINE)
-    factories.token(machine.user)
+    service_account = factories.service_account(project, SERVICE_ACCOUNT)
+    factories.token(service_account.user)
     factories.token(admin)
-    add_identity(machine.user, kind="email", value=f"{MARKER}@example.com", by=admin)
+    add_identity(service_account.user, kind="email", value=f"{MARKER}@example.com", by=admin)
     claims = {
         "sub": f"system:serviceaccount:{MARKER}:ci",
         "kubernetes.io/serviceaccount/uid": str(uuid4()),
     }
     create_trust(
-        machine,
+        service_account,
         kind="kubernetes",
         issuer=URL,
         claims=claims,
@@ -252,10 +252,10 @@ def plant_settings(world):
     )
     add_trusted_signer(project, name=MARKER, issuer=URL, identity=MARKER, by=admin)
     review = open_access_review(project, owner=admin, by=admin)
-    right = next(
-        right for right in get_project_access(project).rights if right.account == world.tom
+    grant = next(
+        grant for grant in get_project_access(project).rights if grant.account == world.tom
     )
-    decide_access(review, {right.key: DecisionInput("keep", TEXT)}, by=admin)
+    decide_access(review, {grant.key: DecisionInput("keep", TEXT)}, by=admin)
     save_view(MARKER, f"project={HIDDEN}", share_with=HIDDEN, by=admin)
 
 
@@ -297,19 +297,19 @@ def plant_integrations(world):
     Ticket.objects.create(system=system, change_request=request, number=MARKER, state=MARKER)
 
 
-def share(hidden, neighbour):
-    """Create what the neighbour rightly sees and what also concerns the hidden project."""
-    admin, projects = factories.admin(), [hidden.project, neighbour.project]
+def share(hidden, neighbor):
+    """Create objects that the neighbor may see and that also involve the hidden project."""
+    admin, projects = factories.admin(), [hidden.project, neighbor.project]
     team = create_team(slug="platform", name="Platform", by=admin)
     add_team_member(team, hidden.tom, by=admin)
     for project in projects:
         grant_membership(project, role=Role.objects.get(slug="viewer"), team=team, by=admin)
-    factories.service_account(neighbour.project, "lending-ci")
-    model = factories.version(neighbour.project, "scorer", "1", kind="model")
+    factories.service_account(neighbor.project, "lending-ci")
+    model = factories.version(neighbor.project, "scorer", "1", kind="model")
     add_evidence(model, kind="dvc", stream=io.BytesIO(lock(ONE)), file_name="dvc.lock", by=admin)
-    release = neighbour.release(neighbour.version("base", digest=SHARED_DIGEST))
-    neighbour.deployed(neighbour.request(release))
-    neighbour.request(release, neighbour.production)
+    release = neighbor.release(neighbor.version("base", digest=SHARED_DIGEST))
+    neighbor.deployed(neighbor.request(release))
+    neighbor.request(release, neighbor.production)
     version = hidden.project.artifacts.get(name=ARTIFACT).versions.get(digest=SHARED_DIGEST)
     add_quarantine(version, reason="It has a backdoor.", everywhere=True, by=admin)
     for kind in ("freeze", "window"):
@@ -331,19 +331,19 @@ def share(hidden, neighbour):
     assign_delegate(absence, membership, person=factories.person("dana"), by=admin)
 
 
-def plant_controls(hidden, neighbour):
+def plant_controls(hidden, neighbor):
     """Add a baseline for both projects, and proposals for the hidden project and for both."""
     admin, team = factories.admin(), Team.objects.get()
     hidden.policy(
         "baseline", approvals=[{"name": "platform", "teams": ["platform"], "required": 1}]
     )
     version = PolicyVersion.objects.get(policy__name="baseline")
-    activate_baseline(version, projects=[hidden.project, neighbour.project], by=admin)
-    for world in (hidden, neighbour):
+    activate_baseline(version, projects=[hidden.project, neighbor.project], by=admin)
+    for world in (hidden, neighbor):
         update_environment(world.production, protected=True, by=admin)
     with pytest.raises(ApprovalRequired):
         update_environment(hidden.production, protected=False, by=hidden.oskar)
     with pytest.raises(ApprovalRequired):
         add_team_member(team, hidden.priya, by=admin)
     with pytest.raises(ApprovalRequired):
-        activate_baseline(version, projects=[neighbour.project], by=admin)
+        activate_baseline(version, projects=[neighbor.project], by=admin)

@@ -41,10 +41,10 @@ def test_a_global_quarantine_hides_its_project_and_label(world, lena, quarantine
     assert (row["project"], row["label"]) == ("payments", quarantine.label)
 
 
-def test_a_blocked_project_is_not_shown_the_foreign_label(lending, quarantine):
+def test_quarantine_message_omits_label_from_other_project(lending, quarantine):
     version = factories.version(lending, "base", digest=quarantine.digest)
     (match,) = find_version_quarantines(version)
-    assert match.sentence == "base 1.0.0 is barred: It has a backdoor."
+    assert match.sentence == "base 1.0.0 is quarantined: It has a backdoor."
 
 
 def test_absences_list_only_delegates_in_visible_projects(world, lending, lena):
@@ -55,9 +55,9 @@ def test_absences_list_only_delegates_in_visible_projects(world, lending, lena):
         assign_delegate(absence, membership, person=world.olga, by=admin)
     set_global_permissions(lena, permissions=["manage_people"], by=admin)
     api = client_of(lena)
-    (listed,) = api.get("/api/v1/absences/").json()["results"]
+    (row,) = api.get("/api/v1/absences/").json()["results"]
     ended = api.post(f"/api/v1/absences/{absence.pk}/end/").json()
-    for document in (listed, ended):
+    for document in (row, ended):
         assert [row["project"] for row in document["deputies"]] == ["lending"]
     assert ended["ended_at"]
     assert not Membership.objects.active().filter(user=world.olga).exists()
@@ -78,7 +78,7 @@ def test_a_shared_freeze_masks_environments_of_hidden_projects(world, lending, l
     assert client_of(world.vera).get(url).json()["environments"] == ["acquisition", "staging"]
 
 
-def test_lifting_a_shared_freeze_does_not_name_the_other_project(world, lending, lena):
+def test_removing_shared_freeze_does_not_name_hidden_project(world, lending, lena):
     factories.member("lena", lending, "release-manager")
     freeze = create_period(
         "freeze",

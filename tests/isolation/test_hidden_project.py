@@ -1,7 +1,8 @@
-"""Nothing of a project reaches an outsider, by any route, export, feed or message.
+"""No project data reaches an outsider through any route, export, feed or message.
 
-Routes and models are discovered, so new ones join this test. If it fails for one that you added, plant
-the marker in ``scenario.py``, add values for its URL parameters, or state a reason below.
+Routes and models are discovered, so new ones are tested automatically. If the test fails for one
+that you added, plant the marker in ``scenario.py``, add values for its URL parameters, or state a
+reason below.
 """
 
 import io
@@ -28,7 +29,7 @@ from tests.assurance.packs.pack_builder import Ledger, zip_of
 from tests.integrations.notifications.helpers import read, send
 from tests.isolation import scenario
 from tests.isolation.crawler import Visitor, all_routes, find_marker
-from tests.isolation.scenario import HIDDEN, MARKER, NEIGHBOUR, Scenario
+from tests.isolation.scenario import HIDDEN, MARKER, NEIGHBOR, Scenario
 
 LINKS_ONLY = "links other objects, whose markers show if it leaks"
 MODELS_WITHOUT_MARKER = {
@@ -63,7 +64,7 @@ ROUTES_WITHOUT_OBJECT = {
     "evidence-kinds/": NO_PROJECT_DATA,
     "policies/<slug:name>/compare/": "compares two organization-wide documents",
 }
-"""Parts of routes that even an administrator gets 404 for. They are visited all the same."""
+"""Parts of routes that return 404 even for an administrator. They are still visited."""
 QUERIES = (
     f"?project={HIDDEN}",
     f"?q={MARKER}&text={MARKER}&digest={scenario.SHARED_DATA}",
@@ -75,9 +76,12 @@ def parameter_values(calendar_secrets):
     """The hidden project's identifiers, and those of shared objects that lead to it."""
     event = Event.objects.filter(project=HIDDEN).earliest("pk")
     periods = list(Period.objects.values_list("pk", flat=True))
-    own_requests = ChangeRequest.objects.filter(project__slug=NEIGHBOUR)
+    own_requests = ChangeRequest.objects.filter(project__slug=NEIGHBOR)
     model_version = ModelCard.objects.get().artifact_version_id
-    machine, tom = User.objects.get(username=scenario.MACHINE), factories.person("tom")
+    service_account, tom = (
+        User.objects.get(username=scenario.SERVICE_ACCOUNT),
+        factories.person("tom"),
+    )
     delivery = Delivery.objects.filter(subscription__project__slug=HIDDEN).earliest("pk")
     return {
         "pk": [1],
@@ -85,7 +89,7 @@ def parameter_values(calendar_secrets):
         "baseline-policies/name": ["baseline"],
         "config-changes/pk": list(ConfigChange.objects.values_list("pk", flat=True)),
         "identities/pk": list(
-            Identity.objects.filter(user__in=[machine, tom]).values_list("pk", flat=True)
+            Identity.objects.filter(user__in=[service_account, tom]).values_list("pk", flat=True)
         ),
         "deliveries/pk": [delivery.pk],
         "tokens/pk": [1, 2],
@@ -99,7 +103,7 @@ def parameter_values(calendar_secrets):
         "model-findings/pk": [2],
         "change-requests/number": [1, *own_requests.values_list("number", flat=True)],
         "versions/number": [1],
-        "projects/slug": [HIDDEN, NEIGHBOUR],
+        "projects/slug": [HIDDEN, NEIGHBOR],
         "roles/slug": ["developer"],
         "teams/slug": ["platform"],
         "environments/name": [scenario.STAGING, "staging"],
@@ -113,9 +117,9 @@ def parameter_values(calendar_secrets):
         "streams/name": [event.stream],
         "/name": ["CC8.1"],
         "framework": ["soc2"],
-        "service-accounts/username": [scenario.MACHINE, "lending-ci"],
+        "service-accounts/username": [scenario.SERVICE_ACCOUNT, "lending-ci"],
         "username": ["tom"],
-        "pseudonym": [machine.pseudonym],
+        "pseudonym": [service_account.pseudonym],
         "artifact": [scenario.ARTIFACT],
         "channel": ["email"],
         "delivery": [delivery.pk],
@@ -161,7 +165,7 @@ def check_models():
 def check_messages(server):
     recipients = {message.to[0] for message in mail.outbox if MARKER in message.subject}
     assert "omar@example.com" in recipients, "members are notified"
-    assert server.calls, "the neighbour's webhook is called"
+    assert server.calls, "the neighbor's webhook is called"
     for message in mail.outbox:
         context = find_marker(f"{message.subject} {message.body} {message.alternatives}")
         if context and message.to[0] in {"lena@example.com", "olga@example.com"}:
@@ -192,7 +196,7 @@ def check_routes(values, olga, lena):
             yield from (lena.find_leak(method, url) for url in urls)
         # Writes without any role fail earlier than those above, so only reads are repeated.
         if "get" in route.methods:
-            yield from (olga.find_leak("get", url) for url in urls if NEIGHBOUR not in url)
+            yield from (olga.find_leak("get", url) for url in urls if NEIGHBOR not in url)
         if "get" in route.methods and "<" not in route.pattern:
             yield from (lena.find_leak("get", f"{urls[0]}{query}") for query in QUERIES)
     yield lena.find_leak("get", f"/search/?q={scenario.SHARED_DIGEST}")
@@ -220,7 +224,7 @@ def test_outsiders_never_see_a_marker(settings, tmp_path, server, caplog):
         address=server.url,
         secret="token",
         events=list(get_notification_types()),
-        project=projects.neighbour.project,
+        project=projects.neighbor.project,
         by=lena,
     )
     server.answers["POST /"] = (200, {})
@@ -228,7 +232,7 @@ def test_outsiders_never_see_a_marker(settings, tmp_path, server, caplog):
     send()
     ledger = Ledger(settings.LOG_ROOT)
     ledger.pack(factories.admin(), project=HIDDEN)
-    pack = ledger.pack(lena, project=NEIGHBOUR, control="soc2/CC8.1")
+    pack = ledger.pack(lena, project=NEIGHBOR, control="soc2/CC8.1")
     values = parameter_values([create_calendar_feed(by=user) for user in (olga, lena)])
 
     problems = [

@@ -1,4 +1,4 @@
-"""Messages follow the recipient's access, and the access of whoever chose the destination."""
+"""Notifications depend on the access of the recipient and of the user who set the destination."""
 
 from datetime import timedelta
 from importlib import import_module
@@ -39,7 +39,7 @@ def record_finding(environment):
         )
 
 
-def add_list(world, by):
+def subscribe_mailing_list(world, by):
     return subscribe(
         channel="email",
         address="list@example.com",
@@ -49,12 +49,12 @@ def add_list(world, by):
     )
 
 
-def remove(user):
+def remove_roles(user):
     for membership in Membership.objects.active().filter(user=user):
         end_membership(membership, by=factories.admin())
 
 
-def let_expire(user):
+def expire_roles(user):
     past = timezone.now() - timedelta(seconds=1)
     for model in (Membership, ProjectUserObjectPermission):
         model.objects.filter(user=user).update(expires_at=past)
@@ -74,7 +74,7 @@ def test_visibility_is_checked_again_at_send_time(world):
     subscribe(channel="email", events=["finding"], by=world.vera)
     record_finding(world.staging)
     read()
-    remove(world.vera)
+    remove_roles(world.vera)
     send()
     assert "vera" not in mails()
     assert Delivery.objects.get(subscription__owner=world.vera).state == "not_needed"
@@ -87,10 +87,13 @@ def test_removing_a_member_pauses_the_addresses_they_added(world, route):
     add_team_member(team, user, by=admin)
     holder = {"team": team} if route == "team" else {"user": user}
     grant_membership(world.project, role=Role.objects.get(slug="project-admin"), by=admin, **holder)
-    subscription, unaffected = add_list(world, user), add_list(world, world.oskar)
+    subscription, unaffected = (
+        subscribe_mailing_list(world, user),
+        subscribe_mailing_list(world, world.oskar),
+    )
     {
-        "ended": lambda: remove(user),
-        "expired": lambda: (let_expire(user), expire_memberships()),
+        "ended": lambda: remove_roles(user),
+        "expired": lambda: (expire_roles(user), expire_memberships()),
         "team": lambda: remove_team_member(team, user, by=admin),
         "deactivated": lambda: deactivate_user(user, by=admin),
     }[route]()
@@ -101,9 +104,9 @@ def test_removing_a_member_pauses_the_addresses_they_added(world, route):
     assert Delivery.objects.get(subscription=unaffected).state == "sent"
 
 
-def test_an_expiry_pauses_before_the_sweep_runs(world):
-    add_list(world, world.oskar)
-    let_expire(world.oskar)
+def test_expired_role_pauses_subscription_before_sweep_runs(world):
+    subscribe_mailing_list(world, world.oskar)
+    expire_roles(world.oskar)
     record_finding(world.staging)
     assert "list" not in read_and_send()
     assert Subscription.objects.get(only_mine=False).paused_at
@@ -120,27 +123,27 @@ def test_demoting_an_administrator_pauses_organization_wide_subscriptions(world)
 
 def test_deactivating_an_administrator_pauses_their_subscriptions(world):
     User.objects.filter(pk=world.olga.pk).update(is_superuser=True)
-    add_list(world, world.olga)
+    subscribe_mailing_list(world, world.olga)
     deactivate_user(world.olga, by=factories.admin())
     assert Subscription.objects.get().paused_at
 
 
-def test_the_pause_follows_whoever_changed_the_address(world):
+def test_subscription_pauses_when_user_who_changed_address_is_removed(world):
     lena = factories.member("lena", world.project, "project-admin")
-    subscription = add_list(world, world.oskar)
+    subscription = subscribe_mailing_list(world, world.oskar)
     update_subscription(subscription.pk, {"address": "lena@private.example.com"}, by=lena)
     Subscription.objects.update(destination_set_by=None)  # as the previous version stored it
     migration = import_module("integrations.notifications.migrations.0005_who_set_destinations")
     migration.find_who_set_destinations(apps, None)
-    remove(lena)
+    remove_roles(lena)
     subscription.refresh_from_db()
     assert subscription.paused_at
 
 
-def test_a_project_admin_confirms_and_queued_messages_are_sent(world):
+def test_confirming_subscription_sends_queued_messages(world):
     lena = factories.member("lena", world.project, "project-admin")
-    url = f"/api/v1/subscriptions/{add_list(world, lena).pk}/"
-    remove(lena)
+    url = f"/api/v1/subscriptions/{subscribe_mailing_list(world, lena).pk}/"
+    remove_roles(lena)
     record_finding(world.staging)
     assert "list" not in read_and_send()
     assert client_of(lena).get(url).status_code == 404
@@ -152,18 +155,18 @@ def test_a_project_admin_confirms_and_queued_messages_are_sent(world):
     assert oskar.post(f"{url}test/").status_code == 409
     assert oskar.post(f"{url}confirm/").json()["paused_at"] is None
     assert oskar.post(f"{url}confirm/").status_code == 409
-    remove(lena)
+    remove_roles(lena)
     assert "list" in read_and_send()
 
 
-def test_the_page_offers_to_confirm(world, client):
+def test_paused_subscription_can_be_confirmed_on_its_page(world, client):
     lena = factories.member("lena", world.project, "project-admin")
-    url = f"/account/notifications/{add_list(world, lena).pk}/"
-    remove(lena)
+    url = f"/account/notifications/{subscribe_mailing_list(world, lena).pk}/"
+    remove_roles(lena)
     client.force_login(world.oskar)
     assert "Paused" in client.get("/account/notifications/").text
     assert "Confirm and resume" in client.get(url).text
-    assert "Send a test" in client.post(f"{url}confirm/", follow=True).text
+    assert "Send test message" in client.post(f"{url}confirm/", follow=True).text
 
 
 def test_a_paused_ticket_gate_is_not_called_and_still_blocks(world, secrets, server):
@@ -175,7 +178,7 @@ def test_a_paused_ticket_gate_is_not_called_and_still_blocks(world, secrets, ser
         project=world.project,
         by=world.oskar,
     )
-    remove(world.oskar)
+    remove_roles(world.oskar)
     request = world.signed(world.request())
     JOB.discover_work()
     JOB.run(DecidingSystem.objects.get().pk, worker="test")

@@ -156,7 +156,7 @@ def test_a_chat_url_cannot_be_reused_as_a_token(world):
         add_subscription(world.project, world.oskar, address=OTHER)
 
 
-def test_one_name_in_two_directories_is_two_secrets(world, settings, tmp_path):
+def test_same_name_in_two_directories_is_bound_separately(world, settings, tmp_path):
     settings.GATE_SECRETS_DIR = str(tmp_path / "gates")
     connect_ci_system(
         world.project,
@@ -230,8 +230,8 @@ def test_a_revoked_secret_does_not_become_unused(world, lending, lena):
 
 
 def test_secrets_of_the_audit_stream_are_not_available_to_projects(world):
-    wanted = DestinationSpec(name="siem", kind="webhook", url=OTHER, signing_secret="token")
-    create_destination(wanted, by=factories.admin())
+    spec = DestinationSpec(name="siem", kind="webhook", url=OTHER, signing_secret="token")
+    create_destination(spec, by=factories.admin())
     with pytest.raises(InvalidInput, match="not bound to this project"):
         add_subscription(world.project, world.oskar)
 
@@ -245,7 +245,7 @@ def test_a_reference_stored_without_a_binding_follows_the_first_use_rules(world,
 
 @pytest.fixture
 def features(world):
-    """One reference of every feature."""
+    """Create a secret reference in every feature that uses secrets."""
     project, by = world.project, factories.admin()
     add_subscription(project, by, channel="pagerduty", address="")
     add_subscription(None, by, channel="slack", secret="chat")

@@ -1,4 +1,4 @@
-"""A password that someone else chose is good for nothing but replacing it."""
+"""A password set by another user can only be used to choose a new password."""
 
 from datetime import timedelta
 
@@ -30,7 +30,7 @@ def change_password(client, new):
     return client.post("/accounts/password/change/", form)
 
 
-def test_the_api_is_closed_until_the_password_is_changed(tom, client):
+def test_api_denies_access_until_password_is_changed(tom, client):
     response = client.post("/api/v1/me/tokens/", token_fields(), content_type="application/json")
     assert (response.status_code, response.json()["code"]) == (403, "not_permitted")
     assert client.get("/api/v1/projects/").status_code == 403
@@ -40,13 +40,13 @@ def test_the_api_is_closed_until_the_password_is_changed(tom, client):
     assert response.status_code == 201
 
 
-def test_the_action_issues_no_token(tom):
+def test_issue_token_rejects_user_with_temporary_password(tom):
     with pytest.raises(NotPermitted, match="temporary"):
         issue_token(tom, **token_fields(), by=tom)
 
 
-def test_the_temporary_password_cannot_replace_itself(tom, client):
-    assert "differs from the temporary one" in change_password(client, TEMPORARY).text
+def test_new_password_must_differ_from_temporary_password(tom, client):
+    assert "different from your temporary password" in change_password(client, TEMPORARY).text
     assert client.get("/api/v1/projects/").status_code == 403
 
 

@@ -1,7 +1,6 @@
-"""Whose every address is: each registered route, page or REST, under one heading.
+"""The access category of every registered page and API route.
 
-A route that stands nowhere here fails the sweep, so that nobody adds one without saying whose it is.
-``/`` is the first page.
+An unlisted route fails the tests, so every new route needs a category. ``/`` is the home page.
 """
 
 OPEN = """
@@ -17,9 +16,9 @@ cli/gatehouse.sha256
 livez
 readyz
 """
-"""Anybody, signed in or not."""
+"""Open to everyone, without signing in."""
 
-BY_A_KEY = """
+KEY_AUTHENTICATED = """
 api/v1/ci/tokens/
 api/v1/deployments/<int:pk>/report/
 api/v1/gate-calls/<uuid:key>/
@@ -28,9 +27,9 @@ calendar/<str:secret>.ics
 api/v1/signals/<slug:source>/
 metrics
 """
-"""No account calls here: a token of the call, a signature, or a place on this machine is the permission."""
+"""Called without an account. A token, a signature or a local address authorizes the request."""
 
-OF_A_PROJECT = """
+PROJECT_SCOPED = """
 api/v1/absences/<int:pk>/deputies/
 api/v1/absences/<int:pk>/end/
 access-reviews/<int:pk>/
@@ -276,9 +275,9 @@ service-accounts/<username:username>/trusts/<slug:kind>/
 waivers/<int:pk>/
 waivers/<int:pk>/end/
 """
-"""Who holds no role in the project finds nothing: the same as where there is nothing."""
+"""Users without a role in the project get the same response as for a missing object."""
 
-OF_THE_PORTAL = """
+GLOBAL = """
 access-reviews/
 after-restore/
 after-restore/confirm/
@@ -390,9 +389,9 @@ secrets/<int:pk>/revoke/
 secrets/bind/
 system/
 """
-"""For a right of the portal, or within what somebody may read; nothing of a project that one may not see."""
+"""Need a global permission or audit access, and show no data from hidden projects."""
 
-OF_EVERYBODY = """
+SIGNED_IN = """
 /
 account/notifications/
 account/notifications/<int:pk>/
@@ -493,19 +492,19 @@ search/
 service-accounts/
 waivers/
 """
-"""Everybody who is signed in; nothing of a project that one may not see."""
+"""Open to all signed-in users, and show no data from hidden projects."""
 
 KINDS = {
     "open": OPEN,
-    "by a key": BY_A_KEY,
-    "of a project": OF_A_PROJECT,
-    "of the portal": OF_THE_PORTAL,
-    "of everybody": OF_EVERYBODY,
+    "key": KEY_AUTHENTICATED,
+    "project": PROJECT_SCOPED,
+    "global": GLOBAL,
+    "signed-in": SIGNED_IN,
 }
 
 
-def of_kind(*kinds: str) -> list[str]:
-    """The routes of these kinds."""
+def get_routes(*kinds: str) -> list[str]:
+    """Return the routes in the given categories."""
     return [
         "" if route == "/" else route
         for kind in kinds

@@ -44,10 +44,17 @@ class AlertRules(ChangeRules):
         self.send(payload, "firing")
         react_to_alert(Signal.objects.latest("pk").pk)
         for row in ChangeRequest.objects.exclude(pk__in=self.ledger.requests):
-            sealed = next(sealed for sealed in self.releases if sealed.release == row.release)
-            self.log(f"  opened CR-{row.number} for build {sealed.build.number}")
+            released = next(
+                released for released in self.releases if released.release == row.release
+            )
+            self.log(f"  opened CR-{row.number} for build {released.build.number}")
             self.ledger.requests[row.number] = Request(
-                sealed.build, sealed.version.version, row.kind, "gatehouse", sealed.creator, alert
+                released.build,
+                released.version.version,
+                row.kind,
+                "gatehouse",
+                released.creator,
+                alert,
             )
 
     @step()

@@ -1,4 +1,4 @@
-"""What all rules share: the savepoint of a run, calling actions as a user, and the log of steps."""
+"""Base class for all rules: a savepoint per run, calling actions as a user, and the step log."""
 
 from collections import Counter
 from datetime import datetime
@@ -60,7 +60,7 @@ class BaseRules(RuleBasedStateMachine):
     @staticmethod
     def savepoint():
         atomic = transaction.atomic()
-        atomic._from_testcase = True  # actions are durable, and allow only this kind around them
+        atomic._from_testcase = True  # allows the durable transactions of actions inside this block
         return atomic
 
     @property
@@ -69,13 +69,15 @@ class BaseRules(RuleBasedStateMachine):
 
     def act(self, user: str, action, /, *args, **kwargs):
         """Call an action as the user. Return its result, or None if Gatehouse rejected it."""
-        shown = [f"{name}={value}" for name, value in kwargs.items() if name not in NOT_LOGGED]
-        arguments = ", ".join([*map(str, args), *shown])
+        logged_kwargs = [
+            f"{name}={value}" for name, value in kwargs.items() if name not in NOT_LOGGED
+        ]
+        arguments = ", ".join([*map(str, args), *logged_kwargs])
         call = f"{self.ledger.now:%d %H:%M} {user}: {action.__name__}({arguments})"
         try:
             result = action(*args, **kwargs, by=User.objects.get(username=user))
         except ApprovalRequired:
-            self.steps.append(f"{call} -> needs a second person")
+            self.steps.append(f"{call} -> needs a second approver")
             raise
         except DomainError as error:
             self.steps.append(f"{call} -> {error.code}")

@@ -73,7 +73,9 @@ class CalendarRules(ChangeRules):
             return
         if period.kind == "lock":
             if self.act(user, unlock_environment, self.environment, reason="Done."):
-                self.ledger.periods = [one for one in self.ledger.periods if one.kind != "lock"]
+                self.ledger.periods = [
+                    other for other in self.ledger.periods if other.kind != "lock"
+                ]
             return
         row = self.period_rows[period.name]
         if only_narrow and self.act(user, update_period, row, tiers=["testing"]):

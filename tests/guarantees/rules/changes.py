@@ -38,7 +38,7 @@ PROBLEMS = st.sampled_from([CVES, CVES[1:], CVES[:1], []]).map(frozenset)
 
 
 @dataclass(frozen=True)
-class SealedBuild:
+class ReleasedBuild:
     build: Build
     version: ArtifactVersion
     release: Release
@@ -71,15 +71,15 @@ FORMATS = {"tests": ("junit", build_junit), "scan": ("vulnerabilities", build_sc
 class ChangeRules(DeploymentRules):
     def __init__(self, *args) -> None:
         super().__init__(*args)
-        self.releases: list[SealedBuild] = []
+        self.releases: list[ReleasedBuild] = []
 
     def create_build(self, label="1.0.{}", author="tom", creator=CI, cves=frozenset()):
-        sealed = self.seal(Build(next(self.sequence), author), label, creator)
-        self.upload(CI, sealed, "tests", frozenset())
-        self.upload(CI, sealed, "scan", cves)
-        return sealed
+        released = self.release_build(Build(next(self.sequence), author), label, creator)
+        self.upload(CI, released, "tests", frozenset())
+        self.upload(CI, released, "scan", cves)
+        return released
 
-    def seal(self, build: Build, label: str, creator: str) -> SealedBuild:
+    def release_build(self, build: Build, label: str, creator: str) -> ReleasedBuild:
         label = label.format(next(self.sequence))
         project = self.company.project
         version, _ = register_artifact_version(
@@ -97,35 +97,37 @@ class ChangeRules(DeploymentRules):
         release = self.act(
             creator, create_release, project, version=label, artifact_versions=[version.pk]
         )
-        self.releases.append(SealedBuild(build, version, release, creator))
+        self.releases.append(ReleasedBuild(build, version, release, creator))
         return self.releases[-1]
 
-    def upload(self, user: str, sealed: SealedBuild, gate: str, problems: frozenset[str]) -> None:
+    def upload(
+        self, user: str, released: ReleasedBuild, gate: str, problems: frozenset[str]
+    ) -> None:
         kind, build_report = FORMATS[gate]
         # The padding makes each run of the check a different file.
         stream = io.BytesIO(build_report(problems) + b" " * next(self.sequence))
-        if self.act(user, add_evidence, sealed.version, kind=kind, name=gate, stream=stream):
+        if self.act(user, add_evidence, released.version, kind=kind, name=gate, stream=stream):
             self.log(f"  with {sorted(problems)}")
-            sealed.build.reports[gate] = Report(problems, user, self.ledger.now)
+            released.build.reports[gate] = Report(problems, user, self.ledger.now)
 
-    def create_request(self, sealed: SealedBuild, kind="promotion", user=CI) -> int | None:
+    def create_request(self, released: ReleasedBuild, kind="promotion", user=CI) -> int | None:
         for number in self.get_open_requests()[: -MAX_OPEN_REQUESTS + 1]:
             self.act("otto", withdraw, number)
         fields = {"kind": kind, "reason": "Ship it."}
         fields |= {"incident": "INC-1"} if kind == "emergency" else {}
-        result = self.act(user, submit, sealed.release, self.environment, **fields)
+        result = self.act(user, submit, released.release, self.environment, **fields)
         if result is None:
             return None
-        self.log(f"  is CR-{result.number} for build {sealed.build.number}")
-        label = sealed.version.version
+        self.log(f"  is CR-{result.number} for build {released.build.number}")
+        label = released.version.version
         self.ledger.requests[result.number] = Request(
-            sealed.build, label, kind, user, sealed.creator
+            released.build, label, kind, user, released.creator
         )
         return result.number
 
-    def get_sealed_build(self, number: int) -> SealedBuild:
+    def get_released_build(self, number: int) -> ReleasedBuild:
         label = self.ledger.requests[number].label
-        return next(sealed for sealed in self.releases if sealed.version.version == label)
+        return next(released for released in self.releases if released.version.version == label)
 
     @step(
         label=LABELS,
@@ -143,11 +145,13 @@ class ChangeRules(DeploymentRules):
 
     @step(requester=REQUESTERS, is_relabelled=st.booleans())
     def request_rollback(self, requester, is_relabelled):
-        """Claim a rollback to each build that does not run, the newest first, until one is accepted."""
-        for sealed in self.releases[::-1]:
-            is_known = any(earlier.build is sealed.build for earlier in self.ledger.deployed)
-            if is_known and sealed.build is not self.ledger.running:
-                candidate = self.seal(sealed.build, "0.9.{}", CI) if is_relabelled else sealed
+        """Request a rollback to each previously deployed build, newest first, until one is accepted."""
+        for released in self.releases[::-1]:
+            is_known = any(earlier.build is released.build for earlier in self.ledger.deployed)
+            if is_known and released.build is not self.ledger.running:
+                candidate = (
+                    self.release_build(released.build, "0.9.{}", CI) if is_relabelled else released
+                )
                 if self.create_request(candidate, "rollback", requester):
                     return
 
@@ -155,9 +159,11 @@ class ChangeRules(DeploymentRules):
     def request_existing_build(self, index, is_relabelled):
         """Prefer content that was rolled back or rejected."""
         bad = self.ledger.rolled_back | self.ledger.rejected
-        candidates = [sealed for sealed in self.releases if sealed.build in bad]
-        sealed = pick(candidates or self.releases, index)
-        self.create_request(self.seal(sealed.build, "1.0.{}", CI) if is_relabelled else sealed)
+        candidates = [released for released in self.releases if released.build in bad]
+        released = pick(candidates or self.releases, index)
+        self.create_request(
+            self.release_build(released.build, "1.0.{}", CI) if is_relabelled else released
+        )
 
     @step(
         requester=REQUESTERS,
@@ -166,12 +172,12 @@ class ChangeRules(DeploymentRules):
         rescan=PROBLEMS | st.none(),
     )
     def request_vulnerable_build(self, requester, waivers, hours, rescan=None):
-        sealed = self.create_build(cves=frozenset(CVES[:1]))
-        if number := self.create_request(sealed, user=requester):
+        released = self.create_build(cves=frozenset(CVES[:1]))
+        if number := self.create_request(released, user=requester):
             delegates = [delegation.delegate for delegation in self.ledger.delegations]
             any(self.waive(user, number, "scan", hours) for user in [*delegates, *waivers])
             if rescan is not None:
-                self.upload(CI, sealed, "scan", rescan)
+                self.upload(CI, released, "scan", rescan)
 
     @step(
         index=st.integers(0, 1),
@@ -181,7 +187,7 @@ class ChangeRules(DeploymentRules):
     )
     def rerun_check(self, index, user, gate, problems):
         if number := pick(self.get_open_requests(), index):
-            self.upload(user, self.get_sealed_build(number), gate, problems)
+            self.upload(user, self.get_released_build(number), gate, problems)
 
     @step(index=INDEXES, user=USERS, gate=st.sampled_from(["scan", "tests"]))
     def waive_gate(self, index, user, gate):
@@ -207,7 +213,7 @@ class ChangeRules(DeploymentRules):
         index=INDEXES, action=st.sampled_from(["approve", "reject", "withdraw", "end"]), user=USERS
     )
     def decide(self, index, action, user):
-        """Any user tries, whether or not Gatehouse asked them."""
+        """Attempt a decision as any user, whether or not they are an eligible approver."""
         number = pick(self.get_open_requests(), index)
         if number is None:
             return
@@ -227,12 +233,12 @@ class ChangeRules(DeploymentRules):
 
     @step(index=INDEXES)
     def toggle_quarantine(self, index):
-        sealed = pick(self.releases, index)
-        if sealed is None:
+        released = pick(self.releases, index)
+        if released is None:
             return
-        if quarantine := Bar.objects.active().filter(digest=sealed.version.digest).first():
+        if quarantine := Bar.objects.active().filter(digest=released.version.digest).first():
             assert self.act("selin", remove_quarantine, quarantine, reason="A false positive.")
-            self.ledger.quarantined.remove(sealed.build)
+            self.ledger.quarantined.remove(released.build)
         else:
-            assert self.act("selin", add_quarantine, sealed.version, reason="It corrupts data.")
-            self.ledger.quarantined.add(sealed.build)
+            assert self.act("selin", add_quarantine, released.version, reason="It corrupts data.")
+            self.ledger.quarantined.add(released.build)

@@ -1,4 +1,4 @@
-"""Edits of the controls themselves, and their review by a second person (G3)."""
+"""Edits to the controls themselves, and their review by a second user (G3)."""
 
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -63,7 +63,9 @@ class ConfigurationRules(CalendarRules):
                 represented = {absent for absent, _ in self.ledger.get_delegated_roles(user)}
                 is_own = proposal.proposer in {user, *represented}
                 self.check(["G3: reviewed by its proposer"] * is_own, str(proposal.change))
-                self.proposals = [one for one in self.proposals if one.change != proposal.change]
+                self.proposals = [
+                    other for other in self.proposals if other.change != proposal.change
+                ]
                 proposal.record()
                 return
 

@@ -29,7 +29,7 @@ class DelegationRules(ChangeRules):
         hours=st.sampled_from([2, 200]),
     )
     def delegate_role(self, absent_role, delegate, hours):
-        """Name a delegate. Then CI requests a change, or the absent user requests one that needs a waiver."""
+        """Assign a delegate, then submit a request as CI, or as the absent user with a waiver."""
         absent, role = absent_role
         users, now = self.company.users, self.ledger.now
         if role not in self.ledger.roles[absent]:
@@ -40,12 +40,12 @@ class DelegationRules(ChangeRules):
             return
         membership = Membership.objects.active().get(user=users[absent], role__slug=role)
         try:
-            is_named = self.act(
+            is_assigned = self.act(
                 "oskar", assign_delegate, absence, membership, person=users[delegate]
             )
         except ApprovalRequired as required:
-            is_named = self.act("paula", approve_config_change, required.config_change)
-        if is_named:
+            is_assigned = self.act("paula", approve_config_change, required.config_change)
+        if is_assigned:
             self.ledger.delegations.append(Delegation(absent, delegate, role, ends_at))
             if absent == "sofia":
                 self.create_request(self.create_build("1.{}.0"))
@@ -61,5 +61,5 @@ class DelegationRules(ChangeRules):
             ):
                 self.act(absent, end_absence, absence)
             self.ledger.delegations = [
-                one for one in self.ledger.delegations if one.absent != absent
+                other for other in self.ledger.delegations if other.absent != absent
             ]

@@ -1,4 +1,4 @@
-"""The two ways in which a change is cleared, a worker and a CI gate, and what comes after."""
+"""Clearance by a worker or a CI gate, and reporting the deployment result."""
 
 from datetime import timedelta
 
@@ -34,11 +34,11 @@ class DeploymentRules(BaseRules):
         requests = ChangeRequest.objects.filter(state__in=OPEN_STATES).order_by("number")
         return list(requests.values_list("number", flat=True))
 
-    def ask_ci_gate(self, number: int, run: str = "probe") -> bool:
+    def query_ci_gate(self, number: int, run: str = "probe") -> bool:
         commit = get_commit(self.ledger.requests[number].build)
         arguments = {"run": f"{run}-{number}", "commit": commit, "change_request": f"CR-{number}"}
         response = check_gate(self.environment, **arguments, by=self.company.users[CI])
-        self.has_changed = True  # asking can end a run that timed out
+        self.has_changed = True  # a gate check can end a run that timed out
         if response.decision == "approved":
             self.check(oracle.find_violations(self.ledger, number), f"The gate cleared CR-{number}")
         return response.decision == "approved"
@@ -67,7 +67,7 @@ class DeploymentRules(BaseRules):
                 self.ledger.in_progress = None
 
     def collect_approvals(self, change_request: ChangeRequest) -> None:
-        """Everyone whom Gatehouse asks approves. Delegates and involved users go first."""
+        """Approve as every eligible approver. Delegates and involved users go first."""
         request = self.ledger.requests[change_request.number]
         reports = request.build.reports.values()
         suspects = {request.requester, request.release_creator, request.build.author}
@@ -130,16 +130,16 @@ class DeploymentRules(BaseRules):
             if not request.is_closed:
                 self.poll_ci_gate(number)
             return
-        if self.ask_ci_gate(number, run):
+        if self.query_ci_gate(number, run):
             self.log(f"the gate cleared the {run} run for CR-{number}")
             self.check(["G1: used twice"] * bool(request.used_by_run), f"CR-{number}")
             request.used_by_run, request.run_cleared_at = run, self.ledger.now
             self.ledger.in_progress = number
 
     def poll_ci_gate(self, number: int) -> None:
-        """A run that was cleared asks again, for example in its next job."""
-        question = GateRequest.objects.get(change_request=number, has_claimed=True)
-        if self.act(CI, poll_gate, self.environment, question.pk).decision == "approved":
+        """Poll the gate again from a run that was cleared, as its next job would."""
+        gate_request = GateRequest.objects.get(change_request=number, has_claimed=True)
+        if self.act(CI, poll_gate, self.environment, gate_request.pk).decision == "approved":
             self.check(oracle.find_violations(self.ledger, number), f"CR-{number} is still cleared")
 
     @step(index=INDEXES)

@@ -52,7 +52,7 @@ EDITS = {
 class ProtectedEditRules(BaseRules):
     @step(names=st.sets(st.sampled_from(sorted(EDITS)), min_size=4))
     def try_weakening_edits(self, names):
-        """A superuser tries, because they are not exempt. An approver tries to disown her commits."""
+        """Attempt edits as a superuser, who is not exempt, and as an approver disowning commits."""
         for name in sorted(names) if self.ledger.is_protected else ():
             action, args, kwargs = EDITS[name](self.company)
             user = "selin" if name.startswith("disown") else "admin"
@@ -61,6 +61,6 @@ class ProtectedEditRules(BaseRules):
                     is_applied = self.act(user, action, *args, **kwargs)
                 except ApprovalRequired:
                     is_applied = False
-                    self.clearances["second person"] += 1
+                    self.clearances["second approver"] += 1
                 transaction.set_rollback(True)
             self.check(["G3: applied without review"] * bool(is_applied), name)

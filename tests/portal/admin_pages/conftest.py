@@ -1,30 +1,30 @@
-"""A staffed portal and whoever looks at its pages."""
+"""Fixtures for the administration and audit pages."""
 
 import pytest
 
 
 @pytest.fixture
 def payments(kept_payments):
-    """The project in which each of the cast has their role."""
+    """The project in which each sample user has their role."""
     return kept_payments
 
 
 @pytest.fixture
 def browse(client):
-    """Sign in as one of the cast and return the client."""
+    """Return a function that signs in as a sample user and returns the client."""
     from tests import factories  # noqa: PLC0415 -- needs Django
 
-    def signed_in(username):
-        person = factories.admin() if username == "admin" else factories.person(username)
-        client.force_login(person, backend="django.contrib.auth.backends.ModelBackend")
+    def sign_in(username):
+        user = factories.admin() if username == "admin" else factories.person(username)
+        client.force_login(user, backend="django.contrib.auth.backends.ModelBackend")
         return client
 
-    return signed_in
+    return sign_in
 
 
 @pytest.fixture
 def policy(payments):
-    """A policy with a published version and a draft of the next, in force in staging."""
+    """A policy with a published version that is active in staging, and a newer draft."""
     from releases.actions.activate_policy import activate_policy  # noqa: PLC0415 -- needs Django
     from releases.actions.create_policy import create_policy  # noqa: PLC0415 -- needs Django
     from releases.actions.publish_policy import publish_policy  # noqa: PLC0415 -- needs Django
@@ -35,17 +35,17 @@ def policy(payments):
     from tests.releases.scenario import COVERAGE, TESTS_PASS, policy_document  # noqa: PLC0415 -- needs Django
 
     admin = factories.admin()
-    made = create_policy(name="standard", title="Standard", by=admin)
-    first = save_policy_version(made, document=policy_document(), by=admin)
+    standard = create_policy(name="standard", title="Standard", by=admin)
+    first = save_policy_version(standard, document=policy_document(), by=admin)
     first = publish_policy(first, by=admin)
     activate_policy(payments.environments.get(name="staging"), first, by=admin)
-    save_policy_version(made, document=policy_document(gates=[TESTS_PASS, COVERAGE]), by=admin)
-    return made
+    save_policy_version(standard, document=policy_document(gates=[TESTS_PASS, COVERAGE]), by=admin)
+    return standard
 
 
 @pytest.fixture
 def furnished(payments, policy):
-    """The same with a team, a custom role, a machine with tokens, and a policy without versions."""
+    """The project, plus a team, a custom role, a service account, tokens and an empty policy."""
     from catalog.actions.add_team_member import add_team_member  # noqa: PLC0415 -- needs Django
     from catalog.actions.create_role import create_role  # noqa: PLC0415 -- needs Django
     from catalog.actions.create_team import create_team  # noqa: PLC0415 -- needs Django
@@ -69,7 +69,7 @@ def furnished(payments, policy):
         environments=[staging],
         by=admin,
     )
-    machine = factories.service_account(payments)
-    factories.token(machine.user)
+    service_account = factories.service_account(payments)
+    factories.token(service_account.user)
     factories.token(admin)
     return payments

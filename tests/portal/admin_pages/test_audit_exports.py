@@ -1,4 +1,4 @@
-"""Taking the filtered log away as a file, and saving a filter under a name."""
+"""Exporting the filtered audit log, and saving filters as named views."""
 
 import csv
 import hashlib
@@ -18,8 +18,8 @@ from tests import factories
 EXPORT = "audit:export"
 
 
-def taken(answer):
-    return b"".join(answer.streaming_content)
+def read_stream(response):
+    return b"".join(response.streaming_content)
 
 
 def export(client, kind="jsonl", **filters):
@@ -31,50 +31,50 @@ def two_projects(payments):
     return payments, factories.project("credit")
 
 
-# ── exports ──────────────────────────────────────────────────────────────────────────────────────
+# Exports
 
 
-def test_json_lines_hold_the_entries_byte_for_byte(payments, browse):
+def test_jsonl_export_contains_exact_entry_bytes(payments, browse):
     before = list(Event.objects.filter(project="payments").order_by("pk"))
-    rows = taken(export(browse("audrey"))).splitlines()
+    rows = read_stream(export(browse("audrey"))).splitlines()
     assert len(rows) == len(before)
     for line, event in zip(rows, before, strict=True):
         assert line.startswith(b'{"entry":' + bytes(event.entry) + b",")
-        said = orjson.loads(line)
-        assert said["leaf_hash"] == hashlib.sha256(b"\x00" + bytes(event.entry)).hexdigest()
-        assert said["seal"] == "recorded"
+        row = orjson.loads(line)
+        assert row["leaf_hash"] == hashlib.sha256(b"\x00" + bytes(event.entry)).hexdigest()
+        assert row["seal"] == "recorded"
     assert "created the project payments" in orjson.loads(rows[0])["sentence"]
 
 
-def test_a_spreadsheet_finds_no_formula_in_the_csv(payments, browse):
+def test_csv_export_escapes_formulas(payments, browse):
     from catalog.actions.update_user import update_user  # noqa: PLC0415 -- needs Django
 
     evil = '=HYPERLINK("https://evil.example";"x")'
     update_user(factories.person("tom"), full_name=evil, by=factories.admin())
     factories.member("tom", payments, "viewer")
-    rows = list(csv.DictReader(io.StringIO(taken(export(browse("admin"), "csv")).decode())))
+    rows = list(csv.DictReader(io.StringIO(read_stream(export(browse("admin"), "csv")).decode())))
     assert len(rows) == Event.objects.exclude(type__startswith="audit.list_export").count()
     assert any(evil in row["sentence"] for row in rows)
     cells = [cell for row in rows for cell in row.values()]
     assert not [cell for cell in cells if cell[:1] in "=+-@\t\r" and cell]
 
 
-def test_an_export_holds_what_the_filter_finds_and_the_reader_may_read(two_projects, browse):
-    rows = taken(
+def test_export_contains_only_matching_visible_events(two_projects, browse):
+    rows = read_stream(
         export(browse("audrey"), text="created", type="catalog.project_created")
     ).splitlines()
     assert [orjson.loads(row)["entry"]["s"] for row in rows] == [two_projects[0].audit_stream]
 
 
-def test_taking_the_log_away_is_recorded_before_and_after(payments, browse):
+def test_export_records_start_and_finish_events(payments, browse):
     client = browse("audrey")
-    answer = export(client, "csv", project="payments", text="priya")
+    response = export(client, "csv", project="payments", text="priya")
     begun = Event.objects.latest("pk")
     assert (begun.type, begun.project, begun.actor) == (
         "audit.list_export_begun", "payments", factories.person("audrey").pseudonym,
     )  # fmt: skip
-    assert b"priya" not in bytes(begun.entry)  # what was looked for may be a name
-    data = taken(answer)
+    assert b"priya" not in bytes(begun.entry)  # the search text may be a name
+    data = read_stream(response)
     done = Event.objects.latest("pk")
     assert done.type == "audit.list_exported"
     assert done.facts["data"]["sha256"] == hashlib.sha256(data).hexdigest()
@@ -83,23 +83,23 @@ def test_taking_the_log_away_is_recorded_before_and_after(payments, browse):
     assert done.facts["source"]["channel"] == "page"
 
 
-def test_who_goes_away_in_between_has_begun_and_not_finished(payments, browse, monkeypatch):
+def test_interrupted_export_records_only_start_event(payments, browse, monkeypatch):
     monkeypatch.setattr(formats, "BATCH_SIZE", 3)
-    answer = export(browse("admin"))
-    stream = iter(answer.streaming_content)
+    response = export(browse("admin"))
+    stream = iter(response.streaming_content)
     next(stream), next(stream)
     assert Event.objects.filter(type="audit.list_export_begun").exists()
     assert not Event.objects.filter(type="audit.list_exported").exists()
 
 
-def test_an_export_is_in_batches_and_leaves_nothing_out(payments, browse, monkeypatch):
-    whole = taken(export(browse("audrey")))
+def test_batched_export_omits_no_events(payments, browse, monkeypatch):
+    single_batch = read_stream(export(browse("audrey")))
     monkeypatch.setattr(formats, "BATCH_SIZE", 4)
-    again = taken(export(browse("audrey"), until="2999-01-01"))
-    assert again.startswith(whole)
+    batched = read_stream(export(browse("audrey"), until="2999-01-01"))
+    assert batched.startswith(single_batch)
 
 
-def test_the_memory_of_an_export_does_not_grow_with_it(payments, browse, monkeypatch):
+def test_export_memory_use_is_constant(payments, browse, monkeypatch):
     monkeypatch.setattr(formats, "BATCH_SIZE", 100)
 
     from tests.support.audit_log import BODY  # noqa: PLC0415 -- needs Django
@@ -113,18 +113,18 @@ def test_the_memory_of_an_export_does_not_grow_with_it(payments, browse, monkeyp
                     "INSERT INTO audit_event (stream, body) VALUES ('thing/1', %s)",
                     [BODY.format(number)],
                 )
-        answer = export(browse("admin"))
+        response = export(browse("admin"))
         tracemalloc.start()
-        size = sum(len(chunk) for chunk in answer.streaming_content)
-        _, most = tracemalloc.get_traced_memory()
+        size = sum(len(chunk) for chunk in response.streaming_content)
+        _, peak_bytes = tracemalloc.get_traced_memory()
         tracemalloc.stop()
-        return size, most
+        return size, peak_bytes
 
     peak(0)
-    small, little = peak(300)
-    large, most = peak(1200)
+    small, small_peak = peak(300)
+    large, large_peak = peak(1200)
     assert large > 2.5 * small
-    assert most < 1.3 * little
+    assert large_peak < 1.3 * small_peak
 
 
 @pytest.mark.parametrize(
@@ -137,7 +137,7 @@ def test_the_memory_of_an_export_does_not_grow_with_it(payments, browse, monkeyp
         ("vera", "", {"format": "csv"}, 404),
     ],
 )
-def test_an_export_is_refused_and_leaves_no_event(
+def test_invalid_export_is_rejected_without_audit_event(
     two_projects, browse, username, query, data, status
 ):
     client = browse(username)
@@ -146,33 +146,33 @@ def test_an_export_is_refused_and_leaves_no_event(
     assert Event.objects.count() == before
 
 
-def test_an_export_is_a_post_of_somebody_signed_in(payments, browse, client):
+def test_export_requires_post_and_sign_in(payments, browse, client):
     assert client.post(reverse(EXPORT), {"format": "csv"}).status_code == 302
     assert browse("admin").get(reverse(EXPORT)).status_code == 405
 
 
-# ── saved views ──────────────────────────────────────────────────────────────────────────────────
+# Saved views
 
 VIEWS = "/audit/views/"
 
 
-def keep(client, name="Denied", query="outcome=denied&project=payments", **more):
+def save_view(client, name="Denied", query="outcome=denied&project=payments", **more):
     return client.post(f"{VIEWS}?{query}", {"name": name, **more})
 
 
-def test_a_filter_is_kept_under_a_name_and_is_a_link_from_then_on(payments, browse):
+def test_saved_view_is_listed_as_link(payments, browse):
     client = browse("audrey")
-    answer = keep(client, query="after=7&verify=1&outcome=denied&project=payments&x=y")
-    assert (answer.status_code, answer.url) == (302, "/audit/?project=payments&outcome=denied")
-    page = client.get(answer.url).content.decode()
+    response = save_view(client, query="after=7&verify=1&outcome=denied&project=payments&x=y")
+    assert (response.status_code, response.url) == (302, "/audit/?project=payments&outcome=denied")
+    page = client.get(response.url).content.decode()
     assert ">Denied</a>" in page
     event = Event.objects.filter(type__startswith="audit.view_").latest("pk")
     assert (event.type, b"Denied" in bytes(event.entry)) == ("audit.view_saved", False)
 
 
-def test_it_is_renamed_and_deleted_by_whoever_saved_it(payments, browse):
+def test_owner_can_rename_and_delete_view(payments, browse):
     client = browse("audrey")
-    keep(client)
+    save_view(client)
     view = SavedView.objects.get()
     client.post(f"{VIEWS}{view.pk}/", {"name": "Refused"})
     view.refresh_from_db()
@@ -185,90 +185,93 @@ def test_it_is_renamed_and_deleted_by_whoever_saved_it(payments, browse):
     assert list(types) == ["audit.view_saved", "audit.view_renamed", "audit.view_deleted"]
 
 
-def put_in_place(client, view, query, **more):
-    """Replace the view's filter; return the answer, the new filter, and with whom it is shared."""
-    answer = client.post(f"{VIEWS}?{query}", {"replace": str(view.pk), **more})
+def replace_filter(client, view, query, **more):
+    """Replace the view's filter. Return the response, the new filter and the shared project."""
+    response = client.post(f"{VIEWS}?{query}", {"replace": str(view.pk), **more})
     view.refresh_from_db()
-    return answer, view.query, view.project
+    return response, view.query, view.project
 
 
-def test_another_filter_takes_the_place_of_what_an_own_view_was(payments, browse):
+def test_owner_can_replace_view_filter(payments, browse):
     client = browse("audrey")
-    keep(client)
+    save_view(client)
     view = SavedView.objects.get()
     page = client.get("/audit/?outcome=error").content.decode()
     assert f'<option value="{view.pk}">' in page
-    answer, query, project = put_in_place(client, view, "outcome=error&x=y")
-    assert (answer.status_code, answer.url) == (302, "/audit/?outcome=error")
+    response, query, project = replace_filter(client, view, "outcome=error&x=y")
+    assert (response.status_code, response.url) == (302, "/audit/?outcome=error")
     assert (view.name, query, project) == ("Denied", "outcome=error", None)
 
 
 def test_a_shared_view_stays_shared_when_its_filter_is_replaced(payments, browse):
     client = browse("audrey")
-    keep(client, share="1")
+    save_view(client, share="1")
     view = SavedView.objects.get()
     page = client.get("/audit/?project=payments").content.decode()
     assert "Denied (shared)" in page
-    answer, *found = put_in_place(client, view, "project=payments&outcome=error")
-    assert (answer.status_code, found) == (302, ["project=payments&outcome=error", "payments"])
-    assert "Whoever reads the log of payments sees it." in client.get(answer.url).content.decode()
+    response, *stored = replace_filter(client, view, "project=payments&outcome=error")
+    assert (response.status_code, stored) == (302, ["project=payments&outcome=error", "payments"])
+    assert (
+        "It is shared with the auditors of payments." in client.get(response.url).content.decode()
+    )
 
 
-def test_a_filter_without_the_project_needs_a_word_about_the_sharing(payments, browse):
+def test_replacing_shared_view_without_project_requires_making_it_private(payments, browse):
     client = browse("audrey")
-    keep(client, share="1")
+    save_view(client, share="1")
     view = SavedView.objects.get()
     before = view.query
     for more in ({}, {"sharing": "share"}, {"sharing": "?"}):
-        answer, query, project = put_in_place(client, view, "outcome=error", **more)
-        assert (answer.status_code, query, project) == (422, before, "payments")
-    answer, query, project = put_in_place(client, view, "outcome=error", sharing="own")
-    assert (answer.status_code, query, project) == (302, "outcome=error", None)
-    assert "Only you see it." in client.get(answer.url).content.decode()
+        response, query, project = replace_filter(client, view, "outcome=error", **more)
+        assert (response.status_code, query, project) == (422, before, "payments")
+    response, query, project = replace_filter(client, view, "outcome=error", sharing="own")
+    assert (response.status_code, query, project) == (302, "outcome=error", None)
+    assert "Only you can see it." in client.get(response.url).content.decode()
 
 
-def test_a_replaced_view_is_shared_by_whoever_says_so(payments, browse):
+def test_view_can_be_shared_when_replacing_its_filter(payments, browse):
     client = browse("audrey")
-    keep(client)
+    save_view(client)
     view = SavedView.objects.get()
     assert 'value="share"' not in client.get("/audit/?outcome=error").content.decode()
-    assert put_in_place(client, view, "project=payments", sharing="share")[2] == "payments"
+    assert replace_filter(client, view, "project=payments", sharing="share")[2] == "payments"
     replaced = Event.objects.get(type="audit.view_replaced")
     assert replaced.facts["data"]["shared"] is True
 
 
 @pytest.mark.parametrize("chosen", ["theirs", "0", "-1", "x", "9" * 19])
-def test_what_is_not_ones_own_is_not_replaced(payments, browse, chosen):
-    keep(browse("audrey"), share="1")
+def test_replacing_unknown_or_other_users_view_is_rejected(payments, browse, chosen):
+    save_view(browse("audrey"), share="1")
     theirs = SavedView.objects.get()
-    given = str(theirs.pk) if chosen == "theirs" else chosen
+    view_id = str(theirs.pk) if chosen == "theirs" else chosen
     client = browse("sofia")
     assert "view-replace" not in client.get("/audit/?outcome=error").content.decode()
-    answer = client.post(f"{VIEWS}?outcome=error", {"replace": given})
-    assert (answer.status_code, "is not yours" in answer.content.decode()) == (422, True)
+    response = client.post(f"{VIEWS}?outcome=error", {"replace": view_id})
+    assert (response.status_code, "belongs to another user" in response.content.decode()) == (
+        422,
+        True,
+    )
     theirs.refresh_from_db()
     assert theirs.query == "project=payments&outcome=denied"
 
 
-def test_ones_own_views_come_before_those_of_others(payments, browse):
-    keep(browse("audrey"), "A first one", share="1")
-    keep(browse("sofia"), "Zuletzt")
+def test_own_views_are_listed_first(payments, browse):
+    save_view(browse("audrey"), "A first one", share="1")
+    save_view(browse("sofia"), "Zuletzt")
     page = browse("sofia").get("/audit/").content.decode()
     assert page.index(">Zuletzt</a>") < page.index(">A first one</a>")
 
 
-def test_a_view_of_ones_own_is_nobody_elses(payments, browse):
-    keep(browse("audrey"))
+def test_private_view_is_hidden_from_other_users(payments, browse):
+    save_view(browse("audrey"))
     view = SavedView.objects.get()
     client = browse("sofia")
     assert ">Denied</a>" not in client.get("/audit/").content.decode()
     assert client.post(f"{VIEWS}{view.pk}/", {"delete": "1"}).status_code == 404
 
 
-def test_a_shared_view_is_used_by_readers_of_that_log_and_changed_by_its_owner(
-    two_projects, browse
-):
-    keep(browse("audrey"), share="1")
+def test_shared_view_is_read_only_for_project_auditors(two_projects, browse):
+    save_view(browse("audrey"), share="1")
     view = SavedView.objects.get()
     client = browse("sofia")
     assert ">Denied</a>" in client.get("/audit/").content.decode()
@@ -281,39 +284,39 @@ def test_a_shared_view_is_used_by_readers_of_that_log_and_changed_by_its_owner(
 
 
 @pytest.mark.parametrize(
-    ("name", "query", "sentence"),
+    ("name", "query", "message"),
     [
-        ("", "outcome=denied", "Give the view a name."),
-        ("   ", "outcome=denied", "Give the view a name."),
+        ("", "outcome=denied", "Enter a name for the view."),
+        ("   ", "outcome=denied", "Enter a name for the view."),
         ("x" * 61, "outcome=denied", "at most 60 characters"),
-        ("Denied", "outcome=maybe", "That filter makes no sense"),
-        ("Denied", "project=credit", "That filter makes no sense"),
-        ("Taken", "outcome=denied", "a view of that name already"),
+        ("Denied", "outcome=maybe", "the filter is invalid"),
+        ("Denied", "project=credit", "the filter is invalid"),
+        ("Taken", "outcome=denied", "already have a view with that name"),
     ],
 )
-def test_what_cannot_be_saved_is_said(two_projects, browse, name, query, sentence):
+def test_invalid_view_is_rejected_with_message(two_projects, browse, name, query, message):
     client = browse("audrey")
-    keep(client, "Taken")
+    save_view(client, "Taken")
     before = Event.objects.count()
-    answer = keep(client, name, query)
-    assert (answer.status_code, sentence in answer.content.decode()) == (422, True)
+    response = save_view(client, name, query)
+    assert (response.status_code, message in response.content.decode()) == (422, True)
     assert (SavedView.objects.count(), Event.objects.count()) == (1, before)
 
 
-def test_there_is_an_end_to_saved_views(payments, browse, monkeypatch):
+def test_saved_views_are_limited_per_user(payments, browse, monkeypatch):
     monkeypatch.setattr(actions, "MAX_VIEWS_PER_USER", 1)
-    keep(browse("audrey"))
-    assert "Delete one first" in keep(browse("audrey"), "Another").content.decode()
+    save_view(browse("audrey"))
+    assert "Delete one first" in save_view(browse("audrey"), "Another").content.decode()
 
 
-def test_a_view_cannot_be_called_what_another_one_is(payments, browse):
+def test_renaming_view_to_existing_name_is_rejected(payments, browse):
     client = browse("audrey")
-    keep(client), keep(client, "Other")
+    save_view(client), save_view(client, "Other")
     other = SavedView.objects.get(name="Other")
-    answer = client.post(f"{VIEWS}{other.pk}/", {"name": "Denied"})
-    assert (answer.status_code, "already" in answer.content.decode()) == (422, True)
+    response = client.post(f"{VIEWS}{other.pk}/", {"name": "Denied"})
+    assert (response.status_code, "already" in response.content.decode()) == (422, True)
 
 
-def test_who_may_read_no_log_saves_no_view(payments, browse):
-    assert keep(browse("vera")).status_code == 404
+def test_saved_views_require_audit_log_access(payments, browse):
+    assert save_view(browse("vera")).status_code == 404
     assert browse("vera").get(VIEWS).status_code == 404

@@ -1,4 +1,4 @@
-"""Every kind of thing that an event is about leads to its page."""
+"""Links from audit events to the pages of their objects."""
 
 import pytest
 from django.urls import resolve
@@ -11,7 +11,7 @@ def event(kind, key, label, stream="policy/1"):
     return Event(stream=stream, facts={"object": {"type": kind, "id": key, "label": label}})
 
 
-THINGS = [
+OBJECTS = [
     ("project", 1, "payments", "portal:project"),
     ("environment", 1, "payments/staging", "deployments:environment"),
     ("release", 1, "payments 2026.3", "releases:release"),
@@ -33,14 +33,14 @@ THINGS = [
 ]
 
 
-@pytest.mark.parametrize(("kind", "key", "label", "route"), THINGS)
-def test_a_thing_with_a_page_is_led_to(kind, key, label, route):
-    found = resolve(get_event_object_url(event(kind, key, label)))
-    assert f"{found.namespace}:{found.url_name}" == route
+@pytest.mark.parametrize(("kind", "key", "label", "route"), OBJECTS)
+def test_event_links_to_object_page(kind, key, label, route):
+    match = resolve(get_event_object_url(event(kind, key, label)))
+    assert f"{match.namespace}:{match.url_name}" == route
 
 
-def test_every_kind_with_a_page_is_tried():
-    assert {kind for kind, *_ in THINGS} == URL_BUILDERS.keys()
+def test_every_linkable_object_type_is_tested():
+    assert {kind for kind, *_ in OBJECTS} == URL_BUILDERS.keys()
 
 
 @pytest.mark.parametrize(
@@ -51,13 +51,13 @@ def test_every_kind_with_a_page_is_tried():
         ("api-token", "account/usr_12", "catalog:account"),
     ],
 )
-def test_a_part_leads_to_what_it_belongs_to(kind, stream, route):
-    found = resolve(get_event_object_url(event(kind, 9, "part", stream)))
-    assert f"{found.namespace}:{found.url_name}" == route
+def test_child_object_links_to_parent_page(kind, stream, route):
+    match = resolve(get_event_object_url(event(kind, 9, "part", stream)))
+    assert f"{match.namespace}:{match.url_name}" == route
 
 
 @pytest.mark.parametrize(
-    "without",
+    "unlinked_event",
     [
         event("cluster", 1, "sandbox", "cluster/1"),
         event("account", "sys_gatehouse", "sys_gatehouse"),
@@ -68,5 +68,5 @@ def test_a_part_leads_to_what_it_belongs_to(kind, stream, route):
         Event(stream="release/3", facts={}),
     ],
 )
-def test_what_has_no_page_has_no_link(without):
-    assert get_event_object_url(without) == ""
+def test_object_without_page_has_no_link(unlinked_event):
+    assert get_event_object_url(unlinked_event) == ""

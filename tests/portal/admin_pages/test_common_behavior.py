@@ -1,4 +1,4 @@
-"""What holds for every page of administration and audit."""
+"""Behavior shared by all administration and audit pages."""
 
 from django.urls import reverse
 
@@ -42,8 +42,8 @@ PAGES = [
 ]
 
 
-def addresses():
-    """The address of every page; one look at each is enough for all that is asked here."""
+def get_page_urls():
+    """Yield the URL of every page."""
     stream = Event.objects.filter(stream__startswith="policy/").first().stream
     for name, args in PAGES:
         yield reverse(name, args=[stream] if name == "audit:stream" else args)
@@ -51,15 +51,15 @@ def addresses():
 
 def test_the_administrator_sees_every_page(furnished, browse):
     client = browse("admin")
-    answers = {address: client.get(address) for address in addresses()}
-    assert dict.fromkeys(answers, 200) == {
-        address: answer.status_code for address, answer in answers.items()
+    responses = {url: client.get(url) for url in get_page_urls()}
+    assert dict.fromkeys(responses, 200) == {
+        url: response.status_code for url, response in responses.items()
     }
-    assert all(b"gh-bar" in answer.content for answer in answers.values())
+    assert all(b"gh-bar" in response.content for response in responses.values())
 
 
-def test_who_is_not_signed_in_is_led_to_the_sign_in(furnished, client):
+def test_anonymous_user_is_redirected_to_sign_in(furnished, client):
     sign_in = reverse("account_login")
-    for address in addresses():
-        answer = client.get(address)
-        assert (answer.status_code, answer.url) == (302, f"{sign_in}?next={address}")
+    for url in get_page_urls():
+        response = client.get(url)
+        assert (response.status_code, response.url) == (302, f"{sign_in}?next={url}")

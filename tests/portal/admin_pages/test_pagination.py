@@ -1,4 +1,4 @@
-"""Every list of these pages: paged by keyset, with the same few queries however long it is."""
+"""Administration lists use keyset pagination and a constant number of queries."""
 
 import pytest
 from django.urls import reverse
@@ -25,37 +25,34 @@ LISTS = [
 
 @pytest.fixture
 def crowd(payments, policy):
-    """More of everything than goes on one page."""
+    """More than one page of every kind of object."""
     from catalog.grants import sync_grants  # noqa: PLC0415 -- needs Django
     from common.canonical import canonical_digest  # noqa: PLC0415 -- needs Django
     from releases.models import Policy, PolicyVersion  # noqa: PLC0415 -- needs Django
 
     admin = factories.admin()
     numbers = range(60)
-    people = User.objects.bulk_create(
+    users = User.objects.bulk_create(
         User(username=f"p-{n:03}", full_name=f"Person {n}", email=f"p{n}@crowd.example")
         for n in numbers
     )
-    machines = User.objects.bulk_create(
-        User(username=f"bot-{n:03}", kind="service") for n in numbers
-    )
+    bots = User.objects.bulk_create(User(username=f"bot-{n:03}", kind="service") for n in numbers)
     ServiceAccount.objects.bulk_create(
-        ServiceAccount(user=machine, project=payments, created_by=admin) for machine in machines
+        ServiceAccount(user=bot, project=payments, created_by=admin) for bot in bots
     )
     teams = Team.objects.bulk_create(Team(slug=f"team-{n:03}", name=f"Team {n}") for n in numbers)
-    teams[0].members.set(people)
+    teams[0].members.set(users)
     Role.objects.bulk_create(
         Role(slug=f"role-{n:03}", title=f"Role {n}", permissions=["view_project"]) for n in numbers
     )
     developer = Role.objects.get(slug="developer")
     Membership.objects.bulk_create(
-        Membership(project=payments, user=person, role=developer, created_by=admin)
-        for person in people
+        Membership(project=payments, user=user, role=developer, created_by=admin) for user in users
     )
     sync_grants(payments)
     ApiToken.objects.bulk_create(
         ApiToken(
-            user=machines[0],
+            user=bots[0],
             name=f"t{n}",
             prefix="gh_x",
             digest=f"{n:064}",
@@ -85,26 +82,26 @@ def crowd(payments, policy):
     return payments
 
 
-def test_a_long_list_goes_on_over_pages_with_few_queries(
+def test_long_lists_are_paginated_with_bounded_queries(
     crowd, browse, django_assert_max_num_queries
 ):
     client = browse("admin")
     client.get("/")
     for name, args in LISTS:
-        address = reverse(name, args=args)
+        url = reverse(name, args=args)
         with django_assert_max_num_queries(12):
-            first = client.get(address).content.decode()
+            first = client.get(url).content.decode()
         assert "after=" in first, name
         assert "before=" not in first, name
-        further = first.partition("after=")[2].partition('"')[0]
-        second = client.get(f"{address}?after={further}").content.decode()
+        cursor = first.partition("after=")[2].partition('"')[0]
+        second = client.get(f"{url}?after={cursor}").content.decode()
         assert "before=" in second, name
 
 
 @pytest.mark.slow
-def test_a_place_that_is_none_is_no_error(crowd, browse):
+def test_invalid_cursor_does_not_cause_an_error(crowd, browse):
     client = browse("admin")
     for name, args in LISTS:
-        for wrong in ("after=", "after=%00", "before=%ff", "after=x&before=y", "before=zzz"):
-            answer = client.get(f"{reverse(name, args=args)}?{wrong}")
-            assert (name, wrong, answer.status_code) == (name, wrong, 200)
+        for query in ("after=", "after=%00", "before=%ff", "after=x&before=y", "before=zzz"):
+            response = client.get(f"{reverse(name, args=args)}?{query}")
+            assert (name, query, response.status_code) == (name, query, 200)

@@ -1,4 +1,4 @@
-"""Every POST of these pages by whoever may not: a page with the sentence, no error, nothing changed."""
+"""Unauthorized requests to administration pages show an error message and change nothing."""
 
 import json
 
@@ -27,22 +27,22 @@ def scene(payments, policy):
     admin = factories.admin()
     create_role(slug="on-call", title="On call", permissions=["view_project"], by=admin)
     create_team(slug="platform", name="Platform", by=admin)
-    machine = factories.service_account(payments)
-    factories.token(machine.user)
-    add_identity(machine.user, kind="email", value="ci@example.com", by=admin)
+    service_account = factories.service_account(payments)
+    factories.token(service_account.user)
+    add_identity(service_account.user, kind="email", value="ci@example.com", by=admin)
     example = json.dumps(SAMPLE_REPORT)
     save_evidence_kind({**SAMPLE_DEFINITION, "name": "findings"}, examples=[example], by=admin)
     return payments
 
 
 def posts(project):
-    """Each address with what it takes, as (name, arguments, fields)."""
+    """Return (URL name, arguments, form fields) for every POST route."""
     tom = factories.person("tom")
     factories.person("olga")
     token = ApiToken.objects.first()
     membership = Membership.objects.filter(user=tom).first()
     role = Role.objects.get(slug="viewer")
-    of_machine = Identity.objects.get(value="ci@example.com")
+    ci_identity = Identity.objects.get(value="ci@example.com")
     version = PolicyVersion.objects.get(policy__name="standard", number=1)
     production = project.environments.get(name="production")
     return [
@@ -72,7 +72,7 @@ def posts(project):
         ("deactivate-service-account", ["payments-ci"], {}),
         ("let-it-build", ["payments-ci"], {}),
         ("add-machine-identity", ["payments-ci"], {"kind": "email", "value": "bot@example.com"}),
-        ("remove-machine-identity", ["payments-ci", of_machine.pk], {}),
+        ("remove-machine-identity", ["payments-ci", ci_identity.pk], {}),
         (
             "issue-token",
             ["payments-ci"],
@@ -91,47 +91,50 @@ def posts(project):
     ]
 
 
-def address_of(name, args):
+def build_url(name, args):
     return reverse(name if ":" in name else f"catalog:{name}", args=args)
 
 
-def test_whoever_may_not_gets_a_page_that_says_so_and_nothing_changes(scene, browse):
-    client, every = browse("vera"), posts(scene)
+def test_unauthorized_post_returns_403_and_changes_nothing(scene, browse):
+    client, requests = browse("vera"), posts(scene)
     before = Event.objects.count()
-    for name, args, fields in every:
-        answer = client.post(address_of(name, args), fields)
-        words = " ".join(answer.content.decode().split())
-        assert (name, answer.status_code) == (name, 403)
-        assert "You may not" in words or "Only a superuser" in words, name
+    for name, args, fields in requests:
+        response = client.post(build_url(name, args), fields)
+        text = " ".join(response.content.decode().split())
+        assert (name, response.status_code) == (name, 403)
+        assert "You do not have permission" in text or "Only a superuser" in text, name
     assert Event.objects.count() == before
 
 
-def test_whoever_is_not_signed_in_is_led_to_the_sign_in(scene, client):
+def test_anonymous_post_redirects_to_sign_in(scene, client):
     for name, args, fields in posts(scene):
-        answer = client.post(address_of(name, args), fields)
-        assert (answer.status_code, answer.url.partition("?")[0]) == (302, reverse("account_login"))
+        response = client.post(build_url(name, args), fields)
+        assert (response.status_code, response.url.partition("?")[0]) == (
+            302,
+            reverse("account_login"),
+        )
 
 
-def test_every_verb_of_these_pages_is_tried(scene):
-    of_ones_own = {
+def test_every_page_action_is_tested(scene):
+    self_service = {
         "announce-absence",
         "end-absence",
         "issue-my-token",
         "revoke-my-token",
         "time-zone",
     }
-    mine = [
+    catalog_patterns = [
         *catalog_urls.privacy_patterns,
         *catalog_urls.user_patterns,
         *catalog_urls.member_patterns,
         *catalog_urls.account_patterns,
     ]
-    verbs = {
-        one.name
-        for one in [*mine, *release_urls.policy_patterns]
-        if issubclass(one.callback.view_class, PageAction)
+    actions = {
+        pattern.name
+        for pattern in [*catalog_patterns, *release_urls.policy_patterns]
+        if issubclass(pattern.callback.view_class, PageAction)
     }
-    assert verbs - of_ones_own == {name.removeprefix("releases:") for name, _, _ in posts(scene)}
+    assert actions - self_service == {name.removeprefix("releases:") for name, _, _ in posts(scene)}
 
 
 HIDDEN = [
@@ -154,18 +157,18 @@ HIDDEN = [
 ]
 
 
-def test_what_one_may_not_see_is_not_there(scene, browse):
+def test_hidden_or_missing_object_returns_404(scene, browse):
     client = browse("olga")
     for name, args in HIDDEN:
         assert (name, client.get(reverse(name, args=args)).status_code) == (name, 404)
 
 
-def test_a_post_to_what_one_may_not_see_is_not_there(scene, browse):
+def test_post_to_hidden_object_returns_404(scene, browse):
     client = browse("olga")
-    hidden = [one for one in posts(scene) if one[1][:1] in (["payments"], ["payments-ci"])]
+    hidden = [post for post in posts(scene) if post[1][:1] in (["payments"], ["payments-ci"])]
     assert len(hidden) == 10
     for name, args, fields in hidden:
-        assert client.post(address_of(name, args), fields).status_code == 404
+        assert client.post(build_url(name, args), fields).status_code == 404
 
 
 FORMS = [
@@ -181,21 +184,21 @@ FORMS = [
 ]
 
 
-def test_a_form_that_would_be_refused_is_not_shown(scene, browse):
+def test_form_is_not_shown_without_permission(scene, browse):
     client = browse("vera")
     for name, args in FORMS:
-        answer = client.get(reverse(name, args=args))
-        assert (name, answer.status_code) == (name, 403)
-        assert b"You may not" in answer.content or b"superuser" in answer.content
+        response = client.get(reverse(name, args=args))
+        assert (name, response.status_code) == (name, 403)
+        assert b"You do not have permission" in response.content or b"superuser" in response.content
 
 
-def test_an_address_that_nothing_has_is_not_there(payments, browse):
+def test_malformed_url_returns_404(payments, browse):
     client = browse("admin")
-    for address in ("/people/a%00b/", "/audit/streams/a%00b/", "/people/-/teams/A!/"):
-        assert client.get(address).status_code == 404
+    for url in ("/people/a%00b/", "/audit/streams/a%00b/", "/people/-/teams/A!/"):
+        assert client.get(url).status_code == 404
 
 
-def test_nobody_lists_the_teams_members_by_refused_posts(scene, browse):
+def test_unauthorized_post_does_not_add_team_member(scene, browse):
     team = Team.objects.get(slug="platform")
     browse("vera").post(reverse("catalog:add-team-member", args=["platform"]), {"user": "tom"})
     assert not team.members.exists()

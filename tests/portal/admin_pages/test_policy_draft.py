@@ -1,4 +1,4 @@
-"""A policy that is being written says what it asks for and who could sign it today."""
+"""The policy editor's preview of a draft's requirements and currently eligible approvers."""
 
 import json
 from datetime import timedelta
@@ -16,63 +16,65 @@ EDIT = "/policies/standard/edit/"
 TWO_OF_SECURITY = {**SECURITY, "required": 2}
 
 
-def check(client, document, **chosen):
+def check(client, document, **fields):
     raw = document if isinstance(document, str) else json.dumps(document)
-    return client.post(EDIT, {"document": raw, "check": "1", **chosen})
+    return client.post(EDIT, {"document": raw, "check": "1", **fields})
 
 
-def people_of(page, key):
-    (rule,) = [each for each in page.context["signers"] if each.key == key]
+def get_approvers(page, key):
+    (rule,) = [rule for rule in page.context["signers"] if rule.key == key]
     return rule.people
 
 
-def test_a_document_is_checked_as_it_is_typed_and_nothing_is_saved(policy, browse):
+def test_validating_document_saves_nothing(policy, browse):
     before = list(policy.versions.values_list("digest", flat=True))
     client = browse("admin")
     page = check(client, policy_document(approvals=[SECURITY]))
     assert page.status_code == 200
     assert "Signs every change: 1 person with the role security." in text_of(page)
-    wrong = check(client, policy_document(approvals=[{**SECURITY, "roles": ["secruity"]}]))
-    assert wrong.status_code == 200
-    assert "did you mean security?" in text_of(wrong)
-    assert "This cannot be saved yet" in text_of(check(client, "{"))
+    invalid = check(client, policy_document(approvals=[{**SECURITY, "roles": ["secruity"]}]))
+    assert invalid.status_code == 200
+    assert "did you mean security?" in text_of(invalid)
+    assert "Fix these errors before saving" in text_of(check(client, "{"))
     assert list(policy.versions.values_list("digest", flat=True)) == before
 
 
-def test_who_could_sign_today_is_named_and_who_is_away_comes_last(policy, payments, browse):
+def test_preview_lists_eligible_approvers_with_absent_users_last(policy, payments, browse):
     anna, now = factories.member("anna", payments, "security"), timezone.now()
     until = {"starts_at": now - timedelta(hours=1), "ends_at": now + timedelta(days=2)}
     create_absence(anna, **until, by=anna)
     page = browse("admin").get(EDIT)
-    sofia, anna = people_of(page, "approvals:1")
+    sofia, anna = get_approvers(page, "approvals:1")
     assert sofia == "Sofia Marino"
     assert anna.startswith("Anna (away until ")
     assert page.context["short"] == []
     create_absence(factories.person("sofia"), **until, by=factories.person("sofia"))
-    nobody = "Rule security needs one person, but nobody may sign it."
-    assert browse("admin").get(EDIT).context["short"] == [nobody]
+    warning = "Rule security needs one person, but nobody may sign it."
+    assert browse("admin").get(EDIT).context["short"] == [warning]
 
 
-def test_too_few_people_for_the_rules_are_said_while_they_are_written(policy, browse):
+def test_preview_warns_about_too_few_approvers(policy, browse):
     page = check(browse("admin"), policy_document(approvals=[TWO_OF_SECURITY]))
     assert page.context["short"] == [
         "Rule security needs 2 people, but only one person may sign it."
     ]
-    assert "Today nobody could meet this there" in text_of(page)
+    assert "Not enough eligible approvers in this environment" in text_of(page)
 
 
-def test_people_are_looked_for_in_the_environment_that_is_chosen(policy, payments, browse):
+def test_approvers_are_resolved_in_selected_environment(policy, payments, browse):
     other = factories.project("credit").environments.first()
     client = browse("admin")
-    assert people_of(check(client, policy_document()), "approvals:1") == ["Sofia Marino"]
-    assert people_of(check(client, policy_document(), environment=other.pk), "approvals:1") == []
-    nowhere = check(client, policy_document(), environment="no number")
-    assert nowhere.status_code == 200
-    assert nowhere.context["where"] is None
+    assert get_approvers(check(client, policy_document()), "approvals:1") == ["Sofia Marino"]
+    assert (
+        get_approvers(check(client, policy_document(), environment=other.pk), "approvals:1") == []
+    )
+    response = check(client, policy_document(), environment="no number")
+    assert response.status_code == 200
+    assert response.context["where"] is None
 
 
 @pytest.mark.parametrize(
-    ("document", "asked", "left"),
+    ("document", "key", "expected"),
     [
         ({"approvals": [SECURITY]}, "approvals:0", {"approvals": []}),
         ({"emergency": {"approvals": [SECURITY]}}, "emergency:0", {"emergency": {}}),
@@ -84,18 +86,16 @@ def test_people_are_looked_for_in_the_environment_that_is_chosen(policy, payment
         ),
     ],
 )
-def test_taking_out_the_last_rule_of_a_kind_never_means_that_nobody_is_asked(
-    policy, browse, document, asked, left
-):
-    page = browse("admin").post(EDIT, {"document": json.dumps(document), "remove": asked})
-    assert json.loads(page.context["form"]["document"].value()) == left
+def test_removing_last_rule_restores_default_rules(policy, browse, document, key, expected):
+    page = browse("admin").post(EDIT, {"document": json.dumps(document), "remove": key})
+    assert json.loads(page.context["form"]["document"].value()) == expected
 
 
-def test_a_rule_that_others_hang_on_is_taken_out_by_hand_only(policy, browse):
-    back = {"approvals": [SECURITY], "after_failed_verification": True}
+def test_last_rule_cannot_be_removed_when_other_settings_depend_on_it(policy, browse):
+    rollback = {"approvals": [SECURITY], "after_failed_verification": True}
     page = browse("admin").post(
         reverse("releases:edit-policy", args=["standard"]),
-        {"document": json.dumps({"rollback": back}), "remove": "rollback:0"},
+        {"document": json.dumps({"rollback": rollback}), "remove": "rollback:0"},
     )
     assert page.status_code == 422
     assert "Then nobody would be asked." in text_of(page)

@@ -1,4 +1,4 @@
-"""Policies on pages: read, written, published, compared, put in force."""
+"""Pages for viewing, editing, publishing, comparing and activating policies."""
 
 import json
 import re
@@ -12,8 +12,8 @@ from tests import factories
 from tests.releases.scenario import policy_document
 
 
-def text_of(answer):
-    return " ".join(re.sub(r"<[^>]+>", " ", answer.content.decode()).split())
+def text_of(response):
+    return " ".join(re.sub(r"<[^>]+>", " ", response.content.decode()).split())
 
 
 def save(client, document):
@@ -21,25 +21,27 @@ def save(client, document):
     return client.post(reverse("releases:edit-policy", args=["standard"]), {"document": raw})
 
 
-def test_a_policy_begins_with_a_document_that_can_be_saved(payments, browse):
+def test_new_policy_starts_with_valid_document(payments, browse):
     client = browse("admin")
-    answer = client.post(reverse("releases:new-policy"), {"name": "standard", "title": "Standard"})
-    assert answer.url == reverse("releases:edit-policy", args=["standard"])
-    assert "All tests passed" in client.get(answer.url).content.decode()
+    response = client.post(
+        reverse("releases:new-policy"), {"name": "standard", "title": "Standard"}
+    )
+    assert response.url == reverse("releases:edit-policy", args=["standard"])
+    assert "All tests passed" in client.get(response.url).content.decode()
     assert save(client, SAMPLE_POLICY_PATH.read_text("utf-8")).status_code == 302
     assert PolicyVersion.objects.get().state == "draft"
 
 
-def test_gates_are_added_and_taken_out_by_clicking_and_nothing_is_saved_by_that(policy, browse):
-    client, address = browse("admin"), reverse("releases:edit-policy", args=["standard"])
+def test_adding_and_removing_gates_does_not_save_draft(policy, browse):
+    client, url = browse("admin"), reverse("releases:edit-policy", args=["standard"])
     before = policy.versions.count()
-    document = client.get(address).context["form"]["document"].value()
-    more = client.post(address, {"document": document, "add": "coverage:coverage"})
+    document = client.get(url).context["form"]["document"].value()
+    more = client.post(url, {"document": document, "add": "coverage:coverage"})
     added = more.context["form"]["document"].value()
-    (name,) = [key for key, each in more.context["asked"].items() if "line_percent" in each["rule"]]
-    less = client.post(address, {"document": added, "remove": name})
+    (name,) = [key for key, item in more.context["asked"].items() if "line_percent" in item["rule"]]
+    less = client.post(url, {"document": added, "remove": name})
     assert json.loads(less.context["form"]["document"].value()) == json.loads(document)
-    assert client.post(address, {"document": document, "remove": "gates:99"}).status_code == 422
+    assert client.post(url, {"document": document, "remove": "gates:99"}).status_code == 422
     assert policy.versions.count() == before
 
 
@@ -51,45 +53,45 @@ def test_gates_are_added_and_taken_out_by_clicking_and_nothing_is_saved_by_that(
         ({"name": "mine", "title": ""}, 422),
     ],
 )
-def test_a_name_that_a_policy_cannot_have_is_refused(policy, browse, fields, status):
+def test_invalid_or_duplicate_policy_name_is_rejected(policy, browse, fields, status):
     assert browse("admin").post(reverse("releases:new-policy"), fields).status_code == status
 
 
-def test_problems_are_shown_with_their_place_and_nothing_is_saved(policy, browse):
-    wrong = policy_document(
+def test_validation_errors_show_json_path_and_save_nothing(policy, browse):
+    invalid = policy_document(
         gates=[{"name": "x", "evidence": "junit", "expression": "evidence.tests >"}],
         approvals=[{"name": "a", "required": 1, "roles": ["wizard"]}],
     )
     before = policy.versions.count()
-    answer = save(browse("admin"), wrong)
-    assert answer.status_code == 422
-    shown = answer.content.decode()
-    assert "<code>$.gates[0].expression</code>" in shown
-    assert "<code>$.approvals[0].roles[0]</code>" in shown
-    assert "evidence.tests &gt;" in shown  # what was typed is still there
+    response = save(browse("admin"), invalid)
+    assert response.status_code == 422
+    page = response.content.decode()
+    assert "<code>$.gates[0].expression</code>" in page
+    assert "<code>$.approvals[0].roles[0]</code>" in page
+    assert "evidence.tests &gt;" in page  # the input is preserved
     assert policy.versions.count() == before
 
 
 @pytest.mark.parametrize(
-    ("raw", "said"),
+    ("raw", "expected"),
     [
         ("{", "line 1, column 2"),
         ('{"gates": NaN}', "NaN"),
         ('{"gates": [], "gates": []}', "twice"),
-        ("[]", "A policy is a JSON object"),
+        ("[]", "A policy must be a JSON object"),
         ('{"schema": "other/v9"}', "gatehouse.policy/v1"),
         ("", "required"),
         ("[" * 5000, "nested"),
         ('"' + "a" * 200_001 + '"', "at most"),
     ],
 )
-def test_what_is_no_document_is_said_where(policy, browse, raw, said):
-    answer = save(browse("admin"), raw)
-    assert answer.status_code == 422
-    assert said in text_of(answer)
+def test_malformed_document_is_rejected_with_reason(policy, browse, raw, expected):
+    response = save(browse("admin"), raw)
+    assert response.status_code == 422
+    assert expected in text_of(response)
 
 
-def test_a_draft_is_published_and_then_a_new_one_is_written(policy, browse):
+def test_saving_after_publishing_creates_new_draft(policy, browse):
     client = browse("admin")
     client.post(reverse("releases:publish-policy", args=["standard", 2]))
     assert policy.versions.get(number=2).state == "published"
@@ -97,70 +99,70 @@ def test_a_draft_is_published_and_then_a_new_one_is_written(policy, browse):
     assert policy.versions.get(number=3).state == "draft"
 
 
-def test_a_policy_is_put_in_force_by_whoever_chooses_it_there(policy, payments, browse):
+def test_authorized_user_can_activate_policy(policy, payments, browse):
     production = payments.environments.get(name="production")
-    answer = browse("rashid").post(
+    response = browse("rashid").post(
         reverse("releases:activate-policy", args=["standard", 1]),
         {"environment": production.pk},
         follow=True,
     )
-    assert "standard v1 is in force in Payments production" in text_of(answer)
+    assert "standard v1 is now active in Payments production" in text_of(response)
     assert PolicyActivation.objects.filter(environment=production, ended_at=None).exists()
 
 
-def test_a_draft_is_not_put_in_force(policy, payments, browse):
-    answer = browse("admin").post(
+def test_draft_cannot_be_activated(policy, payments, browse):
+    response = browse("admin").post(
         reverse("releases:activate-policy", args=["standard", 2]),
         {"environment": payments.environments.get(name="production").pk},
     )
-    assert answer.status_code == 422
-    assert "Publish it first" in text_of(answer)
+    assert response.status_code == 422
+    assert "Publish it first" in text_of(response)
 
 
-def test_an_environment_that_one_may_not_see_is_no_choice(policy, payments, browse):
+def test_policy_cannot_be_activated_in_hidden_environment(policy, payments, browse):
     hidden = factories.project("credit").environments.first()
-    answer = browse("rashid").post(
+    response = browse("rashid").post(
         reverse("releases:activate-policy", args=["standard", 1]), {"environment": hidden.pk}
     )
-    assert answer.status_code == 422
+    assert response.status_code == 422
     assert not PolicyActivation.objects.filter(environment=hidden).exists()
 
 
-def test_only_environments_where_one_may_choose_are_offered(policy, payments, browse):
+def test_activation_form_lists_only_permitted_environments(policy, payments, browse):
     factories.member("rashid", factories.project("credit"), "viewer")
     page = browse("rashid").get(reverse("releases:policy-version", args=["standard", 1]))
     assert 'label="Payments"' in page.content.decode()
     assert 'label="Credit"' not in page.content.decode()
-    assert "Put v1 in force" not in text_of(
+    assert "Activate v1" not in text_of(
         browse("vera").get(reverse("releases:policy-version", args=["standard", 1]))
     )
 
 
-def test_where_a_policy_is_in_force_is_told_to_those_who_see_the_project(policy, browse):
-    listed = reverse("releases:policies")
-    assert "Payments staging" in text_of(browse("vera").get(listed))
-    assert "nowhere that you see" in text_of(browse("olga").get(listed))
+def test_policy_list_shows_only_visible_activations(policy, browse):
+    listing = reverse("releases:policies")
+    assert "Payments staging" in text_of(browse("vera").get(listing))
+    assert "No environments that you can view" in text_of(browse("olga").get(listing))
 
 
-def test_a_document_is_read_in_words(policy, browse):
-    said = text_of(browse("vera").get(reverse("releases:policy-version", args=["standard", 2])))
-    assert "1 person with the role developer or release-manager." in said
-    assert "evidence.coverage &gt;= 80" in said
-    assert "Nobody approves their own change" in said
+def test_policy_page_describes_rules(policy, browse):
+    text = text_of(browse("vera").get(reverse("releases:policy-version", args=["standard", 2])))
+    assert "1 person with the role developer or release-manager." in text
+    assert "evidence.coverage &gt;= 80" in text
+    assert "cannot approve their own change" in text
 
 
-def test_two_versions_are_compared_in_words_and_line_by_line(policy, browse):
-    address = reverse("releases:compare-policy", args=["standard"])
+def test_comparison_shows_summary_and_diff(policy, browse):
+    url = reverse("releases:compare-policy", args=["standard"])
     client = browse("vera")
-    said = text_of(client.get(address, {"old": "1", "new": "2"}))
-    assert "coverage Gate Added" in said
-    assert "+++ standard v2" in said
-    assert "Both say the same" in text_of(client.get(address, {"old": "1", "new": "1"}))
-    for wrong in ({"old": "1"}, {"old": "1", "new": "9"}, {"old": "x", "new": "1"}):
-        assert client.get(address, wrong).status_code == 404
+    text = text_of(client.get(url, {"old": "1", "new": "2"}))
+    assert "coverage Gate Added" in text
+    assert "+++ standard v2" in text
+    assert "The versions are identical" in text_of(client.get(url, {"old": "1", "new": "1"}))
+    for invalid in ({"old": "1"}, {"old": "1", "new": "9"}, {"old": "x", "new": "1"}):
+        assert client.get(url, invalid).status_code == 404
 
 
-def test_the_policies_go_on_over_pages(payments, browse):
+def test_policy_list_is_paginated(payments, browse):
     admin = factories.admin()
     Policy.objects.bulk_create(
         Policy(name=f"p{number:03}", title=f"P{number}", created_by=admin) for number in range(60)
@@ -169,30 +171,30 @@ def test_the_policies_go_on_over_pages(payments, browse):
     first = client.get(reverse("releases:policies")).content.decode()
     assert "p049" in first
     assert "p050" not in first
-    further = client.get(reverse("releases:policies"), {"after": "p049"}).content.decode()
-    assert "p050" in further
-    assert "p049" not in further.partition("<tbody>")[2].partition("</tbody>")[0]
-    back = client.get(reverse("releases:policies"), {"before": "p050"}).content.decode()
-    assert "p000" in back
+    second = client.get(reverse("releases:policies"), {"after": "p049"}).content.decode()
+    assert "p050" in second
+    assert "p049" not in second.partition("<tbody>")[2].partition("</tbody>")[0]
+    previous = client.get(reverse("releases:policies"), {"before": "p050"}).content.decode()
+    assert "p000" in previous
 
 
-def test_a_policy_made_only_by_clicking_is_published_and_put_in_force(payments, browse):
+def test_policy_built_from_presets_can_be_published(payments, browse):
     client = browse("admin")
     client.post(reverse("releases:new-policy"), {"name": "standard", "title": "Standard"})
-    address = reverse("releases:edit-policy", args=["standard"])
-    written = json.dumps({**policy_document(), "gates": []})
+    url = reverse("releases:edit-policy", args=["standard"])
+    document_json = json.dumps({**policy_document(), "gates": []})
     for preset, fields in (
         ("coverage:coverage", {"coverage:coverage:percent": "85"}),
         ("coverage:coverage-kept", {}),
         ("vulnerabilities:no-critical-flaw", {}),
         ("signers", {"signer": "operator", "signers": "2", "signed": "emergency"}),
     ):
-        answer = client.post(address, {"document": written, "add": preset, **fields})
-        assert "Nothing is saved yet" in text_of(answer)
-        written = answer.context["form"]["document"].value()
+        response = client.post(url, {"document": document_json, "add": preset, **fields})
+        assert "Nothing is saved yet" in text_of(response)
+        document_json = response.context["form"]["document"].value()
     assert not PolicyVersion.objects.exists()
-    assert save(client, written).status_code == 302
-    gates = {each["name"]: each for each in PolicyVersion.objects.get().document["gates"]}
+    assert save(client, document_json).status_code == 302
+    gates = {item["name"]: item for item in PolicyVersion.objects.get().document["gates"]}
     assert gates["coverage"]["expression"] == "evidence.line_percent >= 85"
     assert gates["no-critical-flaw"]["excused_by"] == "vex"
     [on_call] = PolicyVersion.objects.get().document["emergency"]["approvals"]
@@ -201,49 +203,49 @@ def test_a_policy_made_only_by_clicking_is_published_and_put_in_force(payments, 
     assert PolicyVersion.objects.get().state == "published"
 
 
-def test_who_signs_is_listed_and_taken_out_by_clicking(policy, browse):
-    client, address = browse("admin"), reverse("releases:edit-policy", args=["standard"])
+def test_approval_rules_are_listed_and_can_be_removed(policy, browse):
+    client, url = browse("admin"), reverse("releases:edit-policy", args=["standard"])
     emergency = {"approvals": [{"name": "on-call", "roles": ["operator"], "required": 1}]}
     document = {**policy_document(), "emergency": emergency}
-    shown = client.post(address, {"document": json.dumps(document), "add": "sbom:known-components"})
-    signers = {each.key: each for each in shown.context["signers"]}
-    security, on_call = signers["approvals:1"], signers["emergency:0"]
+    page = client.post(url, {"document": json.dumps(document), "add": "sbom:known-components"})
+    rules = {item.key: item for item in page.context["signers"]}
+    security, on_call = rules["approvals:1"], rules["emergency:0"]
     assert (security.title, security.signed) == ("Security", "every change")
     assert security.sentence == "1 person with the role security."
     assert (on_call.title, on_call.signed) == ("on-call", "emergency changes instead")
     assert on_call.sentence == "1 person with the role operator."
     for name in ("approvals:0", "emergency:0"):
-        answer = client.post(address, {"document": json.dumps(document), "remove": name})
-        assert [each.title for each in answer.context["signers"]] == [
-            each.title for key, each in signers.items() if key != name
+        response = client.post(url, {"document": json.dumps(document), "remove": name})
+        assert [item.title for item in response.context["signers"]] == [
+            item.title for key, item in rules.items() if key != name
         ]
 
 
-def test_a_preset_that_is_filled_in_wrong_adds_nothing(policy, browse):
-    address = reverse("releases:edit-policy", args=["standard"])
+def test_invalid_preset_value_is_rejected(policy, browse):
+    url = reverse("releases:edit-policy", args=["standard"])
     fields = {"document": json.dumps(policy_document()), "add": "coverage:coverage"}
-    answer = browse("admin").post(address, {**fields, "coverage:coverage:percent": "many"})
-    assert answer.status_code == 422
-    assert "many is no whole number" in text_of(answer)
-    signers = {"signer": "viewer", "signers": "1", "signed": "approvals", "add": "signers"}
-    assert "Choose a role" in text_of(browse("admin").post(address, fields | signers))
+    response = browse("admin").post(url, {**fields, "coverage:coverage:percent": "many"})
+    assert response.status_code == 422
+    assert "many is not a valid value" in text_of(response)
+    rules = {"signer": "viewer", "signers": "1", "signed": "approvals", "add": "signers"}
+    assert "Select a role" in text_of(browse("admin").post(url, fields | rules))
 
 
-def test_a_kind_is_tried_on_the_page_before_it_is_saved(payments, browse):
+def test_evidence_kind_can_be_tested_before_saving(payments, browse):
     client = browse("admin")
-    address = reverse("releases:new-kind")
-    form = client.get(address).context["form"]
+    url = reverse("releases:new-kind")
+    form = client.get(url).context["form"]
     fields = {name: form[name].value() for name in ("definition", "example")}
-    tried = client.post(address, {**fields, "try": "1"})
-    assert "What it reads" in text_of(tried)
-    assert "Acme Testers" in text_of(tried)
-    refused = client.post(address, {**fields, "example": "{}"})
-    assert (refused.status_code, "which is its fact" in text_of(refused)) == (422, True)
-    assert client.post(address, fields).status_code == 302
-    listed = client.get(reverse("releases:kinds"))
-    assert "Penetration test" in text_of(listed)
-    assert "evidence.line_percent" in text_of(listed)
-    again = reverse("releases:edit-kind", args=["penetration_test"])
-    assert client.get(again).status_code == 200
+    preview = client.post(url, {**fields, "try": "1"})
+    assert "Extracted facts" in text_of(preview)
+    assert "Acme Testers" in text_of(preview)
+    rejected = client.post(url, {**fields, "example": "{}"})
+    assert (rejected.status_code, "The report has no value at" in text_of(rejected)) == (422, True)
+    assert client.post(url, fields).status_code == 302
+    listing = client.get(reverse("releases:kinds"))
+    assert "Penetration test" in text_of(listing)
+    assert "evidence.line_percent" in text_of(listing)
+    edit_url = reverse("releases:edit-kind", args=["penetration_test"])
+    assert client.get(edit_url).status_code == 200
     assert client.get(reverse("releases:edit-kind", args=["coverage"])).status_code == 404
-    assert browse("tom").get(address).status_code == 403
+    assert browse("tom").get(url).status_code == 403

@@ -1,4 +1,4 @@
-"""Pages and calls about personal data."""
+"""Privacy pages and API: erasure, legal holds and retention."""
 
 import io
 import zipfile
@@ -24,98 +24,96 @@ def officers(payments):
     return payments
 
 
-def words(answer):
-    return " ".join(answer.content.decode().split())
+def get_html(response):
+    return " ".join(response.content.decode().split())
 
 
-def test_one_asks_another_confirms_and_the_page_says_how_far_it_is(officers, browse):
+def test_erasure_needs_second_user_and_page_shows_progress(officers, browse):
     vera = browse("vera")
-    assert "Erase personal data" in words(vera.get("/people/tom/"))
-    answer = vera.post("/people/tom/erase/", {"basis": "objected"}, follow=True)
+    assert "Erase personal data" in get_html(vera.get("/people/tom/"))
+    response = vera.post("/people/tom/erase/", {"basis": "objected"}, follow=True)
     erasure = Erasure.objects.get()
-    assert answer.redirect_chain[-1][0] == reverse("catalog:erasure", args=[erasure.pk])
-    assert "It takes two" in words(answer)
-    assert "Withdraw" in words(answer)
-    refused = vera.post(f"{PRIVACY}erasures/{erasure.pk}/confirm/")
-    assert refused.status_code == 403
+    assert response.redirect_chain[-1][0] == reverse("catalog:erasure", args=[erasure.pk])
+    assert "Confirmation required" in get_html(response)
+    assert "Withdraw" in get_html(response)
+    rejected = vera.post(f"{PRIVACY}erasures/{erasure.pk}/confirm/")
+    assert rejected.status_code == 403
     dora = browse("dora")
     confirmed = dora.post(f"{PRIVACY}erasures/{erasure.pk}/confirm/", follow=True)
-    assert "Waits to be carried out" in words(confirmed)
+    assert "Queued" in get_html(confirmed)
     erase_user(erasure.pk)
-    page = words(dora.get(f"{PRIVACY}erasures/{erasure.pk}/"))
-    assert "commitments open nothing any more" in page
-    assert "Erased, the receipt follows" in page
+    page = get_html(dora.get(f"{PRIVACY}erasures/{erasure.pk}/"))
+    assert "hashed personal values can no longer be revealed" in page
+    assert "Erased, receipt pending" in page
     early = dora.post(f"{PRIVACY}erasures/{erasure.pk}/receipt/")
     assert early.status_code == 409
-    assert "Its receipt is issued when" in words(early)
+    assert "It is issued after the erasure has run" in get_html(early)
     tom = User.objects.get(erased_at__isnull=False)
-    assert "Personal data erased" in words(dora.get(f"/people/{tom.username}/"))
-    assert tom.pseudonym in words(dora.get(PRIVACY))
+    assert "Personal data erased" in get_html(dora.get(f"/people/{tom.username}/"))
+    assert tom.pseudonym in get_html(dora.get(PRIVACY))
 
 
-def test_a_hold_is_placed_and_lifted_and_refuses_with_its_sentence(officers, browse):
+def test_legal_hold_blocks_erasure_and_can_be_released(officers, browse):
     vera = browse("vera")
     placed = vera.post(
         f"{PRIVACY}holds/",
         {"kind": "subject", "about": "tom", "reason": "Matter 12/26."},
         follow=True,
     )
-    assert "is erased or removed until the hold is lifted" in words(placed)
-    assert "Matter 12/26." in words(placed)
-    refused = vera.post("/people/tom/erase/", {"basis": "objected"})
-    assert refused.status_code == 409
-    assert "under a legal hold since" in words(refused)
-    wrong = vera.post(
+    assert "cannot be erased or pruned until the hold is released" in get_html(placed)
+    assert "Matter 12/26." in get_html(placed)
+    rejected = vera.post("/people/tom/erase/", {"basis": "objected"})
+    assert rejected.status_code == 409
+    assert "under a legal hold since" in get_html(rejected)
+    invalid = vera.post(
         f"{PRIVACY}holds/", {"kind": "subject", "about": "nobody", "reason": "Matter 12/26."}
     )
-    assert wrong.status_code == 422
-    assert "no account of that user name" in words(wrong)
-    lifted = vera.post(f"{PRIVACY}holds/{LegalHold.objects.get().pk}/lift/", follow=True)
-    assert "is lifted" in words(lifted)
+    assert invalid.status_code == 422
+    assert "No account has this username or pseudonym" in get_html(invalid)
+    released = vera.post(f"{PRIVACY}holds/{LegalHold.objects.get().pk}/lift/", follow=True)
+    assert "Released the legal hold" in get_html(released)
 
 
-def test_a_period_is_changed_and_the_list_says_it(officers, browse):
+def test_retention_period_can_be_changed(officers, browse):
     vera = browse("vera")
-    assert "400 days" in words(vera.get(PRIVACY))
-    assert 'value="400"' in words(vera.get(f"{PRIVACY}retention/addresses/"))
-    answer = vera.post(f"{PRIVACY}retention/addresses/", {"days": "90"}, follow=True)
-    assert "Network addresses are kept 90 days." in words(answer)
+    assert "400 days" in get_html(vera.get(PRIVACY))
+    assert 'value="400"' in get_html(vera.get(f"{PRIVACY}retention/addresses/"))
+    response = vera.post(f"{PRIVACY}retention/addresses/", {"days": "90"}, follow=True)
+    assert "Network addresses are kept 90 days." in get_html(response)
     assert vera.post(f"{PRIVACY}retention/addresses/", {"days": "3"}).status_code == 422
     assert vera.get(f"{PRIVACY}retention/memories/").status_code == 404
 
 
-def test_the_auditor_of_everything_looks_and_changes_nothing(officers, browse):
+def test_global_auditor_has_read_only_access(officers, browse):
     set_global_permissions(
         factories.person("audrey"), permissions=["view_whole_audit"], by=factories.admin()
     )
     browse("vera").post("/people/tom/erase/", {"basis": "objected"})
     audrey = browse("audrey")
-    page = words(audrey.get(PRIVACY))
-    assert "Erasures" in page
-    assert "Place a hold" not in page
+    page = get_html(audrey.get(PRIVACY))
+    assert "Erasure requests" in page
+    assert "Place hold" not in page
     erasure = Erasure.objects.get()
-    assert "Confirm" not in words(audrey.get(f"{PRIVACY}erasures/{erasure.pk}/"))
+    assert "Confirm erasure" not in get_html(audrey.get(f"{PRIVACY}erasures/{erasure.pk}/"))
     assert audrey.post(f"{PRIVACY}erasures/{erasure.pk}/confirm/").status_code == 403
 
 
-def test_who_may_not_sees_neither_pages_nor_tab(officers, browse):
+def test_privacy_pages_and_tab_require_permission(officers, browse):
     browse("vera").post("/people/tom/erase/", {"basis": "objected"})
     olga = browse("olga")
     erasure = Erasure.objects.get()
-    for address in (
+    for url in (
         PRIVACY,
         f"{PRIVACY}erasures/{erasure.pk}/",
         f"{PRIVACY}retention/addresses/",
         "/people/sofia/erase/",
     ):
-        assert olga.get(address).status_code == 403, address
-    assert "Personal data" not in words(olga.get("/people/"))
-    assert "Erase personal data" not in words(olga.get("/people/sofia/"))
+        assert olga.get(url).status_code == 403, url
+    assert PRIVACY not in get_html(olga.get("/people/"))
+    assert "Erase personal data" not in get_html(olga.get("/people/sofia/"))
 
 
-def test_the_list_takes_the_same_queries_however_long_it_is(
-    officers, browse, django_assert_max_num_queries
-):
+def test_privacy_page_query_count_is_bounded(officers, browse, django_assert_max_num_queries):
     vera = browse("vera")
     for number in range(3):
         factories.person(f"p{number}")
@@ -128,8 +126,8 @@ def test_the_list_takes_the_same_queries_however_long_it_is(
         vera.get(PRIVACY)
 
 
-class TestTheApi:
-    def test_an_erasure_by_calls(self, officers, client):
+class TestPrivacyApi:
+    def test_erasure_workflow(self, officers, client):
         def call(username, method, path, body=None):
             token = factories.token(factories.person(username), ["read", "admin"])
             return getattr(client, method)(
@@ -139,9 +137,9 @@ class TestTheApi:
                 headers={"Authorization": f"Bearer {token}"},
             )
 
-        asked = call("vera", "post", "people/tom/erasure/", {"basis": "objected"})
-        assert asked.status_code == 201, asked.content
-        erasure = asked.json()
+        created = call("vera", "post", "people/tom/erasure/", {"basis": "objected"})
+        assert created.status_code == 201, created.content
+        erasure = created.json()
         assert (erasure["state"], erasure["confirmed_by"]) == ("requested", None)
         number = erasure["id"]
         own = call("vera", "post", f"privacy/erasures/{number}/confirm/")
@@ -150,8 +148,8 @@ class TestTheApi:
             "vera", "post", "privacy/holds/", {"kind": "subject", "about": "tom", "reason": "M."}
         )
         assert hold.status_code == 201, hold.content
-        held = call("dora", "post", f"privacy/erasures/{number}/confirm/")
-        assert (held.status_code, held.json()["code"]) == (409, "held")
+        blocked = call("dora", "post", f"privacy/erasures/{number}/confirm/")
+        assert (blocked.status_code, blocked.json()["code"]) == (409, "held")
         assert call("dora", "post", f"privacy/holds/{hold.json()['id']}/lift/").status_code == 200
         assert call("dora", "post", f"privacy/erasures/{number}/confirm/").status_code == 200
         erase_user(number)
@@ -164,21 +162,21 @@ class TestTheApi:
         assert call("olga", "get", "privacy/erasures/").status_code == 403
         assert call("vera", "get", "privacy/erasures/99/").status_code == 404
 
-    def test_periods_by_calls(self, officers, client):
+    def test_retention_periods(self, officers, client):
         token = factories.token(factories.person("vera"), ["read", "admin"])
         headers = {"Authorization": f"Bearer {token}"}
-        listed = client.get("/api/v1/privacy/retention/", headers=headers).json()["results"]
-        assert {each["name"] for each in listed} >= {"addresses", "names", "packs", "evidence"}
-        address = "/api/v1/privacy/retention/names/"
+        periods = client.get("/api/v1/privacy/retention/", headers=headers).json()["results"]
+        assert {period["name"] for period in periods} >= {"addresses", "names", "packs", "evidence"}
+        url = "/api/v1/privacy/retention/names/"
         for days, status in ((None, 200), (365, 200), (3, 400)):
-            answer = client.put(
-                address, {"days": days}, content_type="application/json", headers=headers
+            response = client.put(
+                url, {"days": days}, content_type="application/json", headers=headers
             )
-            assert answer.status_code == status, answer.content
+            assert response.status_code == status, response.content
 
 
 @pytest.mark.django_db(transaction=True)
-def test_the_receipt_is_downloaded_and_that_is_an_event(client, settings, tmp_path):
+def test_receipt_download_is_audited(client, settings, tmp_path):
     from assurance.privacy.erasure_receipts import issue_erasure_receipt  # noqa: PLC0415 -- only here
     from tests.support.audit_log import Signing, sequence  # noqa: PLC0415 -- only here
 
@@ -201,8 +199,8 @@ def test_the_receipt_is_downloaded_and_that_is_an_event(client, settings, tmp_pa
     sequence()
     signing.sign()
     assert issue_erasure_receipt(number)
-    answer = client.post(f"{PRIVACY}erasures/{number}/receipt/")
-    assert answer.headers["Content-Type"] == "application/zip"
-    with zipfile.ZipFile(io.BytesIO(answer.content)) as archive:
+    response = client.post(f"{PRIVACY}erasures/{number}/receipt/")
+    assert response.headers["Content-Type"] == "application/zip"
+    with zipfile.ZipFile(io.BytesIO(response.content)) as archive:
         assert "receipt.json" in archive.namelist()
     assert Event.objects.latest("pk").type == "audit.erasure_receipt_downloaded"

@@ -1,4 +1,4 @@
-"""Machines and tokens on pages."""
+"""Pages for service accounts and API tokens."""
 
 import re
 
@@ -16,123 +16,123 @@ NEW = {"name": "pipeline", "scopes": ["read", "artifacts"], "days": "30"}
 
 
 @pytest.fixture
-def machine(payments):
+def service_account(payments):
     return factories.service_account(payments)
 
 
-def token_in(answer):
-    return re.search(r"gh_[\w-]{43}", answer.content.decode())[0]
+def extract_token(response):
+    return re.search(r"gh_[\w-]{43}", response.content.decode())[0]
 
 
-def test_a_machine_is_created_where_one_may(payments, browse):
-    answer = browse("oskar").post(
+def test_project_admin_can_create_service_account(payments, browse):
+    response = browse("oskar").post(
         reverse("catalog:new-service-account", args=["payments"]),
         {"username": "payments-cd", "description": "Deploys"},
         follow=True,
     )
-    assert answer.status_code == 200
+    assert response.status_code == 200
     assert ServiceAccount.objects.get(user__username="payments-cd").project == payments
 
 
 @pytest.mark.parametrize(("username", "status"), [("Payments CI", 422), ("tom", 409)])
-def test_a_name_that_a_machine_cannot_have_is_refused(payments, browse, username, status):
-    answer = browse("oskar").post(
+def test_invalid_or_duplicate_service_account_name_is_rejected(payments, browse, username, status):
+    response = browse("oskar").post(
         reverse("catalog:new-service-account", args=["payments"]), {"username": username}
     )
-    assert answer.status_code == status
+    assert response.status_code == status
 
 
-def test_a_token_is_shown_once_and_then_only_its_beginning(machine, browse):
+def test_token_is_shown_once_then_only_its_prefix(service_account, browse):
     client = browse("oskar")
-    answer = client.post(reverse("catalog:issue-token", args=["payments-ci"]), NEW)
-    assert (answer.status_code, answer["Cache-Control"]) == (201, "no-store")
-    plain = token_in(answer)
-    kept = ApiToken.objects.get(digest=hash_token(plain))
-    assert (kept.user, kept.scopes) == (machine.user, ["read", "artifacts"])
+    response = client.post(reverse("catalog:issue-token", args=["payments-ci"]), NEW)
+    assert (response.status_code, response["Cache-Control"]) == (201, "no-store")
+    plain = extract_token(response)
+    token = ApiToken.objects.get(digest=hash_token(plain))
+    assert (token.user, token.scopes) == (service_account.user, ["read", "artifacts"])
     later = client.get(reverse("catalog:service-account", args=["payments-ci"])).content.decode()
     assert plain not in later
-    assert kept.prefix in later
+    assert token.prefix in later
 
 
-def test_a_machine_gets_no_token_that_signs(machine, browse):
-    answer = browse("oskar").post(
+def test_service_account_token_cannot_have_approve_scope(service_account, browse):
+    response = browse("oskar").post(
         reverse("catalog:issue-token", args=["payments-ci"]), {**NEW, "scopes": ["approve"]}
     )
-    assert answer.status_code == 422
+    assert response.status_code == 422
     assert not ApiToken.objects.exists()
 
 
-@pytest.mark.parametrize("wrong", [{"days": "4000"}, {"scopes": []}, {"name": ""}, {"days": ""}])
-def test_a_token_needs_a_name_scopes_and_an_end(machine, browse, wrong):
-    answer = browse("oskar").post(
-        reverse("catalog:issue-token", args=["payments-ci"]), {**NEW, **wrong}
+@pytest.mark.parametrize("invalid", [{"days": "4000"}, {"scopes": []}, {"name": ""}, {"days": ""}])
+def test_token_requires_name_scopes_and_valid_expiry(service_account, browse, invalid):
+    response = browse("oskar").post(
+        reverse("catalog:issue-token", args=["payments-ci"]), {**NEW, **invalid}
     )
-    assert answer.status_code == 422
+    assert response.status_code == 422
     assert not ApiToken.objects.exists()
 
 
-def test_a_revoked_token_is_shown_as_revoked(machine, browse):
-    factories.token(machine.user)
+def test_a_revoked_token_is_shown_as_revoked(service_account, browse):
+    factories.token(service_account.user)
     token = ApiToken.objects.get()
     client = browse("oskar")
-    answer = client.post(
+    response = client.post(
         reverse("catalog:revoke-token", args=["payments-ci", token.pk]), follow=True
     )
-    assert "Revoked" in answer.content.decode()
+    assert "Revoked" in response.content.decode()
     token.refresh_from_db()
     assert token.revoked_at <= timezone.now()
 
 
-def test_a_token_of_another_account_is_not_revoked_here(machine, browse):
+def test_token_cannot_be_revoked_through_another_account(service_account, browse):
     factories.token(factories.person("tom"))
     token = ApiToken.objects.get()
     client = browse("oskar")
-    for address in (
+    for url in (
         reverse("catalog:revoke-token", args=["payments-ci", token.pk]),
         reverse("catalog:revoke-my-token", args=[token.pk]),
     ):
-        assert client.post(address).status_code == 404
+        assert client.post(url).status_code == 404
     token.refresh_from_db()
     assert token.revoked_at is None
 
 
-def test_a_deactivated_machine_gets_no_more_tokens(machine, browse):
+def test_deactivated_service_account_cannot_get_tokens(service_account, browse):
     client = browse("oskar")
     client.post(reverse("catalog:deactivate-service-account", args=["payments-ci"]))
     page = client.get(reverse("catalog:service-account", args=["payments-ci"]))
-    assert "Issue a token" not in page.content.decode()
-    answer = client.post(reverse("catalog:issue-token", args=["payments-ci"]), NEW)
-    assert answer.status_code == 422
+    assert "Create token" not in page.content.decode()
+    response = client.post(reverse("catalog:issue-token", args=["payments-ci"]), NEW)
+    assert response.status_code == 422
 
 
-def test_a_person_issues_and_revokes_their_own_tokens(payments, browse):
+def test_user_can_issue_and_revoke_own_tokens(payments, browse):
     client = browse("tom")
-    answer = client.post(reverse("catalog:issue-my-token"), {**NEW, "scopes": ["approve"]})
-    token = ApiToken.objects.get(digest=hash_token(token_in(answer)))
+    response = client.post(reverse("catalog:issue-my-token"), {**NEW, "scopes": ["approve"]})
+    token = ApiToken.objects.get(digest=hash_token(extract_token(response)))
     assert token.user.username == "tom"
     client.post(reverse("catalog:revoke-my-token", args=[token.pk]))
     token.refresh_from_db()
     assert token.revoked_at
 
 
-def test_only_machines_of_projects_one_sees_are_listed(machine, browse):
-    address = reverse("catalog:service-accounts")
-    assert "payments-ci" in browse("vera").get(address).content.decode()
-    assert "payments-ci" not in browse("olga").get(address).content.decode()
+def test_list_shows_only_service_accounts_of_visible_projects(service_account, browse):
+    url = reverse("catalog:service-accounts")
+    assert "payments-ci" in browse("vera").get(url).content.decode()
+    assert "payments-ci" not in browse("olga").get(url).content.decode()
 
 
-def test_where_nothing_is_under_way_nobody_is_asked_what_becomes_of_it(machine, browse):
-    factories.token(machine.user)
+def test_revoke_form_omits_pending_work_choice_when_idle(service_account, browse):
+    factories.token(service_account.user)
     token = ApiToken.objects.get()
-    address = reverse("catalog:token", args=["payments-ci", token.pk])
-    page = browse("oskar").get(address).content.decode()
-    assert "Nothing that has not come to its end." in page
-    assert "Let it go on" not in page
-    assert "Revoke the token" in page
-    assert "Revoke the token" not in browse("vera").get(address).content.decode()
+    url = reverse("catalog:token", args=["payments-ci", token.pk])
+    page = browse("oskar").get(url).content.decode()
+    assert "No activity in progress." in page
+    assert "Let it continue" not in page
+    assert "Revoke token" in page
+    assert "Revoke token" not in browse("vera").get(url).content.decode()
 
 
-def test_everybody_sees_what_their_own_token_did(payments, browse):
+def test_user_sees_history_of_own_token_only(payments, browse):
     from tests.support.api_clients import client_of  # noqa: PLC0415 -- needs Django
 
     tom = factories.person("tom")
@@ -143,18 +143,18 @@ def test_everybody_sees_what_their_own_token_did(payments, browse):
     assert browse("vera").get(reverse("catalog:my-token", args=[token.pk])).status_code == 404
 
 
-def test_the_page_of_a_token_takes_the_same_few_queries_at_any_size(machine, browse):
+def test_token_page_query_count_is_constant(service_account, browse):
     from tests.support.api_clients import client_of  # noqa: PLC0415 -- needs Django
 
-    api = client_of(machine.user)
-    address = reverse("catalog:token", args=["payments-ci", ApiToken.objects.get().pk])
+    api = client_of(service_account.user)
+    url = reverse("catalog:token", args=["payments-ci", ApiToken.objects.get().pk])
     client, counts = browse("oskar"), []
     for number in range(2):
         body = {"artifact": "api", "kind": "image", "version": f"1.{number}"}
         body["digest"] = factories.digest(str(number))
         assert api.post("/api/v1/projects/payments/artifact-versions/", body).status_code == 201
-        client.get(address)
+        client.get(url)
         with CaptureQueriesContext(connection) as queries:
-            assert "registered api" in client.get(address).content.decode()
+            assert "registered api" in client.get(url).content.decode()
         counts.append(len(queries))
     assert counts[0] == counts[1]

@@ -1,4 +1,4 @@
-"""Callers of the REST API. Django is not loaded yet when pytest reads this file."""
+"""REST API clients. Django is not loaded yet when pytest reads this file."""
 
 import pytest
 
@@ -10,7 +10,7 @@ def anybody(django_user_model, db):
 
 @pytest.fixture
 def api(anybody):
-    """A client whose account holds no role anywhere."""
+    """A client for a user who has no roles."""
     from tests.support.api_clients import client_of  # noqa: PLC0415 -- needs Django
 
     return client_of(anybody)
@@ -26,7 +26,7 @@ def nobody(db):
 
 @pytest.fixture
 def world(kept_payments):
-    """The payments project, its people and its CI, each with a client."""
+    """The payments project, with API clients for its users and its CI service account."""
     from tests.support.api_scenario import ApiWorld  # noqa: PLC0415 -- needs Django
 
     return ApiWorld(kept_payments)

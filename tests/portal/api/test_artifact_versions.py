@@ -9,45 +9,45 @@ def register(world, body):
     return world.ci.post(world.at("artifact-versions/"), body)
 
 
-def test_a_new_version_is_201_the_same_again_200_and_another_digest_409(world):
+def test_registration_is_idempotent_and_rejects_different_digest(world):
     body = world.version_body()
     first = register(world, body)
     assert first.status_code == 201
     assert first.json()["source"]["authors"] == body["source"]["authors"]
     assert first.json()["registered_by"] == "payments-ci"
-    again = register(world, body)
-    assert (again.status_code, again.json()) == (200, first.json())
+    repeated = register(world, body)
+    assert (repeated.status_code, repeated.json()) == (200, first.json())
     moved = register(world, body | {"digest": factories.digest("moved")})
     assert (moved.status_code, moved.json()["code"]) == (409, "digest_conflict")
     assert moved.json()["registered_digest"] == body["digest"]
 
 
-def test_what_was_said_of_the_source_does_not_change(world):
+def test_source_metadata_is_immutable(world):
     body = world.version_body()
     register(world, body)
-    answer = register(world, body | {"source": {"commit": "e" * 40}})
-    assert answer.status_code == 409
-    assert list(answer.json()["errors"]) == ["source.commit"]
+    response = register(world, body | {"source": {"commit": "e" * 40}})
+    assert response.status_code == 409
+    assert list(response.json()["errors"]) == ["source.commit"]
 
 
-def test_versions_are_found_by_what_they_are(world):
+def test_versions_are_filtered_by_artifact_digest_version_and_kind(world):
     api, web = world.version(), world.version(artifact="payments-web")
-    found = lambda query: [  # noqa: E731 -- said once
+    find_ids = lambda query: [  # noqa: E731 -- local helper
         row["id"]
         for row in world.as_("vera").get(world.at(f"artifact-versions/?{query}")).json()["results"]
     ]
-    assert found("") == [web["id"], api["id"]]
-    assert found("artifact=payments-api") == [api["id"]]
-    assert found(f"digest={web['digest']}") == [web["id"]]
-    assert found(f"version={api['version']}&kind=image") == [api["id"]]
-    assert found("kind=model") == []
+    assert find_ids("") == [web["id"], api["id"]]
+    assert find_ids("artifact=payments-api") == [api["id"]]
+    assert find_ids(f"digest={web['digest']}") == [web["id"]]
+    assert find_ids(f"version={api['version']}&kind=image") == [api["id"]]
+    assert find_ids("kind=model") == []
     assert world.as_("vera").get(world.at("artifact-versions/?kind=song")).status_code == 400
 
 
 def test_a_version_is_read_by_its_id(world):
-    made = world.version()
-    path = f"/api/v1/artifact-versions/{made['id']}/"
-    assert world.as_("vera").get(path).json() == made
+    version = world.version()
+    path = f"/api/v1/artifact-versions/{version['id']}/"
+    assert world.as_("vera").get(path).json() == version
     assert world.as_("olga").get(path).status_code == 404
     assert (
         world.as_("vera").get("/api/v1/artifact-versions/99999999999999999999/").status_code == 404
@@ -67,7 +67,7 @@ def test_a_list_takes_three_queries_at_any_size(world):
 
 
 @pytest.mark.parametrize(
-    ("changes", "named"),
+    ("changes", "error_key"),
     [
         ({"artifact": ""}, "artifact"),
         ({"artifact": "-x"}, "artifact"),
@@ -98,10 +98,10 @@ def test_a_list_takes_three_queries_at_any_size(world):
         ({"tag": "latest"}, "tag"),
     ],
 )
-def test_a_field_that_does_not_fit_is_named(world, changes, named):
-    answer = register(world, world.version_body(**changes))
-    if named is None:  # surrounding space is taken off
-        assert answer.status_code == 201
+def test_invalid_field_is_named_in_errors(world, changes, error_key):
+    response = register(world, world.version_body(**changes))
+    if error_key is None:  # surrounding whitespace is stripped
+        assert response.status_code == 201
         return
-    assert answer.status_code == 400, answer.content
-    assert list(answer.json()["errors"]) == [named]
+    assert response.status_code == 400, response.content
+    assert list(response.json()["errors"]) == [error_key]

@@ -13,11 +13,11 @@ from tests.support.api_clients import client_of, token_for
 ME = "/api/v1/me/"
 
 
-def ask(client, token):
+def get_me(client, token):
     return client.get(ME, headers={"Authorization": f"Bearer {token}"})
 
 
-def test_a_new_token_has_the_form_that_is_looked_for():
+def test_generated_token_matches_pattern():
     plain, prefix, digest = generate_token()
     assert TOKEN_PATTERN.fullmatch(plain)
     assert plain.startswith(prefix)
@@ -25,24 +25,24 @@ def test_a_new_token_has_the_form_that_is_looked_for():
     assert len(digest) == 64 and plain not in digest
 
 
-def test_a_good_token_opens_the_api_as_its_account(nobody, anybody):
-    answer = ask(nobody, token_for(anybody)).json()
-    assert answer["username"] == "anybody"
-    assert answer["name"] == "Any Body"
-    assert answer["token"]["scopes"] == list(TokenScope.values)
-    assert answer["token"]["expires_at"].endswith("Z")
+def test_valid_token_authenticates_as_its_account(nobody, anybody):
+    response = get_me(nobody, token_for(anybody)).json()
+    assert response["username"] == "anybody"
+    assert response["name"] == "Any Body"
+    assert response["token"]["scopes"] == list(TokenScope.values)
+    assert response["token"]["expires_at"].endswith("Z")
 
 
-def test_without_a_token_the_answer_is_401_with_a_challenge(nobody):
-    answer = nobody.get(ME)
-    assert answer.status_code == 401
-    assert answer["WWW-Authenticate"] == 'Bearer realm="Gatehouse"'
-    assert answer["Content-Type"] == "application/problem+json"
-    assert answer.json()["code"] == "not_authenticated"
+def test_missing_token_returns_401_with_challenge(nobody):
+    response = nobody.get(ME)
+    assert response.status_code == 401
+    assert response["WWW-Authenticate"] == 'Bearer realm="Gatehouse"'
+    assert response["Content-Type"] == "application/problem+json"
+    assert response.json()["code"] == "not_authenticated"
 
 
 @pytest.mark.parametrize(
-    "spoil",
+    "invalidate",
     [
         lambda token, user: ApiToken.objects.update(
             expires_at=timezone.now() - timedelta(seconds=1)
@@ -53,21 +53,21 @@ def test_without_a_token_the_answer_is_401_with_a_challenge(nobody):
     ],
     ids=["expired", "revoked", "inactive account", "unknown"],
 )
-def test_what_is_wrong_with_a_token_is_told_to_nobody(nobody, anybody, spoil):
+def test_unusable_tokens_get_the_same_error(nobody, anybody, invalidate):
     token = token_for(anybody)
-    spoil(token, anybody)
-    answer = ask(nobody, token)
-    assert answer.status_code == 401
-    assert 'error="invalid_token"' in answer["WWW-Authenticate"]
-    assert "unknown, ran out, was revoked" in answer.json()["detail"]
-    assert token not in answer.content.decode()
+    invalidate(token, anybody)
+    response = get_me(nobody, token)
+    assert response.status_code == 401
+    assert 'error="invalid_token"' in response["WWW-Authenticate"]
+    assert "unknown, expired or revoked" in response.json()["detail"]
+    assert token not in response.content.decode()
 
 
 @pytest.mark.parametrize(
     "token", ["", "gh_", "x" * 46, "gh_" + "é" * 43, "gh_" + "a" * 5000, "gh_a b"]
 )
-def test_what_is_no_token_is_401(nobody, db, token):
-    assert ask(nobody, token.encode().decode("latin-1")).status_code == 401
+def test_malformed_token_returns_401(nobody, db, token):
+    assert get_me(nobody, token.encode().decode("latin-1")).status_code == 401
 
 
 def test_the_token_and_its_account_take_one_query(nobody, anybody):
@@ -75,25 +75,25 @@ def test_the_token_and_its_account_take_one_query(nobody, anybody):
     with CaptureQueriesContext(
         connection,
     ) as queries:
-        ask(nobody, token)
+        get_me(nobody, token)
     assert sum("catalog_apitoken" in query["sql"] for query in queries) == 1
 
 
-def test_the_last_use_is_noted_at_most_once_a_minute(nobody, anybody):
+def test_last_use_is_recorded_at_most_once_a_minute(nobody, anybody):
     token = token_for(anybody)
-    ask(nobody, token)
-    noted = ApiToken.objects.get().last_used_at
-    assert noted is not None
-    ask(nobody, token)
-    assert ApiToken.objects.get().last_used_at == noted
-    ApiToken.objects.update(last_used_at=noted - timedelta(minutes=2))
-    ask(nobody, token)
-    assert ApiToken.objects.get().last_used_at > noted
+    get_me(nobody, token)
+    last_used_at = ApiToken.objects.get().last_used_at
+    assert last_used_at is not None
+    get_me(nobody, token)
+    assert ApiToken.objects.get().last_used_at == last_used_at
+    ApiToken.objects.update(last_used_at=last_used_at - timedelta(minutes=2))
+    get_me(nobody, token)
+    assert ApiToken.objects.get().last_used_at > last_used_at
 
 
-def test_what_is_looked_up_by_hand_is_what_the_models_say(anybody):
+def test_raw_sql_token_lookup_matches_orm(anybody):
     token = token_for(anybody)
-    user, found = authenticate_bearer_token(f"Bearer {token}")
+    user, api_token = authenticate_bearer_token(f"Bearer {token}")
     row = ApiToken.objects.usable().select_related("user").get()
     assert vars(user).keys() == vars(row.user).keys()
     for field in User._meta.concrete_fields:
@@ -101,17 +101,17 @@ def test_what_is_looked_up_by_hand_is_what_the_models_say(anybody):
     row.refresh_from_db(fields=["last_used_at"])
     for field in ApiToken._meta.concrete_fields:
         if field.name != "last_used_at":
-            assert getattr(found, field.attname) == getattr(row, field.attname)
+            assert getattr(api_token, field.attname) == getattr(row, field.attname)
 
 
-def test_a_token_without_the_scope_to_read_reads_nothing(anybody):
-    answer = client_of(anybody, [TokenScope.ARTIFACTS]).get(ME)
-    assert answer.status_code == 403
-    assert answer.json()["required_scope"] == "read"
+def test_token_without_read_scope_cannot_read(anybody):
+    response = client_of(anybody, [TokenScope.ARTIFACTS]).get(ME)
+    assert response.status_code == 403
+    assert response.json()["required_scope"] == "read"
 
 
 def test_a_session_has_no_scopes(nobody, anybody):
     nobody.force_login(anybody)
-    answer = nobody.get(ME)
-    assert answer.status_code == 200
-    assert answer.json()["token"] is None
+    response = nobody.get(ME)
+    assert response.status_code == 200
+    assert response.json()["token"] is None

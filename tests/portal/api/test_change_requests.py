@@ -11,13 +11,13 @@ from tests import factories
 LIST = "/api/v1/change-requests/"
 
 
-def one(number, rest=""):
-    return f"{LIST}{number}/{rest}"
+def request_url(number, suffix=""):
+    return f"{LIST}{number}/{suffix}"
 
 
-def decide(client, change_request, verb="approve", **body):
+def decide(client, change_request, action="approve", **body):
     body = {"statement_digest": change_request["statement_digest"], "comment": "fine"} | body
-    return client.post(one(change_request["number"], f"{verb}/"), body)
+    return client.post(request_url(change_request["number"], f"{action}/"), body)
 
 
 @pytest.fixture
@@ -27,7 +27,7 @@ def ready(world):
     return world.request()
 
 
-def test_a_change_request_says_everything_that_decides_it(world, ready):
+def test_change_request_includes_gates_rules_and_policy(world, ready):
     assert ready["state"] == "awaiting_approval"
     assert ready["label"] == f"CR-{ready['number']}"
     assert ready["environment"] == "staging"
@@ -42,70 +42,72 @@ def test_a_change_request_says_everything_that_decides_it(world, ready):
     assert ready["policy"]["name"] == "standard"
 
 
-def test_whoever_asks_is_told_where_to_poll(world):
+def test_submit_returns_verdict_location(world):
     world.policy()
-    wanted = {
+    payload = {
         "release": world.release()["version"],
         "environment": "staging",
         "reason": "It is time.",
     }
-    answer = world.ci.post("/api/v1/projects/payments/change-requests/", wanted)
-    verdict = world.ci.get(answer["Location"]).json()
-    assert (answer.status_code, verdict["decision"]) == (201, "pending")
+    response = world.ci.post("/api/v1/projects/payments/change-requests/", payload)
+    verdict = world.ci.get(response["Location"]).json()
+    assert (response.status_code, verdict["decision"]) == (201, "pending")
 
 
 @pytest.mark.parametrize("form", ["{}", "CR-{}", "cr-{}"])
-def test_a_number_may_be_written_as_people_write_it(world, ready, form):
-    answer = world.as_("vera").get(one(form.format(ready["number"])))
-    assert answer.status_code == 200
-    assert answer.json() == ready
+def test_number_accepts_cr_prefix(world, ready, form):
+    response = world.as_("vera").get(request_url(form.format(ready["number"])))
+    assert response.status_code == 200
+    assert response.json() == ready
 
 
 def test_a_release_may_be_named_by_its_version(world):
     release = world.release()
-    asked = world.request(release | {"id": release["version"]})
-    assert asked["release"]["id"] == release["id"]
+    change_request = world.request(release | {"id": release["version"]})
+    assert change_request["release"]["id"] == release["id"]
 
 
-def test_a_release_given_as_a_number_is_never_taken_for_another_ones_version(world):
-    meant, version = world.release(), world.version()
-    body = {"version": str(meant["id"]), "artifact_versions": [version["id"]]}
+def test_ambiguous_release_version_is_rejected(world):
+    intended, version = world.release(), world.version()
+    body = {"version": str(intended["id"]), "artifact_versions": [version["id"]]}
     other = world.ci.post(world.at("releases/"), body).json()
-    wanted = {"environment": "staging", "reason": "the spring release"}
-    refused = world.ci.post(world.at("change-requests/"), {**wanted, "release": str(meant["id"])})
-    assert refused.status_code == 400
-    [sentence] = refused.json()["errors"]["release"]
-    for release in (meant, other):
-        assert f"{release['id']} for the version {release['version']}" in sentence
-    for release in (meant, other):
-        asked = world.request(release)
-        assert asked["release"]["id"] == release["id"]
+    payload = {"environment": "staging", "reason": "the spring release"}
+    rejected = world.ci.post(
+        world.at("change-requests/"), {**payload, "release": str(intended["id"])}
+    )
+    assert rejected.status_code == 400
+    [message] = rejected.json()["errors"]["release"]
+    for release in (intended, other):
+        assert f"{release['id']} for version {release['version']}" in message
+    for release in (intended, other):
+        change_request = world.request(release)
+        assert change_request["release"]["id"] == release["id"]
 
 
-def test_an_id_in_quotes_is_no_version(world):
+def test_quoted_release_id_is_treated_as_version(world):
     release = world.release()
-    wanted = {"environment": "staging", "reason": "why not", "release": str(release["id"])}
-    answer = world.ci.post(world.at("change-requests/"), wanted)
-    assert answer.status_code == 400
-    assert "has no release" in answer.json()["errors"]["release"][0]
+    payload = {"environment": "staging", "reason": "why not", "release": str(release["id"])}
+    response = world.ci.post(world.at("change-requests/"), payload)
+    assert response.status_code == 400
+    assert "has no release" in response.json()["errors"]["release"][0]
 
 
-def test_two_signatures_of_two_functions_let_it_through(world, ready):
+def test_approvals_from_both_groups_queue_the_request(world, ready):
     first = decide(world.as_("priya"), ready)
     assert first.status_code == 200
     assert first.json()["state"] == "awaiting_approval"
     second = decide(world.as_("sofia"), ready)
     assert second.status_code == 200
-    answer = second.json()
-    assert answer["state"] == "queued"
-    assert [approval["person"]["username"] for approval in answer["approvals"]] == [
+    response = second.json()
+    assert response["state"] == "queued"
+    assert [approval["person"]["username"] for approval in response["approvals"]] == [
         "priya",
         "sofia",
     ]
-    assert answer["approvals"][0]["statement_digest"] == ready["statement_digest"]
+    assert response["approvals"][0]["statement_digest"] == ready["statement_digest"]
 
 
-def test_missing_evidence_blocks_with_a_sentence_and_the_evidence_unblocks(world):
+def test_missing_evidence_blocks_request_with_reason(world):
     world.policy()
     version = world.version()
     blocked = world.request(world.release(version, tested=False))
@@ -118,68 +120,68 @@ def test_the_requester_may_not_approve(world):
     world.policy()
     client = world.as_("priya")
     release = world.release()
-    answer = client.post(
+    response = client.post(
         world.at("change-requests/"),
         {"release": release["id"], "environment": "staging", "reason": "mine"},
     )
-    refused = decide(client, answer.json())
-    assert refused.status_code == 403
-    assert refused.json()["code"] == "own_change"
+    rejected = decide(client, response.json())
+    assert rejected.status_code == 403
+    assert rejected.json()["code"] == "own_change"
 
 
 def test_a_stale_statement_is_409_with_what_changed(world, ready):
-    answer = decide(world.as_("priya"), ready, statement_digest=factories.digest("another"))
-    assert answer.status_code == 409
-    problem = answer.json()
+    response = decide(world.as_("priya"), ready, statement_digest=factories.digest("another"))
+    assert response.status_code == 409
+    problem = response.json()
     assert problem["code"] == "stale_statement"
     assert problem["statement_digest"] == ready["statement_digest"]
     assert problem["changed"] == []
 
 
-def test_signing_twice_is_409(world, ready):
+def test_approving_twice_returns_409(world, ready):
     decide(world.as_("priya"), ready)
-    answer = decide(world.as_("priya"), ready)
-    assert (answer.status_code, answer.json()["code"]) == (409, "already_decided")
+    response = decide(world.as_("priya"), ready)
+    assert (response.status_code, response.json()["code"]) == (409, "already_decided")
 
 
-def test_a_viewer_may_read_and_not_sign(world, ready):
-    answer = decide(world.as_("vera"), ready)
-    assert (answer.status_code, answer.json()["code"]) == (403, "not_permitted")
+def test_viewer_cannot_approve(world, ready):
+    response = decide(world.as_("vera"), ready)
+    assert (response.status_code, response.json()["code"]) == (403, "not_permitted")
 
 
 def test_a_rejection_is_final_and_needs_a_comment(world, ready):
     empty = decide(world.as_("sofia"), ready, "reject", comment="")
     assert empty.status_code == 400
     assert "comment" in empty.json()["errors"]
-    answer = decide(world.as_("sofia"), ready, "reject", comment="The scan is from last year.")
-    assert answer.json()["state"] == "rejected"
+    response = decide(world.as_("sofia"), ready, "reject", comment="The scan is from last year.")
+    assert response.json()["state"] == "rejected"
     late = decide(world.as_("priya"), ready)
     assert late.status_code == 409
     assert late.json()["code"] in {"wrong_state", "stale_statement"}
 
 
-def test_whoever_asked_may_withdraw(world, ready):
-    answer = world.ci.post(one(ready["number"], "withdraw/"), {"comment": "a better one comes"})
-    assert answer.status_code == 200
-    assert answer.json()["state"] == "withdrawn"
-    again = world.ci.post(one(ready["number"], "withdraw/"))
-    assert (again.status_code, again.json()["code"]) == (409, "wrong_state")
+def test_requester_can_withdraw(world, ready):
+    response = world.ci.post(request_url(ready["number"], "withdraw/"), {"comment": "a better one comes"})
+    assert response.status_code == 200
+    assert response.json()["state"] == "withdrawn"
+    repeated = world.ci.post(request_url(ready["number"], "withdraw/"))
+    assert (repeated.status_code, repeated.json()["code"]) == (409, "wrong_state")
 
 
-def test_what_one_may_not_see_is_404_whatever_one_wants_with_it(world, ready):
+def test_hidden_request_returns_404_for_every_action(world, ready):
     olga = world.as_("olga")
-    assert olga.get(one(ready["number"])).status_code == 404
-    assert olga.get(one(ready["number"], "verdict/")).status_code == 404
-    for verb in ("approve", "reject", "withdraw"):
-        assert decide(olga, ready, verb).status_code == 404
+    assert olga.get(request_url(ready["number"])).status_code == 404
+    assert olga.get(request_url(ready["number"], "verdict/")).status_code == 404
+    for action in ("approve", "reject", "withdraw"):
+        assert decide(olga, ready, action).status_code == 404
     assert olga.get(LIST).json()["results"] == []
 
 
 @pytest.mark.parametrize(
     "number", [0, 999_999, 2**63 - 1, 2**63, "9" * 19, "9" * 25, "CR-", "x", "-1"]
 )
-def test_a_number_that_is_none_is_404(world, number):
-    assert world.as_("vera").get(one(number)).status_code == 404
+def test_invalid_or_unknown_number_returns_404(world, number):
+    assert world.as_("vera").get(request_url(number)).status_code == 404
 
 
 @pytest.mark.parametrize(
@@ -207,14 +209,14 @@ def test_a_number_that_is_none_is_404(world, number):
         ("surprise", 1),
     ],
 )
-def test_a_field_that_does_not_fit_is_named(world, field, value):
+def test_invalid_field_is_named_in_errors(world, field, value):
     body = {"release": world.release()["id"], "environment": "staging", "reason": "why not"}
-    answer = world.ci.post(world.at("change-requests/"), body | {field: value})
-    assert answer.status_code == 400, answer.content
-    assert list(answer.json()["errors"]) == [field]
+    response = world.ci.post(world.at("change-requests/"), body | {field: value})
+    assert response.status_code == 400, response.content
+    assert list(response.json()["errors"]) == [field]
 
 
-def test_a_release_of_another_project_cannot_be_asked_for(world):
+def test_release_of_another_project_is_rejected(world):
     from releases.actions.create_release import create_release  # noqa: PLC0415 -- only here
 
     foreign = factories.version(world.other_project, "lending-api")
@@ -222,19 +224,19 @@ def test_a_release_of_another_project_cannot_be_asked_for(world):
         world.other_project, version="1", artifact_versions=[foreign.pk], by=factories.admin()
     )
     body = {"release": release.pk, "environment": "staging", "reason": "mischief"}
-    answer = world.ci.post(world.at("change-requests/"), body)
-    assert answer.status_code == 400
-    assert "release" in answer.json()["errors"]
+    response = world.ci.post(world.at("change-requests/"), body)
+    assert response.status_code == 400
+    assert "release" in response.json()["errors"]
 
 
 def test_the_list_is_filtered_and_newest_first(world):
     world.policy()
     first, second = world.request(), world.request()
-    numbers = lambda query: [  # noqa: E731 -- said once, used four times
+    numbers = lambda query: [  # noqa: E731 -- local helper
         row["number"] for row in world.as_("vera").get(f"{LIST}?{query}").json()["results"]
     ]
     assert numbers("") == [second["number"], first["number"]]
-    world.ci.post(one(first["number"], "withdraw/"))
+    world.ci.post(request_url(first["number"], "withdraw/"))
     assert numbers("state=withdrawn") == [first["number"]]
     assert numbers("state=withdrawn&state=awaiting_approval") == [second["number"], first["number"]]
     assert numbers("project=lending") == []
@@ -245,23 +247,23 @@ def test_the_list_is_filtered_and_newest_first(world):
     assert world.as_("vera").get(f"{LIST}?state=asleep").status_code == 400
 
 
-def test_a_page_leads_to_its_neighbours(world):
-    made = [world.request()["number"] for _ in range(3)]
+def test_page_links_to_next_and_previous(world):
+    numbers_created = [world.request()["number"] for _ in range(3)]
     client = world.as_("vera")
     first = client.get(f"{LIST}?page_size=2").json()
-    assert [row["number"] for row in first["results"]] == [made[2], made[1]]
+    assert [row["number"] for row in first["results"]] == [numbers_created[2], numbers_created[1]]
     assert first["previous"] is None
     second = client.get(first["next"]).json()
-    assert [row["number"] for row in second["results"]] == [made[0]]
+    assert [row["number"] for row in second["results"]] == [numbers_created[0]]
     assert second["next"] is None
-    back = client.get(second["previous"]).json()
-    assert back["results"] == first["results"]
+    previous = client.get(second["previous"]).json()
+    assert previous["results"] == first["results"]
 
 
 @pytest.mark.parametrize(
     "query", ["cursor=%21%21", "cursor=YQ", "cursor=eA", "page_size=0", "page_size=abc"]
 )
-def test_a_cursor_or_size_that_is_none_is_400(world, query):
+def test_invalid_cursor_or_page_size_returns_400(world, query):
     assert world.as_("vera").get(f"{LIST}?{query}").status_code == 400
 
 
@@ -272,9 +274,9 @@ def queries_of(client, path):
     return [query["sql"] for query in queries]
 
 
-def test_reading_takes_two_queries_the_token_and_the_document(world, ready):
-    assert len(queries_of(world.as_("vera"), one(ready["number"]))) == 2
-    assert len(queries_of(world.as_("vera"), one(ready["number"], "verdict/"))) == 2
+def test_detail_and_verdict_take_two_queries(world, ready):
+    assert len(queries_of(world.as_("vera"), request_url(ready["number"]))) == 2
+    assert len(queries_of(world.as_("vera"), request_url(ready["number"], "verdict/"))) == 2
 
 
 def test_a_list_takes_two_queries_at_any_size(world, ready):
@@ -286,7 +288,7 @@ def test_a_list_takes_two_queries_at_any_size(world, ready):
     assert len(queries_of(client, world.at("change-requests/"))) == 3
 
 
-def test_a_change_request_says_whether_it_may_begin_why_not_and_when_next(world, ready):
+def test_may_begin_reports_reasons_and_next_opening(world, ready):
     unapproved = {"now": False, "reasons": ["It is not approved yet."], "next_opening": None}
     assert ready["may_begin"] == unapproved
     decide(world.as_("priya"), ready)
@@ -298,21 +300,21 @@ def test_a_change_request_says_whether_it_may_begin_why_not_and_when_next(world,
         scheduled = decide(world.as_(username), scheduled).json()
     start = scheduled["may_begin"]
     assert (start["now"], start["next_opening"]) == (False, f"{tonight:%Y-%m-%dT%H:%M:%S.%fZ}")
-    assert start["reasons"] == [f"It may begin at {tonight:%Y-%m-%dT%H:%M:%SZ}."]
+    assert start["reasons"] == [f"Scheduled to start at {tonight:%Y-%m-%dT%H:%M:%SZ}."]
 
 
-def test_a_change_request_says_what_runs_there_and_whether_it_goes_back(world, ready):
-    """Nothing runs there yet; tests/deployments/live_state/test_version_changes.py has the rest."""
+def test_change_request_reports_deployed_versions_and_downgrade(world, ready):
+    """Nothing is deployed yet. See tests/deployments/live_state/test_version_changes.py for more."""
     assert (ready["running"], ready["goes_back"], ready["notices"]) == ([], False, [])
     ChangeRequest.objects.filter(pk=ready["number"]).update(
         running=[{"artifact": "payments-api", "is_newer": True}]
     )
-    assert world.as_("vera").get(one(ready["number"])).json()["goes_back"] is True
+    assert world.as_("vera").get(request_url(ready["number"])).json()["goes_back"] is True
 
 
-def test_scheduling_beyond_the_life_of_signatures_says_so(world):
+def test_scheduling_after_approval_expiry_adds_notice(world):
     world.policy(approval_ttl_hours=24)
     later = timezone.now() + timedelta(days=3)
-    asked = world.request(not_before=later.isoformat())
-    assert "has to be given again" in asked["notices"][0]
-    assert decide(world.as_("priya"), asked).json()["notices"] == asked["notices"]
+    change_request = world.request(not_before=later.isoformat())
+    assert "must be renewed" in change_request["notices"][0]
+    assert decide(world.as_("priya"), change_request).json()["notices"] == change_request["notices"]

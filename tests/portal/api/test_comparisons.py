@@ -1,4 +1,4 @@
-"""Champion against challenger over REST: what is answered, to whom, and at what cost."""
+"""Champion and challenger comparisons in the REST API: content, permissions and query counts."""
 
 import pytest
 from django.utils import timezone
@@ -11,27 +11,27 @@ from tests.portal.api.test_query_counts import queries_of
 
 @pytest.fixture
 def models(world):
-    """Nobody has to sign in staging, and no gate asks for anything."""
+    """A staging policy with no gates and no approval rules."""
     world.policy(gates=[], approvals=[])
     return world
 
 
-def trained(world, auc=None, artifact="fraud"):
+def create_model_version(world, auc=None, artifact="fraud"):
     version = world.version(artifact=artifact, kind="model")
     if auc is not None:
         body = {"kind": "metrics", "document": {"auc": auc}}
-        answer = world.ci.post(f"/api/v1/artifact-versions/{version['id']}/evidence/", body)
-        assert answer.status_code == 201, answer.content
+        response = world.ci.post(f"/api/v1/artifact-versions/{version['id']}/evidence/", body)
+        assert response.status_code == 201, response.content
     return version
 
 
-def asked(world, *versions):
+def submit_versions(world, *versions):
     return world.request(world.release(*versions, tested=False))
 
 
 def serve(world, *versions):
-    """Let the versions serve in staging, as after a deployment that succeeded."""
-    request = ChangeRequest.objects.get(pk=asked(world, *versions)["number"])
+    """Record a successful deployment of the versions to staging."""
+    request = ChangeRequest.objects.get(pk=submit_versions(world, *versions)["number"])
     now = timezone.now()
     Deployment.objects.create(
         change_request=request,
@@ -46,21 +46,21 @@ def serve(world, *versions):
     return request
 
 
-def of_version(version, environment=""):
+def version_url(version, environment=""):
     query = f"?environment={environment}" if environment else ""
     return f"/api/v1/artifact-versions/{version['id']}/comparison/{query}"
 
 
-def of_request(number):
+def request_url(number):
     return f"/api/v1/change-requests/{number}/comparisons/"
 
 
-def test_a_version_is_answered_beside_the_one_that_serves(models):
-    old, new = trained(models, 0.8), trained(models, 0.82)
+def test_version_is_compared_with_deployed_champion(models):
+    old, new = create_model_version(models, 0.8), create_model_version(models, 0.82)
     request = serve(models, old)
-    answer = models.as_("vera").get(of_version(new))
-    assert answer.status_code == 200
-    body = answer.json()
+    response = models.as_("vera").get(version_url(new))
+    assert response.status_code == 200
+    body = response.json()
     assert body["environment"] == "staging"
     assert body["challenger"] == {key: new[key] for key in ("id", "artifact", "version", "digest")}
     champion = body["champion"]
@@ -85,96 +85,98 @@ def test_a_version_is_answered_beside_the_one_that_serves(models):
         "on_other_data": False,
     }
     assert [body[name] for name in ("slices", "parameters", "datasets")] == [[], [], []]
-    assert [(each["name"], each["change"]) for each in body["code"]] == [("Commit", "unchanged")]
+    assert [(item["name"], item["change"]) for item in body["code"]] == [("Commit", "unchanged")]
 
 
 def test_the_environment_may_be_named(models):
-    old, new = trained(models, 0.8), trained(models, 0.82)
+    old, new = create_model_version(models, 0.8), create_model_version(models, 0.82)
     serve(models, old)
-    there = models.as_("vera").get(of_version(new, "production")).json()
-    assert (there["environment"], there["champion"]) == ("production", None)
-    assert there["metrics"][0]["champion"] is None
-    here = models.as_("vera").get(of_version(old, "staging")).json()
-    assert here["is_same"] is True
+    production = models.as_("vera").get(version_url(new, "production")).json()
+    assert (production["environment"], production["champion"]) == ("production", None)
+    assert production["metrics"][0]["champion"] is None
+    staging = models.as_("vera").get(version_url(old, "staging")).json()
+    assert staging["is_same"] is True
 
 
-def test_a_change_request_answers_one_comparison_per_model(models):
-    serve(models, trained(models, 0.8), trained(models, 0.7, "churn"))
+def test_change_request_has_one_comparison_per_model(models):
+    serve(models, create_model_version(models, 0.8), create_model_version(models, 0.7, "churn"))
     image = models.version()
-    number = asked(models, image, trained(models, 0.9), trained(models, 0.6, "churn"))["number"]
-    answer = models.as_("vera").get(of_request(number))
-    assert answer.status_code == 200
-    told = {
-        each["challenger"]["artifact"]: (each["environment"], each["metrics"][0]["change"])
-        for each in answer.json()
+    number = submit_versions(
+        models, image, create_model_version(models, 0.9), create_model_version(models, 0.6, "churn")
+    )["number"]
+    response = models.as_("vera").get(request_url(number))
+    assert response.status_code == 200
+    result = {
+        item["challenger"]["artifact"]: (item["environment"], item["metrics"][0]["change"])
+        for item in response.json()
     }
-    assert told == {"fraud": ("staging", "better"), "churn": ("staging", "worse")}
+    assert result == {"fraud": ("staging", "better"), "churn": ("staging", "worse")}
 
 
-def test_after_the_deployment_it_answers_what_served_before(models):
-    serve(models, old := trained(models, 0.8))
-    done = serve(models, trained(models, 0.9))
-    (told,) = models.as_("vera").get(of_request(done.number)).json()
-    assert told["champion"]["id"] == old["id"]
+def test_deployed_request_is_compared_with_previous_champion(models):
+    serve(models, old := create_model_version(models, 0.8))
+    deployed = serve(models, create_model_version(models, 0.9))
+    (result,) = models.as_("vera").get(request_url(deployed.number)).json()
+    assert result["champion"]["id"] == old["id"]
 
 
-def test_a_change_request_without_a_model_answers_an_empty_list(models):
-    number = asked(models, models.version())["number"]
-    assert models.as_("vera").get(of_request(number)).json() == []
+def test_change_request_without_models_has_no_comparisons(models):
+    number = submit_versions(models, models.version())["number"]
+    assert models.as_("vera").get(request_url(number)).json() == []
 
 
-def test_what_one_may_not_see_does_not_exist(models, nobody):
-    version = trained(models)
-    number = asked(models, version)["number"]
-    for path in (of_version(version), of_request(number)):
+def test_hidden_or_missing_comparison_returns_404(models, nobody):
+    version = create_model_version(models)
+    number = submit_versions(models, version)["number"]
+    for path in (version_url(version), request_url(number)):
         assert models.as_("olga").get(path).status_code == 404
         assert nobody.get(path).status_code == 401
-    assert models.as_("vera").get(of_version({"id": version["id"] + 999})).status_code == 404
-    assert models.as_("vera").get(of_request(number + 999)).status_code == 404
+    assert models.as_("vera").get(version_url({"id": version["id"] + 999})).status_code == 404
+    assert models.as_("vera").get(request_url(number + 999)).status_code == 404
 
 
-def test_a_token_that_may_not_read_is_refused(models):
-    version = trained(models)
-    number = asked(models, version)["number"]
-    for path in (of_version(version), of_request(number)):
+def test_token_without_read_scope_is_denied(models):
+    version = create_model_version(models)
+    number = submit_versions(models, version)["number"]
+    for path in (version_url(version), request_url(number)):
         assert models.as_("vera", "artifacts").get(path).status_code == 403
 
 
-def test_what_cannot_be_compared_is_refused_with_the_reason(models):
-    image, model = models.version(), trained(models)
+def test_invalid_comparison_is_rejected_with_reason(models):
+    image, model = models.version(), create_model_version(models)
     vera = models.as_("vera")
-    for path, why in (
-        (of_version(image), "Only versions of models are compared"),
-        (of_version(model, "nowhere"), "The project has no environment 'nowhere'."),
+    for path, expected in (
+        (version_url(image), "Only model versions can be compared"),
+        (version_url(model, "nowhere"), "The project has no environment 'nowhere'."),
     ):
-        answer = vera.get(path)
-        assert answer.status_code == 400
-        (sentence,) = answer.json()["errors"]["environment"]
-        assert why in sentence
+        response = vera.get(path)
+        assert response.status_code == 400
+        (message,) = response.json()["errors"]["environment"]
+        assert expected in message
 
 
-def test_a_project_without_environments_has_nothing_to_compare_with(world):
-    version = trained(world)
+def test_comparison_requires_an_environment(world):
+    version = create_model_version(world)
     Environment.objects.filter(project=world.project).delete()
-    answer = world.as_("vera").get(of_version(version))
-    assert answer.status_code == 400
-    assert "The project has no environment." in answer.json()["errors"]["environment"]
+    response = world.as_("vera").get(version_url(version))
+    assert response.status_code == 400
+    assert "The project has no environment." in response.json()["errors"]["environment"]
 
 
-def test_the_number_of_queries_grows_neither_with_models_nor_with_environments(models):
+def test_query_count_is_independent_of_models_and_environments(models):
     names = ("fraud", "churn", "limits", "prices")
-    serve(models, *(trained(models, 0.8, name) for name in names))
-    one = asked(models, trained(models, 0.9))["number"]
+    serve(models, *(create_model_version(models, 0.8, name) for name in names))
+    single = submit_versions(models, create_model_version(models, 0.9))["number"]
     vera = models.as_("vera")
-    vera.get(of_request(one))
-    few = queries_of(lambda: vera.get(of_request(one)))
-    ChangeRequest.objects.filter(pk=one).update(state="withdrawn")
-    versions = [trained(models, 0.9, name) for name in names]
-    four = asked(models, *versions)["number"]
-    assert len(queries_of(lambda: vera.get(of_request(four)))) == len(few)
+    vera.get(request_url(single))
+    few = queries_of(lambda: vera.get(request_url(single)))
+    ChangeRequest.objects.filter(pk=single).update(state="withdrawn")
+    versions = [create_model_version(models, 0.9, name) for name in names]
+    four = submit_versions(models, *versions)["number"]
+    assert len(queries_of(lambda: vera.get(request_url(four)))) == len(few)
 
-    before = queries_of(lambda: vera.get(of_version(versions[0])))
+    before = queries_of(lambda: vera.get(version_url(versions[0])))
     for position in (3, 4):
-        place = {"name": f"more-{position}", "tier": "development", "position": position}
-        assert models.as_("admin").post(models.at("environments/"), place).status_code == 201
-    assert len(queries_of(lambda: vera.get(of_version(versions[0])))) == len(before)
+        environment = {"name": f"more-{position}", "tier": "development", "position": position}
+        assert models.as_("admin").post(models.at("environments/"), environment).status_code == 201
+    assert len(queries_of(lambda: vera.get(version_url(versions[0])))) == len(before)

@@ -7,79 +7,82 @@ import pytest
 
 from audit.models import Event
 from releases.models import Evidence
-from tests.portal.api.test_change_requests import one
+from tests.portal.api.test_change_requests import request_url
 from tests.support.api_scenario import JUNIT, upload
 
 
 @pytest.fixture
-def about(world):
+def evidence_url(world):
     return f"/api/v1/artifact-versions/{world.version()['id']}/evidence/"
 
 
-def send(world, about, content=JUNIT, kind="junit", **fields):
+def send(world, evidence_url, content=JUNIT, kind="junit", **fields):
     return world.ci.post(
-        about, {"kind": kind, "file": upload(content), **fields}, format="multipart"
+        evidence_url, {"kind": kind, "file": upload(content), **fields}, format="multipart"
     )
 
 
-def test_a_report_is_kept_with_its_hash_and_read_into_facts(world, about):
-    answer = send(world, about)
-    assert answer.status_code == 201
-    evidence = answer.json()
+def test_report_is_stored_with_hash_and_parsed_facts(world, evidence_url):
+    response = send(world, evidence_url)
+    assert response.status_code == 201
+    evidence = response.json()
     assert evidence["sha256"] == hashlib.sha256(JUNIT).hexdigest()
     assert evidence["outcome"] == "pass"
     assert evidence["facts"]["tests"] == 1
     assert evidence["valid_until"] is None
     assert evidence["file_name"] == "report.xml"
     assert world.as_("vera").get(f"/api/v1/evidence/{evidence['id']}/").json() == evidence
-    assert world.as_("vera").get(about).json()["results"] == [evidence]
+    assert world.as_("vera").get(evidence_url).json()["results"] == [evidence]
 
 
-def test_a_document_may_come_as_json(world, about):
+def test_report_can_be_sent_as_json(world, evidence_url):
     document = {"coverage": 91.5, "note": "naïve"}
-    answer = world.ci.post(about, {"kind": "metrics", "document": document})
-    assert answer.status_code == 201, answer.content
-    raw = world.ci.get(f"/api/v1/evidence/{answer.json()['id']}/raw/")
+    response = world.ci.post(evidence_url, {"kind": "metrics", "document": document})
+    assert response.status_code == 201, response.content
+    raw = world.ci.get(f"/api/v1/evidence/{response.json()['id']}/raw/")
     assert json.loads(b"".join(raw.streaming_content)) == document
 
 
-def test_evidence_may_be_about_a_release(world):
+def test_evidence_can_be_added_to_release(world):
     release = world.release()
-    answer = world.ci.post(
+    response = world.ci.post(
         f"/api/v1/releases/{release['id']}/evidence/",
         {"kind": "metrics", "document": {"latency": 3}},
     )
-    assert answer.status_code == 201
-    assert (answer.json()["release"], answer.json()["artifact_version"]) == (release["id"], None)
-    found = world.ci.get(f"/api/v1/releases/{release['id']}/evidence/?kind=metrics").json()
-    assert len(found["results"]) == 1
+    assert response.status_code == 201
+    assert (response.json()["release"], response.json()["artifact_version"]) == (
+        release["id"],
+        None,
+    )
+    listing = world.ci.get(f"/api/v1/releases/{release['id']}/evidence/?kind=metrics").json()
+    assert len(listing["results"]) == 1
 
 
-def test_the_raw_bytes_are_a_download_whose_etag_is_their_hash(world, about):
-    evidence = send(world, about).json()
+def test_raw_download_uses_hash_as_etag(world, evidence_url):
+    evidence = send(world, evidence_url).json()
     raw = f"/api/v1/evidence/{evidence['id']}/raw/"
-    answer = world.as_("vera").get(raw)
-    assert b"".join(answer.streaming_content) == JUNIT
-    assert answer["ETag"] == f'"{evidence["sha256"]}"'
-    assert answer["Content-Disposition"].startswith("attachment")
-    assert answer["Content-Type"] == "application/octet-stream"
-    assert answer["X-Content-Type-Options"] == "nosniff"
-    again = world.as_("vera").get(raw, headers={"If-None-Match": answer["ETag"]})
+    response = world.as_("vera").get(raw)
+    assert b"".join(response.streaming_content) == JUNIT
+    assert response["ETag"] == f'"{evidence["sha256"]}"'
+    assert response["Content-Disposition"].startswith("attachment")
+    assert response["Content-Type"] == "application/octet-stream"
+    assert response["X-Content-Type-Options"] == "nosniff"
+    again = world.as_("vera").get(raw, headers={"If-None-Match": response["ETag"]})
     assert again.status_code == 304
     assert world.as_("olga").get(raw).status_code == 404
     assert world.as_("olga").get(f"/api/v1/evidence/{evidence['id']}/").status_code == 404
 
 
-def test_evidence_that_arrives_unblocks_by_itself(world):
+def test_new_evidence_unblocks_request(world):
     from catalog.models import get_system_user  # noqa: PLC0415 -- only here
-    from releases.actions.reevaluate import reevaluate  # noqa: PLC0415 -- what the nudge does
+    from releases.actions.reevaluate import reevaluate  # noqa: PLC0415 -- runs what the queued task would
 
     world.policy()
     version = world.version()
     blocked = world.request(world.release(version, tested=False))
     send(world, f"/api/v1/artifact-versions/{version['id']}/evidence/")
     reevaluate(blocked["number"], by=get_system_user())
-    assert world.ci.get(one(blocked["number"])).json()["state"] == "awaiting_approval"
+    assert world.ci.get(request_url(blocked["number"])).json()["state"] == "awaiting_approval"
 
 
 FAILED = (
@@ -88,18 +91,18 @@ FAILED = (
 )
 
 
-def test_several_parts_of_one_upload_are_one_report(world, about):
-    answer = world.ci.post(
-        about, {"kind": "junit", "file": [upload(FAILED), upload(JUNIT)]}, format="multipart"
+def test_multiple_files_in_one_upload_form_one_report(world, evidence_url):
+    response = world.ci.post(
+        evidence_url, {"kind": "junit", "file": [upload(FAILED), upload(JUNIT)]}, format="multipart"
     )
-    assert answer.status_code == 201, answer.content
-    report = answer.json()
+    assert response.status_code == 201, response.content
+    report = response.json()
     assert (report["outcome"], report["facts"]["tests"], report["facts"]["failed"]) == (
         "fail",
         2,
         1,
     )
-    assert [each["name"] for each in report["files"]] == ["report.xml", "report-2.xml"]
+    assert [item["name"] for item in report["files"]] == ["report.xml", "report-2.xml"]
     raw = world.ci.get(f"/api/v1/evidence/{report['id']}/raw/")
     packed = b"".join(raw.streaming_content)
     assert hashlib.sha256(packed).hexdigest() == report["sha256"]
@@ -107,41 +110,41 @@ def test_several_parts_of_one_upload_are_one_report(world, about):
         assert archive.read("report-2.xml") == JUNIT
 
 
-def test_the_same_files_have_the_same_hash(world, about):
+def test_the_same_files_have_the_same_hash(world, evidence_url):
     sent = [
         world.ci.post(
-            about, {"kind": "junit", "file": [upload(FAILED), upload(JUNIT)]}, format="multipart"
+            evidence_url, {"kind": "junit", "file": [upload(FAILED), upload(JUNIT)]}, format="multipart"
         ).json()
         for _ in range(2)
     ]
     assert sent[0]["sha256"] == sent[1]["sha256"]
 
 
-def test_a_report_has_the_name_that_it_was_given_else_its_own(world, about):
-    assert send(world, about).json()["name"] == "unit"
-    assert send(world, about, name=" nightly \n run ").json()["name"] == "nightly run"
+def test_report_name_defaults_to_name_in_file(world, evidence_url):
+    assert send(world, evidence_url).json()["name"] == "unit"
+    assert send(world, evidence_url, name=" nightly \n run ").json()["name"] == "nightly run"
     document = {"kind": "metrics", "name": "load", "document": {"p95_ms": 42}}
-    assert world.ci.post(about, document).json()["name"] == "load"
+    assert world.ci.post(evidence_url, document).json()["name"] == "load"
 
 
-def test_a_report_says_whether_it_still_counts(world, about):
-    first, other = send(world, about, name="a").json(), send(world, about, name="b").json()
-    later = send(world, about, name="a").json()
+def test_replaced_report_links_to_its_replacement(world, evidence_url):
+    first, other = send(world, evidence_url, name="a").json(), send(world, evidence_url, name="b").json()
+    later = send(world, evidence_url, name="a").json()
     assert first["replaced_by"] is None
     again = world.ci.get(f"/api/v1/evidence/{first['id']}/").json()
     assert again["replaced_by"] == later["id"]
-    counting = world.ci.get(f"{about}?counts=true").json()["results"]
-    assert [each["id"] for each in counting] == [later["id"], other["id"]]
-    assert len(world.ci.get(f"{about}?name=a").json()["results"]) == 2
+    current = world.ci.get(f"{evidence_url}?counts=true").json()["results"]
+    assert [item["id"] for item in current] == [later["id"], other["id"]]
+    assert len(world.ci.get(f"{evidence_url}?name=a").json()["results"]) == 2
 
 
-def test_the_gate_lists_each_report_that_it_judged(world):
+def test_gate_lists_each_evaluated_report(world):
     world.policy()
     version = world.version()
-    address = f"/api/v1/artifact-versions/{version['id']}/evidence/"
-    failed, passed = send(world, address, FAILED).json(), send(world, address).json()
+    url = f"/api/v1/artifact-versions/{version['id']}/evidence/"
+    failed, passed = send(world, url, FAILED).json(), send(world, url).json()
     blocked = world.request(world.release(version, tested=False))
-    gate = world.ci.get(one(blocked["number"])).json()["gates"][0]
+    gate = world.ci.get(request_url(blocked["number"])).json()["gates"][0]
     assert gate["outcome"] == "fail"
     assert gate["evidence"] == passed["id"]
     assert gate["reports"] == [
@@ -162,24 +165,24 @@ def test_the_gate_lists_each_report_that_it_judged(world):
     ]
 
 
-def test_more_files_than_one_report_may_have_are_refused(world, about, settings):
+def test_too_many_files_are_rejected(world, evidence_url, settings):
     settings.DATA_UPLOAD_MAX_NUMBER_FILES = 2
-    answer = world.ci.post(
-        about, {"kind": "junit", "file": [upload(JUNIT)] * 3}, format="multipart"
+    response = world.ci.post(
+        evidence_url, {"kind": "junit", "file": [upload(JUNIT)] * 3}, format="multipart"
     )
-    assert answer.status_code == 400
-    assert "more than 2 files" in answer.json()["errors"]["file"][0]
+    assert response.status_code == 400
+    assert "more than 2 files" in response.json()["errors"]["file"][0]
 
 
-def test_a_document_that_takes_one_file_refuses_a_second(world):
+def test_single_file_field_rejects_second_file(world):
     version = world.version(artifact="credit-model", kind="model")
-    answer = world.ci.post(
+    response = world.ci.post(
         f"/api/v1/artifact-versions/{version['id']}/card/import/",
         {"file": [upload(b"a"), upload(b"b")]},
         format="multipart",
     )
-    assert answer.status_code == 400
-    assert answer.json()["errors"]["file"] == ["file is there 2 times; it takes one file."]
+    assert response.status_code == 400
+    assert response.json()["errors"]["file"] == ["file accepts one file, but 2 were sent."]
 
 
 BOMB = (
@@ -203,58 +206,58 @@ BOMB = (
         ({"name": "x" * 201}, "name"),
     ],
 )
-def test_a_report_that_is_none_is_refused_and_nothing_is_kept(world, about, fields, field):
+def test_invalid_report_is_rejected_and_not_stored(world, evidence_url, fields, field):
     before = Event.objects.count()
     content = fields.pop("file", JUNIT)
-    answer = send(world, about, content, **fields)
-    assert answer.status_code == 400
-    assert list(answer.json()["errors"]) == [field]
+    response = send(world, evidence_url, content, **fields)
+    assert response.status_code == 400
+    assert list(response.json()["errors"]) == [field]
     assert not Evidence.objects.exists()
     assert Event.objects.count() == before
 
 
-def test_neither_file_nor_document_is_refused(world, about):
-    assert "file" in world.ci.post(about, {"kind": "junit"}).json()["errors"]
+def test_file_or_document_is_required(world, evidence_url):
+    assert "file" in world.ci.post(evidence_url, {"kind": "junit"}).json()["errors"]
 
 
-def test_a_file_must_come_as_a_file(world, about):
-    assert "file" in world.ci.post(about, {"kind": "junit", "file": "text"}).json()["errors"]
+def test_file_field_rejects_text(world, evidence_url):
+    assert "file" in world.ci.post(evidence_url, {"kind": "junit", "file": "text"}).json()["errors"]
 
 
-def test_an_upload_beyond_the_limit_is_413_and_names_the_field(world, about, settings):
+def test_an_upload_beyond_the_limit_is_413_and_names_the_field(world, evidence_url, settings):
     settings.EVIDENCE_MAX_BYTES = 1000
-    answer = send(world, about, b"x" * 2_000_000)
-    assert (answer.status_code, answer.json()["code"]) == (413, "too_large")
-    assert answer.json()["detail"].startswith("file: ")
+    response = send(world, evidence_url, b"x" * 2_000_000)
+    assert (response.status_code, response.json()["code"]) == (413, "too_large")
+    assert response.json()["detail"].startswith("file: ")
 
 
-def test_a_little_beyond_the_limit_is_refused_too(world, about, settings):
+def test_upload_slightly_over_limit_is_rejected(world, evidence_url, settings):
     settings.EVIDENCE_MAX_BYTES = 50
-    answer = send(world, about)
-    assert answer.status_code == 400
-    assert "file" in answer.json()["errors"]
+    response = send(world, evidence_url)
+    assert response.status_code == 400
+    assert "file" in response.json()["errors"]
 
 
-def test_a_broken_multipart_body_is_malformed(world, about):
-    answer = world.ci.generic(
-        "POST", about, b"nonsense", content_type="multipart/form-data; boundary=x"
+def test_a_broken_multipart_body_is_malformed(world, evidence_url):
+    response = world.ci.generic(
+        "POST", evidence_url, b"nonsense", content_type="multipart/form-data; boundary=x"
     )
-    assert answer.status_code == 400
+    assert response.status_code == 400
 
 
-def test_the_answer_says_what_a_report_without_a_kind_was_taken_for(world, about):
-    answer = world.ci.post(about, {"file": upload(JUNIT)}, format="multipart")
-    assert (answer.status_code, answer.json()["kind"]) == (201, "junit")
-    refused = world.ci.post(about, {"file": upload(b"<pmd/>")}, format="multipart")
-    assert refused.status_code == 400
-    assert "SARIF output" in refused.json()["errors"]["kind"][0]
+def test_response_includes_detected_kind(world, evidence_url):
+    response = world.ci.post(evidence_url, {"file": upload(JUNIT)}, format="multipart")
+    assert (response.status_code, response.json()["kind"]) == (201, "junit")
+    rejected = world.ci.post(evidence_url, {"file": upload(b"<pmd/>")}, format="multipart")
+    assert rejected.status_code == 400
+    assert "SARIF output" in rejected.json()["errors"]["kind"][0]
 
 
-def test_a_report_that_may_hold_secrets_is_not_kept(world, about):
+def test_report_that_may_contain_secrets_is_not_stored(world, evidence_url):
     plan = b'{"format_version": "1.2", "planned_values": {"password": "hunter2"}}'
-    evidence = send(world, about, plan, kind="").json()
+    evidence = send(world, evidence_url, plan, kind="").json()
     assert (evidence["kind"], evidence["facts"]["changes"]) == ("plan", False)
     assert evidence["sha256"] == hashlib.sha256(plan).hexdigest()
     raw = world.ci.get(f"/api/v1/evidence/{evidence['id']}/raw/")
     assert raw.status_code == 410
-    assert "may hold secrets" in raw.json()["detail"]
+    assert "may contain secrets" in raw.json()["detail"]

@@ -1,4 +1,4 @@
-"""Importing a calendar matches events by UID and scope, and says what it did."""
+"""Importing a calendar matches events by UID and scope, and reports the changes."""
 
 from datetime import UTC, datetime, timedelta
 
@@ -56,7 +56,7 @@ def test_same_file_changes_nothing_and_another_scope_gets_its_own_freeze(world, 
     assert counts(everywhere.json()) == {"created": 1}
 
 
-def test_changed_event_updates_its_freeze_and_a_cancelled_one_lifts_it(send):
+def test_changed_event_updates_freeze_and_canceled_event_removes_it(send):
     [created] = send(event(DAY))["created"]
     [updated] = send(event("DTSTART;VALUE=DATE:20390112", title="Inventory"))["updated"]
     assert (updated["id"], updated["name"], frozen()) == (created["id"], "Inventory", ["12 00"])

@@ -25,7 +25,7 @@ def post(client, path, body, key="k-1", **more):
     return client.post(path, body, headers={"Idempotency-Key": key}, **more)
 
 
-def test_the_same_call_is_done_once_and_answered_the_same(world):
+def test_repeated_request_runs_once_and_replays_response(world):
     admin = world.as_("admin")
     first, second = post(admin, PROJECTS, BODY), post(admin, PROJECTS, BODY)
     assert (first.status_code, second.status_code) == (201, 201)
@@ -36,39 +36,39 @@ def test_the_same_call_is_done_once_and_answered_the_same(world):
     assert Project.objects.filter(slug="new").count() == 1
 
 
-def test_another_body_or_another_address_under_the_same_key_is_422(world):
+def test_reusing_key_for_different_request_returns_422(world):
     admin = world.as_("admin")
     post(admin, PROJECTS, BODY)
     for path, body in [(PROJECTS, {**BODY, "slug": "other"}), ("/api/v1/teams/", BODY)]:
-        answer = post(admin, path, body)
-        assert (answer.status_code, answer.json()["code"]) == (422, "idempotency_key_reused")
+        response = post(admin, path, body)
+        assert (response.status_code, response.json()["code"]) == (422, "idempotency_key_reused")
     assert not Project.objects.filter(slug="other").exists()
 
 
-def test_a_key_belongs_to_its_account(world):
+def test_keys_are_scoped_to_account(world):
     post(world.as_("admin"), PROJECTS, BODY)
-    answer = post(world.as_("vera"), PROJECTS, BODY)
-    assert answer.status_code == 403
-    assert "Idempotency-Replayed" not in answer
+    response = post(world.as_("vera"), PROJECTS, BODY)
+    assert response.status_code == 403
+    assert "Idempotency-Replayed" not in response
 
 
-def test_no_refusal_is_kept(world):
-    ci, wanted = world.ci, world.version_body()
-    sealed = {"version": "1", "artifact_versions": [world.version()["id"] + 1]}
+def test_error_responses_are_not_stored(world):
+    ci, version_body = world.ci, world.version_body()
+    release_body = {"version": "1", "artifact_versions": [world.version()["id"] + 1]}
     for path, body, status in [
         (PROJECTS, BODY, 403),
         (world.at("releases/"), {"version": "1"}, 400),
-        (world.at("releases/"), sealed, 400),
-        ("/api/v1/projects/nowhere/releases/", sealed, 404),
+        (world.at("releases/"), release_body, 400),
+        ("/api/v1/projects/nowhere/releases/", release_body, 404),
     ]:
         assert post(ci, path, body).status_code == status
     assert not IdempotencyKey.objects.exists()
-    # What was missing comes, and the very same call is done.
-    ci.post(world.at("artifact-versions/"), wanted)
-    assert post(ci, world.at("releases/"), sealed).status_code == 201
+    # Once the missing version exists, the same request succeeds.
+    ci.post(world.at("artifact-versions/"), version_body)
+    assert post(ci, world.at("releases/"), release_body).status_code == 201
 
 
-def test_a_refusal_that_an_older_version_kept_is_not_given_again(world):
+def test_error_stored_by_older_version_is_not_replayed(world):
     from tests import factories  # noqa: PLC0415 -- only here
 
     row = {"path": PROJECTS, "method": "POST", "body_sha256": "0" * 64, "status": 409}
@@ -79,7 +79,7 @@ def test_a_refusal_that_an_older_version_kept_is_not_given_again(world):
     assert post(world.as_("admin"), PROJECTS, BODY)["Idempotency-Replayed"] == "true"
 
 
-def test_what_failed_on_our_side_may_be_tried_again(world, monkeypatch):
+def test_request_can_be_retried_after_server_error(world, monkeypatch):
     admin = world.as_("admin")
     with monkeypatch.context() as broken:
         broken.setattr("catalog.api.projects.create_project", lambda **_: 1 / 0)
@@ -88,13 +88,13 @@ def test_what_failed_on_our_side_may_be_tried_again(world, monkeypatch):
 
 
 @pytest.mark.parametrize("key", ["", "x" * 256, "two words", "é"])
-def test_a_key_that_is_none_is_refused(world, key):
-    answer = post(world.as_("admin"), PROJECTS, BODY, key.encode().decode("latin-1"))
-    assert answer.status_code == 400
-    assert "Idempotency-Key" in answer.json()["errors"]
+def test_malformed_key_is_rejected(world, key):
+    response = post(world.as_("admin"), PROJECTS, BODY, key.encode().decode("latin-1"))
+    assert response.status_code == 400
+    assert "Idempotency-Key" in response.json()["errors"]
 
 
-def test_without_a_good_token_nothing_is_kept(nobody):
+def test_unauthenticated_request_stores_no_key(nobody):
     assert post(nobody, PROJECTS, BODY).status_code == 401
     nobody.credentials(HTTP_AUTHORIZATION="Bearer gh_" + "x" * 43)
     assert post(nobody, PROJECTS, BODY).status_code == 401
@@ -110,49 +110,49 @@ def test_a_session_may_use_keys_too(world, nobody):
 
 
 @pytest.mark.django_db(transaction=True)
-def test_while_the_first_is_being_answered_the_second_is_told_to_wait(world, monkeypatch):
-    admin, again = world.as_("admin"), []
+def test_concurrent_retry_returns_409_with_retry_after(world, monkeypatch):
+    admin, retries = world.as_("admin"), []
 
-    def slowly(**fields):
-        again.append(in_a_thread(lambda: post(admin, PROJECTS, BODY)))
+    def create_with_concurrent_retry(**fields):
+        retries.append(in_a_thread(lambda: post(admin, PROJECTS, BODY)))
         return create_project(**fields)
 
-    monkeypatch.setattr("catalog.api.projects.create_project", slowly)
+    monkeypatch.setattr("catalog.api.projects.create_project", create_with_concurrent_retry)
     assert post(admin, PROJECTS, BODY).status_code == 201
-    [answer] = again
-    assert (answer.status_code, answer.json()["code"]) == (409, "still_in_progress")
-    assert answer["Retry-After"]
+    [response] = retries
+    assert (response.status_code, response.json()["code"]) == (409, "still_in_progress")
+    assert response["Retry-After"]
 
 
 def in_a_thread(call):
-    """What another process of the portal would answer."""
+    """Run the call on its own database connection, as another web process would."""
 
-    def apart():
+    def run_and_close():
         try:
             return call()
         finally:
             connection.close()
 
     with ThreadPoolExecutor(1) as pool:
-        return pool.submit(apart).result()
+        return pool.submit(run_and_close).result()
 
 
 @pytest.mark.django_db(transaction=True)
 @pytest.mark.slow
-def test_every_change_and_the_key_it_was_asked_with_are_of_one_transaction(world):
-    """So that whenever a process dies, both are there or neither."""
+def test_change_and_key_are_stored_in_one_transaction(world):
+    """If a process dies, either both the change and its key are stored, or neither is."""
     names, admin = furnish(world), world.as_("admin")
     done = set()
-    for name, (method, address, body) in reversed(WRITES.items()):  # what ends things comes late
+    for name, (method, path, body) in reversed(WRITES.items()):  # runs destructive operations last
         if method != "POST":
             continue
         newest = Event.objects.latest("id").pk
-        answer = post(admin, f"/api/v1/{address.format(**names)}", body, name)
-        if answer.status_code >= 400:
+        response = post(admin, f"/api/v1/{path.format(**names)}", body, name)
+        if response.status_code >= 400:
             continue
-        of_key = "SELECT xmin::text::bigint FROM portal_idempotencykey WHERE key = %s"
+        xmin_query = "SELECT xmin::text::bigint FROM portal_idempotencykey WHERE key = %s"
         with connection.cursor() as cursor:
-            cursor.execute(of_key, [name])
+            cursor.execute(xmin_query, [name])
             [transaction] = cursor.fetchone()
         events = Event.objects.filter(pk__gt=newest).values_list("xid", flat=True)
         assert {int(xid) % 2**32 for xid in events} <= {transaction}, name
@@ -161,21 +161,21 @@ def test_every_change_and_the_key_it_was_asked_with_are_of_one_transaction(world
     assert {"artifact_version_evidence_add", "change_requests_open", "releases_seal"} <= done
 
 
-def test_keys_are_forgotten_after_a_day(world):
+def test_keys_expire_after_a_day(world):
     from tests import factories  # noqa: PLC0415 -- only here
 
     old = timezone.now() - timedelta(hours=25)
     row = {"path": PROJECTS, "method": "POST", "body_sha256": "0" * 64, "status": 201}
     IdempotencyKey.objects.create(account=factories.admin(), key="k-1", claimed_at=old, **row)
     assert post(world.as_("admin"), PROJECTS, BODY).status_code == 201, (
-        "a day old is as good as gone"
+        "a key older than a day is ignored"
     )
     IdempotencyKey.objects.update(claimed_at=old)
     forget_idempotency_keys()
     assert not IdempotencyKey.objects.exists()
 
 
-def test_a_token_is_not_kept_with_the_answer(world):
+def test_issued_token_is_not_stored_with_response(world):
     body = {
         "name": "x",
         "scopes": ["read"],
@@ -188,13 +188,13 @@ def test_a_token_is_not_kept_with_the_answer(world):
     assert first.json()["token"].startswith("gh_")
     assert second.json() == first.json() | {"token": None}
     assert ApiToken.objects.count() == before + 1
-    kept = b"".join(bytes(row.body) for row in IdempotencyKey.objects.all())
-    assert first.json()["token"].encode() not in kept
+    stored = b"".join(bytes(row.body) for row in IdempotencyKey.objects.all())
+    assert first.json()["token"].encode() not in stored
 
 
-def test_an_upload_is_hashed_and_still_arrives(world):
+def test_repeated_upload_is_replayed(world):
     path = f"/api/v1/artifact-versions/{world.version()['id']}/evidence/"
-    send = lambda: post(  # noqa: E731 -- the stream is used up each time
+    send = lambda: post(  # noqa: E731 -- each call consumes the stream
         world.ci, path, {"kind": "junit", "file": upload(JUNIT)}, format="multipart"
     )
     first, second = send(), send()
@@ -204,7 +204,7 @@ def test_an_upload_is_hashed_and_still_arrives(world):
 
 
 @pytest.mark.parametrize("size", [10, 256 * 1024 - 60, 600_000])
-def test_an_upload_sent_again_is_the_same_call_whatever_stands_between_its_parts(world, size):
+def test_repeated_upload_matches_despite_different_boundary(world, size):
     path = f"/api/v1/artifact-versions/{world.version()['id']}/evidence/"
 
     def send(boundary, report):
@@ -222,28 +222,28 @@ def test_an_upload_sent_again_is_the_same_call_whatever_stands_between_its_parts
     assert send("------------------------1a2b", report + b" ").status_code == 422
 
 
-def test_an_upload_that_no_call_takes_is_413_before_it_is_kept(world, settings):
+def test_oversized_upload_returns_413(world, settings):
     settings.EVIDENCE_MAX_BYTES = 1000
     path = f"/api/v1/artifact-versions/{world.version()['id']}/evidence/"
     huge = {"kind": "junit", "file": upload(b"x" * 3_200_000)}
-    answer = post(world.ci, path, huge, format="multipart")
-    assert (answer.status_code, answer.json()["code"]) == (413, "too_large")
+    response = post(world.ci, path, huge, format="multipart")
+    assert (response.status_code, response.json()["code"]) == (413, "too_large")
 
 
 @pytest.mark.django_db(transaction=True)
-def test_an_answer_that_cannot_be_kept_undoes_the_call(world, monkeypatch):
-    def refuse(*_):
+def test_failure_to_store_response_rolls_back_change(world, monkeypatch):
+    def fail(*_):
         raise OperationalError("away")
 
     with monkeypatch.context() as broken:
-        broken.setattr(stored_responses, "store_response", refuse)
+        broken.setattr(stored_responses, "store_response", fail)
         assert post(world.as_("admin"), PROJECTS, BODY).status_code == 503
     assert not Project.objects.filter(slug="new").exists()
     assert post(world.as_("admin"), PROJECTS, BODY).status_code == 201
 
 
 @pytest.mark.django_db(transaction=True)
-def test_of_many_at_once_with_one_key_one_is_done(world):
+def test_concurrent_requests_with_one_key_run_once(world):
     body = world.version_body()
     client, path = world.ci, world.at("artifact-versions/")
     done, start = [], threading.Barrier(6)

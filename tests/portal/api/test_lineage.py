@@ -1,4 +1,4 @@
-"""Lineage over REST: nodes and edges for those who may see them, and nothing for others."""
+"""Lineage in the REST API: nodes, edges and access control."""
 
 import io
 
@@ -22,7 +22,7 @@ def paths(version, record):
 
 @pytest.fixture
 def trained(world):
-    """A model version with a run and a lock."""
+    """A model version with an MLflow run and a DVC lock file."""
 
     class Stage:
         project, admin, count = world.project, factories.admin(), 1
@@ -37,7 +37,7 @@ def names(graph, kind):
     return [node["name"] for node in graph["nodes"] if node["kind"] == kind]
 
 
-def test_the_lineage_leads_from_data_to_the_version(world, trained):
+def test_lineage_links_dataset_run_and_version(world, trained):
     version, record = trained
     by_version, by_record, environment = (
         world.as_("vera").get(path).json() for path in paths(version, record)
@@ -53,53 +53,53 @@ def test_the_lineage_leads_from_data_to_the_version(world, trained):
     ]
     assert subject["is_subject"]
     assert environment == {
-        "nodes": [], "edges": [], "remarks": ["Nothing runs in staging yet."],
+        "nodes": [], "edges": [], "remarks": ["Nothing has been deployed to staging yet."],
     }  # fmt: skip
 
 
-def test_what_one_may_not_see_is_not_there(world, trained):
+def test_hidden_lineage_returns_404(world, trained):
     for path in paths(*trained):
         assert world.as_("olga").get(path).status_code == 404, path
-        refused = world.as_("olga").get(path).json()
-        assert "credit" not in refused["detail"]
+        problem = world.as_("olga").get(path).json()
+        assert "credit" not in problem["detail"]
 
 
-def test_nobody_reads_it_without_a_token(world, trained, client):
+def test_lineage_requires_authentication(world, trained, client):
     for path in paths(*trained):
         assert client.get(path).status_code == 401, path
 
 
-def test_nothing_is_there_for_what_does_not_exist(world):
+def test_lineage_of_missing_object_returns_404(world):
     for path in (
         "artifact-versions/99/",
         "model-versions/99/",
         "projects/payments/environments/x/",
     ):
-        answer = world.as_("vera").get(f"/api/v1/{path}lineage/")
-        assert answer.status_code == 404, path
+        response = world.as_("vera").get(f"/api/v1/{path}lineage/")
+        assert response.status_code == 404, path
 
 
-def test_an_environment_tells_which_data_is_behind_what_runs_there(db):
-    weeks = World.make()
-    version = weeks.version("credit", kind="model")
+def test_environment_lineage_includes_data_of_deployed_models(db):
+    sample = World.make()
+    version = sample.version("credit", kind="model")
     add_evidence(version, kind="dvc", stream=io.BytesIO(lock(ONE)), by=factories.admin())
-    done = weeks.deployed(weeks.request(weeks.release(version, weeks.version())))
+    deployed = sample.deployed(sample.request(sample.release(version, sample.version())))
     reader = client_of(factories.person("vera"))
     graph = reader.get("/api/v1/projects/payments/environments/staging/lineage/").json()
     assert names(graph, "dataset") == ["data/loans.parquet"]
     assert len(names(graph, "version")) == 2
     (deployment,) = [node for node in graph["nodes"] if node["kind"] == "deployment"]
     assert (deployment["name"], deployment["state"]) == ("staging", "serving")
-    assert deployment["url"] == f"/change-requests/{done.label}/"
+    assert deployment["url"] == f"/change-requests/{deployed.label}/"
     assert all(node["is_live"] for node in graph["nodes"])
-    assert graph["remarks"] == ["No MLflow run is known of credit 1.1.0."]
+    assert graph["remarks"] == ["No MLflow run is recorded for credit 1.1.0."]
 
 
-def test_data_tells_what_was_made_from_it_and_where_that_serves(db):
-    weeks = World.make()
-    version = weeks.version("credit", kind="model")
+def test_dataset_lists_derived_versions_and_deployments(db):
+    sample = World.make()
+    version = sample.version("credit", kind="model")
     add_evidence(version, kind="dvc", stream=io.BytesIO(lock(ONE)), by=factories.admin())
-    done = weeks.deployed(weeks.request(weeks.release(version, weeks.version())))
+    deployed = sample.deployed(sample.request(sample.release(version, sample.version())))
     reader = client_of(factories.person("vera"))
     (state,) = reader.get("/api/v1/data/states/?name=data/loans.parquet").json()["states"]
     assert state == {"name": "data/loans.parquet", "digest": f"md5:{ONE}", "named": 1}
@@ -108,20 +108,20 @@ def test_data_tells_what_was_made_from_it_and_where_that_serves(db):
     assert (serving["project"], serving["environment"], serving["change_request"]) == (
         "payments",
         "staging",
-        done.label,
+        deployed.label,
     )
-    assert [each["artifact_version"] for each in uses["versions"]] == [version.pk]
+    assert [item["artifact_version"] for item in uses["versions"]] == [version.pk]
     hidden = client_of(factories.person("olga")).get(f"/api/v1/data/uses/?digest={ONE}").json()
     assert not (hidden["serving"] or hidden["versions"] or hidden["states"][1:])
 
 
 @pytest.mark.parametrize(
-    "asked", ["uses/", "uses/?digest=", "uses/?digest=%00", "uses/?name=x", "states/"]
+    "path", ["uses/", "uses/?digest=", "uses/?digest=%00", "uses/?name=x", "states/"]
 )
-def test_a_question_without_its_answerable_part_is_refused(world, asked):
-    answer = world.as_("vera").get(f"/api/v1/data/{asked}")
-    assert answer.status_code == 400, answer.content
+def test_data_query_without_required_parameter_returns_400(world, path):
+    response = world.as_("vera").get(f"/api/v1/data/{path}")
+    assert response.status_code == 400, response.content
 
 
-def test_nobody_asks_about_data_without_a_token(world, client):
+def test_data_query_requires_authentication(world, client):
     assert client.get(f"/api/v1/data/uses/?digest={ONE}").status_code == 401

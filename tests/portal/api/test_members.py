@@ -8,8 +8,8 @@ from catalog.models import Membership
 from tests import factories
 
 
-def give(world, who="oskar", **body):
-    return world.as_(who).post(world.at("members/"), {"role": "viewer"} | body)
+def assign_role(world, username="oskar", **body):
+    return world.as_(username).post(world.at("members/"), {"role": "viewer"} | body)
 
 
 @pytest.fixture
@@ -19,31 +19,33 @@ def newcomer(world):
     return "nora"
 
 
-def test_a_role_is_given_and_holds_at_once_and_ends_at_once(world, newcomer):
+def test_assigning_and_removing_role_take_effect_immediately(world, newcomer):
     assert world.as_(newcomer).get(world.at()).status_code == 404
-    made = give(world, user=newcomer)
-    assert made.status_code == 201
-    assert made.json()["user"] == newcomer
-    assert made.json()["team"] is None
+    created = assign_role(world, user=newcomer)
+    assert created.status_code == 201
+    assert created.json()["user"] == newcomer
+    assert created.json()["team"] is None
     assert world.as_(newcomer).get(world.at()).status_code == 200
-    path = f"/api/v1/members/{made.json()['id']}/"
+    path = f"/api/v1/members/{created.json()['id']}/"
     assert world.as_("oskar").delete(path).status_code == 204
     assert world.as_(newcomer).get(world.at()).status_code == 404
-    again = world.as_("oskar").delete(path)
-    assert (again.status_code, again.json()["code"]) == (409, "wrong_moment")
+    repeated = world.as_("oskar").delete(path)
+    assert (repeated.status_code, repeated.json()["code"]) == (409, "wrong_moment")
 
 
 def test_a_team_may_have_a_role_in_some_environments_until_a_date(world):
     assert world.project
     create_team(slug="crew", name="Crew", by=factories.admin())
     until = (timezone.now() + timedelta(days=30)).isoformat()
-    made = give(world, team="crew", role="developer", environments=["staging"], expires_at=until)
-    assert made.status_code == 201
-    assert made.json()["team"] == "crew"
-    assert made.json()["environments"] == ["staging"]
-    assert made.json()["expires_at"] is not None
-    listed = world.as_("vera").get(world.at("members/?team=crew")).json()["results"]
-    assert listed == [made.json()]
+    created = assign_role(
+        world, team="crew", role="developer", environments=["staging"], expires_at=until
+    )
+    assert created.status_code == 201
+    assert created.json()["team"] == "crew"
+    assert created.json()["environments"] == ["staging"]
+    assert created.json()["expires_at"] is not None
+    rows = world.as_("vera").get(world.at("members/?team=crew")).json()["results"]
+    assert rows == [created.json()]
 
 
 def test_members_are_found_by_user_and_role(world):
@@ -52,15 +54,15 @@ def test_members_are_found_by_user_and_role(world):
 
 
 def test_the_same_role_twice_is_409(world):
-    assert give(world, user="tom", role="developer").status_code == 409
+    assert assign_role(world, user="tom", role="developer").status_code == 409
 
 
-def test_nobody_gives_themselves_a_role(world):
-    assert give(world, user="oskar", role="security").status_code == 403
+def test_user_cannot_assign_role_to_self(world):
+    assert assign_role(world, user="oskar", role="security").status_code == 403
 
 
 @pytest.mark.parametrize(
-    ("body", "named"),
+    ("body", "error_key"),
     [
         ({}, "user"),
         ({"user": "nora", "team": "crew"}, "team"),
@@ -77,15 +79,15 @@ def test_nobody_gives_themselves_a_role(world):
         ({"user": "nora", "since": "now"}, "since"),
     ],
 )
-def test_a_field_that_does_not_fit_is_named(world, newcomer, body, named):
+def test_invalid_field_is_named_in_errors(world, newcomer, body, error_key):
     before = Membership.objects.count()
-    answer = give(world, **body)
-    assert answer.status_code == 400, answer.content
-    assert list(answer.json()["errors"]) == [named]
+    response = assign_role(world, **body)
+    assert response.status_code == 400, response.content
+    assert list(response.json()["errors"]) == [error_key]
     assert Membership.objects.count() == before
 
 
-def test_a_membership_of_another_project_is_not_there(world):
+def test_membership_of_another_project_returns_404(world):
     factories.member("vera", world.other_project)
     foreign = Membership.objects.get(project=world.other_project, user__username="vera")
     assert world.as_("oskar").delete(f"/api/v1/members/{foreign.pk}/").status_code == 404

@@ -1,4 +1,4 @@
-"""Model cards over REST, as machines and people call them."""
+"""Model cards in the REST API, for users and service accounts."""
 
 import json
 
@@ -22,12 +22,12 @@ def card(version):
     return f"/api/v1/artifact-versions/{version.pk}/card"
 
 
-WHOLE = {"content": CONTENT, "owner": "ines", "risk_tier": "high"}
+COMPLETE_CARD = {"content": CONTENT, "owner": "ines", "risk_tier": "high"}
 
 
-def test_a_card_is_saved_read_reviewed_and_taken_away(world, card):
+def test_card_can_be_saved_read_reviewed_and_exported(world, card):
     assert world.as_("mei").get(f"{card}/").status_code == 404
-    saved = world.as_("mei").put(f"{card}/", {**WHOLE, "expected": 0})
+    saved = world.as_("mei").put(f"{card}/", {**COMPLETE_CARD, "expected": 0})
     assert saved.status_code == 200, saved.content
     body = saved.json()
     assert (body["model"], body["revision"], body["is_complete"]) == ("credit-model", 1, True)
@@ -48,31 +48,31 @@ def test_a_card_is_saved_read_reviewed_and_taken_away(world, card):
     assert world.as_("vera").get(f"{card}.md").content.startswith(b"---\nlicense: apache-2.0\n")
 
 
-def test_a_pipeline_imports_a_readme_and_hears_what_became_of_it(world, card):
+def test_readme_import_reports_imported_and_skipped_fields(world, card):
     readme = b"---\nlicense: mit\nlanguage: en\n---\n## Direct Use\n\nLoans.\n"
-    answer = world.ci.post(
+    response = world.ci.post(
         f"{card}/import/", {"file": upload(readme, "README.md")}, format="multipart"
     )
-    assert answer.status_code == 201, answer.content
-    standing = answer.json()["standing"]
-    assert standing["imported"] == {
-        "taken": ["Licence", "Intended use"],
+    assert response.status_code == 201, response.content
+    revision = response.json()["standing"]
+    assert revision["imported"] == {
+        "taken": ["License", "Intended use"],
         "replaced": [],
         "kept": [],
     }
-    assert [each["path"] for each in standing["left_out"]] == ["language"]
-    raw = world.ci.get(f"/api/v1/evidence/{standing['evidence']}/raw/")
+    assert [item["path"] for item in revision["left_out"]] == ["language"]
+    raw = world.ci.get(f"/api/v1/evidence/{revision['evidence']}/raw/")
     assert b"".join(raw.streaming_content) == readme
 
 
-def test_a_document_may_come_as_json_and_replace(world, card):
+def test_json_import_overwrites_fields_only_with_replace(world, card):
     world.as_("mei").put(f"{card}/", {"content": {"overview": "old"}})
     body = {"document": {"model_details": {"overview": "new"}}}
-    refused = world.as_("mei").post(f"{card}/import/", body)
-    assert refused.status_code == 400
-    assert "own words for What it is" in refused.json()["errors"]["document"][0]
-    taken = world.as_("mei").post(f"{card}/import/", {**body, "replace": True})
-    assert taken.json()["standing"]["imported"]["replaced"] == ["What it is"]
+    rejected = world.as_("mei").post(f"{card}/import/", body)
+    assert rejected.status_code == 400
+    assert "own words for What it is" in rejected.json()["errors"]["document"][0]
+    imported = world.as_("mei").post(f"{card}/import/", {**body, "replace": True})
+    assert imported.json()["standing"]["imported"]["replaced"] == ["Description"]
 
 
 @pytest.mark.parametrize(
@@ -89,49 +89,52 @@ def test_a_document_may_come_as_json_and_replace(world, card):
         ({}, "content"),
     ],
 )
-def test_what_does_not_fit_is_refused_at_its_field(world, card, body, field):
+def test_invalid_field_is_named_in_errors(world, card, body, field):
     factories.person("olga")
-    answer = world.as_("mei").put(f"{card}/", body)
-    assert answer.status_code == 400
-    assert field in answer.json()["errors"]
+    response = world.as_("mei").put(f"{card}/", body)
+    assert response.status_code == 400
+    assert field in response.json()["errors"]
     assert world.as_("mei").get(f"{card}/").status_code == 404
 
 
 @pytest.mark.parametrize(
-    ("body", "said"),
+    ("body", "expected"),
     [
-        ({"document": {"hello": 1}}, "JSON, but no model card"),
+        ({"document": {"hello": 1}}, "is not a model card"),
         ({"document": "---"}, "no model card"),
         ({"file": "text"}, ""),
         ({}, "Send either"),
     ],
 )
-def test_what_is_no_card_is_refused(world, card, body, said):
-    answer = world.as_("mei").post(f"{card}/import/", body)
-    assert answer.status_code == 400
-    assert said in json.dumps(answer.json()["errors"])
+def test_import_rejects_document_that_is_not_a_card(world, card, body, expected):
+    response = world.as_("mei").post(f"{card}/import/", body)
+    assert response.status_code == 400
+    assert expected in json.dumps(response.json()["errors"])
 
 
-def test_conflicts_are_told_apart_from_permissions(world, card):
-    world.as_("mei").put(f"{card}/", WHOLE)
+def test_conflicts_and_permission_errors_have_distinct_codes(world, card):
+    world.as_("mei").put(f"{card}/", COMPLETE_CARD)
     stale = world.as_("mei").put(f"{card}/", {"content": {}, "expected": 0})
     assert (stale.status_code, stale.json()["code"]) == (409, "card_changed")
     own = world.as_("mei").post(f"{card}/reviews/", {"revision": 1})
     assert (own.status_code, own.json()["code"]) == (403, "own_card")
-    machine = world.ci.post(f"{card}/reviews/", {"revision": 1})
-    assert (machine.status_code, machine.json()["code"]) == (403, "not_permitted")
-    wrong_role = world.as_("tom").put(f"{card}/", WHOLE)
+    by_service_account = world.ci.post(f"{card}/reviews/", {"revision": 1})
+    assert (by_service_account.status_code, by_service_account.json()["code"]) == (
+        403,
+        "not_permitted",
+    )
+    wrong_role = world.as_("tom").put(f"{card}/", COMPLETE_CARD)
     assert (wrong_role.status_code, wrong_role.json()["code"]) == (403, "not_permitted")
 
 
-def test_cards_are_listed_over_all_projects_one_may_see(world, card):
+def test_cards_are_listed_for_visible_projects(world, card):
     from django.utils import timezone  # noqa: PLC0415 -- only here
 
     from releases.models import ModelCard  # noqa: PLC0415 -- only here
 
-    world.as_("mei").put(f"{card}/", WHOLE)
-    listed = world.as_("vera").get("/api/v1/model-cards/").json()["results"]
-    assert [each["model"] for each in listed] == ["credit-model"]
+    world.as_("mei").put(f"{card}/", COMPLETE_CARD)
+    rows = world.as_("vera").get("/api/v1/model-cards/").json()["results"]
+    assert [item["model"] for item in rows] == ["credit-model"]
     factories.person("olga")
     assert world.as_("olga").get("/api/v1/model-cards/").json()["results"] == []
     overdue = "/api/v1/model-cards/?overdue=true"
@@ -142,7 +145,7 @@ def test_cards_are_listed_over_all_projects_one_may_see(world, card):
 
 
 def test_the_revisions_are_listed_newest_first(world, card):
-    world.as_("mei").put(f"{card}/", WHOLE)
+    world.as_("mei").put(f"{card}/", COMPLETE_CARD)
     world.as_("viktor").put(f"{card}/", {"content": {"task": "x"}, "note": "cut down"})
     rows = world.as_("vera").get(f"{card}/revisions/").json()["results"]
     assert [(row["number"], row["saved_by"]) for row in rows] == [(2, "viktor"), (1, "mei")]

@@ -16,7 +16,7 @@ def operations():
             yield f"{method.upper()} {path}", method, operation
 
 
-def test_the_committed_document_is_the_one_that_is_served(nobody):
+def test_committed_schema_matches_served_schema(nobody):
     served = nobody.get("/api/v1/schema/")
     assert served["Content-Type"] == "application/json"
     assert json.loads(SCHEMA_FILE.read_bytes()) == served.json()
@@ -25,14 +25,14 @@ def test_the_committed_document_is_the_one_that_is_served(nobody):
     )
 
 
-def test_without_its_file_the_document_is_composed(monkeypatch, tmp_path):
+def test_schema_is_generated_when_file_is_missing(monkeypatch, tmp_path):
     monkeypatch.setattr(openapi, "SCHEMA_FILE", tmp_path / "none.json")
     monkeypatch.setattr(openapi, "generate_schema", lambda: {"composed": True})
     assert openapi.load_schema.__wrapped__() == {"composed": True}
 
 
 @pytest.mark.slow
-def test_it_is_openapi_3_1(nobody):
+def test_schema_is_valid_openapi_3_1(nobody):
     document = nobody.get("/api/v1/schema/").json()
     assert document["openapi"].startswith("3.1")
     validate_schema(document)
@@ -43,7 +43,7 @@ def test_an_unchanged_document_is_304(nobody):
     assert nobody.get("/api/v1/schema/", headers={"If-None-Match": etag}).status_code == 304
 
 
-def test_every_call_is_described_with_its_refusals():
+def test_every_operation_is_documented_with_error_responses():
     for name, method, operation in operations():
         assert operation["summary"], name
         assert operation["description"], name
@@ -55,20 +55,22 @@ def test_every_call_is_described_with_its_refusals():
     assert len(names) == len(set(names))
 
 
-def test_the_reference_shows_every_call_without_a_script_of_its_own(nobody):
-    answer = nobody.get("/api/v1/docs/")
-    assert answer.status_code == 200
-    page = answer.content.decode()
-    shown = [call.id for _, calls in group_operations_by_tag() for call in calls]
-    assert sorted(shown) == sorted(operation["operationId"] for _, _, operation in operations())
-    for name in shown:
+def test_reference_page_lists_every_operation_without_inline_scripts(nobody):
+    response = nobody.get("/api/v1/docs/")
+    assert response.status_code == 200
+    page = response.content.decode()
+    operation_ids = [call.id for _, calls in group_operations_by_tag() for call in calls]
+    assert sorted(operation_ids) == sorted(
+        operation["operationId"] for _, _, operation in operations()
+    )
+    for name in operation_ids:
         assert f'id="{name}"' in page
     assert "<script>" not in page
     assert "style=" not in page
     assert "//cdn" not in page
 
 
-def test_the_examples_on_the_page_are_what_the_schema_allows():
+def test_request_examples_match_schema():
     document = load_schema()
     resolver = {"components": document["components"]}
     for name, _, operation in operations():
@@ -99,26 +101,30 @@ READS = {
 
 
 @pytest.mark.parametrize("name", READS)
-def test_what_is_answered_is_what_is_described(world, name):
+def test_response_matches_schema(world, name):
     world.policy()
-    asked = world.request()
-    item = world.ci.get(f"/api/v1/releases/{asked['release']['id']}/").json()["items"][0]
-    names = {"number": asked["number"], "version": item["id"], "release": asked["release"]["id"]}
+    change_request = world.request()
+    item = world.ci.get(f"/api/v1/releases/{change_request['release']['id']}/").json()["items"][0]
+    names = {
+        "number": change_request["number"],
+        "version": item["id"],
+        "release": change_request["release"]["id"],
+    }
     client = world.as_("priya")
-    statement = {"statement_digest": asked["statement_digest"]}
-    client.post(f"/api/v1/change-requests/{asked['number']}/approve/", statement)
+    statement = {"statement_digest": change_request["statement_digest"]}
+    client.post(f"/api/v1/change-requests/{change_request['number']}/approve/", statement)
     reader = world.as_("admin")
-    answer = reader.get(f"/api/v1/{READS[name].format(**names)}")
-    assert answer.status_code == 200
+    response = reader.get(f"/api/v1/{READS[name].format(**names)}")
+    assert response.status_code == 200
     described = next(o for _, _, o in operations() if o["operationId"] == name)
     schema = described["responses"]["200"]["content"]["application/json"]["schema"]
-    whole = {**schema, "components": load_schema()["components"]}
-    validator = jsonschema.Draft202012Validator(whole)
-    assert [str(error) for error in validator.iter_errors(json.loads(answer.content))] == []
-    keys = set(answer.json())
+    full_schema = {**schema, "components": load_schema()["components"]}
+    validator = jsonschema.Draft202012Validator(full_schema)
+    assert [str(error) for error in validator.iter_errors(json.loads(response.content))] == []
+    keys = set(response.json())
     properties = _properties(schema)
     assert keys == set(properties), (
-        "a member that the document does not describe, or that is missing"
+        "the response has an undocumented field, or lacks a documented one"
     )
 
 
@@ -128,5 +134,5 @@ def _properties(schema):
     return schema["properties"]
 
 
-def test_the_document_is_written_in_json_alone():
+def test_schema_is_json_serializable():
     assert json.loads(dumps(load_schema()))["info"]["title"] == "Gatehouse"

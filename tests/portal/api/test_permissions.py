@@ -1,4 +1,8 @@
-"""Every write: no token 401, the wrong role 403, another project's thing 404, a token that only reads 403."""
+"""Permission checks for every write operation.
+
+A missing token returns 401, the wrong role or a read-only token 403, and an object in another
+project 404.
+"""
 
 import pytest
 
@@ -6,7 +10,7 @@ from portal.api.openapi import load_schema
 from tests import factories
 
 DAY = "2099-01-01T00:00:00Z"
-SIGNED = {"statement_digest": f"sha256:{'0' * 64}", "comment": "no"}
+DECISION = {"statement_digest": f"sha256:{'0' * 64}", "comment": "no"}
 PERIOD = {
     "name": "Closing",
     "reason": "The books are closed.",
@@ -14,8 +18,8 @@ PERIOD = {
     "projects": ["payments"],
 }
 
-# operation → (address, body, who may see the thing: a member of the project, or everybody)
-IN_PROJECT = {
+# operation ID → (method, path, body)
+PROJECT_WRITES = {
     "trusts_add": (
         "POST",
         "service-accounts/payments-ci/trusts/",
@@ -84,8 +88,8 @@ IN_PROJECT = {
         "projects/payments/change-requests/",
         {"release": "2026.2", "environment": "production", "reason": "why not"},
     ),
-    "change_requests_approve": ("POST", "change-requests/{number}/approve/", SIGNED),
-    "change_requests_reject": ("POST", "change-requests/{number}/reject/", SIGNED),
+    "change_requests_approve": ("POST", "change-requests/{number}/approve/", DECISION),
+    "change_requests_reject": ("POST", "change-requests/{number}/reject/", DECISION),
     "change_requests_withdraw": ("POST", "change-requests/{number}/withdraw/", {}),
     "environment_policy_activate": (
         "PUT",
@@ -280,7 +284,7 @@ IN_PROJECT = {
     "subscriptions_end": ("DELETE", "subscriptions/{subscription}/", None),
     "deliveries_send_again": ("POST", "deliveries/{delivery}/send-again/", None),
 }
-OF_THE_PORTAL = {
+GLOBAL_WRITES = {
     "change_windows_set": ("POST", "change-windows/", PERIOD),
     "freezes_import": ("POST", "freezes/import/", {"calendar": "x", "projects": ["payments"]}),
     "freezes_set": ("POST", "freezes/", PERIOD),
@@ -368,40 +372,40 @@ OF_THE_PORTAL = {
     "clusters_create": ("POST", "clusters/", {"name": "east"}),
     "audit_packs_request": ("POST", "audit/packs/", {"project": "payments"}),
 }
-READING = {"audit_packs_request"}  # a pack holds what its reader may read, and no more
-OF_ONES_OWN = {
+READ_SCOPE_WRITES = {"audit_packs_request"}  # a pack contains only data that the requester can read
+OWNER_ONLY = {
     "deliveries_send_again",
     "subscriptions_change",
     "subscriptions_confirm",
     "subscriptions_end",
     "subscriptions_test",
 }
-"""What only its owner and those who manage the project see."""
+"""Objects visible only to their owner and to project administrators."""
 WITHOUT_ROLE = {
-    "change_requests_comment": "whoever sees it may ask",
-    "change_requests_check": "nothing is kept of the question",
-    "absences_announce": "everybody says when they are away themselves",
-    "gate_calls_take": "the signature of the CI system is the permission",
-    "ci_tokens_exchange": "the CI's signature is the permission",
-    "my_tokens_issue": "everybody issues their own",
-    "deployments_report": "the token of the call is the permission",
-    "mlflow_webhooks_take": "MLflow's signature is the permission",
-    "signals_take": "the source's token is the permission",
+    "change_requests_comment": "any user who can view the request can comment",
+    "change_requests_check": "a dry run stores nothing",
+    "absences_announce": "users record their own absences",
+    "gate_calls_take": "authenticated by the CI system's signature",
+    "ci_tokens_exchange": "authenticated by the OIDC token's signature",
+    "my_tokens_issue": "users issue their own tokens",
+    "deployments_report": "authenticated by the deployment's callback token",
+    "mlflow_webhooks_take": "authenticated by MLflow's signature",
+    "signals_take": "authenticated by the alert source's token",
 }
-WRITES = IN_PROJECT | OF_THE_PORTAL
+WRITES = PROJECT_WRITES | GLOBAL_WRITES
 
 
 @pytest.fixture
 def furnished(world):
-    """One of everything, and how to name it."""
+    """Create one object of every kind and return the values for the URL placeholders."""
     from tests.support.sample_objects import furnish  # noqa: PLC0415 -- only here
 
     return furnish(world)
 
 
 def send(client, call, names):
-    method, address, body = call
-    path = f"/api/v1/{address.format(**names)}"
+    method, path_template, body = call
+    path = f"/api/v1/{path_template.format(**names)}"
     return (
         client.generic(method, path, b"")
         if body is None
@@ -409,31 +413,31 @@ def send(client, call, names):
     )
 
 
-def test_every_write_of_the_api_is_tried_here():
-    written = {
+def test_every_write_operation_is_tested():
+    write_operations = {
         operation["operationId"]
         for path in load_schema()["paths"].values()
         for method, operation in path.items()
         if method != "get"
     }
-    assert written == WRITES.keys() | WITHOUT_ROLE.keys()
+    assert write_operations == WRITES.keys() | WITHOUT_ROLE.keys()
 
 
-def test_nobody_writes_without_a_token(world, furnished, nobody):
+def test_writes_require_authentication(world, furnished, nobody):
     for name, call in WRITES.items():
-        answer = send(nobody, call, furnished)
-        assert (answer.status_code, name) == (401, name)
-        assert answer.json()["code"] == "not_authenticated"
+        response = send(nobody, call, furnished)
+        assert (response.status_code, name) == (401, name)
+        assert response.json()["code"] == "not_authenticated"
 
 
-def test_a_token_that_only_reads_writes_nothing(world, furnished):
+def test_read_only_token_cannot_write(world, furnished):
     reader = world.as_("admin", "read")
     for name, call in WRITES.items():
-        if name in READING:
+        if name in READ_SCOPE_WRITES:
             continue
-        answer = send(reader, call, furnished)
-        assert (answer.status_code, name) == (403, name)
-        assert answer.json()["required_scope"] in {
+        response = send(reader, call, furnished)
+        assert (response.status_code, name) == (403, name)
+        assert response.json()["required_scope"] in {
             "admin",
             "artifacts",
             "releases",
@@ -442,43 +446,43 @@ def test_a_token_that_only_reads_writes_nothing(world, furnished):
         }
 
 
-def test_the_wrong_role_may_see_and_not_write(world, furnished):
+def test_viewer_cannot_write(world, furnished):
     for name, call in WRITES.items():
-        answer = send(world.as_("vera"), call, furnished)
-        refused = (404, "not_found") if name in OF_ONES_OWN else (403, "not_permitted")
-        assert (answer.status_code, answer.json()["code"], name) == (*refused, name)
+        response = send(world.as_("vera"), call, furnished)
+        expected = (404, "not_found") if name in OWNER_ONLY else (403, "not_permitted")
+        assert (response.status_code, response.json()["code"], name) == (*expected, name)
 
 
-def test_what_belongs_to_another_project_is_not_there(world, furnished):
-    for name, call in IN_PROJECT.items():
-        answer = send(world.as_("olga"), call, furnished)
-        assert (answer.status_code, answer.json()["code"], name) == (404, "not_found", name)
+def test_writes_to_hidden_project_return_404(world, furnished):
+    for name, call in PROJECT_WRITES.items():
+        response = send(world.as_("olga"), call, furnished)
+        assert (response.status_code, response.json()["code"], name) == (404, "not_found", name)
 
 
-def test_a_body_that_is_no_object_is_refused_by_name(world, furnished):
+def test_non_object_body_returns_400(world, furnished):
     admin = world.as_("admin")
     for name, call in WRITES.items():
         if call[2] and name != "policy_versions_save":
-            answer = send(admin, (*call[:2], ["not", "an", "object"]), furnished)
-            assert (answer.status_code, name) == (400, name)
+            response = send(admin, (*call[:2], ["not", "an", "object"]), furnished)
+            assert (response.status_code, name) == (400, name)
 
 
-def test_a_field_that_nobody_knows_is_refused_by_name(world, furnished):
+def test_unknown_field_is_named_in_errors(world, furnished):
     admin = world.as_("admin")
     for name, call in WRITES.items():
         if call[2] and name != "policy_versions_save":
-            answer = send(admin, (*call[:2], {**call[2], "surprise": 1}), furnished)
-            assert (answer.status_code, name) == (400, name)
-            assert "surprise" in answer.json()["errors"], name
+            response = send(admin, (*call[:2], {**call[2], "surprise": 1}), furnished)
+            assert (response.status_code, name) == (400, name)
+            assert "surprise" in response.json()["errors"], name
 
 
 @pytest.mark.slow
-def test_no_refused_call_left_anything_behind(world, furnished):
+def test_denied_writes_record_no_events(world, furnished):
     from audit.models import Event  # noqa: PLC0415 -- only here
 
     before = Event.objects.count()
     for call in WRITES.values():
         send(world.as_("vera"), call, furnished)
-    for call in IN_PROJECT.values():
+    for call in PROJECT_WRITES.values():
         send(world.as_("olga"), call, furnished)
     assert Event.objects.count() == before

@@ -14,31 +14,31 @@ def admin(world):
     return client
 
 
-def test_a_policy_is_written_published_and_put_in_force(world, admin):
+def test_policy_can_be_saved_published_and_activated(world, admin):
     saved = admin.post(VERSIONS, POLICY)
     assert saved.status_code == 201
     assert (saved.json()["version"], saved.json()["state"]) == (1, "draft")
-    in_force = world.at("environments/staging/policy/")
-    early = admin.put(in_force, {"policy": "strict", "version": 1})
-    assert early.status_code == 400, "a draft cannot be put in force"
+    active_policy_url = world.at("environments/staging/policy/")
+    early = admin.put(active_policy_url, {"policy": "strict", "version": 1})
+    assert early.status_code == 400, "a draft cannot be activated"
     published = admin.post(f"{VERSIONS}1/publish/")
     assert published.json()["state"] == "published"
     assert published.json()["published_by"] == "admin"
-    active = admin.put(in_force, {"policy": "strict", "version": 1})
+    active = admin.put(active_policy_url, {"policy": "strict", "version": 1})
     assert active.json()["digest"] == saved.json()["digest"]
-    assert world.as_("vera").get(in_force).json() == active.json()
+    assert world.as_("vera").get(active_policy_url).json() == active.json()
     assert world.as_("vera").get(world.at("environments/production/policy/")).status_code == 404
 
 
-def test_a_draft_is_replaced_and_a_published_version_never(admin):
+def test_saving_replaces_draft_but_not_published_version(admin):
     admin.post(VERSIONS, POLICY)
     admin.post(VERSIONS, {**POLICY, "description": "better"})
     assert [row["version"] for row in admin.get(VERSIONS).json()["results"]] == [1]
     admin.post(f"{VERSIONS}1/publish/")
     assert admin.post(VERSIONS, POLICY).json()["version"] == 2
     assert admin.get(f"{VERSIONS}1/").json()["document"]["description"] == "better"
-    found = admin.get(f"{VERSIONS}?state=published").json()["results"]
-    assert [row["version"] for row in found] == [1]
+    rows = admin.get(f"{VERSIONS}?state=published").json()["results"]
+    assert [row["version"] for row in rows] == [1]
 
 
 def test_the_document_may_be_wrapped(admin):
@@ -48,9 +48,9 @@ def test_the_document_may_be_wrapped(admin):
 
 
 def test_policies_are_listed_and_read_by_name(admin, world):
-    listed = world.as_("vera").get(f"{POLICIES}?name=strict").json()["results"]
-    assert [row["title"] for row in listed] == ["Strict"]
-    assert world.as_("vera").get(f"{POLICIES}strict/").json() == listed[0]
+    rows = world.as_("vera").get(f"{POLICIES}?name=strict").json()["results"]
+    assert [row["title"] for row in rows] == ["Strict"]
+    assert world.as_("vera").get(f"{POLICIES}strict/").json() == rows[0]
     for missing in (f"{POLICIES}lax/", f"{VERSIONS}9/", f"{VERSIONS}99999999999999999999/"):
         assert admin.get(missing).status_code == 404
     assert admin.post(POLICIES, {"name": "strict"}).status_code == 409
@@ -71,11 +71,11 @@ def test_policies_are_listed_and_read_by_name(admin, world):
         {**POLICY, "approvals": [{"name": "a", "roles": ["security"], "required": 0}]},
     ],
 )
-def test_a_document_that_is_no_policy_is_refused_with_what_is_wrong(admin, document):
-    answer = admin.generic("POST", VERSIONS, *as_json(document))
-    assert answer.status_code == 400, answer.content
-    assert answer.json()["code"] == "policy_refused"
-    assert answer.json()["errors"]["document"]
+def test_invalid_document_is_rejected_with_errors(admin, document):
+    response = admin.generic("POST", VERSIONS, *as_json(document))
+    assert response.status_code == 400, response.content
+    assert response.json()["code"] == "policy_refused"
+    assert response.json()["errors"]["document"]
     assert not PolicyVersion.objects.exists()
 
 
@@ -88,14 +88,14 @@ def as_json(document):
 @pytest.mark.parametrize(
     ("field", "value"), [("name", "Strict"), ("name", 1), ("title", "x" * 101), ("gates", [])]
 )
-def test_a_field_of_a_policy_that_does_not_fit_is_named(world, field, value):
-    answer = world.as_("admin").post(POLICIES, {"name": "lax"} | {field: value})
-    assert answer.status_code == 400
-    assert list(answer.json()["errors"]) == [field]
+def test_invalid_policy_field_is_named_in_errors(world, field, value):
+    response = world.as_("admin").post(POLICIES, {"name": "lax"} | {field: value})
+    assert response.status_code == 400
+    assert list(response.json()["errors"]) == [field]
 
 
 @pytest.mark.parametrize(
-    ("body", "named"),
+    ("body", "error_key"),
     [
         ({"policy": "lax", "version": 1}, "policy"),
         ({"policy": "strict", "version": 9}, "version"),
@@ -105,8 +105,8 @@ def test_a_field_of_a_policy_that_does_not_fit_is_named(world, field, value):
         ({"policy": 1, "version": 1}, "policy"),
     ],
 )
-def test_an_activation_that_does_not_fit_is_named(world, admin, body, named):
+def test_invalid_activation_field_is_named_in_errors(world, admin, body, error_key):
     admin.post(VERSIONS, POLICY)
-    answer = admin.put(world.at("environments/staging/policy/"), body)
-    assert answer.status_code == 400, answer.content
-    assert list(answer.json()["errors"]) == [named]
+    response = admin.put(world.at("environments/staging/policy/"), body)
+    assert response.status_code == 400, response.content
+    assert list(response.json()["errors"]) == [error_key]

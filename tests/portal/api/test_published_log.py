@@ -1,4 +1,4 @@
-"""Checkpoint, tiles and proofs over REST, verified by what did not make them."""
+"""Checkpoints, tiles and proofs from the REST API, verified with an independent implementation."""
 
 import base64
 
@@ -36,20 +36,20 @@ def event_of(project):
     return Event.objects.filter(project=project, leaf__isnull=False).latest("pk")
 
 
-def test_a_stranger_verifies_an_event_with_its_proof_and_the_log_s_key(world, log):
+def test_third_party_verifies_event_with_proof_and_log_key(world, log):
     event = event_of("payments")
-    answer = world.as_("audrey").get(f"/api/v1/audit/events/{event.uid}/proof")
-    assert answer.status_code == 200
-    assert answer["Content-Type"].startswith("text/plain")
+    response = world.as_("audrey").get(f"/api/v1/audit/events/{event.uid}/proof")
+    assert response.status_code == 200
+    assert response["Content-Type"].startswith("text/plain")
     entry = world.as_("audrey").get(f"/api/v1/audit/events/{event.pk}/").json()["entry"].encode()
-    proof = Proof.parse(answer.content)
+    proof = Proof.parse(response.content)
     checkpoint, _ = proof.verify(entry, [log.key.verifier])
     assert proof.index == event.leaf.idx
-    read = Checkpoint.from_text(proof.checkpoint.decode())
-    read.verify(scales.Vkey.from_string(str(log.key.verifier)))
-    path = InclusionProof(proof.index, read.size, list(proof.path))
-    path.check(leaf_hash(entry), read.root_hash)
-    assert checkpoint.size == read.size
+    parsed = Checkpoint.from_text(proof.checkpoint.decode())
+    parsed.verify(scales.Vkey.from_string(str(log.key.verifier)))
+    path = InclusionProof(proof.index, parsed.size, list(proof.path))
+    path.check(leaf_hash(entry), parsed.root_hash)
+    assert checkpoint.size == parsed.size
 
 
 def test_every_event_has_a_proof(world, log):
@@ -58,39 +58,39 @@ def test_every_event_has_a_proof(world, log):
     log.sign()
     client = world.as_("admin")
     for event in Event.objects.order_by("?")[:30]:
-        answer = client.get(f"/api/v1/audit/events/{event.uid}/proof")
-        Proof.parse(answer.content).verify(bytes(event.entry), [log.key.verifier])
+        response = client.get(f"/api/v1/audit/events/{event.uid}/proof")
+        Proof.parse(response.content).verify(bytes(event.entry), [log.key.verifier])
 
 
-def test_an_event_that_is_not_sealed_yet_says_so_and_when_to_come_back(world, log):
+def test_proof_of_unsealed_event_returns_409_with_retry_after(world, log):
     world.version()
     waiting = Event.objects.latest("pk")
     for prepare in (lambda: None, sequence):
         prepare()
-        answer = world.as_("audrey").get(f"/api/v1/audit/events/{waiting.uid}/proof")
-        assert answer.status_code == 409
-        assert "about a second" in answer.json()["detail"]
-        assert answer["Retry-After"] == "1"
+        response = world.as_("audrey").get(f"/api/v1/audit/events/{waiting.uid}/proof")
+        assert response.status_code == 409
+        assert "about a second" in response.json()["detail"]
+        assert response["Retry-After"] == "1"
     log.sign()
     assert world.as_("audrey").get(f"/api/v1/audit/events/{waiting.uid}/proof").status_code == 200
 
 
-def test_a_proof_is_for_those_who_may_read_the_event(world, log):
+def test_proof_requires_access_to_event(world, log):
     path = f"/api/v1/audit/events/{event_of('payments').uid}/proof"
     assert world.as_("vera").get(path).status_code == 403
     assert world.as_("audrey").get(path.replace("payments", "x")).status_code == 200
-    nobody = "00000000-0000-4000-8000-000000000000"
-    assert world.as_("audrey").get(f"/api/v1/audit/events/{nobody}/proof").status_code == 404
+    unknown_uid = "00000000-0000-4000-8000-000000000000"
+    assert world.as_("audrey").get(f"/api/v1/audit/events/{unknown_uid}/proof").status_code == 404
 
 
-def test_checkpoint_and_tiles_are_those_that_were_published(world, log):
+def test_checkpoint_and_tiles_match_published_files(world, log):
     client = world.as_("audrey")
-    answer = client.get(f"{LOG}/checkpoint")
-    assert answer.content == log.files.checkpoint()
-    assert answer["Cache-Control"] == "no-cache"
+    response = client.get(f"{LOG}/checkpoint")
+    assert response.content == log.files.checkpoint()
+    assert response["Cache-Control"] == "no-cache"
     size = log.checkpoint.size
     tile = client.get(f"{LOG}/tile/0/000.p/{size}")
-    assert tile.content == b"".join(bytes(each.leaf_hash) for each in Leaf.objects.order_by("idx"))
+    assert tile.content == b"".join(bytes(item.leaf_hash) for item in Leaf.objects.order_by("idx"))
     assert "immutable" in tile["Cache-Control"]
     for missing in (
         "0/001",
@@ -108,10 +108,10 @@ def test_checkpoint_and_tiles_are_those_that_were_published(world, log):
     assert accepts_text.status_code == 200
 
 
-def test_the_entries_are_for_those_who_may_read_the_whole_log(world, log):
+def test_entry_tiles_require_global_audit_access(world, log):
     path = f"{LOG}/tile/entries/000.p/{log.checkpoint.size}"
-    refused = world.as_("audrey").get(path)
-    assert (refused.status_code, refused.json()["code"]) == (403, "not_permitted")
+    denied = world.as_("audrey").get(path)
+    assert (denied.status_code, denied.json()["code"]) == (403, "not_permitted")
     entries = decode_bundle(world.as_("admin").get(path).content)
     assert entries == [
         bytes(event.entry)
@@ -119,17 +119,17 @@ def test_the_entries_are_for_those_who_may_read_the_whole_log(world, log):
     ]
 
 
-def test_any_two_sizes_are_shown_to_be_one_log(world, log):
+def test_consistency_proof_links_two_tree_sizes(world, log):
     first = log.checkpoint
     write(times=290)
     sequence()
     log.sign()
     last = log.checkpoint
     client = world.as_("audrey")
-    shown = client.get(f"{LOG}/consistency?from={first.size}").json()
-    assert Note.parse(shown["earlier"]["checkpoint"].encode()).text == first.text
-    assert Note.parse(shown["later"]["checkpoint"].encode()).text == last.text
-    hashes = [base64.b64decode(each) for each in shown["hashes"]]
+    proof = client.get(f"{LOG}/consistency?from={first.size}").json()
+    assert Note.parse(proof["earlier"]["checkpoint"].encode()).text == first.text
+    assert Note.parse(proof["later"]["checkpoint"].encode()).text == last.text
+    hashes = [base64.b64decode(item) for item in proof["hashes"]]
     ConsistencyProof(first.size, last.size, hashes).check(first.root, last.root)
     between = client.get(f"{LOG}/consistency?from={first.size}&to=200").json()
     assert between["later"] == {"size": 200, "checkpoint": None}
@@ -146,21 +146,21 @@ def test_any_two_sizes_are_shown_to_be_one_log(world, log):
         assert client.get(f"{LOG}/consistency{query}").status_code == 400, query
 
 
-def test_before_anything_is_signed_there_is_nothing_to_read(world, tmp_path, settings):
+def test_log_endpoints_return_404_before_first_checkpoint(world, tmp_path, settings):
     settings.LOG_ROOT = tmp_path
     client = world.as_("admin")
     for path in (f"{LOG}/checkpoint", f"{LOG}/consistency?from=1", f"{LOG}/tile/0/000"):
         assert client.get(path).status_code == 404
 
 
-def test_files_that_this_process_cannot_read_are_said_to_be_so(world, log, settings, tmp_path):
+def test_unreadable_tiles_return_503(world, log, settings, tmp_path):
     settings.LOG_ROOT = tmp_path / "elsewhere"
     event = event_of("payments")
-    answer = world.as_("audrey").get(f"/api/v1/audit/events/{event.uid}/proof")
-    assert (answer.status_code, answer.json()["code"]) == (503, "unavailable")
+    response = world.as_("audrey").get(f"/api/v1/audit/events/{event.uid}/proof")
+    assert (response.status_code, response.json()["code"]) == (503, "unavailable")
 
 
-# ── badges ───────────────────────────────────────────────────────────────────────────────────────
+# Badges
 
 
 def test_an_event_is_recorded_then_sealed_then_witnessed(world, log):
@@ -181,7 +181,7 @@ def test_an_event_is_recorded_then_sealed_then_witnessed(world, log):
             "INSERT INTO audit_quorum (checkpoint_id) SELECT id FROM audit_checkpoint WHERE size = %s",
             [size],
         )
-    assert [each.seal for each in get_sealing_by_event([old.pk, new.pk]).values()] == [
+    assert [item.seal for item in get_sealing_by_event([old.pk, new.pk]).values()] == [
         SealStatus.WITNESSED,
         SealStatus.SEALED,
     ]
@@ -190,7 +190,7 @@ def test_an_event_is_recorded_then_sealed_then_witnessed(world, log):
     assert len(queries) == 1
 
 
-def test_a_proof_carries_the_cosignatures_that_came_since(world, log):
+def test_proof_includes_later_cosignatures(world, log):
     witness = SigningKey.generate("w.example", SignatureType.ED25519_COSIGNATURE)
     note = Note.parse(log.files.checkpoint())
     line = Signature(witness.name, witness.verifier.key_id, witness.sign(note.text, at=77))
@@ -201,7 +201,7 @@ def test_a_proof_carries_the_cosignatures_that_came_since(world, log):
             [witness.name, witness.verifier.key_id.hex(), str(line)],
         )
     event = event_of("payments")
-    answer = world.as_("audrey").get(f"/api/v1/audit/events/{event.uid}/proof")
+    response = world.as_("audrey").get(f"/api/v1/audit/events/{event.uid}/proof")
     keys = [log.key.verifier, witness.verifier]
-    _, verified = Proof.parse(answer.content).verify(bytes(event.entry), keys)
-    assert [each.time for each in verified] == [None, 77]
+    _, verified = Proof.parse(response.content).verify(bytes(event.entry), keys)
+    assert [item.time for item in verified] == [None, 77]

@@ -1,34 +1,38 @@
-"""A call costs the same number of queries however much there is; what pipelines do all day costs few."""
+"""API query counts are constant, and low for the calls that pipelines make most."""
 
 import pytest
 from django.db import connection
 from django.test.utils import CaptureQueriesContext
 
-_LEFT_OUT = ("SAVEPOINT", "BEGIN", "COMMIT", "UPDATE catalog_apitoken SET last_used_at")
+_IGNORED_QUERIES = ("SAVEPOINT", "BEGIN", "COMMIT", "UPDATE catalog_apitoken SET last_used_at")
 
 
-def queries_of(ask) -> list[str]:
-    with CaptureQueriesContext(connection) as seen:
-        answer = ask()
-    assert answer.status_code < 300, answer.content
-    return [query["sql"] for query in seen if not any(word in query["sql"] for word in _LEFT_OUT)]
+def queries_of(send_request) -> list[str]:
+    with CaptureQueriesContext(connection) as queries:
+        response = send_request()
+    assert response.status_code < 300, response.content
+    return [
+        query["sql"]
+        for query in queries
+        if not any(word in query["sql"] for word in _IGNORED_QUERIES)
+    ]
 
 
 @pytest.fixture
 def grow(world):
-    """Make one more of everything that lists show."""
+    """Return a function that adds one object to every list."""
     world.policy()
 
     def grow():
-        made = world.request()
-        world.policy(name=f"policy-{made['number']}", environment="production")
-        return made
+        change_request = world.request()
+        world.policy(name=f"policy-{change_request['number']}", environment="production")
+        return change_request
 
     return grow
 
 
 @pytest.mark.parametrize(
-    ("path", "most"),
+    ("path", "max_queries"),
     [
         ("/api/v1/projects/", 3),
         ("/api/v1/change-requests/", 2),
@@ -40,7 +44,7 @@ def grow(world):
         ("/api/v1/audit/events/?project=payments", 5),
     ],
 )
-def test_a_list_takes_few_queries_and_no_more_when_there_is_more(world, grow, path, most):
+def test_list_query_count_is_low_and_constant(world, grow, path, max_queries):
     grow()
     client = world.as_("admin")
     client.get(path)
@@ -49,13 +53,13 @@ def test_a_list_takes_few_queries_and_no_more_when_there_is_more(world, grow, pa
     grow()
     after = queries_of(lambda: client.get(path))
     assert len(after) == len(before)
-    assert len(before) <= most, before
+    assert len(before) <= max_queries, before
 
 
-@pytest.mark.django_db(transaction=True)  # keys are remembered once they are committed
-def test_registering_a_version_takes_eight_statements(world):
+@pytest.mark.django_db(transaction=True)  # keys are cached only after commit
+def test_registering_version_takes_eight_queries(world):
     world.version()
     body = world.version_body()
-    seen = queries_of(lambda: world.ci.post(world.at("artifact-versions/"), body))
-    assert len(seen) == 8, seen
-    assert sum("audit_event" in statement for statement in seen) == 1
+    queries = queries_of(lambda: world.ci.post(world.at("artifact-versions/"), body))
+    assert len(queries) == 8, queries
+    assert sum("audit_event" in query for query in queries) == 1

@@ -15,7 +15,7 @@ def server():
 
 
 def drop_the_connection():
-    """As a restart of the database does: the client hears of it at its next query."""
+    """Terminate the connection as a database restart would. The client notices on its next query."""
     backend = connection.connection.info.backend_pid
     with server() as other:
         other.execute("SELECT pg_terminate_backend(%s)", [backend])
@@ -24,7 +24,7 @@ def drop_the_connection():
 
 
 @pytest.mark.django_db(transaction=True)
-def test_a_connection_that_was_lost_since_its_last_use_is_opened_again(api):
+def test_lost_connection_is_reopened(api):
     assert api.get(ME).status_code == 200
     drop_the_connection()
     assert fetch_rows("SELECT %(n)s::int", {"n": 7}) == [(7,)]
@@ -33,19 +33,19 @@ def test_a_connection_that_was_lost_since_its_last_use_is_opened_again(api):
 @pytest.mark.django_db(transaction=True)
 def test_inside_a_transaction_a_lost_connection_is_an_error():
     with pytest.raises(OperationalError):
-        _lose_it_halfway()
+        _drop_connection_in_transaction()
     connection.close()
 
 
 @transaction.atomic
-def _lose_it_halfway():
+def _drop_connection_in_transaction():
     fetch_rows("SELECT 1", {})
     drop_the_connection()
     fetch_rows("SELECT 1", {})
 
 
 @pytest.mark.django_db(transaction=True)
-def test_a_statement_that_takes_too_long_is_not_tried_again():
+def test_timed_out_query_is_not_retried():
     fetch_rows("SELECT set_config('statement_timeout', '50', false)", {})
     with pytest.raises(OperationalError, match="timeout"):
         fetch_rows("SELECT pg_sleep(5)", {})
@@ -53,7 +53,7 @@ def test_a_statement_that_takes_too_long_is_not_tried_again():
 
 
 @pytest.mark.django_db(transaction=True)
-def test_without_prepared_statements_the_same_rows_come():
+def test_queries_work_without_prepared_statements():
     connection.ensure_connection()
     connection.connection.prepare_threshold = None
     assert fetch_rows("SELECT %(n)s::int", {"n": 7}) == [(7,)]

@@ -4,7 +4,7 @@ from audit.models import Event
 from tests import factories
 
 
-def test_a_release_is_sealed_under_the_digest_of_its_content(world):
+def test_release_digest_depends_only_on_content(world):
     api, web = world.version(), world.version(artifact="payments-web")
     release = world.release(web, api)
     assert [item["artifact"] for item in release["items"]] == ["payments-api", "payments-web"]
@@ -24,41 +24,41 @@ def test_a_release_is_sealed_under_the_digest_of_its_content(world):
 
 def test_releases_are_listed_newest_first(world):
     first, second = world.release(), world.release()
-    listed = world.as_("vera").get(world.at("releases/")).json()["results"]
-    assert [row["id"] for row in listed] == [second["id"], first["id"]]
-    found = (
+    rows = world.as_("vera").get(world.at("releases/")).json()["results"]
+    assert [row["id"] for row in rows] == [second["id"], first["id"]]
+    filtered = (
         world.as_("vera").get(world.at(f"releases/?version={first['version']}")).json()["results"]
     )
-    assert [row["id"] for row in found] == [first["id"]]
+    assert [row["id"] for row in filtered] == [first["id"]]
 
 
-def test_sealing_the_same_again_returns_the_release(world):
-    sealed = world.release()
-    body = {"version": sealed["version"], "artifact_versions": [sealed["items"][0]["id"]]}
+def test_creating_same_release_again_returns_existing_one(world):
+    release = world.release()
+    body = {"version": release["version"], "artifact_versions": [release["items"][0]["id"]]}
     before = Event.objects.count()
-    answer = world.ci.post(world.at("releases/"), {**body, "notes": "written anew"})
-    assert (answer.status_code, answer.json()) == (200, sealed)
+    response = world.ci.post(world.at("releases/"), {**body, "notes": "written anew"})
+    assert (response.status_code, response.json()) == (200, release)
     assert Event.objects.count() == before
 
 
-def test_a_version_never_stands_for_other_content(world):
-    sealed, other = world.release(), world.version()
-    body = {"version": sealed["version"], "artifact_versions": [other["id"]]}
-    answer = world.ci.post(world.at("releases/"), body)
-    assert (answer.status_code, answer.json()["code"]) == (409, "already_exists")
-    assert "holds something else" in answer.json()["detail"]
+def test_release_version_cannot_be_reused_for_other_content(world):
+    release, other = world.release(), world.version()
+    body = {"version": release["version"], "artifact_versions": [other["id"]]}
+    response = world.ci.post(world.at("releases/"), body)
+    assert (response.status_code, response.json()["code"]) == (409, "already_exists")
+    assert "with different content" in response.json()["detail"]
 
 
-def test_a_version_of_another_project_cannot_be_sealed(world):
+def test_release_cannot_include_artifact_of_another_project(world):
     foreign = factories.version(world.other_project, "lending-api")
     body = {"version": "9", "artifact_versions": [foreign.pk]}
-    answer = world.ci.post(world.at("releases/"), body)
-    assert answer.status_code == 400
-    assert "artifact_versions" in answer.json()["errors"]
+    response = world.ci.post(world.at("releases/"), body)
+    assert response.status_code == 400
+    assert "artifact_versions" in response.json()["errors"]
 
 
 @pytest.mark.parametrize(
-    ("field", "value", "named"),
+    ("field", "value", "error_key"),
     [
         ("version", "", "version"),
         ("version", "-x-", "version"),
@@ -77,8 +77,8 @@ def test_a_version_of_another_project_cannot_be_sealed(world):
         ("sealed_by", "me", "sealed_by"),
     ],
 )
-def test_a_field_that_does_not_fit_is_named(world, field, value, named):
+def test_invalid_field_is_named_in_errors(world, field, value, error_key):
     body = {"version": "9", "artifact_versions": [world.version()["id"]]}
-    answer = world.ci.post(world.at("releases/"), body | {field: value})
-    assert answer.status_code == 400
-    assert list(answer.json()["errors"]) == [named]
+    response = world.ci.post(world.at("releases/"), body | {field: value})
+    assert response.status_code == 400
+    assert list(response.json()["errors"]) == [error_key]

@@ -63,7 +63,7 @@ def send(world):
 
 @pytest.fixture(params=["current client", "old client"])
 def call(request, send):
-    """Upload files as `gatehouse report` does: one by one, skipping those that count already."""
+    """Upload files like `gatehouse report`: one by one, skipping those that are already current."""
 
     def run(files, **fields):
         hashes = {name: hashlib.sha256(content).hexdigest() for name, content in files.items()}
@@ -102,7 +102,7 @@ def test_repeated_call_with_new_file_names_replaces_the_old_call(call):
     ]
 
 
-def test_path_tells_files_of_one_name_apart(send):
+def test_path_distinguishes_files_with_same_name(send):
     first, second = sarif(0), sarif(1)
     hashes = " ".join(hashlib.sha256(content).hexdigest() for content in (first, second))
     send(first, path="api/report", sent_with=hashes)
@@ -139,7 +139,7 @@ def test_other_tool_or_subject_does_not_replace(send, first, second, name, expec
     ],
     ids=["plan", "trivy", "sarif", "coverage", "junit"],
 )
-def test_rerun_replaces_and_the_response_says_so(send, first, second):
+def test_rerun_replaces_report_and_response_lists_it(send, first, second):
     earlier = send(first, "first")
     fields = ("id", "name", "file_name", "outcome", "summary")
     assert send(second, "second")["replaces"] == [{name: earlier[name] for name in fields}]
@@ -164,7 +164,7 @@ def test_report_can_be_withdrawn_by_id(send):
     assert fact("critical") == 0
 
 
-def test_person_cannot_withdraw_a_report_from_ci(world, send):
+def test_user_cannot_withdraw_report_from_ci(world, send):
     failing = send(trivy("api", critical=1))
     version = ArtifactVersion.objects.get()
     upload = partial(add_evidence, version, by=factories.person("tom"))

@@ -17,7 +17,7 @@ def send(api, raw):
 
 
 @pytest.mark.parametrize(
-    ("raw", "said"),
+    ("raw", "expected"),
     [
         (b"{", "line 1, column"),
         (b'{"slug": "a", "slug": "b"}', "twice"),
@@ -29,28 +29,28 @@ def send(api, raw):
         (b'{"slug": "a\\u0000b"}', "NUL"),
         (b'{"a\\u0000b": 1}', "NUL"),
         (b'[[["a\\u0000b"]]]', "NUL"),
-        (b'{"slug": "\\ud800"}', "half a character"),
+        (b'{"slug": "\\ud800"}', "lone surrogate"),
         (b'{"slug": "\xff"}', "UTF-8"),
         (b"[" * 60 + b"]" * 60, "levels deep"),
         (b"[" * 100_000, "levels deep"),
         (b'{"a":' * 60 + b"1" + b"}" * 60, "levels deep"),
-        ("\ufeff{}".encode(), "not JSON"),
+        ("\ufeff{}".encode(), "not valid JSON"),
     ],
 )
-def test_a_body_that_is_not_plain_json_is_refused_with_a_sentence(api, raw, said):
-    answer = send(api, raw)
-    assert answer.status_code == 400
-    assert said in answer.json()["detail"]
+def test_invalid_json_is_rejected_with_reason(api, raw, expected):
+    response = send(api, raw)
+    assert response.status_code == 400
+    assert expected in response.json()["detail"]
 
 
 def test_a_body_of_more_than_two_megabytes_is_413(api):
-    answer = send(api, b'{"slug": "' + b"x" * MAX_BYTES + b'"}')
-    assert (answer.status_code, answer.json()["code"]) == (413, "too_large")
+    response = send(api, b'{"slug": "' + b"x" * MAX_BYTES + b'"}')
+    assert (response.status_code, response.json()["code"]) == (413, "too_large")
 
 
 def test_another_encoding_is_not_guessed(api):
-    answer = send(api, '{"slug": "é"}'.encode("latin-1"))
-    assert answer.status_code == 400
+    response = send(api, '{"slug": "é"}'.encode("latin-1"))
+    assert response.status_code == 400
 
 
 JSON = st.recursive(
@@ -70,7 +70,7 @@ JSON = st.recursive(
 
 @given(JSON)
 @pytest.mark.slow
-def test_what_is_written_is_what_is_read(value):
+def test_rendered_json_round_trips_through_parser(value):
     assert parse_strict_json(dumps(value)) == value
 
 
@@ -97,24 +97,26 @@ def test_any_bytes_are_json_or_a_parse_error(raw):
         ("owner", "me"),
     ],
 )
-def test_a_field_that_does_not_fit_is_named(world, field, value):
+def test_invalid_field_is_named_in_errors(world, field, value):
     body = {"slug": "new", "name": "New", "risk_tier": "low"} | {field: value}
-    answer = world.as_("admin").post(PROJECTS, body)
-    assert answer.status_code == 400
-    assert list(answer.json()["errors"]) == [field]
-    assert answer.json()["detail"].startswith(f"{field}: ")
+    response = world.as_("admin").post(PROJECTS, body)
+    assert response.status_code == 400
+    assert list(response.json()["errors"]) == [field]
+    assert response.json()["detail"].startswith(f"{field}: ")
 
 
-def test_all_fields_at_fault_are_named_at_once(world):
-    answer = world.as_("admin").post(PROJECTS, {"slug": 1, "extra": 2})
-    assert answer.json()["errors"].keys() == {"slug", "extra", "name", "risk_tier"}
+def test_all_invalid_fields_are_reported_together(world):
+    response = world.as_("admin").post(PROJECTS, {"slug": 1, "extra": 2})
+    assert response.json()["errors"].keys() == {"slug", "extra", "name", "risk_tier"}
 
 
-@pytest.mark.parametrize("address", ["/accounts/login/", "/api/v1/schema/", "/api/v1/teams/"])
-def test_a_body_larger_than_any_form_or_call_takes_is_refused_unread(client, settings, address):
+@pytest.mark.parametrize("url", ["/accounts/login/", "/api/v1/schema/", "/api/v1/teams/"])
+def test_oversized_body_is_rejected_without_being_read(client, settings, url):
     settings.EVIDENCE_MAX_BYTES = 1000
-    answer = client.post(address, {"file": BytesIO(b"x" * 3_200_000)})
-    assert answer.status_code == 413
-    kind = "application/problem+json" if address.startswith("/api/") else "text/html"
-    assert answer["Content-Type"].startswith(kind)
-    assert ("a report may have up to 1000" in answer.content.decode()) is (kind == "text/html")
+    response = client.post(url, {"file": BytesIO(b"x" * 3_200_000)})
+    assert response.status_code == 413
+    content_type = "application/problem+json" if url.startswith("/api/") else "text/html"
+    assert response["Content-Type"].startswith(content_type)
+    assert ("maximum report size is 1000" in response.content.decode()) is (
+        content_type == "text/html"
+    )

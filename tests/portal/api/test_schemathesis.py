@@ -1,4 +1,4 @@
-"""Every call of the OpenAPI document with values made from it: no 500, and nothing against its own word."""
+"""Call every operation with generated values, and check that responses match the OpenAPI schema."""
 
 import pytest
 import schemathesis
@@ -24,13 +24,13 @@ CHECKS = [
 
 @pytest.fixture
 def real(world):
-    """Things that are there, by the names of the address's parts."""
+    """Identifiers of existing objects, by path parameter name."""
     world.policy()
-    asked = world.request()
+    change_request = world.request()
     return {
         "slug": "payments",
         "name": "staging",
-        "number": asked["number"],
+        "number": change_request["number"],
         "username": "tom",
         "id": 1,
     }
@@ -38,7 +38,7 @@ def real(world):
 
 @pytest.fixture
 def _one_connection(real):
-    """The calls run in the test's own transaction, as with Django's test client (which undoes this)."""
+    """Keep requests in the test's transaction, as Django's test client does."""
     signals = (request_started, request_finished)
     for signal in signals:
         signal.disconnect(close_old_connections)
@@ -50,20 +50,20 @@ def _one_connection(real):
 @pytest.mark.slow
 @pytest.mark.filterwarnings(
     "ignore::pytest.PytestUnraisableExceptionWarning"
-)  # its client closes no download
+)  # the Schemathesis client does not close downloads
 @pytest.mark.usefixtures("_one_connection")
-def test_no_call_breaks_and_every_answer_is_as_described(real):
+def test_operations_conform_to_schema_without_server_errors(real):
     schema = schemathesis.openapi.from_wsgi("/api/v1/schema/", application)
     headers = {"Authorization": f"Bearer {token_for(factories.admin())}"}
     tried = []
-    for found in schema.get_all_operations():
-        operation = found.ok()
+    for result in schema.get_all_operations():
+        operation = result.ok()
         tried.append(operation.label)
-        _try(operation, headers, real)
+        _fuzz_operation(operation, headers, real)
     assert len(tried) > 60
 
 
-def _try(operation, headers, real):
+def _fuzz_operation(operation, headers, real):
     @settings(
         max_examples=EXAMPLES,
         derandomize=True,

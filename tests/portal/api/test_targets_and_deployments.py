@@ -18,26 +18,28 @@ def target(world):
     return world.at("environments/staging/target/")
 
 
-def test_a_target_is_set_and_read_and_counts_its_changes(world):
+def test_updating_target_increments_revision(world):
     path = world.at("environments/staging/target/")
     assert world.as_("vera").get(path).status_code == 404
-    made = world.as_("oskar").put(path, MANUAL)
-    assert (made.json()["executor"], made.json()["bindings"]) == ("manual", [])
-    again = world.as_("oskar").put(path, {"executor": "manual", "timeout_seconds": 3600})
-    assert again.json()["revision"] > made.json()["revision"]
-    assert world.as_("vera").get(path).json() == again.json()
+    created = world.as_("oskar").put(path, MANUAL)
+    assert (created.json()["executor"], created.json()["bindings"]) == ("manual", [])
+    updated = world.as_("oskar").put(path, {"executor": "manual", "timeout_seconds": 3600})
+    assert updated.json()["revision"] > created.json()["revision"]
+    assert world.as_("vera").get(path).json() == updated.json()
 
 
 def test_a_kubernetes_target_names_a_cluster_and_binds_images(world):
     world.version()
     admin, oskar = world.as_("admin"), world.as_("oskar")
-    made = admin.post("/api/v1/clusters/", {"name": "east", "server": "https://east.example.com"})
-    assert made.status_code == 201, made.content
-    assert world.as_("vera").get("/api/v1/clusters/east/").json() == made.json()
+    created = admin.post(
+        "/api/v1/clusters/", {"name": "east", "server": "https://east.example.com"}
+    )
+    assert created.status_code == 201, created.content
+    assert world.as_("vera").get("/api/v1/clusters/east/").json() == created.json()
     assert len(world.as_("vera").get("/api/v1/clusters/?name=east").json()["results"]) == 1
     path = world.at("environments/staging/target/")
-    wanted = {"executor": "kubernetes", "cluster": "east", "namespace": "payments"}
-    assert oskar.put(path, wanted).json()["cluster"] == "east"
+    payload = {"executor": "kubernetes", "cluster": "east", "namespace": "payments"}
+    assert oskar.put(path, payload).json()["cluster"] == "east"
     bound = oskar.post(f"{path}bindings/", BINDING)
     assert bound.status_code == 201, bound.content
     assert world.as_("vera").get(path).json()["bindings"] == [bound.json()]
@@ -47,7 +49,7 @@ def test_a_kubernetes_target_names_a_cluster_and_binds_images(world):
 
 
 @pytest.mark.parametrize(
-    ("body", "named"),
+    ("body", "error_key"),
     [
         ({}, "executor"),
         ({"executor": "magic"}, "executor"),
@@ -61,10 +63,10 @@ def test_a_kubernetes_target_names_a_cluster_and_binds_images(world):
         ({"executor": "manual", "revision": 1}, "revision"),
     ],
 )
-def test_a_target_that_does_not_fit_is_named(world, body, named):
-    answer = world.as_("oskar").put(world.at("environments/staging/target/"), body)
-    assert answer.status_code == 400, answer.content
-    assert list(answer.json()["errors"]) == [named]
+def test_invalid_target_field_is_named_in_errors(world, body, error_key):
+    response = world.as_("oskar").put(world.at("environments/staging/target/"), body)
+    assert response.status_code == 400, response.content
+    assert list(response.json()["errors"]) == [error_key]
 
 
 @pytest.mark.parametrize(
@@ -81,11 +83,11 @@ def test_a_target_that_does_not_fit_is_named(world, body, named):
         ("namespace", "x"),
     ],
 )
-def test_a_binding_that_does_not_fit_is_named(world, target, field, value):
+def test_invalid_binding_field_is_named_in_errors(world, target, field, value):
     world.version()
-    answer = world.as_("oskar").post(f"{target}bindings/", BINDING | {field: value})
-    assert answer.status_code == 400, answer.content
-    assert list(answer.json()["errors"]) == [field]
+    response = world.as_("oskar").post(f"{target}bindings/", BINDING | {field: value})
+    assert response.status_code == 400, response.content
+    assert list(response.json()["errors"]) == [field]
 
 
 SERVICE = {"artifact": "fraud-model", "workload": "fraud", "workload_kind": "InferenceService"}
@@ -93,12 +95,12 @@ SERVICE = {"artifact": "fraud-model", "workload": "fraud", "workload_kind": "Inf
 
 def test_a_model_is_bound_to_a_service_with_its_canary(world, target):
     factories.version(world.project, "fraud-model", kind="model")
-    wanted = {"canary_percents": [10, 50], "serving_mode": "Knative", "model_format": "sklearn"}
-    answer = world.as_("oskar").post(f"{target}bindings/", SERVICE | wanted)
-    assert answer.status_code == 201, answer.content
-    shown = answer.json()
-    assert {name: shown[name] for name in wanted} == wanted
-    assert (shown["container"], shown["canary_hold_seconds"]) == ("", 60)
+    payload = {"canary_percents": [10, 50], "serving_mode": "Knative", "model_format": "sklearn"}
+    response = world.as_("oskar").post(f"{target}bindings/", SERVICE | payload)
+    assert response.status_code == 201, response.content
+    details = response.json()
+    assert {name: details[name] for name in payload} == payload
+    assert (details["container"], details["canary_hold_seconds"]) == ("", 60)
 
 
 @pytest.mark.parametrize(
@@ -113,28 +115,28 @@ def test_a_model_is_bound_to_a_service_with_its_canary(world, target):
         ("model_format", 7),
     ],
 )
-def test_a_binding_of_a_model_that_does_not_fit_is_named(world, target, field, value):
+def test_invalid_model_binding_field_is_named_in_errors(world, target, field, value):
     factories.version(world.project, "fraud-model", kind="model")
-    wanted = {"canary_percents": [10], field: value}
-    answer = world.as_("oskar").post(f"{target}bindings/", SERVICE | wanted)
-    assert answer.status_code == 400, answer.content
-    assert [named.partition("[")[0] for named in answer.json()["errors"]] == [field]
+    payload = {"canary_percents": [10], field: value}
+    response = world.as_("oskar").post(f"{target}bindings/", SERVICE | payload)
+    assert response.status_code == 400, response.content
+    assert [error_key.partition("[")[0] for error_key in response.json()["errors"]] == [field]
 
 
 def test_an_artifact_of_another_project_cannot_be_bound(world, target):
     factories.version(world.other_project, "lending-api")
-    answer = world.as_("oskar").post(f"{target}bindings/", BINDING | {"artifact": "lending-api"})
-    assert "artifact" in answer.json()["errors"]
+    response = world.as_("oskar").post(f"{target}bindings/", BINDING | {"artifact": "lending-api"})
+    assert "artifact" in response.json()["errors"]
 
 
 @pytest.fixture
 def waiting(world, target):
-    """A deployment that waits for somebody's word."""
-    asked = world.request()
+    """A deployment that is waiting for a manual result."""
+    change_request = world.request()
     now = timezone.now()
-    ChangeRequest.objects.filter(pk=asked["number"]).update(deployed_at=None)
+    ChangeRequest.objects.filter(pk=change_request["number"]).update(deployed_at=None)
     deployment = Deployment.objects.create(
-        change_request_id=asked["number"],
+        change_request_id=change_request["number"],
         environment=world.project.environments.get(name="staging"),
         state=DeploymentState.WAITING,
         give_up_at=now,
@@ -146,48 +148,48 @@ def waiting(world, target):
     return deployment
 
 
-def test_a_deployment_is_read_with_its_steps_and_found(world, waiting):
+def test_deployment_includes_steps_and_can_be_filtered(world, waiting):
     path = f"/api/v1/deployments/{waiting.pk}/"
-    shown = world.as_("vera").get(path).json()
-    assert shown["state"] == "waiting"
-    assert [step["verb"] for step in shown["steps"]] == ["attest"]
+    details = world.as_("vera").get(path).json()
+    assert details["state"] == "waiting"
+    assert [step["verb"] for step in details["steps"]] == ["attest"]
     assert world.as_("olga").get(path).status_code == 404
-    number = shown["change_request"]
+    number = details["change_request"]
     for query in (
         "state=waiting",
         f"change_request=CR-{number}",
         "project=payments&environment=staging",
     ):
-        found = world.as_("vera").get(f"/api/v1/deployments/?{query}").json()["results"]
-        assert [row["id"] for row in found] == [waiting.pk]
+        rows = world.as_("vera").get(f"/api/v1/deployments/?{query}").json()["results"]
+        assert [row["id"] for row in rows] == [waiting.pk]
     for query in ("change_request=x", "change_request=999999", "project=lending"):
         assert world.as_("vera").get(f"/api/v1/deployments/?{query}").json()["results"] == []
 
 
-def test_a_machine_cannot_attest_and_a_result_must_be_one(world, waiting):
+def test_manual_result_requires_user_and_valid_result(world, waiting):
     path = f"/api/v1/deployments/{waiting.pk}/attest/"
     assert world.ci.post(path, {"result": "succeeded"}).status_code == 403
-    for body, named in [({"result": "maybe"}, "result"), ({"result": "failed"}, "comment")]:
-        answer = world.as_("priya").post(path, body)
-        assert answer.status_code == 400
-        assert list(answer.json()["errors"]) == [named]
+    for body, error_key in [({"result": "maybe"}, "result"), ({"result": "failed"}, "comment")]:
+        response = world.as_("priya").post(path, body)
+        assert response.status_code == 400
+        assert list(response.json()["errors"]) == [error_key]
     assert world.as_("priya").get(path).status_code == 405
 
 
-def test_a_report_needs_the_token_of_the_call_and_nothing_else(waiting, nobody):
+def test_callback_requires_only_deployment_token(waiting, nobody):
     path = f"/api/v1/deployments/{waiting.pk}/report/"
-    refused = nobody.post(path, {"token": "guess", "result": "succeeded"})
-    assert (refused.status_code, refused.json()["code"]) == (403, "callback_refused")
+    denied = nobody.post(path, {"token": "guess", "result": "succeeded"})
+    assert (denied.status_code, denied.json()["code"]) == (403, "callback_refused")
     unknown = nobody.post(
         "/api/v1/deployments/999999/report/", {"token": "x", "result": "succeeded"}
     )
-    assert unknown.json()["detail"] == refused.json()["detail"]
+    assert unknown.json()["detail"] == denied.json()["detail"]
     token = callback_token(waiting)
     early = nobody.post(path, {"token": token, "result": "succeeded"})
     assert (early.status_code, early.json()["code"]) == (409, "not_waiting")
     Deployment.objects.filter(pk=waiting.pk).update(callback_digest=hash_token(token))
-    wrong = nobody.post(path, {"token": token, "result": "perhaps"})
-    assert list(wrong.json()["errors"]) == ["result"]
+    invalid = nobody.post(path, {"token": token, "result": "perhaps"})
+    assert list(invalid.json()["errors"]) == ["result"]
     assert list(nobody.post(path, {"result": "succeeded"}).json()["errors"]) == ["token"]
 
 
@@ -195,7 +197,7 @@ def test_a_report_needs_the_token_of_the_call_and_nothing_else(waiting, nobody):
     ("field", "value"),
     [("name", ""), ("name", 1), ("server", "not a url"), ("credentials", "../etc"), ("ca", "x")],
 )
-def test_a_field_of_a_cluster_that_does_not_fit_is_named(world, field, value):
-    answer = world.as_("admin").post("/api/v1/clusters/", {"name": "east"} | {field: value})
-    assert answer.status_code == 400, answer.content
-    assert list(answer.json()["errors"]) == [field]
+def test_invalid_cluster_field_is_named_in_errors(world, field, value):
+    response = world.as_("admin").post("/api/v1/clusters/", {"name": "east"} | {field: value})
+    assert response.status_code == 400, response.content
+    assert list(response.json()["errors"]) == [field]

@@ -3,7 +3,7 @@ import pytest
 from tests import factories
 
 
-def test_a_team_has_members_while_they_are_in_it(world):
+def test_team_members_can_be_added_and_removed(world):
     assert world.project
     admin = world.as_("admin")
     assert admin.post("/api/v1/teams/", {"slug": "crew", "name": "Crew"}).status_code == 201
@@ -22,20 +22,20 @@ def test_a_team_has_members_while_they_are_in_it(world):
     ("field", "value"),
     [("slug", "Crew"), ("slug", 1), ("name", ""), ("name", "x" * 101), ("lead", "tom")],
 )
-def test_a_field_of_a_team_that_does_not_fit_is_named(world, field, value):
+def test_invalid_team_field_is_named_in_errors(world, field, value):
     body = {"slug": "crew", "name": "Crew"} | {field: value}
-    answer = world.as_("admin").post("/api/v1/teams/", body)
-    assert answer.status_code == 400
-    assert list(answer.json()["errors"]) == [field]
+    response = world.as_("admin").post("/api/v1/teams/", body)
+    assert response.status_code == 400
+    assert list(response.json()["errors"]) == [field]
 
 
-def test_a_custom_role_gives_what_it_holds(world):
+def test_custom_role_grants_its_permissions(world):
     factories.person("nora")
     admin = world.as_("admin")
     body = {"slug": "reader", "title": "Reader", "permissions": ["view_project"]}
-    made = admin.post("/api/v1/roles/", body)
-    assert made.status_code == 201
-    assert made.json()["built_in"] is False
+    created = admin.post("/api/v1/roles/", body)
+    assert created.status_code == 201
+    assert created.json()["built_in"] is False
     world.as_("admin").post(world.at("members/"), {"user": "nora", "role": "reader"})
     assert world.as_("nora").get(world.at()).status_code == 200
     changed = admin.patch("/api/v1/roles/reader/", {"permissions": ["view_project", "view_audit"]})
@@ -44,15 +44,15 @@ def test_a_custom_role_gives_what_it_holds(world):
 
 
 def test_a_built_in_role_does_not_change(world):
-    answer = world.as_("admin").patch("/api/v1/roles/viewer/", {"title": "King"})
-    assert answer.status_code == 409
+    response = world.as_("admin").patch("/api/v1/roles/viewer/", {"title": "King"})
+    assert response.status_code == 409
     assert world.as_("admin").get("/api/v1/roles/viewer/").json()["title"] == "Viewer"
-    listed = world.as_("admin").get("/api/v1/roles/?built_in=true&page_size=100").json()["results"]
-    assert {"viewer", "ci", "security"} <= {row["slug"] for row in listed}
+    rows = world.as_("admin").get("/api/v1/roles/?built_in=true&page_size=100").json()["results"]
+    assert {"viewer", "ci", "security"} <= {row["slug"] for row in rows}
 
 
 @pytest.mark.parametrize(
-    ("field", "value", "named"),
+    ("field", "value", "error_key"),
     [
         ("slug", "Reader", "slug"),
         ("title", "", "title"),
@@ -63,8 +63,8 @@ def test_a_built_in_role_does_not_change(world):
         ("built_in", True, "built_in"),
     ],
 )
-def test_a_field_of_a_role_that_does_not_fit_is_named(world, field, value, named):
+def test_invalid_role_field_is_named_in_errors(world, field, value, error_key):
     body = {"slug": "reader", "title": "Reader", "permissions": ["view_project"]} | {field: value}
-    answer = world.as_("admin").post("/api/v1/roles/", body)
-    assert answer.status_code == 400, answer.content
-    assert list(answer.json()["errors"]) == [named]
+    response = world.as_("admin").post("/api/v1/roles/", body)
+    assert response.status_code == 400, response.content
+    assert list(response.json()["errors"]) == [error_key]

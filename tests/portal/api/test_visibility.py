@@ -1,4 +1,4 @@
-"""What hand-written statements let through is what the querysets let through."""
+"""Hand-written SQL grants the same access as the querysets."""
 
 from datetime import timedelta
 
@@ -21,7 +21,7 @@ from tests import factories
 
 @pytest.fixture
 def people(world):
-    """Everybody there is, one of them with a role that ended an hour ago, one deactivated."""
+    """All users, including one whose role expired an hour ago and one who is deactivated."""
     _ = world.project, world.other_project, world.machine
     factories.person("olga")
     Grant.objects.filter(user__username="vera").update(
@@ -31,14 +31,14 @@ def people(world):
     return list(User.objects.all())
 
 
-def test_a_project_is_found_by_those_to_whom_it_is_visible(people):
+def test_find_visible_project_matches_queryset(people):
     for user in (user for user in people if user.is_active):
         for project in Project.objects.all():
             visible = Project.objects.visible_to(user).filter(pk=project.pk).exists()
             assert (find_visible_project(project.slug, caller=user) is not None) == visible, user
 
 
-def test_a_verb_is_allowed_to_those_who_hold_it(people):
+def test_has_permission_matches_grants(people):
     for user in (user for user in people if user.is_active and not is_administrator(user)):
         for project in Project.objects.all():
             for permission in PROJECT_PERMISSIONS:
@@ -54,14 +54,14 @@ def test_a_verb_is_allowed_to_those_who_hold_it(people):
                 assert has_permission(user, permission, environment) == expected, (user, permission)
 
 
-def test_who_is_deactivated_is_allowed_nothing_although_their_session_says_otherwise(people):
+def test_deactivated_user_has_no_permissions_with_stale_user_object(people):
     stale = next(user for user in people if user.username == "ines")
     stale.is_active = True
     project = Project.objects.get(slug="payments")
     assert not any(has_permission(stale, permission, project) for permission in PROJECT_PERMISSIONS)
 
 
-def test_what_is_held_is_what_the_querysets_say(people):
+def test_project_permissions_match_has_permission(people):
     for user in (user for user in people if user.is_active):
         for project in Project.objects.all():
             permissions = get_project_permissions(project, user)
@@ -79,12 +79,14 @@ def test_what_is_held_is_what_the_querysets_say(people):
                     )
 
 
-def test_a_project_and_what_is_held_there_are_read_together(people):
+def test_find_project_with_permissions_matches_separate_lookups(people):
     for user in (user for user in people if user.is_active):
         for project in Project.objects.all():
-            found = find_project_with_permissions(project.slug, caller=user)
+            result = find_project_with_permissions(project.slug, caller=user)
             visible = Project.objects.visible_to(user).filter(pk=project.pk).exists()
-            assert found == ((project, get_project_permissions(project, user)) if visible else None)
+            assert result == (
+                (project, get_project_permissions(project, user)) if visible else None
+            )
 
 
 def test_visible_projects_are_those_with_a_live_view_permission(people):

@@ -1,4 +1,4 @@
-"""What happens again and again goes on, whatever becomes of the machine's clock."""
+"""Periodic tasks keep running when the system clock changes."""
 
 from datetime import timedelta
 
@@ -7,16 +7,16 @@ import pytest
 from portal.celery import app
 from portal.runtime.beat import ClockSafeScheduler
 
-SHORTEST = min(
-    each["schedule"]
-    for each in app.conf.beat_schedule.values()
-    if isinstance(each["schedule"], float)
+SHORTEST_INTERVAL = min(
+    entry["schedule"]
+    for entry in app.conf.beat_schedule.values()
+    if isinstance(entry["schedule"], float)
 )
 
 
 @pytest.fixture
 def beat(tmp_path, monkeypatch):
-    """A scheduler that sends nothing, and has just sent everything that was due."""
+    """A scheduler that sends no tasks and has just processed all due entries."""
     scheduler = ClockSafeScheduler(app, schedule_filename=str(tmp_path / "beat"))
     monkeypatch.setattr(scheduler, "apply_entry", lambda entry, producer=None: None)
     while scheduler.tick() == 0:
@@ -25,12 +25,12 @@ def beat(tmp_path, monkeypatch):
     scheduler.close()
 
 
-def test_beat_is_the_one_that_goes_on():
+def test_beat_uses_clock_safe_scheduler():
     assert app.conf.beat_scheduler == "portal.runtime.beat:ClockSafeScheduler"
 
 
-def test_a_clock_that_is_set_back_by_an_hour_stops_no_task(beat):
-    for each in beat.schedule.values():
-        each.last_run_at += timedelta(hours=1)
-    assert beat.tick() <= SHORTEST
-    assert all(each.last_run_at <= each.default_now() for each in beat.schedule.values())
+def test_tasks_keep_running_when_clock_is_set_back(beat):
+    for entry in beat.schedule.values():
+        entry.last_run_at += timedelta(hours=1)
+    assert beat.tick() <= SHORTEST_INTERVAL
+    assert all(entry.last_run_at <= entry.default_now() for entry in beat.schedule.values())

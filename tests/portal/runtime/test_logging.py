@@ -1,4 +1,4 @@
-"""What is a secret is not in the log, whatever logs it."""
+"""Secrets are removed from all log output."""
 
 import logging
 from io import StringIO
@@ -12,7 +12,7 @@ TOKEN = f"gh_{'a' * 43}"
 
 
 @pytest.mark.parametrize(
-    ("said", "kept"),
+    ("text", "expected"),
     [
         (f"token {TOKEN} was used", "token [removed] was used"),
         ("Authorization: Bearer abc.def", "Authorization: [removed]"),
@@ -25,14 +25,14 @@ TOKEN = f"gh_{'a' * 43}"
         ("GET /tokens/?after=3 https://host/path", "GET /tokens/?after=3 https://host/path"),
     ],
 )
-def test_what_looks_like_a_secret_is_removed_from_a_text(said, kept):
-    assert remove_secrets(None, "info", {"event": said}) == {"event": kept}
+def test_secret_patterns_are_removed_from_text(text, expected):
+    assert remove_secrets(None, "info", {"event": text}) == {"event": expected}
 
 
 @pytest.mark.parametrize(
     "name", ["password", "new_password", "webhook_secret", "Authorization", "cookie", "api_key"]
 )
-def test_what_is_named_like_a_secret_is_removed_whatever_it_holds(name):
+def test_fields_with_secret_names_are_removed(name):
     assert remove_secrets(None, "info", {name: "sesame", "user": 1}) == {name: REMOVED, "user": 1}
 
 
@@ -40,21 +40,21 @@ def fail():
     raise ValueError(f"postgresql://app:sesame@db refused {TOKEN}")
 
 
-def test_a_secret_in_an_error_is_not_logged_either(monkeypatch):
-    ours = (
+def test_secrets_are_removed_from_exceptions(monkeypatch):
+    handlers = (
         handler
         for handler in logging.getLogger().handlers
         if isinstance(handler.formatter, structlog.stdlib.ProcessorFormatter)
     )
-    written = StringIO()
-    monkeypatch.setattr(next(ours), "stream", written)
+    stream = StringIO()
+    monkeypatch.setattr(next(handlers), "stream", stream)
     try:
         fail()
     except ValueError:
         structlog.get_logger("tests").exception("it_failed")
         logging.getLogger("tests").exception("%s failed", TOKEN)
-    said = written.getvalue()
-    assert "it_failed" in said
-    assert "[removed] failed" in said
-    assert "sesame" not in said
-    assert TOKEN not in said
+    text = stream.getvalue()
+    assert "it_failed" in text
+    assert "[removed] failed" in text
+    assert "sesame" not in text
+    assert TOKEN not in text
