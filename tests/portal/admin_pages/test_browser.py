@@ -110,7 +110,7 @@ def test_role_is_removed_after_confirmation(furnished, signed_in):
     page = signed_in("oskar")
     page.goto(reverse("catalog:project-members", args=["payments"]))
     page.get_by_role("row", name="Tom Becker").get_by_role("button", name="Remove role").click()
-    dialog = page.get_by_role("dialog", name=re.compile("Remove the .*Developer.*Tom Becker"))
+    dialog = page.get_by_role("dialog", name="Remove the Developer role from Tom Becker?")
     assert axe_violations(page) == []
     dialog.get_by_role("button", name="Remove role").click()
     expect(page.locator("#gh-messages")).to_contain_text(

@@ -31,7 +31,7 @@ def test_validating_document_saves_nothing(policy, browse):
     client = browse("admin")
     page = check(client, policy_document(approvals=[SECURITY]))
     assert page.status_code == 200
-    assert "Signs every change: 1 person with the role security." in text_of(page)
+    assert "Applies to all changes: 1 user with the role security." in text_of(page)
     invalid = check(client, policy_document(approvals=[{**SECURITY, "roles": ["secruity"]}]))
     assert invalid.status_code == 200
     assert "did you mean security?" in text_of(invalid)
@@ -49,14 +49,14 @@ def test_preview_lists_eligible_approvers_with_absent_users_last(policy, payment
     assert anna.startswith("Anna (away until ")
     assert page.context["short"] == []
     create_absence(factories.person("sofia"), **until, by=factories.person("sofia"))
-    warning = "Rule security needs one person, but nobody may sign it."
+    warning = "Rule security needs one approver, but no user is eligible for it."
     assert browse("admin").get(EDIT).context["short"] == [warning]
 
 
 def test_preview_warns_about_too_few_approvers(policy, browse):
     page = check(browse("admin"), policy_document(approvals=[TWO_OF_SECURITY]))
     assert page.context["short"] == [
-        "Rule security needs 2 people, but only one person may sign it."
+        "Rule security needs 2 approvers, but only one user is eligible for it."
     ]
     assert "Not enough eligible approvers in this environment" in text_of(page)
 
@@ -98,4 +98,4 @@ def test_last_rule_cannot_be_removed_when_other_settings_depend_on_it(policy, br
         {"document": json.dumps({"rollback": rollback}), "remove": "rollback:0"},
     )
     assert page.status_code == 422
-    assert "Then nobody would be asked." in text_of(page)
+    assert "would allow rollbacks without approval" in text_of(page)

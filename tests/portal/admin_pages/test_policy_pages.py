@@ -146,7 +146,7 @@ def test_policy_list_shows_only_visible_activations(policy, browse):
 
 def test_policy_page_describes_rules(policy, browse):
     text = text_of(browse("vera").get(reverse("releases:policy-version", args=["standard", 2])))
-    assert "1 person with the role developer or release-manager." in text
+    assert "1 user with the role developer or release-manager." in text
     assert "evidence.coverage &gt;= 80" in text
     assert "cannot approve their own change" in text
 
@@ -190,7 +190,7 @@ def test_policy_built_from_presets_can_be_published(payments, browse):
         ("signers", {"signer": "operator", "signers": "2", "signed": "emergency"}),
     ):
         response = client.post(url, {"document": document_json, "add": preset, **fields})
-        assert "Nothing is saved yet" in text_of(response)
+        assert "Not saved yet" in text_of(response)
         document_json = response.context["form"]["document"].value()
     assert not PolicyVersion.objects.exists()
     assert save(client, document_json).status_code == 302
@@ -210,10 +210,13 @@ def test_approval_rules_are_listed_and_can_be_removed(policy, browse):
     page = client.post(url, {"document": json.dumps(document), "add": "sbom:known-components"})
     rules = {item.key: item for item in page.context["signers"]}
     security, on_call = rules["approvals:1"], rules["emergency:0"]
-    assert (security.title, security.signed) == ("Security", "every change")
-    assert security.sentence == "1 person with the role security."
-    assert (on_call.title, on_call.signed) == ("on-call", "emergency changes instead")
-    assert on_call.sentence == "1 person with the role operator."
+    assert (security.title, security.scope) == ("Security", "all changes")
+    assert security.description == "1 user with the role security."
+    assert (on_call.title, on_call.scope) == (
+        "on-call",
+        "emergency changes (instead of the default rules)",
+    )
+    assert on_call.description == "1 user with the role operator."
     for name in ("approvals:0", "emergency:0"):
         response = client.post(url, {"document": json.dumps(document), "remove": name})
         assert [item.title for item in response.context["signers"]] == [

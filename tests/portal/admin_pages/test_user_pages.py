@@ -222,7 +222,7 @@ def test_role_can_be_limited_to_environment_and_expiry_date(payments, browse):
     assert list(membership.environments.all()) == [staging]
     assert membership.expires_at.isoformat() == "2100-01-01T00:00:00+00:00"
     text = text_of(browse("vera").get(reverse("catalog:project-reach", args=["payments"])))
-    assert "Olga Petrova Approve or reject changes None" in text
+    assert "Olga Petrova Approve None" in text
 
 
 def test_invalid_expiry_date_is_rejected(payments, browse):

@@ -161,7 +161,9 @@ def test_a_rejection_is_final_and_needs_a_comment(world, ready):
 
 
 def test_requester_can_withdraw(world, ready):
-    response = world.ci.post(request_url(ready["number"], "withdraw/"), {"comment": "a better one comes"})
+    response = world.ci.post(
+        request_url(ready["number"], "withdraw/"), {"comment": "a better one comes"}
+    )
     assert response.status_code == 200
     assert response.json()["state"] == "withdrawn"
     repeated = world.ci.post(request_url(ready["number"], "withdraw/"))
@@ -289,7 +291,11 @@ def test_a_list_takes_two_queries_at_any_size(world, ready):
 
 
 def test_may_begin_reports_reasons_and_next_opening(world, ready):
-    unapproved = {"now": False, "reasons": ["It is not approved yet."], "next_opening": None}
+    unapproved = {
+        "now": False,
+        "reasons": ["The request is not approved yet."],
+        "next_opening": None,
+    }
     assert ready["may_begin"] == unapproved
     decide(world.as_("priya"), ready)
     approved = decide(world.as_("sofia"), ready).json()

@@ -113,7 +113,9 @@ def test_multiple_files_in_one_upload_form_one_report(world, evidence_url):
 def test_the_same_files_have_the_same_hash(world, evidence_url):
     sent = [
         world.ci.post(
-            evidence_url, {"kind": "junit", "file": [upload(FAILED), upload(JUNIT)]}, format="multipart"
+            evidence_url,
+            {"kind": "junit", "file": [upload(FAILED), upload(JUNIT)]},
+            format="multipart",
         ).json()
         for _ in range(2)
     ]
@@ -128,7 +130,10 @@ def test_report_name_defaults_to_name_in_file(world, evidence_url):
 
 
 def test_replaced_report_links_to_its_replacement(world, evidence_url):
-    first, other = send(world, evidence_url, name="a").json(), send(world, evidence_url, name="b").json()
+    first, other = (
+        send(world, evidence_url, name="a").json(),
+        send(world, evidence_url, name="b").json(),
+    )
     later = send(world, evidence_url, name="a").json()
     assert first["replaced_by"] is None
     again = world.ci.get(f"/api/v1/evidence/{first['id']}/").json()
