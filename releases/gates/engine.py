@@ -190,4 +190,4 @@ def _to_cel(value: Json, depth: int) -> Any:
             return {str(key): _to_cel(child, depth + 1) for key, child in value.items()}
         case list() | tuple():
             return [_to_cel(child, depth + 1) for child in value]
-    raise TypeError(f"facts cannot contain a {type(value).__name__}")
+    raise TypeError(f"facts cannot contain a value of type {type(value).__name__}")

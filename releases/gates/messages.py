@@ -134,7 +134,7 @@ def _format_value(value: Json) -> str:
         case int() | float():
             text = repr(value)  # same output as json.dumps, ten times faster
         case Mapping():
-            return f"an object with {len(value)} fields"
+            return f"an object with {len(value)} field{'' if len(value) == 1 else 's'}"
         case _:
             return f"a list of {len(value)}"
     return text if len(text) <= _MAX_VALUE_LENGTH else f"{text[: _MAX_VALUE_LENGTH - 1]}…"

@@ -54,7 +54,7 @@ def test_issue_token_rejects_days_out_of_range(make, admin, days):
 
 
 def test_issue_token_rejects_unknown_account(db):
-    with pytest.raises(CommandError, match="There is no account 'nobody'"):
+    with pytest.raises(CommandError, match="Account 'nobody' does not exist"):
         issue_token("nobody")
 
 

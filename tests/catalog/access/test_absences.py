@@ -115,7 +115,7 @@ def test_absence_must_end_after_start_and_within_a_year(payments, begins, ends):
 
 def test_absence_cannot_overlap_or_be_created_by_another_user(payments):
     make_absence()
-    with pytest.raises(InvalidInput, match="already"):
+    with pytest.raises(InvalidInput, match="overlaps an existing absence"):
         make_absence(begins=3, ends=9)
     tom = factories.person("tom")
     with pytest.raises(NotPermitted):

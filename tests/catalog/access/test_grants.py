@@ -74,7 +74,7 @@ def test_user_without_role_has_no_access(make, project):
     olga = make.person("olga")
     assert granted(olga, project) == set()
     assert not Project.objects.visible_to(olga).exists()
-    with pytest.raises(NotPermitted, match="look at things"):
+    with pytest.raises(NotPermitted, match="permission to view the project"):
         require_permission(Permission.VIEW_PROJECT, olga, project)
 
 

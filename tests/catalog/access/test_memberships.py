@@ -26,7 +26,7 @@ def test_project_admin_can_assign_role(make, project, oskar, role, events):
         "developer",
         oskar,
     )
-    assert events()[-1:] == ["Oskar Lind gave Tom Becker the role developer in payments."]
+    assert events()[-1:] == ["Oskar Lind assigned Tom Becker the role developer in payments."]
 
 
 def test_audit_event_describes_scope_and_expiry(make, project, oskar, role, events):
@@ -81,8 +81,8 @@ def test_expired_role_can_be_assigned_again_before_cleanup(make, project, oskar,
     Membership.objects.update(expires_at=timezone.now())
     grant_membership(project, role=role("developer"), user=tom, by=oskar)
     assert events()[-2:] == [
-        "The role developer of Tom Becker in payments ran out.",
-        "Oskar Lind gave Tom Becker the role developer in payments.",
+        "The role developer of Tom Becker in payments expired.",
+        "Oskar Lind assigned Tom Becker the role developer in payments.",
     ]
 
 
@@ -140,7 +140,7 @@ def test_deactivated_user_cannot_get_role(make, project, oskar, role):
 
 def test_service_account_cannot_get_role_in_another_project(make, project, role, admin):
     account = make.service_account(make.project("ledger"), "ledger-ci").user
-    with pytest.raises(InvalidInput, match="no service account of payments"):
+    with pytest.raises(InvalidInput, match="not a service account of payments"):
         grant_membership(project, role=role("ci"), user=account, by=admin)
 
 
@@ -186,7 +186,7 @@ def test_audit_event_names_the_team(project, oskar, role, admin, events):
     end_membership(Membership.objects.get(team=team), by=oskar)
     member = "the team Application security"
     assert events()[-2:] == [
-        f"Oskar Lind gave {member} the role security in payments.",
+        f"Oskar Lind assigned {member} the role security in payments.",
         f"Oskar Lind removed the role security from {member} in payments.",
     ]
 
@@ -201,7 +201,7 @@ def test_cleanup_records_expired_membership_once(make, project, events):
     sweep_memberships()
     assert expire_memberships() == 0
     assert [s for s in events() if "expired" in s] == [
-        "The role developer of Tom Becker in payments ran out."
+        "The role developer of Tom Becker in payments expired."
     ]
     assert Membership.objects.get(user=tom).ended_at == past
     assert not ProjectUserObjectPermission.objects.filter(user=tom).exists()

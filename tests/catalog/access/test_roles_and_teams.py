@@ -74,12 +74,12 @@ def test_managing_roles_and_teams_requires_manage_people(make, team):
         lambda: add_team_member(team, make.person("sofia"), by=tom),
         lambda: remove_team_member(team, make.person("sofia"), by=tom),
     ):
-        with pytest.raises(NotPermitted, match="create people"):
+        with pytest.raises(NotPermitted, match="manage users, teams and roles"):
             action()
 
 
 def test_built_in_role_cannot_be_changed(admin):
-    with pytest.raises(Conflict, match="built in"):
+    with pytest.raises(Conflict, match="built-in role"):
         update_role(Role.objects.get(slug="viewer"), permissions=["view_project"], by=admin)
 
 
@@ -88,7 +88,7 @@ def test_role_update_is_recorded_once(manager, events):
     update_role(tester, title="Quality", permissions=["view_project"], by=manager)
     update_role(tester, title="Quality", permissions=["view_project"], by=manager)
     assert events()[1:] == [
-        "Vera Novak changed the role tester: title is now 'Quality'; it holds view_project."
+        "Vera Novak changed the role tester: title is now 'Quality'; permissions are now view_project."
     ]
 
 
@@ -132,7 +132,7 @@ def test_team_member_must_be_unique_active_user(make, project, manager, team):
     deactivated.is_active = False
     deactivated.save()
     for account in (make.service_account(project).user, get_system_user(), deactivated):
-        with pytest.raises(InvalidInput, match="no active person"):
+        with pytest.raises(InvalidInput, match="not an active personal account"):
             add_team_member(team, account, by=manager)
 
 

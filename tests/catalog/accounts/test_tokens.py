@@ -133,7 +133,7 @@ def test_service_account_token_cannot_have_approve_scope(machine, oskar):
 
 
 def test_token_cannot_issue_token_with_more_scopes(tom):
-    with pytest.raises(NotPermitted, match="lacks the scope changes, approve"):
+    with pytest.raises(NotPermitted, match="current token lacks: changes, approve"):
         issue(tom, by=tom, scopes=["read", "changes", "approve"], within=["read", "admin"])
     issue(tom, by=tom, scopes=["read"], within=["read", "admin"])
 

@@ -57,7 +57,7 @@ def test_managing_users_requires_manage_people(make):
         lambda: add_identity(sofia, kind="scm_login", value="x", by=tom),
         lambda: remove_identity(sofia.identities.get(), by=tom),
     ):
-        with pytest.raises(NotPermitted, match="create people"):
+        with pytest.raises(NotPermitted, match="manage users, teams and roles"):
             action()
 
 
@@ -103,16 +103,16 @@ def test_invalid_user_field_is_reported(manager, field, value):
 
 def test_username_and_email_are_unique(make, manager):
     tom = make.person("tom")
-    with pytest.raises(AlreadyExists, match="account 'tom'"):
+    with pytest.raises(AlreadyExists, match="account named 'tom'"):
         create_user(username="tom", by=manager)
     with pytest.raises(InvalidInput, match="Another user already has this email address"):
         create_user(username="tom2", email="TOM@example.com", by=manager)
     with pytest.raises(InvalidInput, match="Another user already has this email address"):
         update_user(make.person("sofia"), email="Tom@Example.com", by=manager)
     add_identity(tom, kind="email", value="tb@example.org", by=manager)
-    with pytest.raises(AlreadyExists, match="already linked to another account"):
+    with pytest.raises(AlreadyExists, match="is linked to another account"):
         create_user(username="tom3", email="tb@example.org", by=manager)
-    with pytest.raises(AlreadyExists, match="already linked to another account"):
+    with pytest.raises(AlreadyExists, match="is linked to another account"):
         update_user(make.person("sofia"), email="TB@example.org", by=manager)
 
 
@@ -197,7 +197,7 @@ def test_user_cannot_deactivate_self_or_edit_own_identities(manager, events):
 def test_deactivate_user_rejects_service_and_system_accounts(make, project, admin):
     service_user = make.service_account(project).user
     for account in (service_user, get_system_user()):
-        with pytest.raises(InvalidInput, match="no person"):
+        with pytest.raises(InvalidInput, match="not a personal account"):
             deactivate_user(account, by=admin)
 
 

@@ -102,7 +102,7 @@ def test_authors_commit_and_repository_cannot_change(register, field, value):
     with pytest.raises(Conflict) as error:
         register(**{field: value})
     assert list(error.value.fields) == [field]
-    assert "under another version" in error.value.message
+    assert "use another version" in error.value.message.lower()
 
 
 def test_authors_cannot_be_added_later(register):

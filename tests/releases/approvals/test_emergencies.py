@@ -148,7 +148,7 @@ def test_emergency_rules_are_described():
 
     descriptions = describe_emergency_rules(Policy.from_document(policy_document(emergency=RULES)))
     assert descriptions == [
-        "On call: 1 person with the role developer.",
+        "On call: 1 user with the role developer.",
         "An incident must be specified.",
         "A user who was not involved must review the change within 1 day.",
     ]

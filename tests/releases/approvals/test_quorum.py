@@ -139,7 +139,7 @@ def test_duplicate_rule_names_are_rejected():
 
 @pytest.mark.parametrize("required", [0, -1])
 def test_rule_must_require_at_least_one_approver(required):
-    with pytest.raises(ValueError, match="at least one person"):
+    with pytest.raises(ValueError, match="at least one approver"):
         rule("r", required, "ann")
 
 
@@ -224,17 +224,17 @@ def test_needed_approvers_are_those_who_increase_the_count(rules, approvers):
 @pytest.mark.parametrize(
     ("rules", "sentence"),
     [
-        ([rule("a", 1)], "Rule a needs one person, but nobody may sign it."),
-        ([rule("a", 2, "ann")], "Rule a needs 2 people, but only one person may sign it."),
+        ([rule("a", 1)], "Rule a needs one approver, but no user is eligible for it."),
+        ([rule("a", 2, "ann")], "Rule a needs 2 approvers, but only one user is eligible for it."),
         (
             [rule("a", 3, "ann", "bob"), rule("b", 1, "eve")],
-            "Rule a needs 3 people, but only 2 people may sign it.",
+            "Rule a needs 3 approvers, but only 2 users are eligible for it.",
         ),
         (
             [rule("a", 1, "ann"), rule("b", 1, "ann"), rule("c", 1, "ann", "bob", "eve")],
             (
-                "Rules a and b together need 2 different people, but only one person may sign them;"
-                " one person counts for one rule."
+                "Rules a and b together need 2 different approvers, but only one user is eligible for them."
+                " Each approver counts for one rule only."
             ),
         ),
     ],

@@ -97,20 +97,20 @@ def test_line_can_be_folded_inside_multibyte_character():
 
 
 @pytest.mark.parametrize(
-    ("more", "named"),
+    ("extra_line", "named"),
     [
         (b"RDATE;VALUE=DATE:20270301", "RDATE"),
         (b"RRULE:FREQ=YEARLY", "RRULE"),
         (b"DTSTART:20270301T100000Z", "DTSTART"),
     ],
 )
-def test_unsupported_dates_are_rejected_with_event_name(more, named):
-    several = read_calendar("apple").replace(b"END:VEVENT", more + b"\r\nEND:VEVENT")
+def test_unsupported_dates_are_rejected_with_event_name(extra_line, named):
+    several = read_calendar("apple").replace(b"END:VEVENT", extra_line + b"\r\nEND:VEVENT")
     with pytest.raises(InvalidInput, match=rf"Quarter end: .*{named}"):
         parse_freezes(several, zone="UTC")
 
 
 def test_unsupported_recurrence_is_rejected_with_event_name():
     hourly = read_calendar("apple").replace(b"FREQ=DAILY", b"FREQ=HOURLY")
-    with pytest.raises(InvalidInput, match=r"Quarter end: Say how often"):
+    with pytest.raises(InvalidInput, match=r"Quarter end: The rule must contain FREQ="):
         parse_freezes(hourly, zone="UTC")

@@ -74,7 +74,7 @@ def test_request_during_freeze_is_scheduled_until_freeze_ends(free):
     assert request.state == "scheduled"
     assert request.held_until == period.ends_at
     until = f"{period.ends_at:%Y-%m-%d %H:%M} UTC"
-    assert request.held_by == [f"The freeze Year end holds staging until {until}: {REASON}"]
+    assert request.held_by == [f"The freeze Year end blocks staging until {until}: {REASON}"]
 
 
 def test_new_freeze_removes_request_from_queue(free):
@@ -153,7 +153,7 @@ def test_next_opening_is_after_consecutive_freezes(free):
     )
     request = free.request()
     assert request.held_until == second.ends_at
-    assert [sentence.split(" holds")[0] for sentence in request.held_by] == [
+    assert [sentence.split(" blocks")[0] for sentence in request.held_by] == [
         "The freeze Year end",
         "The freeze Inventory",
     ]
@@ -164,7 +164,7 @@ def test_scheduled_start_waits_for_future_freeze(free):
     period = freeze(free, starts_at=begins, ends_at=begins + timedelta(weeks=2))
     request = free.request(not_before=timezone.now() + timedelta(weeks=3))
     assert request.held_until == period.ends_at
-    assert "The freeze Year end holds staging" in request.held_by[1]
+    assert "The freeze Year end blocks staging" in request.held_by[1]
 
 
 def test_overridden_request_waits_only_for_its_start_time(free):
@@ -178,9 +178,7 @@ def test_overridden_request_waits_only_for_its_start_time(free):
 def test_lock_blocks_environment_until_unlocked(free):
     lock_environment(free.staging, reason="I look at the database.", by=free.priya)
     request = free.request()
-    assert request.held_by == [
-        "staging is locked until somebody unlocks it: I look at the database."
-    ]
+    assert request.held_by == ["staging is locked until it is unlocked: I look at the database."]
     with pytest.raises(AlreadyLocked, match="I look at the database"):
         lock_environment(free.staging, reason="Me too.", by=free.priya)
     unlock_environment(free.staging, by=free.priya)
@@ -270,9 +268,13 @@ def test_global_freeze_requires_global_permission(free):
         ({"ends_at": datetime(2020, 1, 1, tzinfo=UTC)}, "ends_at", "must be after the start"),
         ({"recurrence": "FREQ=WEEKLY", "ends_at": None}, "ends_at", "Enter an end time"),
         ({"recurrence": "FREQ=HOURLY"}, "recurrence", "FREQ=DAILY"),
-        ({"recurrence": "every friday"}, "recurrence", "no rule of RFC 5545"),
+        ({"recurrence": "every friday"}, "recurrence", "valid RFC 5545 recurrence rule"),
         ({"recurrence": "FREQ=DAILY;INTERVAL=0"}, "recurrence", "from 1 to 1000"),
-        ({"recurrence": "FREQ=YEARLY;BYMONTH=2;BYMONTHDAY=30"}, "recurrence", "No day ever"),
+        (
+            {"recurrence": "FREQ=YEARLY;BYMONTH=2;BYMONTHDAY=30"},
+            "recurrence",
+            "does not match any date",
+        ),
         ({"tiers": ["moon"]}, "tiers", "not a valid choice"),
         ({"environments": ["produktion"]}, "environments", "is called 'produktion'"),
         ({"allows": ["promotion"]}, "allows", "rollback and emergency"),

@@ -162,5 +162,5 @@ def test_until_date_includes_the_whole_day():
 
 
 def test_start_that_does_not_match_rule_suggests_next_date():
-    with pytest.raises(InvalidInput, match="The next day that does is Friday, 2027-01-08"):
+    with pytest.raises(InvalidInput, match="next matching date, Friday, 2027-01-08"):
         normalize_rule("FREQ=WEEKLY;BYDAY=FR", datetime(2027, 1, 2, 15, tzinfo=UTC), "UTC")

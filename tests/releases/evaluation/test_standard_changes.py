@@ -75,7 +75,7 @@ def test_patch_needs_no_approval_and_statement_records_why(scene, running):
         ("1.5.0", {}, "more than a patch step"),
         ("2.0.0", {}, "more than a patch step"),
         ("7d1f2c", {}, "more than a patch step"),
-        ("1.4.0", {}, "go back"),
+        ("1.4.0", {}, "is a downgrade"),
         ("1.4.2", {"kind": "emergency"}, "Only promotions can be standard changes"),
     ],
 )

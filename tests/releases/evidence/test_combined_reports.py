@@ -59,7 +59,7 @@ def gate(scene, version):
 
 
 def current_names(version):
-    return [report.name for report in version.evidence.counting()]
+    return [report.name for report in version.evidence.current()]
 
 
 def test_passing_suite_does_not_hide_failing_suite(scene, version, gate):
@@ -123,7 +123,7 @@ def test_resharded_run_replaces_all_old_shards(scene, version):
         scene.evidence(version, pytest_run(passed=tests[:1], failed=tests[1:]))
     first = scene.evidence(version, pytest_run(passed=["a", "b", "c"]))
     second = scene.evidence(version, pytest_run(passed=["d", "e", "f"]))
-    assert list(version.evidence.counting()) == [first, second]
+    assert list(version.evidence.current()) == [first, second]
 
 
 def test_concurrent_matrix_jobs_are_not_reruns(scene, version, gate):
@@ -165,7 +165,7 @@ def test_gate_waits_for_all_parts_of_a_run(scene, version, gate):
     result = gate()
     assert result.outcome == "inconclusive"
     assert (
-        "Of the JUnit report unit for payments-api 1.1.0 parts 2 and 3 are missing."
+        "The JUnit report unit for payments-api 1.1.0 is incomplete: parts 2 and 3 are missing."
         in result.detail
     )
     scene.evidence(version, pytest_run(passed=["b"]), name="unit 2/3")
@@ -199,7 +199,7 @@ def test_files_of_one_upload_form_one_report(scene, version, gate):
     report.refresh_from_db()
     assert report.remainder["facts"]["tests"] == 1
     assert gate().outcome == "pass"
-    assert list(version.evidence.counting()) == [report, fixed]
+    assert list(version.evidence.current()) == [report, fixed]
 
 
 def test_fully_skipped_suite_does_not_block_other_suites(scene, version, gate):

@@ -53,7 +53,7 @@ def test_invalid_number_is_rejected(value):
     kind = UserDefinedKind(
         make_definition(facts={"cost": {"at": "/cost"}}, inconclusive=False, fail=False)
     )
-    with pytest.raises(EvidenceRejected, match="/cost is no number"):
+    with pytest.raises(EvidenceRejected, match="/cost must be of type number"):
         read(kind, f'{{"cost": {value}}}')
 
 
@@ -79,16 +79,16 @@ def test_sum_fact_adds_numbers():
     ("overrides", "message"),
     [
         ({"schema": "other"}, "gatehouse.kind/v1"),
-        ({"name": "Pen Test"}, "lower-case"),
-        ({"facts": {}}, "at least one"),
+        ({"name": "Pen Test"}, "lowercase letters"),
+        ({"facts": {}}, "define between 1 and"),
         ({"facts": {"bad": {"at": "findings"}}}, "must be a JSON Pointer"),
-        ({"facts": {"bad": {"at": "/a", "count": "/b"}}}, "with one of"),
+        ({"facts": {"bad": {"at": "/a", "count": "/b"}}}, "exactly one of"),
         ({"inconclusive": {"nothing": {"equals": 0}}}, "specify a defined fact"),
         ({"inconclusive": True}, "specify a defined fact"),
         ({"report": {"type": "no"}}, "invalid JSON Schema"),
-        ({"report": {"properties": {"a": {"pattern": "^(a+)+$"}}}}, "pattern cannot be used"),
-        ({"report": {"$ref": "https://example.org/schema"}}, "\\$ref cannot be used"),
-        ({"jq": "."}, "not known here"),
+        ({"report": {"properties": {"a": {"pattern": "^(a+)+$"}}}}, "not allowed: pattern"),
+        ({"report": {"$ref": "https://example.org/schema"}}, "not allowed: \\$ref"),
+        ({"jq": "."}, "Unknown fields in the definition: jq"),
     ],
 )
 def test_invalid_definition_is_rejected(overrides, message):
@@ -100,7 +100,7 @@ def test_definition_requires_inconclusive_condition():
     definition = {
         name: value for name, value in SAMPLE_DEFINITION.items() if name != "inconclusive"
     }
-    with pytest.raises(InvalidKindDefinition, match="nothing was measured"):
+    with pytest.raises(InvalidKindDefinition, match="measured nothing"):
         UserDefinedKind(definition)
 
 

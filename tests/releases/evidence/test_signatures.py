@@ -188,7 +188,7 @@ def test_gate_reads_verified_signers_overrides_of_report_claims(trusting, key):
     context = GateContext("payments", "1", "production", "production")
 
     def evaluate():
-        rows = version.evidence.counting().filter(kind="metrics")
+        rows = version.evidence.current().filter(kind="metrics")
         inputs = CurrentReports(list(rows)).gate_inputs
         return evaluate_on_reports(gate, item, inputs, context, version.registered_at).outcome
 
@@ -205,7 +205,7 @@ def test_gate_reads_verified_signers_overrides_of_report_claims(trusting, key):
 
 
 def test_attestation_for_another_version_is_rejected(trusting, key):
-    with pytest.raises(EvidenceRefused, match="is about sha256:aaaaaaaaaaaa…, and not about"):
+    with pytest.raises(EvidenceRefused, match="describes sha256:aaaaaaaaaaaa…, not"):
         send(trusting, trusting.version(), key.sign(statement(DIGEST)))
 
 
@@ -275,7 +275,7 @@ def test_single_platform_report_requires_image_index(scene):
         send(scene, version, scan)
     assert send(scene, version, index).kind == "image_index"
     assert send(scene, version, scan).outcome == "pass"
-    with pytest.raises(EvidenceRefused, match="and not about"):
+    with pytest.raises(EvidenceRefused, match=r"The report describes .*, not "):
         send(scene, scene.version(), index)
 
 

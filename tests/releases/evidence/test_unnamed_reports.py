@@ -34,10 +34,10 @@ def test_newest_report_of_each_kind_still_counts(scene):
     release = scene.release(version, tested=False)
     release_report = scene.evidence(release, junit())
     simulate_upgrade()
-    assert {report.kind for report in version.evidence.counting()} == {"junit", "metrics"}
-    assert version.evidence.counting().get(kind="junit") == last
-    assert other.evidence.counting().count() == 1
-    assert list(release.evidence.counting()) == [release_report]
+    assert {report.kind for report in version.evidence.current()} == {"junit", "metrics"}
+    assert version.evidence.current().get(kind="junit") == last
+    assert other.evidence.current().count() == 1
+    assert list(release.evidence.current()) == [release_report]
 
 
 def test_upgrade_keeps_approvals_valid(scene):
@@ -68,7 +68,7 @@ def test_new_report_replaces_unnamed_report_of_same_check_only(scene, before, af
     scene.evidence(version, before, kind=kind)
     simulate_upgrade()
     scene.evidence(version, after, kind=kind)
-    assert version.evidence.counting().count() == counting
+    assert version.evidence.current().count() == counting
 
 
 def test_unnamed_report_with_missing_file_is_replaced_by_kind(scene):
@@ -79,4 +79,4 @@ def test_unnamed_report_with_missing_file_is_replaced_by_kind(scene):
     simulate_upgrade()
     storages["evidence"].delete(get_storage_path(lost.sha256))
     later = scene.evidence(version, suite("ZebraTest", passed=["runs"]))
-    assert list(version.evidence.counting()) == [later]
+    assert list(version.evidence.current()) == [later]

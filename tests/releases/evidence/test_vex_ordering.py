@@ -72,4 +72,4 @@ def test_document_is_replaced_only_by_a_later_one_of_its_author(
         }
         stream = io.BytesIO(json.dumps(document).encode())
         add_evidence(version, stream=stream, name=name, by=scene.admin)
-    assert version.evidence.counting().count() == counting
+    assert version.evidence.current().count() == counting

@@ -93,21 +93,21 @@ def test_false_expression_evaluates_to_false(rule):
         ("", "line 1, column 1: mismatched input the end"),
         ("evidence.coverage >= ", "line 1, column 22"),
         ("evidence.coverage => 80", "token recognition error at: '=>'"),
-        ("evidnce.coverage >= 80", "there is nothing named evidnce"),
+        ("evidnce.coverage >= 80", "unknown variable evidnce"),
         ("true &&\n  evidenz.x", "line 2, column 10"),
-        ("1 + 1", "gives a number"),
-        ("'a'", "gives a text"),
-        ("[true]", "gives a list"),
-        ("'a' + 1 == 'a1'", "+ does not work on string, int"),
+        ("1 + 1", "returns a number"),
+        ("'a'", "returns a string"),
+        ("[true]", "returns a list"),
+        ("'a' + 1 == 'a1'", "+ cannot be applied to string, int"),
         ("7 / 2 == 3", "write one of them with a decimal point"),
         ("size(evidence.list) / 2 == 1", "write one of them with a decimal point"),
         ("evidence.in == 1", "line 1, column 10"),
         ("evidence.?x == 1", "unsupported syntax"),
         ("(" * 100 + "true" + ")" * 100, "nested too deeply"),
         ("true" + " && true" * 300, f"longer than {MAX_RULE_LENGTH} characters"),
-        ("gatehouse_nonzero(1) == 1", "is not a function for rules"),
+        ("gatehouse_nonzero(1) == 1", "is an internal function"),
         ("import('os')", "reserved identifier: import"),
-        ("open('x') == 1", "nothing named open"),
+        ("open('x') == 1", "unknown variable open"),
     ],
 )
 def test_invalid_rule_is_rejected_with_position(rule, message):
@@ -119,7 +119,7 @@ def test_invalid_rule_is_rejected_with_position(rule, message):
 
 
 def test_invalid_unicode_is_rejected():
-    with pytest.raises(RuleCompileError, match="cannot be read") as error:
+    with pytest.raises(RuleCompileError, match="cannot be parsed") as error:
         compile_rule("'\ud800' == ''")
     assert error.value.line is None
 

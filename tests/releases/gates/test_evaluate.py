@@ -45,7 +45,7 @@ def test_failing_gate_quotes_values_and_rule():
     assert outcome.message == (
         "payments-api 1.4.2: coverage is 71.2, the rule is evidence.coverage >= 80.0."
     )
-    assert "for which evidence.coverage >= 80.0 holds" in outcome.satisfied_by
+    assert "that satisfies evidence.coverage >= 80.0" in outcome.satisfied_by
 
 
 def test_policy_can_override_satisfied_by():
@@ -177,7 +177,7 @@ def test_evidence_of_wrong_kind_raises_value_error():
         ("evidence.x == 1", {"x": float("nan")}, "not finite"),
         ("!(evidence.x > 1)", {"x": float("nan")}, "not finite"),
         ('evidence.x == "y"', {"x": "\ud800"}, "could not be evaluated"),
-        ("evidence.x == 1", {"x": object()}, "cannot be a fact"),
+        ("evidence.x == 1", {"x": object()}, "facts cannot contain a value of type object"),
         ("evidence.x == 1", {"x": 10**400}, "could not be evaluated"),
         (
             "evidence.l.all(a, evidence.l.all(b, evidence.l.all(c, a + b + c >= 0)))",
@@ -251,7 +251,7 @@ def test_quoted_values_are_truncated():
         {"text": "é" * 500, "list": [1, 2], "group": {"a": 1}, "on": False},
     )
     assert "a list of 2" in outcome.sentence
-    assert "a group of 1" in outcome.sentence
+    assert "an object with 1 field," in outcome.sentence
     assert "on is false" in outcome.sentence
     assert f'"{"é" * 78}…' in outcome.sentence
 

@@ -58,7 +58,7 @@ def test_failure_names_groups_and_requirement():
     result = evaluate(facts(("f", 500, 0.3), ("m", 500, 0.5)), min_n=100)
     assert result.outcome is GateVerdict.FAIL
     assert result.sentence == (
-        "credit 8: sex: selection_rate is 0.3 for f and 0.5 for m, 60 %; the rule: the lowest is at least "
+        "credit 8: sex: selection_rate is 0.3 for f and 0.5 for m, 60 %; required: the lowest is at least "
         "80 % of the highest."
     )
     assert "every group has at least 100 cases" in result.satisfied_by
@@ -98,7 +98,7 @@ def test_missing_attribute_is_inconclusive():
 def test_group_without_metric_is_inconclusive():
     result = evaluate(facts(("f", 500, None), ("m", 500, 0.5), ("d", 500, 0.5)))
     assert result.outcome is GateVerdict.INCONCLUSIVE
-    assert "nobody measured selection_rate for f" in result.sentence
+    assert "no value of selection_rate was reported for f" in result.sentence
 
 
 def test_max_difference_can_replace_ratio():

@@ -91,9 +91,9 @@ def test_failure_shows_values_and_required_value():
     )
     assert result.outcome is GateVerdict.FAIL
     assert result.sentence == (
-        "credit 8: auc is 0.802, credit 7 has 0.8; wanted: better by at least 0.01."
+        "credit 8: auc is 0.802, credit 7 has 0.8; required: better by at least 0.01."
     )
-    assert result.satisfied_by == "A version whose auc is at least 0.81 satisfies this."
+    assert result.satisfied_by == "Use a version whose auc is at least 0.81."
 
 
 def test_warn_gate_warns_instead_of_failing():
@@ -115,7 +115,7 @@ def test_warn_gate_does_not_pass_missing_metric(on_fail):
 def test_missing_metric_is_inconclusive():
     result = evaluate(threshold(threshold="0.8"), make_inputs([]))
     assert result.outcome is GateVerdict.INCONCLUSIVE
-    assert result.sentence == "credit 8: Nobody measured auc."
+    assert result.sentence == "credit 8: No value was reported for auc."
     assert "Upload it as evidence of kind metrics for credit 8" in result.satisfied_by
 
 
@@ -151,7 +151,7 @@ def test_policy_decides_outcome_without_champion(choice, verdict):
         no_champion=choice,
     )
     assert result.outcome is verdict
-    assert "No version of credit serves in production yet" in result.sentence
+    assert "No version of credit is deployed in production yet" in result.sentence
 
 
 def test_absolute_threshold_applies_without_champion():
@@ -164,11 +164,13 @@ def test_absolute_threshold_applies_without_champion():
 
 def test_deployed_version_is_not_compared_with_itself():
     inputs = make_inputs(
-        [measure("auc", "0.8")], [measure("auc", "0.8")], why_not_compared="It serves already."
+        [measure("auc", "0.8")],
+        [measure("auc", "0.8")],
+        why_not_compared="This version is already deployed.",
     )
     result = evaluate(threshold(min_absolute_change="0.1"), inputs)
     assert result.outcome is GateVerdict.PASS
-    assert "It serves already." in result.sentence
+    assert "This version is already deployed." in result.sentence
 
 
 def test_slice_pattern_covers_slices_of_both_versions():
@@ -177,15 +179,15 @@ def test_slice_pattern_covers_slices_of_both_versions():
     rule = threshold(slice="age=*", min_absolute_change="0")
     result = evaluate(rule, make_inputs(challenger, champion))
     assert result.outcome is GateVerdict.FAIL
-    assert "auc for age=young is 0.7, credit 7 has 0.75; wanted: not worse." in result.sentence
+    assert "auc for age=young is 0.7, credit 7 has 0.75; required: not worse." in result.sentence
     assert "old" not in result.sentence
 
     missing = evaluate(rule, make_inputs(challenger[:1], champion))
     assert missing.outcome is GateVerdict.INCONCLUSIVE
-    assert "Nobody measured auc for age=young." in missing.sentence
+    assert "No value was reported for auc for age=young." in missing.sentence
 
     both = evaluate(rule, make_inputs([measure("auc", "0.9")], champion))
-    assert both.sentence == "credit 8: Nobody measured auc for age=old, age=young."
+    assert both.sentence == "credit 8: No value was reported for auc for age=old, age=young."
     assert both.satisfied_by == (
         "Upload a fairness report with those slices for credit 8, or log the metrics auc__age=old,"
         " auc__age=young in its MLflow run before it is registered."

@@ -37,26 +37,31 @@ def provenance_with(**changes):
 def test_complete_provenance_passes():
     result = evaluate(COMPLETE)
     assert result.outcome is GateVerdict.PASS
-    assert result.sentence == "credit 8: 6 of 6 points hold."
+    assert result.sentence == "credit 8: 6 of 6 checks passed."
 
 
 @pytest.mark.parametrize(
     ("changes", "verdict", "message", "remedy"),
     [
-        ({"commit": ""}, "inconclusive", "from which commit", "Train from a Git checkout"),
-        ({"is_dirty": True}, "fail", "changes that are in no commit", "Commit the changes"),
-        ({"is_dirty": None}, "inconclusive", "Nobody says whether", "mlflow.source.git.dirty"),
+        ({"commit": ""}, "inconclusive", "No source commit", "Train from a Git checkout"),
+        ({"is_dirty": True}, "fail", "had uncommitted changes", "Commit the changes"),
+        (
+            {"is_dirty": None},
+            "inconclusive",
+            "working copy is not recorded",
+            "mlflow.source.git.dirty",
+        ),
         ({"parameters": 0}, "inconclusive", "No parameter", "mlflow.log_params"),
-        ({"datasets": []}, "inconclusive", "on which data", "mlflow.log_input"),
-        ({"datasets": [STRONG, WEAK]}, "fail", "over the first rows", "a DVC hash"),
+        ({"datasets": []}, "inconclusive", "No training data", "mlflow.log_input"),
+        ({"datasets": [STRONG, WEAK]}, "fail", "only the first rows", "a DVC hash"),
         ({"datasets": [NONE]}, "fail", "No digest is recorded for the data loans", "a DVC hash"),
-        ({"files": []}, "fail", "says what to install", "requirements.txt"),
+        ({"files": []}, "fail", "no file that declares its dependencies", "requirements.txt"),
         ({"files": None}, "inconclusive", "could not be read", "access to the model's files"),
-        ({"image": ""}, "inconclusive", "in which image", "gatehouse.image"),
+        ({"image": ""}, "inconclusive", "No training image", "gatehouse.image"),
         ({"image": "training:latest"}, "fail", "by a tag, which may be moved", "@sha256:"),
         ({"image": "training@sha256:"}, "fail", "by a tag, which may be moved", "@sha256:"),
         ({"image": "training@sha256:0a"}, "fail", "by a tag, which may be moved", "@sha256:"),
-        ({"commit": "unknown"}, "fail", "'unknown' is said to be the commit", "Git checkout"),
+        ({"commit": "unknown"}, "fail", "'unknown' is not a valid commit hash", "Git checkout"),
     ],
 )
 def test_each_check_reports_problem_and_remedy(changes, verdict, message, remedy):

@@ -235,7 +235,10 @@ def test_cyclonedx_card_is_found_among_components():
 
 def test_digest_mismatch_is_reported():
     document = json.dumps(cyclonedx(considerations={"users": ["officers"]}))
-    assert "other content" in skipped(read(document, digest=f"sha256:{'b' * 64}"))["hashes"]
+    assert (
+        "do not match this version's digest"
+        in skipped(read(document, digest=f"sha256:{'b' * 64}"))["hashes"]
+    )
     assert "hashes" not in skipped(read(document, digest=f"sha256:{'a' * 64}"))
 
 
@@ -279,7 +282,7 @@ TWO_CARDS["components"].append(TWO_CARDS["components"][1])
             "---\nlicense: mit\nlicense: apache-2.0\n---\n",
             "The front matter has the key license twice in one mapping (line 3).",
         ),
-        ("---\n- license\n---\n", "is no object"),
+        ("---\n- license\n---\n", "must be a YAML mapping"),
         ("---\n? [a]\n: b\n---\n", "a key that is not a string"),
         (f"---\na: {'[' * 30}{']' * 30}\n---\n", "nested deeper than 20"),
         (f"---\na: [{'x,' * 100_001}]\n---\n", "more than 100000 values"),
@@ -305,16 +308,24 @@ def test_yaml_tags_are_rejected():
     [
         ({"wisdom": "x"}, "wisdom", "has no field 'wisdom'"),
         ({"users": "officers"}, "users", "must be a list"),
-        ({"users": [7]}, "users", "Point 1: this must be text"),
-        ({"users": ["x" * 2001]}, "users", "at most 2000 characters; this has 2001"),
-        ({"users": ["x"] * 101}, "users", "at most 100 points"),
+        ({"users": [7]}, "users", "Item 1: the value must be text"),
+        ({"users": ["x" * 2001]}, "users", "has 2001 characters, but the limit is 2000"),
+        ({"users": ["x"] * 101}, "users", "limited to 100 items"),
         ({"task": "a\0b"}, "task", "control character"),
-        ({"approach": "magic"}, "approach", "none of supervised"),
+        ({"approach": "magic"}, "approach", "Use one of: supervised"),
         ({"metrics": [{"value": "1"}]}, "metrics", "Row 1: Metric is missing"),
         ({"metrics": [{"type": "auc"}]}, "metrics", "Row 1: auc has no value"),
-        ({"metrics": [{"type": "auc", "p": "1"}]}, "metrics", "no object with type, value"),
+        (
+            {"metrics": [{"type": "auc", "p": "1"}]},
+            "metrics",
+            "expected an object with the text fields type, value",
+        ),
         ({"references": [{"url": "javascript:alert(1)"}]}, "references", "is not a valid URL"),
-        ({"references": [{"url": "https://x", "type": "y"}]}, "references", "'y' is none of"),
+        (
+            {"references": [{"url": "https://x", "type": "y"}]},
+            "references",
+            "'y' is not a valid type",
+        ),
         ({"datasets": [{"name": "a", "link": "s3://a b"}]}, "datasets", "must not contain spaces"),
     ],
 )

@@ -101,14 +101,14 @@ def test_data_scientists_validators_product_owners_and_risk_may_save(cards, who)
 
 
 def test_only_models_have_cards(cards):
-    with pytest.raises(InvalidInput, match="this is a container image"):
+    with pytest.raises(InvalidInput, match="kind is container image"):
         cards.saved(cards.scene.version("api"))
 
 
 @pytest.mark.parametrize(
     ("fields", "field", "expected"),
     [
-        ({"risk_tier": "huge"}, "risk_tier", "none of low, medium"),
+        ({"risk_tier": "huge"}, "risk_tier", "Use one of: low, medium"),
         ({"note": "x" * 501}, "note", "at most 500"),
         ({"content": {"users": "x"}}, "users", "must be a list"),
     ],
@@ -417,8 +417,10 @@ def test_gate_lists_missing_fields_and_remedy(cards, card_gate):
     card = cards.saved(owner=None, content={**CONTENT, "users": []}).card
     outcome = card_gate(card.artifact_version).outcome
     assert outcome.outcome == "fail"
-    assert "Users, Owner are missing; nobody reviewed revision 1" in outcome.sentence
-    assert outcome.satisfied_by.startswith("Complete the model card. Let somebody review it")
+    assert "Users, Owner are missing; revision 1 has not been reviewed" in outcome.sentence
+    assert outcome.satisfied_by.startswith(
+        "Complete the model card. Ask a user who did not write the card"
+    )
 
 
 def test_gate_fails_for_overdue_card(cards, card_gate):
@@ -426,7 +428,7 @@ def test_gate_fails_for_overdue_card(cards, card_gate):
     later = card.next_review_at + timedelta(days=1)
     outcome = card_gate(card.artifact_version, at=later).outcome
     assert outcome.outcome == "fail"
-    assert f"its review was due on {card.next_review_at:%Y-%m-%d}" in outcome.sentence
+    assert f"the review was due on {card.next_review_at:%Y-%m-%d}" in outcome.sentence
 
 
 def test_edit_triggers_reevaluation_of_open_requests(cards, card_gate):

@@ -128,8 +128,8 @@ def test_insufficient_improvement_is_blocked(scene):
     result = gate_of(request)
     assert request.state == "blocked"
     assert result.outcome == "fail"
-    assert "credit 1.1.0 has 0.8; wanted: better by at least 0.01." in result.detail
-    assert result.satisfied_by == "A version whose auc is at least 0.81 satisfies this."
+    assert "credit 1.1.0 has 0.8; required: better by at least 0.01." in result.detail
+    assert result.satisfied_by == "Use a version whose auc is at least 0.81."
     assert result.evidence.kind == "metrics"
 
 
@@ -143,7 +143,7 @@ def test_deployed_version_is_not_compared_with_itself(scene):
     serve(scene, version)
     request = asked(scene, version)
     assert gate_of(request).outcome == "pass"
-    assert "serves in staging already" in gate_of(request).detail
+    assert "already deployed in staging" in gate_of(request).detail
 
 
 def test_rollback_is_not_compared_with_champion(scene):
@@ -238,7 +238,7 @@ def test_reproducibility_gate_reads_mlflow_record(scene):
     request = asked(scene, version, gate)
     result = gate_of(request, "again")
     assert result.outcome == "fail"
-    assert "changes that are in no commit" in result.detail
+    assert "had uncommitted changes" in result.detail
     assert "Commit the changes and train again." in result.satisfied_by
 
 

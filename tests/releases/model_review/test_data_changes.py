@@ -36,21 +36,21 @@ def mlflow(value, **options):
 
 
 def delta(version, table=TABLE):
-    return data(f"delta:{table}@{version}", "delta", "strong", by="report about data sets")
+    return data(f"delta:{table}@{version}", "delta", "strong", by="dataset report")
 
 
 @pytest.mark.parametrize(
     ("old", "new", "change", "sentence"),
     [
-        (md5(ONE), md5(ONE), "unchanged", "The same MD5."),
-        (md5(ONE), md5(TWO), "changed", "Another MD5."),
-        (mlflow("a"), mlflow("b"), "changed", "Another MLflow's own digest."),
-        (mlflow("a"), mlflow("a"), "unknown", "which is weak: over the first rows only."),
+        (md5(ONE), md5(ONE), "unchanged", "Same MD5."),
+        (md5(ONE), md5(TWO), "changed", "Different MD5."),
+        (mlflow("a"), mlflow("b"), "changed", "Different MLflow digest."),
+        (mlflow("a"), mlflow("a"), "unknown", "weak: covers only the first rows"),
         (data(), md5(ONE), "unknown", "No digest is recorded for the champion."),
         (md5(ONE), data(), "unknown", "No digest is recorded for this version."),
-        (delta(188), delta(214), "changed", "Another Delta version: 188 then, 214 now."),
-        (delta(1), delta(1, "other"), "changed", "Another Delta version, of another table."),
-        (delta(1), md5(ONE), "unknown", "Named by Delta version for the champion and by MD5 here"),
+        (delta(188), delta(214), "changed", "Different Delta version: changed from 188 to 214."),
+        (delta(1), delta(1, "other"), "changed", "Different Delta version, from a different table."),
+        (delta(1), md5(ONE), "unknown", "champion's Delta version with this version's MD5"),
     ],
     ids=[
         "same", "other", "weak-other", "weak-same", "old-none", "new-none", "version", "table", "unlike",
@@ -68,9 +68,9 @@ def test_dataset_is_added_or_removed_only_if_other_version_lists_data():
     }  # fmt: skip
     (line,) = compare_datasets([md5(ONE)], [])
     assert line.change == "unknown"
-    assert line.sentence == "The champion's dvc.lock names no data, or there is none."
+    assert line.sentence == "The champion's dvc.lock is missing or lists no datasets."
     lines = compare_datasets([], [md5(ONE)])
-    assert lines[0].sentence == "This version's dvc.lock names no data, or there is none."
+    assert lines[0].sentence == "This version's dvc.lock is missing or lists no datasets."
 
 
 def test_changes_are_sorted_first_and_counted():
@@ -78,7 +78,7 @@ def test_changes_are_sorted_first_and_counted():
     new = [md5(ONE, name="a"), md5(TWO, name="b"), mlflow("x", name="c")]
     lines = compare_datasets(new, old)
     assert [line.name for line in lines] == ["b", "c", "a"]
-    assert summarize_dataset_changes(lines) == "1 changed, 1 cannot be said, 1 the same"
+    assert summarize_dataset_changes(lines) == "1 changed, 1 unknown, 1 unchanged"
 
 
 def test_dataset_with_two_digests_uses_the_comparable_one():
@@ -90,7 +90,7 @@ def test_dataset_with_two_digests_uses_the_comparable_one():
 def test_thousands_of_datasets_are_compared():
     old = [md5(f"{n:032}", name=f"d{n}") for n in range(2000)]
     new = [md5(f"{n + n % 2:032}", name=f"d{n}") for n in range(2000)]
-    assert summarize_dataset_changes(compare_datasets(new, old)) == "1000 changed, 1000 the same"
+    assert summarize_dataset_changes(compare_datasets(new, old)) == "1000 changed, 1000 unchanged"
 
 
 def test_datasets_with_same_name_are_matched_by_digest():
@@ -144,15 +144,16 @@ def test_dvc_lock_detects_change_that_mlflow_digest_misses(scene):
     version = with_lock(scene, "0badc0de", TWO)
     result = compare_in_environment(with_project(scene, version))
     (line,) = result.comparison.data
-    assert (line.name, line.change, line.sentence) == ("loans", "changed", "Another MD5.")
+    assert (line.name, line.change, line.sentence) == ("loans", "changed", "Different MD5.")
     assert line.new_said_by == "dvc.lock"
     assert result.panel.data_summary == "1 changed"
-    assert result.panel.data_title == (
-        "What data changed since credit 1.1.0, which serves in staging"
-    )
+    assert result.panel.data_title == ("Data changes since credit 1.1.0 (deployed in staging)")
     (row,) = result.panel.data
     assert (row.old, row.new) == ("md5:111111111111…", "md5:222222222222…")
-    assert row.new_detail == "shows every accident, but no forgery: it is an MD5, by the dvc.lock"
+    assert (
+        row.new_detail
+        == "detects accidental changes, but not forgery (MD5), reported by the dvc.lock"
+    )
 
 
 def test_dvc_lock_for_another_file_is_separate_dataset(scene):

@@ -44,14 +44,14 @@ def test_rule_without_approvers_is_rejected():
 def test_unknown_role_is_rejected():
     problem = only_problem(with_rules({"name": "r", "roles": ["secruity"], "required": 1}))
     assert problem == PolicyProblem(
-        "$.approvals[0].roles[0]", "There is no role secruity; did you mean security?"
+        "$.approvals[0].roles[0]", "Unknown role secruity; did you mean security?"
     )
 
 
 def test_requiring_more_approvals_than_named_users_is_rejected():
     problem = only_problem(with_rules({"name": "r", "users": ["ann"], "required": 2}))
     assert problem == PolicyProblem(
-        "$.approvals[0].required", "Rule r needs 2 people, but only one person may sign it."
+        "$.approvals[0].required", "Rule r needs 2 approvers, but only one user is eligible for it."
     )
 
 
@@ -71,8 +71,8 @@ def test_rules_competing_for_same_users_are_rejected():
     problem = only_problem(with_rules(*rules))
     assert problem.path == "$.approvals"
     assert problem.sentence == (
-        "Rules a, b and c together need 3 different people, but only 2 people may sign them;"
-        " one person counts for one rule."
+        "Rules a, b and c together need 3 different approvers, but only 2 users are eligible for them."
+        " Each approver counts for one rule only."
     )
 
 

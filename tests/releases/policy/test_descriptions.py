@@ -29,13 +29,13 @@ def gate(**changes):
         (
             {},
             (
-                "For every item of the release. Reads the newest JUnit report of each check; "
-                "without one it blocks."
+                "Applies to every item in the release. Reads the newest JUnit report of each check, "
+                "and blocks if there is none."
             ),
         ),
         (
             {"applies_to": {"kinds": ["image", "model"], "artifacts": ["api-*", "web"]}},
-            "For every container image and model named api-* or web of the release.",
+            "Applies to every container image and model named api-* or web in the release.",
         ),
         ({"max_age_hours": 1}, "at most 1 hour old"),
         ({"max_age_hours": 36}, "at most 36 hours old"),
@@ -65,10 +65,10 @@ def test_gate_description_includes_remedy(changes, expected):
 @pytest.mark.parametrize(
     ("who", "expected"),
     [
-        ({"required": 1, "roles": ["security"]}, "1 person with the role security."),
+        ({"required": 1, "roles": ["security"]}, "1 user with the role security."),
         (
             {"required": 2, "roles": ["a", "b"], "teams": ["t"], "users": ["tom"]},
-            "2 different people, each with the role a or b, or in the team t, or called tom.",
+            "2 different users, each with the role a or b, or in the team t, or named tom.",
         ),
     ],
 )

@@ -104,7 +104,7 @@ def test_defaults_are_strict():
 
 
 def test_unknown_schema_version_is_rejected():
-    with pytest.raises(ValueError, match=r"no gatehouse\.policy/v1"):
+    with pytest.raises(ValueError, match=r"not a gatehouse\.policy/v1"):
         Policy.from_document({**SMALLEST, "schema": "gatehouse.policy/v2"})
 
 
@@ -117,14 +117,14 @@ def test_valid_document_has_digest():
     [
         ({"schema": "v2"}, "$.schema", '"v2" must be gatehouse.policy/v1.'),
         ({"gatez": []}, "$.gatez", "did you mean gates?"),
-        ({"zzz": 1}, "$.zzz", "known: approval_ttl_hours, approvals"),
+        ({"zzz": 1}, "$.zzz", "valid values: approval_ttl_hours, approvals"),
         ({"gates": {}}, "$.gates", "{} must be a list."),
         ({"approvals": None}, "$.approvals", "null must be a list."),
         ({"gates": [[]]}, "$.gates[0]", "must be an object"),
         ({"approval_ttl_hours": "2"}, "$.approval_ttl_hours", '"2" must be a whole number.'),
         ({"approval_ttl_hours": True}, "$.approval_ttl_hours", "must be a whole number"),
-        ({"approval_ttl_hours": 0}, "$.approval_ttl_hours", "at least 1"),
-        ({"request_ttl_hours": 9000}, "$.request_ttl_hours", "at most 8760"),
+        ({"approval_ttl_hours": 0}, "$.approval_ttl_hours", "The minimum is 1"),
+        ({"request_ttl_hours": 9000}, "$.request_ttl_hours", "The maximum is 8760"),
         ({"description": "x" * 2001}, "$.description", "longer than 2000"),
         ({"description": 7}, "$.description", "must be text"),
         ({"gates": [{}] * 51}, "$.gates", "more than 50 entries"),
@@ -138,8 +138,16 @@ def test_valid_document_has_digest():
             "$.separation_of_duties.unknown_authors",
             '"warn" is not one of block, allow.',
         ),
-        ({"requires": {"verified_in": ["Staging"]}}, "$.requires.verified_in[0]", "is no name"),
-        ({"requires": {"verified_in": ["a", "a"]}}, "$.requires.verified_in", "twice"),
+        (
+            {"requires": {"verified_in": ["Staging"]}},
+            "$.requires.verified_in[0]",
+            "is not a valid name",
+        ),
+        (
+            {"requires": {"verified_in": ["a", "a"]}},
+            "$.requires.verified_in",
+            "contains duplicates",
+        ),
         (
             {"requires": {"soak_hours": 2}},
             "$.requires.soak_hours",
@@ -156,29 +164,33 @@ def test_problem_is_reported_with_path(change, path, message):
 @pytest.mark.parametrize(
     ("gate", "path", "message"),
     [
-        ({"name": "Not A Name"}, "name", "is no name"),
-        ({"name": ""}, "name", "is no name"),
+        ({"name": "Not A Name"}, "name", "is not a valid name"),
+        ({"name": ""}, "name", "is not a valid name"),
         ({"name": "x\n"}, "name", "control character"),
         ({"title": ""}, "title", "must not be empty"),
         ({"applies_to": {"kinds": ["container"]}}, "applies_to.kinds[0]", "not one of image"),
         ({"applies_to": {"kinds": []}}, "applies_to.kinds", "must not be empty"),
         ({"applies_to": {"kind": ["image"]}}, "applies_to.kind", "did you mean kinds?"),
         ({"evidence": "juint"}, "evidence", "did you mean junit?"),
-        ({"evidence": "zzz"}, "evidence", "known: junit, metrics, sarif."),
+        ({"evidence": "zzz"}, "evidence", "valid values: junit, metrics, sarif."),
         ({"evidence": 7}, "evidence", "is not a valid evidence kind"),
         ({"on_fail": "ignore"}, "on_fail", "not one of block, warn"),
         ({"max_age_hours": 24}, "max_age_hours", "reads no evidence"),
         ({"expression": ""}, "expression", "must not be empty"),
         ({"expression": "evidence.coverage =>"}, "expression", "line 1, column 19"),
-        ({"expression": "1 + 1"}, "expression", "gives a number"),
+        ({"expression": "1 + 1"}, "expression", "returns a number"),
         ({"expression": "x" * 2001}, "expression", "longer than 2000"),
         ({"expression": "false"}, "expression", "never true"),
         ({"expression": "1 / 0 == 1.0"}, "expression", "decimal point"),
         ({"expression": "1.0 / 0 == 1.0"}, "expression", "never true"),
         ({"expression": "evidence.x > 1"}, "expression", "specifies no evidence kind"),
-        ({"expression": "item.colour == 'red'"}, "expression", "item has no colour; it has art"),
-        ({"expression": "release.name == ''"}, "expression", "release has no name"),
-        ({"expression": "environment.x"}, "expression", "environment has no x"),
+        (
+            {"expression": "item.colour == 'red'"},
+            "expression",
+            "item has no field colour. Available fields: art",
+        ),
+        ({"expression": "release.name == ''"}, "expression", "release has no field name"),
+        ({"expression": "environment.x"}, "expression", "environment has no field x"),
         ({"expression": "item.version == '\0'"}, "expression", "control character"),
     ],
 )

@@ -71,7 +71,7 @@ def test_quarantine_applies_to_same_digest_under_new_label(free):
     relabeled = ArtifactVersion.objects.create(
         artifact=bad.artifact, version="9.9.9", digest=bad.digest, registered_by=free.ci
     )
-    with pytest.raises(Quarantined, match=f"payments-api 9.9.9 is barred, as {bad}: {REASON}"):
+    with pytest.raises(Quarantined, match=f"payments-api 9.9.9 is quarantined, as {bad}: {REASON}"):
         free.request(free.release(relabeled))
 
 
@@ -81,7 +81,7 @@ def test_quarantine_applies_to_release_with_same_content(free):
     ids = list(release.artifact_versions.values_list("pk", flat=True))
     twin = create_release(free.project, version="2026.99", artifact_versions=ids, by=free.ci)
     with pytest.raises(
-        Quarantined, match=f"Release 2026.99 is barred, as release {release.version}"
+        Quarantined, match=f"Release 2026.99 is quarantined, as release {release.version}"
     ):
         free.request(twin)
 

@@ -53,7 +53,7 @@ def test_looser_draft_lists_unblocked_requests(scene, past):
     _, bad = past
     [case] = replay(scene, gates=[]).freed
     assert case.number == bad.number
-    assert case.why.startswith("Then: ")
+    assert case.why.startswith("Originally blocked by: ")
 
 
 def test_replay_counts_approval_rules_and_unsatisfiable_requests(scene, past):
@@ -62,7 +62,7 @@ def test_replay_counts_approval_rules_and_unsatisfiable_requests(scene, past):
     counts = {name: (rule.asked, rule.asked_then) for name, rule in result.rules.items()}
     assert counts == {"engineering": (1, 1), "risk": (1, 0)}
     [case] = result.unsignable
-    assert "Rule risk needs 2 people" in case.why
+    assert "Rule risk needs 2 approvers" in case.why
 
 
 def test_replay_uses_evidence_from_time_of_request(scene, past):

@@ -97,7 +97,7 @@ def test_rule_without_eligible_approvers_blocks(scene):
     scene.in_force(approvals=[{"name": "owner", "roles": ["product-owner"], "required": 1}])
     request = scene.request()
     assert request.state == "blocked"
-    assert "nobody may sign" in request.blocking[0]
+    assert "no user is eligible" in request.blocking[0]
 
 
 def test_request_is_queued_when_all_rules_are_met(scene):

@@ -48,22 +48,22 @@ def test_question_is_resolved_by_reply_from_addressee(scene, request_):
     )
     comment(request_, "I think so.", by=scene.dana, answers=question.pk)
     question.refresh_from_db()
-    assert question.waits
+    assert question.is_unresolved
     comment(request_, "Yes.", by=scene.tom, answers=question.pk)
     comment(request_, "Yes.", by=scene.sofia, answers=by_role.pk)
     for entry in (question, by_role):
         entry.refresh_from_db()
-        assert not entry.waits
+        assert not entry.is_unresolved
 
 
 def test_requested_changes_are_resolved_by_their_requester(scene, request_):
     change_note = comment(request_, by=scene.sofia, kind="changes_asked")
     comment(request_, "Done.", by=scene.priya, answers=change_note.pk)
     change_note.refresh_from_db()
-    assert change_note.waits
+    assert change_note.is_unresolved
     comment(request_, "Thank you.", by=scene.sofia, answers=change_note.pk)
     change_note.refresh_from_db()
-    assert not change_note.waits
+    assert not change_note.is_unresolved
 
 
 def test_commenting_and_requesting_changes_require_permission(scene, request_):

@@ -44,7 +44,7 @@ def waive_as(request, person, gate, **fields):
 def delegate(scene, principal, role, to):
     """Start an absence now, name the delegate, and return the absence."""
     now = timezone.now()
-    absence = principal.absences.ahead().first() or create_absence(
+    absence = principal.absences.current_or_upcoming().first() or create_absence(
         principal, starts_at=now, ends_at=now + timedelta(days=3), by=principal
     )
     membership = Membership.objects.active().get(user=principal, role__slug=role)
