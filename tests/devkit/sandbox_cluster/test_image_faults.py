@@ -82,7 +82,7 @@ def test_pod_recovers_when_fault_is_removed(bench, kind):
     bench.apply(deployment())
     bench.settle(2)
     assert "availableReplicas" not in bench.deployment()["status"]
-    assert bench.cluster.faults.lift(fault.id)
+    assert bench.cluster.faults.remove(fault.id)
     bench.settle(30)
     assert bench.deployment()["status"]["availableReplicas"] == 1
 
