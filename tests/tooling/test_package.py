@@ -37,17 +37,21 @@ def installed(tmp_path_factory):
 
 
 def test_wheel_contains_every_source_file_template_and_static_file(installed):
-    tracked = subprocess.check_output(["git", "ls-files"], cwd=installed / "source", text=True)
+    listing = subprocess.check_output(["git", "ls-files"], cwd=installed / "source", text=True)
+    tracked = listing.splitlines()
     packages = {path.parent.name for path in (installed / "source").glob("*/__init__.py")}
     packages -= {"benchmarks", "tests"}
     assert {"common", "portal", "report_formats"} <= packages
     expected = set()
-    for path in tracked.splitlines():
+    for path in tracked:
         folder = path.partition("/")[0]
         if folder in packages:
             expected.add(path)
         elif folder in {"templates", "static"}:
             expected.add(f"portal/{path}")
+    manual = "portal/help/manual"  # a symlink to docs/, which the wheel contains as files
+    expected.remove(manual)
+    expected |= {path.replace("docs", manual, 1) for path in tracked if path.startswith("docs/")}
     (wheel,) = (installed / "wheels").glob("gatehouse-*.whl")
     with zipfile.ZipFile(wheel) as archive:
         assert expected - set(archive.namelist()) == set()
