@@ -200,7 +200,7 @@ class Executor(ABC):
         Raises:
             PermanentError: the deployment failed and must be rolled back.
             TransientError: the target did not respond. The call is retried.
-            Suspended: a step has to wait.
+            DeploymentSuspended: a step has to wait.
             LeaseLost: another worker holds the lease.
         """
 
@@ -209,7 +209,7 @@ class Executor(ABC):
 
         Raises:
             TransientError: the target did not respond. The call is retried.
-            Suspended: a step has to wait.
+            DeploymentSuspended: a step has to wait.
             LeaseLost: another worker holds the lease.
         """
         return []

@@ -286,7 +286,7 @@ class Work:
             at_most: the remaining wait, if it is known.
 
         Raises:
-            Suspended: always.
+            DeploymentSuspended: always.
         """
         self.say(step, message)
         now = timezone.now()

@@ -13,6 +13,9 @@ from deployments.models.observation import Snapshot, Watcher
 from deployments.models.target import Cluster, Target, WorkloadBinding
 from deployments.models.target_test import ConnectionTestResult, TargetTest
 
+# Alias for executors written against version 0.2.
+StepVerb = StepType
+
 __all__ = [
     "OPEN_STEPS",
     "UNFINISHED",
@@ -24,6 +27,7 @@ __all__ = [
     "Snapshot",
     "StepState",
     "StepType",
+    "StepVerb",
     "Target",
     "TargetTest",
     "Watcher",

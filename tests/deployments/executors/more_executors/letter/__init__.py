@@ -1,1 +1,1 @@
-"""An executor of the tests: what a folder more in deployments/executors would be."""
+"""An example of a custom executor, laid out like a folder in deployments/executors."""

@@ -1,8 +1,11 @@
-"""A letter is written to whoever carries it out, and they attest."""
+"""Send a letter to an operator, who deploys the release and reports the result.
+
+This stands in for third-party code written for version 0.2, so it keeps that version's names.
+"""
 
 from deployments.executors.fields import TargetField
 from deployments.executors.port import Executor, PlannedStep, Waits
-from deployments.models import StepType
+from deployments.models import StepVerb
 
 ADDRESSEE = TargetField(
     name="addressee",
@@ -36,7 +39,7 @@ class LetterExecutor(Executor):
         return ["Nobody lives there."] if ADDRESSEE.of(target) == "nobody" else []
 
     def steps(self, change_request, target):
-        return [PlannedStep(StepType.ATTEST, f"Write to {ADDRESSEE.of(target)}")]
+        return [PlannedStep(StepVerb.ATTEST, f"Write to {ADDRESSEE.of(target)}")]
 
     def advance(self, work):
         return Waits()
