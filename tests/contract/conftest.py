@@ -1,4 +1,4 @@
-"""The cluster under test: the one of KUBECONFIG, or a sandbox started for the session."""
+"""Fixtures for the cluster under test: the cluster in KUBECONFIG, or a sandbox for the session."""
 
 import contextlib
 import os
@@ -37,7 +37,7 @@ def contract(_api):
 
 @pytest.fixture
 def namespace(contract):
-    """A namespace of the test's own; it is removed with everything in it."""
+    """A dedicated namespace that is deleted after the test."""
     name = f"gatehouse-contract-{uuid.uuid4().hex[:10]}"
     namespaces = contract.kind("Namespace")
     namespaces.create(body={"metadata": {"name": name}})
@@ -48,7 +48,7 @@ def namespace(contract):
 
 @pytest.fixture
 def cluster(contract):
-    """The port, on the adapter."""
+    """Gatehouse's cluster client, connected to the cluster under test."""
     return KubernetesCluster(contract.api)
 
 
@@ -59,11 +59,11 @@ def workload(namespace):
 
 @pytest.fixture
 def charted(contract, namespace):
-    """Make a workload that belongs to somebody's chart."""
+    """Return a function that creates a workload managed by Helm."""
 
     def make(kind):
-        kinds = contract.kind(kind.value, API_RESOURCES[kind].api_version)
-        kinds.create(body=support.charted(kind), namespace=namespace, field_manager="helm")
+        resource = contract.kind(kind.value, API_RESOURCES[kind].api_version)
+        resource.create(body=support.charted(kind), namespace=namespace, field_manager="helm")
         return Workload(namespace, "api", kind)
 
     return make

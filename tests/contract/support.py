@@ -1,4 +1,4 @@
-"""What the contract tests share: images, manifests, waiting."""
+"""Images, manifests and helpers shared by the contract tests."""
 
 import copy
 import json
@@ -17,19 +17,19 @@ BEFORE = os.environ.get(
     "CONTRACT_IMAGE_BEFORE",
     f"{PAUSE}@sha256:7031c1b283388d2c2e09b57badb803c05ebed362dc88d84b480cc47f72a21097",
 )
-"""An image that starts and stays (pause 3.9) …"""
+"""An image that starts and keeps running (pause 3.9)."""
 AFTER = os.environ.get(
     "CONTRACT_IMAGE_AFTER",
     f"{PAUSE}@sha256:ee6521f290b2168b6e0935a181d4cff9be1ac3f505666ef0e3c98fae8199917a",
 )
-"""… another one (pause 3.10) …"""
+"""A second working image (pause 3.10)."""
 MISSING = os.environ.get("CONTRACT_IMAGE_MISSING", f"{PAUSE}/broken-image@sha256:{'e' * 64}")
-"""… and one that no registry has. The sandbox knows it by its name."""
+"""An image that no registry has. The sandbox recognizes it by name."""
 
 
 @dataclass(frozen=True)
 class Contract:
-    """The cluster under test: the official client for it, and what it is."""
+    """The official client for the cluster under test, and whether the cluster is real."""
 
     api: object
     dynamic: object
@@ -39,9 +39,10 @@ class Contract:
         return self.dynamic.resources.get(api_version=api_version, kind=kind)
 
     def forget(self):
-        """Let the sandbox forget what happened.
+        """Compact the sandbox's history.
 
-        A real API server knows nothing of a custom resource that is older than its definition.
+        A real API server needs no compaction: it has no history for a custom resource from before
+        its definition was created.
         """
         if not self.is_real:
             request = self.api.param_serialize("POST", "/sandbox/v1/compact")
@@ -53,7 +54,7 @@ class Contract:
 
 
 def deployment(name, image=BEFORE, replicas=1, **spec):
-    """A small Deployment whose pods end at once when they are told to."""
+    """Return a small Deployment whose pods terminate immediately."""
     labels = {"app": name}
     pod = {
         "terminationGracePeriodSeconds": 0,
@@ -73,7 +74,7 @@ def deployment(name, image=BEFORE, replicas=1, **spec):
 
 
 def charted(kind, image=BEFORE):
-    """A workload as somebody's chart has it: with more of a container than its image."""
+    """Return a workload as a Helm chart would define it, with container fields besides the image."""
     labels = {"app": "api"}
     container = {"name": "main", "image": image, "env": [{"name": "LOG", "value": "info"}]}
     pod = {"terminationGracePeriodSeconds": 0, "containers": [container]}
@@ -93,31 +94,31 @@ def charted(kind, image=BEFORE):
 
 
 def changed(body, **spec):
-    """A copy of a manifest with other fields of its spec."""
-    other = copy.deepcopy(body)
-    other["spec"].update(spec)
-    return other
+    """Return a copy of a manifest with the given spec fields replaced."""
+    manifest = copy.deepcopy(body)
+    manifest["spec"].update(spec)
+    return manifest
 
 
-def eventually(look, *, seconds=30.0, every=0.05):
-    """Look until it is true, and answer what was seen."""
-    ends_at = time.monotonic() + seconds
+def eventually(condition, *, seconds=30.0, every=0.05):
+    """Poll until the condition is truthy, and return its value."""
+    deadline = time.monotonic() + seconds
     while True:
-        seen = look()
-        if seen or time.monotonic() > ends_at:
-            assert seen, "it did not happen in time"
-            return seen
+        result = condition()
+        if result or time.monotonic() > deadline:
+            assert result, "Timed out waiting for the condition."
+            return result
         time.sleep(every)
 
 
 def refused(call, **arguments):
-    """Call, and answer the Status of the refusal."""
-    with pytest.raises(DynamicApiError) as refusal:
+    """Make a call that must fail, and return the API server's Status object."""
+    with pytest.raises(DynamicApiError) as error:
         call(**arguments)
-    status = json.loads(refusal.value.body)
+    status = json.loads(error.value.body)
     assert status["kind"] == "Status"
     assert status["status"] == "Failure"
-    assert status["code"] == refusal.value.status
+    assert status["code"] == error.value.status
     return status
 
 

@@ -1,4 +1,4 @@
-"""What a cluster takes from Deployments and refuses to their pods, and how it says so."""
+"""Admission control: Deployments that are accepted while their pods are rejected."""
 
 from datetime import timedelta
 
@@ -15,7 +15,7 @@ RESTRICTED = {
     "capabilities": {"drop": ["ALL"]},
     "seccompProfile": {"type": "RuntimeDefault"},
 }
-FOR_EVER = timedelta(days=1)
+LONG_GRACE_PERIOD = timedelta(days=1)
 
 
 @pytest.fixture
@@ -28,7 +28,7 @@ def restricted(contract, namespace):
 
 
 @pytest.mark.usefixtures("restricted")
-def test_a_dry_run_warns_of_pods_that_pod_security_will_refuse(cluster, workload):
+def test_dry_run_warns_about_pod_security_violations(cluster, workload):
     state = cluster.apply(workload, {"main": BEFORE}, template={}, dry_run=True)
     (warning,) = state.warnings
     assert warning.startswith('would violate PodSecurity "restricted:latest": ')
@@ -37,16 +37,18 @@ def test_a_dry_run_warns_of_pods_that_pod_security_will_refuse(cluster, workload
 
 
 @pytest.mark.usefixtures("restricted")
-def test_pods_that_pod_security_refuses_fail_a_rollout_without_patience(cluster, workload):
+def test_pod_security_violation_fails_rollout_without_grace_period(cluster, workload):
     cluster.apply(workload, {"main": BEFORE}, template={})
     status = eventually(
-        lambda: (seen := cluster.rollout(workload, patience=FOR_EVER)).failed and seen
+        lambda: (
+            (current := cluster.rollout(workload, patience=LONG_GRACE_PERIOD)).failed and current
+        )
     )
     assert "violates PodSecurity" in status.reason
 
 
 @pytest.mark.usefixtures("restricted")
-def test_a_security_context_satisfies_it(cluster, workload):
+def test_security_context_satisfies_pod_security(cluster, workload):
     state = cluster.apply(
         workload, {"main": BEFORE}, security={"main": RESTRICTED}, template={}, dry_run=True
     )
@@ -57,23 +59,27 @@ def test_a_security_context_satisfies_it(cluster, workload):
     assert cluster.current(workload).security == {}
 
 
-def test_a_quota_fails_a_rollout_after_some_patience(contract, cluster, workload):
+def test_exceeded_quota_fails_rollout_after_grace_period(contract, cluster, workload):
     quota = {"metadata": {"name": "none"}, "spec": {"hard": {"pods": "0"}}}
     contract.kind("ResourceQuota").create(body=quota, namespace=workload.namespace)
     cluster.apply(workload, {"main": BEFORE}, template={})
     eventually(
-        lambda: "exceeded quota: none" in cluster.rollout(workload, patience=FOR_EVER).reason
+        lambda: (
+            "exceeded quota: none" in cluster.rollout(workload, patience=LONG_GRACE_PERIOD).reason
+        )
     )
     eventually(lambda: cluster.rollout(workload, patience=timedelta(0)).failed)
 
 
-def test_a_namespace_that_is_not_there_is_named(cluster):
-    nowhere = Workload("gatehouse-contract-nowhere", "api")
-    with pytest.raises(ClusterRejected, match="has no namespace gatehouse-contract-nowhere"):
-        cluster.apply(nowhere, {"main": BEFORE}, template={}, dry_run=True)
+def test_missing_namespace_is_named_in_error(cluster):
+    workload = Workload("gatehouse-contract-nowhere", "api")
+    with pytest.raises(
+        ClusterRejected, match="Namespace gatehouse-contract-nowhere does not exist"
+    ):
+        cluster.apply(workload, {"main": BEFORE}, template={}, dry_run=True)
 
 
-def test_a_node_says_that_a_container_was_started_for_what_its_pod_asks(cluster, workload):
+def test_container_status_shows_it_started_with_current_spec(cluster, workload):
     cluster.apply(workload, {"main": BEFORE}, template={})
     eventually(lambda: cluster.rollout(workload).done, seconds=120)
     (container,) = cluster.running_digests(workload).containers
@@ -81,9 +87,9 @@ def test_a_node_says_that_a_container_was_started_for_what_its_pod_asks(cluster,
     assert container.runs(BEFORE.partition("@")[2])
 
 
-def test_a_rollout_is_done_when_its_pods_have_stayed_ready(cluster, workload):
+def test_rollout_waits_for_stability_period(cluster, workload):
     cluster.apply(workload, {"main": BEFORE}, template={})
     eventually(lambda: cluster.rollout(workload).done, seconds=120)
     reason = cluster.rollout(workload, steady=timedelta(minutes=10)).reason
-    assert "must stay so for 600 seconds" in reason
+    assert "must stay ready for 600 seconds" in reason
     eventually(lambda: cluster.rollout(workload, steady=timedelta(seconds=1)).done)

@@ -1,4 +1,4 @@
-"""Server-side apply: who owns what, conflicts, force, and giving a field up."""
+"""Server-side apply: field ownership, conflicts, force and releasing fields."""
 
 import json
 import time
@@ -45,13 +45,13 @@ def container_fields(fields):
     return fields["f:spec"]["f:template"]["f:spec"]["f:containers"]['k:{"name":"main"}']
 
 
-def test_an_apply_creates_what_is_not_there(apply, contract, namespace):
+def test_apply_creates_missing_object(apply, contract, namespace):
     created = apply(deployment("api", replicas=0), "alice")
     assert created["metadata"]["generation"] == 1
     assert contract.deployments.get(name="api", namespace=namespace).metadata.uid
 
 
-def test_an_applier_owns_what_it_said_and_not_the_defaults(apply):
+def test_manager_owns_applied_fields_but_not_defaults(apply):
     fields = fields_of(apply(deployment("api", replicas=0), "alice"), "alice")
     assert fields["f:spec"]["f:replicas"] == {}
     assert set(container_fields(fields)) == {".", "f:name", "f:image"}
@@ -59,18 +59,18 @@ def test_an_applier_owns_what_it_said_and_not_the_defaults(apply):
     assert fields["f:metadata"]["f:labels"] == {"f:app": {}}
 
 
-def test_the_same_apply_again_changes_nothing(apply):
+def test_repeated_apply_changes_nothing(apply):
     first = apply(deployment("api", replicas=0), "alice")
     again = apply(deployment("api", replicas=0), "alice")
     assert again["metadata"]["generation"] == first["metadata"]["generation"]
     assert fields_of(again, "alice") == fields_of(first, "alice")
 
 
-def test_another_managers_field_is_a_conflict_that_names_both(apply):
+def test_conflict_names_manager_and_field(apply):
     apply(deployment("api", replicas=0), "alice")
-    with pytest.raises(ConflictError) as refusal:
+    with pytest.raises(ConflictError) as error:
         apply(image_only(AFTER), "bob")
-    status = json.loads(refusal.value.body)
+    status = json.loads(error.value.body)
     assert status["reason"] == "Conflict"
     assert status["message"] == f'Apply failed with 1 conflict: conflict with "alice": {IMAGE}'
     assert status["details"]["causes"] == [
@@ -82,35 +82,35 @@ def test_another_managers_field_is_a_conflict_that_names_both(apply):
     ]
 
 
-def test_several_conflicts_are_all_named(apply):
+def test_all_conflicts_are_reported(apply):
     apply(deployment("api", replicas=0), "alice")
     body = image_only(AFTER)
     body["spec"]["replicas"] = 1
-    with pytest.raises(ConflictError) as refusal:
+    with pytest.raises(ConflictError) as error:
         apply(body, "bob")
-    status = json.loads(refusal.value.body)
+    status = json.loads(error.value.body)
     assert status["message"].startswith('Apply failed with 2 conflicts: conflicts with "alice":')
     assert {cause["field"] for cause in status["details"]["causes"]} == {IMAGE, ".spec.replicas"}
 
 
-def test_a_field_that_was_updated_is_a_conflict_too(apply, contract, namespace):
+def test_field_set_by_update_also_conflicts(apply, contract, namespace):
     contract.deployments.create(
         body=deployment("api", replicas=0), namespace=namespace, field_manager="kubectl-create"
     )
-    with pytest.raises(ConflictError) as refusal:
+    with pytest.raises(ConflictError) as error:
         apply(image_only(AFTER), "bob")
-    (cause,) = json.loads(refusal.value.body)["details"]["causes"]
+    (cause,) = json.loads(error.value.body)["details"]["causes"]
     assert cause["message"].startswith('conflict with "kubectl-create" using apps/v1')
 
 
-def test_the_same_value_is_owned_together(apply):
+def test_equal_value_gives_shared_ownership(apply):
     apply(deployment("api", replicas=0), "alice")
     live = apply(image_only(BEFORE), "bob")
     assert "f:image" in container_fields(fields_of(live, "alice"))
     assert "f:image" in container_fields(fields_of(live, "bob"))
 
 
-def test_force_takes_the_field_from_the_other(apply):
+def test_force_transfers_ownership(apply):
     apply(deployment("api", replicas=0), "alice")
     live = apply(image_only(AFTER), "bob", force_conflicts=True)
     assert live["spec"]["template"]["spec"]["containers"][0]["image"] == AFTER
@@ -119,7 +119,7 @@ def test_force_takes_the_field_from_the_other(apply):
     assert live["metadata"]["generation"] == 2
 
 
-def test_a_field_that_is_no_longer_applied_goes(apply):
+def test_omitted_field_is_removed(apply):
     body = deployment("api", replicas=0)
     body["metadata"]["annotations"] = {"note": "x", "other": "y"}
     body["spec"]["template"]["spec"]["containers"][0]["env"] = [
@@ -137,25 +137,25 @@ def test_a_field_that_is_no_longer_applied_goes(apply):
     assert env == [{"name": "B", "value": "2"}]
 
 
-def test_a_field_that_another_owns_too_stays(apply):
+def test_omitted_field_stays_when_another_manager_owns_it(apply):
     apply(deployment("api", replicas=0), "alice")
     body = image_only(BEFORE)
     body["metadata"]["labels"] = {"app": "api"}
     apply(body, "bob")
-    given_up = deployment("api", replicas=0)
-    del given_up["metadata"]["labels"]
-    live = apply(given_up, "alice")
+    without_labels = deployment("api", replicas=0)
+    del without_labels["metadata"]["labels"]
+    live = apply(without_labels, "alice")
     assert live["metadata"]["labels"]["app"] == "api"
 
 
-def test_what_cannot_be_given_up_is_refused(apply):
-    """The only owner of a required field cannot drop it."""
+def test_omitting_required_field_is_rejected(apply):
+    """The only owner of a required field cannot remove it."""
     apply(deployment("api", replicas=0), "alice")
     body = deployment("api", replicas=0)
     del body["spec"]["template"]["spec"]["containers"][0]["image"]
-    with pytest.raises(DynamicApiError) as refusal:
+    with pytest.raises(DynamicApiError) as error:
         apply(body, "alice")
-    status = json.loads(refusal.value.body)
+    status = json.loads(error.value.body)
     assert status["code"] == 422
     causes = {cause["field"]: cause["message"] for cause in status["details"]["causes"]}
     assert causes["spec.template.spec.containers[0].image"] == "Required value"
@@ -167,23 +167,23 @@ def test_containers_ports_and_env_merge_by_their_keys(apply):
     main["ports"] = [{"containerPort": 80}, {"containerPort": 80, "protocol": "UDP"}]
     main["env"] = [{"name": "A", "value": "1"}]
     apply(body, "alice")
-    more = image_only(BEFORE)
-    container = more["spec"]["template"]["spec"]["containers"][0]
+    addition = image_only(BEFORE)
+    container = addition["spec"]["template"]["spec"]["containers"][0]
     container["env"] = [{"name": "B", "value": "2"}]
     container["ports"] = [{"containerPort": 81}]
-    live = apply(more, "bob")
+    live = apply(addition, "bob")
     main = live["spec"]["template"]["spec"]["containers"][0]
     assert main["env"] == [{"name": "A", "value": "1"}, {"name": "B", "value": "2"}]
-    assert [(each["containerPort"], each["protocol"]) for each in main["ports"]] == [
+    assert [(port["containerPort"], port["protocol"]) for port in main["ports"]] == [
         (80, "TCP"),
         (80, "UDP"),
         (81, "TCP"),
     ]
 
 
-def test_a_dry_run_of_an_apply_says_what_would_be(apply, contract, namespace):
-    tried = apply(deployment("api", replicas=0), "alice", dry_run="All")
-    assert tried["spec"]["replicas"] == 0
+def test_dry_run_returns_result_without_saving(apply, contract, namespace):
+    preview = apply(deployment("api", replicas=0), "alice", dry_run="All")
+    assert preview["spec"]["replicas"] == 0
     with pytest.raises(DynamicApiError):
         contract.deployments.get(name="api", namespace=namespace)
     apply(deployment("api", replicas=0), "alice")
@@ -193,14 +193,14 @@ def test_a_dry_run_of_an_apply_says_what_would_be(apply, contract, namespace):
     assert fields_of(live, "bob") == {}
 
 
-def test_an_apply_names_its_manager(apply):
-    with pytest.raises(DynamicApiError) as refusal:
+def test_apply_requires_field_manager(apply):
+    with pytest.raises(DynamicApiError) as error:
         apply(deployment("api"), "")
-    assert refusal.value.status in {400, 422}
-    assert "fieldManager" in json.loads(refusal.value.body)["message"]
+    assert error.value.status in {400, 422}
+    assert "fieldManager" in json.loads(error.value.body)["message"]
 
 
-def test_an_update_moves_ownership_silently(apply, contract, namespace):
+def test_update_transfers_ownership_without_conflict(apply, contract, namespace):
     live = apply(deployment("api", replicas=0), "alice")
     contract.deployments.patch(
         name="api",
@@ -214,55 +214,55 @@ def test_an_update_moves_ownership_silently(apply, contract, namespace):
     assert "f:image" in container_fields(fields_of(live, "kubectl-edit", "Update"))
 
 
-def test_an_apply_names_every_item_of_a_list_once(apply):
+def test_list_items_need_unique_keys(apply):
     body = deployment("api", replicas=0)
     containers = body["spec"]["template"]["spec"]["containers"]
     containers.append(dict(containers[0]))
-    with pytest.raises(DynamicApiError) as refusal:
+    with pytest.raises(DynamicApiError) as error:
         apply(body, "alice")
-    assert refusal.value.status >= 400
-    assert "duplicate entries for key" in json.loads(refusal.value.body)["message"]
+    assert error.value.status >= 400
+    assert "duplicate entries for key" in json.loads(error.value.body)["message"]
     del containers[1]["name"]
-    with pytest.raises(DynamicApiError) as refusal:
+    with pytest.raises(DynamicApiError) as error:
         apply(body, "alice")
-    (cause,) = json.loads(refusal.value.body)["details"]["causes"]
+    (cause,) = json.loads(error.value.body)["details"]["causes"]
     assert cause["field"] == "spec.template.spec.containers[1].name"
 
 
-def test_managed_fields_are_not_applied(apply):
+def test_apply_rejects_managed_fields(apply):
     live = apply(deployment("api", replicas=0), "alice")
     body = deployment("api", replicas=0)
     body["metadata"]["managedFields"] = live["metadata"]["managedFields"]
-    with pytest.raises(DynamicApiError) as refusal:
+    with pytest.raises(DynamicApiError) as error:
         apply(body, "alice")
-    assert refusal.value.status == 400
-    assert "metadata.managedFields must be nil" in json.loads(refusal.value.body)["message"]
+    assert error.value.status == 400
+    assert "metadata.managedFields must be nil" in json.loads(error.value.body)["message"]
 
 
-def test_an_apply_may_name_the_revision_it_read(apply):
+def test_apply_with_stale_resource_version_conflicts(apply):
     live = apply(deployment("api", replicas=0), "alice")
     apply(deployment("api", replicas=1), "alice")
     body = deployment("api", replicas=2)
     body["metadata"]["resourceVersion"] = live["metadata"]["resourceVersion"]
-    with pytest.raises(ConflictError) as refusal:
+    with pytest.raises(ConflictError) as error:
         apply(body, "alice")
-    assert "the object has been modified" in json.loads(refusal.value.body)["message"]
+    assert "the object has been modified" in json.loads(error.value.body)["message"]
 
 
-def test_an_item_of_a_list_goes_when_its_only_owner_drops_it(apply):
+def test_list_item_is_removed_when_its_only_owner_omits_it(apply):
     body = deployment("api", replicas=0)
     body["spec"]["template"]["spec"]["containers"].append({"name": "side", "image": AFTER})
     apply(body, "alice")
     live = apply(deployment("api", replicas=0), "alice")
-    names = [each["name"] for each in live["spec"]["template"]["spec"]["containers"]]
+    names = [container["name"] for container in live["spec"]["template"]["spec"]["containers"]]
     assert names == ["main"]
 
 
-def test_an_entry_tells_when_its_manager_wrote_last(contract, apply, namespace):
+def test_managed_fields_entry_records_last_write_time(contract, apply, namespace):
     def times(live):
-        return {each["manager"]: each["time"] for each in live["metadata"]["managedFields"]}
+        return {entry["manager"]: entry["time"] for entry in live["metadata"]["managedFields"]}
 
-    def by_hand(image):
+    def patch_image(image):
         container = {"name": "main", "image": image}
         body = {"spec": {"template": {"spec": {"containers": [container]}}}}
         live = contract.deployments.patch(
@@ -275,9 +275,9 @@ def test_an_entry_tells_when_its_manager_wrote_last(contract, apply, namespace):
         return times(live.to_dict())
 
     first = times(apply(deployment("api", replicas=0), "one"))
-    time.sleep(1.1)  # entries tell whole seconds
-    second = by_hand("registry.example/other:1")
+    time.sleep(1.1)  # managedFields times have a resolution of one second
+    second = patch_image("registry.example/other:1")
     time.sleep(1.1)
-    third = by_hand("registry.example/other:2")
+    third = patch_image("registry.example/other:2")
     assert first["one"] == second["one"] == third["one"]
     assert first["one"] < second["by-hand"] < third["by-hand"]

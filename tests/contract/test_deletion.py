@@ -1,4 +1,4 @@
-"""Deletion: what goes along, what stays, what goes first, and what holds it up."""
+"""Deletion: propagation policies, finalizers and collections."""
 
 import pytest
 from kubernetes.dynamic.exceptions import NotFoundError
@@ -33,53 +33,53 @@ def delete(contract, namespace, **options):
     return contract.deployments.delete(name="api", namespace=namespace, body=options)
 
 
-def test_orphans_stay_without_their_owner(contract, running):
+def test_orphan_policy_keeps_dependents(contract, running):
     delete(contract, running, propagationPolicy="Orphan")
     eventually(lambda: is_gone(contract, running))
     (orphan,) = replica_sets(contract, running)
     assert not orphan.metadata.ownerReferences
 
 
-def test_in_the_foreground_dependents_go_first(contract, running):
-    answer = delete(contract, running, propagationPolicy="Foreground")
-    assert answer.metadata.deletionTimestamp
-    assert answer.metadata.finalizers == ["foregroundDeletion"]
+def test_foreground_policy_deletes_dependents_first(contract, running):
+    response = delete(contract, running, propagationPolicy="Foreground")
+    assert response.metadata.deletionTimestamp
+    assert response.metadata.finalizers == ["foregroundDeletion"]
     eventually(lambda: is_gone(contract, running))
     assert replica_sets(contract, running) == []
 
 
-def test_a_finalizer_holds_a_deletion_up_until_it_is_taken_off(contract, running):
+def test_finalizer_blocks_deletion_until_removed(contract, running):
     deployments = contract.deployments
     merge = "application/merge-patch+json"
-    held = {"metadata": {"finalizers": ["gatehouse.dev/held"]}}
-    deployments.patch(name="api", namespace=running, body=held, content_type=merge)
+    add_finalizer = {"metadata": {"finalizers": ["gatehouse.dev/held"]}}
+    deployments.patch(name="api", namespace=running, body=add_finalizer, content_type=merge)
     delete(contract, running)
     live = deployments.get(name="api", namespace=running)
     assert live.metadata.deletionTimestamp
-    free = {"metadata": {"finalizers": None}}
-    deployments.patch(name="api", namespace=running, body=free, content_type=merge)
+    remove_finalizer = {"metadata": {"finalizers": None}}
+    deployments.patch(name="api", namespace=running, body=remove_finalizer, content_type=merge)
     eventually(lambda: is_gone(contract, running))
 
 
-def test_a_dry_run_deletes_nothing(contract, running):
+def test_dry_run_deletes_nothing(contract, running):
     delete(contract, running, dryRun=["All"])
     assert not is_gone(contract, running)
 
 
-def test_a_collection_is_deleted_by_selector(contract, running):
+def test_collection_is_deleted_by_selector(contract, running):
     contract.deployments.create(body=deployment("other", replicas=0), namespace=running)
     contract.deployments.delete(namespace=running, label_selector=LABELS, body={})
     eventually(lambda: is_gone(contract, running))
     assert contract.deployments.get(name="other", namespace=running).metadata.name == "other"
 
 
-def test_a_deleted_pod_is_told_to_go_and_is_replaced(contract, running):
+def test_deleted_pod_is_replaced(contract, running):
     pods = contract.kind("Pod")
     (pod,) = pods.get(namespace=running, label_selector=LABELS).items
     pods.delete(name=pod.metadata.name, namespace=running, body={"gracePeriodSeconds": 0})
 
     def others():
-        listed = pods.get(namespace=running, label_selector=LABELS).items
-        return [each for each in listed if each.metadata.uid != pod.metadata.uid]
+        items = pods.get(namespace=running, label_selector=LABELS).items
+        return [item for item in items if item.metadata.uid != pod.metadata.uid]
 
     assert eventually(others)

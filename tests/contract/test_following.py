@@ -1,4 +1,4 @@
-"""A namespace is followed by the port's own calls: listed once, then every change as it happens."""
+"""Watching a namespace with the cluster client: one list, then a stream of changes."""
 
 import threading
 
@@ -14,19 +14,19 @@ def name_of(live):
     return live["metadata"]["name"]
 
 
-def test_what_is_listed_and_what_is_told_later_is_everything(contract, cluster, namespace):
+def test_list_and_watch_cover_all_changes(contract, cluster, namespace):
     contract.deployments.create(body=deployment("before", replicas=0), namespace=namespace)
-    listed, since = cluster.listed("Deployment", namespace, name_of)
-    assert listed == ["before"]
+    names, since = cluster.listed("Deployment", namespace, name_of)
+    assert names == ["before"]
     contract.deployments.create(body=deployment("after", replicas=0), namespace=namespace)
     contract.deployments.delete(name="before", namespace=namespace)
-    specified = list(cluster.changes("Deployment", namespace, since, seconds=2))
-    seen = [(name_of(each.live), each.is_deleted) for each in specified if each.live]
-    assert seen.index(("after", False)) < seen.index(("before", True))
-    assert int(specified[-1].revision) > int(since)
+    changes = list(cluster.changes("Deployment", namespace, since, seconds=2))
+    events = [(name_of(change.live), change.is_deleted) for change in changes if change.live]
+    assert events.index(("after", False)) < events.index(("before", True))
+    assert int(changes[-1].revision) > int(since)
 
 
-def test_a_change_is_told_at_once_and_says_who_made_it(contract, cluster, namespace):
+def test_change_is_streamed_with_its_field_manager(contract, cluster, namespace):
     body = deployment("api")
     contract.deployments.create(body=body, namespace=namespace, field_manager="helm")
     _, since = cluster.listed("Deployment", namespace, name_of)
@@ -50,7 +50,7 @@ def test_a_change_is_told_at_once_and_says_who_made_it(contract, cluster, namesp
     assert specified.by == "kubectl-set"
 
 
-def test_a_pod_says_whose_it_is_and_what_it_runs(contract, cluster, namespace):
+def test_pod_reports_owner_and_image(contract, cluster, namespace):
     contract.deployments.create(body=changed(deployment("api")), namespace=namespace)
 
     def images():
@@ -61,15 +61,15 @@ def test_a_pod_says_whose_it_is_and_what_it_runs(contract, cluster, namespace):
     assert (image.place, image.image.rpartition("@")[2]) == ("api/main", image.digest)
 
 
-def test_what_is_too_old_is_forgotten(contract, cluster, namespace):
+def test_watch_from_compacted_revision_expires(contract, cluster, namespace):
     contract.forget()
     with pytest.raises(WatchExpired):
         list(cluster.changes("Rollout", namespace, "1", seconds=1))
 
 
-def test_a_watch_that_may_not_be_is_refused(contract, cluster, namespace):
+def test_forbidden_watch_raises_access_denied(contract, cluster, namespace):
     if contract.is_real:
-        pytest.skip("needs another account there")
+        pytest.skip("needs a second account on a real cluster")
     fault = {"kind": "error", "status": 403, "requests": 1, "path": f"{namespace}/pods"}
     request = contract.api.param_serialize(
         "POST", "/sandbox/v1/faults", header_params={"Content-Type": "application/json"}, body=fault

@@ -1,6 +1,7 @@
-"""Models through the port: KServe's own controller, or the sandbox's, must keep these promises.
+"""InferenceService behavior that both KServe's controller and the sandbox must provide.
 
-On a real cluster the models are KServe's public examples; name others by the environment.
+On a real cluster, the models are KServe's public examples. Override them with environment
+variables.
 """
 
 import os
@@ -27,16 +28,16 @@ AFTER = os.environ.get("CONTRACT_MODEL_AFTER", f"{EXAMPLES}/model-2")
 MISSING = os.environ.get("CONTRACT_MODEL_MISSING", f"{EXAMPLES}/broken-model")
 MODES = os.environ.get("CONTRACT_SERVING_MODES", "Standard Knative").split()
 SPLITS = os.environ.get("CONTRACT_SERVING_SPLITS", "Standard Knative").split()
-"""In which modes a canary gets requests: in Standard after KServe 0.20 only, and with the Gateway API."""
-AT_ONCE = timedelta(0)
-PATIENCE = float(os.environ.get("CONTRACT_SERVING_SECONDS", "300"))
-"""A real cluster pulls images first, and Knative keeps a revision without requests for a minute."""
+"""Modes in which a canary receives traffic. Standard mode needs the Gateway API and KServe after 0.20."""
+NO_GRACE_PERIOD = timedelta(0)
+TIMEOUT_SECONDS = float(os.environ.get("CONTRACT_SERVING_SECONDS", "300"))
+"""A real cluster pulls images first, and Knative keeps an idle revision for a minute."""
 
 
 @pytest.fixture
 def service(defined):
     if not MODES:
-        pytest.skip("This cluster defines InferenceServices, and nobody acts on them.")
+        pytest.skip("This cluster defines InferenceServices but has no controller for them.")
     return defined
 
 
@@ -49,21 +50,21 @@ def defined(contract, namespace):
     return Workload(namespace, "fraud", WorkloadKind.INFERENCE_SERVICE)
 
 
-def predictor(address, digest="a", name="", **more):
-    marks = {ANNOTATION_MODEL_DIGEST: f"sha256:{digest * 64}"}
-    return Predictor(address, "sklearn", replicas=1, name=name, annotations=marks, **more)
+def predictor(uri, digest="a", name="", **more):
+    annotations = {ANNOTATION_MODEL_DIGEST: f"sha256:{digest * 64}"}
+    return Predictor(uri, "sklearn", replicas=1, name=name, annotations=annotations, **more)
 
 
-def follow(cluster, service, wanted, *, beside=False, **options):
-    """Wait until the rollout is over, as a carry-out does."""
-    status = cluster.serving_rollout(service, wanted, beside=beside, **options)
-    ends_at = time.monotonic() + PATIENCE
-    while time.monotonic() < ends_at:
+def wait_for_rollout(cluster, service, desired, *, beside=False, **options):
+    """Wait until the rollout ends, as a deployment does."""
+    status = cluster.serving_rollout(service, desired, beside=beside, **options)
+    deadline = time.monotonic() + TIMEOUT_SECONDS
+    while time.monotonic() < deadline:
         if status.phase is not RolloutPhase.PROGRESSING:
             return status
         assert status.reason
         time.sleep(0.1)
-        status = cluster.serving_rollout(service, wanted, beside=beside, **options)
+        status = cluster.serving_rollout(service, desired, beside=beside, **options)
     raise AssertionError(status)
 
 
@@ -74,148 +75,152 @@ def mode(request):
 
 @pytest.fixture
 def made(cluster, service, mode):
-    """A service of ours whose first model is loaded."""
+    """A service created by Gatehouse, with its first model loaded."""
     cluster.serve(service, ServingSpec(predictor(BEFORE), mode))
-    status = follow(cluster, service, predictor(BEFORE))
+    status = wait_for_rollout(cluster, service, predictor(BEFORE))
     assert status.done, status
     return service
 
 
-def addresses(cluster, service):
-    return {each.storage_uri for each in cluster.get_backends(service).pods if not each.terminating}
+def storage_uris(cluster, service):
+    return {pod.storage_uri for pod in cluster.get_backends(service).pods if not pod.terminating}
 
 
 @pytest.mark.parametrize("mode", ServingMode)
-def test_what_is_sent_fits_the_published_definition(cluster, defined, mode):
+def test_manifests_match_published_crd(cluster, defined, mode):
     challenger = predictor(AFTER, "b", "b" if mode is ServingMode.STANDARD else "")
-    for wanted in (
+    for desired in (
         ServingSpec(predictor(BEFORE), mode),
         ServingSpec(predictor(BEFORE), mode, challenger, 20),
         ServingSpec(predictor(BEFORE), mode, stopped=True),
     ):
-        assert cluster.serve(defined, wanted, dry_run=True).mode is mode
+        assert cluster.serve(defined, desired, dry_run=True).mode is mode
 
 
-def test_a_service_that_is_not_there_is_said_to_be_so(cluster, service):
+def test_missing_service_is_reported(cluster, service):
     assert not cluster.serving(service).exists
     with pytest.raises(WorkloadMissing):
         cluster.serving_rollout(service, predictor(BEFORE))
 
 
-def test_a_service_is_created_and_says_what_it_serves(cluster, made, mode):
+def test_created_service_reports_its_model(cluster, made, mode):
     state = cluster.serving(made)
     assert state.mode is mode
     assert state.is_managed
     assert state.predictor.storage_uri == BEFORE
     assert state.predictor.digest == f"sha256:{'a' * 64}"
-    served = cluster.get_backends(made)
-    assert {each.storage_uri for each in served.pods} == {BEFORE}
-    assert {each.digest for each in served.pods} == {f"sha256:{'a' * 64}"}
-    assert served.elsewhere == ()
+    backends = cluster.get_backends(made)
+    assert {pod.storage_uri for pod in backends.pods} == {BEFORE}
+    assert {pod.digest for pod in backends.pods} == {f"sha256:{'a' * 64}"}
+    assert backends.elsewhere == ()
 
 
-def test_the_same_apply_again_changes_nothing(contract, cluster, made, mode):
+def test_repeated_apply_changes_nothing(contract, cluster, made, mode):
     kind = contract.kind("InferenceService", "serving.kserve.io/v1beta1")
     first = kind.get(name=made.name, namespace=made.namespace).metadata.generation
     cluster.serve(made, ServingSpec(predictor(BEFORE), mode))
     assert kind.get(name=made.name, namespace=made.namespace).metadata.generation == first
 
 
-def test_an_update_is_not_done_while_the_model_before_still_serves(cluster, made, mode):
-    wanted = predictor(AFTER, "b")
-    cluster.serve(made, ServingSpec(wanted, mode))
-    assert not cluster.serving_rollout(made, wanted).done
-    assert follow(cluster, made, wanted).done
-    eventually(lambda: addresses(cluster, made) == {AFTER}, seconds=PATIENCE)
+def test_update_is_not_done_while_previous_model_serves(cluster, made, mode):
+    desired = predictor(AFTER, "b")
+    cluster.serve(made, ServingSpec(desired, mode))
+    assert not cluster.serving_rollout(made, desired).done
+    assert wait_for_rollout(cluster, made, desired).done
+    eventually(lambda: storage_uris(cluster, made) == {AFTER}, seconds=TIMEOUT_SECONDS)
 
 
-def test_a_challenger_gets_its_part_and_then_all(cluster, made, mode):
+def test_challenger_receives_canary_traffic_then_all_traffic(cluster, made, mode):
     challenger = predictor(AFTER, "b", "b" if mode is ServingMode.STANDARD else "")
     for percent in (0, 20):
         cluster.serve(made, ServingSpec(predictor(BEFORE), mode, challenger, percent))
-        status = follow(cluster, made, challenger, beside=True)
+        status = wait_for_rollout(cluster, made, challenger, beside=True)
         assert status.done, status
-        part = percent if mode in SPLITS else 0
-        eventually(lambda part=part: cluster.traffic(made, challenger) == part, seconds=PATIENCE)
+        share = percent if mode in SPLITS else 0
+        eventually(
+            lambda share=share: cluster.traffic(made, challenger) == share, seconds=TIMEOUT_SECONDS
+        )
     assert cluster.serving(made).canaries == 1
     assert cluster.get_backends(made).elsewhere
     cluster.serve(made, ServingSpec(challenger, mode))
-    assert follow(cluster, made, challenger).done
+    assert wait_for_rollout(cluster, made, challenger).done
     eventually(
-        lambda: addresses(cluster, made) == {AFTER} and cluster.get_backends(made).elsewhere == (),
-        seconds=PATIENCE,
+        lambda: (
+            storage_uris(cluster, made) == {AFTER} and cluster.get_backends(made).elsewhere == ()
+        ),
+        seconds=TIMEOUT_SECONDS,
     )
     assert cluster.serving(made).canaries == 0
 
 
-def test_a_challenger_is_taken_away_again(cluster, made, mode):
+def test_challenger_can_be_removed(cluster, made, mode):
     challenger = predictor(AFTER, "b", "b" if mode is ServingMode.STANDARD else "")
     cluster.serve(made, ServingSpec(predictor(BEFORE), mode, challenger, 20))
-    assert follow(cluster, made, challenger, beside=True).done
+    assert wait_for_rollout(cluster, made, challenger, beside=True).done
     if mode is ServingMode.KNATIVE:
         cluster.serve(made, ServingSpec(challenger, mode, predictor(BEFORE), 0))
-        assert follow(cluster, made, predictor(BEFORE), beside=True).done
+        assert wait_for_rollout(cluster, made, predictor(BEFORE), beside=True).done
     cluster.serve(made, ServingSpec(predictor(BEFORE), mode))
-    assert follow(cluster, made, predictor(BEFORE)).done
+    assert wait_for_rollout(cluster, made, predictor(BEFORE)).done
     eventually(
-        lambda: addresses(cluster, made) == {BEFORE} and cluster.get_backends(made).elsewhere == (),
-        seconds=PATIENCE,
+        lambda: (
+            storage_uris(cluster, made) == {BEFORE} and cluster.get_backends(made).elsewhere == ()
+        ),
+        seconds=TIMEOUT_SECONDS,
     )
 
 
-def test_a_model_that_is_not_there_fails_with_the_clusters_words_and_the_old_one_serves(
-    cluster, made, mode
-):
-    wanted = predictor(MISSING, "c")
-    cluster.serve(made, ServingSpec(wanted, mode))
-    status = follow(cluster, made, wanted, patience=AT_ONCE)
+def test_missing_model_fails_and_previous_model_keeps_serving(cluster, made, mode):
+    desired = predictor(MISSING, "c")
+    cluster.serve(made, ServingSpec(desired, mode))
+    status = wait_for_rollout(cluster, made, desired, patience=NO_GRACE_PERIOD)
     assert status.failed
     assert status.reason
-    ready = {each.storage_uri for each in cluster.get_backends(made).pods if each.ready}
+    ready = {pod.storage_uri for pod in cluster.get_backends(made).pods if pod.ready}
     assert ready == {BEFORE}
 
 
-def test_a_format_that_no_runtime_knows_fails_and_says_so(cluster, service):
-    wanted = Predictor(BEFORE, "no-such-format")
+def test_unsupported_format_fails_with_reason(cluster, service):
+    desired = Predictor(BEFORE, "no-such-format")
     try:
-        cluster.serve(service, ServingSpec(wanted))
+        cluster.serve(service, ServingSpec(desired))
     except ClusterRejected:
         return
-    status = follow(cluster, service, wanted, patience=AT_ONCE)
+    status = wait_for_rollout(cluster, service, desired, patience=NO_GRACE_PERIOD)
     assert status.failed
     assert "NoSupportingRuntime" in status.reason
 
 
-def test_a_dry_run_changes_nothing(cluster, made, mode):
+def test_dry_run_changes_nothing(cluster, made, mode):
     cluster.serve(made, ServingSpec(predictor(AFTER, "b"), mode), dry_run=True)
     assert cluster.serving(made).predictor.storage_uri == BEFORE
 
 
-def test_the_mode_cannot_change(cluster, made, mode):
-    other = next(each for each in ServingMode if each is not mode)
+def test_serving_mode_is_immutable(cluster, made, mode):
+    other = next(candidate for candidate in ServingMode if candidate is not mode)
     with pytest.raises(ClusterRejected, match="deploymentMode"):
         cluster.serve(made, ServingSpec(predictor(BEFORE), other), dry_run=True)
 
 
-def test_an_address_without_a_loader_fails_and_says_so(cluster, service):
-    """The webhook lets it pass, and the controller says so in an event."""
-    wanted = predictor("ftp://models/fraud")
-    cluster.serve(service, ServingSpec(wanted))
-    status = follow(cluster, service, wanted, patience=AT_ONCE)
+def test_unsupported_uri_scheme_fails_with_reason(cluster, service):
+    """The admission webhook accepts the URI, and the controller reports the error in an event."""
+    desired = predictor("ftp://models/fraud")
+    cluster.serve(service, ServingSpec(desired))
+    status = wait_for_rollout(cluster, service, desired, patience=NO_GRACE_PERIOD)
     assert status.failed
     assert "not supported" in status.reason
 
 
-def test_a_challenger_may_want_more_pods_than_the_predictor_has(cluster, made, mode):
+def test_challenger_can_have_more_replicas_than_predictor(cluster, made, mode):
     name = "b" if mode is ServingMode.STANDARD else ""
     challenger = replace(predictor(AFTER, "b", name), replicas=2)
     cluster.serve(made, ServingSpec(predictor(BEFORE), mode, challenger, 0))
-    assert follow(cluster, made, challenger, beside=True).done
+    assert wait_for_rollout(cluster, made, challenger, beside=True).done
     assert cluster.serving(made).predictor.replicas == (1 if name else 2)
 
 
 @pytest.mark.skipif(len(MODES) == 1, reason="This cluster has one of KServe's modes only.")
-def test_a_canary_of_the_other_mode_is_refused(contract, service):
+def test_standard_canary_is_rejected_in_knative_mode(contract, service):
     kind = contract.kind("InferenceService", "serving.kserve.io/v1beta1")
     model = {"modelFormat": {"name": "sklearn"}, "storageUri": BEFORE}
     body = {
@@ -234,7 +239,7 @@ def test_a_canary_of_the_other_mode_is_refused(contract, service):
         kind.create(body=body, namespace=service.namespace, dry_run="All")
 
 
-def test_somebody_elses_model_is_not_taken_without_force(contract, cluster, service):
+def test_model_owned_by_another_manager_requires_force(contract, cluster, service):
     kind = contract.kind("InferenceService", "serving.kserve.io/v1beta1")
     body = {
         "apiVersion": "serving.kserve.io/v1beta1",
@@ -250,7 +255,7 @@ def test_somebody_elses_model_is_not_taken_without_force(contract, cluster, serv
     kind.server_side_apply(
         body=body, name=service.name, namespace=service.namespace, field_manager="helm"
     )
-    with pytest.raises(ClusterRejected, match="belongs to 'helm'"):
+    with pytest.raises(ClusterRejected, match="is owned by 'helm'"):
         cluster.serve(service, ServingSpec(predictor(AFTER)), dry_run=True)
     cluster.serve(service, ServingSpec(predictor(AFTER)), force=True)
     assert cluster.serving(service).predictor.storage_uri == AFTER
@@ -258,7 +263,7 @@ def test_somebody_elses_model_is_not_taken_without_force(contract, cluster, serv
 
 def test_a_stopped_service_has_no_pods_and_comes_back(cluster, made, mode):
     cluster.serve(made, ServingSpec(predictor(BEFORE), mode, stopped=True))
-    eventually(lambda: not addresses(cluster, made), seconds=PATIENCE)
+    eventually(lambda: not storage_uris(cluster, made), seconds=TIMEOUT_SECONDS)
     assert cluster.serving(made).stopped
     cluster.serve(made, ServingSpec(predictor(BEFORE), mode))
-    assert follow(cluster, made, predictor(BEFORE)).done
+    assert wait_for_rollout(cluster, made, predictor(BEFORE)).done

@@ -1,4 +1,4 @@
-"""Every kind of workload that runs images, through the port: taken over, rolled out, read back."""
+"""Adopting, rolling out and reading each kind of workload that runs images."""
 
 import time
 from datetime import timedelta
@@ -16,41 +16,41 @@ SETS = (WorkloadKind.STATEFUL_SET, WorkloadKind.DAEMON_SET)
 
 
 @pytest.mark.parametrize("kind", [*SETS, WorkloadKind.CRON_JOB, WorkloadKind.ROLLOUT])
-def test_only_the_image_of_a_container_is_taken_over(contract, cluster, charted, kind):
+def test_apply_takes_ownership_of_image_only(contract, cluster, charted, kind):
     workload = charted(kind)
     assert cluster.apply(workload, {"main": AFTER}, force=True).images == {"main": AFTER}
     live = contract.kind(kind.value, API_RESOURCES[kind].api_version).get(
         name="api", namespace=workload.namespace
     )
-    seen = parse_workload(kind.value, live.to_dict())
-    assert [(each.image, each.by) for each in seen.specified] == [(AFTER, "")]
+    observed = parse_workload(kind.value, live.to_dict())
+    assert [(image.image, image.by) for image in observed.specified] == [(AFTER, "")]
     pod = live.spec.jobTemplate.spec if kind is WorkloadKind.CRON_JOB else live.spec
     (container,) = pod.template.spec.containers
     assert container.env[0].value == "info"
 
 
 @pytest.mark.parametrize("kind", SETS)
-def test_a_rollout_is_done_when_every_pod_is_new(cluster, charted, kind):
+def test_rollout_is_done_when_all_pods_are_updated(cluster, charted, kind):
     workload = charted(kind)
     eventually(lambda: cluster.rollout(workload).done, seconds=120)
     cluster.apply(workload, {"main": AFTER}, force=True)
     eventually(lambda: cluster.rollout(workload).done, seconds=120)
     running = cluster.running_digests(workload)
-    assert {each.runs(AFTER.partition("@")[2]) for each in running.new} == {True}
-    assert [each for each in running.old if not each.terminating] == []
+    assert {container.runs(AFTER.partition("@")[2]) for container in running.new} == {True}
+    assert [container for container in running.old if not container.terminating] == []
     pods, _ = cluster.listed(POD, workload.namespace, parse_pod)
     assert {pod.owner for pod in pods} == {(kind.value, "api")}
 
 
 @pytest.mark.parametrize("kind", SETS)
-def test_a_pod_that_cannot_start_fails_its_rollout(cluster, charted, kind):
+def test_pod_that_cannot_start_fails_rollout(cluster, charted, kind):
     workload = charted(kind)
     eventually(lambda: cluster.rollout(workload).done, seconds=120)
     cluster.apply(workload, {"main": MISSING}, force=True)
     status = eventually(
-        lambda: (seen := cluster.rollout(workload, patience=timedelta(0))).failed and seen
+        lambda: (observed := cluster.rollout(workload, patience=timedelta(0))).failed and observed
     )
-    assert "does not run" in status.reason
+    assert "is not running" in status.reason
 
 
 def test_restored_stateful_set_stays_stuck_until_the_failed_pod_is_deleted(cluster, charted):
@@ -73,9 +73,7 @@ def test_restored_stateful_set_stays_stuck_until_the_failed_pod_is_deleted(clust
     assert [(pod.image, pod.ready) for pod in containers] == [(BEFORE, True)] * 2
 
 
-def test_the_pods_of_a_job_belong_to_it_and_run_nothing_when_it_is_done(
-    contract, cluster, namespace
-):
+def test_job_pods_are_owned_by_job_and_report_no_images_when_finished(contract, cluster, namespace):
     if not contract.is_real:
         pytest.skip("the sandbox has no Jobs")
     job = support.charted(WorkloadKind.CRON_JOB)["spec"]["jobTemplate"] | {
@@ -86,6 +84,6 @@ def test_the_pods_of_a_job_belong_to_it_and_run_nothing_when_it_is_done(
     def pods():
         return cluster.listed(POD, namespace, parse_pod)[0]
 
-    (pod,) = eventually(lambda: [each for each in pods() if each.images])
+    (pod,) = eventually(lambda: [item for item in pods() if item.images])
     assert pod.owner == ("Job", "report")
-    eventually(lambda: not any(each.images for each in pods()))
+    eventually(lambda: not any(item.images for item in pods()))

@@ -1,4 +1,4 @@
-"""Lists and watches: selectors, pages, revisions, bookmarks, and revisions that are too old."""
+"""Lists and watches: selectors, pagination, bookmarks and expired resource versions."""
 
 import itertools
 import json
@@ -26,8 +26,8 @@ def many(contract, namespace):
 
 
 def names(contract, namespace, **selectors):
-    listed = contract.deployments.get(namespace=namespace, **selectors)
-    return [each.metadata.name for each in listed.items]
+    response = contract.deployments.get(namespace=namespace, **selectors)
+    return [item.metadata.name for item in response.items]
 
 
 @pytest.mark.parametrize(
@@ -44,15 +44,15 @@ def names(contract, namespace, **selectors):
         ("nothing=x", []),
     ],
 )
-def test_labels_select(contract, many, selector, found):
+def test_label_selector_filters_list(contract, many, selector, found):
     assert names(contract, many, label_selector=selector) == found
 
 
-def test_fields_select(contract, many):
+def test_field_selector_filters_list(contract, many):
     assert names(contract, many, field_selector="metadata.name=d3") == ["d3"]
     assert names(contract, many, field_selector="metadata.name!=d3") == ["d0", "d1", "d2", "d4"]
-    inside = f"metadata.namespace={many}"
-    everywhere = contract.deployments.get(field_selector=inside)
+    selector = f"metadata.namespace={many}"
+    everywhere = contract.deployments.get(field_selector=selector)
     assert len(everywhere.items) == 5
 
 
@@ -64,16 +64,16 @@ def test_fields_select(contract, many):
         {"field_selector": "spec.replicas=1"},
     ],
 )
-def test_nonsense_selects_nothing_and_says_so(contract, many, selectors):
-    with pytest.raises(DynamicApiError) as refusal:
+def test_invalid_selector_is_rejected(contract, many, selectors):
+    with pytest.raises(DynamicApiError) as error:
         names(contract, many, **selectors)
-    assert refusal.value.status == 400
-    assert json.loads(refusal.value.body)["reason"] == "BadRequest"
+    assert error.value.status == 400
+    assert json.loads(error.value.body)["reason"] == "BadRequest"
 
 
-def test_a_list_comes_in_pages_of_one_moment(contract, many):
+def test_pages_come_from_one_consistent_snapshot(contract, many):
     first = contract.deployments.get(namespace=many, limit=2)
-    assert [each.metadata.name for each in first.items] == ["d0", "d1"]
+    assert [item.metadata.name for item in first.items] == ["d0", "d1"]
     assert first.metadata.remainingItemCount == 3
     contract.deployments.delete(name="d3", namespace=many)
     contract.deployments.create(body=deployment("d2b", replicas=0), namespace=many)
@@ -81,44 +81,44 @@ def test_a_list_comes_in_pages_of_one_moment(contract, many):
     token = first.metadata["continue"]
     second = contract.deployments.get(namespace=many, limit=2, _continue=token)
     rest = contract.deployments.get(namespace=many, limit=2, _continue=second.metadata["continue"])
-    paged = [each.metadata.name for each in itertools.chain(second.items, rest.items)]
+    paged = [item.metadata.name for item in itertools.chain(second.items, rest.items)]
     assert paged == ["d2", "d3", "d4"]
     assert "continue" not in rest.metadata.to_dict()
     assert second.metadata.resourceVersion == first.metadata.resourceVersion
 
 
-def test_a_broken_continue_token_is_refused(contract, many):
-    with pytest.raises(DynamicApiError) as refusal:
+def test_invalid_continue_token_is_rejected(contract, many):
+    with pytest.raises(DynamicApiError) as error:
         contract.deployments.get(namespace=many, limit=2, _continue="broken")
-    assert refusal.value.status == 400
+    assert error.value.status == 400
 
 
-def watched(contract, namespace, since, seconds=1, **selectors):
-    """Everything that a watch tells in `seconds`: (type, name)."""
+def collect_events(contract, namespace, since, seconds=1, **selectors):
+    """Return (type, name) for each event that a watch delivers within `seconds`."""
     stream = contract.deployments.watch(
         namespace=namespace, resource_version=since, timeout=seconds, **selectors
     )
     return [(event["type"], event["object"].metadata.name) for event in stream]
 
 
-def test_a_watch_tells_what_came_after_a_revision(contract, namespace):
+def test_watch_delivers_events_after_resource_version(contract, namespace):
     since = contract.deployments.get(namespace=namespace).metadata.resourceVersion
     contract.deployments.create(body=deployment("one", replicas=0), namespace=namespace)
     contract.deployments.delete(name="one", namespace=namespace)
-    told = watched(contract, namespace, since)
-    assert told[0] == ("ADDED", "one")
-    assert told[-1] == ("DELETED", "one")
-    assert {kind for kind, _ in told[1:-1]} <= {"MODIFIED"}
+    events = collect_events(contract, namespace, since)
+    assert events[0] == ("ADDED", "one")
+    assert events[-1] == ("DELETED", "one")
+    assert {kind for kind, _ in events[1:-1]} <= {"MODIFIED"}
 
 
-def test_a_watch_without_a_revision_begins_with_what_is_there(contract, many):
-    told = watched(contract, many, None, label_selector="parity=odd", seconds=1)
-    assert ("ADDED", "d1") in told
-    assert ("ADDED", "d3") in told
-    assert ("ADDED", "d2") not in told
+def test_watch_without_resource_version_starts_with_existing_objects(contract, many):
+    events = collect_events(contract, many, None, label_selector="parity=odd", seconds=1)
+    assert ("ADDED", "d1") in events
+    assert ("ADDED", "d3") in events
+    assert ("ADDED", "d2") not in events
 
 
-def test_what_no_longer_fits_a_watch_is_told_as_deleted(contract, many):
+def test_object_that_stops_matching_selector_is_reported_deleted(contract, many):
     since = contract.deployments.get(namespace=many).metadata.resourceVersion
     for labels in ({"tier": "web"}, {"tier": None}):
         contract.deployments.patch(
@@ -127,20 +127,20 @@ def test_what_no_longer_fits_a_watch_is_told_as_deleted(contract, many):
             body={"metadata": {"labels": labels}},
             content_type="application/merge-patch+json",
         )
-    told = watched(contract, many, since, label_selector="tier=web")
-    of_it = [kind for kind, name in told if name == "d0"]
-    assert (of_it[0], of_it[-1]) == ("ADDED", "DELETED")
+    events = collect_events(contract, many, since, label_selector="tier=web")
+    event_types = [kind for kind, name in events if name == "d0"]
+    assert (event_types[0], event_types[-1]) == ("ADDED", "DELETED")
 
 
-def test_a_watch_ends_when_its_time_is_over(contract, namespace):
-    began = time.monotonic()
+def test_watch_ends_after_timeout(contract, namespace):
+    started = time.monotonic()
     since = contract.deployments.get(namespace=namespace).metadata.resourceVersion
-    assert watched(contract, namespace, since, seconds=1) == []
-    assert 0.8 < time.monotonic() - began < 5
+    assert collect_events(contract, namespace, since, seconds=1) == []
+    assert 0.8 < time.monotonic() - started < 5
 
 
 def raw_watch(contract, path, **query):
-    """The lines of a watch, as they come."""
+    """Return the status code and the raw events of a watch."""
     query = [("watch", "true"), *((name, str(value)) for name, value in query.items())]
     request = contract.api.param_serialize(
         "GET", path, query_params=query, auth_settings=["BearerToken"]
@@ -149,7 +149,7 @@ def raw_watch(contract, path, **query):
     return response.status, [json.loads(line) for line in response.read().splitlines()]
 
 
-def test_bookmarks_carry_a_revision_and_nothing_else(contract, many):
+def test_bookmarks_contain_only_resource_version(contract, many):
     path = f"/apis/apps/v1/namespaces/{many}/deployments"
     since = contract.deployments.get(namespace=many).metadata.resourceVersion
     contract.kind("Namespace").patch(
@@ -157,11 +157,11 @@ def test_bookmarks_carry_a_revision_and_nothing_else(contract, many):
         body={"metadata": {"annotations": {"touched": "yes"}}},
         content_type="application/merge-patch+json",
     )
-    status, told = raw_watch(
+    status, events = raw_watch(
         contract, path, resourceVersion=since, allowWatchBookmarks="true", timeoutSeconds=3
     )
     assert status == 200
-    bookmarks = [event for event in told if event["type"] == "BOOKMARK"]
+    bookmarks = [event for event in events if event["type"] == "BOOKMARK"]
     assert bookmarks
     for event in bookmarks:
         assert event["object"]["kind"] == "Deployment"
@@ -175,38 +175,38 @@ def test_bookmarks_carry_a_revision_and_nothing_else(contract, many):
         )
 
 
-def test_a_revision_that_is_too_old_is_gone(contract, namespace):
+def test_expired_resource_version_returns_410(contract, namespace):
     path = f"/apis/argoproj.io/v1alpha1/namespaces/{namespace}/rollouts"
     contract.forget()
-    status, told = raw_watch(contract, path, resourceVersion=1, timeoutSeconds=1)
+    status, events = raw_watch(contract, path, resourceVersion=1, timeoutSeconds=1)
     assert status in {200, 410}
-    error = told[-1]["object"] if status == 200 else told[-1]
+    error = events[-1]["object"] if status == 200 else events[-1]
     assert error["kind"] == "Status"
     assert error["code"] == 410
     assert error["reason"] in {"Expired", "Gone"}
 
 
-def test_the_clients_watch_raises_410(contract, namespace):
+def test_official_client_raises_410_for_expired_watch(contract, namespace):
     contract.forget()
-    with pytest.raises(ApiException) as gone:
+    with pytest.raises(ApiException) as error:
         list(
             contract.kind("Rollout", "argoproj.io/v1alpha1").watch(resource_version="1", timeout=1)
         )
-    assert gone.value.status == 410
+    assert error.value.status == 410
 
 
-def test_a_revision_that_is_not_there_yet_is_a_timeout(contract, namespace):
-    with pytest.raises(DynamicApiError) as refusal:
+def test_future_resource_version_times_out(contract, namespace):
+    with pytest.raises(DynamicApiError) as error:
         contract.deployments.get(namespace=namespace, resource_version="999999999999")
-    status = json.loads(refusal.value.body)
+    status = json.loads(error.value.body)
     assert status["code"] == 504
     assert "Too large resource version" in status["message"]
 
 
-def test_events_are_selected_by_what_they_are_about(contract, namespace):
+def test_events_can_be_selected_by_involved_object(contract, namespace):
     contract.deployments.create(body=deployment("api"), namespace=namespace)
     events = contract.kind("Event")
-    about = "involvedObject.kind=Deployment,involvedObject.name=api,reason=ScalingReplicaSet"
-    (event,) = eventually(lambda: events.get(namespace=namespace, field_selector=about).items)
+    selector = "involvedObject.kind=Deployment,involvedObject.name=api,reason=ScalingReplicaSet"
+    (event,) = eventually(lambda: events.get(namespace=namespace, field_selector=selector).items)
     assert event.type == "Normal"
     assert event.message.startswith("Scaled up replica set api-")

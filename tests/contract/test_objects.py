@@ -1,4 +1,4 @@
-"""Objects: what create, read, replace, patch and delete do, and how refusals are worded."""
+"""Create, read, replace, patch and delete, and the API server's error messages."""
 
 import pytest
 
@@ -16,7 +16,7 @@ def made(contract, namespace):
     return contract.deployments.create(body=deployment("api", replicas=0), namespace=namespace)
 
 
-def test_a_new_object_gets_its_identity_from_the_server(made):
+def test_server_assigns_metadata_to_new_object(made):
     metadata = made.metadata
     assert metadata.uid
     assert metadata.resourceVersion.isdecimal()
@@ -24,7 +24,7 @@ def test_a_new_object_gets_its_identity_from_the_server(made):
     assert metadata.generation == 1
 
 
-def test_what_is_left_out_is_filled_in(made):
+def test_omitted_fields_get_defaults(made):
     spec = made.to_dict()["spec"]
     assert spec["strategy"]["rollingUpdate"] == {"maxSurge": "25%", "maxUnavailable": "25%"}
     assert spec["progressDeadlineSeconds"] == 600
@@ -34,20 +34,20 @@ def test_what_is_left_out_is_filled_in(made):
     assert spec["template"]["spec"]["restartPolicy"] == "Always"
 
 
-def test_a_name_is_taken_once(contract, namespace, made):
+def test_duplicate_name_is_rejected(contract, namespace, made):
     status = refused(contract.deployments.create, body=deployment("api"), namespace=namespace)
     assert (status["code"], status["reason"]) == (409, "AlreadyExists")
     assert status["message"] == 'deployments.apps "api" already exists'
     assert status["details"] == {"name": "api", "group": "apps", "kind": "deployments"}
 
 
-def test_what_is_not_there_is_not_found(contract, namespace):
+def test_missing_object_returns_404(contract, namespace):
     status = refused(contract.deployments.get, name="none", namespace=namespace)
     assert (status["code"], status["reason"]) == (404, "NotFound")
     assert status["message"] == 'deployments.apps "none" not found'
 
 
-def test_a_namespace_must_exist_before_its_objects(contract):
+def test_create_requires_existing_namespace(contract):
     status = refused(
         contract.deployments.create, body=deployment("api"), namespace="gatehouse-none"
     )
@@ -55,7 +55,7 @@ def test_a_namespace_must_exist_before_its_objects(contract):
     assert status["message"] == 'namespaces "gatehouse-none" not found'
 
 
-def test_a_generated_name_begins_as_asked(contract, namespace):
+def test_generated_name_starts_with_prefix(contract, namespace):
     body = deployment("api", replicas=0)
     del body["metadata"]["name"]
     body["metadata"]["generateName"] = "api-"
@@ -64,7 +64,7 @@ def test_a_generated_name_begins_as_asked(contract, namespace):
     assert len(name) > len("api-")
 
 
-def test_replacing_with_an_old_revision_is_a_conflict(contract, namespace, made):
+def test_replace_with_stale_resource_version_conflicts(contract, namespace, made):
     stale = made.to_dict()
     contract.deployments.patch(
         name="api",
@@ -77,9 +77,7 @@ def test_replacing_with_an_old_revision_is_a_conflict(contract, namespace, made)
     assert "the object has been modified; please apply your changes" in status["message"]
 
 
-def test_the_generation_of_a_deployment_counts_changes_of_its_spec_and_annotations(
-    contract, namespace, made
-):
+def test_generation_counts_spec_and_annotation_changes(contract, namespace, made):
     deployments = contract.deployments
 
     def patch(body):
@@ -93,17 +91,17 @@ def test_the_generation_of_a_deployment_counts_changes_of_its_spec_and_annotatio
     assert patch({"metadata": {"labels": {"a": "b"}}}).metadata.generation == 1
     assert patch({"metadata": {"annotations": {"a": "b"}}}).metadata.generation == 2
     assert patch({"spec": {"minReadySeconds": 1}}).metadata.generation == 3
-    seen = eventually(
+    observed = eventually(
         lambda: (
             (live := deployments.get(name="api", namespace=namespace)).status.observedGeneration
             == 3
             and live
         )
     )
-    assert seen.metadata.generation == 3
+    assert observed.metadata.generation == 3
 
 
-def test_a_merge_patch_removes_what_is_null_and_replaces_lists(contract, namespace, made):
+def test_merge_patch_removes_nulls_and_replaces_lists(contract, namespace, made):
     patched = contract.deployments.patch(
         name="api",
         namespace=namespace,
@@ -114,10 +112,12 @@ def test_a_merge_patch_removes_what_is_null_and_replaces_lists(contract, namespa
         content_type="application/merge-patch+json",
     ).to_dict()
     assert patched["metadata"]["labels"] == {"team": "checkout"}
-    assert [each["name"] for each in patched["spec"]["template"]["spec"]["containers"]] == ["other"]
+    assert [
+        container["name"] for container in patched["spec"]["template"]["spec"]["containers"]
+    ] == ["other"]
 
 
-def test_a_strategic_patch_merges_containers_by_name(contract, namespace, made):
+def test_strategic_patch_merges_containers_by_name(contract, namespace, made):
     pod = {"containers": [{"name": "side", "image": AFTER}]}
     patched = contract.deployments.patch(
         name="api",
@@ -126,7 +126,10 @@ def test_a_strategic_patch_merges_containers_by_name(contract, namespace, made):
         content_type="application/strategic-merge-patch+json",
     ).to_dict()
     containers = patched["spec"]["template"]["spec"]["containers"]
-    assert {each["name"]: each["image"] for each in containers} == {"main": BEFORE, "side": AFTER}
+    assert {container["name"]: container["image"] for container in containers} == {
+        "main": BEFORE,
+        "side": AFTER,
+    }
 
     pod = {"containers": [{"name": "side", "$patch": "delete"}]}
     patched = contract.deployments.patch(
@@ -135,29 +138,31 @@ def test_a_strategic_patch_merges_containers_by_name(contract, namespace, made):
         body={"spec": {"template": {"spec": pod}}},
         content_type="application/strategic-merge-patch+json",
     ).to_dict()
-    assert [each["name"] for each in patched["spec"]["template"]["spec"]["containers"]] == ["main"]
+    assert [
+        container["name"] for container in patched["spec"]["template"]["spec"]["containers"]
+    ] == ["main"]
 
 
-def test_a_dry_run_changes_nothing(contract, namespace, made):
+def test_dry_run_changes_nothing(contract, namespace, made):
     deployments = contract.deployments
-    tried = deployments.create(
+    preview = deployments.create(
         body=deployment("other"), namespace=namespace, query_params=[("dryRun", "All")]
     )
-    assert tried.metadata.uid
+    assert preview.metadata.uid
     assert refused(deployments.get, name="other", namespace=namespace)["code"] == 404
 
-    tried = deployments.patch(
+    preview = deployments.patch(
         name="api",
         namespace=namespace,
         body={"spec": {"minReadySeconds": 7}},
         content_type="application/merge-patch+json",
         query_params=[("dryRun", "All")],
     )
-    assert tried.spec.minReadySeconds == 7
+    assert preview.spec.minReadySeconds == 7
     assert not deployments.get(name="api", namespace=namespace).spec.minReadySeconds
 
 
-def test_a_dry_run_is_checked_like_the_real_thing(contract, namespace):
+def test_dry_run_is_validated(contract, namespace):
     status = refused(
         contract.deployments.create,
         body=deployment("No Name"),
@@ -167,17 +172,17 @@ def test_a_dry_run_is_checked_like_the_real_thing(contract, namespace):
     assert status["code"] == 422
 
 
-def test_a_deleted_deployment_takes_its_pods_along(contract, namespace):
+def test_deleting_deployment_deletes_its_pods(contract, namespace):
     contract.deployments.create(body=deployment("api"), namespace=namespace)
     pods = contract.kind("Pod")
     eventually(lambda: pods.get(namespace=namespace, label_selector="app=api").items)
-    answer = contract.deployments.delete(name="api", namespace=namespace)
-    assert (answer.kind, answer.status) == ("Status", "Success")
+    response = contract.deployments.delete(name="api", namespace=namespace)
+    assert (response.kind, response.status) == ("Status", "Success")
     assert refused(contract.deployments.get, name="api", namespace=namespace)["code"] == 404
     eventually(lambda: not pods.get(namespace=namespace, label_selector="app=api").items)
 
 
-def test_a_deletion_may_name_whom_it_means(contract, namespace, made):
+def test_delete_checks_uid_precondition(contract, namespace, made):
     status = refused(
         contract.deployments.delete,
         name="api",
@@ -188,19 +193,19 @@ def test_a_deletion_may_name_whom_it_means(contract, namespace, made):
     assert "the UID in the precondition (somebody-else) does not match" in status["message"]
 
 
-def test_a_removed_namespace_takes_everything_along(contract, namespace, made):
+def test_deleted_namespace_terminates_and_disappears(contract, namespace, made):
     namespaces = contract.kind("Namespace")
     namespaces.delete(name=namespace)
-    going = [each for each in namespaces.get().items if each.metadata.name == namespace]
-    assert all(each.status.phase == "Terminating" for each in going)
+    terminating = [item for item in namespaces.get().items if item.metadata.name == namespace]
+    assert all(item.status.phase == "Terminating" for item in terminating)
 
     def is_gone():
-        return namespace not in {each.metadata.name for each in namespaces.get().items}
+        return namespace not in {item.metadata.name for item in namespaces.get().items}
 
     eventually(is_gone, seconds=60)
 
 
-def test_a_strategic_patch_can_replace_and_clear(contract, namespace, made):
+def test_strategic_patch_supports_replace_and_delete_directives(contract, namespace, made):
     def patch(body):
         return contract.deployments.patch(
             name="api",
@@ -217,12 +222,14 @@ def test_a_strategic_patch_can_replace_and_clear(contract, namespace, made):
     assert not fewer["metadata"].get("finalizers")
     pod = {"containers": [{"$patch": "replace"}, {"name": "new", "image": AFTER}]}
     replaced = patch({"spec": {"template": {"spec": pod}}})
-    assert [each["name"] for each in replaced["spec"]["template"]["spec"]["containers"]] == ["new"]
+    assert [
+        container["name"] for container in replaced["spec"]["template"]["spec"]["containers"]
+    ] == ["new"]
     assert not patch({"metadata": {"labels": {"only": None}}})["metadata"].get("labels")
 
 
-def test_a_status_is_written_at_its_own_address(contract, namespace, made):
-    """A write to the object leaves its status alone, and the other way round."""
+def test_status_is_written_through_subresource(contract, namespace, made):
+    """A write to the object ignores its status, and a write to the status ignores the spec."""
     body = made.to_dict()
     body["status"] = {"replicas": 7}
     body["spec"]["minReadySeconds"] = 3
@@ -243,4 +250,4 @@ def test_a_status_is_written_at_its_own_address(contract, namespace, made):
         content_type="application/strategic-merge-patch+json",
     ).to_dict()
     assert patched["spec"]["minReadySeconds"] == 3
-    assert "Checked" in {each["type"] for each in patched["status"]["conditions"]}
+    assert "Checked" in {entry["type"] for entry in patched["status"]["conditions"]}

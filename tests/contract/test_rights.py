@@ -30,13 +30,15 @@ OTHERS = [
 
 
 def documented_role():
-    """The manifest that operators are told to apply."""
-    (typed,) = re.findall(r"kubectl apply [^\n]*<<END\n(.*?)\nEND\n", MANUAL.read_text(), re.DOTALL)
-    return yaml.safe_load(typed)
+    """Return the Role manifest from the documentation."""
+    (manifest,) = re.findall(
+        r"kubectl apply [^\n]*<<END\n(.*?)\nEND\n", MANUAL.read_text(), re.DOTALL
+    )
+    return yaml.safe_load(manifest)
 
 
 def granted():
-    """What the Role allows: group, resource and verb."""
+    """Return the (group, resource, verb) triples that the Role allows."""
     return {
         (group, resource, verb)
         for rule in documented_role()["rules"]
@@ -46,22 +48,24 @@ def granted():
     }
 
 
-class Asking(KubernetesCluster):
-    """The port, which notes what it asks the API server for, as RBAC sees it."""
+class RecordingCluster(KubernetesCluster):
+    """A cluster client that records the RBAC permissions its requests need."""
 
     def __init__(self, api):
         super().__init__(api)
-        self.asked = set()
+        self.permissions_used = set()
 
-    def _send(self, method, path, *, query=None, **more):
-        response = super()._send(method, path, query=query, **more)
+    def _send(self, method, path, *, query=None, **options):
+        response = super()._send(method, path, query=query, **options)
         if "/namespaces/" in path:
-            self.asked |= set(rights(method, path, dict(query or []), response.status))
+            self.permissions_used |= set(
+                required_permissions(method, path, dict(query or []), response.status)
+            )
         return response
 
 
-def rights(method, path, query, status):
-    """Read a request as apiserver/pkg/endpoints/request/requestinfo.go does."""
+def required_permissions(method, path, query, status):
+    """Yield the permissions a request needs, following apiserver/pkg/endpoints/request/requestinfo.go."""
     before, _, within = path.partition("/namespaces/")
     group = before.split("/")[2] if before.startswith("/apis/") else ""
     _, resource, name = (*within.split("/"), "", "")[:3]
@@ -81,7 +85,7 @@ def rights(method, path, query, status):
 
 @pytest.fixture
 def restricted(contract, namespace):
-    """The port as a service account that has the documented Role and nothing else."""
+    """A cluster client for a service account that has only the documented Role."""
     if not contract.is_real:
         pytest.skip("the sandbox has no authorization")
     api, rbac = contract.api, client.RbacAuthorizationV1Api(contract.api)
@@ -99,20 +103,20 @@ def restricted(contract, namespace):
     configuration.host, configuration.retries = api.configuration.host, 0
     configuration.ssl_ca_cert = api.configuration.ssl_ca_cert
     configuration.api_key["authorization"] = f"Bearer {issued.status.token}"
-    return Asking(client.ApiClient(configuration))
+    return RecordingCluster(client.ApiClient(configuration))
 
 
-def test_the_documented_role_is_enough_and_no_more_than_needed(restricted, charted, namespace):
+def test_documented_role_grants_exactly_the_required_permissions(restricted, charted, namespace):
     cluster = restricted
     assert cluster.check(namespace).may_apply
     cluster.require_namespace(namespace)
     cluster.require_read_access(namespace)
     assert cluster.pod_security(namespace) == ""
 
-    made = Workload(namespace, "made")
-    cluster.apply(made, {"main": BEFORE}, template={}, dry_run=True)
-    cluster.apply(made, {"main": BEFORE}, template={})
-    bound = [made, *(charted(kind) for kind in OTHERS)]
+    created = Workload(namespace, "made")
+    cluster.apply(created, {"main": BEFORE}, template={}, dry_run=True)
+    cluster.apply(created, {"main": BEFORE}, template={})
+    bound = [created, *(charted(kind) for kind in OTHERS)]
     for workload in bound:
         _, since = cluster.listed(workload.kind.value, namespace, dict)
         cluster.apply(workload, {"main": AFTER}, force=True)
@@ -121,10 +125,10 @@ def test_the_documented_role_is_enough_and_no_more_than_needed(restricted, chart
 
     _, since = cluster.listed(POD, namespace, dict)
     list(cluster.changes(POD, namespace, since, seconds=1))
-    eventually(lambda: cluster.rollout(made).done, seconds=120)
-    cluster.apply(made, {"main": MISSING})
-    eventually(lambda: cluster.rollout(made, patience=NO_STABILITY_PERIOD).failed, seconds=60)
-    cluster.apply(made, {"main": BEFORE})  # a rollback is an apply
+    eventually(lambda: cluster.rollout(created).done, seconds=120)
+    cluster.apply(created, {"main": MISSING})
+    eventually(lambda: cluster.rollout(created, patience=NO_STABILITY_PERIOD).failed, seconds=60)
+    cluster.apply(created, {"main": BEFORE})  # a rollback is an apply
     cluster.delete_pod(namespace, StuckPod("gone-0", "no-such-uid"))
 
     served = Workload(namespace, "served", WorkloadKind.INFERENCE_SERVICE)
@@ -134,13 +138,13 @@ def test_the_documented_role_is_enough_and_no_more_than_needed(restricted, chart
     list(cluster.changes(served.kind.value, namespace, since, seconds=1))
     cluster.serving_rollout(served, predictor)
     cluster.splits_traffic(served)
-    assert cluster.asked == granted()
+    assert cluster.permissions_used == granted()
 
 
-def test_the_documented_role_opens_nothing_else(restricted, namespace):
+def test_documented_role_denies_other_resources(restricted, namespace):
     for resource in ("secrets", "configmaps"):
         with pytest.raises(ClusterAccessDenied):
-            restricted._ask("GET", f"/api/v1/namespaces/{namespace}/{resource}", about=resource)
+            restricted._request("GET", f"/api/v1/namespaces/{namespace}/{resource}", about=resource)
     with pytest.raises(ClusterAccessDenied):
         restricted.listed(POD, "kube-system", dict)
     with pytest.raises(ClusterAccessDenied):

@@ -1,4 +1,4 @@
-"""What an object must hold, and the words in which the API server says what it breaks."""
+"""Object validation and the API server's validation messages."""
 
 import pytest
 
@@ -18,13 +18,13 @@ def made(contract, namespace):
 
 
 @pytest.mark.parametrize("name", ["API", "-api", "api_1", "a" * 254])
-def test_a_name_follows_rfc_1123(contract, namespace, name):
+def test_name_must_follow_rfc_1123(contract, namespace, name):
     status = refused(contract.deployments.create, body=deployment(name), namespace=namespace)
     assert (status["code"], status["reason"]) == (422, "Invalid")
     assert "metadata.name" in fields_of(status)
 
 
-def test_a_container_needs_an_image_and_a_name_of_its_own(contract, namespace):
+def test_container_needs_image_and_unique_name(contract, namespace):
     body = deployment("api")
     body["spec"]["template"]["spec"]["containers"] = [
         {"name": "main", "image": ""},
@@ -33,19 +33,19 @@ def test_a_container_needs_an_image_and_a_name_of_its_own(contract, namespace):
     status = refused(contract.deployments.create, body=body, namespace=namespace)
     assert status["code"] == 422
     assert status["message"].startswith('Deployment.apps "api" is invalid: [')
-    wrong = fields_of(status)
-    assert wrong["spec.template.spec.containers[0].image"] == "Required value"
-    assert wrong["spec.template.spec.containers[1].name"] == 'Duplicate value: "main"'
+    errors = fields_of(status)
+    assert errors["spec.template.spec.containers[0].image"] == "Required value"
+    assert errors["spec.template.spec.containers[1].name"] == 'Duplicate value: "main"'
 
 
-def test_the_selector_must_match_the_template(contract, namespace):
+def test_selector_must_match_template(contract, namespace):
     body = changed(deployment("api"), selector={"matchLabels": {"app": "other"}})
     status = refused(contract.deployments.create, body=body, namespace=namespace)
     assert status["code"] == 422
     assert "`selector` does not match template `labels`" in status["message"]
 
 
-def test_the_selector_never_changes(contract, namespace, made):
+def test_selector_is_immutable(contract, namespace, made):
     body = made.to_dict()
     body["spec"]["selector"] = {"matchLabels": {"app": "other"}}
     body["spec"]["template"]["metadata"]["labels"] = {"app": "other"}
@@ -55,14 +55,14 @@ def test_the_selector_never_changes(contract, namespace, made):
     assert "field is immutable" in fields_of(status)["spec.selector"]
 
 
-def test_a_number_is_not_a_word(contract, namespace):
+def test_string_is_rejected_for_integer_field(contract, namespace):
     body = changed(deployment("api"), replicas="two")
     status = refused(contract.deployments.create, body=body, namespace=namespace)
     assert (status["code"], status["reason"]) == (400, "BadRequest")
     assert "cannot unmarshal string into Go struct field" in status["message"]
 
 
-def test_there_are_no_negative_replicas(contract, namespace):
+def test_negative_replicas_are_rejected(contract, namespace):
     status = refused(
         contract.deployments.create, body=deployment("api", replicas=-1), namespace=namespace
     )
@@ -88,14 +88,14 @@ def test_there_are_no_negative_replicas(contract, namespace):
         ),
     ],
 )
-def test_a_strategy_must_make_sense(contract, namespace, spec, field):
+def test_invalid_strategy_is_rejected(contract, namespace, spec, field):
     body = changed(deployment("api"), **spec)
     status = refused(contract.deployments.create, body=body, namespace=namespace)
     assert status["code"] == 422
     assert field in fields_of(status)
 
 
-def test_labels_and_annotations_follow_their_rules(contract, namespace):
+def test_invalid_labels_and_annotations_are_rejected(contract, namespace):
     body = deployment("api")
     body["metadata"]["labels"] = {"app": "has space", "bad key": "x"}
     body["metadata"]["annotations"] = {"not/a/key": "x", "big": "x" * 262_145}
@@ -104,7 +104,7 @@ def test_labels_and_annotations_follow_their_rules(contract, namespace):
     assert {"metadata.labels", "metadata.annotations"} <= set(fields_of(status))
 
 
-def test_a_running_pod_keeps_its_spec(contract, namespace):
+def test_running_pod_spec_is_immutable(contract, namespace):
     pods = contract.kind("Pod")
     pod = {
         "metadata": {"name": "alone"},

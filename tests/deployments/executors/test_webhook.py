@@ -1,4 +1,4 @@
-"""An outside executor is called with a signed message and reports once with the token it was given."""
+"""The webhook executor receives a signed call and reports the result once with its callback token."""
 
 import base64
 import hashlib
@@ -37,27 +37,27 @@ def payments(ground, receiver, settings, tmp_path):
     return ground
 
 
-def called(receiver) -> dict:
+def last_payload(receiver) -> dict:
     return json.loads(receiver.received[-1][1])
 
 
 def token_of(receiver) -> str:
-    return called(receiver)["callback"]["token"]
+    return last_payload(receiver)["callback"]["token"]
 
 
-def test_the_executor_is_called_with_the_items_by_digest_and_then_waited_for(payments, receiver):
+def test_webhook_receives_items_by_digest_and_deployment_waits(payments, receiver):
     version = payments.version()
     change_request = payments.request(version)
     deployment = run(change_request)
     assert (change_request.state, deployment.state) == ("deploying", "waiting")
     assert steps_of(deployment) == [("call", "done"), ("attest", "running")]
-    message = called(receiver)
+    message = last_payload(receiver)
     assert message["change_request"] == change_request.label
     assert message["items"][0]["digest"] == version.digest
     assert message["callback"]["url"].endswith(f"/api/v1/deployments/{deployment.pk}/report/")
 
 
-def test_the_message_is_signed_over_id_time_and_body(payments, receiver):
+def test_signature_covers_id_timestamp_and_body(payments, receiver):
     run(payments.request())
     headers, body = receiver.received[0]
     signed = f"{headers['webhook-id']}.{headers['webhook-timestamp']}.".encode() + body
@@ -66,7 +66,7 @@ def test_the_message_is_signed_over_id_time_and_body(payments, receiver):
     assert abs(int(headers["webhook-timestamp"]) - timezone.now().timestamp()) < 60
 
 
-def test_a_good_report_ends_it_as_deployed(payments, receiver):
+def test_success_report_completes_deployment(payments, receiver):
     change_request = payments.request()
     deployment = run(change_request)
     report_result(deployment.pk, token_of(receiver), result="succeeded", comment="all nodes done")
@@ -74,11 +74,11 @@ def test_a_good_report_ends_it_as_deployed(payments, receiver):
     deployment.refresh_from_db()
     assert (change_request.state, deployment.state) == ("deployed", "succeeded")
     assert steps_of(deployment) == [("call", "done"), ("attest", "done")]
-    told = attach_descriptions(Event.objects.filter(type="deployments.reported"))
-    assert "succeeded. all nodes done" in told[0].sentence
+    events = attach_descriptions(Event.objects.filter(type="deployments.reported"))
+    assert "succeeded. all nodes done" in events[0].sentence
 
 
-def test_a_bad_report_ends_it_as_failed_with_the_executors_reason(payments, receiver):
+def test_failure_report_fails_deployment_with_reason(payments, receiver):
     change_request = payments.request()
     deployment = run(change_request)
     report_result(deployment.pk, token_of(receiver), result="failed", comment="disk full")
@@ -88,19 +88,19 @@ def test_a_bad_report_ends_it_as_failed_with_the_executors_reason(payments, rece
     assert "disk full" in deployment.reason
 
 
-def test_the_report_may_come_before_the_call_has_returned(shared_ground, settings, tmp_path):
-    from django.db import connection  # noqa: PLC0415 -- the receiver's thread has its own
+def test_report_can_arrive_before_call_returns(shared_ground, settings, tmp_path):
+    from django.db import connection  # noqa: PLC0415 -- closes the receiver thread's own connection
 
     (tmp_path / "payments").write_text("secret")
     settings.WEBHOOK_SECRETS_DIR = str(tmp_path)
     receiver = Receiver()
 
-    def at_once(body):
+    def report_immediately(body):
         message = json.loads(body)
         report_result(message["deployment"], message["callback"]["token"], result="succeeded")
         connection.close()
 
-    receiver.when_called.append(at_once)
+    receiver.when_called.append(report_immediately)
     shared_ground.reached_by("webhook", webhook_url=receiver.url, webhook_secret="payments")
     change_request = shared_ground.request()
     deployment = run(change_request)
@@ -109,7 +109,7 @@ def test_the_report_may_come_before_the_call_has_returned(shared_ground, setting
 
 
 @pytest.mark.parametrize("token", ["", "forged", "0" * 64, "é", "\ud800"])
-def test_a_forged_token_changes_nothing(payments, receiver, token):
+def test_forged_token_changes_nothing(payments, receiver, token):
     change_request = payments.request()
     deployment = run(change_request)
     with pytest.raises(InvalidCallbackToken):
@@ -118,25 +118,25 @@ def test_a_forged_token_changes_nothing(payments, receiver, token):
     assert change_request.state == "deploying"
 
 
-def test_the_token_of_another_deployment_is_refused(payments, receiver):
+def test_token_of_another_deployment_is_rejected(payments, receiver):
     payments.reached_by(
         "webhook",
         payments.production,
         webhook_url=receiver.url,
         webhook_secret="payments",
     )
-    here = run(payments.request())
+    staging_deployment = run(payments.request())
     run(payments.request(environment=payments.production))
     with pytest.raises(InvalidCallbackToken):
-        report_result(here.pk, token_of(receiver), result="succeeded")
+        report_result(staging_deployment.pk, token_of(receiver), result="succeeded")
 
 
-def test_a_deployment_that_does_not_exist_answers_like_a_forged_token(db):
+def test_unknown_deployment_raises_invalid_token(db):
     with pytest.raises(InvalidCallbackToken):
         report_result(4711, "forged", result="succeeded")
 
 
-def test_the_token_is_good_for_one_report(payments, receiver):
+def test_token_is_single_use(payments, receiver):
     deployment = run(payments.request())
     report_result(deployment.pk, token_of(receiver), result="succeeded")
     with pytest.raises(NotAwaitingResult):
@@ -146,22 +146,20 @@ def test_the_token_is_good_for_one_report(payments, receiver):
 @pytest.mark.parametrize(
     ("result", "comment"), [("maybe", ""), ("failed", ""), ("failed", "x" * 2001), ("", "x")]
 )
-def test_a_report_that_says_nothing_is_refused_and_the_token_stays_good(
-    payments, receiver, result, comment
-):
+def test_invalid_report_is_rejected_and_token_stays_valid(payments, receiver, result, comment):
     deployment = run(payments.request())
     with pytest.raises(InvalidInput):
         report_result(deployment.pk, token_of(receiver), result=result, comment=comment)
     assert report_result(deployment.pk, token_of(receiver), result="succeeded").state == "succeeded"
 
 
-def test_the_token_is_stored_as_a_digest_only(payments, receiver):
+def test_token_is_not_stored_in_plain_text(payments, receiver):
     run(payments.request())
     stored = Deployment.objects.values().get()
     assert token_of(receiver) not in str(stored)
 
 
-def test_an_executor_that_is_busy_is_called_again_with_the_same_id_and_token(payments, receiver):
+def test_busy_executor_is_retried_with_same_id_and_token(payments, receiver):
     receiver.answers = [(503, {}, b"later"), (429, {}, b""), (200, {}, b"")]
     change_request = payments.request()
     assert run(change_request).tries == 1
@@ -171,30 +169,30 @@ def test_an_executor_that_is_busy_is_called_again_with_the_same_id_and_token(pay
     assert len({json.loads(body)["callback"]["token"] for _, body in receiver.received}) == 1
 
 
-def test_an_executor_that_refuses_fails_the_request_in_its_own_words(payments, receiver):
+def test_rejection_fails_request_with_executor_message(payments, receiver):
     receiver.answers = [(422, {}, b"unknown environment\x00\x07")]
     change_request = payments.request()
     deployment = run(change_request)
     assert change_request.state == "failed"
-    assert "answered 422: unknown environment" in deployment.reason
+    assert "HTTP 422: unknown environment" in deployment.reason
 
 
-def test_a_redirect_is_not_followed(payments, receiver):
-    elsewhere = Receiver()
-    receiver.answers = [(307, {"location": elsewhere.url}, b"")]
+def test_redirect_is_not_followed(payments, receiver):
+    redirect_target = Receiver()
+    receiver.answers = [(307, {"location": redirect_target.url}, b"")]
     change_request = payments.request()
     run(change_request)
-    elsewhere.stop()
+    redirect_target.stop()
     assert change_request.state == "failed"
-    assert elsewhere.received == []
+    assert redirect_target.received == []
 
 
-def test_an_endless_answer_is_cut(payments, receiver):
+def test_oversized_response_is_truncated(payments, receiver):
     receiver.answers = [(200, {}, b"x" * 5_000_000)]
     assert run(payments.request()).state == "waiting"
 
 
-def test_nobody_there_is_no_answer(payments, receiver, settings):
+def test_unreachable_executor_is_retried_then_errors(payments, receiver, settings):
     settings.CARRY_OUT_TRIES = 2
     receiver.stop()
     receiver.stop = lambda: None
@@ -204,7 +202,7 @@ def test_nobody_there_is_no_answer(payments, receiver, settings):
     assert change_request.state == "errored"
 
 
-def test_no_report_in_time_is_errored(payments, receiver):
+def test_deployment_errors_when_no_report_arrives_in_time(payments, receiver):
     change_request = payments.request()
     deployment = run(change_request)
     sweep()
@@ -217,7 +215,7 @@ def test_no_report_in_time_is_errored(payments, receiver):
 
 
 @pytest.mark.parametrize("content", [None, "", "whsec_!!!", b"\xff\xfe"])
-def test_without_a_readable_secret_nothing_is_sent(payments, receiver, tmp_path, content):
+def test_nothing_is_sent_without_readable_secret(payments, receiver, tmp_path, content):
     change_request = payments.request()
     secret = tmp_path / "payments"
     secret.unlink()
@@ -230,7 +228,7 @@ def test_without_a_readable_secret_nothing_is_sent(payments, receiver, tmp_path,
     assert receiver.received == []
 
 
-def test_without_a_directory_of_secrets_nothing_is_sent(payments, receiver, settings):
+def test_nothing_is_sent_without_secrets_directory(payments, receiver, settings):
     change_request = payments.request()
     settings.WEBHOOK_SECRETS_DIR = ""
     run(change_request)
@@ -238,7 +236,7 @@ def test_without_a_directory_of_secrets_nothing_is_sent(payments, receiver, sett
     assert receiver.received == []
 
 
-def test_an_inner_address_is_refused_when_it_is_called(payments, receiver, settings):
+def test_private_address_is_rejected_at_call_time(payments, receiver, settings):
     change_request = payments.request()
     settings.OUTGOING_ALLOWED_HOSTS = []
     deployment = run(change_request)

@@ -1,4 +1,4 @@
-"""What runs is judged again when a report about it comes later, and when a waiver ends."""
+"""Gates of deployed versions are rechecked when new evidence arrives or a waiver ends."""
 
 import re
 from datetime import timedelta
@@ -20,39 +20,39 @@ def world(kept_world):
     return kept_world
 
 
-def found(environment):
+def open_findings(environment):
     return list(Finding.objects.unsettled().filter(environment=environment))
 
 
-def test_a_later_report_that_fails_opens_a_finding_and_a_mended_one_closes_it(world):
+def test_failing_evidence_opens_finding_and_passing_evidence_resolves_it(world):
     version = world.version()
     request = world.deployed(world.request(world.release(version)))
     recheck_version_gates(version.pk)
-    assert found(world.staging) == []
+    assert open_findings(world.staging) == []
     world.evidence(version, FAILED)
     recheck_version_gates(version.pk)
-    [finding] = found(world.staging)
+    [finding] = open_findings(world.staging)
     assert finding.kind == "no_longer_passes"
     assert f"{request.label}) no longer passes “All tests passed”" in finding.sentence
     recheck_version_gates(version.pk)
-    assert found(world.staging) == [finding]
+    assert open_findings(world.staging) == [finding]
     world.evidence(version, PASSED)
     recheck_version_gates(version.pk)
-    assert found(world.staging) == []
+    assert open_findings(world.staging) == []
 
 
-def test_it_closes_when_something_else_runs_there(world):
+def test_finding_resolves_when_another_version_is_deployed(world):
     bad = world.version()
     world.deployed(world.request(world.release(bad)))
     world.evidence(bad, FAILED)
     recheck_all_gates()
-    assert found(world.staging)
+    assert open_findings(world.staging)
     world.deployed(world.request(world.release()))
     recheck_all_gates()
-    assert found(world.staging) == []
+    assert open_findings(world.staging) == []
 
 
-def test_the_end_of_a_waiver_is_said_while_what_it_excused_runs(world):
+def test_revoked_waiver_opens_finding_for_deployed_version(world):
     version = world.version()
     world.evidence(version, FAILED)
     request = world.request(world.release(version, tested=False))
@@ -62,10 +62,10 @@ def test_the_end_of_a_waiver_is_said_while_what_it_excused_runs(world):
     )
     world.deployed(request)
     recheck_gates(world.staging.pk)
-    assert found(world.staging) == []
+    assert open_findings(world.staging) == []
     revoke_waiver(waiver, reason="It is not only rounding.", by=world.rashid)
     recheck_gates(world.staging.pk)
-    [finding] = found(world.staging)
+    [finding] = open_findings(world.staging)
     assert "waiver has expired" in finding.sentence
 
 
@@ -80,35 +80,35 @@ def test_failure_that_the_waiver_does_not_cover_opens_a_finding(world):
     world.deployed(request)
     world.evidence(version, FAILED.replace(b"rounding", b"refunds"))
     recheck_gates(world.staging.pk)
-    [finding] = found(world.staging)
+    [finding] = open_findings(world.staging)
     assert "waiver has expired" not in finding.sentence
 
 
-def test_a_stricter_policy_makes_no_alarm_about_what_is_there(world):
+def test_stricter_policy_opens_no_finding_for_deployed_version(world):
     world.deployed()
     gate = {"name": "cover", "evidence": "metrics", "expression": "evidence.coverage > 99"}
     world.policy("stricter", gates=[gate])
     recheck_gates(world.staging.pk)
-    assert found(world.staging) == []
+    assert open_findings(world.staging) == []
 
 
-def test_a_report_that_grew_old_ends_no_finding_and_another_failure_is_another_one(world):
+def test_stale_evidence_keeps_finding_and_new_failure_replaces_it(world):
     gate = {**POLICY["gates"][0], "max_age_hours": 1}
     world.policy("fresh", gates=[gate])
     version = world.version()
     world.deployed(world.request(world.release(version)))
     world.evidence(version, FAILED)
     recheck_version_gates(version.pk)
-    [finding] = found(world.staging)
+    [finding] = open_findings(world.staging)
     Evidence.objects.update(added_at=timezone.now() - timedelta(hours=2))
     recheck_version_gates(version.pk)
-    assert found(world.staging) == [finding]
-    two = FAILED.replace(b"</testsuite>", b"") + FAILED.partition(b">")[2].replace(
+    assert open_findings(world.staging) == [finding]
+    two_failures = FAILED.replace(b"</testsuite>", b"") + FAILED.partition(b">")[2].replace(
         b"rounding", b"b"
     )
-    world.evidence(version, two)
+    world.evidence(version, two_failures)
     recheck_version_gates(version.pk)
-    assert [each.pk for each in found(world.staging)] > [finding.pk]
+    assert [current.pk for current in open_findings(world.staging)] > [finding.pk]
 
 
 @pytest.mark.parametrize(("extra_text", "is_kept"), [("", True), (" 4711", False)])
@@ -117,9 +117,9 @@ def test_reworded_gate_message_keeps_finding_unless_numbers_differ(world, extra_
     world.deployed(world.request(world.release(version)))
     world.evidence(version, FAILED)
     recheck_version_gates(version.pk)
-    [finding] = found(world.staging)
+    [finding] = open_findings(world.staging)
     finding.facts["says"] = re.sub(r"[A-Za-z]+", "old", finding.facts["says"]) + extra_text
     finding.save()
     recheck_version_gates(version.pk)
-    [current] = found(world.staging)
+    [current] = open_findings(world.staging)
     assert (current == finding) is is_kept

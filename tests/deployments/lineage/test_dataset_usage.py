@@ -1,4 +1,4 @@
-"""From a state of data to everything that was made from it, and to where that runs."""
+"""Dataset usage: the versions built from a dataset version, and where they are deployed."""
 
 import io
 
@@ -20,7 +20,7 @@ BAD = f"md5:{ONE}"
 
 
 def pipeline(raw, features, name="features"):
-    """A lock in which one stage makes features of raw data, and another trains on them."""
+    """Return a dvc.lock in which one stage derives features from raw data and another trains on them."""
     return (
         "schema: '2.0'\nstages:\n  prepare:\n    cmd: x\n"
         f"    deps:\n    - path: raw\n      hash: md5\n      md5: {raw}\n"
@@ -35,219 +35,219 @@ def scene(kept_scene):
     return kept_scene
 
 
-def made_from(scene, md5=ONE, artifact="credit"):
+def train_model(scene, md5=ONE, artifact="credit"):
     version = model(scene, artifact=artifact, datasets=[])
     scene.evidence(version, lock(md5), kind="dvc")
     return version
 
 
-def ask(scene, digest=BAD, most=PAGE_LIMIT):
-    return get_dataset_usage(digest, reader=scene.admin, limit=most)
+def get_usage(scene, digest=BAD, limit=PAGE_LIMIT):
+    return get_dataset_usage(digest, reader=scene.admin, limit=limit)
 
 
-def names(uses):
-    return [use.name for use in uses.versions]
+def names(usage):
+    return [use.name for use in usage.versions]
 
 
-def places(uses):
-    return [(each.use.name, each.environment) for each in uses.serving]
+def deployed_to(usage):
+    return [(item.use.name, item.environment) for item in usage.serving]
 
 
-def test_what_serves_is_found_by_the_digest_of_its_data(scene):
-    version = made_from(scene)
-    made_from(scene, TWO, "fraud")
-    done = serve(scene, version)
-    uses = ask(scene)
-    assert names(uses) == [str(version)]
-    (serving,) = uses.serving
-    assert (serving.environment, serving.label) == ("staging", done.change_request.label)
+def test_deployed_model_is_found_by_dataset_digest(scene):
+    version = train_model(scene)
+    train_model(scene, TWO, "fraud")
+    deployment = serve(scene, version)
+    usage = get_usage(scene)
+    assert names(usage) == [str(version)]
+    (serving,) = usage.serving
+    assert (serving.environment, serving.label) == ("staging", deployment.change_request.label)
     assert serving.use.through == ["data/loans.parquet (dvc.lock)"]
-    assert (uses.names, uses.remarks) == (["data/loans.parquet"], [])
+    assert (usage.names, usage.remarks) == (["data/loans.parquet"], [])
 
 
-def test_what_was_replaced_is_listed_and_does_not_serve(scene):
-    old = made_from(scene)
+def test_replaced_version_is_listed_but_not_deployed(scene):
+    old = train_model(scene)
     serve(scene, old)
-    serve(scene, made_from(scene, TWO))
-    uses = ask(scene)
-    assert (names(uses), places(uses)) == ([str(old)], [])
+    serve(scene, train_model(scene, TWO))
+    usage = get_usage(scene)
+    assert (names(usage), deployed_to(usage)) == ([str(old)], [])
 
 
-@pytest.mark.parametrize("asked", [ONE, BAD])
+@pytest.mark.parametrize("queried", [ONE, BAD])
 @pytest.mark.parametrize("logged", [ONE, BAD])
-def test_the_same_digest_is_found_however_it_is_written(scene, asked, logged):
+def test_digest_matches_with_or_without_algorithm_prefix(scene, queried, logged):
     row = {"name": "loans", "digest": logged, "strength": "strong"}
     version = model(scene, datasets=[row])
-    assert names(ask(scene, asked)) == [str(version)]
+    assert names(get_usage(scene, queried)) == [str(version)]
 
 
-def test_mlflows_own_digest_is_found_and_said_to_prove_little(scene):
+def test_mlflow_digest_matches_with_weak_digest_warning(scene):
     row = {"name": "loans", "digest": "delta:t@3", "strength": "strong", "said": "c4cf349b"}
     version = model(scene, datasets=[row])
-    uses = ask(scene, "c4cf349b")
-    assert names(uses) == [str(version)]
-    assert "over the first rows only: other content may have the same one" in uses.remarks[0]
-    assert ask(scene, "delta:t@3").remarks == []
+    usage = get_usage(scene, "c4cf349b")
+    assert names(usage) == [str(version)]
+    assert "Different content can have the same digest" in usage.remarks[0]
+    assert get_usage(scene, "delta:t@3").remarks == []
 
 
-def test_those_that_name_the_data_and_not_its_state_are_counted(scene):
+def test_versions_with_weak_digests_are_counted_in_warning(scene):
     strong = model(scene, datasets=[{"name": "loans", "digest": ONE, "strength": "strong"}])
     model(scene, datasets=[{"name": "loans", "digest": TWO, "strength": "strong"}])
     model(scene, datasets=[{"name": "loans", "digest": "c4cf349b", "strength": "weak"}])
     model(scene, datasets=[{"name": "homes", "digest": "", "strength": "none"}])
-    uses = ask(scene)
-    assert names(uses) == [str(strong)]
-    (remark,) = uses.remarks
-    assert remark.startswith("1 other version names loans by a digest that does not identify")
+    usage = get_usage(scene)
+    assert names(usage) == [str(strong)]
+    (remark,) = usage.remarks
+    assert remark.startswith("1 other version references loans by a digest that does not identify")
 
 
-def test_data_that_was_prepared_from_it_is_followed_to_other_pipelines(scene):
+def test_derived_datasets_are_followed_across_pipelines(scene):
     first, second, third = (model(scene, artifact=f"m{n}", datasets=[]) for n in range(3))
     scene.evidence(first, pipeline(ONE, TWO), kind="dvc")
     scene.evidence(second, pipeline(TWO, THREE, name="second"), kind="dvc")
     scene.evidence(third, lock(THREE, path="bought"), kind="dvc")
     serve(scene, third)
-    uses = ask(scene)
-    assert set(names(uses)) == {str(first), str(second), str(third)}
-    assert places(uses) == [(str(third), "staging")]
-    assert uses.serving[0].use.through == ["bought, prepared from raw (dvc.lock)"]
-    assert [(state.name, state.made_from) for state in uses.prepared] == [
+    usage = get_usage(scene)
+    assert set(names(usage)) == {str(first), str(second), str(third)}
+    assert deployed_to(usage) == [(str(third), "staging")]
+    assert usage.serving[0].use.through == ["bought, derived from raw (dvc.lock)"]
+    assert [(state.name, state.made_from) for state in usage.prepared] == [
         ("features", "raw"),
         ("second", "raw"),
     ]
-    assert set(names(ask(scene, f"md5:{THREE}"))) == {str(second), str(third)}
+    assert set(names(get_usage(scene, f"md5:{THREE}"))) == {str(second), str(third)}
 
 
-def test_a_report_that_was_replaced_by_a_newer_one_counts_no_more(scene):
-    version = made_from(scene)
+def test_superseded_version_report_is_ignored(scene):
+    version = train_model(scene)
     scene.evidence(version, lock(TWO), kind="dvc")
-    assert names(ask(scene)) == []
-    assert names(ask(scene, f"md5:{TWO}")) == [str(version)]
+    assert names(get_usage(scene)) == []
+    assert names(get_usage(scene, f"md5:{TWO}")) == [str(version)]
 
 
-def test_a_report_about_a_release_speaks_of_its_models_in_that_release_only(scene):
+def test_release_report_applies_only_within_that_release(scene):
     version, image = model(scene, datasets=[]), scene.version("api")
     bad = scene.release(version, image, tested=False)
     add_evidence(bad, kind="dvc", stream=io.BytesIO(lock(ONE)), by=scene.admin)
     serve(scene, version)
-    assert (names(ask(scene)), places(ask(scene))) == ([str(version)], [])
+    assert (names(get_usage(scene)), deployed_to(get_usage(scene))) == ([str(version)], [])
     serve(scene, release=bad)
-    assert places(ask(scene)) == [(str(version), "staging")]
+    assert deployed_to(get_usage(scene)) == [(str(version), "staging")]
 
 
-def test_a_report_about_a_release_that_was_replaced_by_a_newer_one_counts_no_more(scene):
+def test_superseded_release_report_is_ignored(scene):
     version = model(scene, artifact="credit", datasets=[])
     release = serve(scene, version).change_request.release
     scene.evidence(release, lock(ONE), kind="dvc")
-    assert names(ask(scene)) == [str(version)]
+    assert names(get_usage(scene)) == [str(version)]
     scene.evidence(release, lock(TWO), kind="dvc")
-    assert (names(ask(scene)), places(ask(scene))) == ([], [])
-    assert names(ask(scene, f"md5:{TWO}")) == [str(version)]
+    assert (names(get_usage(scene)), deployed_to(get_usage(scene))) == ([], [])
+    assert names(get_usage(scene, f"md5:{TWO}")) == [str(version)]
     scene.evidence(release, b"schema: '2.0'\nstages: {}\n", kind="dvc")
-    assert names(ask(scene, f"md5:{TWO}")) == []
+    assert names(get_usage(scene, f"md5:{TWO}")) == []
 
 
-def test_what_is_on_its_way_is_named_until_it_has_come_to_its_end(scene):
-    version = made_from(scene)
+def test_pending_request_is_listed_until_it_ends(scene):
+    version = train_model(scene)
     scene.in_force(scene.production, gates=[], approvals=[])
     request = scene.request(scene.release(version, tested=False), scene.production)
-    (coming,) = ask(scene).coming
-    assert (coming.label, coming.environment, coming.names) == (
+    (pending,) = get_usage(scene).coming
+    assert (pending.label, pending.environment, pending.names) == (
         request.label,
         "production",
         [str(version)],
     )
     type(request).objects.filter(pk=request.pk).update(state="withdrawn")
-    assert ask(scene).coming == []
+    assert get_usage(scene).coming == []
 
 
-def test_what_serves_is_never_cut_and_what_is_cut_is_said(scene):
-    oldest = made_from(scene)
+def test_limit_keeps_deployed_versions_and_reports_truncation(scene):
+    oldest = train_model(scene)
     serve(scene, oldest)
-    rest = [made_from(scene) for _ in range(3)]
-    uses = ask(scene, most=1)
-    assert names(uses) == [str(rest[-1]), str(oldest)]
-    assert uses.remarks == [
-        "Of those that neither serve nor are on their way, the newest 1 of 3 are shown."
+    rest = [train_model(scene) for _ in range(3)]
+    usage = get_usage(scene, limit=1)
+    assert names(usage) == [str(rest[-1]), str(oldest)]
+    assert usage.remarks == [
+        "Showing the newest 1 of 3 versions that are neither deployed nor pending."
     ]
 
 
-def test_a_data_set_in_the_catalog_is_found_by_its_own_digest(scene):
+def test_dataset_artifact_is_found_by_its_own_digest(scene):
     loans = scene.version("loans", kind="dataset")
     serve(scene, loans)
-    uses = ask(scene, loans.digest)
-    assert uses.serving[0].use.through == ["the data itself, in the catalog"]
+    usage = get_usage(scene, loans.digest)
+    assert usage.serving[0].use.through == ["the dataset itself, registered as an artifact"]
 
 
-def test_nobody_sees_anything_of_projects_that_are_not_theirs(scene):
+def test_usage_is_limited_to_visible_projects(scene):
     version = model(scene, datasets=[])
     scene.evidence(version, pipeline(ONE, TWO), kind="dvc")
     serve(scene, version)
-    assert ask(scene).prepared
+    assert get_usage(scene).prepared
     stranger = User.objects.create_user("olga", "olga@example.com", full_name="Olga")
-    uses = get_dataset_usage(BAD, reader=stranger, limit=PAGE_LIMIT)
-    assert not (uses.versions or uses.serving or uses.coming or uses.prepared or uses.names)
+    usage = get_dataset_usage(BAD, reader=stranger, limit=PAGE_LIMIT)
+    assert not (usage.versions or usage.serving or usage.coming or usage.prepared or usage.names)
     assert find_dataset_versions("data/loans.parquet", reader=stranger, limit=9) == []
 
 
-def test_a_name_has_states_each_with_how_often_it_is_named(scene):
+def test_name_search_lists_dataset_versions_with_reference_counts(scene):
     for md5 in (ONE, ONE, TWO):
-        made_from(scene, md5)
-    found = find_dataset_versions("data/loans.parquet", reader=scene.admin, limit=9)
-    assert {state.digest: count for state, count in found} == {BAD: 2, f"md5:{TWO}": 1}
+        train_model(scene, md5)
+    matches = find_dataset_versions("data/loans.parquet", reader=scene.admin, limit=9)
+    assert {state.digest: count for state, count in matches} == {BAD: 2, f"md5:{TWO}": 1}
 
 
-def test_it_costs_the_same_for_much(scene):
-    def cost():
-        with CaptureQueriesContext(connection) as seen:
-            ask(scene)
-        return len(seen)
+def test_query_count_is_constant(scene):
+    def count_queries():
+        with CaptureQueriesContext(connection) as queries:
+            get_usage(scene)
+        return len(queries)
 
-    serve(scene, made_from(scene))
-    scene.request(scene.release(made_from(scene), tested=False))
-    few = cost()
+    serve(scene, train_model(scene))
+    scene.request(scene.release(train_model(scene), tested=False))
+    baseline = count_queries()
     for number in range(3):
-        serve(scene, made_from(scene, artifact=f"m{number}"))
-        scene.request(scene.release(made_from(scene), tested=False))
-    assert cost() == few
+        serve(scene, train_model(scene, artifact=f"m{number}"))
+        scene.request(scene.release(train_model(scene), tested=False))
+    assert count_queries() == baseline
 
 
 @pytest.mark.parametrize(
-    ("said", "answer"),
+    ("text", "expected"),
     [
         (BAD, True), (ONE, True), ("c4cf349b", True), ("delta:t@3", True), (f"{ONE}.dir", True),
         ("loans", False), ("facade", False), ("s3://lake/loans", False), ("md5:", False),
     ],
 )  # fmt: skip
-def test_a_digest_is_told_from_a_name(said, answer):
-    assert is_digest(said) is answer
+def test_is_digest_distinguishes_digests_from_names(text, expected):
+    assert is_digest(text) is expected
 
 
-def test_a_data_set_whose_name_looks_like_a_digest_has_its_states_on_the_page(scene, client):
+def test_page_lists_versions_for_name_that_looks_like_digest(scene, client):
     version = model(scene, datasets=[])
     scene.evidence(version, lock(ONE, path="20261101"), kind="dvc")
     client.force_login(scene.admin)
-    answer = client.get(reverse("deployments:data"), {"q": "20261101"}).content.decode()
-    assert f"?q=md5%3A{ONE}" in answer
+    html = client.get(reverse("deployments:data"), {"q": "20261101"}).content.decode()
+    assert f"?q=md5%3A{ONE}" in html
 
 
-def test_what_perhaps_arrived_is_named_beside_what_is_on_its_way(scene, monkeypatch):
-    from deployments.lineage import dataset_usage  # noqa: PLC0415 -- the seam of this test
-    from deployments.live_state.deployed_versions import DeployedState, UnknownState  # noqa: PLC0415 -- the seam of this test
+def test_request_in_unknown_state_is_listed_as_pending(scene, monkeypatch):
+    from deployments.lineage import dataset_usage  # noqa: PLC0415 -- patched by this test
+    from deployments.live_state.deployed_versions import DeployedState, UnknownState  # noqa: PLC0415 -- patched by this test
 
-    request = scene.request(scene.release(made_from(scene), tested=False))
+    request = scene.request(scene.release(train_model(scene), tested=False))
     type(request).objects.filter(pk=request.pk).update(state="errored")
-    assert ask(scene).coming == []
-    doubt = UnknownState(number=request.number, artifacts=("credit",))
+    assert get_usage(scene).coming == []
+    unknown = UnknownState(number=request.number, artifacts=("credit",))
     monkeypatch.setattr(
         dataset_usage,
         "get_deployed_states",
-        lambda places: [(p, DeployedState(doubts=(doubt,))) for p in places],
+        lambda places: [(p, DeployedState(doubts=(unknown,))) for p in places],
     )
-    assert [each.label for each in ask(scene).coming] == [request.label]
+    assert [item.label for item in get_usage(scene).coming] == [request.label]
 
 
-def test_a_weak_digest_is_not_taken_for_a_strong_one_of_the_same_digits():
+def test_digest_forms_do_not_mix_algorithms():
     assert get_digest_forms(f"md5-dos2unix:{ONE}") == {f"md5-dos2unix:{ONE}"}
     assert f"md5-dos2unix:{ONE}" not in get_digest_forms(ONE)
     commit = "5d1c" * 10
@@ -256,29 +256,29 @@ def test_a_weak_digest_is_not_taken_for_a_strong_one_of_the_same_digits():
     )
 
 
-def test_the_page_answers_for_a_digest_and_shows_the_states_of_a_name(scene, client):
-    version = made_from(scene)
+def test_page_searches_by_digest_and_by_name(scene, client):
+    version = train_model(scene)
     serve(scene, version)
     client.force_login(scene.admin)
     page = reverse("deployments:data")
-    assert "Which data?" in client.get(page).content.decode()
-    answer = client.get(page, {"q": BAD}).content.decode()
-    assert "What was made from data/loans.parquet" in answer
-    assert str(version) in answer
-    named = client.get(page, {"q": "data/loans.parquet"}).content.decode()
-    assert f"?q=md5%3A{ONE}" in named
-    assert "Nobody names it" in client.get(page, {"q": "nothing like it"}).content.decode()
+    assert "Search for a dataset" in client.get(page).content.decode()
+    html = client.get(page, {"q": BAD}).content.decode()
+    assert "Usage of data/loans.parquet" in html
+    assert str(version) in html
+    by_name = client.get(page, {"q": "data/loans.parquet"}).content.decode()
+    assert f"?q=md5%3A{ONE}" in by_name
+    assert "No matching dataset" in client.get(page, {"q": "nothing like it"}).content.decode()
     for odd in ("\x00", "x" * 500, "delta:", "é🙂"):
         assert client.get(page, {"q": odd}).status_code == 200
 
 
-def test_a_version_that_is_still_taken_in_is_told_of_where_nothing_else_names_the_data(
-    scene, client
-):
-    named = {"name": "loans", "digest": BAD, "strength": "strong"}
-    known = model(scene, datasets=[]).model_version.model
-    ModelVersion.objects.create(model=known, number=99, intake=Intake.WAITING, datasets=[named])
+def test_page_mentions_version_with_incomplete_import(scene, client):
+    dataset = {"name": "loans", "digest": BAD, "strength": "strong"}
+    registered_model = model(scene, datasets=[]).model_version.model
+    ModelVersion.objects.create(
+        model=registered_model, number=99, intake=Intake.WAITING, datasets=[dataset]
+    )
     client.force_login(scene.admin)
-    answer = client.get(reverse("deployments:data"), {"q": BAD}).content.decode()
-    assert "Named by 1 model version whose intake is not complete" in answer
-    assert "Nobody names it" not in answer
+    html = client.get(reverse("deployments:data"), {"q": BAD}).content.decode()
+    assert "Also referenced by 1 model version whose import is incomplete" in html
+    assert "No matching dataset" not in html

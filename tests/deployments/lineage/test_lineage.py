@@ -1,4 +1,4 @@
-"""From data to where it runs: what the graph holds, what it leaves out, and who may see it."""
+"""The lineage graph from datasets to environments: contents, limits and layout."""
 
 import io
 from datetime import timedelta
@@ -44,7 +44,7 @@ def scene(kept_scene):
     return kept_scene
 
 
-# ── the graph by itself ────────────────────────────────────────────────────────────────────────
+# Building the graph
 
 
 def data(name, *, role="source", digest=ONE):
@@ -58,8 +58,8 @@ def stage(reads, makes):
     return PipelineStage(reads=frozenset(reads), makes=frozenset(makes))
 
 
-def made(*datasets, stages=(), run=True, **more):
-    known = {
+def version_info(*datasets, stages=(), run=True, **overrides):
+    defaults = {
         "id": "version:1",
         "name": "credit 7",
         "kind": "model",
@@ -69,23 +69,26 @@ def made(*datasets, stages=(), run=True, **more):
     }
     trained = TrainingRun(id="run:1", name="run", detail="", url="") if run else None
     return VersionInfo(
-        **{**known, "is_subject": True, **more}, datasets=datasets, stages=stages, run=trained
+        **{**defaults, "is_subject": True, **overrides},
+        datasets=datasets,
+        stages=stages,
+        run=trained,
     )
 
 
-def released(pk=1, items=(1,)):
+def release_info(pk=1, items=(1,)):
     return ReleaseInfo(
         pk=pk, name=f"r{pk}", detail="", url="", sealed_at=None, items=frozenset(items)
     )
 
 
-def carried(pk=1, release=1, state="serving"):
+def deployment_info(pk=1, release=1, state="serving"):
     return DeploymentInfo(
         pk=pk, release=release, environment="staging", detail="", state=state, at=None, url=""
     )
 
 
-def arrows(graph):
+def edge_names(graph):
     names = {node.id: node.name for node in graph.nodes}
     return {(names[edge.source], names[edge.target]) for edge in graph.edges}
 
@@ -100,12 +103,14 @@ PIPELINE = (
 )
 
 
-def test_data_leads_through_the_stages_to_the_training_and_on_to_where_it_runs():
-    version = made(data("raw"), data("labels"), data("features", role="made"), stages=PIPELINE)
-    graph = build_graph(
-        LineageData(versions=[version], releases=[released()], deployments=[carried()])
+def test_graph_links_datasets_stages_run_release_and_environment():
+    version = version_info(
+        data("raw"), data("labels"), data("features", role="made"), stages=PIPELINE
     )
-    assert arrows(graph) == {
+    graph = build_graph(
+        LineageData(versions=[version], releases=[release_info()], deployments=[deployment_info()])
+    )
+    assert edge_names(graph) == {
         ("raw", "features"), ("features", "run"), ("labels", "run"), ("run", "credit 7"),
         ("credit 7", "r1"), ("r1", "staging"),
     }  # fmt: skip
@@ -115,14 +120,14 @@ def test_data_leads_through_the_stages_to_the_training_and_on_to_where_it_runs()
     assert all(node.is_live for node in graph.nodes)
 
 
-def test_without_a_run_data_leads_to_the_version():
-    graph = build_graph(LineageData(versions=[made(data("raw"), run=False)]))
-    assert arrows(graph) == {("raw", "credit 7")}
-    assert graph.remarks == ["No MLflow run is known of credit 7."]
+def test_dataset_links_to_version_without_run():
+    graph = build_graph(LineageData(versions=[version_info(data("raw"), run=False)]))
+    assert edge_names(graph) == {("raw", "credit 7")}
+    assert graph.remarks == ["No MLflow run is recorded for credit 7."]
 
 
-def test_a_lock_in_a_circle_makes_no_circle():
-    version = made(
+def test_cyclic_lock_file_produces_acyclic_graph():
+    version = version_info(
         data("a", role="made"),
         data("b", role="made"),
         stages=(stage({"a"}, {"b"}), stage({"b"}, {"a", "model"})),
@@ -132,56 +137,60 @@ def test_a_lock_in_a_circle_makes_no_circle():
     assert all(level[edge.source] < level[edge.target] for edge in graph.edges)
 
 
-def test_the_same_state_of_the_same_data_is_one_node():
-    one = made(data("loans"), id="version:1", name="credit 7", pk=1)
-    other = made(data("loans"), id="version:2", name="fraud 2", pk=2)
-    graph = build_graph(LineageData(versions=[one, other]))
+def test_same_dataset_version_is_one_node():
+    credit = version_info(data("loans"), id="version:1", name="credit 7", pk=1)
+    other = version_info(data("loans"), id="version:2", name="fraud 2", pk=2)
+    graph = build_graph(LineageData(versions=[credit, other]))
     assert len(graph.nodes_of_kind(NodeKind.DATASET)) == 1
     assert dataset_id(data("loans")) != dataset_id(data("loans", digest=TWO))
 
 
-def test_what_stands_beside_it_is_not_said_to_serve():
-    beside = made(id="version:2", name="api 1", kind="image", pk=2, is_subject=False, run=False)
+def test_other_release_items_are_not_marked_live():
+    image = version_info(
+        id="version:2", name="api 1", kind="image", pk=2, is_subject=False, run=False
+    )
     facts = LineageData(
-        versions=[made(), beside], releases=[released(items=(1, 2))], deployments=[carried()]
+        versions=[version_info(), image],
+        releases=[release_info(items=(1, 2))],
+        deployments=[deployment_info()],
     )
     live = {node.name for node in build_graph(facts).nodes if node.is_live}
     assert live == {"run", "credit 7", "r1", "staging"}
 
 
-def test_a_version_that_names_no_data_says_so():
-    graph = build_graph(LineageData(versions=[made()]))
-    assert graph.remarks[0].startswith("Nobody says from which data credit 7 was made")
+def test_version_without_datasets_has_remark():
+    graph = build_graph(LineageData(versions=[version_info()]))
+    assert graph.remarks[0].startswith("No training data is recorded for credit 7")
 
 
-def test_no_two_things_of_a_column_are_drawn_over_each_other():
-    version = made(
+def test_nodes_in_column_do_not_overlap():
+    version = version_info(
         *(data(f"d{n}") for n in range(12)),
         data("features", role="made"),
         stages=(stage({f"d{n}" for n in range(6)}, {"features"}), stage({"features"}, {"model"})),
     )
-    picture = layout_graph(build_graph(LineageData(versions=[version], releases=[released()])))
-    assert [column.title for column in picture.columns] == [
-        "Data", "Prepared data", "Training", "Versions", "Releases",
+    layout = layout_graph(build_graph(LineageData(versions=[version], releases=[release_info()])))
+    assert [column.title for column in layout.columns] == [
+        "Data", "Derived datasets", "Training", "Versions", "Releases",
     ]  # fmt: skip
-    for column in picture.columns:
+    for column in layout.columns:
         rows = sorted(node.row for node in column.nodes)
         assert all(after - before >= 2 for before, after in pairwise(rows))
         assert rows[-1] < MAX_ROWS
-    assert len(picture.curves) == 6 + 6 + 1 + 1 + 1
-    (training,) = picture.columns[2].nodes
+    assert len(layout.curves) == 6 + 6 + 1 + 1 + 1
+    (training,) = layout.columns[2].nodes
     assert training.comes_from.count("d") >= 6
 
 
-def test_an_empty_graph_draws_nothing():
-    picture = layout_graph(
-        build_graph(LineageData(versions=[], remarks=["Nothing runs in dev yet."]))
+def test_empty_graph_has_empty_layout():
+    layout = layout_graph(
+        build_graph(LineageData(versions=[], remarks=["Nothing has been deployed to dev yet."]))
     )
-    assert (picture.count, picture.rows) == (0, 0)
-    assert picture.remarks == ["Nothing runs in dev yet."]
+    assert (layout.count, layout.rows) == (0, 0)
+    assert layout.remarks == ["Nothing has been deployed to dev yet."]
 
 
-# ── read from the tables ───────────────────────────────────────────────────────────────────────
+# Loading the graph from the database
 
 
 def trained(scene, artifact="credit", md5=ONE):
@@ -199,46 +208,48 @@ def trained(scene, artifact="credit", md5=ONE):
     return version
 
 
-def read(scene, version, bounds=PAGE_LIMITS):
-    return get_version_lineage(version, limits=bounds)
+def get_lineage(scene, version, limits=PAGE_LIMITS):
+    return get_version_lineage(version, limits=limits)
 
 
 def states(graph):
-    return {node.detail: node.state for node in graph.of(NodeKind.DEPLOYMENT)}
+    return {node.detail: node.state for node in graph.nodes_of_kind(NodeKind.DEPLOYMENT)}
 
 
-def test_a_version_stands_between_its_data_and_where_it_serves(scene):
+def test_version_links_its_data_to_its_deployment(scene):
     version, image = trained(scene), scene.version("api")
-    done = serve(scene, version, image)
-    graph = read(scene, version)
-    run, loans = graph.of(NodeKind.RUN)[0].name, "data/loans.parquet"
-    release = done.change_request.release.version
-    assert arrows(graph) == {
+    deployment = serve(scene, version, image)
+    graph = get_lineage(scene, version)
+    run, loans = graph.nodes_of_kind(NodeKind.RUN)[0].name, "data/loans.parquet"
+    release = deployment.change_request.release.version
+    assert edge_names(graph) == {
         (loans, run), (run, str(version)), (str(version), release), (str(image), release),
         (release, "staging"),
     }  # fmt: skip
-    assert graph.of(NodeKind.RUN)[0].detail == "commit c0ffeec0ff, with changes of its own"
-    assert states(graph) == {done.change_request.label: "serving"}
+    assert (
+        graph.nodes_of_kind(NodeKind.RUN)[0].detail == "commit c0ffeec0ff, with uncommitted changes"
+    )
+    assert states(graph) == {deployment.change_request.label: "serving"}
 
 
-def test_what_was_replaced_does_not_serve_and_failures_are_no_successes(scene):
+def test_version_is_replaced_only_by_successful_deployment(scene):
     version = trained(scene)
     first = serve(scene, version)
     second = serve(scene, trained(scene))
-    assert states(read(scene, version)) == {first.change_request.label: "replaced"}
+    assert states(get_lineage(scene, version)) == {first.change_request.label: "replaced"}
     type(second).objects.filter(pk=second.pk).update(state=DeploymentState.FAILED)
-    assert states(read(scene, version)) == {first.change_request.label: "serving"}
+    assert states(get_lineage(scene, version)) == {first.change_request.label: "serving"}
 
 
-def test_an_attempt_that_failed_later_does_not_hide_the_one_that_serves(scene):
+def test_later_failed_attempt_does_not_hide_live_deployment(scene):
     version = trained(scene)
     first = serve(scene, version)
     again = serve(scene, release=first.change_request.release)
     type(again).objects.filter(pk=again.pk).update(state=DeploymentState.FAILED)
-    assert states(read(scene, version)) == {first.change_request.label: "serving"}
+    assert states(get_lineage(scene, version)) == {first.change_request.label: "serving"}
 
 
-def test_an_environment_shows_what_is_behind_everything_that_runs_there(scene):
+def test_environment_lineage_covers_all_deployed_versions(scene):
     old, new = trained(scene), trained(scene, md5=TWO)
     other, image = trained(scene, "fraud"), scene.version("api")
     serve(scene, old, other)
@@ -248,42 +259,48 @@ def test_an_environment_shows_what_is_behind_everything_that_runs_there(scene):
     assert {node.digest for node in graph.nodes_of_kind(NodeKind.DATASET)} == {f"md5:{TWO}"}
     assert all(node.is_live for node in graph.nodes)
     empty = get_environment_lineage(scene.production, limits=PAGE_LIMITS)
-    assert empty.remarks == ["Nothing runs in production yet."]
+    assert empty.remarks == ["Nothing has been deployed to production yet."]
 
 
-def test_what_is_left_out_is_said(scene):
+def test_truncation_is_reported(scene):
     version = trained(scene)
     images = [scene.version(f"api-{n}") for n in range(3)]
-    kept = serve(scene, version, *images).change_request.release.version
+    deployed_release = serve(scene, version, *images).change_request.release.version
     for _ in range(3):
         scene.release(version, tested=False)
-    graph = read(scene, version, GraphLimits(datasets=1, releases=2, versions=2, deployments=1))
-    assert kept in {node.name for node in graph.of(NodeKind.RELEASE)}
-    assert len(graph.of(NodeKind.RELEASE)) == len(graph.of(NodeKind.VERSION)) == 2
+    graph = get_lineage(
+        scene, version, GraphLimits(datasets=1, releases=2, versions=2, deployments=1)
+    )
+    assert deployed_release in {node.name for node in graph.nodes_of_kind(NodeKind.RELEASE)}
+    assert (
+        len(graph.nodes_of_kind(NodeKind.RELEASE))
+        == len(graph.nodes_of_kind(NodeKind.VERSION))
+        == 2
+    )
     assert graph.remarks == [
-        "It is in more releases than the 2 that are shown: those that serve, then the newest.",
-        "1 of the versions that stand beside it in releases are shown.",
+        "Only 2 releases are shown: deployed releases first, then the newest.",
+        "Only 1 of the other versions in these releases are shown.",
     ]
 
 
-def test_the_number_of_queries_is_the_same_for_much(scene):
+def test_query_count_is_constant(scene):
     version = trained(scene)
     serve(scene, version)
 
-    def cost():
-        with CaptureQueriesContext(connection) as seen:
-            read(scene, version)
+    def count_queries():
+        with CaptureQueriesContext(connection) as queries:
+            get_lineage(scene, version)
             get_environment_lineage(scene.staging, limits=PAGE_LIMITS)
-        return len(seen)
+        return len(queries)
 
-    few = cost()
+    baseline = count_queries()
     for number in range(3):
         serve(scene, version, trained(scene, f"m{number}"), scene.version(f"api-{number}"))
-    assert cost() == few
-    assert few <= 20
+    assert count_queries() == baseline
+    assert baseline <= 20
 
 
-def test_a_version_without_a_digest_only_shows_where_it_comes_from(scene):
+def test_version_without_digest_shows_only_its_origin(scene):
     version = trained(scene)
     record = version.model_version
     waiting = ModelVersion(
@@ -292,31 +309,35 @@ def test_a_version_without_a_digest_only_shows_where_it_comes_from(scene):
     waiting.save()
     graph = get_model_version_lineage(waiting, limits=PAGE_LIMITS)
     assert [node.kind for node in graph.nodes] == [NodeKind.RUN, NodeKind.VERSION]
-    assert graph.remarks[-1] == "Its digest is not known yet, so it cannot be in a release."
+    assert (
+        graph.remarks[-1] == "The version cannot be added to a release until its digest is known."
+    )
 
 
-def test_data_leads_to_everything_that_was_made_from_it(scene):
+def test_dataset_node_links_to_usage_page(scene):
     version = trained(scene)
-    (node,) = read(scene, version).of(NodeKind.DATASET)
+    (node,) = get_lineage(scene, version).nodes_of_kind(NodeKind.DATASET)
     assert node.url == f"{reverse('deployments:data')}?q=md5%3A{ONE}"
 
 
-def test_a_report_about_the_whole_release_leads_to_the_release(scene):
+def test_release_report_links_dataset_to_release(scene):
     version = model(scene, datasets=[])
     version.artifact.project = scene.project
-    done = serve(scene, version)
-    release = done.change_request.release
+    deployment = serve(scene, version)
+    release = deployment.change_request.release
     add_evidence(release, kind="dvc", stream=io.BytesIO(lock(ONE)), by=scene.admin)
-    graph = read(scene, version)
-    assert ("data/loans.parquet", release.version) in arrows(graph)
-    (loans,) = graph.of(NodeKind.DATASET)
+    graph = get_lineage(scene, version)
+    assert ("data/loans.parquet", release.version) in edge_names(graph)
+    (loans,) = graph.nodes_of_kind(NodeKind.DATASET)
     assert (loans.level, loans.is_live) == (0, True)
-    assert not [each for each in graph.remarks if each.startswith("Nobody says")]
+    assert not [remark for remark in graph.remarks if remark.startswith("No training data")]
 
 
-def test_what_a_version_was_made_from_does_not_run_out_with_the_report(scene):
+def test_lineage_survives_evidence_expiry(scene):
     version = model(scene, datasets=[])
     version.artifact.project = scene.project
     report = scene.evidence(version, lock(ONE), kind="dvc")
     type(report).objects.update(valid_until=timezone.now() - timedelta(days=1))
-    assert [node.digest for node in read(scene, version).of(NodeKind.DATASET)] == [f"md5:{ONE}"]
+    assert [
+        node.digest for node in get_lineage(scene, version).nodes_of_kind(NodeKind.DATASET)
+    ] == [f"md5:{ONE}"]

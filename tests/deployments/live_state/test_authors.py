@@ -1,4 +1,4 @@
-"""Nobody signs their own work: everybody counts who wrote what is new in that environment."""
+"""Separation of duties excludes the authors of every version that is new to the environment."""
 
 import pytest
 from django.db import connection
@@ -28,21 +28,21 @@ BLOCK = {"unknown_authors": "block"}
 
 
 @pytest.fixture
-def signed(ground):
-    """Both environments by hand; one engineer signs. ``dana`` and ``tom`` write, and are developers."""
+def scenario(ground):
+    """Manual environments that need one engineer's approval. ``dana`` and ``tom`` are developers."""
     factories.member("omar", ground.project, "operator")
     factories.member("dana", ground.project, "developer")
-    ground.reached_by("manual")
-    ground.reached_by("manual", ground.production)
+    ground.reached_authors_named("manual")
+    ground.reached_authors_named("manual", ground.production)
     ground.policy("one-engineer", approvals=[ENGINEERING])
     return ground
 
 
-def by(*names):
+def authors_named(*names):
     return [{"name": name.title(), "email": f"{name}@example.com"} for name in names]
 
 
-def sign(request, name):
+def approve_as(request, name):
     request.refresh_from_db()
     digest = request.statement.digest
     approve(request.number, statement_digest=digest, by=factories.person(name))
@@ -50,75 +50,85 @@ def sign(request, name):
     return request
 
 
-def arrives(ground, version, environment=None):
-    request = sign(ground.asked(version, environment=environment), "sofia")
+def deploy(ground, version, environment=None):
+    request = approve_as(ground.asked(version, environment=environment), "sofia")
     submit_manual_result(
         run(request).pk, result="succeeded", comment="done", by=factories.person("omar")
     )
     return version
 
 
-def test_who_wrote_a_release_that_was_skipped_there_may_not_sign_its_first_way_to_production(
-    signed,
+def test_author_of_skipped_version_cannot_approve(
+    scenario,
 ):
-    arrives(signed, signed.version(version="1.0"), signed.production)
-    arrives(signed, signed.version(version="1.1", authors=by("dana")))
-    request = signed.asked(signed.version(version="1.2"), environment=signed.production)
+    deploy(scenario, scenario.version(version="1.0"), scenario.production)
+    deploy(scenario, scenario.version(version="1.1", authors=authors_named("dana")))
+    request = scenario.asked(scenario.version(version="1.2"), environment=scenario.production)
     with pytest.raises(
-        SelfApproval, match=r"wrote a commit of payments-api 1\.1, which comes along"
+        SelfApproval,
+        match=r"authored a commit in payments-api 1\.1 \(an included earlier version\)",
     ):
-        sign(request, "dana")
-    assert sign(request, "tom").state == "queued"
+        approve_as(request, "dana")
+    assert approve_as(request, "tom").state == "queued"
 
 
-def test_what_ran_there_before_is_nobodys_new_work(signed):
-    arrives(signed, signed.version(version="1.0", authors=by("dana")), signed.production)
-    request = signed.asked(signed.version(version="1.1"), environment=signed.production)
-    assert sign(request, "dana").state == "queued"
+def test_author_of_already_deployed_version_can_approve(scenario):
+    deploy(
+        scenario,
+        scenario.version(version="1.0", authors=authors_named("dana")),
+        scenario.production,
+    )
+    request = scenario.asked(scenario.version(version="1.1"), environment=scenario.production)
+    assert approve_as(request, "dana").state == "queued"
 
 
-def test_where_nothing_runs_everybody_who_ever_wrote_it_counts(signed):
-    arrives(signed, signed.version(version="1.0", authors=by("dana")))
-    request = signed.asked(signed.version(version="1.1"), environment=signed.production)
+def test_all_earlier_authors_are_excluded_in_empty_environment(scenario):
+    deploy(scenario, scenario.version(version="1.0", authors=authors_named("dana")))
+    request = scenario.asked(scenario.version(version="1.1"), environment=scenario.production)
     with pytest.raises(SelfApproval):
-        sign(request, "dana")
+        approve_as(request, "dana")
 
 
-def test_after_a_rollback_the_work_that_was_taken_back_is_new_again(signed):
-    old = arrives(signed, signed.version(version="1.0"))
-    arrives(signed, signed.version(version="1.1", authors=by("dana")))
-    arrives(signed, old)
+def test_author_of_rolled_back_version_cannot_approve(scenario):
+    old = deploy(scenario, scenario.version(version="1.0"))
+    deploy(scenario, scenario.version(version="1.1", authors=authors_named("dana")))
+    deploy(scenario, old)
     with pytest.raises(SelfApproval):
-        sign(signed.asked(signed.version(version="1.2")), "dana")
+        approve_as(scenario.asked(scenario.version(version="1.2")), "dana")
 
 
-def test_a_hotfix_from_an_older_line_does_not_hide_who_wrote_what_it_lacks(signed):
-    """The hotfix 1.2 was made from 1.0; 1.1 was skipped, and comes with 1.3."""
-    at = {
+def test_hotfix_from_older_branch_does_not_hide_skipped_authors(scenario):
+    """Hotfix 1.2 branches from 1.0. Version 1.1 was skipped and is included in 1.3."""
+    commits = {
         name: f"{number}" * 40 for number, name in enumerate(("1.0", "1.1", "1.2", "1.3"), start=1)
     }
-    arrives(signed, signed.version(version="1.0", commit=at["1.0"]), signed.production)
-    signed.version(version="1.1", commit=at["1.1"], authors_since=at["1.0"], authors=by("dana"))
-    hotfix = signed.version(version="1.2", commit=at["1.2"], authors_since=at["1.0"])
-    arrives(signed, hotfix, signed.production)
-    last = signed.version(version="1.3", commit=at["1.3"], authors_since=at["1.1"])
-    with pytest.raises(SelfApproval, match=r"payments-api 1\.1, which comes along"):
-        sign(signed.asked(last, environment=signed.production), "dana")
+    deploy(scenario, scenario.version(version="1.0", commit=commits["1.0"]), scenario.production)
+    scenario.version(
+        version="1.1",
+        commit=commits["1.1"],
+        authors_since=commits["1.0"],
+        authors=authors_named("dana"),
+    )
+    hotfix = scenario.version(version="1.2", commit=commits["1.2"], authors_since=commits["1.0"])
+    deploy(scenario, hotfix, scenario.production)
+    last = scenario.version(version="1.3", commit=commits["1.3"], authors_since=commits["1.1"])
+    with pytest.raises(SelfApproval, match=r"payments-api 1\.1 \(an included earlier version\)"):
+        approve_as(scenario.asked(last, environment=scenario.production), "dana")
 
 
-def test_a_model_that_was_skipped_is_no_part_of_the_next_one(signed):
-    signed.model(authors=by("dana"), by=factories.person("tom"))
-    request = signed.asked(signed.model())
-    assert sign(request, "dana").state == "queued"
+def test_author_of_skipped_model_can_approve_next_model(scenario):
+    scenario.model(authors=authors_named("dana"), by=factories.person("tom"))
+    request = scenario.asked(scenario.model())
+    assert approve_as(request, "dana").state == "queued"
 
 
-def test_a_skipped_version_without_authors_is_an_unknown_one(signed):
-    signed.policy("strict", approvals=[ENGINEERING], separation_of_duties=BLOCK)
+def test_skipped_version_without_authors_blocks_request(scenario):
+    scenario.policy("strict", approvals=[ENGINEERING], separation_of_duties=BLOCK)
     factories.person("wanda")
-    signed.version(version="1.1", authors=[])
-    request = signed.asked(signed.version(version="1.2"))
+    scenario.version(version="1.1", authors=[])
+    request = scenario.asked(scenario.version(version="1.2"))
     assert request.state == "blocked"
-    assert "payments-api 1.1, which comes along, names no author" in request.blocking[0]
+    assert "payments-api 1.1 (an included earlier version) lists no author" in request.blocking[0]
 
 
 @pytest.mark.parametrize(
@@ -132,90 +142,94 @@ def test_a_skipped_version_without_authors_is_an_unknown_one(signed):
         {"name": "Dana", "email": "77-DanaDoe@users.noreply.gitlab.com"},
     ],
 )
-def test_an_author_is_found_however_git_and_its_hosts_write_them(signed, author):
+def test_author_is_matched_in_git_and_noreply_formats(scenario, author):
     add_identity(factories.person("dana"), kind="scm_login", value="DanaDoe", by=factories.admin())
     with pytest.raises(SelfApproval):
-        sign(signed.asked(signed.version(authors=[author])), "dana")
+        approve_as(scenario.asked(scenario.version(authors=[author])), "dana")
 
 
-def test_a_bots_address_may_belong_to_a_service_account(signed):
-    signed.policy("strict", approvals=[ENGINEERING], separation_of_duties=BLOCK)
-    version = signed.version(authors=[{"name": "GitHub", "email": "noreply@github.com"}])
-    request = signed.asked(version)
+def test_bot_email_can_belong_to_service_account(scenario):
+    scenario.policy("strict", approvals=[ENGINEERING], separation_of_duties=BLOCK)
+    version = scenario.version(authors=[{"name": "GitHub", "email": "noreply@github.com"}])
+    request = scenario.asked(version)
     assert "noreply@github.com" in request.blocking[0]
-    machine = factories.service_account(signed.project, "merges").user
-    add_identity(machine, kind="email", value="noreply@github.com", by=factories.admin())
+    service_account = factories.service_account(scenario.project, "merges").user
+    add_identity(service_account, kind="email", value="noreply@github.com", by=factories.admin())
     assert reevaluate(request.number, by=request.requested_by).state == "awaiting_approval"
 
 
-def test_missing_authors_are_added_by_a_recorded_act_and_whoever_adds_them_may_not_sign(signed):
-    signed.policy("strict", approvals=[ENGINEERING], separation_of_duties=BLOCK)
-    version = signed.version(authors=[])
-    request = signed.asked(version)
+def test_adding_authors_is_audited_and_excludes_them_from_approving(scenario):
+    scenario.policy("strict", approvals=[ENGINEERING], separation_of_duties=BLOCK)
+    version = scenario.version(authors=[])
+    request = scenario.asked(version)
     assert request.state == "blocked"
     priya = factories.person("priya")
-    add_authors(version, authors=by("dana"), by=priya)
+    add_authors(version, authors=authors_named("dana"), by=priya)
     request = reevaluate(request.number, by=request.requested_by)
     assert request.state == "awaiting_approval"
-    with pytest.raises(SelfApproval, match="wrote a commit"):
-        sign(request, "dana")
-    excluded = {each["username"]: each["why"] for each in request.rules[0]["excluded"]}
-    assert "said who wrote" in excluded["priya"] or "asked for this change" in excluded["priya"]
+    with pytest.raises(SelfApproval, match="authored a commit"):
+        approve_as(request, "dana")
+    excluded = {entry["username"]: entry["why"] for entry in request.rules[0]["excluded"]}
+    assert (
+        "declared the authors" in excluded["priya"] or "requested this change" in excluded["priya"]
+    )
     [event] = attach_descriptions(Event.objects.filter(type="catalog.authors_added"))
-    assert event.sentence == f"Priya Raman said who else wrote {version}: Dana dana@example.com."
+    assert event.sentence == f"Priya Raman added authors to {version}: Dana dana@example.com."
 
 
-def test_one_act_can_name_everybody_since_what_runs_there(signed):
-    """Ten skipped versions without authors need not be mended one by one."""
-    signed.policy("strict", approvals=[ENGINEERING], separation_of_duties=BLOCK)
+def test_authors_since_covers_all_skipped_versions(scenario):
+    """Authors of skipped versions do not have to be added one version at a time."""
+    scenario.policy("strict", approvals=[ENGINEERING], separation_of_duties=BLOCK)
     factories.person("wanda")
     for _ in range(3):
-        signed.version(authors=[])
-    request = signed.asked(last := signed.version())
+        scenario.version(authors=[])
+    request = scenario.asked(last := scenario.version())
     assert request.state == "blocked"
-    add_authors(last, authors=by("dana"), authors_since=NULL_COMMIT, by=factories.person("priya"))
+    add_authors(
+        last, authors=authors_named("dana"), authors_since=NULL_COMMIT, by=factories.person("priya")
+    )
     assert reevaluate(request.number, by=request.requested_by).state == "awaiting_approval"
 
 
-def test_nobody_adds_authors_without_the_right_or_without_saying_anything(signed):
-    version = signed.version(authors=by("dana"))
+def test_adding_authors_requires_permission_and_new_author(scenario):
+    version = scenario.version(authors=authors_named("dana"))
     with pytest.raises(NotPermitted):
-        add_authors(version, authors=by("tom"), by=factories.person("vera"))
-    with pytest.raises(InvalidInput, match="names all of them already"):
-        add_authors(version, authors=by("dana"), by=factories.person("priya"))
+        add_authors(version, authors=authors_named("tom"), by=factories.person("vera"))
+    with pytest.raises(InvalidInput, match="already lists all of these authors"):
+        add_authors(version, authors=authors_named("dana"), by=factories.person("priya"))
 
 
-def test_a_pipeline_that_runs_again_is_told_how_to_add_authors(signed):
-    version = signed.version(version="1.1", authors=by("dana", "tom"))
-    assert signed.version(version="1.1", authors=by("tom")) == version
-    with pytest.raises(Conflict, match="Add them on its page"):
-        signed.version(version="1.1", authors=by("dana", "sofia"))
+def test_registering_again_with_new_authors_explains_how_to_add_them(scenario):
+    version = scenario.version(version="1.1", authors=authors_named("dana", "tom"))
+    assert scenario.version(version="1.1", authors=authors_named("tom")) == version
+    with pytest.raises(Conflict, match="Add them on the version's page"):
+        scenario.version(version="1.1", authors=authors_named("dana", "sofia"))
 
 
-def test_what_was_signed_before_skipped_releases_counted_goes_on_standing(signed):
-    """A statement of old does not say what runs there; whoever signs now is asked by the rules of today."""
-    signed.policy("two", approvals=[{**ENGINEERING, "required": 2}])
-    skipped = signed.version(version="1.1")
-    request = signed.asked(signed.version(version="1.2"))
-    sign(request, "dana")
+def test_approvals_on_legacy_statement_stay_valid(scenario):
+    """Old statements do not record deployed versions, but new approvals follow the current rules."""
+    scenario.policy("two", approvals=[{**ENGINEERING, "required": 2}])
+    skipped = scenario.version(version="1.1")
+    request = scenario.asked(scenario.version(version="1.2"))
+    approve_as(request, "dana")
     document = {k: v for k, v in request.statement.document.items() if k != "running"}
     Statement.objects.filter(pk=request.statement_id).update(
         document=document, digest=compute_statement_digest(document)
     )
-    ArtifactVersion.objects.filter(pk=skipped.pk).update(authors=by("dana", "tom"))
+    ArtifactVersion.objects.filter(pk=skipped.pk).update(authors=authors_named("dana", "tom"))
     request = reevaluate(request.number, by=request.requested_by)
     assert request.approvals.filter(voided_at=None).count() == 1
     with pytest.raises(SelfApproval):
-        sign(request, "tom")
+        approve_as(request, "tom")
 
 
-def test_finding_them_costs_the_same_queries_at_any_number_of_skipped_releases(signed):
-    request = signed.asked(signed.version())
+def test_query_count_is_independent_of_skipped_versions(scenario):
+    request = scenario.asked(scenario.version())
     counts = []
     for _ in range(2):
         for _ in range(4):
-            signed.version(authors=by("dana", "tom"))
-        request = signed.asked(signed.version(), environment=signed.production)
+            scenario.version(authors=authors_named("dana", "tom"))
+        request = scenario.asked(scenario.version(), environment=scenario.production)
         with CaptureQueriesContext(connection) as queries:
             reevaluate(request.number, by=request.requested_by)
         counts.append(len(queries))

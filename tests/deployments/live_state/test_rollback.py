@@ -1,4 +1,4 @@
-"""The way back is one step, goes through policy, and stays until somebody lets the environment go."""
+"""A rollback goes through policy and pins the environment until a user unpins it."""
 
 import pytest
 from django.test import Client
@@ -17,7 +17,7 @@ PATH = "/api/v1/projects/payments/environments/staging/"
 
 @pytest.fixture
 def two(payments):
-    """staging runs the second of two releases."""
+    """Two versions deployed to staging in order."""
     versions = [payments.version(), payments.version()]
     for version in versions:
         assert run(payments.request(version)).state == "succeeded"
@@ -26,29 +26,31 @@ def two(payments):
 
 @pytest.fixture
 def rolled_back(payments, two):
-    """staging was rolled back to the first."""
+    """The request that rolled staging back to the first version."""
     priya = client_of(factories.person("priya"))
-    answer = priya.post(f"{PATH}rollback/", {"reason": "It fails."})
-    assert answer.status_code == 201, answer.json()
-    request = payments.looked_at(answer.json()["number"])
+    response = priya.post(f"{PATH}rollback/", {"reason": "It fails."})
+    assert response.status_code == 201, response.json()
+    request = payments.looked_at(response.json()["number"])
     assert run(request).state == "succeeded"
     return request
 
 
-def test_without_a_name_it_goes_to_what_ran_before_and_is_pinned(payments, two, rolled_back, api):
+def test_rollback_defaults_to_previous_release_and_pins_environment(
+    payments, two, rolled_back, api
+):
     assert rolled_back.kind == "rollback"
     assert api.digests() == {two[0].digest}
-    there = client_of(factories.person("vera")).get(PATH).json()
-    assert there["pinned"]["change_request"] == rolled_back.number
+    environment = client_of(factories.person("vera")).get(PATH).json()
+    assert environment["pinned"]["change_request"] == rolled_back.number
 
 
-def test_a_pinned_environment_takes_no_ordinary_change_until_it_is_unpinned(payments, rolled_back):
+def test_pinned_environment_blocks_promotions_until_unpinned(payments, rolled_back):
     waiting = payments.asked()
     assert waiting.state == "scheduled"
-    assert "unpins it" in waiting.held_by[0]
-    for who, reason, refusal in (("vera", "x", NotPermitted), ("priya", " ", InvalidInput)):
-        with pytest.raises(refusal):
-            unpin_environment(payments.staging, reason=reason, by=factories.person(who))
+    assert "must unpin it" in waiting.held_by[0]
+    for username, reason, error in (("vera", "x", NotPermitted), ("priya", " ", InvalidInput)):
+        with pytest.raises(error):
+            unpin_environment(payments.staging, reason=reason, by=factories.person(username))
     unpin_environment(payments.staging, reason="It is mended.", by=factories.person("priya"))
     reevaluate(waiting.number, by=get_system_user())
     waiting.refresh_from_db()
@@ -58,28 +60,28 @@ def test_a_pinned_environment_takes_no_ordinary_change_until_it_is_unpinned(paym
         unpin_environment(payments.staging, reason="Again.", by=factories.person("priya"))
 
 
-def test_a_rollback_may_have_a_rule_of_its_own(payments, two):
-    one = {"name": "on-call", "title": "On call", "roles": ["release-manager"], "required": 1}
-    payments.policy("one-signs-back", rollback={"approvals": [one]})
-    opened = roll_back(payments.staging, reason="It fails.", by=factories.person("tom"))
-    opened = payments.looked_at(opened.number)
-    assert opened.state == "awaiting_approval"
-    assert [rule["name"] for rule in opened.rules] == ["on-call"]
+def test_rollback_can_have_its_own_approval_rules(payments, two):
+    rule = {"name": "on-call", "title": "On call", "roles": ["release-manager"], "required": 1}
+    payments.policy("one-signs-back", rollback={"approvals": [rule]})
+    request = roll_back(payments.staging, reason="It fails.", by=factories.person("tom"))
+    request = payments.looked_at(request.number)
+    assert request.state == "awaiting_approval"
+    assert [rule["name"] for rule in request.rules] == ["on-call"]
     assert payments.asked().state in {"queued", "scheduled"}
 
 
-def test_there_is_no_way_back_from_the_first_release(payments):
+def test_first_release_cannot_be_rolled_back(payments):
     assert run(payments.request()).state == "succeeded"
     with pytest.raises(InvalidState):
         roll_back(payments.staging, reason="x", by=factories.person("priya"))
 
 
-def test_two_clicks_and_a_reason_on_the_page(payments, two):
+def test_rollback_form_requires_reason(payments, two):
     browser = Client()
     browser.force_login(factories.person("priya"))
-    place = "/projects/payments/environments/staging/"
-    assert "Roll back to" in browser.get(place).content.decode()
-    refused = browser.post(f"{place}rollback/", {"reason": ""})
-    assert refused.status_code == 422
-    sent = browser.post(f"{place}rollback/", {"reason": "It fails."})
-    assert sent["Location"].startswith("/change-requests/")
+    url = "/projects/payments/environments/staging/"
+    assert "Roll back to" in browser.get(url).content.decode()
+    invalid = browser.post(f"{url}rollback/", {"reason": ""})
+    assert invalid.status_code == 422
+    response = browser.post(f"{url}rollback/", {"reason": "It fails."})
+    assert response["Location"].startswith("/change-requests/")

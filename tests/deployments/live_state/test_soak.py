@@ -1,4 +1,4 @@
-"""Soak is time in which the release really ran there."""
+"""Soak time counts only the time in which the release was deployed."""
 
 from datetime import timedelta
 
@@ -19,19 +19,19 @@ from tests.deployments.scenario import NOBODY_SIGNS, run
 
 @pytest.fixture
 def soaking(ground):
-    """Production wants what ran in staging for a day."""
+    """Production requires 24 hours of soak time in staging."""
     factories.member("omar", ground.project, "operator")
     ground.reached_by("manual")
     admin = factories.admin()
-    asks = {**NOBODY_SIGNS, "requires": {"verified_in": ["staging"], "soak_hours": 24}}
-    draft = save_policy_version(create_policy(name="soak", by=admin), document=asks, by=admin)
+    document = {**NOBODY_SIGNS, "requires": {"verified_in": ["staging"], "soak_hours": 24}}
+    draft = save_policy_version(create_policy(name="soak", by=admin), document=document, by=admin)
     activate_policy(ground.production, publish_policy(draft, by=admin), by=admin)
     return ground
 
 
-def put_there(ground, hours_ago, release=None, *versions, **more):
-    """Into staging, so many hours ago."""
-    request = ground.asked(*versions, release=release, **more)
+def deploy_to_staging(ground, hours_ago, release=None, *versions, **options):
+    """Deploy to staging, backdated by the given number of hours."""
+    request = ground.asked(*versions, release=release, **options)
     submit_manual_result(
         run(request).pk, result="succeeded", comment="done", by=factories.person("omar")
     )
@@ -42,16 +42,16 @@ def put_there(ground, hours_ago, release=None, *versions, **more):
 
 
 def gate(ground, release):
-    asked = ground.asked(release=release, environment=ground.production)
-    return asked.gate_results.get(name="verified in staging")
+    request = ground.asked(release=release, environment=ground.production)
+    return request.gate_results.get(name="verified in staging")
 
 
-def test_a_release_that_runs_there_long_enough_is_let_through(soaking):
-    assert gate(soaking, put_there(soaking, 25)).outcome == "pass"
+def test_gate_passes_after_soak_time(soaking):
+    assert gate(soaking, deploy_to_staging(soaking, 25)).outcome == "pass"
 
 
-def test_a_release_that_runs_there_still_says_until_when_to_wait(soaking):
-    release = put_there(soaking, 10)
+def test_gate_reports_when_soak_time_ends(soaking):
+    release = deploy_to_staging(soaking, 10)
     result = gate(soaking, release)
     assert result.outcome == "inconclusive"
     ready = timezone.now() + timedelta(hours=14)
@@ -61,21 +61,19 @@ def test_a_release_that_runs_there_still_says_until_when_to_wait(soaking):
     assert reevaluate(request.number, by=request.requested_by).blocking == before
 
 
-def test_time_in_which_something_else_ran_in_its_place_does_not_count(soaking):
-    release = put_there(soaking, 30)
-    put_there(soaking, 20)
+def test_soak_time_stops_when_release_is_replaced(soaking):
+    release = deploy_to_staging(soaking, 30)
+    deploy_to_staging(soaking, 20)
     result = gate(soaking, release)
     assert result.outcome == "inconclusive"
-    assert "for 10 hours of the 24 hours that the policy wants, and does not run there now" in (
-        result.detail
-    )
-    assert "let it run for 14 hours more" in result.satisfied_by
+    assert "for 10 hours of the required 24 hours" in (result.detail)
+    assert "let it run for another 14 hours" in result.satisfied_by
 
 
-def test_time_counts_again_from_its_return_on(soaking):
-    release = put_there(soaking, 40)
-    put_there(soaking, 25)
-    put_there(soaking, 8, release, kind="rollback")
+def test_soak_time_resumes_after_redeployment(soaking):
+    release = deploy_to_staging(soaking, 40)
+    deploy_to_staging(soaking, 25)
+    deploy_to_staging(soaking, 8, release, kind="rollback")
     assert gate(soaking, release).outcome == "inconclusive"
     Deployment.objects.filter(change_request__kind="rollback").update(
         finished_at=timezone.now() - timedelta(hours=10)
@@ -84,15 +82,15 @@ def test_time_counts_again_from_its_return_on(soaking):
     assert reevaluate(request.number, by=request.requested_by).state == "queued"
 
 
-def test_a_bundle_soaks_while_all_of_it_runs(soaking):
+def test_bundle_soaks_only_while_all_items_are_deployed(soaking):
     web, api = soaking.version("payments-web"), soaking.version("payments-api")
-    release = put_there(soaking, 30, None, web, api)
-    put_there(soaking, 10, None, soaking.version("payments-web"))
+    release = deploy_to_staging(soaking, 30, None, web, api)
+    deploy_to_staging(soaking, 10, None, soaking.version("payments-web"))
     assert "for 20 hours" in gate(soaking, release).detail
 
 
-def test_the_same_bytes_again_do_not_interrupt_it(soaking):
+def test_redeploying_same_digest_does_not_interrupt_soak(soaking):
     version = soaking.version()
-    release = put_there(soaking, 30, None, version)
-    put_there(soaking, 10, None, version, soaking.version("payments-web"))
+    release = deploy_to_staging(soaking, 30, None, version)
+    deploy_to_staging(soaking, 10, None, version, soaking.version("payments-web"))
     assert gate(soaking, release).outcome == "pass"

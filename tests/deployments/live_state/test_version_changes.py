@@ -1,4 +1,4 @@
-"""People sign a step: from what runs there, to what would. Meanwhile it may only get smaller."""
+"""An approval covers a change from the deployed versions, and stays valid only if that change shrinks."""
 
 from datetime import timedelta
 
@@ -23,22 +23,22 @@ SECURITY = {"name": "security", "title": "Security", "roles": ["security"], "req
 
 
 @pytest.fixture
-def by_hand(ground):
-    """Staging by hand, and Sofia signs for everything that goes there."""
+def scenario(ground):
+    """Manual staging where every change needs Sofia's approval."""
     factories.member("omar", ground.project, "operator")
     ground.reached_by("manual")
     ground.policy("security-signs", approvals=[SECURITY])
     return ground
 
 
-def sign(request):
+def approve_request(request):
     request.refresh_from_db()
     approve(request.number, statement_digest=request.statement.digest, by=factories.person("sofia"))
     request.refresh_from_db()
     return request
 
 
-def carry_out(request, result="succeeded"):
+def complete_deployment(request, result="succeeded"):
     deployment = run(request)
     submit_manual_result(
         deployment.pk, result=result, comment="as planned", by=factories.person("omar")
@@ -47,187 +47,188 @@ def carry_out(request, result="succeeded"):
     return request
 
 
-def arrives(ground, *versions, **more):
-    """Asked for, signed and carried out."""
-    return carry_out(sign(ground.asked(*versions, **more)))
+def deploy(ground, *versions, **options):
+    """Submit, approve and deploy a change request."""
+    return complete_deployment(approve_request(ground.asked(*versions, **options)))
 
 
 def tonight():
     return timezone.now() + timedelta(hours=8)
 
 
-def for_tonight(ground, *versions, **more):
-    """Asked for and signed, so that it lets others go first."""
-    request = sign(ground.asked(*versions, not_before=tonight(), **more))
+def schedule_for_tonight(ground, *versions, **options):
+    """Submit and approve a request scheduled for tonight, so that others deploy first."""
+    request = approve_request(ground.asked(*versions, not_before=tonight(), **options))
     assert request.state == "scheduled"
     return request
 
 
-def again(request):
+def reevaluated(request):
     return reevaluate(request.number, by=request.requested_by)
 
 
-def standing(request):
+def count_valid_approvals(request):
     return request.approvals.filter(voided_at=None).count()
 
 
-def test_a_hotfix_is_not_silently_replaced_at_night_by_the_release_signed_before_it(
-    by_hand, monkeypatch
-):
-    arrives(by_hand, by_hand.version(version="1.1"))
-    release = for_tonight(by_hand, by_hand.version(version="1.2"))
+def test_hotfix_invalidates_approval_of_older_scheduled_release(scenario, monkeypatch):
+    deploy(scenario, scenario.version(version="1.1"))
+    release = schedule_for_tonight(scenario, scenario.version(version="1.2"))
 
-    arrives(by_hand, by_hand.version(version="1.3"))
+    deploy(scenario, scenario.version(version="1.3"))
     at_night = release.not_before + timedelta(minutes=1)
     monkeypatch.setattr(timezone, "now", lambda: at_night)
-    assert again(release).state == "awaiting_approval"
+    assert reevaluated(release).state == "awaiting_approval"
     assert run(release) is None
-    voided = release.approvals.get()
-    assert "what runs there (now payments-api 1.3) changed" in voided.void_reason
+    approval = release.approvals.get()
+    assert "the deployed versions (now payments-api 1.3) changed" in approval.void_reason
 
-    assert sign(release).state == "queued"
-    assert carry_out(release).state == "deployed"
+    assert approve_request(release).state == "queued"
+    assert complete_deployment(release).state == "deployed"
 
 
-def test_a_worker_does_not_begin_with_what_would_undo_something_newer(by_hand):
-    """Whoever was next in the queue looks again, although no sweep has been there."""
-    older, newer = by_hand.version(version="1.2"), by_hand.version(version="1.3")
-    first, second = sign(by_hand.asked(newer)), sign(by_hand.asked(older))
+def test_worker_does_not_start_request_that_became_downgrade(scenario):
+    """The next queued request is reevaluated when it is claimed, without waiting for a sweep."""
+    older, newer = scenario.version(version="1.2"), scenario.version(version="1.3")
+    first, second = approve_request(scenario.asked(newer)), approve_request(scenario.asked(older))
     assert second.state == "queued"
-    carry_out(first)
+    complete_deployment(first)
     assert run(second) is None
     assert second.state == "awaiting_approval"
 
 
-def test_signatures_stand_when_what_arrived_only_made_the_step_smaller(by_hand):
-    arrives(by_hand, by_hand.version(version="1.0"))
-    between, last = by_hand.version(version="1.1"), by_hand.version(version="1.2")
-    first, second = sign(by_hand.asked(between)), sign(by_hand.asked(last))
-    carry_out(first)
-    assert again(second).state == "queued"
-    assert standing(second) == 1
-    assert carry_out(second).state == "deployed"
+def test_approvals_stay_valid_when_intermediate_version_is_deployed(scenario):
+    deploy(scenario, scenario.version(version="1.0"))
+    between, last = scenario.version(version="1.1"), scenario.version(version="1.2")
+    first, second = approve_request(scenario.asked(between)), approve_request(scenario.asked(last))
+    complete_deployment(first)
+    assert reevaluated(second).state == "queued"
+    assert count_valid_approvals(second) == 1
+    assert complete_deployment(second).state == "deployed"
 
 
-def test_a_first_deployment_is_not_asked_for_again_when_something_older_came_first(by_hand):
-    older, newer = by_hand.version(), by_hand.version()
-    second = for_tonight(by_hand, newer)
+def test_first_deployment_stays_approved_when_older_version_deploys_first(scenario):
+    older, newer = scenario.version(), scenario.version()
+    second = schedule_for_tonight(scenario, newer)
     assert second.statement.document["running"] == []
-    arrives(by_hand, older)
-    assert again(second).state == "scheduled"
+    deploy(scenario, older)
+    assert reevaluated(second).state == "scheduled"
 
 
-def test_people_are_asked_again_when_what_runs_there_went_further_back(by_hand):
-    first = arrives(by_hand, by_hand.version(version="1.0"))
-    arrives(by_hand, by_hand.version(version="1.1"))
-    waiting = for_tonight(by_hand, by_hand.version(version="1.2"))
-    arrives(by_hand, release=first.release, kind="rollback")
-    assert again(waiting).state == "awaiting_approval"
-    assert standing(waiting) == 0
+def test_rollback_invalidates_approvals_of_scheduled_request(scenario):
+    first = deploy(scenario, scenario.version(version="1.0"))
+    deploy(scenario, scenario.version(version="1.1"))
+    waiting = schedule_for_tonight(scenario, scenario.version(version="1.2"))
+    deploy(scenario, release=first.release, kind="rollback")
+    assert reevaluated(waiting).state == "awaiting_approval"
+    assert count_valid_approvals(waiting) == 0
 
 
-def test_an_artifact_that_was_shown_as_unchanged_is_not_taken_back(by_hand):
-    web, api = by_hand.version("payments-web"), by_hand.version("payments-api")
-    arrives(by_hand, web, api)
-    bundle = for_tonight(by_hand, web, by_hand.version("payments-api"))
-    arrives(by_hand, by_hand.version("payments-web"))
-    assert again(bundle).state == "awaiting_approval"
+def test_approval_is_invalidated_when_unchanged_artifact_would_be_downgraded(scenario):
+    web, api = scenario.version("payments-web"), scenario.version("payments-api")
+    deploy(scenario, web, api)
+    bundle = schedule_for_tonight(scenario, web, scenario.version("payments-api"))
+    deploy(scenario, scenario.version("payments-web"))
+    assert reevaluated(bundle).state == "awaiting_approval"
 
 
-def test_what_is_not_in_the_release_may_change_meanwhile(by_hand):
-    arrives(by_hand, by_hand.version("payments-web"))
-    waiting = for_tonight(by_hand, by_hand.version("payments-api"))
-    arrives(by_hand, by_hand.version("payments-web"))
-    assert again(waiting).state == "scheduled"
+def test_changes_to_other_artifacts_keep_approval(scenario):
+    deploy(scenario, scenario.version("payments-web"))
+    waiting = schedule_for_tonight(scenario, scenario.version("payments-api"))
+    deploy(scenario, scenario.version("payments-web"))
+    assert reevaluated(waiting).state == "scheduled"
 
 
-def test_a_rollback_is_asked_for_again_when_something_newer_arrived(by_hand):
-    first = arrives(by_hand, by_hand.version())
-    arrives(by_hand, by_hand.version())
-    back = for_tonight(by_hand, release=first.release, kind="rollback")
-    arrives(by_hand, by_hand.version())
-    assert again(back).state == "awaiting_approval"
+def test_newer_deployment_invalidates_rollback_approval(scenario):
+    first = deploy(scenario, scenario.version())
+    deploy(scenario, scenario.version())
+    rollback = schedule_for_tonight(scenario, release=first.release, kind="rollback")
+    deploy(scenario, scenario.version())
+    assert reevaluated(rollback).state == "awaiting_approval"
 
 
-def test_a_page_opened_before_the_hotfix_cannot_sign_after_it(by_hand):
-    arrives(by_hand, by_hand.version())
-    release = by_hand.asked(by_hand.version())
-    seen = release.statement.digest
-    arrives(by_hand, by_hand.version("payments-api", version="hotfix"))
+def test_statement_loaded_before_hotfix_cannot_be_approved(scenario):
+    deploy(scenario, scenario.version())
+    release = scenario.asked(scenario.version())
+    digest = release.statement.digest
+    deploy(scenario, scenario.version("payments-api", version="hotfix"))
     with pytest.raises(StaleStatement, match=r"now payments-api hotfix"):
-        approve(release.number, statement_digest=seen, by=factories.person("sofia"))
+        approve(release.number, statement_digest=digest, by=factories.person("sofia"))
 
 
-def test_where_nobody_signs_an_older_release_is_held_up_until_it_is_asked_for_anew(ground):
+def test_older_release_without_approval_rules_is_blocked_until_resubmitted(ground):
     factories.member("omar", ground.project, "operator")
     ground.reached_by("manual")
     older = ground.version(version="1.2")
     late = ground.asked(older, not_before=tonight())
     assert late.state == "scheduled"
-    carry_out(ground.request(ground.version(version="1.3")))
-    late = again(late)
+    complete_deployment(ground.request(ground.version(version="1.3")))
+    late = reevaluated(late)
     assert late.state == "blocked"
-    assert "payments-api 1.3 was put on staging after this was asked for" in late.blocking[0]
+    assert (
+        "payments-api 1.3 was deployed to staging after this request was submitted"
+        in late.blocking[0]
+    )
 
     withdraw(late.number, by=late.requested_by)
     assert ground.asked(release=late.release).state == "queued"
 
 
-def test_a_statement_of_old_stands_until_something_newer_arrives(by_hand):
-    """Statements did not always say what they replace; nobody is asked again because of that."""
-    arrives(by_hand, by_hand.version())
-    request = by_hand.asked(by_hand.version(), not_before=tonight())
+def test_legacy_statement_is_valid_until_newer_version_is_deployed(scenario):
+    """Old statements do not record deployed versions, which alone does not invalidate approvals."""
+    deploy(scenario, scenario.version())
+    request = scenario.asked(scenario.version(), not_before=tonight())
     document = {k: v for k, v in request.statement.document.items() if k != "running"}
     Statement.objects.filter(pk=request.statement_id).update(
         document=document, digest=compute_statement_digest(document)
     )
-    assert sign(request).state == "scheduled"
-    assert again(request).state == "scheduled"
-    arrives(by_hand, by_hand.version(version="hotfix"))
-    assert again(request).state == "awaiting_approval"
+    assert approve_request(request).state == "scheduled"
+    assert reevaluated(request).state == "scheduled"
+    deploy(scenario, scenario.version(version="hotfix"))
+    assert reevaluated(request).state == "awaiting_approval"
     assert "now payments-api hotfix" in request.approvals.get().void_reason
 
 
-def test_a_promotion_backwards_is_called_what_it_is(by_hand):
-    older = by_hand.version(version="1.2")
-    arrives(by_hand, by_hand.version(version="1.3"))
-    request = by_hand.asked(older)
+def test_promotion_of_older_version_is_marked_as_downgrade(scenario):
+    older = scenario.version(version="1.2")
+    deploy(scenario, scenario.version(version="1.3"))
+    request = scenario.asked(older)
     assert request.kind == "promotion"
     assert request.goes_back
-    assert request.notices == ["This goes back to what is older: payments-api 1.3 → 1.2."]
-    found = Event.objects.get(type="releases.found_older")
-    [told] = attach_descriptions([found])
-    assert told.sentence == (
-        f"{request.label} goes back: {request.release.version} would take the place of what is newer on "
-        "staging, payments-api 1.3."
+    assert request.notices == ["This is a downgrade: payments-api 1.3 → 1.2."]
+    event = Event.objects.get(type="releases.found_older")
+    [described] = attach_descriptions([event])
+    assert described.sentence == (
+        f"{request.label} is a downgrade: {request.release.version} would replace the newer "
+        "payments-api 1.3 in staging."
     )
-    again(request)
+    reevaluated(request)
     assert Event.objects.filter(type="releases.found_older").count() == 1
 
 
-def test_a_newer_release_that_nobody_could_tell_the_end_of_is_not_replaced_unseen(by_hand):
-    waiting = for_tonight(by_hand, by_hand.version(version="1.2"))
-    hotfix = sign(by_hand.asked(by_hand.version(version="1.3")))
+def test_unconfirmed_newer_deployment_invalidates_approval(scenario):
+    waiting = schedule_for_tonight(scenario, scenario.version(version="1.2"))
+    hotfix = approve_request(scenario.asked(scenario.version(version="1.3")))
     deployment = run(hotfix)
     Deployment.objects.filter(pk=deployment.pk).update(give_up_at=timezone.now())
     time_out_deployment(deployment.pk)
-    assert again(waiting).state == "awaiting_approval"
-    assert "payments-api 1.3 (it is not certain that it runs) → 1.2" in again(waiting).notices[0]
+    assert reevaluated(waiting).state == "awaiting_approval"
+    assert "payments-api 1.3 (deployment unconfirmed) → 1.2" in reevaluated(waiting).notices[0]
 
 
-def test_a_hotfix_of_an_older_line_is_not_lost_to_a_release_built_before_it(by_hand):
-    arrives(by_hand, by_hand.version(version="1.1"))
-    release = for_tonight(by_hand, by_hand.version(version="1.2"))
-    arrives(by_hand, by_hand.version(version="1.1.1"))
-    release = again(release)
+def test_hotfix_built_later_on_older_branch_invalidates_approval(scenario):
+    deploy(scenario, scenario.version(version="1.1"))
+    release = schedule_for_tonight(scenario, scenario.version(version="1.2"))
+    deploy(scenario, scenario.version(version="1.1.1"))
+    release = reevaluated(release)
     assert release.state == "awaiting_approval"
     assert not release.goes_back
     [notice] = release.notices
-    assert notice.startswith("What runs there was built later")
+    assert notice.startswith("The deployed version was built later")
     assert notice.endswith("payments-api 1.1.1 → 1.2.")
 
 
-def test_an_older_line_goes_back_although_it_was_built_later(by_hand):
-    arrives(by_hand, by_hand.version(version="1.10"))
-    assert by_hand.asked(by_hand.version(version="1.9.4")).goes_back
-    assert not by_hand.asked(by_hand.version(version="1.11")).goes_back
+def test_lower_version_is_downgrade_even_if_built_later(scenario):
+    deploy(scenario, scenario.version(version="1.10"))
+    assert scenario.asked(scenario.version(version="1.9.4")).goes_back
+    assert not scenario.asked(scenario.version(version="1.11")).goes_back

@@ -1,4 +1,4 @@
-"""What really runs is seen, written down once, and called unknown when nobody can see it."""
+"""The watcher records each live state once, and reports it as unknown when it cannot be observed."""
 
 from datetime import timedelta
 
@@ -28,101 +28,106 @@ def watcher():
     watcher.stop_watches()
 
 
-def seen_when(watcher, environment, condition):
-    """Let the watcher go round until what it wrote down fits."""
+def wait_for_state(watcher, environment, condition):
+    """Run the watcher until the recorded live state meets the condition."""
 
-    def look():
+    def poll():
         watcher.run_once()
-        seen = get_live_states([environment.pk])[environment.pk]
-        return seen if condition(seen) else None
+        state = get_live_states([environment.pk])[environment.pk]
+        return state if condition(state) else None
 
-    return wait_for(look, every=0.05)
-
-
-def digests(seen):
-    return {each.digest[-1] for each in seen.images}
+    return wait_for(poll, every=0.05)
 
 
-def test_what_runs_is_seen_and_a_change_by_hand_with_it(payments, api, watcher):
+def digests(state):
+    return {image.digest[-1] for image in state.images}
+
+
+def test_watcher_records_live_state_and_later_changes(payments, api, watcher):
     api.by_kubectl("api", ONE)
-    seen = seen_when(watcher, payments.staging, lambda seen: digests(seen) == {"1"})
-    assert [(each.place, each.image) for each in seen.images] == [("api/app", ONE)]
-    assert seen.is_known
+    state = wait_for_state(watcher, payments.staging, lambda state: digests(state) == {"1"})
+    assert [(image.place, image.image) for image in state.images] == [("api/app", ONE)]
+    assert state.is_known
     api.by_kubectl("api", OTHER)
-    seen_when(watcher, payments.staging, lambda seen: digests(seen) == {"2"})
-    told = Event.objects.filter(type="deployments.seen_running").order_by("-id").first()
-    assert told.stream == payments.staging.audit_stream
+    wait_for_state(watcher, payments.staging, lambda state: digests(state) == {"2"})
+    event = Event.objects.filter(type="deployments.seen_running").order_by("-id").first()
+    assert event.stream == payments.staging.audit_stream
 
 
-def test_nothing_is_written_while_nothing_changes(payments, api, watcher):
+def test_no_snapshot_is_written_while_images_are_unchanged(payments, api, watcher):
     api.by_kubectl("api", ONE)
-    seen_when(watcher, payments.staging, lambda seen: digests(seen) == {"1"})
+    wait_for_state(watcher, payments.staging, lambda state: digests(state) == {"1"})
     count = Snapshot.objects.count()
     pods = api.running().containers
     api.by_kubectl("api", ONE, replicas=4)
     wait_for(lambda: len(api.running().containers) > len(pods))
     for _ in range(5):
         watcher.run_once()
-    again = WatcherProcess(intervals=QUICK, _name=watcher._name)
+    restarted = WatcherProcess(intervals=QUICK, _name=watcher._name)
     wait_for(
         lambda: (
-            again.run_once()
-            or (again._watched and all(each.last_recorded for each in again._watched.values()))
+            restarted.run_once()
+            or (
+                restarted._watched
+                and all(watch.last_recorded for watch in restarted._watched.values())
+            )
         )
     )
-    again.stop_watches()
+    restarted.stop_watches()
     assert Snapshot.objects.count() == count
 
 
-def test_a_cluster_that_is_away_is_unknown_and_seen_again_when_it_is_back(payments, api, watcher):
+def test_state_is_unknown_during_outage_and_recovers(payments, api, watcher):
     api.by_kubectl("api", ONE)
-    seen_when(watcher, payments.staging, lambda seen: digests(seen) == {"1"})
+    wait_for_state(watcher, payments.staging, lambda state: digests(state) == {"1"})
     api.fault("error", status=500, message="etcd has no leader")
-    lost = seen_when(watcher, payments.staging, lambda seen: not seen.is_known)
-    assert "etcd has no leader" in lost.why_not
-    assert digests(lost) == {"1"}
+    unknown = wait_for_state(watcher, payments.staging, lambda state: not state.is_known)
+    assert "etcd has no leader" in unknown.why_not
+    assert digests(unknown) == {"1"}
     api.lift()
-    seen_when(watcher, payments.staging, lambda seen: seen.is_known)
+    wait_for_state(watcher, payments.staging, lambda state: state.is_known)
 
 
-@pytest.mark.parametrize(("status", "word"), [(403, "does not allow"), (401, "credentials")])
-def test_rights_that_end_in_mid_watch_are_told(payments, api, watcher, status, word):
+@pytest.mark.parametrize(
+    ("status", "expected"), [(403, "denied Gatehouse access"), (401, "credentials")]
+)
+def test_lost_access_during_watch_is_reported(payments, api, watcher, status, expected):
     api.by_kubectl("api", ONE)
-    seen_when(watcher, payments.staging, lambda seen: digests(seen) == {"1"})
+    wait_for_state(watcher, payments.staging, lambda state: digests(state) == {"1"})
     api.fault("error", status=status, path="/pods")
-    lost = seen_when(watcher, payments.staging, lambda seen: not seen.is_known)
-    assert word in lost.why_not
+    unknown = wait_for_state(watcher, payments.staging, lambda state: not state.is_known)
+    assert expected in unknown.why_not
 
 
-def test_an_api_server_that_hangs_is_unknown(payments, api, watcher, settings):
+def test_hanging_api_server_makes_state_unknown(payments, api, watcher, settings):
     settings.CARRY_OUT_LEASE_SECONDS = 1
-    seen_when(watcher, payments.staging, lambda seen: seen.is_known)
+    wait_for_state(watcher, payments.staging, lambda state: state.is_known)
     api.fault("hang")
-    lost = seen_when(watcher, payments.staging, lambda seen: not seen.is_known)
-    assert "did not answer" in lost.why_not
+    unknown = wait_for_state(watcher, payments.staging, lambda state: not state.is_known)
+    assert "timed out" in unknown.why_not
 
 
-def test_a_forgotten_history_is_listed_anew(payments, api, watcher):
+def test_watcher_relists_after_history_is_compacted(payments, api, watcher):
     api.by_kubectl("api", ONE)
-    seen_when(watcher, payments.staging, lambda seen: digests(seen) == {"1"})
+    wait_for_state(watcher, payments.staging, lambda state: digests(state) == {"1"})
     api.forget()
     api.by_kubectl("api", OTHER)
     api.forget()
-    seen_when(watcher, payments.staging, lambda seen: digests(seen) == {"2"})
+    wait_for_state(watcher, payments.staging, lambda state: digests(state) == {"2"})
 
 
-def test_a_model_is_seen_by_its_digest(ground, api, watcher):
+def test_model_is_observed_by_digest(ground, api, watcher):
     ground.on_cluster(api.url)
     ground.bind_model()
     version = ground.model()
     assert run(ground.request(version)).state == "succeeded"
-    seen = seen_when(watcher, ground.staging, lambda seen: seen.images)
-    assert [(each.place, each.digest) for each in seen.images] == [
+    state = wait_for_state(watcher, ground.staging, lambda state: state.images)
+    assert [(image.place, image.digest) for image in state.images] == [
         ("InferenceService fraud", version.digest)
     ]
 
 
-def test_one_watches_and_the_others_stand_by(db):
+def test_only_one_watcher_holds_leadership(db):
     assert acquire_leadership("one")
     assert not acquire_leadership("two")
     Watcher.objects.update(lease_until=timezone.now() - timedelta(seconds=1))
@@ -130,9 +135,9 @@ def test_one_watches_and_the_others_stand_by(db):
     assert not acquire_leadership("one")
 
 
-def test_the_time_in_which_nobody_watched_is_unknown(payments, api, watcher):
+def test_gap_between_watchers_is_recorded_as_unknown(payments, api, watcher):
     api.by_kubectl("api", ONE)
-    seen_when(watcher, payments.staging, lambda seen: digests(seen) == {"1"})
+    wait_for_state(watcher, payments.staging, lambda state: digests(state) == {"1"})
     ended = timezone.now()
     Watcher.objects.update(lease_until=ended)
     assert acquire_leadership("another")
@@ -140,12 +145,12 @@ def test_the_time_in_which_nobody_watched_is_unknown(payments, api, watcher):
     assert (gap.seen_at, gap.is_known) == (ended, False)
 
 
-def test_without_a_watcher_nothing_is_as_approved(payments, api, watcher):
-    seen_when(watcher, payments.staging, lambda seen: seen.is_known)
+def test_state_is_unknown_without_watcher(payments, api, watcher):
+    wait_for_state(watcher, payments.staging, lambda state: state.is_known)
     Watcher.objects.update(lease_until=timezone.now())
-    seen = get_live_states([payments.staging.pk])[payments.staging.pk]
-    assert not seen.is_known
-    assert "watcher does not run" in seen.why_not
+    state = get_live_states([payments.staging.pk])[payments.staging.pk]
+    assert not state.is_known
+    assert "watcher is not running" in state.why_not
 
 
 def pod(name, kind="", owner="", **labels):
@@ -168,11 +173,11 @@ def pod(name, kind="", owner="", **labels):
         (pod("alone"), ("Pod", "alone")),
     ],
 )
-def test_a_pod_belongs_to_the_workload_that_people_know(live, workload):
+def test_pod_owner_is_top_level_workload(live, workload):
     assert get_pod_owner(live) == workload
 
 
-def test_what_ran_at_a_moment_can_be_asked_for(payments):
+def test_snapshots_can_be_queried_by_timestamp(payments):
     vera = client_of(factories.person("vera"))
     path = "/api/v1/projects/payments/environments/staging/snapshots/"
     now = timezone.now()
@@ -181,8 +186,8 @@ def test_what_ran_at_a_moment_can_be_asked_for(payments):
             environment=payments.staging, images=[], seen_at=now - timedelta(hours=hours)
         )
     assert len(vera.get(path).json()["results"]) == 3
-    asked = (now - timedelta(minutes=90)).isoformat()
-    (then,) = vera.get(path, {"at": asked}).json()["results"]
-    assert then["at"] == (now - timedelta(hours=2)).isoformat().replace("+00:00", "Z")
+    timestamp = (now - timedelta(minutes=90)).isoformat()
+    (snapshot,) = vera.get(path, {"at": timestamp}).json()["results"]
+    assert snapshot["at"] == (now - timedelta(hours=2)).isoformat().replace("+00:00", "Z")
     assert vera.get(path, {"at": "yesterday"}).status_code == 400
     assert client_of(factories.person("olga")).get(path).status_code == 404

@@ -1,4 +1,4 @@
-"""What fails its verification is taken back by itself where policy allows it, by the policy's own rule."""
+"""A change that fails verification gets an automatic rollback request if the policy allows it."""
 
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -20,7 +20,7 @@ from tests import factories
 from tests.deployments.scenario import Ground, abandon, run
 from tests.deployments.webhook_receiver import Receiver
 
-BY_ITSELF = {"approvals": [], "after_failed_verification": True}
+AUTO_ROLLBACK = {"approvals": [], "after_failed_verification": True}
 GOOD, BAD = [(200, {}, b"")], [(503, {}, b"")]
 
 
@@ -32,22 +32,22 @@ def health():
     receiver.stop()
 
 
-def watched(ground: Ground, api, health) -> Ground:
-    """Staging keeps what answers well, and goes back by itself."""
+def enable_auto_rollback(ground: Ground, api, health) -> Ground:
+    """Give staging a health check and a policy with automatic rollback."""
     check = {"kind": "http", "address": health.url, "name": "Health", "minutes": 0}
     ground.on_cluster(api.url, checks=[check])
     ground.bind()
-    ground.policy("by-itself", rollback=BY_ITSELF)
+    ground.policy("by-itself", rollback=AUTO_ROLLBACK)
     return ground
 
 
 @pytest.fixture
 def payments(ground, api, health):
-    return watched(ground, api, health)
+    return enable_auto_rollback(ground, api, health)
 
 
-def failed(payments, health) -> Deployment:
-    """Put something there that does not hold; what ran before answers well again."""
+def deploy_unhealthy(payments, health) -> Deployment:
+    """Deploy a release that fails its health check, then make the check pass again."""
     request = payments.request()
     health.answers = BAD
     deployment = run(request)
@@ -56,54 +56,59 @@ def failed(payments, health) -> Deployment:
     return deployment
 
 
-def try_again(deployment: Deployment) -> list[ChangeRequest]:
-    """Ask as a worker does after another was killed before it could note that it had asked."""
+def resubmit_rollback(deployment: Deployment) -> list[ChangeRequest]:
+    """Submit again, as after a worker died before recording that it had submitted the rollback."""
     Deployment.objects.filter(pk=deployment.pk).update(is_to_take_back=True)
     submit_auto_rollback(deployment.pk)
     return list(ChangeRequest.objects.filter(kind="rollback"))
 
 
-def test_it_is_asked_for_once_carried_out_and_pinned(payments, api, health):
+def test_auto_rollback_is_submitted_once_deployed_and_pinned(payments, api, health):
     before = payments.version()
     run(payments.request(before))
-    deployment = failed(payments, health)
+    deployment = deploy_unhealthy(payments, health)
     submit_auto_rollback(deployment.pk)
-    [back] = try_again(deployment)
-    assert (back.takes_back, back.requested_by) == (deployment.change_request, get_system_user())
-    assert "Health: It does not hold. It answers 503." in back.reason
-    assert run(payments.looked_at(back.number)).state == "succeeded"
+    [rollback] = resubmit_rollback(deployment)
+    assert (rollback.takes_back, rollback.requested_by) == (
+        deployment.change_request,
+        get_system_user(),
+    )
+    assert "Health: The check failed. The URL returned HTTP 503." in rollback.reason
+    assert run(payments.looked_at(rollback.number)).state == "succeeded"
     assert api.digests() == {before.digest}
-    assert get_active_pin(payments.staging).change_request == back
-    assert try_again(deployment) == [back]
+    assert get_active_pin(payments.staging).change_request == rollback
+    assert resubmit_rollback(deployment) == [rollback]
 
 
-def test_its_page_waits_for_the_rollback_and_they_lead_to_each_other(payments, health, client):
+def test_failed_request_page_polls_for_rollback_and_links_to_it(payments, health, client):
     run(payments.request())
-    deployment = failed(payments, health)
+    deployment = deploy_unhealthy(payments, health)
     client.force_login(factories.person("priya"))
     page = get_change_request_url(deployment.change_request_id)
     assert "hx-trigger" in client.get(page).content.decode()
-    [back] = try_again(deployment)
-    told = client.get(page).content.decode()
-    assert f'<a href="{get_change_request_url(back.number)}">{back.label}</a>' in told
-    assert "hx-trigger" not in told
-    assert f'<a href="{page}">' in client.get(get_change_request_url(back.number)).content.decode()
+    [rollback] = resubmit_rollback(deployment)
+    html = client.get(page).content.decode()
+    assert f'<a href="{get_change_request_url(rollback.number)}">{rollback.label}</a>' in html
+    assert "hx-trigger" not in html
+    assert (
+        f'<a href="{page}">' in client.get(get_change_request_url(rollback.number)).content.decode()
+    )
 
 
-def test_whoever_signs_reads_of_it_before(payments):
-    assert any("the portal asks for a rollback" in each for each in payments.asked().notices)
+def test_request_announces_auto_rollback_before_approval(payments):
+    assert any("submits a rollback request" in notice for notice in payments.asked().notices)
     payments.policy("people-ask")
-    assert not any("the portal asks" in each for each in payments.asked().notices)
+    assert not any("submits a rollback request" in notice for notice in payments.asked().notices)
 
 
-def test_a_policy_that_does_not_say_so_leaves_it_to_people(payments, health):
+def test_no_auto_rollback_unless_policy_enables_it(payments, health):
     payments.policy("people-ask", rollback={"approvals": []})
     request = payments.request()
     health.answers = BAD
     assert not run(request).is_to_take_back
 
 
-def test_it_gives_way_to_what_arrives_there_first(payments, health):
+def test_auto_rollback_is_superseded_by_earlier_deployment(payments, health):
     run(payments.request())
     first = payments.request(kind="emergency", incident="INC-1")
     second = payments.request(
@@ -115,18 +120,18 @@ def test_it_gives_way_to_what_arrives_there_first(payments, health):
     started = claim_deployment(
         second.number, worker="celery@one"
     )  # a queued rollback would go first
-    [back] = try_again(deployment)
-    back = payments.looked_at(back.number)
-    assert back.state == "queued"
+    [rollback] = resubmit_rollback(deployment)
+    rollback = payments.looked_at(rollback.number)
+    assert rollback.state == "queued"
     abandon(started.deployment)
     assert run(second).state == "succeeded"
-    assert run(back) is None
-    assert (back.state, get_active_pin(payments.staging)) == ("superseded", None)
-    ChangeRequest.objects.filter(pk=back.pk).update(takes_back=None)
-    assert try_again(deployment) == [back]
+    assert run(rollback) is None
+    assert (rollback.state, get_active_pin(payments.staging)) == ("superseded", None)
+    ChangeRequest.objects.filter(pk=rollback.pk).update(takes_back=None)
+    assert resubmit_rollback(deployment) == [rollback]
 
 
-def test_silence_takes_nothing_back(payments):
+def test_errored_deployment_gets_no_auto_rollback(payments):
     request = payments.request()
     claim_deployment(request.number, worker="celery@dead")
     deployment = request.deployments.get()
@@ -139,7 +144,7 @@ def test_silence_takes_nothing_back(payments):
     assert (deployment.state, deployment.is_to_take_back) == ("errored", False)
 
 
-def test_what_failed_is_nothing_to_go_back_to(payments, health):
+def test_no_auto_rollback_to_same_content(payments, health):
     release = payments.sealed(payments.version())
     run(payments.asked(release=release))
     again = payments.asked(release=release)
@@ -147,27 +152,27 @@ def test_what_failed_is_nothing_to_go_back_to(payments, health):
     deployment = run(again)
     submit_auto_rollback(deployment.pk)
     assert not ChangeRequest.objects.filter(kind="rollback").exists()
-    assert "What ran there before is the same" in Finding.objects.get().sentence
+    assert "has the same content" in Finding.objects.get().sentence
 
 
-def test_a_freeze_holds_it_as_any_other_change(payments, health):
+def test_freeze_blocks_auto_rollback(payments, health):
     run(payments.request())
-    deployment = failed(payments, health)
-    about = {"name": "Year end", "reason": "Stop.", "projects": [payments.project]}
-    create_period("freeze", **about, by=factories.person("priya"))
-    [back] = try_again(deployment)
-    back = payments.looked_at(back.number)
-    assert back.state == "scheduled"
-    assert "Year end" in back.held_by[0]
+    deployment = deploy_unhealthy(payments, health)
+    details = {"name": "Year end", "reason": "Stop.", "projects": [payments.project]}
+    create_period("freeze", **details, by=factories.person("priya"))
+    [rollback] = resubmit_rollback(deployment)
+    rollback = payments.looked_at(rollback.number)
+    assert rollback.state == "scheduled"
+    assert "Year end" in rollback.held_by[0]
 
 
-def test_without_anything_to_go_back_to_people_find_it_in_their_inbox(payments, health, client):
-    deployment = failed(payments, health)
+def test_missing_rollback_target_opens_finding(payments, health, client):
+    deployment = deploy_unhealthy(payments, health)
     for _ in range(2):
         submit_auto_rollback(deployment.pk)
     assert not ChangeRequest.objects.filter(kind="rollback").exists()
     finding = Finding.objects.get()
-    assert "there is no way back" in finding.sentence
+    assert "has no earlier verified" in finding.sentence
     client.force_login(factories.person("priya"))
     assert deployment.change_request.label in client.get("/").content.decode()
     run(payments.request())
@@ -175,18 +180,18 @@ def test_without_anything_to_go_back_to_people_find_it_in_their_inbox(payments, 
     assert finding.state == "settled"
 
 
-def test_two_workers_at_once_ask_once(shared_ground, api, health):
-    payments = watched(shared_ground, api, health)
+def test_concurrent_workers_submit_one_rollback(shared_ground, api, health):
+    payments = enable_auto_rollback(shared_ground, api, health)
     run(payments.request())
-    deployment = failed(payments, health)
-    both = threading.Barrier(2)
+    deployment = deploy_unhealthy(payments, health)
+    barrier = threading.Barrier(2)
 
-    def ask(_):
-        both.wait(30)
+    def submit(_):
+        barrier.wait(30)
         submit_auto_rollback(deployment.pk)
         connections.close_all()
 
     with ThreadPoolExecutor(2) as workers:
-        list(workers.map(ask, range(2)))
+        list(workers.map(submit, range(2)))
     assert ChangeRequest.objects.filter(kind="rollback").count() == 1
     assert not Finding.objects.exists()

@@ -1,4 +1,4 @@
-"""A change arrives on the cluster, verified pod by pod."""
+"""Successful deployments to a cluster, verified pod by pod."""
 
 import pytest
 
@@ -6,25 +6,27 @@ from audit.models import Event
 from deployments.models import Deployment
 from tests.deployments.scenario import abandon, run, steps_of
 
-WHOLE = [("plan", "done"), ("apply", "done"), ("roll_out", "done"), ("verify", "done")]
+ALL_STEPS_DONE = [("plan", "done"), ("apply", "done"), ("roll_out", "done"), ("verify", "done")]
 
 
-def test_an_approved_release_runs_on_the_cluster_by_its_digest(payments, api):
+def test_approved_release_is_deployed_by_digest(payments, api):
     version = payments.version()
     change_request = payments.request(version)
     deployment = run(change_request)
     assert change_request.state == "deployed", deployment.reason
     assert deployment.state == "succeeded"
-    assert steps_of(deployment) == WHOLE
+    assert steps_of(deployment) == ALL_STEPS_DONE
     assert api.digests() == {version.digest}
 
 
-def test_each_step_leaves_its_event_in_order(payments):
+def test_each_step_records_its_event_in_order(payments):
     change_request = payments.request()
     run(change_request)
     stream = Event.objects.filter(stream=change_request.audit_stream).order_by("stream_seq")
-    told = [event.type for event in stream if event.type.startswith(("deployments.", "releases.d"))]
-    assert told == [
+    types = [
+        event.type for event in stream if event.type.startswith(("deployments.", "releases.d"))
+    ]
+    assert types == [
         "releases.deploying",
         "deployments.started",
         "deployments.applied",
@@ -35,7 +37,7 @@ def test_each_step_leaves_its_event_in_order(payments):
     ]
 
 
-def test_the_workload_says_by_which_change_request_it_runs(payments, api):
+def test_workload_is_annotated_with_change_request(payments, api):
     change_request = payments.request()
     run(change_request)
     annotations = api.workload().annotations
@@ -44,7 +46,7 @@ def test_the_workload_says_by_which_change_request_it_runs(payments, api):
     assert annotations["gatehouse.dev/digest"] == change_request.release.content_digest
 
 
-def test_a_workload_that_is_not_there_is_created_with_the_bindings_replicas(ground, api):
+def test_missing_workload_is_created_with_binding_replicas(ground, api):
     ground.on_cluster(api.url)
     ground.bind(replicas=3)
     first = ground.request()
@@ -57,7 +59,7 @@ def test_a_workload_that_is_not_there_is_created_with_the_bindings_replicas(grou
     assert api.workload().replicas == 3
 
 
-def test_two_images_go_to_two_workloads(payments, api):
+def test_two_images_are_deployed_to_two_workloads(payments, api):
     payments.bind("payments-web", "web")
     web, backend = payments.version("payments-web"), payments.version("payments-api")
     change_request = payments.request(web, backend)
@@ -68,7 +70,7 @@ def test_two_images_go_to_two_workloads(payments, api):
     assert [s.workload for s in deployment.steps.filter(verb="apply")] == ["api", "web"]
 
 
-def test_what_the_release_does_not_contain_runs_on_as_it_is(payments, api):
+def test_workloads_outside_release_are_unchanged(payments, api):
     payments.bind("payments-web", "web")
     web = payments.version("payments-web")
     run(payments.request(web, payments.version()))
@@ -78,7 +80,7 @@ def test_what_the_release_does_not_contain_runs_on_as_it_is(payments, api):
     assert api.digests("api") == {backend.digest}
 
 
-def test_only_the_image_of_somebody_elses_workload_is_changed(ground, api):
+def test_only_image_of_adopted_workload_is_changed(ground, api):
     api.by_kubectl("api", "registry.example.com/payments-api:old", replicas=2)
     ground.on_cluster(api.url)
     ground.bind(adopt=True)
@@ -91,8 +93,8 @@ def test_only_the_image_of_somebody_elses_workload_is_changed(ground, api):
 
 
 @pytest.mark.parametrize("step", ["plan", "apply", "roll_out", "verify"])
-def test_another_worker_goes_on_after_any_step(payments, api, monkeypatch, step):
-    from deployments.executors.kubernetes import executor as kubernetes  # noqa: PLC0415 -- the seam of this test
+def test_another_worker_resumes_after_any_step(payments, api, monkeypatch, step):
+    from deployments.executors.kubernetes import executor as kubernetes  # noqa: PLC0415 -- patched by this test
 
     version = payments.version()
     change_request = payments.request(version)
@@ -100,7 +102,7 @@ def test_another_worker_goes_on_after_any_step(payments, api, monkeypatch, step)
         "plan": (kubernetes.applying, "apply"),
         "apply": (kubernetes.rolling_out, "roll_out"),
         "roll_out": (kubernetes.verifying, "verify"),
-        "verify": (kubernetes.verifying, "summary"),
+        "verify": (kubernetes.verifying, "summarize_verification"),
     }[step]
 
     class KilledError(BaseException):
@@ -111,15 +113,19 @@ def test_another_worker_goes_on_after_any_step(payments, api, monkeypatch, step)
 
     with monkeypatch.context() as patched:
         patched.setattr(module, name, killed)
-        patched.setattr("deployments.runner.deploy.release_lease", lambda work: None)  # it is dead
+        patched.setattr(
+            "deployments.runner.deploy.release_lease", lambda work: None
+        )  # a dead worker cannot
         with pytest.raises(KilledError):
             run(change_request, "celery@one")
     deployment = Deployment.objects.get()
-    assert run(change_request, "celery@two").state == "running"  # its lease still holds
+    assert (
+        run(change_request, "celery@two").state == "running"
+    )  # the first worker's lease is still valid
     abandon(deployment)
     deployment = run(change_request, "celery@two")
     assert deployment.state == "succeeded"
-    assert steps_of(deployment) == WHOLE
+    assert steps_of(deployment) == ALL_STEPS_DONE
     assert api.digests() == {version.digest}
     types = list(Event.objects.order_by("pk").values_list("type", flat=True))
     assert types.count("deployments.taken_over") == 1

@@ -50,7 +50,7 @@ def deleted_pods():
 def test_stateful_set_rollback_deletes_the_crashing_pod(ground, api):
     good = deploy_good_release(ground, api, "StatefulSet")
     deployment = run(request_crashing_release(ground, api))
-    assert deployment.reason.endswith("What ran before was put back.")
+    assert deployment.reason.endswith("The previous version was restored.")
     assert stateful_pods(api) == {"api-0": (good.digest, True), "api-1": (good.digest, True)}
     assert deleted_pods() == ["api-1"]
     assert run(ground.request(ground.version())).state == "succeeded"
@@ -61,7 +61,7 @@ def test_stateful_set_rollback_reports_the_command_when_deletion_is_denied(groun
     api.fault("error", status=403, method="DELETE")
     deployment = run(request_crashing_release(ground, api))
     assert deployment.state == "failed"
-    assert "api could not be put back" in deployment.reason
+    assert "api could not be rolled back" in deployment.reason
     assert "kubectl delete pod api-1 --namespace payments" in deployment.reason
     assert not Event.objects.filter(type="deployments.put_back").exists()
     assert get_deployed_state(ground.staging.pk).doubts
@@ -88,7 +88,7 @@ def test_previous_version_that_no_longer_starts_is_not_rolled_back(ground, api, 
     # The node no longer has the previous image, and the registry has lost it.
     api.fault("image_pull", digest=good.digest, message="manifest unknown")
     deployment = run(change_request)
-    assert "api could not be put back" in deployment.reason
+    assert "api could not be rolled back" in deployment.reason
     assert "manifest unknown" in deployment.reason
     assert get_deployed_state(ground.staging.pk).doubts
 
@@ -116,6 +116,7 @@ def test_rollback_that_times_out_is_not_reported_as_done(ground, api, monkeypatc
     deployment = run(change_request)
     assert deployment.state == "failed"
     assert "did not complete within 1 seconds" in deployment.reason
-    assert "was put back" not in deployment.reason
+    assert "was restored" not in deployment.reason
+    assert "was rolled back" not in deployment.reason
     assert deployment.steps.get(verb="put_back").state == "failed"
     assert get_deployed_state(ground.staging.pk).doubts

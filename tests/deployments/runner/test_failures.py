@@ -1,4 +1,4 @@
-"""A definite no: the cluster's own reason on the page, and what ran before runs on."""
+"""Permanent failures report the cluster's reason and leave the previous version running."""
 
 import pytest
 
@@ -7,7 +7,7 @@ from deployments.actions.remove_binding import remove_binding
 from tests.deployments.scenario import abandon, run, steps_of
 
 
-def running_before(ground):
+def deploy_good_version(ground):
     version = ground.version()
     change_request = ground.request(version)
     run(change_request)
@@ -15,8 +15,8 @@ def running_before(ground):
     return version
 
 
-def test_an_image_that_cannot_be_pulled_fails_with_the_clusters_own_reason(payments, api):
-    before = running_before(payments)
+def test_image_pull_failure_reports_cluster_reason(payments, api):
+    before = deploy_good_version(payments)
     bad = payments.version()
     api.fault("image_pull", digest=bad.digest, message="manifest unknown")
     change_request = payments.request(bad)
@@ -24,23 +24,25 @@ def test_an_image_that_cannot_be_pulled_fails_with_the_clusters_own_reason(payme
     assert (change_request.state, deployment.state) == ("failed", "failed")
     assert "ImagePull" in deployment.reason
     assert "manifest unknown" in deployment.reason
-    assert "What ran before was put back." in deployment.reason
+    assert "The previous version was restored." in deployment.reason
     assert api.digests() == {before.digest}
 
 
-def test_after_a_failure_the_old_pods_never_stopped(payments, api):
-    running_before(payments)
-    old = {each.pod for each in api.running().containers}
+def test_old_pods_keep_running_during_failed_rollout(payments, api):
+    deploy_good_version(payments)
+    old = {container.pod for container in api.running().containers}
     bad = payments.version()
     api.fault("crash_loop", digest=bad.digest, exit_code=3)
     change_request = payments.request(bad)
     run(change_request)
     assert change_request.state == "failed"
-    assert {each.pod for each in api.running().containers if not each.terminating} == old
+    assert {
+        container.pod for container in api.running().containers if not container.terminating
+    } == old
 
 
-def test_the_steps_show_what_failed_and_what_was_put_back(payments, api):
-    running_before(payments)
+def test_steps_show_failure_and_rollback(payments, api):
+    deploy_good_version(payments)
     bad = payments.version()
     api.fault("crash_loop", digest=bad.digest, exit_code=3)
     deployment = run(payments.request(bad))
@@ -54,20 +56,18 @@ def test_the_steps_show_what_failed_and_what_was_put_back(payments, api):
     assert "exit code 3" in deployment.steps.get(verb="roll_out").sentence
 
 
-def test_an_image_that_crashes_soon_after_it_was_ready_is_not_deployed(payments, api, settings):
+def test_crash_during_stability_period_fails_deployment(payments, api, settings):
     settings.CARRY_OUT_STEADY_SECONDS = 3
-    before = running_before(payments)
-    soon = payments.version()
-    api.fault("short_lived", digest=soon.digest, delay=1)
-    change_request = payments.request(soon)
+    before = deploy_good_version(payments)
+    short_lived = payments.version()
+    api.fault("short_lived", digest=short_lived.digest, delay=1)
+    change_request = payments.request(short_lived)
     run(change_request)
     assert change_request.state == "failed"
     assert api.digests() == {before.digest}
 
 
-def test_a_deployment_that_the_portal_makes_counts_only_pods_that_stay_ready(
-    payments, api, settings
-):
+def test_created_deployment_sets_min_ready_seconds(payments, api, settings):
     settings.CARRY_OUT_STEADY_SECONDS = 1
     change_request = payments.request()
     deployment = run(change_request)
@@ -75,7 +75,7 @@ def test_a_deployment_that_the_portal_makes_counts_only_pods_that_stay_ready(
     assert api.spec()["minReadySeconds"] == 1
 
 
-def test_pods_that_the_namespace_does_not_admit_are_refused_before_anybody_signs(ground, api):
+def test_pod_security_violation_blocks_request_before_approval(ground, api):
     api.namespace(labels={"pod-security.kubernetes.io/enforce": "restricted"})
     ground.on_cluster(api.url)
     ground.bind()
@@ -84,7 +84,7 @@ def test_pods_that_the_namespace_does_not_admit_are_refused_before_anybody_signs
     assert "Pod Security standard restricted:latest" in change_request.blocking[0]
 
 
-def test_pods_that_it_no_longer_admits_are_refused_before_anything_is_applied(payments, api):
+def test_new_pod_security_violation_fails_before_apply(payments, api):
     change_request = payments.request()
     api.namespace(labels={"pod-security.kubernetes.io/enforce": "restricted"})
     deployment = run(change_request)
@@ -102,7 +102,7 @@ RESTRICTED = {
 }
 
 
-def test_a_binding_carries_the_security_context_that_the_namespace_asks_for(ground, api):
+def test_binding_security_context_satisfies_pod_security(ground, api):
     api.namespace(labels={"pod-security.kubernetes.io/enforce": "restricted"})
     ground.on_cluster(api.url)
     ground.bind(security_context=RESTRICTED)
@@ -116,9 +116,9 @@ def test_a_binding_carries_the_security_context_that_the_namespace_asks_for(grou
     assert container["securityContext"] == RESTRICTED
 
 
-def test_pods_that_are_refused_without_a_warning_end_the_rollout_at_once(payments, api, settings):
+def test_pod_rejection_without_warning_fails_rollout_immediately(payments, api, settings):
     settings.CARRY_OUT_PATIENCE_SECONDS = 600
-    before = running_before(payments)
+    before = deploy_good_version(payments)
     standard = "pod-security.kubernetes.io"
     api.namespace(labels={f"{standard}/enforce": "restricted", f"{standard}/warn": "privileged"})
     change_request = payments.request()
@@ -128,8 +128,8 @@ def test_pods_that_are_refused_without_a_warning_end_the_rollout_at_once(payment
     assert api.digests() == {before.digest}
 
 
-def test_a_quota_that_takes_no_new_pods_ends_the_rollout_soon(payments, api):
-    before = running_before(payments)
+def test_exceeded_quota_fails_rollout(payments, api):
+    before = deploy_good_version(payments)
     api.quota(pods=1)
     change_request = payments.request()
     deployment = run(change_request)
@@ -138,8 +138,8 @@ def test_a_quota_that_takes_no_new_pods_ends_the_rollout_soon(payments, api):
     assert api.digests() == {before.digest}
 
 
-def test_a_pod_that_runs_another_digest_than_the_approved_one_fails(payments, api):
-    before = running_before(payments)
+def test_pod_with_unapproved_digest_fails_verification(payments, api):
+    before = deploy_good_version(payments)
     version = payments.version()
     api.fault("wrong_digest", digest=version.digest)
     change_request = payments.request(version)
@@ -150,28 +150,26 @@ def test_a_pod_that_runs_another_digest_than_the_approved_one_fails(payments, ap
     assert api.digests() == {before.digest}
 
 
-def test_an_image_that_never_becomes_ready_fails_when_the_targets_time_is_over(ground, api):
+def test_rollout_that_never_becomes_ready_times_out(ground, api):
     ground.on_cluster(api.url, timeout_seconds=10)
     ground.bind()
-    before = running_before(ground)
+    before = deploy_good_version(ground)
     slow = ground.version()
     api.fault("never_ready", digest=slow.digest)
     change_request = ground.request(slow)
     deployment = run(change_request)
     assert change_request.state == "failed"
-    assert "not rolled out within 10 seconds" in deployment.reason
+    assert "did not complete within the target's timeout of 10 seconds" in deployment.reason
     assert before.digest in api.digests()
 
 
-def test_a_workload_created_for_a_failed_deployment_is_left_without_pods_until_the_next(
-    payments, api
-):
+def test_workload_created_by_failed_deployment_is_scaled_to_zero(payments, api):
     bad = payments.version()
     api.fault("crash_loop", digest=bad.digest)
     change_request = payments.request(bad)
     deployment = run(change_request)
     assert change_request.state == "failed"
-    assert "no pods, as before" in deployment.steps.get(verb="put_back").sentence
+    assert "zero replicas" in deployment.steps.get(verb="put_back").sentence
     assert api.workload().replicas == 0
     good = payments.version()
     after = payments.request(good)
@@ -180,7 +178,7 @@ def test_a_workload_created_for_a_failed_deployment_is_left_without_pods_until_t
     assert api.digests() == {good.digest}
 
 
-def test_an_image_by_tag_that_ran_before_us_is_put_back_by_its_tag(ground, api):
+def test_tagged_image_from_before_adoption_is_restored_by_tag(ground, api):
     api.by_kubectl("api", "registry.example.com/payments-api:old")
     ground.on_cluster(api.url)
     ground.bind(adopt=True)
@@ -193,7 +191,7 @@ def test_an_image_by_tag_that_ran_before_us_is_put_back_by_its_tag(ground, api):
     assert "payments-api:old" in deployment.steps.get(verb="put_back").sentence
 
 
-def test_a_field_of_another_manager_is_not_taken_without_leave(ground, api):
+def test_field_of_another_manager_is_not_taken_without_adopt(ground, api):
     ground.on_cluster(api.url)
     ground.bind()
     change_request = ground.request()
@@ -205,7 +203,7 @@ def test_a_field_of_another_manager_is_not_taken_without_leave(ground, api):
     assert api.workload().images["app"] == "registry.example.com/payments-api:old"
 
 
-def test_if_one_of_two_is_refused_neither_is_applied(payments, api):
+def test_no_workload_is_applied_when_one_is_rejected(payments, api):
     payments.bind("payments-web", "web")
     change_request = payments.request(payments.version(), payments.version("payments-web"))
     api.by_kubectl("web", "registry.example.com/payments-web:old", manager="helm")
@@ -215,7 +213,7 @@ def test_if_one_of_two_is_refused_neither_is_applied(payments, api):
     assert not Event.objects.filter(type="deployments.applied").exists()
 
 
-def test_if_one_of_two_cannot_start_both_are_put_back(payments, api):
+def test_all_workloads_are_rolled_back_when_one_fails(payments, api):
     payments.bind("payments-web", "web")
     web, backend = payments.version("payments-web"), payments.version()
     run(payments.request(web, backend))
@@ -228,40 +226,43 @@ def test_if_one_of_two_cannot_start_both_are_put_back(payments, api):
     assert api.digests("api") == {backend.digest}
 
 
-def test_an_image_that_is_no_longer_bound_is_found_out_before_anything_begins(payments, api):
+def test_removed_binding_blocks_request_before_start(payments, api):
     change_request = payments.request()
     binding = payments.staging.target.bindings.get()
     remove_binding(payments.staging, binding.pk, by=payments.oskar)
     assert run(change_request) is None
     assert change_request.state == "blocked"
-    assert "bound to payments-api" in change_request.blocking[0]
+    assert "no binding for payments-api" in change_request.blocking[0]
     assert not api.workload().exists
 
 
-def test_an_image_without_an_address_blocks_and_says_so(payments):
+def test_image_without_uri_blocks_request(payments):
     change_request = payments.asked(payments.version(uri=""))
     assert change_request.state == "blocked"
-    assert "without the address" in change_request.blocking[0]
+    assert "without an image URI" in change_request.blocking[0]
 
 
-def test_a_container_that_the_workload_does_not_have_is_named(ground, api):
+def test_unknown_container_is_named_in_error(ground, api):
     ground.on_cluster(api.url)
     ground.bind(container="sidecar", adopt=True)
     change_request = ground.request()
     api.by_kubectl("api", "registry.example.com/payments-api:old")
     deployment = run(change_request)
     assert change_request.state == "failed"
-    assert "has no container sidecar; it has app" in deployment.reason
+    assert (
+        "has no container sidecar. Bind the artifact to one of its containers: app"
+        in deployment.reason
+    )
 
 
-def test_an_environment_without_a_target_fails_with_what_to_do(ground):
+def test_environment_without_target_fails_with_instructions(ground):
     change_request = ground.request()
     deployment = run(change_request)
     assert change_request.state == "failed"
-    assert "Set how it is reached" in deployment.reason
+    assert "has no deployment target. Configure one" in deployment.reason
 
 
-def test_a_namespace_that_is_not_there_is_the_clusters_word(ground, api):
+def test_deleted_namespace_fails_deployment(ground, api):
     ground.on_cluster(api.url, namespace="nowhere")
     ground.bind()
     api.namespace("nowhere")
@@ -269,15 +270,13 @@ def test_a_namespace_that_is_not_there_is_the_clusters_word(ground, api):
     api.without_namespace("nowhere")
     deployment = run(change_request)
     assert change_request.state == "failed"
-    assert "The cluster has no namespace nowhere." in deployment.reason
+    assert "Namespace nowhere does not exist" in deployment.reason
 
 
-def test_a_worker_killed_while_putting_back_is_followed_by_one_that_goes_on(
-    payments, api, monkeypatch
-):
-    from deployments.executors.kubernetes import images  # noqa: PLC0415 -- the seam of this test
+def test_rollback_resumes_when_worker_dies(payments, api, monkeypatch):
+    from deployments.executors.kubernetes import images  # noqa: PLC0415 -- patched by this test
 
-    before = running_before(payments)
+    before = deploy_good_version(payments)
     bad = payments.version()
     api.fault("crash_loop", digest=bad.digest)
     change_request = payments.request(bad)

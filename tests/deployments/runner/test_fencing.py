@@ -1,4 +1,4 @@
-"""Between two writes a worker may sleep as long as it likes: the lease is asked about last."""
+"""A worker checks its lease immediately before each write, because it may have stalled for any time."""
 
 import pytest
 
@@ -10,7 +10,7 @@ from tests.deployments.scenario import abandon, run
 
 
 @pytest.mark.parametrize("verb", ["apply", "put_back"])
-def test_a_worker_that_fell_asleep_after_it_began_a_step_does_not_touch_the_cluster(
+def test_worker_that_stalls_after_starting_step_does_not_change_cluster(
     payments, api, monkeypatch, verb
 ):
     run(payments.request())
@@ -20,18 +20,18 @@ def test_a_worker_that_fell_asleep_after_it_began_a_step_does_not_touch_the_clus
         api.fault("crash_loop", digest=version.digest)
     change_request = payments.request(version)
     begin = Work.begin
-    seen = []
+    generations = []
 
-    def begin_and_fall_asleep(work, step):
+    def begin_and_stall(work, step):
         begin(work, step)
-        if step.verb == verb and not seen:
-            seen.append(api.workload().generation)
+        if step.verb == verb and not generations:
+            generations.append(api.workload().generation)
             abandon(work.deployment)
             claim_deployment(change_request.number, worker="celery@awake")
 
     with monkeypatch.context() as patched:
-        patched.setattr(Work, "begin", begin_and_fall_asleep)
+        patched.setattr(Work, "begin", begin_and_stall)
         deploy_and_wait(change_request.number, worker="celery@asleep")
-    assert seen == [api.workload().generation], "nothing was applied after it lost the lease"
-    assert (seen[0] == before) == (verb == "apply")
+    assert generations == [api.workload().generation], "nothing was applied after it lost the lease"
+    assert (generations[0] == before) == (verb == "apply")
     assert Deployment.objects.first().worker == "celery@awake"

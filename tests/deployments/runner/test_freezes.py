@@ -1,4 +1,4 @@
-"""A freeze that begins while a change is carried out: it is finished or put back, as the freeze says."""
+"""A freeze that starts during a deployment lets it finish or rolls it back, as the freeze specifies."""
 
 import pytest
 
@@ -12,19 +12,21 @@ from tests.deployments.scenario import run, steps_of
 @pytest.mark.parametrize(
     ("under_way", "state"), [("finish", "deployed"), ("put_back", "aborted_by_freeze")]
 )
-def test_what_is_under_way_when_a_freeze_begins(payments, api, monkeypatch, under_way, state):
+def test_freeze_during_deployment_follows_its_in_progress_setting(
+    payments, api, monkeypatch, under_way, state
+):
     first, second = payments.version(), payments.version()
     run(payments.request(first))
     change_request = payments.request(second)
     begin = Work.begin
 
-    def freeze_it_meanwhile(work, step):
+    def begin_and_freeze(work, step):
         begin(work, step)
         if step.verb == "roll_out":
-            about = {"name": "Incident", "reason": "Stop.", "projects": [payments.project]}
-            create_period("freeze", **about, under_way=under_way, by=factories.person("priya"))
+            details = {"name": "Incident", "reason": "Stop.", "projects": [payments.project]}
+            create_period("freeze", **details, under_way=under_way, by=factories.person("priya"))
 
-    monkeypatch.setattr(Work, "begin", freeze_it_meanwhile)
+    monkeypatch.setattr(Work, "begin", begin_and_freeze)
     deploy_and_wait(change_request.number, worker="celery@one")
     change_request.refresh_from_db()
     deployment = change_request.deployments.get()

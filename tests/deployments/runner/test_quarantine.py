@@ -1,4 +1,4 @@
-"""What is barred while it is being carried out does not arrive, whoever goes on with it."""
+"""A release that is quarantined during its deployment is not deployed by any worker."""
 
 from deployments.actions.claim import claim_deployment
 from deployments.executors.work import Work
@@ -8,32 +8,32 @@ from releases.actions.add_quarantine import add_quarantine
 from tests import factories
 from tests.deployments.scenario import abandon, run, steps_of
 
-WHY = "It charges cards twice."
+REASON = "It charges cards twice."
 
 
-def test_what_was_barred_while_its_worker_was_dead_is_not_applied(payments, api):
+def test_release_quarantined_before_takeover_is_not_applied(payments, api):
     change_request = payments.request()
     claim_deployment(change_request.number, worker="celery@dead")
     abandon(Deployment.objects.get())
-    add_quarantine(change_request.release, reason=WHY, by=factories.person("priya"))
+    add_quarantine(change_request.release, reason=REASON, by=factories.person("priya"))
     deployment = run(change_request)
     assert change_request.state == "failed"
-    assert deployment.reason.startswith(f"Release {change_request.release.version} is barred.")
+    assert deployment.reason.startswith(f"Release {change_request.release.version} is quarantined.")
     assert not api.workload().exists
 
 
-def test_what_is_barred_while_it_rolls_out_gives_way_to_what_ran_before(payments, api, monkeypatch):
+def test_version_quarantined_during_rollout_is_rolled_back(payments, api, monkeypatch):
     first, bad = payments.version(), payments.version()
     run(payments.request(first))
     change_request = payments.request(bad)
     begin = Work.begin
 
-    def bar_it_meanwhile(work, step):
+    def begin_and_quarantine(work, step):
         begin(work, step)
         if step.verb == "roll_out":
-            add_quarantine(bad, reason=WHY, by=factories.person("priya"))
+            add_quarantine(bad, reason=REASON, by=factories.person("priya"))
 
-    monkeypatch.setattr(Work, "begin", bar_it_meanwhile)
+    monkeypatch.setattr(Work, "begin", begin_and_quarantine)
     deploy_and_wait(change_request.number, worker="celery@one")
     change_request.refresh_from_db()
     assert change_request.state == "failed"

@@ -1,4 +1,4 @@
-"""One deployment at a time per environment; the others wait and are never lost."""
+"""Each environment runs one deployment at a time. Other requests wait and are never lost."""
 
 import threading
 from contextlib import nullcontext
@@ -29,31 +29,31 @@ from tests.deployments.scenario import Api, abandon, run
 
 
 @pytest.fixture
-def nudged(monkeypatch):
-    """The change requests that workers were told of."""
-    told = []
+def enqueued(monkeypatch):
+    """The numbers of the change requests for which a deploy task was enqueued."""
+    numbers = []
 
     def send(task, key, expires, eta=None):
         if task == DEPLOY_TASK and eta is None:
-            told.append(key)
+            numbers.append(key)
 
     monkeypatch.setattr("catalog.workers.enqueue._send", send)
-    return told
+    return numbers
 
 
 @pytest.fixture
-def by_hand(ground):
-    """Staging by hand: a deployment holds the environment for as long as the test likes."""
+def manual(ground):
+    """Manual staging, where a deployment occupies the environment until the test ends it."""
     ground.reached_by("manual")
     return ground
 
 
-def together(*calls):
-    """Run the calls at the same moment, each in a thread with its own connection."""
+def run_concurrently(*calls):
+    """Run the calls concurrently, each in a thread with its own connection."""
     barrier = threading.Barrier(len(calls))
     errors = []
 
-    def at_once(call):
+    def run_call(call):
         try:
             barrier.wait()
             call()
@@ -62,7 +62,7 @@ def together(*calls):
         finally:
             connection.close()
 
-    threads = [threading.Thread(target=at_once, args=(call,)) for call in calls]
+    threads = [threading.Thread(target=run_call, args=(call,)) for call in calls]
     for thread in threads:
         thread.start()
     for thread in threads:
@@ -70,87 +70,87 @@ def together(*calls):
     assert errors == []
 
 
-def test_a_second_request_waits_in_the_queue_while_the_first_is_carried_out(by_hand):
-    first, second = by_hand.request(), by_hand.request()
+def test_second_request_waits_while_first_is_deploying(manual):
+    first, second = manual.request(), manual.request()
     run(first)
     assert run(second) is None
     assert (first.state, second.state) == ("deploying", "queued")
 
 
-def test_other_environments_do_not_wait(by_hand):
-    by_hand.reached_by("manual", by_hand.production)
-    here, there = by_hand.request(), by_hand.request(environment=by_hand.production)
-    run(here)
-    run(there)
-    assert (here.state, there.state) == ("deploying", "deploying")
+def test_other_environments_do_not_wait(manual):
+    manual.reached_by("manual", manual.production)
+    staging, production = manual.request(), manual.request(environment=manual.production)
+    run(staging)
+    run(production)
+    assert (staging.state, production.state) == ("deploying", "deploying")
 
 
-def test_whoever_asked_first_goes_first(by_hand, nudged, django_capture_on_commit_callbacks):
-    first, second = by_hand.request(), by_hand.request()
+def test_oldest_request_is_deployed_first(manual, enqueued, django_capture_on_commit_callbacks):
+    first, second = manual.request(), manual.request()
     with django_capture_on_commit_callbacks(execute=True):
         assert run(second) is None
-    assert nudged == [first.number]
+    assert enqueued == [first.number]
 
 
-def test_the_end_of_one_wakes_the_next(ground, api, nudged, django_capture_on_commit_callbacks):
+def test_success_enqueues_next_request(ground, api, enqueued, django_capture_on_commit_callbacks):
     ground.on_cluster(api.url)
     ground.bind()
     first, second = ground.request(), ground.request()
     with django_capture_on_commit_callbacks(execute=True):
         run(first)
     assert first.state == "deployed"
-    assert nudged == [second.number]
+    assert enqueued == [second.number]
 
 
-def test_a_failure_wakes_the_next_too(ground, nudged, django_capture_on_commit_callbacks):
+def test_failure_enqueues_next_request(ground, enqueued, django_capture_on_commit_callbacks):
     first, second = ground.request(), ground.request()
     with django_capture_on_commit_callbacks(execute=True):
         run(first)
     assert first.state == "failed"
-    assert nudged == [second.number]
+    assert enqueued == [second.number]
 
 
-def test_a_lost_nudge_is_found_by_the_sweep(by_hand, nudged, django_capture_on_commit_callbacks):
-    change_request = by_hand.request()
-    assert nudged == []
+def test_sweep_recovers_lost_task(manual, enqueued, django_capture_on_commit_callbacks):
+    change_request = manual.request()
+    assert enqueued == []
     with django_capture_on_commit_callbacks(execute=True):
         sweep()
-    assert nudged == [change_request.number]
+    assert enqueued == [change_request.number]
 
 
-def test_the_sweep_leaves_alone_what_must_wait(by_hand):
-    first, _ = by_hand.request(), by_hand.request()
+def test_sweep_skips_requests_that_must_wait(manual):
+    first, _ = manual.request(), manual.request()
     run(first)
     assert list(find_unclaimed_requests()) == []
 
 
-def test_what_was_withdrawn_in_the_queue_is_not_begun(by_hand):
-    change_request = by_hand.request()
+def test_withdrawn_request_is_not_started(manual):
+    change_request = manual.request()
     withdraw(change_request.number, comment="not today", by=factories.person("priya"))
     assert run(change_request) is None
     assert change_request.state == "withdrawn"
 
 
-def test_what_no_longer_stands_goes_back_instead_of_being_begun(by_hand):
-    change_request = by_hand.request()
-    somebody = {"name": "security", "roles": ["security"], "required": 1}
-    by_hand.policy("somebody-signs", approvals=[somebody])
+def test_request_that_needs_new_approval_is_not_started(manual):
+    change_request = manual.request()
+    rule = {"name": "security", "roles": ["security"], "required": 1}
+    manual.policy("somebody-signs", approvals=[rule])
     assert run(change_request) is None
     assert change_request.state == "awaiting_approval"
 
 
-def test_a_number_that_does_not_exist_is_no_error(db):
+def test_unknown_request_number_is_ignored(db):
     run_deployment(4711, worker="celery@one")
 
 
-def test_what_has_ended_is_not_begun_again(ground):
+def test_finished_request_is_not_started_again(ground):
     change_request = ground.request()
     run(change_request)
     run(change_request)
     assert Deployment.objects.count() == 1
 
 
-def test_a_worker_that_lost_its_lease_writes_nothing_more(payments):
+def test_worker_without_lease_cannot_write(payments):
     change_request = payments.request()
     asleep = claim_deployment(change_request.number, worker="celery@asleep")
     abandon(asleep.deployment)
@@ -172,30 +172,30 @@ def test_a_worker_that_lost_its_lease_writes_nothing_more(payments):
     assert set(Deployment.objects.get().steps.values_list("state", flat=True)) == {"pending"}
 
 
-def test_a_worker_that_lost_its_lease_does_not_touch_the_cluster(payments, api, monkeypatch):
-    from deployments.executors.kubernetes import applying, executor  # noqa: PLC0415 -- the seam
+def test_worker_without_lease_does_not_change_cluster(payments, api, monkeypatch):
+    from deployments.executors.kubernetes import applying, executor  # noqa: PLC0415 -- patched by this test
 
     change_request = payments.request()
     real = applying.apply
 
-    def asleep_first(work, cluster, placements):
+    def apply_after_losing_lease(work, cluster, placements):
         abandon(work.deployment)
         claim_deployment(change_request.number, worker="celery@awake")
         real(work, cluster, placements)
 
-    monkeypatch.setattr(executor.applying, "apply", asleep_first)
+    monkeypatch.setattr(executor.applying, "apply", apply_after_losing_lease)
     run_deployment(change_request.number, worker="celery@asleep")
     assert not api.workload().exists
     assert Deployment.objects.get().worker == "celery@awake"
 
 
-def test_a_live_lease_is_not_taken(payments):
+def test_valid_lease_cannot_be_claimed(payments):
     change_request = payments.request()
     assert claim_deployment(change_request.number, worker="celery@one")
     assert claim_deployment(change_request.number, worker="celery@two") is None
 
 
-def test_the_heartbeat_renews_the_lease(payments, monkeypatch):
+def test_heartbeat_renews_lease(payments, monkeypatch):
     work = claim_deployment(payments.request().number, worker="celery@one")
     before = Deployment.objects.get().lease_until
     work.keep()
@@ -205,36 +205,36 @@ def test_the_heartbeat_renews_the_lease(payments, monkeypatch):
     assert Deployment.objects.get().lease_until > before
 
 
-def test_a_lease_from_before_the_clock_was_set_back_lasts_no_longer_than_any_other(payments):
+def test_sweep_shortens_lease_after_clock_is_set_back(payments):
     claim_deployment(payments.request().number, worker="celery@gone")
     tomorrow = timezone.now() + timedelta(days=1)
     Deployment.objects.update(lease_until=tomorrow, try_again_at=tomorrow)
     sweep()
-    held = Deployment.objects.get()
-    assert held.lease_until <= get_lease_expiry()
-    abandon(held)
-    assert Deployment.objects.abandoned().get() == held
+    deployment = Deployment.objects.get()
+    assert deployment.lease_until <= get_lease_expiry()
+    abandon(deployment)
+    assert Deployment.objects.abandoned().get() == deployment
 
 
-def test_a_worker_that_must_stop_gives_its_work_back_at_once(
-    payments, nudged, django_capture_on_commit_callbacks
+def test_released_lease_can_be_claimed_immediately(
+    payments, enqueued, django_capture_on_commit_callbacks
 ):
     change_request = payments.request()
     work = claim_deployment(change_request.number, worker="celery@one")
     with django_capture_on_commit_callbacks(execute=True):
         release_lease(work)
-    assert nudged == [change_request.number]
+    assert enqueued == [change_request.number]
     assert claim_deployment(change_request.number, worker="celery@two")
     assert not Event.objects.filter(type="deployments.taken_over").exists()
-    release_lease(work)  # late, and no longer its own
+    release_lease(work)  # the first worker no longer holds the lease
     assert Deployment.objects.get().worker == "celery@two"
 
 
 @pytest.mark.parametrize("signal", [SoftTimeLimitExceeded, SystemExit, KeyboardInterrupt])
-def test_a_task_that_is_interrupted_hands_its_work_on(
-    payments, api, nudged, monkeypatch, django_capture_on_commit_callbacks, signal
+def test_interrupted_task_releases_lease_and_requeues(
+    payments, api, enqueued, monkeypatch, django_capture_on_commit_callbacks, signal
 ):
-    from deployments.executors.kubernetes import executor as kubernetes  # noqa: PLC0415 -- the seam of this test
+    from deployments.executors.kubernetes import executor as kubernetes  # noqa: PLC0415 -- patched by this test
 
     def interrupted(*args):
         raise signal
@@ -247,20 +247,20 @@ def test_a_task_that_is_interrupted_hands_its_work_on(
             nullcontext() if signal is SoftTimeLimitExceeded else pytest.raises(signal),
         ):
             run(change_request)
-    assert nudged == [change_request.number]
+    assert enqueued == [change_request.number]
     deployment = run(change_request, "celery@two")
     assert (deployment.state, deployment.tries) == ("succeeded", 0)
 
 
-def test_a_worker_whose_database_is_away_leaves_the_lease_to_run_out(payments, api, monkeypatch):
-    from deployments.executors.kubernetes import executor as kubernetes  # noqa: PLC0415 -- the seam of this test
+def test_database_outage_leaves_lease_to_expire(payments, api, monkeypatch):
+    from deployments.executors.kubernetes import executor as kubernetes  # noqa: PLC0415 -- patched by this test
 
-    def away(*args):
+    def lose_database(*args):
         raise OperationalError
 
     change_request = payments.request()
     with monkeypatch.context() as patched:
-        patched.setattr(kubernetes.rolling_out, "roll_out", away)
+        patched.setattr(kubernetes.rolling_out, "roll_out", lose_database)
         with pytest.raises(OperationalError):
             run(change_request)
     deployment = Deployment.objects.get()
@@ -269,14 +269,14 @@ def test_a_worker_whose_database_is_away_leaves_the_lease_to_run_out(payments, a
     assert run(change_request, "celery@two").state == "succeeded"
 
 
-def test_two_workers_take_the_same_request_and_one_carries_it_out(shared_ground, sandbox_cluster):
+def test_concurrent_workers_deploy_request_once(shared_ground, sandbox_cluster):
     api = Api(sandbox_cluster.url)
     api.namespace()
     shared_ground.on_cluster(api.url)
     shared_ground.bind()
     version = shared_ground.version()
     change_request = shared_ground.request(version)
-    together(
+    run_concurrently(
         *(
             lambda name=name: deploy_and_wait(change_request.number, worker=name)
             for name in ("celery@one", "celery@two", "celery@three", "celery@four")
@@ -292,50 +292,52 @@ def test_two_workers_take_the_same_request_and_one_carries_it_out(shared_ground,
     assert api.digests() == {version.digest}
 
 
-def test_two_workers_take_over_from_a_dead_one_and_one_goes_on(shared_ground):
+def test_only_one_worker_takes_over_expired_lease(shared_ground):
     shared_ground.reached_by("manual")
     change_request = shared_ground.request()
     work = claim_deployment(change_request.number, worker="celery@dead")
     abandon(work.deployment)
-    taken = []
-    together(
+    claims = []
+    run_concurrently(
         *(
-            lambda name=name: taken.append(claim_deployment(change_request.number, worker=name))
+            lambda name=name: claims.append(claim_deployment(change_request.number, worker=name))
             for name in ("celery@one", "celery@two", "celery@three")
         )
     )
-    assert len([work for work in taken if work]) == 1
+    assert len([work for work in claims if work]) == 1
     assert Event.objects.filter(type="deployments.taken_over").count() == 1
 
 
-def test_requests_taken_at_once_for_one_environment_run_one_after_the_other(shared_ground):
+def test_concurrent_requests_for_one_environment_are_serialized(shared_ground):
     shared_ground.reached_by("manual")
     numbers = [shared_ground.request().number for _ in range(3)]
-    together(*(lambda n=n: run_deployment(n, worker=f"celery@{n}") for n in numbers))
+    run_concurrently(*(lambda n=n: run_deployment(n, worker=f"celery@{n}") for n in numbers))
     states = list(ChangeRequest.objects.filter(pk__in=numbers).values_list("state", flat=True))
     assert sorted(states) == ["deploying", "queued", "queued"]
     assert ChangeRequest.objects.get(state="deploying").number == min(numbers)
 
 
-def test_carrying_out_races_with_withdrawing_and_one_of_them_wins(shared_ground):
+def test_either_deploy_or_withdraw_wins_race(shared_ground):
     shared_ground.reached_by("manual")
     change_request = shared_ground.request()
-    refused = []
+    errors = []
 
-    def take_back():
+    def try_withdraw():
         try:
             withdraw(change_request.number, comment="no", by=factories.person("priya"))
         except DomainError as error:
-            refused.append(error)
+            errors.append(error)
 
-    together(take_back, lambda: run_deployment(change_request.number, worker="celery@one"))
+    run_concurrently(
+        try_withdraw, lambda: run_deployment(change_request.number, worker="celery@one")
+    )
     change_request.refresh_from_db()
-    begun = Deployment.objects.exists()
-    assert change_request.state == ("deploying" if begun else "withdrawn")
-    assert bool(refused) == begun
+    started = Deployment.objects.exists()
+    assert change_request.state == ("deploying" if started else "withdrawn")
+    assert bool(errors) == started
 
 
-def test_the_database_refuses_a_deployment_that_ends_without_an_event(shared_ground):
+def test_database_rejects_finishing_deployment_without_audit_event(shared_ground):
     shared_ground.reached_by("manual")
     change_request = shared_ground.request()
     run(change_request)

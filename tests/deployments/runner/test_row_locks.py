@@ -1,4 +1,4 @@
-"""Who decides about an environment holds its row: everybody else waits, and then sees what was decided."""
+"""Claiming and submitting lock the environment's row, so concurrent decisions are serialized."""
 
 from contextlib import contextmanager
 
@@ -12,7 +12,7 @@ from tests.support.database import name, server
 
 
 @pytest.fixture
-def by_hand(shared_ground):
+def manual(shared_ground):
     shared_ground.reached_by("manual")
     with connection.cursor() as cursor:
         cursor.execute("SET lock_timeout = '300ms'")
@@ -21,24 +21,24 @@ def by_hand(shared_ground):
 
 
 @contextmanager
-def somebody_decides(environment):
-    with server().superuser(name()) as somebody, somebody.transaction():
-        somebody.execute(
+def environment_locked(environment):
+    with server().superuser(name()) as other_session, other_session.transaction():
+        other_session.execute(
             "SELECT 1 FROM catalog_environment WHERE id = %s FOR NO KEY UPDATE", [environment.pk]
         )
         yield
 
 
-def test_a_claim_waits_for_the_environment(by_hand):
-    change_request = by_hand.request()
-    with somebody_decides(by_hand.staging), pytest.raises(OperationalError, match="lock timeout"):
+def test_claim_waits_for_environment_lock(manual):
+    change_request = manual.request()
+    with environment_locked(manual.staging), pytest.raises(OperationalError, match="lock timeout"):
         claim_deployment(change_request.number, worker="celery@one")
     assert not Deployment.objects.exists()
     assert claim_deployment(change_request.number, worker="celery@one")
 
 
-def test_asking_waits_for_the_environment(by_hand):
-    by_hand.version()
-    with somebody_decides(by_hand.staging), pytest.raises(OperationalError, match="lock timeout"):
-        by_hand.request()
+def test_submit_waits_for_environment_lock(manual):
+    manual.version()
+    with environment_locked(manual.staging), pytest.raises(OperationalError, match="lock timeout"):
+        manual.request()
     assert not ChangeRequest.objects.exists()

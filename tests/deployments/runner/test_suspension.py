@@ -49,7 +49,9 @@ def test_deadline_survives_resumption(suspended):
     deadline = suspended.deployments.get().give_up_at
     assert take_turn(suspended).give_up_at == deadline
     suspended.deployments.update(give_up_at=timezone.now())
-    assert "was not rolled out within 600 seconds" in take_turn(suspended).reason
+    assert (
+        "did not complete within the target's timeout of 600 seconds" in take_turn(suspended).reason
+    )
 
 
 def test_resumption_applies_nothing_and_records_no_event(suspended, api):
@@ -63,7 +65,7 @@ def test_quarantine_stops_a_suspended_deployment(suspended):
     add_quarantine(
         suspended.release, reason="It charges cards twice.", by=factories.person("priya")
     )
-    assert "is barred" in take_turn(suspended).reason
+    assert "is quarantined" in take_turn(suspended).reason
 
 
 def test_watch_event_resumes_a_deployment_before_its_timer(suspended, api):

@@ -1,4 +1,4 @@
-"""Could not tell: tried again, then errored; never failed."""
+"""Transient errors are retried, and end as errored rather than failed."""
 
 from datetime import timedelta
 
@@ -15,43 +15,43 @@ from tests.deployments.scenario import NAMESPACE, abandon, run, steps_of
 from tests.devkit.sandbox_cluster.support import eventually
 
 
-def run_while_pods_cannot_be_read(change_request, api, kind="close", **more):
-    """Carry it out; from when everything was applied on, the cluster does not say how the pods are."""
+def run_while_pods_cannot_be_read(change_request, api, kind="close", **options):
+    """Deploy while the cluster fails all pod reads after the apply step."""
     roll_out = rolling_out.roll_out
 
-    def away(*args):
-        api.fault(kind, method="GET", path="/pods", **more)
+    def with_outage(*args):
+        api.fault(kind, method="GET", path="/pods", **options)
         return roll_out(*args)
 
     with pytest.MonkeyPatch.context() as patched:
-        patched.setattr(rolling_out, "roll_out", away)
+        patched.setattr(rolling_out, "roll_out", with_outage)
         return run(change_request)
 
 
-def its_time_is_over(deployment, by=timedelta(0)) -> None:
+def expire_deadline(deployment, by=timedelta(0)) -> None:
     deployment.give_up_at = timezone.now() - by
     deployment.save(update_fields=["give_up_at"])
 
 
-def no_answers() -> int:
+def count_transient_errors() -> int:
     return Event.objects.filter(type="deployments.no_answer").count()
 
 
-def test_an_unreachable_api_server_is_tried_again_then_errored(payments, sandbox_cluster, settings):
+def test_unreachable_api_server_is_retried_then_errors(payments, sandbox_cluster, settings):
     settings.CARRY_OUT_TRIES = 3
     change_request = payments.request()
     sandbox_cluster.kill()
-    for tried in range(1, 3):
+    for attempt in range(1, 3):
         deployment = run(change_request)
-        assert (deployment.state, deployment.tries) == ("running", tried)
+        assert (deployment.state, deployment.tries) == ("running", attempt)
         assert change_request.state == "deploying"
     deployment = run(change_request)
     assert (change_request.state, deployment.state) == ("errored", "errored")
-    assert "did not answer 3 times in a row" in deployment.reason
-    assert no_answers() == 3
+    assert "did not respond 3 times in a row" in deployment.reason
+    assert count_transient_errors() == 3
 
 
-def test_a_short_outage_is_outlasted(payments, api):
+def test_deployment_survives_short_outage(payments, api):
     change_request = payments.request()
     api.fault("error", status=503, requests=1)
     deployment = run(change_request)
@@ -61,7 +61,7 @@ def test_a_short_outage_is_outlasted(payments, api):
     assert deployment.tries == 0
 
 
-def test_an_outage_after_the_apply_loses_nothing(payments, api):
+def test_outage_after_apply_does_not_repeat_apply(payments, api):
     change_request = payments.request()
     deployment = run_while_pods_cannot_be_read(change_request, api)
     assert deployment.state == "running"
@@ -73,8 +73,8 @@ def test_an_outage_after_the_apply_loses_nothing(payments, api):
 
 
 @pytest.mark.parametrize("status", [401, 403])
-def test_once_something_was_applied_a_refusal_of_seconds_is_outlasted(payments, api, status):
-    """An API server that has just started answers so until it has read its roles."""
+def test_access_denied_after_apply_is_retried(payments, api, status):
+    """A freshly started API server denies requests until it has loaded its roles."""
     change_request = payments.request()
     deployment = run_while_pods_cannot_be_read(change_request, api, "error", status=status)
     assert (deployment.state, deployment.tries) == ("running", 1)
@@ -83,31 +83,31 @@ def test_once_something_was_applied_a_refusal_of_seconds_is_outlasted(payments, 
     assert change_request.state == "deployed"
 
 
-def test_before_anything_was_applied_a_missing_right_is_a_no(payments, api):
+def test_access_denied_before_apply_fails(payments, api):
     change_request = payments.request()
     api.fault("error", status=403, method="PATCH")
     deployment = run(change_request)
     assert change_request.state == "failed"
-    assert "does not allow the portal" in deployment.reason
+    assert "denied Gatehouse access" in deployment.reason
     assert "Nothing was changed." in deployment.reason
 
 
-def test_a_refusal_of_seconds_does_not_leave_the_failed_version_there(payments, api):
+def test_access_denied_during_rollback_is_retried(payments, api):
     good = payments.version()
     run(payments.request(good))
     bad = payments.version()
     api.fault("crash_loop", digest=bad.digest)
     change_request = payments.request(bad)
-    deployment = _away_when_putting_back(change_request, api, status=403)
+    deployment = run_with_outage_during_rollback(change_request, api, status=403)
     assert deployment.state == "running"
     api.lift()
     run(change_request)
     assert change_request.state == "failed"
-    assert "What ran before was put back." in change_request.deployments.get().reason
+    assert "The previous version was restored." in change_request.deployments.get().reason
     assert api.digests() == {good.digest}
 
 
-def test_an_outage_that_the_target_allows_takes_no_healthy_release_back(payments, api, settings):
+def test_outage_within_timeout_does_not_roll_back_healthy_release(payments, api, settings):
     settings.CARRY_OUT_TRIES = 1
     run(payments.request())
     version = payments.version()
@@ -121,11 +121,11 @@ def test_an_outage_that_the_target_allows_takes_no_healthy_release_back(payments
     assert api.digests() == {version.digest}
 
 
-def test_who_comes_too_late_looks_at_what_runs_before_taking_it_back(payments, api):
+def test_healthy_rollout_succeeds_when_checked_after_deadline(payments, api):
     run(payments.request())
     version = payments.version()
     change_request = payments.request(version)
-    its_time_is_over(run_while_pods_cannot_be_read(change_request, api))
+    expire_deadline(run_while_pods_cannot_be_read(change_request, api))
     assert run(change_request).state == "running"
     api.lift()
     eventually(lambda: api.port.rollout(Workload(NAMESPACE, "api")).done)
@@ -134,28 +134,28 @@ def test_who_comes_too_late_looks_at_what_runs_before_taking_it_back(payments, a
     assert api.digests() == {version.digest}
 
 
-def test_a_cluster_that_stays_silent_long_after_the_time_has_errored(payments, api):
+def test_outage_long_past_deadline_errors(payments, api):
     change_request = payments.request()
-    its_time_is_over(run_while_pods_cannot_be_read(change_request, api), by=ROLLBACK_TIMEOUT)
+    expire_deadline(run_while_pods_cannot_be_read(change_request, api), by=ROLLBACK_TIMEOUT)
     deployment = run(change_request)
     assert (change_request.state, deployment.state) == ("errored", "errored")
-    assert "nobody can tell what runs there now" in deployment.reason
+    assert "its live state is unknown" in deployment.reason
 
 
 @pytest.mark.slow
-def test_a_hung_api_server_is_no_answer_and_the_worker_does_not_hang(payments, api, settings):
+def test_hanging_api_server_times_out(payments, api, settings):
     settings.CARRY_OUT_TRIES = 1
     change_request = payments.request()
     api.fault("hang")
-    began = timezone.now()
+    started = timezone.now()
     deployment = run(change_request)
     api.lift()
     assert deployment.state == "errored"
-    assert "in time" in deployment.reason
-    assert (timezone.now() - began).total_seconds() < 30
+    assert "timed out" in deployment.reason
+    assert (timezone.now() - started).total_seconds() < 30
 
 
-def test_the_next_try_waits_until_it_is_due(payments, api, settings):
+def test_retry_waits_until_due(payments, api, settings):
     settings.CARRY_OUT_RETRY_SECONDS = 60
     change_request = payments.request()
     api.fault("error", status=500, requests=1)
@@ -165,55 +165,55 @@ def test_the_next_try_waits_until_it_is_due(payments, api, settings):
     assert deployment.try_again_at > timezone.now()
 
 
-def test_the_pauses_double_up_to_two_minutes(settings):
+def test_retry_delay_doubles_up_to_two_minutes(settings):
     settings.CARRY_OUT_RETRY_SECONDS = 5
     seconds = [get_retry_delay(tries).total_seconds() for tries in range(1, 8)]
     assert seconds == [5, 10, 20, 40, 80, 120, 120]
 
 
-def test_no_answer_while_putting_back_errors_with_both_sentences(payments, api):
+def test_outage_during_rollback_errors_with_both_messages(payments, api):
     run(payments.request())
     bad = payments.version()
     api.fault("crash_loop", digest=bad.digest, exit_code=3)
     change_request = payments.request(bad)
-    its_time_is_over(_away_when_putting_back(change_request, api))
+    expire_deadline(run_with_outage_during_rollback(change_request, api))
     deployment = run(change_request)
     assert (change_request.state, deployment.state) == ("errored", "errored")
     assert "exit code 3" in deployment.reason
-    assert "could not be put back" in deployment.reason
+    assert "The rollback failed" in deployment.reason
 
 
-def _away_when_putting_back(change_request, api, status=503):
-    from deployments.executors.kubernetes.images import ImagePlacement  # noqa: PLC0415 -- the seam of this test
+def run_with_outage_during_rollback(change_request, api, status=503):
+    from deployments.executors.kubernetes.images import ImagePlacement  # noqa: PLC0415 -- patched by this test
 
     restore = ImagePlacement.restore
 
-    def away(*args):
+    def with_outage(*args):
         api.fault("error", status=status, method="PATCH")
         return restore(*args)
 
     with pytest.MonkeyPatch.context() as patched:
-        patched.setattr(ImagePlacement, "restore", away)
+        patched.setattr(ImagePlacement, "restore", with_outage)
         return run(change_request)
 
 
-def test_an_attempt_whose_time_is_over_is_given_up_at_the_next_silence(payments, api):
+def test_transient_error_after_deadline_errors_immediately(payments, api):
     change_request = payments.request()
     api.fault("error", status=503)
     deployment = run(change_request)
-    its_time_is_over(deployment)
+    expire_deadline(deployment)
     run(change_request)
     assert change_request.state == "errored"
 
 
-def test_a_stumble_of_our_own_is_no_no_of_the_clusters(payments, monkeypatch):
+def test_internal_exception_is_retried(payments, monkeypatch):
     change_request = payments.request()
 
-    def stumble(*args, **more):
+    def crash(*args, **options):
         raise ZeroDivisionError
 
     with monkeypatch.context() as patched:
-        patched.setattr("deployments.executors.kubernetes.images.ImagePlacement.apply", stumble)
+        patched.setattr("deployments.executors.kubernetes.images.ImagePlacement.apply", crash)
         with pytest.raises(ZeroDivisionError):
             run(change_request)
     deployment = change_request.deployments.get()
@@ -223,16 +223,16 @@ def test_a_stumble_of_our_own_is_no_no_of_the_clusters(payments, monkeypatch):
     assert change_request.state == "deployed"
 
 
-def test_the_sweep_finds_due_tries_and_silent_workers(payments, api, monkeypatch):
+def test_sweep_enqueues_due_retries_but_not_finished_deployments(payments, api, monkeypatch):
     change_request = payments.request()
     api.fault("error", status=503, requests=1)
     deployment = run(change_request)
-    nudged = []
-    monkeypatch.setattr("deployments.tasks.enqueue_deployment", nudged.append)
+    enqueued = []
+    monkeypatch.setattr("deployments.tasks.enqueue_deployment", enqueued.append)
     sweep()
-    assert nudged == [change_request.number]
+    assert enqueued == [change_request.number]
     run(change_request)
-    nudged.clear()
+    enqueued.clear()
     abandon(deployment)
     sweep()
-    assert nudged == []  # it has ended
+    assert enqueued == []  # the deployment has finished

@@ -58,7 +58,7 @@ def test_chart_and_values_without_a_binding_are_not_shown_as_deployed(payments, 
     }
     for page in (html(STAGING), html(f"{STAGING}at/", time=now)):
         assert f"Not applied: {chart}" in page
-        assert "compared by digest when" not in page
+        assert "digests verified at deployment" not in page
         assert chart.digest not in page
     assert chart.digest not in html(PROJECT)
     assert html(f"/change-requests/{request.number}/").count("Not applied: the target") == 2
@@ -76,16 +76,16 @@ def test_comparison_of_one_artifact_does_not_vouch_for_a_manual_deployment(payme
     assert describe_deployment(manual) == "Not compared: worker."
     payments.on_cluster(api.url)
     deploy(payments, payments.version())
-    assert "compared by digest when" not in html(STAGING)
+    assert "digests verified at deployment" not in html(STAGING)
 
 
 @pytest.mark.parametrize("change", ["manual", "namespace", "retired"])
-def test_observation_ends_when_the_place_is_no_longer_watched(payments, api, html, change):
+def test_observation_ends_when_target_is_no_longer_watched(payments, api, html, change):
     version = payments.version()
     deploy(payments, version)
     acquire_leadership("a watcher")
-    place, old_target = Place(payments), Target.objects.get()
-    assert place.see(image(version.digest), specified=by_hand())
+    watcher, old_target = Place(payments), Target.objects.get()
+    assert watcher.see(image(version.digest), specified=by_hand())
     payments.on_cluster(api.url, timeout_seconds=300)
     assert read()["observed"]["is_known"]
     if change == "manual":
@@ -99,7 +99,7 @@ def test_observation_ends_when_the_place_is_no_longer_watched(payments, api, htm
     assert not read()["observed"]["is_known"]
     assert not read("snapshots/", at=timezone.now().isoformat())["results"][0]["is_known"]
     assert not Finding.objects.unsettled().exists()
-    assert "As approved" not in html(PROJECT)
+    assert "In sync" not in html(PROJECT)
 
 
 def test_observation_of_a_target_that_was_switched_before_the_upgrade_is_not_current(payments):
@@ -118,8 +118,10 @@ def serving(ground, api):
 
     def serve(model, address=""):
         deploy(ground, model)
-        seen = ObservedImage("InferenceService", "fraud", "", address or model.uri, model.digest)
-        record_live_state(Target.objects.get(), ObservationResult(Observation((seen,), ())))
+        observed = ObservedImage(
+            "InferenceService", "fraud", "", address or model.uri, model.digest
+        )
+        record_live_state(Target.objects.get(), ObservationResult(Observation((observed,), ())))
 
     return serve
 
@@ -142,16 +144,16 @@ def test_claimed_model_digest_is_verified_only_by_a_pinned_address(
     is_verified, environment = status != "digest_unverified", read()
     assert environment["verification"][0]["status"] == status
     assert bool(environment["runs"]) == is_verified
-    assert ("As approved" in html(STAGING)) == ("As approved" in html(PROJECT)) == is_verified
-    [then] = read("at/", time=timezone.now().isoformat())["runs"]
-    assert (then["verified"] is not None) == is_verified
+    assert ("In sync" in html(STAGING)) == ("In sync" in html(PROJECT)) == is_verified
+    [past] = read("at/", time=timezone.now().isoformat())["runs"]
+    assert (past["verified"] is not None) == is_verified
 
 
 def test_model_whose_files_were_read_is_verified(ground, serving, html):
     model = ground.model()
     serving(taken_in(model, download_uri=model.uri))
     assert read()["verification"][0]["status"] == "compared"
-    assert "As approved" in html(STAGING)
+    assert "In sync" in html(STAGING)
 
 
 def test_approved_digest_annotation_on_another_address_is_not_approved(ground, serving):

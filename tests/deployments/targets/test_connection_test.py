@@ -1,4 +1,4 @@
-"""Whether the portal can work there is known as soon as somebody says how an environment is reached."""
+"""The connection test runs when a deployment target is saved, and on request."""
 
 import pytest
 from django.urls import reverse
@@ -15,19 +15,19 @@ from tests import factories
 from tests.support.browser import axe_violations
 
 
-def answered(environment):
+def run_connection_test(environment):
     target = Target.objects.get(environment=environment)
     connection_test.run_pending_test(target.pk)
     return TargetTest.objects.get(target=target)
 
 
-def test_a_namespace_that_is_there_is_ready_and_its_workloads_can_be_bound(ground, api, client):
+def test_existing_namespace_is_ready_and_lists_bindable_workloads(ground, api, client):
     ground.on_cluster(api.url)
     api.by_kubectl("api", "registry.example/payments-api:1")
     ground.version()
-    found = answered(ground.staging)
-    assert found.result == "ready"
-    assert [each["name"] for each in found.workloads] == ["api"]
+    outcome = run_connection_test(ground.staging)
+    assert outcome.result == "ready"
+    assert [workload["name"] for workload in outcome.workloads] == ["api"]
     client.force_login(ground.oskar)
     page = client.get(reverse("deployments:environment", args=["payments", "staging"]))
     [offered] = page.context["bindable"]
@@ -39,48 +39,48 @@ def test_a_namespace_that_is_there_is_ready_and_its_workloads_can_be_bound(groun
     assert page.context["bindable"] == []
 
 
-def test_a_namespace_that_is_not_there_is_said_at_once(ground, api):
+def test_missing_namespace_is_reported(ground, api):
     ground.on_cluster(api.url, namespace="nowhere")
-    found = answered(ground.staging)
-    assert found.result == "refused"
-    assert found.sentence.startswith("The cluster has no namespace nowhere.")
+    outcome = run_connection_test(ground.staging)
+    assert outcome.result == "refused"
+    assert outcome.sentence.startswith("Namespace nowhere does not exist")
 
 
-def test_a_namespace_that_is_missing_is_made_for_whoever_asks_for_it(ground, api):
+def test_missing_namespace_is_created_on_request(ground, api):
     ground.on_cluster(api.url, namespace="nowhere")
     request_connection_test(ground.staging, prepare=True, by=ground.oskar)
-    found = answered(ground.staging)
-    assert (found.result, "nowhere was created" in found.sentence) == ("ready", True)
+    outcome = run_connection_test(ground.staging)
+    assert (outcome.result, "nowhere was created" in outcome.sentence) == ("ready", True)
     request_connection_test(ground.staging, by=ground.oskar)
-    assert "nowhere is there" in answered(ground.staging).sentence
+    assert "nowhere exists" in run_connection_test(ground.staging).sentence
 
 
-def test_a_cluster_that_does_not_answer_is_no_refusal(ground, api):
+def test_unavailable_cluster_is_not_reported_as_rejection(ground, api):
     ground.on_cluster(api.url)
     api.fault("error", status=503)
-    assert answered(ground.staging).result == "no_answer"
+    assert run_connection_test(ground.staging).result == "no_answer"
 
 
-def test_only_who_manages_the_project_tests_its_targets(ground):
+def test_connection_test_requires_manage_permission_and_target(ground):
     with pytest.raises(NotPermitted):
         request_connection_test(ground.staging, by=factories.person("tom"))
     with pytest.raises(InvalidTarget):
         request_connection_test(ground.staging, by=ground.oskar)
 
 
-def test_a_lost_question_is_asked_again(ground, api, monkeypatch):
+def test_sweep_requeues_lost_connection_test(ground, api, monkeypatch):
     ground.on_cluster(api.url)
-    waiting = TargetTest.objects.get()
-    TargetTest.objects.update(asked_at=waiting.asked_at - PENDING_TIMEOUT)
+    pending = TargetTest.objects.get()
+    TargetTest.objects.update(asked_at=pending.asked_at - PENDING_TIMEOUT)
     sent = []
-    monkeypatch.setattr(tasks, "nudge_again", lambda task, pk: sent.append((task, pk)))
+    monkeypatch.setattr(tasks, "enqueue_task", lambda task, pk: sent.append((task, pk)))
     tasks.sweep()
-    assert sent == [(connection_test.CONNECTION_TEST_TASK, waiting.pk)]
+    assert sent == [(connection_test.CONNECTION_TEST_TASK, pending.pk)]
 
 
 @pytest.mark.browser
 @pytest.mark.slow
-def test_who_names_a_target_that_does_not_exist_is_told_and_led_on(
+def test_target_page_reports_missing_namespace_and_retests(
     shared_ground, api, page, live_server, client
 ):
     shared_ground.cluster(api.url)
@@ -89,23 +89,23 @@ def test_who_names_a_target_that_does_not_exist_is_told_and_led_on(
     page.context.add_cookies([{"name": "sessionid", "value": cookie, "url": live_server.url}])
 
     page.goto(reverse("deployments:environment", args=["payments", "staging"]))
-    page.get_by_role("link", name="Set the target").click()
-    expect(page.get_by_label("Webhook address")).to_be_hidden()
-    page.get_by_label("Who does the work").select_option("webhook")
-    expect(page.get_by_label("Webhook address")).to_be_visible()
+    page.get_by_role("link", name="Configure target").click()
+    expect(page.get_by_label("Webhook URL")).to_be_hidden()
+    page.get_by_label("Executor").select_option("webhook")
+    expect(page.get_by_label("Webhook URL")).to_be_visible()
     expect(page.get_by_label("Namespace")).to_be_hidden()
-    page.get_by_label("Who does the work").select_option("kubernetes")
+    page.get_by_label("Executor").select_option("kubernetes")
     page.get_by_label("Namespace").fill("nowhere")
     assert axe_violations(page) == []
-    page.get_by_role("button", name="Save the target").click()
+    page.get_by_role("button", name="Save target").click()
 
-    expect(page.get_by_text("Being tested …")).to_be_visible()
-    answered(shared_ground.staging)
-    expect(page.get_by_text("The cluster has no namespace nowhere.")).to_be_visible()
+    expect(page.get_by_text("Testing connection…")).to_be_visible()
+    run_connection_test(shared_ground.staging)
+    expect(page.get_by_text("Namespace nowhere does not exist")).to_be_visible()
     assert axe_violations(page) == []
 
     api.namespace("nowhere")
-    page.get_by_role("button", name="Test it").click()
-    expect(page.get_by_text("Being tested …")).to_be_visible()
-    answered(shared_ground.staging)
-    expect(page.get_by_text("The portal can work there")).to_be_visible()
+    page.get_by_role("button", name="Test connection").click()
+    expect(page.get_by_text("Testing connection…")).to_be_visible()
+    run_connection_test(shared_ground.staging)
+    expect(page.get_by_text("Connected to Kubernetes")).to_be_visible()

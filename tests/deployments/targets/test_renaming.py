@@ -1,4 +1,4 @@
-"""A renamed environment keeps its history, and whatever held there goes on holding."""
+"""A renamed environment keeps its history, freezes and policy requirements."""
 
 import pytest
 from django.utils import timezone
@@ -36,52 +36,56 @@ def period(kind, name):
     )
 
 
-def test_what_was_signed_keeps_the_old_name_and_what_is_signed_next_has_the_new_one(world):
+def test_old_statements_keep_old_name_and_new_ones_use_new_name(world):
     before = world.deployed()
     rename(world)
-    names = [each.statement.document["environment"]["name"] for each in (before, world.deployed())]
+    names = [
+        request.statement.document["environment"]["name"] for request in (before, world.deployed())
+    ]
     assert names == ["staging", "rehearsal"]
     assert roll_back(world.staging, reason="It fails.", by=world.priya).release == before.release
 
 
 @pytest.mark.parametrize("name", ["staging", "rehearsal"])
-def test_links_lists_and_pipelines_find_it_by_either_name(world, client, name):
+def test_environment_is_found_by_either_name(world, client, name):
     before = world.deployed()
     rename(world)
     client.force_login(world.priya)
     assert "formerly staging" in client.get(f"/projects/payments/environments/{name}/").text
-    read = client.get(f"/api/v1/projects/payments/environments/{name}/").json()
-    assert (read["name"], read["former_names"]) == ("rehearsal", ["staging"])
-    for rows in ("change-requests", "deployments"):
-        assert len(client.get(f"/api/v1/{rows}/?environment={name}").json()["results"]) == 1
+    data = client.get(f"/api/v1/projects/payments/environments/{name}/").json()
+    assert (data["name"], data["former_names"]) == ("rehearsal", ["staging"])
+    for resource in ("change-requests", "deployments"):
+        assert len(client.get(f"/api/v1/{resource}/?environment={name}").json()["results"]) == 1
     assert before.label in client.get(f"/change-requests/?environment={name}").text
-    asked = {"release": world.release().version, "environment": name, "reason": "The next one."}
-    opened = client.post("/api/v1/projects/payments/change-requests/", asked, "application/json")
-    assert opened.json()["environment"] == "rehearsal"
+    payload = {"release": world.release().version, "environment": name, "reason": "The next one."}
+    response = client.post(
+        "/api/v1/projects/payments/change-requests/", payload, "application/json"
+    )
+    assert response.json()["environment"] == "rehearsal"
 
 
-def test_no_other_environment_gets_a_name_with_a_history(world):
+def test_former_name_with_history_is_reserved(world):
     world.deployed()
     rename(world)
-    with pytest.raises(AlreadyExists, match="rehearsal was called 'staging'"):
+    with pytest.raises(AlreadyExists, match="'staging' is a former name of rehearsal"):
         create_environment(world.project, name="staging", tier="staging", by=world.oskar)
-    with pytest.raises(AlreadyExists, match="rehearsal was called 'staging'"):
+    with pytest.raises(AlreadyExists, match="'staging' is a former name of rehearsal"):
         rename_environment(world.production, name="staging", by=world.oskar)
 
 
-def test_a_name_that_nothing_goes_by_is_free_again(world):
+def test_former_name_without_history_can_be_reused(world):
     rename(world)
     assert create_environment(world.project, name="staging", tier="staging", by=world.oskar)
 
 
-def test_a_name_that_is_taken_or_none_is_refused(world):
-    with pytest.raises(AlreadyExists, match="has an environment 'production' already"):
+def test_taken_or_invalid_name_is_rejected(world):
+    with pytest.raises(AlreadyExists, match="already has an environment named 'production'"):
         rename(world, "production")
     with pytest.raises(InvalidInput):
         rename(world, "Not A Name")
 
 
-def test_its_alias_in_mlflow_stays_there_and_back(world):
+def test_mlflow_alias_is_unchanged_by_renames(world):
     world.deployed()
     for name, others in (("rehearsal", ["staging"]), ("staging", ["rehearsal"])):
         rename(world, name)
@@ -91,25 +95,27 @@ def test_its_alias_in_mlflow_stays_there_and_back(world):
         )
 
 
-def test_it_is_not_renamed_under_people_who_sign(world):
-    with pytest.raises(InvalidState, match=f"{world.request().label} did not come to an end"):
+def test_rename_is_rejected_while_requests_are_open(world):
+    with pytest.raises(InvalidState, match=f"Still in progress: {world.request().label}"):
         rename(world)
 
 
-def test_a_freeze_on_the_former_name_goes_on_holding(world):
+def test_freeze_on_former_name_still_applies(world):
     freeze = period("freeze", "staging")
     rename(world)
     request = world.signed(world.request())
-    assert "The freeze Friday holds rehearsal" in request.held_by[0]
+    assert "The freeze Friday blocks rehearsal" in request.held_by[0]
     assert ChangeRequest.objects.get(freeze.affected_requests) == request
 
 
-def test_it_does_not_take_a_name_that_a_change_window_opens(world):
+def test_rename_into_change_window_is_rejected(world):
     create_environment(
         factories.project("other"), name="rehearsal", tier="testing", by=factories.admin()
     )
     period("window", "rehearsal")
-    with pytest.raises(InvalidInput, match="The change window Friday is for environments called"):
+    with pytest.raises(
+        InvalidInput, match="The change window Friday applies to environments named"
+    ):
         rename(world)
 
 
@@ -117,13 +123,13 @@ def test_it_does_not_take_a_name_that_a_change_window_opens(world):
     "rule",
     ['environment.name != "staging"', 'environment["name"] == "a"', 'environment.all(k, k != "")'],
 )
-def test_a_gate_is_not_switched_off_by_a_rename(world, rule):
+def test_rename_is_rejected_when_gate_reads_environment_name(world, rule):
     world.policy("by-name", gates=[{"name": "not-here", "expression": rule}])
-    with pytest.raises(InvalidInput, match="The gate not-here of the policy in force reads"):
+    with pytest.raises(InvalidInput, match="Gate not-here of the active policy reads"):
         rename(world)
 
 
-def test_a_policy_that_wants_the_former_name_first_is_met_under_the_new_one(world):
+def test_verified_in_former_name_is_met_under_new_name(world):
     admin, document = factories.admin(), {**POLICY, "requires": {"verified_in": ["staging"]}}
     draft = save_policy_version(create_policy(name="after", by=admin), document=document, by=admin)
     version = publish_policy(draft, by=admin)
@@ -132,14 +138,16 @@ def test_a_policy_that_wants_the_former_name_first_is_met_under_the_new_one(worl
     rename(world)
     assert world.request(environment=world.production).state == "blocked"
     assert world.request(world.deployed().release, world.production).state == "awaiting_approval"
-    with pytest.raises(InvalidPolicy, match="no new one could ever come there"):
+    with pytest.raises(InvalidPolicy, match="nothing new could be deployed"):
         activate_policy(world.staging, version, by=admin)
 
 
-def test_a_gate_that_knows_only_the_former_name_is_not_put_in_force(world):
+def test_policy_with_gate_on_former_name_cannot_be_activated(world):
     world.deployed()
     rename(world)
-    with pytest.raises(InvalidPolicy, match="called staging, and this one is called rehearsal now"):
+    with pytest.raises(
+        InvalidPolicy, match="name staging, but this environment was renamed to rehearsal"
+    ):
         world.policy("old", gates=[{"name": "a", "expression": 'environment.name != "staging"'}])
     both = '!(environment.name in ["staging", "rehearsal"])'
     world.policy("both", gates=[{"name": "a", "expression": both}])

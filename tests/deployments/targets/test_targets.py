@@ -1,4 +1,4 @@
-"""How an environment is reached is set by the project's administrators and signed by approvers."""
+"""Deployment targets are configured by project administrators and covered by approvals."""
 
 import pytest
 
@@ -24,20 +24,20 @@ def cluster(ground):
     return ground.cluster(ADDRESS)
 
 
-def field_of(caught) -> set[str]:
+def invalid_fields(caught) -> set[str]:
     return set(caught.value.fields)
 
 
-# ── clusters ─────────────────────────────────────────────────────────────────────────────────────
+# Clusters
 
 
-def test_only_an_administrator_of_the_portal_adds_a_cluster(ground):
+def test_only_administrators_can_add_clusters(ground):
     with pytest.raises(NotPermitted):
         create_cluster("mine", server=ADDRESS, by=ground.oskar)
     assert create_cluster("mine", server=ADDRESS, by=factories.admin()).name == "mine"
 
 
-def test_a_clusters_name_is_taken_once(cluster):
+def test_cluster_name_is_unique(cluster):
     with pytest.raises(AlreadyExists):
         create_cluster("sandbox", by=factories.admin())
 
@@ -53,30 +53,30 @@ def test_a_clusters_name_is_taken_once(cluster):
         ("credentials", "a\x00b"),
     ],
 )
-def test_a_cluster_with_nonsense_is_refused_by_field(db, field, value):
+def test_invalid_cluster_field_is_rejected(db, field, value):
     with pytest.raises(InvalidInput) as caught:
         create_cluster(**{"name": "mine", "by": factories.admin(), field: value})
-    assert field_of(caught) == {field}
+    assert invalid_fields(caught) == {field}
     assert not Cluster.objects.exists()
 
 
-# ── targets ──────────────────────────────────────────────────────────────────────────────────────
+# Targets
 
 
-def test_setting_a_target_counts_its_revision_and_leaves_an_event(ground, cluster):
+def test_setting_target_increments_revision_and_records_event(ground, cluster):
     first = ground.reached_by("manual")
     second = ground.on_cluster(ADDRESS)
     assert (first.revision, second.revision) == (1, 2)
     assert Target.objects.count() == 1
     events = Event.objects.filter(type="deployments.target_set", stream=ground.staging.audit_stream)
     assert [e.facts["data"]["what"] for e in events.order_by("stream_seq")] == [
-        "by hand",
-        "namespace payments of the cluster sandbox",
+        "manually",
+        "namespace payments in cluster sandbox",
     ]
 
 
 @pytest.mark.parametrize("username", ["priya", "tom", "vera", "olga"])
-def test_who_may_not_manage_the_project_sets_no_target(ground, username):
+def test_setting_target_requires_manage_permission(ground, username):
     with pytest.raises(NotPermitted):
         set_target(ground.staging, TargetSpec(executor="manual"), by=factories.person(username))
 
@@ -118,35 +118,35 @@ def test_who_may_not_manage_the_project_sets_no_target(ground, username):
         ("timeout_seconds", {"executor": "kubernetes", "timeout_seconds": 86_400}),
     ],
 )
-def test_a_target_with_nonsense_is_refused_by_field(ground, cluster, field, spec):
+def test_invalid_target_field_is_rejected(ground, cluster, field, spec):
     if spec["executor"] == "kubernetes" and field != "cluster":
         spec = {"cluster": cluster, "namespace": "payments", **spec}
     with pytest.raises(InvalidInput) as caught:
         set_target(ground.staging, TargetSpec(**spec), by=ground.oskar)
-    assert field_of(caught) == {field}
+    assert invalid_fields(caught) == {field}
     assert not Target.objects.exists()
 
 
-def test_the_namespace_of_another_project_is_refused(ground, cluster):
+def test_namespace_of_another_project_is_rejected(ground, cluster):
     ground.on_cluster(ADDRESS)
     other = factories.project("credit-scoring")
     spec = TargetSpec(executor="kubernetes", cluster=cluster, namespace="payments")
-    with pytest.raises(InvalidTarget, match="another project's"):
+    with pytest.raises(InvalidTarget, match="used by another project"):
         set_target(other.environments.first(), spec, by=factories.admin())
 
 
-def test_two_environments_of_one_project_may_share_a_namespace(ground, cluster):
+def test_environments_of_one_project_can_share_namespace(ground, cluster):
     ground.on_cluster(ADDRESS)
     assert ground.on_cluster(ADDRESS, ground.production)
 
 
-def test_a_target_keeps_nothing_that_its_executor_does_not_use(ground, cluster):
+def test_target_drops_fields_of_other_executors(ground, cluster):
     ground.on_cluster(ADDRESS)
     target = ground.reached_by("manual", cluster=cluster, namespace="payments", webhook_url="x")
     assert (target.cluster, target.namespace, target.webhook_url) == (None, "", "")
 
 
-def test_a_target_does_not_change_under_a_deployment(ground):
+def test_target_cannot_change_during_deployment(ground):
     ground.reached_by("manual")
     change_request = ground.request()
     run(change_request)
@@ -156,10 +156,10 @@ def test_a_target_does_not_change_under_a_deployment(ground):
         ground.bind()
 
 
-# ── bindings ─────────────────────────────────────────────────────────────────────────────────────
+# Bindings
 
 
-def test_binding_and_unbinding_count_the_revision_and_leave_events(ground, cluster):
+def test_binding_changes_increment_revision_and_record_events(ground, cluster):
     ground.on_cluster(ADDRESS)
     binding = ground.bind()
     assert Target.objects.get().revision == 2
@@ -170,30 +170,30 @@ def test_binding_and_unbinding_count_the_revision_and_leave_events(ground, clust
     assert types[-2:] == ["deployments.binding_added", "deployments.binding_removed"]
 
 
-def test_a_container_runs_one_artifact(ground, cluster):
+def test_container_can_have_only_one_binding(ground, cluster):
     ground.on_cluster(ADDRESS)
     ground.bind()
     with pytest.raises(AlreadyExists):
         ground.bind("payments-web")
 
 
-def test_one_artifact_may_run_in_several_containers(ground, cluster):
+def test_artifact_can_be_bound_to_several_containers(ground, cluster):
     ground.on_cluster(ADDRESS)
     ground.bind(workload="api")
     ground.bind(workload="worker")
     assert Target.objects.get().bindings.count() == 2
 
 
-def test_only_images_are_bound(ground, cluster):
+def test_container_accepts_only_images(ground, cluster):
     ground.on_cluster(ADDRESS)
     model = ground.version("fraud-model", kind="model").artifact
-    with pytest.raises(InvalidTarget, match="runs an image"):
+    with pytest.raises(InvalidTarget, match=r"Cannot bind fraud-model .* runs an image"):
         add_binding(
             ground.staging, model, BindingSpec(workload="api", container="app"), by=ground.oskar
         )
 
 
-def test_a_service_serves_a_model_and_nothing_else(ground, cluster):
+def test_inference_service_accepts_only_one_model(ground, cluster):
     ground.on_cluster(ADDRESS)
     image = ground.version().artifact
     spec = BindingSpec(workload="fraud", workload_kind="InferenceService")
@@ -204,10 +204,10 @@ def test_a_service_serves_a_model_and_nothing_else(ground, cluster):
         ground.bind_model("other-model")
 
 
-def test_two_workloads_of_one_name_are_refused(ground, cluster):
+def test_workloads_of_different_kinds_cannot_share_name(ground, cluster):
     ground.on_cluster(ADDRESS)
     ground.bind(workload="fraud")
-    with pytest.raises(InvalidTarget, match="another kind is called fraud"):
+    with pytest.raises(InvalidTarget, match="another kind named fraud"):
         ground.bind_model(workload="fraud")
 
 
@@ -234,25 +234,25 @@ def test_two_workloads_of_one_name_are_refused(ground, cluster):
     ],
     ids=lambda value: str(value)[:20],
 )
-def test_a_binding_of_a_model_with_nonsense_is_refused_by_field(ground, cluster, field, value):
+def test_invalid_model_binding_field_is_rejected(ground, cluster, field, value):
     ground.on_cluster(ADDRESS)
     with pytest.raises(InvalidInput) as caught:
         ground.bind_model(**{field: value})
-    assert field_of(caught) == {field}
+    assert invalid_fields(caught) == {field}
 
 
-def test_a_canary_that_takes_longer_than_an_attempt_may_is_refused(ground, cluster):
+def test_canary_longer_than_timeout_is_rejected(ground, cluster):
     ground.on_cluster(ADDRESS, timeout_seconds=100)
-    with pytest.raises(InvalidTarget, match="held for 120 seconds") as caught:
+    with pytest.raises(InvalidTarget, match="canary steps take 120 seconds") as caught:
         ground.bind_model(canary_percents=[10, 50], canary_hold_seconds=60)
-    assert field_of(caught) == {"canary_hold_seconds"}
+    assert invalid_fields(caught) == {"canary_hold_seconds"}
 
 
-def test_how_a_model_takes_over_is_part_of_what_approvers_sign(ground, cluster):
+def test_approval_statement_includes_canary_settings(ground, cluster):
     ground.on_cluster(ADDRESS)
     ground.bind_model(canary_percents=[10, 50], canary_hold_seconds=30, runtime="kserve-mlserver")
-    (signed,) = get_statement_target(ground.staging)["bindings"]
-    assert signed == {
+    (binding,) = get_statement_target(ground.staging)["bindings"]
+    assert binding == {
         "artifact": "fraud-model",
         "kind": "InferenceService",
         "workload": "fraud",
@@ -264,15 +264,15 @@ def test_how_a_model_takes_over_is_part_of_what_approvers_sign(ground, cluster):
         "canary_percents": [10, 50],
         "canary_hold_seconds": 30,
     }
-    assert canonical_bytes(signed)
+    assert canonical_bytes(binding)
 
 
-def test_another_projects_artifact_is_refused(ground, cluster):
+def test_artifact_of_another_project_is_rejected(ground, cluster):
     ground.on_cluster(ADDRESS)
-    theirs = factories.version(factories.project("credit-scoring"), "api").artifact
-    with pytest.raises(InvalidTarget, match="no such artifact"):
+    foreign = factories.version(factories.project("credit-scoring"), "api").artifact
+    with pytest.raises(InvalidTarget, match="does not belong to this project"):
         add_binding(
-            ground.staging, theirs, BindingSpec(workload="api", container="app"), by=ground.oskar
+            ground.staging, foreign, BindingSpec(workload="api", container="app"), by=ground.oskar
         )
 
 
@@ -292,19 +292,19 @@ def test_another_projects_artifact_is_refused(ground, cluster):
         ("replicas", True),
     ],
 )
-def test_a_binding_with_nonsense_is_refused_by_field(ground, cluster, field, value):
+def test_invalid_binding_field_is_rejected(ground, cluster, field, value):
     ground.on_cluster(ADDRESS)
     with pytest.raises(InvalidInput) as caught:
         ground.bind(**{field: value})
-    assert field_of(caught) == {field}
+    assert invalid_fields(caught) == {field}
 
 
-def test_nothing_is_bound_without_a_target(ground):
-    with pytest.raises(InvalidTarget, match="no target yet"):
+def test_binding_requires_target(ground):
+    with pytest.raises(InvalidTarget, match="no deployment target"):
         ground.bind()
 
 
-def test_who_may_not_manage_the_project_binds_nothing(ground, cluster):
+def test_changing_bindings_requires_manage_permission(ground, cluster):
     ground.on_cluster(ADDRESS)
     binding = ground.bind()
     tom = factories.person("tom")
@@ -315,7 +315,7 @@ def test_who_may_not_manage_the_project_binds_nothing(ground, cluster):
         add_binding(ground.staging, binding.artifact, spec, by=tom)
 
 
-def test_another_environments_binding_is_not_found(ground, cluster):
+def test_binding_of_another_environment_is_not_found(ground, cluster):
     ground.on_cluster(ADDRESS)
     ground.on_cluster(ADDRESS, ground.production)
     binding = ground.bind(environment=ground.production)
@@ -323,30 +323,30 @@ def test_another_environments_binding_is_not_found(ground, cluster):
         remove_binding(ground.staging, binding.pk, by=ground.oskar)
 
 
-# ── what approvers sign ──────────────────────────────────────────────────────────────────────────
+# Approval statements
 
 
-def test_every_way_to_reach_an_environment_has_its_canonical_document(ground, cluster):
-    seen = [get_statement_target(ground.staging)]
+def test_each_target_configuration_has_distinct_canonical_document(ground, cluster):
+    documents = [get_statement_target(ground.staging)]
     ground.reached_by("manual")
-    seen.append(get_statement_target(ground.staging))
+    documents.append(get_statement_target(ground.staging))
     ground.reached_by(
         "webhook", webhook_url="https://example.com/x", webhook_secret="payments.deploy"
     )
-    seen.append(get_statement_target(ground.staging))
+    documents.append(get_statement_target(ground.staging))
     ground.on_cluster(ADDRESS)
-    seen.append(get_statement_target(ground.staging))
+    documents.append(get_statement_target(ground.staging))
     ground.bind(replicas=3)
-    seen.append(get_statement_target(ground.staging))
-    assert [each["executor"] for each in seen] == [
+    documents.append(get_statement_target(ground.staging))
+    assert [document["executor"] for document in documents] == [
         "none",
         "manual",
         "webhook",
         "kubernetes",
         "kubernetes",
     ]
-    assert len({canonical_bytes(each) for each in seen}) == len(seen)
-    assert seen[-1]["bindings"] == [
+    assert len({canonical_bytes(document) for document in documents}) == len(documents)
+    assert documents[-1]["bindings"] == [
         {
             "artifact": "payments-api",
             "kind": "Deployment",
@@ -358,21 +358,21 @@ def test_every_way_to_reach_an_environment_has_its_canonical_document(ground, cl
     ]
 
 
-def test_a_changed_target_has_open_requests_evaluated_again(
+def test_changing_target_enqueues_reevaluation(
     ground, monkeypatch, django_capture_on_commit_callbacks
 ):
-    told = []
-    monkeypatch.setattr("catalog.workers.enqueue._send", lambda *task: told.append(task[:2]))
+    tasks = []
+    monkeypatch.setattr("catalog.workers.enqueue._send", lambda *task: tasks.append(task[:2]))
     with django_capture_on_commit_callbacks(execute=True):
         ground.reached_by("manual")
-    assert told == [("releases.reevaluate_environment", ground.staging.pk)]
+    assert tasks == [("releases.reevaluate_environment", ground.staging.pk)]
 
 
-def test_a_changed_target_voids_what_was_signed(shared_ground: Ground):
+def test_changing_target_changes_approval_statement(shared_ground: Ground):
     shared_ground.reached_by("manual")
     change_request = shared_ground.request()
-    signed = change_request.statement.digest
+    old_digest = change_request.statement.digest
     shared_ground.reached_by("manual", timeout_seconds=900)
     reevaluate_environment(shared_ground.staging.pk)
     change_request.refresh_from_db()
-    assert change_request.statement.digest != signed
+    assert change_request.statement.digest != old_digest

@@ -1,4 +1,4 @@
-"""One release with an image and a model: both are deployed, or neither."""
+"""A release with an image and a model deploys both or neither."""
 
 import pytest
 from django.urls import reverse
@@ -18,15 +18,15 @@ from tests.deployments.scenario import abandon, run
 
 @pytest.fixture
 def bundle(ground, api):
-    """Staging where the API runs beside the model that it asks, both of a first bundle."""
+    """Staging with bindings for an API image and the model that it calls."""
     ground.on_cluster(api.url)
     ground.bind()
     ground.bind_model()
     return ground
 
 
-def put_there(ground):
-    """Deploy a first bundle."""
+def deploy_bundle(ground):
+    """Deploy a new image and a new model together."""
     image, model = ground.version(), ground.model()
     change_request = ground.request(image, model)
     deployment = run(change_request)
@@ -34,28 +34,28 @@ def put_there(ground):
     return image, model
 
 
-def test_a_bundle_arrives_as_one(bundle, api):
-    image, model = put_there(bundle)
+def test_bundle_deploys_image_and_model_together(bundle, api):
+    image, model = deploy_bundle(bundle)
     assert api.digests() == {image.digest}
     assert api.serves() == {model.uri}
-    now = get_deployed_state(bundle.staging.pk)
-    assert {each.artifact: each.verified for each in now.runs} == {
+    state = get_deployed_state(bundle.staging.pk)
+    assert {item.artifact: item.verified for item in state.runs} == {
         "payments-api": True,
         "fraud-model": True,
     }
     assert Event.objects.filter(type="releases.deployed").count() == 1
 
 
-def test_as_it_was_names_the_model_that_a_later_image_left_serving(bundle):
-    put_there(bundle)
+def test_point_in_time_view_includes_model_after_image_only_deployment(bundle):
+    deploy_bundle(bundle)
     run(bundle.request(bundle.version()))
-    found = get_past_deployment(bundle.staging, EventHistory("payments", timezone.now()))
-    assert {each.version.artifact.name for each in found.runs} == {"payments-api", "fraud-model"}
+    past = get_past_deployment(bundle.staging, EventHistory("payments", timezone.now()))
+    assert {item.version.artifact.name for item in past.runs} == {"payments-api", "fraud-model"}
 
 
-def test_what_is_bound_no_more_is_left_out_after_some_deployments(bundle, monkeypatch):
+def test_unbound_artifact_leaves_deployed_state_after_retention(bundle, monkeypatch):
     monkeypatch.setattr("deployments.lifecycle.transitions.UNBOUND_RETENTION_DEPLOYMENTS", 1)
-    put_there(bundle)
+    deploy_bundle(bundle)
     run(bundle.request(bundle.version()))
     assert "fraud-model" in get_deployed_state(bundle.staging.pk).by_artifact
     remove_binding(
@@ -65,37 +65,37 @@ def test_what_is_bound_no_more_is_left_out_after_some_deployments(bundle, monkey
     assert set(get_deployed_state(bundle.staging.pk).by_artifact) == {"payments-api"}
 
 
-def test_an_image_alone_leaves_the_model_of_the_bundle_where_it_is(bundle, api):
-    _, model = put_there(bundle)
+def test_image_only_release_keeps_deployed_model(bundle, api):
+    _, model = deploy_bundle(bundle)
     image = bundle.version()
     run(bundle.request(image))
     assert api.serves() == {model.uri}
-    assert {each.digest for each in get_deployed_state(bundle.staging.pk).runs} == {
+    assert {item.digest for item in get_deployed_state(bundle.staging.pk).runs} == {
         image.digest,
         model.digest,
     }
 
 
-def test_if_the_model_fails_the_image_is_put_back(bundle, api):
-    image, model = put_there(bundle)
+def test_model_failure_rolls_back_image(bundle, api):
+    image, model = deploy_bundle(bundle)
     bad = bundle.model()
     api.fault("model_load", address=bad.uri)
     change_request = bundle.request(bundle.version(), bad)
     deployment = run(change_request)
     assert change_request.state == "failed"
     assert "KServe cannot serve the model" in deployment.reason
-    assert "What ran before was put back." in deployment.reason
+    assert "The previous version was restored." in deployment.reason
     assert api.digests() == {image.digest}
     assert api.serves() == {model.uri}
-    back = Event.objects.filter(type="deployments.put_back")
-    assert {each.facts["data"]["workload"] for each in back} == {
+    rollback_events = Event.objects.filter(type="deployments.put_back")
+    assert {event.facts["data"]["workload"] for event in rollback_events} == {
         "Deployment payments/api",
         "InferenceService payments/fraud",
     }
 
 
-def test_if_the_image_fails_the_model_is_put_back(bundle, api):
-    image, model = put_there(bundle)
+def test_image_failure_rolls_back_model(bundle, api):
+    image, model = deploy_bundle(bundle)
     bad = bundle.version()
     api.fault("crash_loop", digest=bad.digest)
     change_request = bundle.request(bad, bundle.model())
@@ -105,16 +105,18 @@ def test_if_the_image_fails_the_model_is_put_back(bundle, api):
     assert api.serves() == {model.uri}
 
 
-def test_if_the_model_cannot_be_loaded_from_its_address_nothing_is_changed(bundle, api):
-    image, model = put_there(bundle)
+def test_unloadable_model_uri_blocks_whole_bundle(bundle, api):
+    image, model = deploy_bundle(bundle)
     change_request = bundle.asked(bundle.version(), bundle.model(uri="models:/fraud/3"))
     assert change_request.state == "blocked"
     assert api.digests() == {image.digest}
     assert api.serves() == {model.uri}
-    assert Event.objects.filter(type="deployments.applied").count() == 2, "those of the first"
+    assert Event.objects.filter(type="deployments.applied").count() == 2, (
+        "only the first bundle was applied"
+    )
 
 
-def test_a_first_bundle_that_fails_leaves_no_pods_of_either(bundle, api):
+def test_failed_first_bundle_leaves_no_pods(bundle, api):
     bad = bundle.model()
     api.fault("model_load", address=bad.uri)
     change_request = bundle.request(bundle.version(), bad)
@@ -130,23 +132,21 @@ def test_a_first_bundle_that_fails_leaves_no_pods_of_either(bundle, api):
 
 
 class KilledError(BaseException):
-    """The end of a worker."""
+    """Simulates the death of a worker."""
 
 
-def test_a_worker_killed_between_the_two_applies_is_followed_by_one_that_ends_it_once(
-    bundle, api, monkeypatch
-):
-    from deployments.executors.kubernetes.model_placement import ModelPlacement  # noqa: PLC0415 -- the seam of this test
+def test_deployment_resumes_when_worker_dies_between_applies(bundle, api, monkeypatch):
+    from deployments.executors.kubernetes.model_placement import ModelPlacement  # noqa: PLC0415 -- patched by this test
 
-    put_there(bundle)
+    deploy_bundle(bundle)
     image, model = bundle.version(), bundle.model()
     change_request = bundle.request(image, model)
-    make = ModelPlacement.apply
+    real_apply = ModelPlacement.apply
 
     def killed(self, *args, dry_run=False):
         if not dry_run:
             raise KilledError
-        return make(self, *args, dry_run=True)
+        return real_apply(self, *args, dry_run=True)
 
     with monkeypatch.context() as patched:
         patched.setattr(ModelPlacement, "apply", killed)
@@ -166,21 +166,21 @@ def test_a_worker_killed_between_the_two_applies_is_followed_by_one_that_ends_it
     assert types.count("releases.deployed") == 2
 
 
-def test_a_cluster_that_goes_away_between_the_two_applies_is_waited_for(bundle, api, monkeypatch):
-    put_there(bundle)
+def test_deployment_retries_when_cluster_fails_between_applies(bundle, api, monkeypatch):
+    deploy_bundle(bundle)
     image, model = bundle.version(), bundle.model()
     change_request = bundle.request(image, model)
-    from deployments.executors.kubernetes.model_placement import ModelPlacement  # noqa: PLC0415 -- the seam of this test
+    from deployments.executors.kubernetes.model_placement import ModelPlacement  # noqa: PLC0415 -- patched by this test
 
-    make = ModelPlacement.apply
+    real_apply = ModelPlacement.apply
 
-    def made_while_away(self, *args, dry_run=False):
+    def apply_during_outage(self, *args, dry_run=False):
         if not dry_run:
             api.fault("error", status=503, method="PATCH", requests=1)
-        return make(self, *args, dry_run=dry_run)
+        return real_apply(self, *args, dry_run=dry_run)
 
     with monkeypatch.context() as patched:
-        patched.setattr(ModelPlacement, "apply", made_while_away)
+        patched.setattr(ModelPlacement, "apply", apply_during_outage)
         deployment = run(change_request)
     assert api.workload().images["app"].endswith(image.digest), "the first apply was made"
     assert deployment.state == "running"
@@ -195,12 +195,12 @@ def test_a_cluster_that_goes_away_between_the_two_applies_is_waited_for(bundle, 
     assert Event.objects.filter(type="releases.deployed").count() == 2
 
 
-# ── when putting back fails too ─────────────────────────────────────────────────────────────────
+# Failed rollbacks
 
 
-def cannot_be_put_back(ground, api, **fault):
-    """A bundle whose model fails, and whose image is refused on its way back."""
-    from deployments.executors.kubernetes.images import ImagePlacement  # noqa: PLC0415 -- the seam of this test
+def fail_with_failed_rollback(ground, api, **fault):
+    """Deploy a bundle whose model fails and whose image the cluster refuses to roll back."""
+    from deployments.executors.kubernetes.images import ImagePlacement  # noqa: PLC0415 -- patched by this test
 
     bad = ground.model()
     api.fault("model_load", address=bad.uri)
@@ -216,83 +216,83 @@ def cannot_be_put_back(ground, api, **fault):
         return change_request, run(change_request)
 
 
-def test_what_cannot_be_put_back_is_said_and_the_rest_is_put_back(bundle, api):
-    image, model = put_there(bundle)
-    change_request, deployment = cannot_be_put_back(bundle, api, status=422)
+def test_partial_rollback_reports_failed_workload_and_restores_the_rest(bundle, api):
+    image, model = deploy_bundle(bundle)
+    change_request, deployment = fail_with_failed_rollback(bundle, api, status=422)
     assert (change_request.state, deployment.state) == ("failed", "failed")
-    assert "api could not be put back: The cluster refused" in deployment.reason
-    assert "What ran before was put back." not in deployment.reason
+    assert "api could not be rolled back: The cluster rejected" in deployment.reason
+    assert "The previous version was restored." not in deployment.reason
     assert api.serves() == {model.uri}
     assert api.digests() != {image.digest}
 
 
-def test_then_no_page_and_no_answer_says_that_what_runs_is_as_approved(bundle, api, client):
-    put_there(bundle)
-    change_request, _ = cannot_be_put_back(bundle, api, status=422)
-    now = get_deployed_state(bundle.staging.pk)
-    assert not now.verified
-    assert not any(each.verified for each in now.runs)
-    [doubt] = now.doubts
-    assert doubt.number == change_request.number
-    assert doubt.artifacts == ("fraud-model", "payments-api")
+def test_failed_rollback_shows_unknown_state_on_pages_and_api(bundle, api, client):
+    deploy_bundle(bundle)
+    change_request, _ = fail_with_failed_rollback(bundle, api, status=422)
+    state = get_deployed_state(bundle.staging.pk)
+    assert not state.verified
+    assert not any(item.verified for item in state.runs)
+    [unknown] = state.doubts
+    assert unknown.number == change_request.number
+    assert unknown.artifacts == ("fraud-model", "payments-api")
     client.force_login(bundle.oskar)
-    sentence = f"{change_request.label} did not arrive, and nobody knows whether"
+    message = f"{change_request.label} did not complete and may not have been fully rolled back"
     page = reverse("deployments:environment", args=["payments", "staging"])
-    shown = client.get(page).content.decode()
-    assert sentence in shown
-    assert "compared by digest when it was carried out" not in shown
-    assert sentence in client.get(reverse("portal:project", args=["payments"])).content.decode()
-    told = client.get("/api/v1/projects/payments/environments/staging/").json()
-    assert told["runs"] == []
-    assert len(told["should_run"]) == 2
-    assert told["doubts"][0].startswith(sentence)
+    html = client.get(page).content.decode()
+    assert message in html
+    assert "digests verified at deployment" not in html
+    assert message in client.get(reverse("portal:project", args=["payments"])).content.decode()
+    data = client.get("/api/v1/projects/payments/environments/staging/").json()
+    assert data["runs"] == []
+    assert len(data["should_run"]) == 2
+    assert data["doubts"][0].startswith(message)
 
 
-def test_then_the_next_step_is_to_deploy_again_what_arrived_last(bundle, api, client):
-    put_there(bundle)
+def test_failed_rollback_offers_redeploying_last_release(bundle, api, client):
+    deploy_bundle(bundle)
     release = ChangeRequest.objects.get().release
-    cannot_be_put_back(bundle, api, status=422)
+    fail_with_failed_rollback(bundle, api, status=422)
     client.force_login(factories.admin())
-    offer = f"Deploy {release.version} again"
+    offer = f"Redeploy {release.version}"
     environment = reverse("deployments:environment", args=["payments", "staging"])
     pages = environment, reverse("portal:project", args=["payments"])
     for page in pages:
-        shown = client.get(page).content.decode()
-        assert "Not certain" in shown
-        assert offer in shown
-        assert "Promote" not in shown
+        html = client.get(page).content.decode()
+        assert "Unknown state" in html
+        assert offer in html
+        assert "Promote" not in html
     again = bundle.asked(release=release)
     for page in pages:
         assert offer not in client.get(page).content.decode()
     run(again)
-    shown = client.get(environment).content.decode()
-    assert "Not certain" not in shown
-    assert offer not in shown
+    html = client.get(environment).content.decode()
+    assert "Unknown state" not in html
+    assert offer not in html
 
 
-def test_who_decides_on_a_later_request_is_told_that_nobody_knows_what_runs(bundle, api, client):
-    put_there(bundle)
-    failed, _ = cannot_be_put_back(bundle, api, status=422)
+def test_later_request_warns_about_unknown_state(bundle, api, client):
+    deploy_bundle(bundle)
+    failed, _ = fail_with_failed_rollback(bundle, api, status=422)
     later = bundle.asked(bundle.version())
     client.force_login(bundle.oskar)
 
-    def told(request):
-        address = reverse("portal:change-request", args=[request.number])
-        return "What runs there now is not certain" in client.get(address).content.decode()
+    def shows_warning(request):
+        url = reverse("portal:change-request", args=[request.number])
+        return "Live state unknown" in client.get(url).content.decode()
 
-    assert told(later)
-    assert not told(failed), "its own end is told in its own words"
+    assert shows_warning(later)
+    assert not shows_warning(failed), "the failed request shows its own error instead"
     run(later)
-    assert not told(later)
+    assert not shows_warning(later)
 
 
-def test_the_next_change_that_arrives_makes_it_certain_for_what_it_carries(bundle, api):
-    put_there(bundle)
-    cannot_be_put_back(bundle, api, status=422)
+def test_deployment_resolves_unknown_state_of_its_own_artifacts(bundle, api):
+    deploy_bundle(bundle)
+    fail_with_failed_rollback(bundle, api, status=422)
     run(bundle.request(bundle.version()))
-    now = get_deployed_state(bundle.staging.pk)
-    assert [doubt.artifacts for doubt in now.doubts] == [("fraud-model",)]
-    assert {each.artifact: each.verified for each in now.runs} == {
+    state = get_deployed_state(bundle.staging.pk)
+    assert [unknown.artifacts for unknown in state.doubts] == [("fraud-model",)]
+    assert {item.artifact: item.verified for item in state.runs} == {
         "payments-api": True,
         "fraud-model": False,
     }
@@ -305,34 +305,32 @@ def unbind_model(ground):
     remove_binding(ground.staging, binding.pk, by=ground.oskar)
 
 
-def test_a_change_that_leaves_the_model_alone_does_not_make_it_certain(bundle, api):
-    put_there(bundle)
-    change_request, _ = cannot_be_put_back(bundle, api, status=422)
+def test_unbound_model_stays_in_unknown_state(bundle, api):
+    deploy_bundle(bundle)
+    change_request, _ = fail_with_failed_rollback(bundle, api, status=422)
     unbind_model(bundle)
     assert run(bundle.request(bundle.version(), bundle.model())).state == "succeeded"
-    now = get_deployed_state(bundle.staging.pk)
-    assert [(each.number, each.artifacts) for each in now.doubts] == [
+    state = get_deployed_state(bundle.staging.pk)
+    assert [(unknown.number, unknown.artifacts) for unknown in state.doubts] == [
         (change_request.number, ("fraud-model",))
     ]
 
 
-def test_a_model_that_was_left_alone_is_not_in_doubt(bundle, api):
-    put_there(bundle)
-    _, deployment = cannot_be_put_back(bundle, api, status=422)
+def test_model_that_was_not_applied_is_not_in_unknown_state(bundle, api):
+    deploy_bundle(bundle)
+    _, deployment = fail_with_failed_rollback(bundle, api, status=422)
     assert deployment.steps.filter(workload="fraud", verb="verify").delete()[0] == 1  # not planned
-    assert [each.artifacts for each in get_deployed_state(bundle.staging.pk).doubts] == [
+    assert [unknown.artifacts for unknown in get_deployed_state(bundle.staging.pk).doubts] == [
         ("payments-api",)
     ]
 
 
 @pytest.mark.parametrize("executor", ["manual", "webhook"])
-def test_a_word_that_it_was_carried_out_is_given_for_everything_in_the_release(
-    bundle, api, executor
-):
-    put_there(bundle)
-    cannot_be_put_back(bundle, api, status=422)
+def test_reported_success_resolves_unknown_state_for_whole_release(bundle, api, executor):
+    deploy_bundle(bundle)
+    fail_with_failed_rollback(bundle, api, status=422)
     change_request = bundle.request(bundle.version(), bundle.model())
-    said = Deployment.objects.create(
+    reported = Deployment.objects.create(
         change_request=change_request,
         environment=bundle.staging,
         state=DeploymentState.SUCCEEDED,
@@ -342,47 +340,47 @@ def test_a_word_that_it_was_carried_out_is_given_for_everything_in_the_release(
     )
     steps = {"manual": ["attest"], "webhook": ["call", "attest"]}[executor]
     for position, verb in enumerate(steps, start=1):
-        said.steps.create(position=position, verb=verb, title=verb, state=StepState.DONE)
-    now = get_deployed_state(bundle.staging.pk)
-    assert now.doubts == ()
-    assert not now.verified
+        reported.steps.create(position=position, verb=verb, title=verb, state=StepState.DONE)
+    state = get_deployed_state(bundle.staging.pk)
+    assert state.doubts == ()
+    assert not state.verified
 
 
-def test_what_nobody_could_even_begin_to_put_back_is_in_doubt(bundle, api):
-    put_there(bundle)
-    cannot_be_put_back(bundle, api, status=422)
+def test_skipped_rollback_leaves_unknown_state(bundle, api):
+    deploy_bundle(bundle)
+    fail_with_failed_rollback(bundle, api, status=422)
     DeploymentStep.objects.filter(verb="put_back").update(state=StepState.SKIPPED)
     assert get_deployed_state(bundle.staging.pk).doubts
 
 
-def test_later_failures_that_touched_nothing_do_not_hide_a_doubt(bundle, api):
-    put_there(bundle)
-    change_request, _ = cannot_be_put_back(bundle, api, status=422)
+def test_later_failures_do_not_hide_unknown_state(bundle, api):
+    deploy_bundle(bundle)
+    change_request, _ = fail_with_failed_rollback(bundle, api, status=422)
     for _ in range(21):
         later = Deployment.objects.get(change_request=change_request)
         later.pk, later.change_request = None, bundle.request(bundle.version())
         later.state = DeploymentState.FAILED
         later.save(force_insert=True)
-    assert [doubt.number for doubt in get_deployed_state(bundle.staging.pk).doubts] == [
+    assert [unknown.number for unknown in get_deployed_state(bundle.staging.pk).doubts] == [
         change_request.number
     ]
 
 
-def test_a_failure_that_was_put_back_leaves_no_doubt(bundle, api):
-    put_there(bundle)
+def test_successful_rollback_leaves_no_unknown_state(bundle, api):
+    deploy_bundle(bundle)
     bad = bundle.model()
     api.fault("model_load", address=bad.uri)
     run(bundle.request(bundle.version(), bad))
-    now = get_deployed_state(bundle.staging.pk)
-    assert now.doubts == ()
-    assert all(each.verified for each in now.runs)
+    state = get_deployed_state(bundle.staging.pk)
+    assert state.doubts == ()
+    assert all(item.verified for item in state.runs)
 
 
-# ── when the cluster says nothing any more in the middle ─────────────────────────────────────────
+# Cluster outages during a deployment
 
 
-def tried_until_the_end(change_request):
-    """Carry on as the sweep does until it has ended."""
+def retry_until_finished(change_request):
+    """Retry as the periodic sweep does until the deployment ends."""
     for _ in range(20):
         deployment = run(change_request)
         if deployment.is_finished:
@@ -390,45 +388,45 @@ def tried_until_the_end(change_request):
     raise AssertionError(deployment)
 
 
-def test_half_a_bundle_is_put_back_when_the_other_half_gets_no_answer_in_time(bundle, api):
-    image, model = put_there(bundle)
+def test_image_is_rolled_back_when_model_apply_times_out(bundle, api):
+    image, model = deploy_bundle(bundle)
     change_request = bundle.request(bundle.version(), bundle.model())
-    plan = api.fault  # the webhook of KServe goes away after the plan
-    from deployments.executors.kubernetes import applying  # noqa: PLC0415 -- the seam of this test
+    inject_fault = api.fault  # KServe's admission webhook fails after the plan step
+    from deployments.executors.kubernetes import applying  # noqa: PLC0415 -- patched by this test
 
     apply = applying.apply
 
-    def away(*args):
-        plan("error", status=500, method="PATCH", path="/inferenceservices/", requests=1)
+    def apply_during_outage(*args):
+        inject_fault("error", status=500, method="PATCH", path="/inferenceservices/", requests=1)
         return apply(*args)
 
     with pytest.MonkeyPatch.context() as patched:
-        patched.setattr(applying, "apply", away)
+        patched.setattr(applying, "apply", apply_during_outage)
         deployment = run(change_request)
     deployment.give_up_at = timezone.now()
     deployment.save(update_fields=["give_up_at"])
-    deployment = tried_until_the_end(change_request)
+    deployment = retry_until_finished(change_request)
     assert (change_request.state, deployment.state) == ("failed", "failed")
-    assert "could not be told within 600 seconds" in deployment.reason
-    assert "What ran before was put back." in deployment.reason
+    assert "could not be updated within the target's timeout of 600 seconds" in deployment.reason
+    assert "The previous version was restored." in deployment.reason
     assert api.digests() == {image.digest}
     assert api.serves() == {model.uri}
     assert get_deployed_state(bundle.staging.pk).doubts == ()
 
 
-def test_an_apply_whose_answer_was_lost_is_put_back_too(bundle, api, monkeypatch):
-    from deployments.executors.kubernetes.model_placement import ModelPlacement  # noqa: PLC0415 -- the seam of this test
+def test_apply_with_lost_response_is_rolled_back(bundle, api, monkeypatch):
+    from deployments.executors.kubernetes.model_placement import ModelPlacement  # noqa: PLC0415 -- patched by this test
 
-    image, model = put_there(bundle)
+    image, model = deploy_bundle(bundle)
     change_request = bundle.request(bundle.version(), bundle.model())
-    make, calls = ModelPlacement.apply, []
+    real_apply, calls = ModelPlacement.apply, []
 
     def lost_then_refused(self, *args, dry_run=False):
         if dry_run:
-            return make(self, *args, dry_run=True)
+            return real_apply(self, *args, dry_run=True)
         calls.append(1)
         if len(calls) == 1:
-            make(self, *args)
+            real_apply(self, *args)
             raise ClusterUnavailable("The answer was lost.")
         raise ClusterRejected("You may not do this any more.")
 
@@ -437,46 +435,46 @@ def test_an_apply_whose_answer_was_lost_is_put_back_too(bundle, api, monkeypatch
         run(change_request)
         deployment = run(change_request)
     assert deployment.state == "failed"
-    assert "You may not do this any more. What ran before was put back." in deployment.reason
+    assert "You may not do this any more. The previous version was restored." in deployment.reason
     assert api.digests() == {image.digest}
     assert api.service()["spec"]["predictor"]["model"]["storageUri"] == model.uri
     assert api.serves() == {model.uri}
 
 
-def test_an_apply_that_was_refused_at_once_needs_no_putting_back(bundle, api, monkeypatch):
-    from deployments.executors.kubernetes.model_placement import ModelPlacement  # noqa: PLC0415 -- the seam of this test
+def test_rejected_apply_is_not_rolled_back(bundle, api, monkeypatch):
+    from deployments.executors.kubernetes.model_placement import ModelPlacement  # noqa: PLC0415 -- patched by this test
 
-    put_there(bundle)
+    deploy_bundle(bundle)
     change_request = bundle.request(bundle.version(), bundle.model())
-    make = ModelPlacement.apply
+    real_apply = ModelPlacement.apply
 
     def refused(self, *args, dry_run=False):
         if not dry_run:
             raise ClusterRejected("You may not do this.")
-        return make(self, *args, dry_run=True)
+        return real_apply(self, *args, dry_run=True)
 
     with monkeypatch.context() as patched:
         patched.setattr(ModelPlacement, "apply", refused)
         deployment = run(change_request)
-    back = deployment.steps.filter(verb="put_back").values_list("workload", flat=True)
-    assert list(back) == ["api"]
+    rolled_back = deployment.steps.filter(verb="put_back").values_list("workload", flat=True)
+    assert list(rolled_back) == ["api"]
     assert deployment.steps.get(verb="apply", workload="fraud").sentence == "You may not do this."
 
 
-# ── the way back ────────────────────────────────────────────────────────────────────────────────
+# Rollback requests
 
 
 @pytest.mark.parametrize("mode", ["Standard", "Knative"])
-def test_a_bundle_is_rolled_back_as_one_and_its_model_takes_over_at_once(ground, api, mode):
+def test_bundle_rollback_skips_canary_steps(ground, api, mode):
     ground.on_cluster(api.url)
     ground.bind()
     ground.bind_model(serving_mode=mode, canary_percents=[10, 50])
-    image, model = put_there(ground)
+    image, model = deploy_bundle(ground)
     first = ChangeRequest.objects.get().release
-    put_there(ground)
-    back = ground.asked(release=first, kind="rollback")
-    deployment = run(back)
-    assert back.state == "deployed", deployment.reason
+    deploy_bundle(ground)
+    rollback = ground.asked(release=first, kind="rollback")
+    deployment = run(rollback)
+    assert rollback.state == "deployed", deployment.reason
     assert api.digests() == {image.digest}
     assert api.serves() == {model.uri}
     verbs = list(deployment.steps.values_list("verb", flat=True))
@@ -484,7 +482,7 @@ def test_a_bundle_is_rolled_back_as_one_and_its_model_takes_over_at_once(ground,
     assert "promote" in verbs
 
 
-def test_the_page_says_where_the_image_and_where_the_model_would_run(bundle, client):
+def test_request_page_shows_image_and_model_bindings(bundle, client):
     change_request = bundle.asked(bundle.version(), bundle.model())
     client.force_login(bundle.oskar)
     page = client.get(

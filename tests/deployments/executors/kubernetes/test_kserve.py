@@ -1,4 +1,4 @@
-"""A model arrives in KServe: applied, tried beside what serves, promoted, compared, put back."""
+"""Deploying a model to KServe: apply, canary, promotion, verification and rollback."""
 
 import re
 from datetime import datetime, timedelta
@@ -21,14 +21,14 @@ MODES = ["Standard", "Knative"]
 
 @pytest.fixture
 def fraud(ground, api):
-    """The ground with staging on the sandbox cluster, where KServe serves the fraud model."""
+    """Staging on the sandbox cluster, with the fraud model bound to an InferenceService."""
     ground.on_cluster(api.url)
     ground.bind_model()
     return ground
 
 
 def taken_in(model_version, **snapshot):
-    """The artifact version as if it had come from MLflow, with what it said."""
+    """Mark the artifact version as imported from MLflow with the given metadata."""
     registry = create_registry(
         model_version.artifact.project,
         "main",
@@ -50,9 +50,9 @@ def taken_in(model_version, **snapshot):
     return model_version
 
 
-def canary(ground, api, mode, *percents, **more):
-    """The same with a canary, and a model that serves already."""
-    ground.on_cluster(api.url, **more)
+def canary(ground, api, mode, *percents, **options):
+    """Bind the model with canary steps, deploy a first version and return it."""
+    ground.on_cluster(api.url, **options)
     ground.bind_model(serving_mode=mode, canary_percents=percents)
     first = ground.model()
     deployment = run(ground.request(first))
@@ -60,14 +60,14 @@ def canary(ground, api, mode, *percents, **more):
     return first
 
 
-def told() -> list[str]:
-    kinds = (
+def event_types() -> list[str]:
+    events = (
         Event.objects.in_log_order() if hasattr(Event.objects, "in_log_order") else Event.objects
     )
-    return [each.type for each in kinds.order_by("id") if each.type.startswith("deployments.")]
+    return [event.type for event in events.order_by("id") if event.type.startswith("deployments.")]
 
 
-def test_an_approved_model_serves_by_its_address_and_digest(fraud, api):
+def test_approved_model_is_served_with_its_uri_and_digest(fraud, api):
     model = fraud.model()
     change_request = fraud.request(model)
     deployment = run(change_request)
@@ -82,9 +82,9 @@ def test_an_approved_model_serves_by_its_address_and_digest(fraud, api):
         "gatehouse.dev/model-digest": model.digest,
     }
     (manager,) = {
-        each["manager"]
-        for each in api.service()["metadata"]["managedFields"]
-        if each["operation"] == "Apply"
+        entry["manager"]
+        for entry in api.service()["metadata"]["managedFields"]
+        if entry["operation"] == "Apply"
     }
     assert manager == "gatehouse"
     assert steps_of(deployment) == [
@@ -99,7 +99,7 @@ def test_an_approved_model_serves_by_its_address_and_digest(fraud, api):
 
 
 @pytest.mark.parametrize("mode", MODES)
-def test_a_new_model_takes_over_part_by_part_and_is_promoted(ground, api, mode):
+def test_new_model_goes_through_canary_steps_and_is_promoted(ground, api, mode):
     canary(ground, api, mode, 10, 50)
     model = ground.model()
     change_request = ground.request(model)
@@ -111,14 +111,12 @@ def test_a_new_model_takes_over_part_by_part_and_is_promoted(ground, api, mode):
     assert "canaryTrafficPercent" not in spec["predictor"]
     assert steps_of(deployment)[3:6] == [("shift", "done"), ("shift", "done"), ("promote", "done")]
     shifted = Event.objects.filter(type="deployments.shifted").order_by("id")
-    assert [each.facts["data"]["percent"] for each in shifted] == [10, 50]
+    assert [event.facts["data"]["percent"] for event in shifted] == [10, 50]
     assert Event.objects.filter(type="deployments.promoted").count() == 1
 
 
 @pytest.mark.parametrize("mode", MODES)
-def test_a_challenger_that_fails_to_load_never_gets_a_request_and_what_served_serves_on(
-    ground, api, mode
-):
+def test_challenger_that_fails_to_load_gets_no_traffic(ground, api, mode):
     first = canary(ground, api, mode, 10)
     bad = ground.model()
     api.fault("model_load", address=bad.uri, message="NoSuchKey: the object is gone")
@@ -126,17 +124,15 @@ def test_a_challenger_that_fails_to_load_never_gets_a_request_and_what_served_se
     deployment = run(change_request)
     assert change_request.state == "failed"
     assert "NoSuchKey" in deployment.reason
-    assert "What ran before was put back." in deployment.reason
+    assert "The previous version was restored." in deployment.reason
     assert api.serves() == {first.uri}
-    assert "shifted" not in " ".join(told())
+    assert "shifted" not in " ".join(event_types())
     assert dict(steps_of(deployment))["put_back"] == "done"
 
 
 @pytest.mark.parametrize("mode", MODES)
-def test_a_worker_killed_in_the_middle_of_a_canary_is_followed_by_one_that_goes_on(
-    ground, api, mode, monkeypatch
-):
-    from deployments.executors.kubernetes import canary as shifting  # noqa: PLC0415 -- the seam of this test
+def test_canary_resumes_when_worker_dies(ground, api, mode, monkeypatch):
+    from deployments.executors.kubernetes import canary as shifting  # noqa: PLC0415 -- patched by this test
 
     canary(ground, api, mode, 10, 50)
     model = ground.model()
@@ -161,11 +157,9 @@ def test_a_worker_killed_in_the_middle_of_a_canary_is_followed_by_one_that_goes_
     assert Event.objects.filter(type="deployments.shifted").count() == 2
 
 
-@pytest.mark.parametrize("watched", [True, False], ids=["handed over", "left alone"])
-def test_a_hold_goes_on_with_the_next_worker_and_begins_anew_where_nobody_watched(
-    ground, api, settings, watched
-):
-    from deployments.executors.kubernetes import canary as shifting  # noqa: PLC0415 -- the seam of this test
+@pytest.mark.parametrize("watched", [True, False], ids=["short gap", "long gap"])
+def test_canary_hold_survives_handover_and_restarts_after_long_gap(ground, api, settings, watched):
+    from deployments.executors.kubernetes import canary as shifting  # noqa: PLC0415 -- patched by this test
 
     settings.CARRY_OUT_LEASE_SECONDS = 30
     canary(ground, api, "Standard", 10)
@@ -185,78 +179,76 @@ def test_a_hold_goes_on_with_the_next_worker_and_begins_anew_where_nobody_watche
             run(change_request)
     step = change_request.deployments.get().steps.get(verb="shift")
     gap = timedelta(seconds=1 if watched else 45)
-    began = (timezone.now() - timedelta(minutes=5)).isoformat()
-    step.record |= {"since": began, "seen": (timezone.now() - gap).isoformat()}
+    hold_start = (timezone.now() - timedelta(minutes=5)).isoformat()
+    step.record |= {"since": hold_start, "seen": (timezone.now() - gap).isoformat()}
     step.save()
     abandon(change_request.deployments.get())
     assert run(change_request, "celery@two").state == "succeeded"
     step.refresh_from_db()
-    assert (step.record["since"] == began) == watched
+    assert (step.record["since"] == hold_start) == watched
     held = step.finished_at - datetime.fromisoformat(step.record["since"])
     assert held >= timedelta(seconds=1)
 
 
-def test_a_part_is_held_from_when_the_model_has_it_and_anew_after_it_faltered(ground, api):
-    from deployments.executors.kubernetes import canary as shifting  # noqa: PLC0415 -- the seam of this test
-    from deployments.executors.kubernetes.model_placement import ModelPlacement  # noqa: PLC0415 -- the seam of this test
+def test_canary_hold_starts_at_target_traffic_and_restarts_after_drop(ground, api):
+    from deployments.executors.kubernetes import canary as shifting  # noqa: PLC0415 -- patched by this test
+    from deployments.executors.kubernetes.model_placement import ModelPlacement  # noqa: PLC0415 -- patched by this test
 
     canary(ground, api, "Standard", 10)
     WorkloadBinding.objects.update(canary_hold_seconds=2)
-    shares, seen = iter([None, None, 10, 3]), []
+    shares, hold_starts = iter([None, None, 10, 3]), []
     is_held = shifting._is_held
 
-    def slowly(self, *args):
+    def next_traffic_percent(self, *args):
         return next(shares, 10)
 
-    def noting(step, model):
-        seen.append(step.record["since"])
+    def record_hold_start(step, model):
+        hold_starts.append(step.record["since"])
         return is_held(step, model)
 
     change_request = ground.request(model := ground.model())
     with pytest.MonkeyPatch.context() as patched:
-        patched.setattr(ModelPlacement, "get_traffic_percent", slowly)
-        patched.setattr(shifting, "_is_held", noting)
+        patched.setattr(ModelPlacement, "get_traffic_percent", next_traffic_percent)
+        patched.setattr(shifting, "_is_held", record_hold_start)
         deployment = run(change_request)
     assert deployment.state == "succeeded", deployment.reason
     assert api.serves() == {model.uri}
     step = deployment.steps.get(verb="shift")
-    first, *others = dict.fromkeys(seen)
-    assert others == [step.record["since"]], "it faltered once, and the hold began anew"
+    first, *others = dict.fromkeys(hold_starts)
+    assert others == [step.record["since"]], "the traffic dropped once, which restarted the hold"
     assert first < others[0]
     held = step.finished_at - datetime.fromisoformat(step.record["since"])
     assert held >= timedelta(seconds=2)
 
 
 @pytest.mark.parametrize(
-    ("address", "why"),
+    ("uri", "expected"),
     [
-        ("mlflow-artifacts:/1/abc/artifacts/model", "KServe does not ask MLflow"),
-        ("models:/m-123", "a name inside of MLflow"),
-        ("runs:/abc/model", "a name inside of MLflow"),
+        ("mlflow-artifacts:/1/abc/artifacts/model", "served by the MLflow server"),
+        ("models:/m-123", "an MLflow reference"),
+        ("runs:/abc/model", "an MLflow reference"),
         ("dbfs:/models/fraud", "Databricks"),
-        ("file:///mlruns/1/model", "a file on one machine"),
-        ("/mlruns/1/model", "a file on one machine"),
-        ("wasbs://container@account/model", "by the https address of a blob"),
-        ("ftp://files/model", "no loader for ftp:"),
-        ("s3://key:secret@bucket/model", "user name or password"),
-        ("", "without the address"),
+        ("file:///mlruns/1/model", "a local path"),
+        ("/mlruns/1/model", "a local path"),
+        ("wasbs://container@account/model", "only through HTTPS blob URLs"),
+        ("ftp://files/model", "does not support the ftp: scheme"),
+        ("s3://key:secret@bucket/model", "username or password"),
+        ("", "without a URI"),
     ],
 )
-def test_an_address_that_kserve_cannot_load_is_refused_before_anybody_signs(
-    fraud, api, address, why
-):
-    model = fraud.model(uri=address)
+def test_unloadable_uri_blocks_request_before_approval(fraud, api, uri, expected):
+    model = fraud.model(uri=uri)
     change_request = fraud.asked(model)
     assert change_request.state == "blocked"
-    (sentence,) = change_request.blocking
-    assert sentence.startswith("KServe cannot load fraud-model 1.0.")
-    assert why in sentence
+    (message,) = change_request.blocking
+    assert message.startswith("KServe cannot load fraud-model 1.0.")
+    assert expected in message
     assert not api.service()
-    with pytest.raises(DefiniteNo, match=re.escape(why)):
+    with pytest.raises(DefiniteNo, match=re.escape(expected)):
         build_placements(change_request.release, fraud.staging.target)
 
 
-def test_the_address_is_the_one_that_mlflow_resolved_and_the_format_its_flavours(fraud, api):
+def test_uri_and_format_come_from_mlflow_metadata(fraud, api):
     WorkloadBinding.objects.update(model_format="")
     version = taken_in(
         fraud.model(uri=""),
@@ -270,14 +262,14 @@ def test_the_address_is_the_one_that_mlflow_resolved_and_the_format_its_flavours
     assert api.service()["spec"]["predictor"]["model"]["modelFormat"] == {"name": "mlflow"}
 
 
-def test_a_plan_that_meets_an_address_that_became_known_too_late_fails_with_it(fraud, monkeypatch):
+def test_unloadable_uri_found_after_approval_fails_plan_step(fraud, monkeypatch):
     with monkeypatch.context() as patched:
         patched.setattr(
-            "deployments.targets.obstacles.find_target_obstacles", lambda *told: ([], False)
+            "deployments.targets.obstacles.find_target_obstacles", lambda *args: ([], False)
         )
         change_request = fraud.request(fraud.model(uri="models:/fraud/3"))
         monkeypatch.setattr(
-            "deployments.actions.claim.recheck_before_start", lambda *told, by: None
+            "deployments.actions.claim.recheck_before_start", lambda *args, by: None
         )
         deployment = run(change_request)
     assert change_request.state == "failed"
@@ -287,22 +279,20 @@ def test_a_plan_that_meets_an_address_that_became_known_too_late_fails_with_it(f
 
 
 @pytest.mark.parametrize("mode", MODES)
-def test_what_served_before_comes_back_even_after_the_new_model_was_promoted(
-    ground, api, mode, monkeypatch
-):
-    from deployments.executors.kubernetes.model_placement import ModelPlacement  # noqa: PLC0415 -- the seam of this test
+def test_previous_model_is_restored_after_promotion(ground, api, mode, monkeypatch):
+    from deployments.executors.kubernetes.model_placement import ModelPlacement  # noqa: PLC0415 -- patched by this test
 
     first = canary(ground, api, mode, 10)
 
-    def refuses(*args):
+    def fail_comparison(*args):
         raise DefiniteNo("Another model serves.")
 
     change_request = ground.request(ground.model())
     with monkeypatch.context() as patched:
-        patched.setattr(ModelPlacement, "compare", refuses)
+        patched.setattr(ModelPlacement, "compare", fail_comparison)
         deployment = run(change_request)
     assert change_request.state == "failed"
-    assert deployment.reason == "Another model serves. What ran before was put back."
+    assert deployment.reason == "Another model serves. The previous version was restored."
     assert api.serves() == {first.uri}
     assert "canary" not in api.service()["spec"]
     again = ground.request(model := ground.model())
@@ -311,7 +301,7 @@ def test_what_served_before_comes_back_even_after_the_new_model_was_promoted(
     assert api.serves() == {model.uri}
 
 
-def test_without_a_canary_the_model_is_replaced_in_its_place(fraud, api):
+def test_model_is_replaced_directly_without_canary_steps(fraud, api):
     run(fraud.request(fraud.model()))
     second = fraud.model()
     deployment = run(fraud.request(second))
@@ -320,15 +310,15 @@ def test_without_a_canary_the_model_is_replaced_in_its_place(fraud, api):
     assert not deployment.steps.filter(verb__in=["shift", "promote"]).exists()
 
 
-def test_the_same_model_again_needs_no_canary(ground, api):
+def test_redeploying_same_model_skips_canary(ground, api):
     first = canary(ground, api, "Standard", 10)
     deployment = run(ground.request(first))
     assert deployment.state == "succeeded", deployment.reason
     assert not Event.objects.filter(type="deployments.shifted").exists()
-    assert "serves all requests already" in deployment.steps.get(verb="shift").sentence
+    assert "already receives all traffic" in deployment.steps.get(verb="shift").sentence
 
 
-def test_a_format_that_no_runtime_serves_fails_with_the_clusters_own_reason(ground, api):
+def test_unsupported_format_fails_with_cluster_reason(ground, api):
     ground.on_cluster(api.url)
     ground.bind_model(model_format="abacus")
     deployment = run(ground.request(ground.model()))
@@ -336,16 +326,16 @@ def test_a_format_that_no_runtime_serves_fails_with_the_clusters_own_reason(grou
     assert "NoSupportingRuntime" in deployment.reason
 
 
-def test_a_format_that_nobody_names_is_asked_for(ground, api):
+def test_unknown_model_format_blocks_request(ground, api):
     ground.on_cluster(api.url)
     ground.bind_model(model_format="")
     change_request = ground.asked(ground.model())
     assert change_request.state == "blocked"
-    assert "Name the model format in the binding of fraud-model" in change_request.blocking[0]
+    assert "Set the model format in the binding of fraud-model" in change_request.blocking[0]
 
 
-def test_a_cluster_without_kserve_says_so(fraud, api):
+def test_cluster_without_kserve_blocks_request(fraud, api):
     api.fault("error", status=404, path="/inferenceservices/fraud", method="PATCH")
     change_request = fraud.asked(fraud.model())
     assert change_request.state == "blocked"
-    assert "is not in the cluster" in change_request.blocking[0]
+    assert "was not found in the cluster" in change_request.blocking[0]

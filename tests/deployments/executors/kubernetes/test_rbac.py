@@ -1,4 +1,4 @@
-"""The Role that the manual hands out is enough for a carry-out and the watcher, and names no verb in vain."""
+"""The documented Role grants the permissions that deployments and the watcher need."""
 
 import re
 from pathlib import Path
@@ -38,23 +38,23 @@ def verb_of(method, name, query):
 
 
 @pytest.fixture
-def asked(monkeypatch):
-    """What the portal asks of the cluster: (group, resource, verb)."""
-    seen, send = set(), KubernetesCluster._send
+def permissions_used(monkeypatch):
+    """The (group, resource, verb) triples that Gatehouse's requests use."""
+    permissions, send = set(), KubernetesCluster._send
 
-    def noted(self, method, path, *, query=None, **more):
-        found = PATH.fullmatch(path)
-        if found:
-            kind = found["kind"] or "namespaces"
-            name = found["name"] or found["kind"] is None
-            seen.add((found["group"] or "", kind, verb_of(method, name, query or [])))
-        return send(self, method, path, query=query, **more)
+    def record_and_send(self, method, path, *, query=None, **options):
+        match = PATH.fullmatch(path)
+        if match:
+            kind = match["kind"] or "namespaces"
+            name = match["name"] or match["kind"] is None
+            permissions.add((match["group"] or "", kind, verb_of(method, name, query or [])))
+        return send(self, method, path, query=query, **options)
 
-    monkeypatch.setattr(KubernetesCluster, "_send", noted)
-    return seen
+    monkeypatch.setattr(KubernetesCluster, "_send", record_and_send)
+    return permissions
 
 
-def test_the_role_of_the_manual_is_enough(ground, api, asked):
+def test_documented_role_covers_deploying_and_watching(ground, api, permissions_used):
     ground.on_cluster(api.url)
     make(api, "StatefulSet")
     ground.bind(workload_kind="StatefulSet", adopt=True)
@@ -63,14 +63,16 @@ def test_the_role_of_the_manual_is_enough(ground, api, asked):
     assert run(ground.request(*versions)).state == "succeeded"
     watcher = WatcherProcess(intervals=WatchIntervals(watch=1))
     wait_for(
-        lambda: watcher.run_once() or all(each.last_recorded for each in watcher._watched.values())
+        lambda: (
+            watcher.run_once() or all(watch.last_recorded for watch in watcher._watched.values())
+        )
     )
     watcher.stop_watches()
-    assert ("apps", "statefulsets", "patch") in asked
-    assert ("", "pods", "watch") in asked
-    assert asked <= granted() | {("apps", "deployments", "create")}
+    assert ("apps", "statefulsets", "patch") in permissions_used
+    assert ("", "pods", "watch") in permissions_used
+    assert permissions_used <= granted() | {("apps", "deployments", "create")}
 
 
-def test_every_kind_that_can_be_bound_is_in_the_role():
+def test_documented_role_covers_every_bindable_kind():
     kinds = {path.rpartition("/")[2] for path in PATHS.values()}
     assert kinds <= {resource for _, resource, verb in granted() if verb == "patch"}

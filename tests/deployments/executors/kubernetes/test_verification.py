@@ -1,4 +1,4 @@
-"""What counts is what the pods run, every one of them, by digest."""
+"""Verification compares the digest of every running pod with the approved digest."""
 
 from dataclasses import replace
 
@@ -10,67 +10,67 @@ from tests.deployments.scenario import run, steps_of
 OTHER = "sha256:" + "0" * 64
 
 
-class Nodes:
-    """The cluster, whose nodes say at first something else about what they run."""
+class MisreportingCluster:
+    """A cluster client that alters the first container's status for the first few polls."""
 
-    def __init__(self, cluster, *, looks: int, **otherwise):
-        self.cluster, self.looks, self.otherwise = cluster, looks, otherwise
+    def __init__(self, cluster, *, polls: int, **overrides):
+        self.cluster, self.polls, self.overrides = cluster, polls, overrides
 
     def __getattr__(self, name):
         return getattr(self.cluster, name)
 
     def running_digests(self, workload):
-        seen = self.cluster.running_digests(workload)
-        self.looks -= 1
-        if self.looks < 0:
-            return seen
-        first, *others = seen.containers
-        return replace(seen, containers=(replace(first, **self.otherwise), *others))
+        running = self.cluster.running_digests(workload)
+        self.polls -= 1
+        if self.polls < 0:
+            return running
+        first, *others = running.containers
+        return replace(running, containers=(replace(first, **self.overrides), *others))
 
 
 @pytest.fixture
-def nodes_say(monkeypatch, api):
-    def say(looks, **otherwise):
-        nodes = Nodes(api.port, looks=looks, **otherwise)
-        monkeypatch.setattr(executor, "get_cluster_client", lambda target: nodes)
+def misreport(monkeypatch, api):
+    def configure(polls, **overrides):
+        cluster = MisreportingCluster(api.port, polls=polls, **overrides)
+        monkeypatch.setattr(executor, "get_cluster_client", lambda target: cluster)
 
-    return say
+    return configure
 
 
-def test_a_node_that_has_not_reported_yet_is_waited_for(payments, nodes_say):
-    nodes_say(3, digest=None, image_id="")
+def test_verification_waits_for_unreported_digest(payments, misreport):
+    misreport(3, digest=None, image_id="")
     change_request = payments.request()
     run(change_request)
     assert change_request.state == "deployed"
 
 
-def test_nodes_that_never_report_could_not_tell(payments, nodes_say, monkeypatch):
+def test_digest_that_is_never_reported_is_transient_error(payments, misreport, monkeypatch):
     monkeypatch.setattr(images, "VERIFY_GRACE_SECONDS", 0)
-    nodes_say(10**6, digest=None, image_id="")
+    misreport(10**6, digest=None, image_id="")
     change_request = payments.request()
     deployment = run(change_request)
     assert (deployment.state, deployment.tries) == ("running", 1)
     assert change_request.state == "verifying"
 
 
-def test_a_pod_of_the_version_before_that_is_still_leaving_is_waited_for(payments, nodes_say):
-    nodes_say(2, new=False, digest=OTHER, image=f"payments-api@{OTHER}")
+def test_verification_waits_for_old_pod_to_terminate(payments, misreport):
+    misreport(2, new=False, digest=OTHER, image=f"payments-api@{OTHER}")
     change_request = payments.request()
     run(change_request)
     assert change_request.state == "deployed"
 
 
-def test_a_pod_of_the_version_before_that_stays_is_a_no(payments, nodes_say, monkeypatch):
+def test_remaining_old_pod_fails_verification(payments, misreport, monkeypatch):
     monkeypatch.setattr(images, "VERIFY_GRACE_SECONDS", 0)
-    nodes_say(10**6, new=False, digest=OTHER, image=f"payments-api@{OTHER}")
+    misreport(10**6, new=False, digest=OTHER, image=f"payments-api@{OTHER}")
     change_request = payments.request()
     deployment = run(change_request)
     assert change_request.state == "failed"
     assert "was approved" in deployment.reason
 
 
-def test_another_name_of_the_approved_image_is_the_approved_image(payments, api):
-    """A node that knows the image as an index, or from a rebuild, reports that digest."""
+def test_alternate_digest_of_approved_image_passes(payments, api):
+    """A node that knows the image by an index or a rebuild reports that digest instead."""
     version = payments.version()
     api.fault("other_name", digest=version.digest)
     change_request = payments.request(version)
@@ -79,23 +79,26 @@ def test_another_name_of_the_approved_image_is_the_approved_image(payments, api)
     assert api.digests() != {version.digest}
 
 
-def test_a_container_that_runs_on_from_before_its_pod_was_told_is_waited_for(payments, nodes_say):
-    nodes_say(2, digest=OTHER, started_as_told=False)
+def test_verification_waits_for_container_started_before_update(payments, misreport):
+    misreport(2, digest=OTHER, started_after_update=False)
     change_request = payments.request()
     run(change_request)
     assert change_request.state == "deployed"
 
 
-def test_a_pod_that_ends_is_not_held_against_it(payments, nodes_say, api):
-    nodes_say(10**6, terminating=True, digest=OTHER, image=f"payments-api@{OTHER}")
+def test_terminating_pod_is_ignored(payments, misreport, api):
+    misreport(10**6, terminating=True, digest=OTHER, image=f"payments-api@{OTHER}")
     payments.bind("payments-web", "web", replicas=2)
     change_request = payments.request(payments.version(), payments.version("payments-web"))
     run(change_request)
-    assert change_request.state == "failed"  # api has one pod only, and that one is leaving
-    assert "No pod of Deployment payments/api runs" in change_request.deployments.get().reason
+    assert change_request.state == "failed"  # api has only one pod, and it is terminating
+    assert (
+        "Cannot verify Deployment payments/api because it has no running pods"
+        in change_request.deployments.get().reason
+    )
 
 
-def test_a_workload_scaled_to_nothing_cannot_be_verified(ground, api):
+def test_workload_scaled_to_zero_fails_verification(ground, api):
     api.by_kubectl("api", "registry.example.com/payments-api:old", replicas=0)
     ground.on_cluster(api.url)
     ground.bind(adopt=True)
@@ -106,21 +109,19 @@ def test_a_workload_scaled_to_nothing_cannot_be_verified(ground, api):
     assert api.workload().images["app"] == "registry.example.com/payments-api:old"
 
 
-def test_who_takes_the_image_from_us_meanwhile_is_found_out_and_not_fought(
-    payments, api, monkeypatch
-):
+def test_concurrent_change_by_another_manager_is_reported_and_kept(payments, api, monkeypatch):
     real = executor.rolling_out.roll_out
 
-    def after_somebody_else(*args):
+    def roll_out_after_helm_change(*args):
         api.by_kubectl("api", "registry.example.com/payments-api:hotfix", manager="helm")
         real(*args)
 
     run(payments.request())
-    monkeypatch.setattr(executor.rolling_out, "roll_out", after_somebody_else)
+    monkeypatch.setattr(executor.rolling_out, "roll_out", roll_out_after_helm_change)
     change_request = payments.request()
     deployment = run(change_request)
     assert change_request.state == "failed"
-    assert "could not be put back" in deployment.reason
+    assert "could not be rolled back" in deployment.reason
     assert "helm" in deployment.reason
     assert steps_of(deployment)[-1] == ("put_back", "failed")
     assert api.workload().images["app"] == "registry.example.com/payments-api:hotfix"
@@ -137,7 +138,7 @@ def test_who_takes_the_image_from_us_meanwhile_is_found_out_and_not_fought(
         "payments-api:1.0",
     ],
 )
-def test_an_image_is_named_by_digest_however_its_address_was_written(payments, api, uri):
+def test_image_is_pinned_by_digest_for_any_uri_form(payments, api, uri):
     version = payments.version(uri=uri)
     change_request = payments.request(version)
     deployment = run(change_request)

@@ -1,4 +1,4 @@
-"""Whatever kind of workload runs an image: it is told the approved one, watched, compared and seen."""
+"""Deploying to and observing each kind of workload that runs images."""
 
 import httpx
 import pytest
@@ -30,7 +30,7 @@ def template(image):
 
 
 def make(api, kind, image=BEFORE):
-    """The workload as somebody's chart put it there."""
+    """Create the workload as a Helm chart would, and return its URL."""
     path = f"{api.url}/apis/{PATHS[kind].format(NAMESPACE)}"
     version = path.partition("/apis/")[2].partition("/namespaces")[0]
     spec = {"selector": {"matchLabels": {"app": "api"}}, "template": template(image)}
@@ -41,19 +41,19 @@ def make(api, kind, image=BEFORE):
         job["template"]["spec"]["restartPolicy"] = "Never"
         spec = {"schedule": "0 3 * * *", "jobTemplate": {"spec": job}}
     body = {"apiVersion": version, "kind": kind, "metadata": {"name": "api"}, "spec": spec}
-    answer = httpx.post(path, json=body, params={"fieldManager": "helm"})
-    assert answer.status_code == 201, answer.text
+    response = httpx.post(path, json=body, params={"fieldManager": "helm"})
+    assert response.status_code == 201, response.text
     return f"{path}/api"
 
 
 def images_of(path):
     spec = httpx.get(path).json()["spec"]
     spec = spec.get("jobTemplate", {}).get("spec", spec)
-    return [each["image"] for each in spec["template"]["spec"]["containers"]]
+    return [container["image"] for container in spec["template"]["spec"]["containers"]]
 
 
 @pytest.mark.parametrize("kind", PATHS)
-def test_it_is_told_what_was_approved_and_runs_it(ground, api, kind):
+def test_workload_runs_approved_image(ground, api, kind):
     ground.on_cluster(api.url)
     ground.bind(workload_kind=kind, adopt=True)
     path = make(api, kind)
@@ -64,32 +64,32 @@ def test_it_is_told_what_was_approved_and_runs_it(ground, api, kind):
     if kind != "CronJob":
         watcher = WatcherProcess(intervals=WatchIntervals(watch=1))
 
-        def seen():
+        def observed():
             watcher.run_once()
             images = get_live_states([ground.staging.pk])[ground.staging.pk].images
-            return {(each.workload_kind, each.digest) for each in images}
+            return {(image.workload_kind, image.digest) for image in images}
 
-        wait_for(lambda: seen() == {(kind, version.digest)})
+        wait_for(lambda: observed() == {(kind, version.digest)})
         watcher.stop_watches()
 
 
 @pytest.mark.parametrize("kind", ["StatefulSet", "CronJob"])
-def test_what_is_not_there_is_not_made_up(ground, api, kind):
+def test_missing_workload_is_not_created(ground, api, kind):
     ground.on_cluster(api.url)
     ground.bind(workload_kind=kind)
     request = ground.asked(ground.version())
     assert request.state == "blocked"
-    assert "is not in the cluster" in " ".join(request.blocking)
+    assert "does not exist in the cluster" in " ".join(request.blocking)
 
 
-def test_a_kind_that_nobody_knows_is_refused(payments):
+def test_unknown_workload_kind_is_rejected(payments):
     with pytest.raises(InvalidTarget):
         payments.bind(artifact="other", workload="other", workload_kind="Gadget")
 
 
-def test_where_containers_are_one_value_nothing_of_them_is_lost():
-    """Argo Rollouts before 1.9 defines them so: whoever applies one container replaces all."""
-    ours = {"name": "app", "image": BEFORE, "env": [{"name": "LOG", "value": "info"}]}
+def test_atomic_container_list_keeps_other_fields():
+    """Argo Rollouts before 1.9 treats containers as an atomic list, so an apply replaces all of them."""
+    app = {"name": "app", "image": BEFORE, "env": [{"name": "LOG", "value": "info"}]}
     sidecar = {"name": "proxy", "image": "envoy:1", "securityContext": {"runAsUser": 7}}
     owned = {"f:spec": {"f:template": {"f:spec": {"f:containers": {}}}}}
     live = {
@@ -97,12 +97,12 @@ def test_where_containers_are_one_value_nothing_of_them_is_lost():
             "resourceVersion": "41",
             "managedFields": [{"manager": "helm", "operation": "Update", "fieldsV1": owned}],
         },
-        "spec": {"template": {"spec": {"containers": [ours, sidecar]}}},
+        "spec": {"template": {"spec": {"containers": [app, sidecar]}}},
     }
     workload = Workload(NAMESPACE, "api", WorkloadKind.ROLLOUT)
     approved = f"registry.example.com/payments-api@sha256:{'c' * 64}"
     body = manifests.build_manifest(workload, live, {"app": approved}, None)
-    assert body["spec"]["template"]["spec"]["containers"] == [{**ours, "image": approved}, sidecar]
+    assert body["spec"]["template"]["spec"]["containers"] == [{**app, "image": approved}, sidecar]
     assert body["metadata"]["resourceVersion"] == "41"
     assert manifests.get_restorable_security_contexts(WorkloadKind.ROLLOUT, live) == {
         "proxy": {"runAsUser": 7}
