@@ -1,4 +1,4 @@
-"""The firm of the journeys in a house whose parts fail."""
+"""The end-to-end test company, extended for fault injection."""
 
 import hashlib
 import time
@@ -15,7 +15,7 @@ from tests.e2e.company import Firm
 
 @dataclass
 class HousedFirm(Firm):
-    """A firm that also knows how to disturb its cluster, and whose people have browsers."""
+    """A company that can inject cluster faults and make requests with browser sessions."""
 
     sessions: dict[str, str] = field(default_factory=dict)
 
@@ -30,19 +30,19 @@ class HousedFirm(Firm):
 
     def page(self, name: str, path: str, status: int = 200) -> httpx.Response:
         cookies = {"sessionid": self.sessions[name]}
-        answer = httpx.get(f"{self.server}{path}", cookies=cookies, timeout=40)
-        assert answer.status_code == status, answer.text[:2000]
-        return answer
+        response = httpx.get(f"{self.server}{path}", cookies=cookies, timeout=40)
+        assert response.status_code == status, response.text[:2000]
+        return response
 
     def awaiting(self, release: dict[str, Any], environment: str = "staging") -> int:
-        """Ask for it, and return its number once people are asked to sign."""
+        """Submit a change request and return its number once it awaits approval."""
         number = self.ask(release, environment)["number"]
         self.once_people_are_asked(number)
         return number
 
     @staticmethod
     def digests_of(version: str) -> set[str]:
-        """What both images of a release have, as `build` makes them up."""
+        """Return the digests that `build` generates for the two images of a release."""
         return {
             f"sha256:{hashlib.sha256(f'{artifact}:{version}'.encode()).hexdigest()}"
             for artifact in ("payments-api", "payments-worker")
@@ -52,22 +52,22 @@ class HousedFirm(Firm):
     def until(condition, seconds: float = 45, every: float = 0.1):
         deadline = time.monotonic() + seconds
         while time.monotonic() < deadline:
-            if found := condition():
-                return found
+            if result := condition():
+                return result
             time.sleep(every)
-        raise AssertionError("It did not come to pass in time.")
+        raise AssertionError("Timed out waiting for the condition.")
 
-    # ── the cluster ──────────────────────────────────────────────────────────────────────────────
+    # Cluster faults
 
-    def fault(self, kind: str, **more) -> None:
-        answer = httpx.post(f"{self.cluster}/sandbox/v1/faults", json={"kind": kind, **more})
-        answer.raise_for_status()
+    def fault(self, kind: str, **options) -> None:
+        response = httpx.post(f"{self.cluster}/sandbox/v1/faults", json={"kind": kind, **options})
+        response.raise_for_status()
 
     def lift(self) -> None:
         httpx.delete(f"{self.cluster}/sandbox/v1/faults").raise_for_status()
 
     def hold_back(self) -> None:
-        """Rollouts do not get on."""
+        """Pause the cluster's controllers so that rollouts make no progress."""
         self._controller(paused=True)
 
     def let_go(self) -> None:

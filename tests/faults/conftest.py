@@ -1,10 +1,10 @@
-"""One house for the folder: what a test breaks in it is mended after the test."""
+"""One full stack is shared by these tests, and is restored after each of them."""
 
 import pytest
 
-EVERYTHING = ("postgres", "valkey", "cluster", "web", "worker")
-LAST_WORDS = 8_000
-"""Characters of each process's log that a failed test shows."""
+SERVICES = ("postgres", "valkey", "cluster", "web", "worker")
+LOG_TAIL_LENGTH = 8_000
+"""The number of characters from the end of each process's log that a failed test shows."""
 
 
 @pytest.fixture(scope="session")
@@ -14,7 +14,7 @@ def _house():
     house = House.at_a_new_place()
     try:
         house.set_up()
-        house.start(*EVERYTHING)
+        house.start(*SERVICES)
         yield house
     finally:
         house.close()
@@ -36,30 +36,30 @@ def _firm(_house, django_db_blocker):
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport(item, call):
-    """Let a test that fails say what each process told during it."""
+    """Attach each process's log to the report of a failed test."""
     report = yield
     house = item.funcargs.get("house")
     if report.failed and house is not None:
         for name in house.processes:
-            report.sections.append((f"{name} of the house", house.log(name)[-LAST_WORDS:]))
+            report.sections.append((f"{name} log", house.log(name)[-LOG_TAIL_LENGTH:]))
     return report
 
 
 @pytest.fixture
 def house(_house):
-    """The portal in processes of its own, whole again after each test; see `tests.support.full_stack`."""
+    """Gatehouse in separate processes, restored after each test. See `tests.support.full_stack`."""
     yield _house
-    for name in EVERYTHING:
+    for name in SERVICES:
         _house.thaw(name)
     for name in ("beat", "another"):
         if _house.alive(name):
             _house.kill(name)
-    _house.start(*EVERYTHING)
+    _house.start(*SERVICES)
 
 
 @pytest.fixture
 def firm(_firm, house):
-    """A firm in that house, with both images bound; its cluster is well again after each test."""
+    """A company on that stack with both images bound. Cluster faults are cleared after each test."""
     yield _firm
     house.start("cluster")
     _firm.let_go()
@@ -68,15 +68,18 @@ def firm(_firm, house):
 
 @pytest.fixture
 def almost(firm, house):
-    """A change request that one signature will put into the queue, and what that one signs."""
+    """Return a function that creates a request that needs one more approval.
 
-    def ask(version, fault=""):
+    The function returns the request's number and its statement digest.
+    """
+
+    def create(version, fault=""):
         number = firm.ask(firm.release(version, fault), "staging")["number"]
-        house.sweep()  # the web nudges nobody while it believes that the broker is away
+        house.sweep()  # the web process enqueues nothing while it considers the broker unavailable
         firm.once_people_are_asked(number)
-        asked = firm.ci.get(f"change-requests/{number}/")
-        assert asked["state"] == "awaiting_approval", (asked["blocking"], asked["gates"])
+        request = firm.ci.get(f"change-requests/{number}/")
+        assert request["state"] == "awaiting_approval", (request["blocking"], request["gates"])
         firm.sign(number, "tom")
         return number, firm.sofia.get(f"change-requests/{number}/")["statement_digest"]
 
-    return ask
+    return create

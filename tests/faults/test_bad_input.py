@@ -1,4 +1,4 @@
-"""Bad input to every write, over a real server: a problem that names the field, and nothing half-done."""
+"""Invalid input to write endpoints on a real server returns a problem response and changes nothing."""
 
 import json
 import re
@@ -22,14 +22,14 @@ DAY = "2099-01-01T00:00:00Z"
 
 @dataclass
 class Write:
-    """One call that would be done if its body were not spoilt."""
+    """A valid API call whose body fields the tests corrupt one at a time."""
 
     who: str
     method: str
     path: str
     body: dict
-    takes: dict[str, set[str]] = field(default_factory=dict)
-    """Field → the values of MALFORMED that it may well hold."""
+    accepts: dict[str, set[str]] = field(default_factory=dict)
+    """The keys of MALFORMED that are valid for a field, by field name."""
 
 
 WRITES = {
@@ -69,7 +69,7 @@ WRITES = {
         "projects/payments/service-accounts/",
         {"username": "bot", "description": "d"},
     ),
-    "machine tokens": Write(
+    "service account tokens": Write(
         "admin",
         "POST",
         "service-accounts/ci-payments/tokens/",
@@ -86,7 +86,7 @@ WRITES = {
         {"username": "nina", "full_name": "Nina", "email": "nina@example.com"},
     ),
     "person": Write("admin", "PATCH", "people/olga/", {"full_name": "O", "email": "o@example.com"}),
-    "portal permissions": Write(
+    "global permissions": Write(
         "admin", "PUT", "people/olga/portal-permissions/", {"permissions": ["manage_people"]}
     ),
     "identities": Write(
@@ -121,7 +121,7 @@ WRITES = {
         "POST",
         "projects/payments/releases/",
         {"version": "77", "artifact_versions": [1], "notes": "n"},
-        takes={"notes": set()},
+        accepts={"notes": set()},
     ),
     "change requests": Write(
         "ci",
@@ -195,7 +195,7 @@ WRITES = {
 
 @pytest.fixture(scope="module")
 def place(_firm):
-    """What the addresses name: a change request that waits, and a version of its release."""
+    """Path parameters: a change request that awaits approval, and a version in its release."""
     release = _firm.release("7.0.0")
     _firm.admin.http.post("teams/", json={"slug": "other", "name": "Other"})
     return {
@@ -213,33 +213,33 @@ def call(firm, write, place, body):
     )
 
 
-def is_problem(answer):
+def is_problem(response):
     return (
-        answer.headers["content-type"] == "application/problem+json"
-        and answer.json().keys() >= {"type", "title", "status", "detail", "code"}
-        and answer.json()["status"] == answer.status_code
+        response.headers["content-type"] == "application/problem+json"
+        and response.json().keys() >= {"type", "title", "status", "detail", "code"}
+        and response.json()["status"] == response.status_code
     )
 
 
 @pytest.mark.parametrize("name", WRITES)
-def test_a_field_that_holds_what_it_cannot_is_named_and_nothing_is_done(house, firm, place, name):
+def test_malformed_field_is_reported_and_nothing_is_saved(house, firm, place, name):
     write = WRITES[name]
     before = house.rows.counts()
-    for spoilt in write.body:
-        for how, value in MALFORMED.items():
-            if how in write.takes.get(spoilt, ()):
+    for field_name in write.body:
+        for label, value in MALFORMED.items():
+            if label in write.accepts.get(field_name, ()):
                 continue
-            answer = call(firm, write, place, write.body | {spoilt: value})
-            seen = f"{name}: {spoilt} holds {how} → {answer.status_code} {answer.text[:300]}"
-            assert answer.status_code == 400, seen
-            assert is_problem(answer), seen
-            named = [re.split(r"[.\[]", each)[0] for each in answer.json()["errors"]]
-            assert spoilt in named, seen
+            response = call(firm, write, place, write.body | {field_name: value})
+            context = f"{name}: {field_name} set to {label} → {response.status_code} {response.text[:300]}"
+            assert response.status_code == 400, context
+            assert is_problem(response), context
+            error_fields = [re.split(r"[.\[]", key)[0] for key in response.json()["errors"]]
+            assert field_name in error_fields, context
     assert house.rows.counts() == before
 
 
 @pytest.fixture(scope="module")
-def abroad(_firm):
+def other_project(_firm):
     """Another project, with an artifact version and a release of its own."""
     admin = _firm.admin
     admin.post("projects/", {"slug": "lending", "name": "Lending", "risk_tier": "low"})
@@ -260,19 +260,19 @@ def abroad(_firm):
 
 
 PAYMENTS = "projects/payments"
-ASK = {"release": "7.0.0", "environment": "production", "reason": "r"}
+REQUEST = {"release": "7.0.0", "environment": "production", "reason": "r"}
 BUILD = {"artifact": "payments-api", "kind": "image", "version": "78", "digest": "{fresh}"}
 BIND = {"artifact": "payments-api", "workload": "w", "container": "c"}
 TARGET = f"{PAYMENTS}/environments/staging/target/"
 REFERENCES = [
-    # who, method, path, body, status, the field at fault
-    ("ci", "POST", f"{PAYMENTS}/change-requests/", ASK | {"release": 999_999}, 400, "release"),
-    ("ci", "POST", f"{PAYMENTS}/change-requests/", ASK | {"release": -1}, 400, "release"),
+    # caller, method, path, body, status, invalid field
+    ("ci", "POST", f"{PAYMENTS}/change-requests/", REQUEST | {"release": 999_999}, 400, "release"),
+    ("ci", "POST", f"{PAYMENTS}/change-requests/", REQUEST | {"release": -1}, 400, "release"),
     (
         "ci",
         "POST",
         f"{PAYMENTS}/change-requests/",
-        ASK | {"release": "{foreign_release}"},
+        REQUEST | {"release": "{foreign_release}"},
         400,
         "release",
     ),
@@ -280,7 +280,7 @@ REFERENCES = [
         "ci",
         "POST",
         f"{PAYMENTS}/change-requests/",
-        ASK | {"environment": "moon"},
+        REQUEST | {"environment": "moon"},
         400,
         "environment",
     ),
@@ -288,12 +288,12 @@ REFERENCES = [
         "ci",
         "POST",
         f"{PAYMENTS}/change-requests/",
-        ASK | {"environment": "europe"},
+        REQUEST | {"environment": "europe"},
         400,
         "environment",
     ),
-    ("ci", "POST", f"{PAYMENTS}/change-requests/", ASK | {"environment": "staging"}, 409, ""),
-    ("ci", "POST", "projects/lending/change-requests/", ASK, 404, ""),
+    ("ci", "POST", f"{PAYMENTS}/change-requests/", REQUEST | {"environment": "staging"}, 409, ""),
+    ("ci", "POST", "projects/lending/change-requests/", REQUEST, 404, ""),
     ("ci", "POST", "change-requests/999999/withdraw/", {}, 404, ""),
     ("sofia", "POST", "change-requests/999999/approve/", {"statement_digest": "{fresh}"}, 404, ""),
     (
@@ -413,29 +413,33 @@ REFERENCES = [
 ]
 
 
-def filled(value, names):
-    """The value with what the place calls things; ``"{version}"`` alone becomes the number."""
+def fill_placeholders(value, names):
+    """Fill placeholders in the value. A lone placeholder such as ``"{version}"`` keeps its type."""
     if isinstance(value, dict):
-        return {name: filled(inner, names) for name, inner in value.items()}
+        return {name: fill_placeholders(inner, names) for name, inner in value.items()}
     if isinstance(value, list):
-        return [filled(inner, names) for inner in value]
+        return [fill_placeholders(inner, names) for inner in value]
     if isinstance(value, str) and value.startswith("{") and value.endswith("}"):
         return names[value[1:-1]]
     return value.format(**names) if isinstance(value, str) else value
 
 
-def test_what_is_not_there_or_elsewhere_or_there_already_is_refused_and_nothing_is_done(
-    house, firm, place, abroad
-):
-    names = place | abroad | {"fresh": factories.digest("fresh")}
+def test_missing_foreign_or_duplicate_reference_is_rejected(house, firm, place, other_project):
+    names = place | other_project | {"fresh": factories.digest("fresh")}
     before = house.rows.counts()
-    wrong = []
-    for who, method, path, body, status, field_at_fault in REFERENCES:
-        answer = getattr(firm, who).http.request(
-            method, path.format(**names), json=filled(body, names)
+    failures = []
+    for caller, method, path, body, status, invalid_field in REFERENCES:
+        response = getattr(firm, caller).http.request(
+            method, path.format(**names), json=fill_placeholders(body, names)
         )
-        named = " ".join(answer.json().get("errors", {}))
-        if answer.status_code != status or field_at_fault not in named or not is_problem(answer):
-            wrong.append(f"{method} {path} {body} → {answer.status_code} {answer.text[:250]}")
-    assert not wrong, "\n".join(wrong)
+        error_fields = " ".join(response.json().get("errors", {}))
+        if (
+            response.status_code != status
+            or invalid_field not in error_fields
+            or not is_problem(response)
+        ):
+            failures.append(
+                f"{method} {path} {body} → {response.status_code} {response.text[:250]}"
+            )
+    assert not failures, "\n".join(failures)
     assert house.rows.counts() == before

@@ -1,4 +1,4 @@
-"""Time passes while something waits: what no longer holds is not carried out."""
+"""Evidence, memberships and tokens that expire during a wait stop counting."""
 
 import threading
 import time
@@ -16,15 +16,15 @@ pytestmark = pytest.mark.slow
 SOON = timedelta(seconds=12)
 
 
-def stamp(moment):
-    return moment.isoformat().replace("+00:00", "Z")
+def stamp(timestamp):
+    return timestamp.isoformat().replace("+00:00", "Z")
 
 
 @pytest.fixture
 def mona(house, firm, django_db_blocker):
-    """A second person of Security, whose membership ends soon."""
+    """A second security approver whose membership expires at a given time."""
 
-    def for_now(until):
+    def add_member(until):
         firm.admin.post("people/", {"username": "mona", "full_name": "Mona"})
         member = {"user": "mona", "role": "security", "expires_at": stamp(until)}
         firm.admin.post("projects/payments/members/", member)
@@ -32,21 +32,21 @@ def mona(house, firm, django_db_blocker):
             firm.callers["mona"] = Caller(house.url, factories.token(factories.person("mona")))
         return firm.mona
 
-    return for_now
+    return add_member
 
 
-def with_evidence_until(firm, version, moment):
+def with_evidence_until(firm, version, timestamp):
     image = firm.build("payments-api", version)
     path = f"artifact-versions/{image['id']}/evidence/"
     firm.ci.upload(path, "junit", junit())
     metrics = {"coverage": 90, "critical": 0}
-    kept = {"kind": "metrics", "document": metrics, "valid_until": stamp(moment)}
-    firm.ci.post(path, kept)
-    sealed = {"version": version, "artifact_versions": [image["id"]]}
-    return {**firm.ci.post("projects/payments/releases/", sealed), "images": [image]}
+    evidence = {"kind": "metrics", "document": metrics, "valid_until": stamp(timestamp)}
+    firm.ci.post(path, evidence)
+    release = {"version": version, "artifact_versions": [image["id"]]}
+    return {**firm.ci.post("projects/payments/releases/", release), "images": [image]}
 
 
-def test_what_ran_out_while_it_waited_in_the_queue_is_not_begun(house, firm, mona):
+def test_queued_request_is_not_started_after_evidence_or_membership_expires(house, firm, mona):
     until = datetime.now(UTC) + SOON
     mona(until)
     release = with_evidence_until(firm, "5.0.0", until)
@@ -65,9 +65,9 @@ def test_what_ran_out_while_it_waited_in_the_queue_is_not_begun(house, firm, mon
         lambda: house.sweep() or house.rows.state(orphaned) == "awaiting_approval", every=0.3
     )
     for number in (stale, orphaned):
-        told = house.rows.events(number)
-        assert told.count("releases.approvals_voided") == 1
-        assert "deployments.started" not in told
+        events = house.rows.events(number)
+        assert events.count("releases.approvals_voided") == 1
+        assert "deployments.started" not in events
     blocking = " ".join(firm.ci.get(f"change-requests/{stale}/")["blocking"])
     assert "metrics" in blocking
     waiting = firm.ci.get(f"change-requests/{orphaned}/")
@@ -76,7 +76,7 @@ def test_what_ran_out_while_it_waited_in_the_queue_is_not_begun(house, firm, mon
         ("security", 1),
     ]
 
-    # What is renewed goes on: with new evidence and new signatures, and with somebody else's.
+    # Both requests proceed: one with new evidence and approvals, the other with another approver.
     firm.measure(release["images"][0])
     firm.until(lambda: house.rows.state(stale) == "awaiting_approval")
     firm.sign(stale, "tom", "sofia")
@@ -87,7 +87,7 @@ def test_what_ran_out_while_it_waited_in_the_queue_is_not_begun(house, firm, mon
 
 
 @pytest.mark.parametrize("how", ["expires", "is revoked"])
-def test_a_token_that_ends_during_a_wait_hears_nothing_more(house, firm, how):
+def test_long_poll_ends_when_token_expires_or_is_revoked(house, firm, how):
     number = firm.awaiting(firm.release(f"5.2.{len(how)}"))
     until = datetime.now(UTC) + timedelta(seconds=3 if how == "expires" else 60)
     body = {"name": how, "scopes": ["read"], "expires_at": stamp(until)}
@@ -96,8 +96,8 @@ def test_a_token_that_ends_during_a_wait_hears_nothing_more(house, firm, how):
     if how == "is revoked":
         revoke = partial(firm.admin.post, f"tokens/{issued['id']}/revoke/", status=200)
         threading.Timer(1, revoke).start()
-    began = time.monotonic()
-    answer = caller.get(f"change-requests/{number}/verdict/", status=401, wait=20)
-    assert time.monotonic() - began < 10
-    assert answer["code"] == "not_authenticated"
+    started = time.monotonic()
+    response = caller.get(f"change-requests/{number}/verdict/", status=401, wait=20)
+    assert time.monotonic() - started < 10
+    assert response["code"] == "not_authenticated"
     caller.http.close()

@@ -1,4 +1,4 @@
-"""Two people at once, a double click, a yes against a withdrawal: over HTTP, on real threads."""
+"""Concurrent approvals, double clicks and withdrawals over HTTP with real threads."""
 
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -8,8 +8,8 @@ import pytest
 pytestmark = pytest.mark.slow
 
 
-def at_once(*calls):
-    """Make the calls at the same moment; return their answers in order."""
+def run_concurrently(*calls):
+    """Make the calls concurrently and return their responses in order."""
     barrier = threading.Barrier(len(calls))
 
     def run(call):
@@ -22,96 +22,98 @@ def at_once(*calls):
 
 @pytest.fixture
 def waiting(firm):
-    """A change request that needs two signatures, and its statement."""
+    """Return a function that creates a request needing two approvals, as (number, statement digest)."""
 
-    def ask(version):
+    def create(version):
         number = firm.awaiting(firm.release(version))
         return number, firm.ci.get(f"change-requests/{number}/")["statement_digest"]
 
-    return ask
+    return create
 
 
-def press(caller, number, digest, verb="approve", **headers):
-    signed = {"statement_digest": digest, "comment": "read it"}
+def decision_call(caller, number, digest, action="approve", **headers):
+    payload = {"statement_digest": digest, "comment": "read it"}
     return lambda: caller.http.post(
-        f"change-requests/{number}/{verb}/", json=signed, headers=headers
+        f"change-requests/{number}/{action}/", json=payload, headers=headers
     )
 
 
-def signed_by(firm, number):
+def approvers_of(firm, number):
     document = firm.ci.get(f"change-requests/{number}/")
-    return sorted(each["person"]["username"] for each in document["approvals"])
+    return sorted(approval["person"]["username"] for approval in document["approvals"])
 
 
 @pytest.mark.parametrize("turn", range(3))
-def test_two_people_who_approve_at_once_let_it_through_once(house, firm, waiting, turn):
+def test_concurrent_approvals_queue_request_once(house, firm, waiting, turn):
     number, digest = waiting(f"8.0.{turn}")
-    answers = at_once(*(press(each, number, digest) for each in (firm.tom, firm.sofia)))
-    assert [answer.status_code for answer in answers] == [200, 200]
+    responses = run_concurrently(
+        *(decision_call(caller, number, digest) for caller in (firm.tom, firm.sofia))
+    )
+    assert [response.status_code for response in responses] == [200, 200]
     assert firm.verdict(number)["decision"] == "deployed"
-    told = house.rows.events(number)
-    assert told.count("releases.approved") == 2
-    assert told.count("releases.all_rules_met") == told.count("releases.queued") == 1
-    assert told.count("deployments.started") == 1
-    assert signed_by(firm, number) == ["sofia", "tom"]
+    events = house.rows.events(number)
+    assert events.count("releases.approved") == 2
+    assert events.count("releases.all_rules_met") == events.count("releases.queued") == 1
+    assert events.count("deployments.started") == 1
+    assert approvers_of(firm, number) == ["sofia", "tom"]
 
 
-def test_a_double_click_signs_once_and_the_second_says_so(house, firm, waiting):
+def test_double_click_approves_once_and_returns_conflict(house, firm, waiting):
     number, digest = waiting("8.1.0")
-    answers = at_once(*[press(firm.tom, number, digest)] * 4)
-    assert sorted(answer.status_code for answer in answers) == [200, 409, 409, 409]
-    refused = {answer.json()["code"] for answer in answers if answer.status_code == 409}
-    assert refused == {"already_decided"}
+    responses = run_concurrently(*[decision_call(firm.tom, number, digest)] * 4)
+    assert sorted(response.status_code for response in responses) == [200, 409, 409, 409]
+    codes = {response.json()["code"] for response in responses if response.status_code == 409}
+    assert codes == {"already_decided"}
     assert house.rows.events(number).count("releases.approved") == 1
-    assert signed_by(firm, number) == ["tom"]
-    press(firm.ci, number, digest, "withdraw")
+    assert approvers_of(firm, number) == ["tom"]
+    decision_call(firm.ci, number, digest, "withdraw")
 
 
-def test_a_double_click_with_one_key_signs_once_and_is_answered_the_same(house, firm, waiting):
+def test_double_click_with_idempotency_key_replays_response(house, firm, waiting):
     number, digest = waiting("8.2.0")
-    click = press(firm.tom, number, digest, **{"Idempotency-Key": f"click-{number}"})
-    answers = at_once(*[click] * 4)
-    assert {answer.status_code for answer in answers} <= {200, 409}
-    assert 200 in {answer.status_code for answer in answers}
-    waits = [answer.json()["code"] for answer in answers if answer.status_code == 409]
-    assert set(waits) <= {"still_in_progress"}
+    click = decision_call(firm.tom, number, digest, **{"Idempotency-Key": f"click-{number}"})
+    responses = run_concurrently(*[click] * 4)
+    assert {response.status_code for response in responses} <= {200, 409}
+    assert 200 in {response.status_code for response in responses}
+    codes = [response.json()["code"] for response in responses if response.status_code == 409]
+    assert set(codes) <= {"still_in_progress"}
     later = click()
     assert (later.status_code, later.headers["idempotency-replayed"]) == (200, "true")
-    given = [answer.content for answer in answers if answer.status_code == 200]
-    assert set(given) == {later.content}
+    bodies = [response.content for response in responses if response.status_code == 200]
+    assert set(bodies) == {later.content}
     assert house.rows.events(number).count("releases.approved") == 1
 
 
 @pytest.mark.parametrize("turn", range(3))
-def test_the_last_signature_races_with_the_withdrawal_and_one_of_them_stands(
-    house, firm, waiting, turn
-):
+def test_final_approval_races_with_withdrawal(house, firm, waiting, turn):
     number, digest = waiting(f"8.3.{turn}")
     firm.sign(number, "tom")
-    withdraw = lambda: firm.ci.http.post(  # noqa: E731 -- one of two calls side by side
+    withdraw = lambda: firm.ci.http.post(  # noqa: E731 -- passed to run_concurrently
         f"change-requests/{number}/withdraw/", json={"comment": "not today"}
     )
-    yes, no = at_once(press(firm.sofia, number, digest), withdraw)
-    assert {yes.status_code, no.status_code} <= {200, 409}
+    approval, withdrawal = run_concurrently(decision_call(firm.sofia, number, digest), withdraw)
+    assert {approval.status_code, withdrawal.status_code} <= {200, 409}
     verdict = firm.verdict(number)
-    told = house.rows.events(number)
-    if no.status_code == 200:
+    events = house.rows.events(number)
+    if withdrawal.status_code == 200:
         assert verdict["state"] == "withdrawn"
-        assert not {"deployments.started", "releases.deploying"} & set(told)
-        assert told[-1] == "releases.withdrawn"
+        assert not {"deployments.started", "releases.deploying"} & set(events)
+        assert events[-1] == "releases.withdrawn"
     else:
         assert verdict["decision"] == "deployed"
-        assert "releases.withdrawn" not in told
-    assert told.count("releases.approved") == (2 if yes.status_code == 200 else 1)
+        assert "releases.withdrawn" not in events
+    assert events.count("releases.approved") == (2 if approval.status_code == 200 else 1)
 
 
-def test_the_last_signature_races_with_a_no_and_a_no_is_final(house, firm, waiting):
+def test_final_approval_races_with_rejection(house, firm, waiting):
     number, digest = waiting("8.4.0")
     firm.sign(number, "tom")
-    _, no = at_once(press(firm.sofia, number, digest), press(firm.tom, number, digest, "reject"))
+    _, rejection = run_concurrently(
+        decision_call(firm.sofia, number, digest), decision_call(firm.tom, number, digest, "reject")
+    )
     verdict = firm.verdict(number)
-    if no.status_code == 200:
+    if rejection.status_code == 200:
         assert (verdict["decision"], verdict["state"]) == ("rejected", "rejected")
         assert "deployments.started" not in house.rows.events(number)
     else:
-        assert (no.status_code, verdict["decision"]) == (409, "deployed")
+        assert (rejection.status_code, verdict["decision"]) == (409, "deployed")

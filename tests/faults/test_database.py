@@ -1,4 +1,4 @@
-"""PostgreSQL stops in the middle: what was committed is there, and everything goes on by itself."""
+"""When PostgreSQL stops, committed data survives and everything recovers automatically."""
 
 import os
 import signal
@@ -31,11 +31,11 @@ def image(n):
     }
 
 
-@pytest.mark.parametrize("break_down", [kill_the_postmaster, shut_down_immediately])
-def test_a_carry_out_is_taken_over_when_the_database_is_back_and_finished_once(
-    house, firm, almost, break_down
+@pytest.mark.parametrize("stop_database", [kill_the_postmaster, shut_down_immediately])
+def test_deployment_resumes_after_database_restart_and_finishes_once(
+    house, firm, almost, stop_database
 ):
-    number, digest = almost(f"2.0.0-{break_down.__name__[:4]}")
+    number, digest = almost(f"2.0.0-{stop_database.__name__[:4]}")
     firm.hold_back()
     firm.sofia.post(
         f"change-requests/{number}/approve/",
@@ -44,74 +44,74 @@ def test_a_carry_out_is_taken_over_when_the_database_is_back_and_finished_once(
     )
     firm.until(lambda: house.rows.events(number).count("deployments.applied") == 2)
     before = house.rows.events(number)
-    break_down(house)
-    time.sleep(1)  # long enough for the worker to write something, and to find nobody
+    stop_database(house)
+    time.sleep(1)  # long enough for the worker to attempt a write and fail
     house.start("postgres")
-    assert house.rows.events(number)[: len(before)] == before, "what was committed is there"
+    assert house.rows.events(number)[: len(before)] == before, "committed events survive"
     firm.let_go()
     firm.until(lambda: house.sweep() or house.rows.state(number) == "deployed", every=0.5)
-    told = house.rows.events(number)
-    assert told.count("deployments.started") == told.count("deployments.succeeded") == 1
-    assert told.count("deployments.applied") == told.count("deployments.verified") == 2
-    assert told.count("releases.deployed") == 1
-    assert not {"deployments.failed", "deployments.errored"} & set(told)
-    assert house.alive("web") and house.alive("worker"), "nothing had to be restarted"
+    events = house.rows.events(number)
+    assert events.count("deployments.started") == events.count("deployments.succeeded") == 1
+    assert events.count("deployments.applied") == events.count("deployments.verified") == 2
+    assert events.count("releases.deployed") == 1
+    assert not {"deployments.failed", "deployments.errored"} & set(events)
+    assert house.alive("web") and house.alive("worker"), "no restart was needed"
 
 
-def test_calls_in_the_middle_are_answered_with_problems_and_lose_nothing_that_was_confirmed(
-    house, firm
-):
-    answers, going_on = {}, threading.Event()
+def test_calls_during_outage_return_503_and_confirmed_writes_survive(house, firm):
+    responses, in_progress = {}, threading.Event()
 
     def register(n):
-        answer = firm.ci.http.post(
+        response = firm.ci.http.post(
             "projects/payments/artifact-versions/",
             json=image(n),
             headers={"Idempotency-Key": f"database-{n}"},
         )
-        answers[n] = answer
+        responses[n] = response
         if n == 20:
-            going_on.set()
+            in_progress.set()
 
     with ThreadPoolExecutor(4) as calls:
-        done = [calls.submit(register, n) for n in range(60)]
-        going_on.wait(30)
+        futures = [calls.submit(register, n) for n in range(60)]
+        in_progress.wait(30)
         kill_the_postmaster(house)
-        for each in done:
-            each.result(60)
-    refused = {n: answer for n, answer in answers.items() if answer.status_code != 201}
-    assert refused, "the database was away"
-    for answer in refused.values():
-        assert answer.status_code == 503, answer.text
-        assert answer.headers["content-type"] == "application/problem+json"
-        assert answer.json()["code"] == "unavailable"
+        for future in futures:
+            future.result(60)
+    failed = {n: response for n, response in responses.items() if response.status_code != 201}
+    assert failed, "some calls hit the outage"
+    for response in failed.values():
+        assert response.status_code == 503, response.text
+        assert response.headers["content-type"] == "application/problem+json"
+        assert response.json()["code"] == "unavailable"
     house.start("postgres")
-    kept = {row[0] for row in house.rows.all("SELECT version FROM catalog_artifactversion")}
-    assert {image(n)["version"] for n in answers.keys() - refused.keys()} <= kept
+    stored = {row[0] for row in house.rows.all("SELECT version FROM catalog_artifactversion")}
+    assert {image(n)["version"] for n in responses.keys() - failed.keys()} <= stored
 
-    for n in refused:  # what CI does
-        again = firm.ci.http.post("projects/payments/artifact-versions/", json=image(n))
-        assert again.status_code in {200, 201}, again.text
+    for n in failed:  # retry, as a pipeline would
+        retry = firm.ci.http.post("projects/payments/artifact-versions/", json=image(n))
+        assert retry.status_code in {200, 201}, retry.text
     events = house.rows.one(
         "SELECT count(*) FROM audit_event WHERE type = 'catalog.artifact_version_registered' "
         "AND facts -> 'data' ->> 'digest' = ANY(%s)",
-        [image(n)["digest"] for n in answers],
+        [image(n)["digest"] for n in responses],
     )
-    assert (events, len(answers)) == (60, 60), "each was done once"
+    assert (events, len(responses)) == (60, 60), "each version was registered once"
 
 
-def test_the_web_recovers_without_a_restart_on_every_connection(house, firm):
+def test_web_recovers_all_connections_without_restart(house, firm):
     pid = house.processes["web"].pid
     with ThreadPoolExecutor(8) as calls:  # a connection in each of the web's threads
         list(calls.map(lambda _: firm.ci.get("projects/"), range(16)))
     kill_the_postmaster(house)
     assert firm.ci.http.get("projects/").status_code == 503
-    assert firm.ci.http.get(f"{house.url}/livez").status_code == 200, "or it would be restarted"
+    assert firm.ci.http.get(f"{house.url}/livez").status_code == 200, (
+        "otherwise the process would be restarted"
+    )
     ready = firm.ci.http.get(f"{house.url}/readyz")
-    assert (ready.status_code, ready.json()["parts"]["database"]) == (503, "does not answer")
-    shown = firm.page("priya", "/", status=503)
-    assert "The database does not answer" in shown.text
-    assert shown.headers["retry-after"] == "5"
+    assert (ready.status_code, ready.json()["parts"]["database"]) == (503, "not responding")
+    page = firm.page("priya", "/", status=503)
+    assert "Database unavailable" in page.text
+    assert page.headers["retry-after"] == "5"
     house.start("postgres")
     with ThreadPoolExecutor(8) as calls:
         statuses = list(calls.map(lambda _: firm.ci.http.get("projects/").status_code, range(16)))
@@ -121,8 +121,8 @@ def test_the_web_recovers_without_a_restart_on_every_connection(house, firm):
 
 
 @pytest.mark.django_db(transaction=True)
-def test_a_row_that_somebody_holds_for_too_long_is_503_and_not_a_hang():
-    """A forgotten psql session must not hold the portal's threads for ever."""
+def test_lock_timeout_returns_503():
+    """A forgotten psql session must not block request threads forever."""
     from django.db import connection  # noqa: PLC0415 -- needs Django
 
     from tests.support.api_scenario import ApiWorld  # noqa: PLC0415 -- needs Django
@@ -130,18 +130,18 @@ def test_a_row_that_somebody_holds_for_too_long_is_503_and_not_a_hang():
 
     world = ApiWorld()
     world.policy()
-    asked = world.request()
-    sofia, path = world.as_("sofia"), f"/api/v1/change-requests/{asked['number']}/"
-    signed = {"statement_digest": asked["statement_digest"], "comment": ""}
+    request = world.request()
+    sofia, path = world.as_("sofia"), f"/api/v1/change-requests/{request['number']}/"
+    payload = {"statement_digest": request["statement_digest"], "comment": ""}
     with connection.cursor() as cursor:
         cursor.execute("SHOW lock_timeout")
         assert cursor.fetchone() == ("10s",)
         cursor.execute("SET lock_timeout = '300ms'")
-    with server().superuser(name()) as somebody, somebody.transaction():
-        somebody.execute(
-            "SELECT 1 FROM releases_changerequest WHERE number = %s FOR UPDATE", [asked["number"]]
+    with server().superuser(name()) as other_session, other_session.transaction():
+        other_session.execute(
+            "SELECT 1 FROM releases_changerequest WHERE number = %s FOR UPDATE", [request["number"]]
         )
-        held = sofia.post(f"{path}approve/", signed)
-        assert (held.status_code, held.json()["code"]) == (503, "unavailable")
+        blocked = sofia.post(f"{path}approve/", payload)
+        assert (blocked.status_code, blocked.json()["code"]) == (503, "unavailable")
     assert sofia.get(path).json()["approvals"] == []
-    assert sofia.post(f"{path}approve/", signed).status_code == 200
+    assert sofia.post(f"{path}approve/", payload).status_code == 200

@@ -1,4 +1,4 @@
-"""kill -9 of the web while it answers a POST: the same call with the same key is done once."""
+"""A POST that is retried with the same idempotency key runs once, even if the web process is killed."""
 
 import threading
 from contextlib import contextmanager, suppress
@@ -11,21 +11,21 @@ from tests.support.full_stack import DATABASE
 
 pytestmark = pytest.mark.slow
 
-ASKED = "SELECT count(*) FROM releases_changerequest WHERE reason = %s"
-WAITING = "SELECT count(*) FROM pg_locks WHERE relation = %s::regclass AND NOT granted"
+COUNT_REQUESTS = "SELECT count(*) FROM releases_changerequest WHERE reason = %s"
+COUNT_LOCK_WAITERS = "SELECT count(*) FROM pg_locks WHERE relation = %s::regclass AND NOT granted"
 
 
 @contextmanager
 def unreadable(house, table):
-    """Whoever reads the table waits until the end."""
+    """Lock the table so that readers block until the context exits."""
     with psycopg.connect(house.postgres.url("postgres", DATABASE)) as superuser:
         superuser.execute(f"LOCK TABLE {table} IN ACCESS EXCLUSIVE MODE")
-        yield lambda: house.rows.one(WAITING, table)
+        yield lambda: house.rows.one(COUNT_LOCK_WAITERS, table)
 
 
 @contextmanager
-def lost(call):
-    """The call is on its way; nobody hears its answer."""
+def in_background(call):
+    """Send the call in a background thread and discard its response."""
 
     def send():
         with suppress(httpx.TransportError):
@@ -37,8 +37,8 @@ def lost(call):
     sender.join()
 
 
-def test_a_request_is_opened_once_whenever_the_process_that_answers_dies(house, firm):
-    def ask():
+def test_change_request_is_created_once_when_web_process_is_killed(house, firm):
+    def submit():
         return firm.ci.http.post(
             "projects/payments/change-requests/",
             json={"release": release, "environment": "staging", "reason": reason},
@@ -46,14 +46,14 @@ def test_a_request_is_opened_once_whenever_the_process_that_answers_dies(house, 
         )
 
     def killed_before_its_commit():
-        # What the answer is made of cannot be read, so the change is made and the answer is not.
-        with unreadable(house, "deployments_deployment") as waits, lost(ask):
-            firm.until(waits)
+        # The response needs this table, so the request blocks after writing and before committing.
+        with unreadable(house, "deployments_deployment") as count_waiters, in_background(submit):
+            firm.until(count_waiters)
             house.kill("web")
 
     def killed_after_its_commit():
-        with lost(ask):
-            firm.until(lambda: house.rows.one(ASKED, reason), every=0)
+        with in_background(submit):
+            firm.until(lambda: house.rows.one(COUNT_REQUESTS, reason), every=0)
             house.kill("web")
 
     for kill in (killed_before_its_commit, killed_after_its_commit):
@@ -61,7 +61,9 @@ def test_a_request_is_opened_once_whenever_the_process_that_answers_dies(house, 
         release = firm.release(f"once-{reason}")["version"]
         kill()
         house.start("web")
-        answer = firm.until(lambda: (now := ask()).status_code != 409 and now, seconds=10)
-        assert answer.status_code == 201, answer.text
-        assert ask().json() == answer.json()
-        assert house.rows.one(ASKED, reason) == 1
+        response = firm.until(
+            lambda: (attempt := submit()).status_code != 409 and attempt, seconds=10
+        )
+        assert response.status_code == 201, response.text
+        assert submit().json() == response.json()
+        assert house.rows.one(COUNT_REQUESTS, reason) == 1

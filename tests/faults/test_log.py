@@ -1,6 +1,6 @@
-"""kill -9 of PostgreSQL, sequencer and signer: what was acknowledged is kept, what was signed stays as it is.
+"""Acknowledged events and signed checkpoints survive killing PostgreSQL, the sequencer or the signer.
 
-GATEHOUSE_TORTURE=<kills> makes it longer.
+Set GATEHOUSE_TORTURE to the number of kills for a longer run.
 """
 
 import os
@@ -35,7 +35,7 @@ def server():
 
 
 class Writer(threading.Thread):
-    """Remembers what was acknowledged to it."""
+    """Inserts audit events and records the IDs that the database acknowledged."""
 
     def __init__(self, url, stream):
         super().__init__()
@@ -53,7 +53,7 @@ class Writer(threading.Thread):
                 time.sleep(0.1)
 
 
-def started(name, server, signing):
+def start_process(name, server, signing):
     urls = {
         f"DATABASE_{role.upper()}_URL": server.postgres.url(f"gatehouse_{role}", DATABASE)
         for role in ("sequencer", "signer")
@@ -65,26 +65,26 @@ def started(name, server, signing):
         )  # fmt: skip
 
 
-def test_whoever_is_killed_loses_nothing_that_was_acknowledged_or_signed(server, tmp_path):
-    chance, signing = random.Random(5), Signing(tmp_path)
+def test_killing_any_process_loses_no_acknowledged_or_signed_data(server, tmp_path):
+    rng, signing = random.Random(5), Signing(tmp_path)
     url = server.postgres.url("gatehouse_app", DATABASE)
     reader, writers = Reader(signing), [Writer(url, f"thing/{number}") for number in range(4)]
-    running = {name: started(name, server, signing) for name in ("sequencer", "signer")}
+    running = {name: start_process(name, server, signing) for name in ("sequencer", "signer")}
     try:
         for thread in (reader, *writers):
             thread.start()
         wait_for(lambda: reader.seen, 60)
         for number in range(KILLS):
-            time.sleep(chance.random())
-            # Each of them in its turn, and now and then two at once.
-            for name in {VICTIMS[number % 3], chance.choice(VICTIMS)}:
+            time.sleep(rng.random())
+            # Kill each process in turn, and sometimes two at once.
+            for name in {VICTIMS[number % 3], rng.choice(VICTIMS)}:
                 if name == "postgres":
                     server.kill(name)
                     server.start(name)
                 else:
                     running[name].kill()
                     running[name].wait()
-                    running[name] = started(name, server, signing)
+                    running[name] = start_process(name, server, signing)
             seen = len(reader.seen)
             wait_for(lambda seen=seen: reader.trouble or len(reader.seen) > seen, 60)
         for writer in writers:
@@ -93,11 +93,11 @@ def test_whoever_is_killed_loses_nothing_that_was_acknowledged_or_signed(server,
         acknowledged = {uid for writer in writers for uid in writer.acknowledged}
         committed = server.rows.one("SELECT count(*) FROM audit_event")
         wait_for(lambda: reader.trouble or reader.seen[-1].size == committed, 60)
-        held = {uid for (uid,) in server.rows.all("SELECT uid::text FROM audit_event")}
+        stored = {uid for (uid,) in server.rows.all("SELECT uid::text FROM audit_event")}
         assert reader.trouble == []
-        assert acknowledged <= held
+        assert acknowledged <= stored
         assert len(acknowledged) > 50
-        # They outlived every loss of the database.
+        # The sequencer and the signer survived every database outage.
         assert [process.poll() for process in running.values()] == [None, None]
         assert server.rows.one("SELECT count(*) FROM audit_halt") == 0
     finally:

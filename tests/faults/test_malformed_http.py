@@ -1,4 +1,4 @@
-"""What comes over the wire and is no call: refused early, in bounded memory, and no secret is logged."""
+"""Malformed HTTP requests are rejected early, in bounded memory and without logging secrets."""
 
 import time
 from datetime import UTC, datetime, timedelta
@@ -21,13 +21,13 @@ BOMB = b"""<?xml version="1.0"?><!DOCTYPE t [<!ENTITY a "aaaaaaaaaa">
 
 @pytest.fixture(scope="module")
 def reports(_firm):
-    """Where reports about one image go."""
+    """The evidence URL of one image."""
     return f"artifact-versions/{_firm.build('payments-api', 'wire')['id']}/evidence/"
 
 
 @pytest.fixture
 def untouched(house):
-    """Nothing at all may be recorded during the test."""
+    """Assert that the test writes no rows."""
     before = house.rows.counts()
     yield
     assert house.rows.counts() == before
@@ -35,18 +35,18 @@ def untouched(house):
 
 def memory_of(house):
     master = psutil.Process(house.processes["web"].pid)
-    return sum(each.memory_info().rss for each in [master, *master.children(recursive=True)])
+    return sum(process.memory_info().rss for process in [master, *master.children(recursive=True)])
 
 
-def refused(answer, *statuses):
-    assert answer.status_code in statuses, answer.text[:500]
-    assert answer.headers["content-type"] == "application/problem+json", answer.text[:200]
-    return answer.json()
+def assert_problem(response, *statuses):
+    assert response.status_code in statuses, response.text[:500]
+    assert response.headers["content-type"] == "application/problem+json", response.text[:200]
+    return response.json()
 
 
 @pytest.mark.usefixtures("untouched")
 @pytest.mark.parametrize(
-    ("raw", "said"),
+    ("raw", "expected"),
     [
         (b"", "required"),
         (b"{", "line 1"),
@@ -67,11 +67,13 @@ def refused(answer, *statuses):
     ],
     ids=lambda value: repr(value[:24]),
 )
-def test_a_body_that_is_no_object_of_json_is_refused_with_a_sentence(firm, raw, said):
-    answer = firm.admin.http.post(
+def test_body_that_is_not_json_object_is_rejected(firm, raw, expected):
+    response = firm.admin.http.post(
         "projects/", content=raw, headers={"content-type": "application/json"}
     )
-    assert said in refused(answer, 400)["detail"] + str(answer.json().get("errors", ""))
+    assert expected in assert_problem(response, 400)["detail"] + str(
+        response.json().get("errors", "")
+    )
 
 
 @pytest.mark.usefixtures("untouched")
@@ -85,11 +87,11 @@ def test_a_body_that_is_no_object_of_json_is_refused_with_a_sentence(firm, raw, 
         "",
     ],
 )
-def test_a_body_of_another_type_is_415(firm, kind):
-    answer = firm.admin.http.post(
+def test_unsupported_content_type_returns_415(firm, kind):
+    response = firm.admin.http.post(
         "projects/", content=b"slug=a&name=b", headers={"content-type": kind}
     )
-    assert refused(answer, 415)["code"] == "unsupported_media_type"
+    assert assert_problem(response, 415)["code"] == "unsupported_media_type"
 
 
 @pytest.mark.usefixtures("untouched")
@@ -102,9 +104,9 @@ def test_a_body_of_another_type_is_415(firm, kind):
         {"content-type": "multipart/form-data; boundary=\xff".encode("latin-1")},
     ],
 )
-def test_a_multipart_body_that_is_none_is_refused(firm, reports, headers):
-    answer = firm.ci.http.post(reports, content=b"--x\r\nno", headers=headers)
-    refused(answer, 400, 415)
+def test_malformed_multipart_body_is_rejected(firm, reports, headers):
+    response = firm.ci.http.post(reports, content=b"--x\r\nno", headers=headers)
+    assert_problem(response, 400, 415)
 
 
 @pytest.mark.usefixtures("untouched")
@@ -127,21 +129,19 @@ def test_a_multipart_body_that_is_none_is_refused(firm, reports, headers):
     ],
     ids=lambda value: repr(value[:20]),
 )
-def test_a_report_that_is_none_is_refused_by_field_and_not_kept(
-    house, firm, reports, kind, content, field
-):
+def test_invalid_report_is_rejected_and_not_stored(house, firm, reports, kind, content, field):
     files = {path for path in house.evidence.rglob("*") if path.is_file()}
-    began = time.monotonic()
-    answer = firm.ci.http.post(
+    started = time.monotonic()
+    response = firm.ci.http.post(
         reports, data={"kind": kind}, files={"file": ("report.xml", content)}
     )
-    assert field in refused(answer, 400)["errors"]
-    assert time.monotonic() - began < 10
+    assert field in assert_problem(response, 400)["errors"]
+    assert time.monotonic() - started < 10
     assert {path for path in house.evidence.rglob("*") if path.is_file()} == files
 
 
 def multipart(size):
-    """A multipart body of so many bytes that exists nowhere at once."""
+    """Yield a multipart body with a file of the given size, without holding it in memory."""
     yield b'--x\r\nContent-Disposition: form-data; name="kind"\r\n\r\njunit\r\n'
     yield b'--x\r\nContent-Disposition: form-data; name="file"; filename="a.xml"\r\n\r\n'
     for _ in range(size // MEGABYTE):
@@ -151,7 +151,7 @@ def multipart(size):
 
 @pytest.mark.usefixtures("untouched")
 @pytest.mark.parametrize("how", ["with its length", "in chunks", "with a key", "as JSON"])
-def test_200_megabytes_are_refused_in_bounded_memory(house, firm, reports, how):
+def test_oversized_body_is_rejected_in_bounded_memory(house, firm, reports, how):
     size = 200 * MEGABYTE
     headers = {"content-type": "multipart/form-data; boundary=x"}
     if how == "as JSON":
@@ -161,29 +161,29 @@ def test_200_megabytes_are_refused_in_bounded_memory(house, firm, reports, how):
     if how == "with a key":
         headers["idempotency-key"] = "huge"
     before = memory_of(house)
-    answer = firm.ci.http.post(reports, content=multipart(size), headers=headers)
-    problem = refused(answer, *([400, 413] if how == "in chunks" else [413]))
-    assert how == "in chunks" or "no call takes more than" in problem["detail"]
+    response = firm.ci.http.post(reports, content=multipart(size), headers=headers)
+    problem = assert_problem(response, *([400, 413] if how == "in chunks" else [413]))
+    assert how == "in chunks" or "exceeds the limit of" in problem["detail"]
     assert memory_of(house) - before < 60 * MEGABYTE
-    assert firm.ci.get("projects/"), "the next call on the same connection"
+    assert firm.ci.get("projects/"), "the connection is still usable"
 
 
 @pytest.mark.usefixtures("untouched")
-def test_200_megabytes_from_nobody_are_not_even_read(house, firm, reports):
-    before, began = memory_of(house), time.monotonic()
+def test_oversized_anonymous_body_is_rejected_unread(house, firm, reports):
+    before, started = memory_of(house), time.monotonic()
     headers = {
         "content-type": "multipart/form-data; boundary=x",
         "content-length": str(sum(map(len, multipart(0))) + 200 * MEGABYTE),
     }
     try:
-        answer = httpx.post(
+        response = httpx.post(
             f"{house.url}/api/v1/{reports}", content=multipart(200 * MEGABYTE), headers=headers
         )
     except httpx.TransportError:
-        pass  # it hung up on us while we were still talking
+        pass  # the server closed the connection during the upload
     else:
-        refused(answer, 401, 413)
-    assert time.monotonic() - began < 10
+        assert_problem(response, 401, 413)
+    assert time.monotonic() - started < 10
     assert memory_of(house) - before < 60 * MEGABYTE
     assert firm.ci.get("projects/")
 
@@ -199,18 +199,18 @@ def test_200_megabytes_from_nobody_are_not_even_read(house, firm, reports):
         "Bearer gh_\x01",
     ],
 )
-def test_a_token_that_is_none_changes_nothing(house, header):
-    answer = httpx.post(
+def test_invalid_token_is_rejected(house, header):
+    response = httpx.post(
         f"{house.url}/api/v1/projects/",
         json={"slug": "new", "name": "New", "risk_tier": "low"},
         headers={"authorization": header},
     )
-    assert answer.status_code in {400, 401}
+    assert response.status_code in {400, 401}
 
 
-@pytest.mark.parametrize("how", ["ran out", "was revoked"])
-def test_a_token_that_ended_opens_nothing(house, firm, how):
-    until = datetime.now(UTC) + (timedelta(seconds=1) if how == "ran out" else timedelta(days=1))
+@pytest.mark.parametrize("how", ["expired", "was revoked"])
+def test_expired_or_revoked_token_is_rejected(house, firm, how):
+    until = datetime.now(UTC) + (timedelta(seconds=1) if how == "expired" else timedelta(days=1))
     body = {"name": how, "scopes": ["read", "artifacts"], "expires_at": until.isoformat()}
     issued = firm.admin.post("service-accounts/ci-payments/tokens/", body)
     caller = Caller(house.url, issued["token"])
@@ -226,8 +226,8 @@ def test_a_token_that_ended_opens_nothing(house, firm, how):
     caller.http.close()
 
 
-def test_nothing_secret_was_logged(house, firm):
-    """After everything that the other tests of this file sent, and a sign-in that failed."""
+def test_secrets_are_not_logged(house, firm):
+    """Check the logs after this file's other requests and a failed sign-in."""
     password = "correct-horse-battery-staple"
     with httpx.Client(base_url=house.url) as browser:
         page = browser.get("/accounts/login/")
@@ -235,12 +235,12 @@ def test_nothing_secret_was_logged(house, firm):
         assert browser.post("/accounts/login/", data=form).status_code == 200
     firm.admin.http.post("people/", json={"username": "paul", "password": password})
     firm.admin.http.get("projects/", params={"token": "gh_" + "q" * 43})
-    told = house.log("web") + house.log("worker")
+    logs = house.log("web") + house.log("worker")
     for name, caller in firm.callers.items():
         token = caller.http.headers["authorization"].removeprefix("Bearer ")
-        assert token not in told, name
+        assert token not in logs, name
     for secret in (password, "gh_" + "q" * 43, "gh_" + "a" * 43, *firm.sessions.values()):
-        assert secret not in told
+        assert secret not in logs
 
 
 def _csrf(html):

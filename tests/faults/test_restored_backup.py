@@ -1,4 +1,4 @@
-"""A database that came back from a backup: the rest of the world has gone on."""
+"""Recovery after the database is restored from a backup that lacks later changes."""
 
 from datetime import timedelta
 from io import StringIO
@@ -27,12 +27,12 @@ pytestmark = [pytest.mark.django_db(transaction=True), pytest.mark.slow]
 BACKUP = "test_backup"
 
 
-def copied(source, to):
-    """Make one database a copy of another, whoever is connected."""
+def copy_database(source, to):
+    """Replace one database with a copy of another, terminating connections to both."""
     connection.close()
-    ends = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = ANY(%s)"
+    terminate = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = ANY(%s)"
     with server().superuser() as superuser:
-        superuser.execute(ends, [[source, to]])
+        superuser.execute(terminate, [[source, to]])
         for statement in (
             "DROP DATABASE IF EXISTS {to} WITH (FORCE)",
             "CREATE DATABASE {to} TEMPLATE {source} OWNER gatehouse_owner",
@@ -42,137 +42,142 @@ def copied(source, to):
 
 
 @pytest.fixture
-def portal(transactional_db, tmp_path, settings, monkeypatch):
-    """A portal whose log is signed, with staging and production by hand."""
+def installation(transactional_db, tmp_path, settings, monkeypatch):
+    """An installation with a signed audit log and two manual environments."""
     signing = Signing(tmp_path)
     settings.LOG_ROOT = signing.root
     for variable, value in signing.environment.items():
         monkeypatch.setenv(variable, value)
-    return Portal(signing)
+    return Installation(signing)
 
 
-class Portal:
+class Installation:
     def __init__(self, signing):
         self.signing, self.ground = signing, Ground.make()
         for environment in (self.ground.staging, self.ground.production):
             self.ground.reached_by("manual", environment)
 
-    def deployed(self, **more):
-        """A change that was carried out."""
-        change_request = self.ground.request(**more)
+    def deployed(self, **options):
+        """Deploy a change request and return it."""
+        change_request = self.ground.request(**options)
         deployment = run(change_request)
         submit_manual_result(deployment.pk, result="succeeded", by=factories.admin())
         change_request.refresh_from_db()
         return change_request
 
-    def for_later(self, **more):
-        """A change that may begin in an hour."""
+    def schedule(self, **options):
+        """Schedule a change request to start in an hour."""
         soon = timezone.now() + timedelta(hours=1)
-        change_request = self.ground.asked(not_before=soon, **more)
+        change_request = self.ground.asked(not_before=soon, **options)
         assert change_request.state == "scheduled"
         return change_request
 
     def backup(self):
         self.seal()
-        copied(name(), BACKUP)
+        copy_database(name(), BACKUP)
 
     def seal(self):
         sequence()
         self.signing.sign()
 
     def restore(self):
-        """Put the backup in the place of what was signed since."""
+        """Sign the log, then restore the backup so that the database lags behind the log."""
         self.seal()
-        copied(BACKUP, name())
+        copy_database(BACKUP, name())
         with server().superuser() as superuser:
             superuser.execute(f"DROP DATABASE {BACKUP}")
         check_not_restored.cached_until = float("-inf")
 
     def recover(self, way="--reimport"):
-        out, usual = StringIO(), connection.settings_dict["USER"]
+        out, original_user = StringIO(), connection.settings_dict["USER"]
         connection.close()
         connection.settings_dict["USER"] = "gatehouse_owner"
         try:
             call_command("recover_log", way, stdout=out)
         finally:
             connection.close()
-            connection.settings_dict["USER"] = usual
+            connection.settings_dict["USER"] = original_user
         return out.getvalue()
 
 
-def looked_again(change_request):
-    """As the next sweep does; returns how it stands then."""
+def reevaluated(change_request):
+    """Reevaluate the request as the next sweep would, and return it."""
     check_not_restored.cached_until = float("-inf")
     return reevaluate(change_request.number, by=factories.admin())
 
 
-def test_nothing_is_recorded_before_the_log_is_recovered(portal):
-    portal.backup()
-    portal.deployed()
-    portal.restore()
+def test_writes_are_blocked_until_log_is_recovered(installation):
+    installation.backup()
+    installation.deployed()
+    installation.restore()
     events = Event.objects.count()
-    with pytest.raises(RestoredFromBackup, match=r"lacks the newest \d+ entries .* recover_log"):
-        portal.ground.asked()
+    with pytest.raises(
+        RestoredFromBackup, match=r"lacks the latest \d+ audit log entries\. .* recover_log"
+    ):
+        installation.ground.asked()
     assert Event.objects.count() == events
 
 
 @pytest.mark.parametrize("way", ["--reimport", "--open-new"])
-def test_every_number_moves_past_those_that_the_log_tells_of(portal, way):
-    portal.backup()
-    lost = [portal.deployed() for _ in range(3)][-1]
+def test_recovery_advances_ids_past_those_in_log(installation, way):
+    installation.backup()
+    lost = [installation.deployed() for _ in range(3)][-1]
     lost_deployment = Deployment.objects.latest("pk")
-    portal.restore()
-    portal.recover(way)
-    new = portal.ground.asked()
+    installation.restore()
+    installation.recover(way)
+    new = installation.ground.asked()
     assert (new.number, new.release_id) == (lost.number + 1, lost.release_id + 1)
     assert Event.objects.filter(stream=new.audit_stream).earliest("pk").type == "releases.submitted"
     confirm_live_state(by=factories.admin())
-    assert run(portal.ground.request()).pk > lost_deployment.pk
+    assert run(installation.ground.request()).pk > lost_deployment.pk
 
 
-def test_what_was_scheduled_never_replaces_newer_work(portal, monkeypatch):
-    older, elsewhere = portal.for_later(), portal.for_later(environment=portal.ground.production)
-    portal.backup()
-    portal.deployed()
-    portal.restore()
-    portal.recover()
-    its_hour = older.not_before + timedelta(minutes=1)
-    monkeypatch.setattr(timezone, "now", lambda: its_hour)
-    assert [looked_again(each).state for each in (older, elsewhere)] == ["scheduled"] * 2
-    assert "until somebody has confirmed" in looked_again(older).held_by[0]
+def test_scheduled_request_does_not_replace_newer_lost_deployment(installation, monkeypatch):
+    older, elsewhere = (
+        installation.schedule(),
+        installation.schedule(environment=installation.ground.production),
+    )
+    installation.backup()
+    installation.deployed()
+    installation.restore()
+    installation.recover()
+    start_time = older.not_before + timedelta(minutes=1)
+    monkeypatch.setattr(timezone, "now", lambda: start_time)
+    assert [reevaluated(request).state for request in (older, elsewhere)] == ["scheduled"] * 2
+    assert "until an administrator confirms" in reevaluated(older).held_by[0]
     confirm_live_state(by=factories.admin())
-    assert [looked_again(each).state for each in (older, elsewhere)] == ["withdrawn", "queued"]
+    assert [reevaluated(request).state for request in (older, elsewhere)] == ["withdrawn", "queued"]
 
 
-def test_what_a_backup_was_in_the_middle_of_is_not_taken_up(portal):
-    begun = portal.ground.request()
-    work = claim_deployment(begun.number, worker="celery@one")
-    portal.backup()
-    portal.deployed(environment=portal.ground.production)
-    portal.restore()
-    portal.recover()
+def test_deployment_in_progress_at_backup_is_not_resumed(installation):
+    started = installation.ground.request()
+    work = claim_deployment(started.number, worker="celery@one")
+    installation.backup()
+    installation.deployed(environment=installation.ground.production)
+    installation.restore()
+    installation.recover()
     abandon(work.deployment)
-    assert run(begun).lease_holder == work.deployment.lease_holder
+    assert run(started).lease_holder == work.deployment.lease_holder
     confirm_live_state(by=factories.admin())
-    begun.refresh_from_db()
-    assert (begun.state, run(begun).state) == ("errored", "errored")
+    started.refresh_from_db()
+    assert (started.state, run(started).state) == ("errored", "errored")
 
 
-def test_only_administrators_confirm_what_runs_and_once(portal):
-    with pytest.raises(InvalidState, match="No restore waits"):
+def test_only_administrators_can_confirm_live_state_once(installation):
+    with pytest.raises(InvalidState, match="No restore is awaiting confirmation"):
         confirm_live_state(by=factories.admin())
-    portal.backup()
-    portal.deployed()
-    portal.restore()
-    portal.recover()
-    with pytest.raises(NotPermitted, match="administrators of the portal"):
+    installation.backup()
+    installation.deployed()
+    installation.restore()
+    installation.recover()
+    with pytest.raises(NotPermitted, match="Only administrators can confirm"):
         confirm_live_state(by=factories.person("oskar"))
     out = StringIO()
     call_command("confirm_what_runs", stdout=out)
     assert "payments/staging runs 2026." in out.getvalue()
     call_command("confirm_what_runs", "--yes", "--by", "admin", stdout=out)
-    assert "Changes are carried out again" in out.getvalue()
+    assert "Deployments have resumed" in out.getvalue()
     assert Event.objects.filter(type="deployments.what_runs_confirmed").count() == 1
-    with pytest.raises(CommandError, match="No restore waits"):
+    with pytest.raises(CommandError, match="No restore is awaiting confirmation"):
         call_command("confirm_what_runs", "--yes")
     assert ChangeRequest.objects.count() == 0

@@ -1,10 +1,10 @@
-"""kill -9 of a worker anywhere: another one finishes, and nothing is done twice but the same apply."""
+"""When a worker is killed, another one finishes the deployment. Only idempotent applies repeat."""
 
 import pytest
 
 pytestmark = pytest.mark.slow
 
-NEVER_TWICE = (
+AT_MOST_ONCE = (
     "releases.queued",
     "releases.deploying",
     "deployments.started",
@@ -19,12 +19,12 @@ NEVER_TWICE = (
 )
 
 
-def sign(firm, number, digest):
-    signed = {"statement_digest": digest, "comment": "read it"}
-    firm.sofia.post(f"change-requests/{number}/approve/", signed, status=200)
+def approve(firm, number, digest):
+    payload = {"statement_digest": digest, "comment": "read it"}
+    firm.sofia.post(f"change-requests/{number}/approve/", payload, status=200)
 
 
-def step(house, number, verb):
+def step_states(house, number, verb):
     return house.rows.all(
         "SELECT s.state FROM deployments_deploymentstep s JOIN deployments_deployment d "
         "ON d.id = s.deployment_id WHERE d.change_request_id = %s AND s.verb = %s ORDER BY position",
@@ -33,22 +33,22 @@ def step(house, number, verb):
     )
 
 
-def is_held(house, number):
+def is_leased(house, number):
     return house.rows.one(
         "SELECT lease_holder <> '' FROM deployments_deployment WHERE change_request_id = %s", number
     )
 
 
 def kill_when(house, firm, number, condition):
-    """kill -9 of the worker in the very moment in which it does what the condition says."""
+    """Kill the worker while it holds the lease and the condition is true."""
 
     def caught():
-        if condition() and is_held(house, number):
+        if condition() and is_leased(house, number):
             house.freeze("worker")
-            if condition() and is_held(house, number):
+            if condition() and is_leased(house, number):
                 return True
             house.thaw("worker")
-        house.sweep()  # it may have been missed, and is tried again
+        house.sweep()  # the moment may have been missed, so trigger another turn
         return False
 
     firm.until(caught, every=0.05)
@@ -56,44 +56,44 @@ def kill_when(house, firm, number, condition):
 
 
 def finished_by_another(house, firm, number, state):
-    """Start another worker, do what beat does, and read the whole story."""
+    """Start another worker, sweep until the request reaches the state and return its event types."""
     firm.lift()
     firm.let_go()
     house.start("worker")
     firm.until(lambda: house.sweep() or house.rows.state(number) == state, every=0.5)
-    told = house.rows.events(number)
-    for event in NEVER_TWICE:
-        assert told.count(event) <= 1, event
-    assert told.count("deployments.taken_over") == 1
-    return told
+    events = house.rows.events(number)
+    for event in AT_MOST_ONCE:
+        assert events.count(event) <= 1, event
+    assert events.count("deployments.taken_over") == 1
+    return events
 
 
-def test_killed_between_claim_and_apply(house, firm, almost):
+def test_worker_killed_between_claim_and_apply(house, firm, almost):
     number, digest = almost("3.0.0")
     firm.fault("hang", method="GET", path="/deployments/")
-    sign(firm, number, digest)
-    kill_when(house, firm, number, lambda: step(house, number, "plan") == [("running",)])
-    told = finished_by_another(house, firm, number, "deployed")
-    assert told.count("deployments.applied") == 2
-    assert told.count("deployments.succeeded") == 1
+    approve(firm, number, digest)
+    kill_when(house, firm, number, lambda: step_states(house, number, "plan") == [("running",)])
+    events = finished_by_another(house, firm, number, "deployed")
+    assert events.count("deployments.applied") == 2
+    assert events.count("deployments.succeeded") == 1
 
 
-def test_killed_while_the_cluster_is_being_told(house, firm, almost):
-    """One workload is applied; the other's apply is under way, and nobody knows whether it arrived."""
+def test_worker_killed_during_apply(house, firm, almost):
+    """One workload is applied, and the second apply is in flight with an unknown outcome."""
     number, digest = almost("3.1.0")
     firm.fault("slow", method="PATCH", delay=0.7)
-    sign(firm, number, digest)
+    approve(firm, number, digest)
     half = [("done",), ("running",)]
-    kill_when(house, firm, number, lambda: step(house, number, "apply") == half)
-    told = finished_by_another(house, firm, number, "deployed")
-    assert told.count("deployments.applied") == 2, "each workload once"
+    kill_when(house, firm, number, lambda: step_states(house, number, "apply") == half)
+    events = finished_by_another(house, firm, number, "deployed")
+    assert events.count("deployments.applied") == 2, "once per workload"
     assert firm.running("payments-staging") == firm.digests_of("3.1.0")
 
 
-def test_killed_between_apply_and_verify_again_and_again(house, firm, almost):
+def test_worker_killed_repeatedly_between_apply_and_verify(house, firm, almost):
     number, digest = almost("3.2.0")
     firm.hold_back()
-    sign(firm, number, digest)
+    approve(firm, number, digest)
     firm.until(lambda: house.rows.events(number).count("deployments.applied") == 2)
     for killed in (1, 2):
         firm.fault("slow", method="GET", delay=0.3)  # between two turns, no worker holds the lease
@@ -108,26 +108,26 @@ def test_killed_between_apply_and_verify_again_and_again(house, firm, almost):
         )
     firm.let_go()
     assert firm.verdict(number)["decision"] == "deployed"
-    told = house.rows.events(number)
-    for event in NEVER_TWICE:
-        assert told.count(event) <= 1, event
-    assert told.count("deployments.applied") == told.count("deployments.verified") == 2
+    events = house.rows.events(number)
+    for event in AT_MOST_ONCE:
+        assert events.count(event) <= 1, event
+    assert events.count("deployments.applied") == events.count("deployments.verified") == 2
     assert firm.running("payments-staging") == firm.digests_of("3.2.0")
 
 
-def test_killed_while_it_puts_back(house, firm, almost):
+def test_worker_killed_during_rollback(house, firm, almost):
     good, digest = almost("3.3.0")
-    sign(firm, good, digest)
+    approve(firm, good, digest)
     assert firm.verdict(good)["decision"] == "deployed"
     number, digest = almost("3.4.0", fault="broken-crash-")
     firm.hold_back()
-    sign(firm, number, digest)
+    approve(firm, number, digest)
     firm.until(lambda: house.rows.events(number).count("deployments.applied") == 2)
     firm.fault("hang", method="PATCH")
     firm.let_go()
-    kill_when(house, firm, number, lambda: ("running",) in step(house, number, "put_back"))
-    told = finished_by_another(house, firm, number, "failed")
-    assert told.count("deployments.putting_back") == 1
-    assert told.count("deployments.put_back") == 2
-    assert "deployments.succeeded" not in told
+    kill_when(house, firm, number, lambda: ("running",) in step_states(house, number, "put_back"))
+    events = finished_by_another(house, firm, number, "failed")
+    assert events.count("deployments.putting_back") == 1
+    assert events.count("deployments.put_back") == 2
+    assert "deployments.succeeded" not in events
     firm.until(lambda: firm.running("payments-staging") == firm.digests_of("3.3.0"))

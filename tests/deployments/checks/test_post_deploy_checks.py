@@ -140,7 +140,8 @@ def test_manual_verification_decides_deployment_result(
     deployment, before = awaiting_verification
     assert "Check: Look at the prices" in page_text(client.get("/"))
     page = page_text(client.get(f"/change-requests/CR-{deployment.change_request_id}/"))
-    assert "Verify: Look at the prices" in page
+    assert "The release is deployed. Verify it and submit the result" in page
+    assert '<h2 id="attest-title">Check: Look at the prices</h2>' in page
     assert "Result submitted." in page_text(submit_result(client, deployment, result))
     assert "already complete or has timed out" in page_text(
         submit_result(client, deployment, result)
