@@ -11,9 +11,10 @@ APPS = [path.parent for path in CHECKOUT.glob("*/apps.py")]
 
 
 def find_actions() -> set[str]:
-    """Return the public functions of each `actions` package that open a transaction or call the audit log.
+    """Return the dotted names of all write actions.
 
-    Functions that do so outside an `actions` package count if they take the acting user as ``by``.
+    In an `actions` package, a public function counts if it opens a transaction, takes the acting user as
+    ``by``, is named after its module, or is the only one there. Elsewhere, it must do both of the first two.
     """
     actions = set()
     for path in (path for app in APPS for path in app.rglob("*.py")):
@@ -30,6 +31,7 @@ def find_actions() -> set[str]:
                 f"{module}.{function.name}"
                 for function in functions
                 if is_action(function, path.stem, is_action_module)
+                or (is_action_module and len(functions) == 1)
             }
     return actions
 

@@ -23,7 +23,7 @@ def check(client, document, **fields):
 
 def get_approvers(page, key):
     (rule,) = [rule for rule in page.context["signers"] if rule.key == key]
-    return rule.people
+    return rule.approvers
 
 
 def test_validating_document_saves_nothing(policy, browse):
