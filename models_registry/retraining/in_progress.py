@@ -41,12 +41,12 @@ def _has_started(row: RetrainingRequest) -> bool:
     return row.called_at is not None
 
 
-def _withdraw(pk: int, *, why: str, by: User) -> bool:
+def _withdraw(pk: int, *, reason: str, by: User) -> bool:
     row = lock_retraining_request(pk)
     if not row.is_open or _has_started(row):
         return False
     apply_retraining_transition(row, RetrainingTransition.WITHDRAW)
-    row.sentence = f"The request was withdrawn because {why}."
+    row.sentence = f"The request was withdrawn because {reason}."
     row.save()
     record(
         RetrainingEvent.WITHDRAWN,

@@ -95,11 +95,11 @@ def _describe_change(row: ChangeRequest) -> str:
     return f"Release {row.release.version} to {row.environment.name}"
 
 
-def _withdraw(number: int, *, why: str, by: User) -> bool:
+def _withdraw(number: int, *, reason: str, by: User) -> bool:
     change_request = lock_change_request(number)
     if change_request.state not in OPEN_STATES:
         return False
-    comment = f"Stopped because {why}."
+    comment = f"Stopped because {reason}."
     apply_transition(
         change_request,
         Transition.WITHDRAW,
@@ -110,12 +110,12 @@ def _withdraw(number: int, *, why: str, by: User) -> bool:
     return True
 
 
-def _invalidate_approval(approval_id: int, number: int, *, why: str, by: User) -> bool:
+def _invalidate_approval(approval_id: int, number: int, *, reason: str, by: User) -> bool:
     change_request = lock_change_request(number)
     approval = Approval.objects.select_related("person").get(pk=approval_id)
     if change_request.state not in OPEN_STATES or approval.voided_at is not None:
         return False
-    approval.voided_at, approval.void_reason = timezone.now(), why
+    approval.voided_at, approval.void_reason = timezone.now(), reason
     approval.save(update_fields=["voided_at", "void_reason"])
     record(
         ReleaseEvent.APPROVALS_VOIDED,
