@@ -342,3 +342,13 @@ class Work:
             if deployment.change_request.state == ChangeRequestState.DEPLOYING:
                 transitions.mark_verifying(deployment.change_request, by=get_system_user())
             self.deployment.change_request = deployment.change_request
+
+    # Deprecated aliases for executors written against version 0.2.
+    out_of_time = is_past_deadline
+    has_changed_something = may_have_applied
+    still_leased = check_lease
+    everything_is_rolled_out = start_verification
+
+
+# Deprecated alias for executors written against version 0.2.
+MayNotGoOn = DeploymentBlocked

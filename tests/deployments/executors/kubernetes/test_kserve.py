@@ -8,7 +8,7 @@ from django.utils import timezone
 
 from audit.models import Event
 from deployments.executors.kubernetes.placement_builder import build_placements
-from deployments.executors.port import DefiniteNo
+from deployments.executors.port import PermanentError
 from deployments.live_state.deployed_versions import get_deployed_state
 from deployments.models import WorkloadBinding
 from models_registry.actions.create_registry import RegistrySpec, create_registry
@@ -244,7 +244,7 @@ def test_unloadable_uri_blocks_request_before_approval(fraud, api, uri, expected
     assert message.startswith("KServe cannot load fraud-model 1.0.")
     assert expected in message
     assert not api.service()
-    with pytest.raises(DefiniteNo, match=re.escape(expected)):
+    with pytest.raises(PermanentError, match=re.escape(expected)):
         build_placements(change_request.release, fraud.staging.target)
 
 
@@ -285,7 +285,7 @@ def test_previous_model_is_restored_after_promotion(ground, api, mode, monkeypat
     first = canary(ground, api, mode, 10)
 
     def fail_comparison(*args):
-        raise DefiniteNo("Another model serves.")
+        raise PermanentError("Another model serves.")
 
     change_request = ground.request(ground.model())
     with monkeypatch.context() as patched:

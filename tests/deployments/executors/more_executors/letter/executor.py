@@ -1,7 +1,4 @@
-"""Send a letter to an operator, who deploys the release and reports the result.
-
-This stands in for third-party code written for version 0.2, so it keeps that version's names.
-"""
+"""A letter is written to whoever carries it out, and they attest."""
 
 from deployments.executors.fields import TargetField
 from deployments.executors.port import Executor, PlannedStep, Waits
