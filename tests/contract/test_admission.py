@@ -84,7 +84,7 @@ def test_container_status_shows_it_started_with_current_spec(cluster, workload):
     eventually(lambda: cluster.rollout(workload).done, seconds=120)
     (container,) = cluster.running_digests(workload).containers
     assert container.started_after_update
-    assert container.runs(BEFORE.partition("@")[2])
+    assert container.runs_digest(BEFORE.partition("@")[2])
 
 
 def test_rollout_waits_for_stability_period(cluster, workload):

@@ -16,11 +16,11 @@ def name_of(live):
 
 def test_list_and_watch_cover_all_changes(contract, cluster, namespace):
     contract.deployments.create(body=deployment("before", replicas=0), namespace=namespace)
-    names, since = cluster.listed("Deployment", namespace, name_of)
+    names, since = cluster.list_objects("Deployment", namespace, name_of)
     assert names == ["before"]
     contract.deployments.create(body=deployment("after", replicas=0), namespace=namespace)
     contract.deployments.delete(name="before", namespace=namespace)
-    changes = list(cluster.changes("Deployment", namespace, since, seconds=2))
+    changes = list(cluster.watch_objects("Deployment", namespace, since, seconds=2))
     events = [(name_of(change.live), change.is_deleted) for change in changes if change.live]
     assert events.index(("after", False)) < events.index(("before", True))
     assert int(changes[-1].revision) > int(since)
@@ -29,7 +29,7 @@ def test_list_and_watch_cover_all_changes(contract, cluster, namespace):
 def test_change_is_streamed_with_its_field_manager(contract, cluster, namespace):
     body = deployment("api")
     contract.deployments.create(body=body, namespace=namespace, field_manager="helm")
-    _, since = cluster.listed("Deployment", namespace, name_of)
+    _, since = cluster.list_objects("Deployment", namespace, name_of)
     image = {"template": {"spec": {"containers": [{"name": "main", "image": AFTER}]}}}
     threading.Timer(
         0.3,
@@ -41,7 +41,7 @@ def test_change_is_streamed_with_its_field_manager(contract, cluster, namespace)
             field_manager="kubectl-set",
         ),
     ).start()
-    for change in cluster.changes("Deployment", namespace, since, seconds=10):
+    for change in cluster.watch_objects("Deployment", namespace, since, seconds=10):
         (specified,) = (
             parse_workload("Deployment", change.live).specified if change.live else (None,)
         )
@@ -54,7 +54,7 @@ def test_pod_reports_owner_and_image(contract, cluster, namespace):
     contract.deployments.create(body=changed(deployment("api")), namespace=namespace)
 
     def images():
-        pods, _ = cluster.listed(POD, namespace, parse_pod)
+        pods, _ = cluster.list_objects(POD, namespace, parse_pod)
         return [image for pod in pods for image in pod.images if image.digest]
 
     (image,) = eventually(images)
@@ -64,7 +64,7 @@ def test_pod_reports_owner_and_image(contract, cluster, namespace):
 def test_watch_from_compacted_revision_expires(contract, cluster, namespace):
     contract.forget()
     with pytest.raises(WatchExpired):
-        list(cluster.changes("Rollout", namespace, "1", seconds=1))
+        list(cluster.watch_objects("Rollout", namespace, "1", seconds=1))
 
 
 def test_forbidden_watch_raises_access_denied(contract, cluster, namespace):
@@ -76,4 +76,4 @@ def test_forbidden_watch_raises_access_denied(contract, cluster, namespace):
     )
     contract.api.call_api(*request, _request_timeout=(3, 5)).read()
     with pytest.raises(ClusterAccessDenied):
-        list(cluster.changes(POD, namespace, "1", seconds=1))
+        list(cluster.watch_objects(POD, namespace, "1", seconds=1))

@@ -112,7 +112,7 @@ def test_created_service_reports_its_model(cluster, made, mode):
     backends = cluster.get_backends(made)
     assert {pod.storage_uri for pod in backends.pods} == {BEFORE}
     assert {pod.digest for pod in backends.pods} == {f"sha256:{'a' * 64}"}
-    assert backends.elsewhere == ()
+    assert backends.other_traffic == ()
 
 
 def test_repeated_apply_changes_nothing(contract, cluster, made, mode):
@@ -141,12 +141,13 @@ def test_challenger_receives_canary_traffic_then_all_traffic(cluster, made, mode
             lambda share=share: cluster.traffic(made, challenger) == share, seconds=TIMEOUT_SECONDS
         )
     assert cluster.serving(made).canaries == 1
-    assert cluster.get_backends(made).elsewhere
+    assert cluster.get_backends(made).other_traffic
     cluster.serve(made, ServingSpec(challenger, mode))
     assert wait_for_rollout(cluster, made, challenger).done
     eventually(
         lambda: (
-            storage_uris(cluster, made) == {AFTER} and cluster.get_backends(made).elsewhere == ()
+            storage_uris(cluster, made) == {AFTER}
+            and cluster.get_backends(made).other_traffic == ()
         ),
         seconds=TIMEOUT_SECONDS,
     )
@@ -164,7 +165,8 @@ def test_challenger_can_be_removed(cluster, made, mode):
     assert wait_for_rollout(cluster, made, predictor(BEFORE)).done
     eventually(
         lambda: (
-            storage_uris(cluster, made) == {BEFORE} and cluster.get_backends(made).elsewhere == ()
+            storage_uris(cluster, made) == {BEFORE}
+            and cluster.get_backends(made).other_traffic == ()
         ),
         seconds=TIMEOUT_SECONDS,
     )

@@ -36,9 +36,9 @@ def test_rollout_is_done_when_all_pods_are_updated(cluster, charted, kind):
     cluster.apply(workload, {"main": AFTER}, force=True)
     eventually(lambda: cluster.rollout(workload).done, seconds=120)
     running = cluster.running_digests(workload)
-    assert {container.runs(AFTER.partition("@")[2]) for container in running.new} == {True}
+    assert {container.runs_digest(AFTER.partition("@")[2]) for container in running.new} == {True}
     assert [container for container in running.old if not container.terminating] == []
-    pods, _ = cluster.listed(POD, workload.namespace, parse_pod)
+    pods, _ = cluster.list_objects(POD, workload.namespace, parse_pod)
     assert {pod.owner for pod in pods} == {(kind.value, "api")}
 
 
@@ -82,7 +82,7 @@ def test_job_pods_are_owned_by_job_and_report_no_images_when_finished(contract, 
     contract.kind("Job", "batch/v1").create(body=job, namespace=namespace)
 
     def pods():
-        return cluster.listed(POD, namespace, parse_pod)[0]
+        return cluster.list_objects(POD, namespace, parse_pod)[0]
 
     (pod,) = eventually(lambda: [item for item in pods() if item.images])
     assert pod.owner == ("Job", "report")

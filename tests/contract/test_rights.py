@@ -118,13 +118,13 @@ def test_documented_role_grants_exactly_the_required_permissions(restricted, cha
     cluster.apply(created, {"main": BEFORE}, template={})
     bound = [created, *(charted(kind) for kind in OTHERS)]
     for workload in bound:
-        _, since = cluster.listed(workload.kind.value, namespace, dict)
+        _, since = cluster.list_objects(workload.kind.value, namespace, dict)
         cluster.apply(workload, {"main": AFTER}, force=True)
-        list(cluster.changes(workload.kind.value, namespace, since, seconds=1))
+        list(cluster.watch_objects(workload.kind.value, namespace, since, seconds=1))
     assert cluster.list_workloads(namespace)
 
-    _, since = cluster.listed(POD, namespace, dict)
-    list(cluster.changes(POD, namespace, since, seconds=1))
+    _, since = cluster.list_objects(POD, namespace, dict)
+    list(cluster.watch_objects(POD, namespace, since, seconds=1))
     eventually(lambda: cluster.rollout(created).done, seconds=120)
     cluster.apply(created, {"main": MISSING})
     eventually(lambda: cluster.rollout(created, patience=NO_STABILITY_PERIOD).failed, seconds=60)
@@ -134,8 +134,8 @@ def test_documented_role_grants_exactly_the_required_permissions(restricted, cha
     served = Workload(namespace, "served", WorkloadKind.INFERENCE_SERVICE)
     predictor = Predictor("gs://models/fraud", "sklearn", replicas=1)
     cluster.serve(served, ServingSpec(predictor))
-    _, since = cluster.listed(served.kind.value, namespace, dict)
-    list(cluster.changes(served.kind.value, namespace, since, seconds=1))
+    _, since = cluster.list_objects(served.kind.value, namespace, dict)
+    list(cluster.watch_objects(served.kind.value, namespace, since, seconds=1))
     cluster.serving_rollout(served, predictor)
     cluster.splits_traffic(served)
     assert cluster.permissions_used == granted()
@@ -146,6 +146,6 @@ def test_documented_role_denies_other_resources(restricted, namespace):
         with pytest.raises(ClusterAccessDenied):
             restricted._request("GET", f"/api/v1/namespaces/{namespace}/{resource}", about=resource)
     with pytest.raises(ClusterAccessDenied):
-        restricted.listed(POD, "kube-system", dict)
+        restricted.list_objects(POD, "kube-system", dict)
     with pytest.raises(ClusterAccessDenied):
-        list(restricted.changes(POD, "kube-system", "1", seconds=1))
+        list(restricted.watch_objects(POD, "kube-system", "1", seconds=1))

@@ -241,4 +241,4 @@ def test_connection_check_reports_version_and_apply_permission(cluster, namespac
     check = cluster.check(namespace)
     assert check.version.startswith("v1.")
     assert check.may_apply in {True, None}
-    assert check.version in check.sentence
+    assert check.version in check.message
