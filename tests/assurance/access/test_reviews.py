@@ -146,7 +146,7 @@ def test_revoking_team_grant_removes_user_from_team(review, project, oskar, admi
     key = grant_key(review, "nils")
     [error] = decide_access(review, {key: DecisionInput("revoke")}, by=oskar)
     assert "Could not revoke" in error
-    assert "create people" in error
+    assert "manage users" in error
     assert team.members.filter(pk=nils.pk).exists()
     assert decide_access(review, {key: DecisionInput("revoke")}, by=admin) == []
     assert not team.members.filter(pk=nils.pk).exists()
@@ -299,7 +299,7 @@ def test_access_changes_since_last_review_are_listed(review, project, oskar, adm
     assert get_access_changes(project, signed) == []
     factories.member("nils", project, "developer")
     [event] = get_access_changes(project, signed)
-    assert "gave Nils the role developer" in event.sentence
+    assert "assigned Nils the role developer" in event.sentence
     assert len(get_access_changes(project, None)) > 5
 
 

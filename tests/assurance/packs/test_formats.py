@@ -144,7 +144,8 @@ def recorded_change(**changes):
         **{
             "label": "CR-1", "project": "payments", "release": "2026.1",
             "content_digest": "sha256:" + "0" * 64,
-            "at": "2026-11-20T12:00:00.000000Z", "approved_first": True, "nobody_own": True, **changes,
+            "at": "2026-11-20T12:00:00.000000Z", "approved_first": True, "independently_approved": True,
+        **changes,
         }
     )  # fmt: skip
 

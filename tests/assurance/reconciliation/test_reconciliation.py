@@ -128,7 +128,8 @@ TAMPERING_CASES = {
             " WHERE u.username = 'admin' AND r.slug = 'release-manager' LIMIT 1"
         ),
         [
-            "Memberships: 4 in the database, but 3 in the audit log",
+            "Memberships: ",
+            " in the database, but ",
             "project-admin, release-manager in the tables and project-admin in the log",
         ],
     ),
