@@ -97,7 +97,7 @@ def test_prometheus_error_is_inconclusive(server):
         ({"kind": "http"}, "address is required"),
         ({"kind": "prometheus", "address": "https://p", "query": "up"}, "at_most or at_least"),
         ({"kind": "quiet", "minutes": 999}, "minutes must be an integer"),
-        ({"kind": "quiet", "strange": "x"}, ": strange"),
+        ({"kind": "quiet", "strange": "x"}, "unknown fields for No new findings: strange"),
         ({"kind": "quiet", "minutes": 30}, "Set a longer timeout"),
     ],
 )

@@ -66,7 +66,7 @@ def test_soak_time_stops_when_release_is_replaced(soaking):
     deploy_to_staging(soaking, 20)
     result = gate(soaking, release)
     assert result.outcome == "inconclusive"
-    assert "for 10 hours of the required 24 hours" in (result.detail)
+    assert "for 10 hours of the required 24 hours, and is no longer deployed" in result.detail
     assert "let it run for another 14 hours" in result.satisfied_by
 
 
