@@ -99,11 +99,11 @@ def test_request_appears_in_only_one_section(world):
 
 def test_new_section_needs_only_one_module(world, tmp_path, monkeypatch):
     (tmp_path / "everything.py").write_text(
-        "from portal.inbox.section import Section\n"
-        "class Everything(Section):\n"
-        "    name, title, position, waits = 'everything', 'Everything', 5, True\n"
+        "from portal.inbox.section import InboxSection\n"
+        "class Everything(InboxSection):\n"
+        "    name, title, position, needs_action = 'everything', 'Everything', 5, True\n"
         "    source = 'releases_changerequest cr WHERE true'\n"
-        "    def sentence(self, row, about, reader):\n"
+        "    def describe(self, row, note, user):\n"
         "        return 'It is there.'\n"
         "SECTION = Everything()\n"
     )

@@ -78,7 +78,7 @@ def test_saved_card_is_shown_and_can_be_edited(version_with_card, as_):
     page = as_("vera").get(card_url(version_with_card)).content.decode()
     for text in ("Car loans", "Fairness gate", "0.769", "Not reviewed", "Inês Duarte"):
         assert text in page
-    assert "Edit" not in page
+    assert card_url(version_with_card, "edit-card") not in page
     form = as_("mei").get(card_url(version_with_card, "edit-card")).content.decode()
     assert form.count('value="0.769"') == 1
     assert 'name="metrics-2-type"' in form, "the form has one blank row"
