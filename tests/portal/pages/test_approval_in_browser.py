@@ -104,7 +104,7 @@ def test_user_approves_from_the_inbox(size, shared_world, waiting, sign_in):
     page.goto("/")
     page.get_by_role("link", name=re.compile("Review")).click()
     expect(page.get_by_role("heading", name="Your review")).to_be_visible()
-    page.get_by_label("Comment").fill("Read the diff.")
+    page.locator("#decision").get_by_label("Comment").fill("Read the diff.")
     assert axe_violations(page) == []
     page.get_by_role("button", name="Approve").click()
     expect(page.get_by_text("All approval rules are met: ")).to_be_visible()
@@ -121,7 +121,7 @@ def test_rejection_requires_a_reason_and_is_final(size, waiting, sign_in):
     page.get_by_role("button", name="Reject", exact=True).click()
     expect(page.get_by_role("alert")).to_contain_text("Enter a reason for the rejection")
     assert axe_violations(page) == []
-    page.get_by_label("Comment").fill("Not before the audit.")
+    page.locator("#decision").get_by_label("Comment").fill("Not before the audit.")
     page.get_by_role("button", name="Reject", exact=True).click()
     expect(page.get_by_text("Rejected by Sofia Marino")).to_be_visible()
     assert axe_violations(page) == []
@@ -131,10 +131,10 @@ def test_rejection_requires_a_reason_and_is_final(size, waiting, sign_in):
 def test_page_follows_the_deployment_without_a_reload(shared_world, waiting, sign_in):
     page = sign_in("sofia")
     open_request(page, waiting)
-    page.get_by_label("Comment").fill("half a sen")
+    page.locator("#decision").get_by_label("Comment").fill("half a sen")
     shared_world.signed(waiting, "tom")
     expect(page.get_by_text("Tom Becker approved").first).to_be_visible(timeout=15_000)
-    expect(page.get_by_label("Comment")).to_have_value("half a sen")
+    expect(page.locator("#decision").get_by_label("Comment")).to_have_value("half a sen")
     shared_world.signed(waiting, "sofia")
     run_deployment(waiting.number, worker="celery@one")
     expect(page.get_by_role("heading", name="Deployment")).to_be_visible(timeout=15_000)
@@ -150,7 +150,7 @@ def test_page_follows_the_deployment_without_a_reload(shared_world, waiting, sig
 def test_user_can_approve_with_the_keyboard(waiting, sign_in):
     page = sign_in("sofia")
     open_request(page, waiting)
-    page.get_by_label("Comment").focus()
+    page.locator("#decision").get_by_label("Comment").focus()
     page.keyboard.type("By hand.")
     page.keyboard.press("Tab")
     page.keyboard.press("Enter")

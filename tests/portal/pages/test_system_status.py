@@ -18,6 +18,7 @@ from integrations.git_providers.models import Repository
 from integrations.notifications.models import Subscription
 from portal.system.component import Component, ComponentGroup, ComponentStatus
 from portal.system.groups import backups, connections, expiry, notifications, processes
+from portal.system.metric_labels import get_metric_label
 from portal.tasks import heartbeat
 from portal.views import system
 from tests import factories
@@ -143,7 +144,7 @@ def test_metrics_report_the_same_statuses_as_the_page(world, client):
     )
     lines = client.get("/metrics").content.decode().splitlines()
     assert 'gatehouse_part_trouble{group="Processes",part="Database"} 0.0' in lines
-    group = connections.GROUP.title
+    group = get_metric_label(connections.GROUP.title)
     assert rf'gatehouse_part_trouble{{group="{group}",part="forge.example/a\"b"}} 2.0' in lines
 
 
