@@ -35,7 +35,7 @@ def test_queued_request_awaits_approval_again_when_approvals_expire(scene, monke
     request.refresh_from_db()
     assert request.state == "awaiting_approval"
     assert [rule["missing"] for rule in request.rules] == [1, 1]
-    assert "its time ran out" in request.approvals.first().void_reason
+    assert "the approval's validity" in request.approvals.first().void_reason
     assert Event.objects.filter(type="releases.approvals_voided").count() == 1
 
 

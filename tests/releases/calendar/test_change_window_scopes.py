@@ -79,7 +79,7 @@ def test_override_of_project_window_does_not_cover_company_window(scene):
 def test_project_manager_cannot_override_company_window(scene):
     company_window(scene, LATER)
     window(scene, OPEN)
-    with pytest.raises(NotPermitted, match="for all projects"):
+    with pytest.raises(NotPermitted, match="applies to all projects"):
         override_restrictions(
             scene.request().number, reason="Customers cannot pay.", by=scene.priya
         )

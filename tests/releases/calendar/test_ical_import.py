@@ -73,7 +73,7 @@ def test_time_zone_is_resolved_by_windows_name_or_offsets(named):
 def test_custom_time_zone_name_is_not_shared_between_calendars():
     named = read_calendar("outlook").replace(WINDOWS, b"Ours")
     india = named.replace(b"+0100", b"+0530").replace(b"+0200", b"+0530")
-    assert [starts_of("Monatslauf", each)[0] for each in (named, india)] == [
+    assert [starts_of("Monatslauf", content)[0] for content in (named, india)] == [
         "02-01 17:00",
         "02-01 12:30",
     ]

@@ -106,7 +106,7 @@ def test_sweep_handles_approved_requests_first(free):
     other.refresh_from_db()
     assert (approved.state, other.state) == ("queued", "expired")
     last = [
-        Event.objects.filter(stream=each.audit_stream).latest("pk").pk for each in (approved, other)
+        Event.objects.filter(stream=row.audit_stream).latest("pk").pk for row in (approved, other)
     ]
     assert last == sorted(last)
 
@@ -205,7 +205,7 @@ def test_override_covers_one_request_and_current_restrictions_only(free):
     assert again(urgent).state == "queued"
     assert again(other).state == "scheduled"
     assert event_descriptions(urgent.audit_stream)[-2].startswith(
-        f"Priya let {urgent.label} through the freeze Year end: Customers cannot pay."
+        f"Priya overrode the freeze Year end for {urgent.label}: Customers cannot pay."
     )
     update_period(period, ends_at=period.ends_at + timedelta(hours=3), by=free.priya)
     freeze(free, name="Another")
@@ -216,7 +216,7 @@ def test_override_requires_calendar_permission_in_all_frozen_projects(free):
     other = factories.project("ledger")
     period = freeze(free, projects=[free.project, other], by=free.admin)
     request = free.request()
-    with pytest.raises(NotPermitted, match=f"The {period} is for other projects as well"):
+    with pytest.raises(NotPermitted, match=f"The {period} applies to other projects too"):
         override_restrictions(request.number, reason="Customers cannot pay.", by=free.priya)
     grant_membership(
         other, role=Role.objects.get(slug="release-manager"), user=free.priya, by=free.admin
@@ -255,7 +255,7 @@ def test_global_freeze_requires_global_permission(free):
         freeze(free, projects=[])
     freeze(free, projects=[], by=free.admin)
     request = free.request()
-    with pytest.raises(NotPermitted, match="for all projects"):
+    with pytest.raises(NotPermitted, match="The freeze Year end applies to all projects"):
         override_restrictions(request.number, reason="Customers cannot pay.", by=free.priya)
 
 
@@ -264,7 +264,7 @@ def test_global_freeze_requires_global_permission(free):
     [
         ({"time_zone": "Mars/Olympus"}, "time_zone", "Unknown time zone"),
         ({"name": " "}, "name", "blank"),
-        ({"reason": ""}, "reason", "Say why"),
+        ({"reason": ""}, "reason", "Enter a reason"),
         ({"ends_at": datetime(2020, 1, 1, tzinfo=UTC)}, "ends_at", "must be after the start"),
         ({"recurrence": "FREQ=WEEKLY", "ends_at": None}, "ends_at", "Enter an end time"),
         ({"recurrence": "FREQ=HOURLY"}, "recurrence", "FREQ=DAILY"),
@@ -276,7 +276,7 @@ def test_global_freeze_requires_global_permission(free):
             "does not match any date",
         ),
         ({"tiers": ["moon"]}, "tiers", "not a valid choice"),
-        ({"environments": ["produktion"]}, "environments", "is called 'produktion'"),
+        ({"environments": ["produktion"]}, "environments", "no environment named 'produktion'"),
         ({"allows": ["promotion"]}, "allows", "rollback and emergency"),
         ({"under_way": "explode"}, "under_way", "not a valid choice"),
     ],
@@ -306,7 +306,7 @@ def test_next_window_request_starts_when_window_opens(free):
     with pytest.raises(InvalidInput, match="not both"):
         free.request(when="next_window", not_before=in_an_hour())
     remove_period(opens, reason="Not this week.", by=free.priya)
-    with pytest.raises(InvalidInput, match="no change window"):
+    with pytest.raises(InvalidInput, match="no upcoming change window"):
         free.request(when="next_window")
 
 
@@ -417,15 +417,15 @@ def test_evaluation_error_does_not_block_other_requests(free):
     remove_period(period, reason="Done.", by=free.priya)
     with fail_evaluation(first, RuntimeError("a gate of somebody's own")):
         sweep()
-    states = [ChangeRequest.objects.get(pk=each.pk).state for each in (first, second)]
+    states = [ChangeRequest.objects.get(pk=row.pk).state for row in (first, second)]
     assert states == ["scheduled", "queued"]
 
 
 def test_calendar_access_takes_one_query(free, django_assert_num_queries):
-    period = [freeze(free, name=name) for name in ("One", "Two", "Three")]
+    periods = [freeze(free, name=name) for name in ("One", "Two", "Three")]
     with django_assert_num_queries(1):
         access = get_calendar_access(free.priya)
-        assert all(access.can_manage(each) for each in period)
+        assert all(access.can_manage(period) for period in periods)
 
 
 def test_newer_request_supersedes_older_one_per_policy(scene):

@@ -94,7 +94,7 @@ def test_gate_blocks_again_when_waiver_is_revoked(scene, failing):
     waiver = waive(scene, failing)
     revoke_waiver(waiver, reason="The page is in use after all.", by=scene.sofia)
     assert refresh(failing).state == "blocked"
-    with pytest.raises(InvalidState, match="ended before"):
+    with pytest.raises(InvalidState, match="already expired or been revoked"):
         revoke_waiver(waiver, reason="Once more.", by=scene.sofia)
     with pytest.raises(NotPermitted):
         revoke_waiver(waiver, reason="No.", by=scene.tom)
@@ -154,14 +154,14 @@ def test_waiving_requires_permission(scene, failing, who):
 @pytest.mark.parametrize(
     ("fields", "message"),
     [
-        ({"reason": " "}, "Say why"),
+        ({"reason": " "}, "Enter why the risk is acceptable"),
         ({"reason": "x" * 2001}, "at most 2000"),
         ({"compensating_control": "x" * 2001}, "at most 2000"),
-        ({"gate": "nothing"}, "These do: tests"),
+        ({"gate": "nothing"}, "Blocking gates: tests"),
         ({"gate": "known authors"}, "This gate cannot be waived"),
         ({"artifact_version": 7777}, "does not block this artifact version"),
-        ({"expires_at": timezone.now() - timedelta(days=1)}, "within a year"),
-        ({"expires_at": timezone.now() + timedelta(days=400)}, "within a year"),
+        ({"expires_at": timezone.now() - timedelta(days=1)}, "within one year"),
+        ({"expires_at": timezone.now() + timedelta(days=400)}, "within one year"),
     ],
 )
 def test_invalid_waiver_is_rejected(scene, failing, fields, message):

@@ -106,8 +106,11 @@ def test_openssl_verifies_certificate_chain(pipeline, tmp_path):
 @pytest.mark.parametrize(
     ("overrides", "message"),
     [
-        ({"issuer": "https://gitlab.example"}, "who is not"),
-        ({"identity": f"{WORKFLOW.partition('@')[0]}@refs/heads/*"}, "who is not"),
+        ({"issuer": "https://gitlab.example"}, "does not match the issuer and identity"),
+        (
+            {"identity": f"{WORKFLOW.partition('@')[0]}@refs/heads/*"},
+            "does not match the issuer and identity",
+        ),
         ({"repository": "https://github.com/somebody/else"}, "which is not the repository of"),
         (
             {"root": {"certificateAuthorities": [], "timestampAuthorities": []}},

@@ -86,7 +86,9 @@ def test_rollback_does_not_undo_an_unrelated_deployment(ground, deploy, monitor)
     deploy(ground.version(), ground.version("worker"))
     deploy()
     deploy(ground.version("worker"))
-    assert "Cannot roll back" in fire(monitor, gatehouse_artifact="payments-api").consequence
+    assert (
+        "no earlier healthy release" in fire(monitor, gatehouse_artifact="payments-api").consequence
+    )
     assert rollbacks() == []
 
 

@@ -163,7 +163,7 @@ def test_import_stores_evidence_and_lists_imported_and_skipped_fields(cards):
     assert [entry["path"] for entry in revision.left_out] == ["model_details.owners[0].name"]
     evidence = Evidence.objects.get(kind="model_card")
     assert revision.evidence == evidence
-    assert evidence.summary == "Google model card: 2 fields taken over, 1 place left out."
+    assert evidence.summary == "Google model card: 2 fields imported, 1 item skipped."
     assert "Wanda" not in json.dumps(
         [evidence.facts, revision.left_out, event_descriptions(version)]
     )
@@ -197,7 +197,7 @@ def test_import_without_changes_is_rejected(cards):
 
 def test_oversized_file_is_rejected(cards, settings):
     settings.EVIDENCE_MAX_BYTES = 10
-    with pytest.raises(EvidenceRefused, match="has 21 bytes"):
+    with pytest.raises(EvidenceRefused, match=r"too large \(21 bytes\)"):
         import_model_card(cards.version(), document(), by=cards.mei)
 
 
@@ -321,7 +321,7 @@ def test_review_of_outdated_revision_is_rejected(cards):
 
 
 def test_incomplete_card_cannot_be_reviewed(cards):
-    with pytest.raises(InvalidState, match="not complete"):
+    with pytest.raises(InvalidState, match="incomplete model card"):
         review_model_card(cards.saved(owner=None).card, revision=1, by=cards.viktor)
 
 

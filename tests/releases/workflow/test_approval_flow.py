@@ -289,7 +289,7 @@ def test_unchanged_reevaluation_records_no_event(scene):
 def test_rejection_requires_reason(scene):
     scene.in_force()
     request = scene.request()
-    with pytest.raises(InvalidInput, match="Say why"):
+    with pytest.raises(InvalidInput, match="Enter a reason for the rejection"):
         reject(
             request.number, statement_digest=request.statement.digest, comment="  ", by=scene.tom
         )

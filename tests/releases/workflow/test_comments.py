@@ -33,9 +33,9 @@ def test_comment_is_recorded_and_does_not_change_statement(scene, request_):
     kinds = ("releases.commented", "releases.asked", "releases.changes_asked")
     events = Event.objects.filter(type__in=kinds).order_by("pk")
     assert [event.sentence for event in attach_descriptions(events)] == [
-        f"Dana said on {request_}: The cache is warm.",
+        f"Dana commented on {request_}: The cache is warm.",
         f"Sofia asked Tom about {request_}: Why now?",
-        f"Tom asked everybody with the role Security about {request_}: Why now?",
+        f"Tom asked everyone with the role Security about {request_}: Why now?",
         f"Sofia requested changes to {request_}: Name the owner.",
     ]
     assert not any(b"Why now?" in bytes(event.entry) for event in events)
