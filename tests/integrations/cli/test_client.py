@@ -235,7 +235,7 @@ def test_credentials_are_stripped_from_remote_url(run, checkout):
 
 def test_invalid_token_exits_with_4(run):
     result = run("status", "staging", GATEHOUSE_TOKEN="gh_" + "x" * 43)
-    assert (result.returncode, "token is not valid" in result.stderr) == (4, True)
+    assert (result.returncode, "token is invalid" in result.stderr) == (4, True)
 
 
 def test_missing_token_error_explains_oidc_setup(run):

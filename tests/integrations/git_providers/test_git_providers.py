@@ -179,7 +179,7 @@ def test_only_full_commit_shas_are_sent_to_provider(world, github, change, add_a
 def test_unreachable_provider_is_retried_after_backoff(world, github, change, add_and_sync):
     github.fake_api.stop()
     repository = add_and_sync(github)
-    assert "did not answer" in repository.trouble
+    assert "did not respond" in repository.trouble
     assert repository.pk not in JOB.get_due_ids()
 
 
