@@ -2,7 +2,7 @@
 
 from django.urls import URLPattern, URLResolver, path, register_converter
 
-from portal.help.views import HelpPage
+from portal.help.views import HelpImage, HelpPage
 from portal.views import (
     change_requests,
     changes,
@@ -42,6 +42,7 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path("inbox/", inbox.LiveInbox.as_view(), name="live-inbox"),
     path("system/", system.SystemPage.as_view(), name="system"),
     path("help/", HelpPage.as_view(), name="help"),
+    path("help/images/<slug:name>.png", HelpImage.as_view(), name="help-image"),
     path("help/<path:name>/", HelpPage.as_view(), name="help-page"),
     path("search/", search.SearchPage.as_view(), name="search"),
     path("projects/<slug:slug>/", project.OverviewPage.as_view(), name="project"),

@@ -77,6 +77,12 @@ def load_pages() -> dict[str, ManualPage]:
 
 
 @cache
+def list_images() -> dict[str, Path]:
+    """Return the manual's images by file name, without ``.png``."""
+    return {file.stem: file for file in (ROOT / "images").glob("*.png")}
+
+
+@cache
 def load_navigation() -> dict[str, list[ManualPage]]:
     """Return the pages that the index lists in its tables, grouped by the index's headings."""
     pages = load_pages()
@@ -154,9 +160,12 @@ def _split_at_headings(tokens: Sequence[Token]) -> Iterator[tuple[str, str, Sequ
 
 
 def _rewrite_links(tokens: Sequence[Token], page: str) -> None:
-    """Point links at ``/help/`` URLs. Links to files outside the manual become plain text."""
+    """Point links and images at ``/help/``. Links to files outside the manual become plain text."""
     url = None
     for token in tokens:
+        if token.type == "image":
+            name = Path(str(token.attrGet("src"))).stem
+            token.attrSet("src", reverse("portal:help-image", args=[name]))
         if token.type == "link_open":
             url = _resolve_link(str(token.attrGet("href")), page)
             token.attrSet("href", url or "")

@@ -6,7 +6,7 @@ from django.http import Http404, HttpRequest, HttpResponse
 from django.shortcuts import redirect
 
 from catalog.views.page import Page
-from portal.help.manual import INDEX, load_navigation, load_pages, page_url, search
+from portal.help.manual import INDEX, list_images, load_navigation, load_pages, page_url, search
 from portal.help.redirects import MOVED_PAGES
 
 
@@ -36,3 +36,14 @@ class HelpPage(Page):
             "query": query,
             "results": search(query),
         }
+
+
+class HelpImage(Page):
+    """``/help/images/<name>.png``. The name is looked up in a list and never used as a path."""
+
+    def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
+        """Return the image."""
+        file = list_images().get(kwargs["name"])
+        if file is None:
+            raise Http404("Help image not found.")
+        return HttpResponse(file.read_bytes(), content_type="image/png")
