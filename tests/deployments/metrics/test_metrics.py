@@ -56,7 +56,7 @@ def test_page_and_api_show_same_series(world, two_versions, client):
     path = f"projects/payments/environments/staging/metrics/{API}/"
     page = client.get(f"/{path}").content.decode()
     assert page.count("gh-course-mark") == 2
-    assert "0.83, range 0.78 to 0.83" in " ".join(page.split())
+    assert "0.83 now, range 0.78 to 0.83" in " ".join(page.split())
     data = client.get(f"/api/v1/{path}").json()
     assert [point["value"] for point in data["metrics"][0]["points"]] == [0.80, 0.78, 0.83]
     assert [period["until"] is None for period in data["arrivals"]] == [False, True]
