@@ -130,7 +130,7 @@ def test_update_for_deleted_version_is_rejected(risk, anna):
     order = AliasOrder.objects.get()
     assert (order.state, order.sentence) == (
         "refused",
-        "Version 1 of credit-risk no longer exists in MLflow.",
+        "MLflow has no version 1 of credit-risk any more.",
     )
     assert "models_registry.alias_refused" in risk.events()
 
