@@ -64,8 +64,8 @@ def test_trust_cannot_have_approve_or_admin_scope(add):
 
 
 def test_adding_trust_requires_permission_to_manage_service_account(add, world):
-    assert add(who="vera").status_code == 403
-    assert add(who="olga").status_code == 404
+    assert add(username="vera").status_code == 403
+    assert add(username="olga").status_code == 404
 
 
 def test_trust_kind_must_match_known_issuer(add):

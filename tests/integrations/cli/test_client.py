@@ -132,7 +132,7 @@ def test_report_requires_artifact_when_version_has_several(run):
     run("register", WORKER)
     result = run("report", "report.xml")
     assert result.returncode == 2
-    assert "payments-api, payments-worker" in result.stderr
+    assert "several artifacts: payments-api, payments-worker" in result.stderr
 
 
 def test_unrecognized_report_is_named_and_others_are_uploaded(run, checkout):
