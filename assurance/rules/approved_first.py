@@ -10,7 +10,7 @@ from assurance.controls.check import Check
 from deployments.audit_events import DeploymentEvent
 from releases.audit_events import ReleaseEvent
 
-TITLE: Final = "Every deployment carried out a change request whose approval rules were all met"
+TITLE: Final = "Every deployment started after its approval rules were met"
 RULES_MET_EVENT: Final = ReleaseEvent.ALL_RULES_MET
 RULES_UNMET_EVENT: Final = ReleaseEvent.CHECKING
 """Losing a required approval records this event. Losing a surplus approval does not."""

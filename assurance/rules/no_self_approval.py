@@ -5,7 +5,7 @@ from typing import Final
 
 from assurance.controls.check import Check
 
-TITLE: Final = "Nobody signed a change that they asked for, or a release that they sealed"
+TITLE: Final = "No user approved a change they requested or a release they created"
 
 VALID_APPROVAL_SQL: Final = "{0}.decision = 'approved' AND {0}.voided_at IS NULL"
 """SQL condition for a valid approval."""

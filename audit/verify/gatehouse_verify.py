@@ -1623,9 +1623,8 @@ RULES_MET, RULES_NOT_MET, DEPLOYMENT_STARTED = (
 )
 EMERGENCY, REVIEWED = "emergency", "releases.reviewed"
 RULES = {
-    "approval before deployment": "Every deployment carried out a change request whose approval rules were "
-    "all met",
-    "separation of duties": "Nobody signed a change that they asked for, or a release that they sealed",
+    "approval before deployment": "Every deployment started after its approval rules were met",
+    "separation of duties": "No user approved a change they requested or a release they created",
     "emergency changes": "Emergency changes were reviewed afterwards",
 }
 """The rules for every change request, matching Gatehouse's built-in controls."""
