@@ -160,7 +160,7 @@ def test_comparison_requires_an_environment(world):
     Environment.objects.filter(project=world.project).delete()
     response = world.as_("vera").get(version_url(version))
     assert response.status_code == 400
-    assert "The project has no environment." in response.json()["errors"]["environment"]
+    assert "The project has no environments." in response.json()["errors"]["environment"]
 
 
 def test_query_count_is_independent_of_models_and_environments(models):

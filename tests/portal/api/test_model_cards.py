@@ -70,9 +70,9 @@ def test_json_import_overwrites_fields_only_with_replace(world, card):
     body = {"document": {"model_details": {"overview": "new"}}}
     rejected = world.as_("mei").post(f"{card}/import/", body)
     assert rejected.status_code == 400
-    assert "own words for What it is" in rejected.json()["errors"]["document"][0]
+    assert "other values for Overview" in rejected.json()["errors"]["document"][0]
     imported = world.as_("mei").post(f"{card}/import/", {**body, "replace": True})
-    assert imported.json()["standing"]["imported"]["replaced"] == ["Description"]
+    assert imported.json()["standing"]["imported"]["replaced"] == ["Overview"]
 
 
 @pytest.mark.parametrize(
@@ -100,8 +100,8 @@ def test_invalid_field_is_named_in_errors(world, card, body, field):
 @pytest.mark.parametrize(
     ("body", "expected"),
     [
-        ({"document": {"hello": 1}}, "is not a model card"),
-        ({"document": "---"}, "no model card"),
+        ({"document": {"hello": 1}}, "The JSON file is not a model card"),
+        ({"document": "---"}, "The file is not a model card"),
         ({"file": "text"}, ""),
         ({}, "Send either"),
     ],

@@ -55,7 +55,7 @@ def test_view_can_be_created_renamed_replaced_and_deleted(audrey, client):
     assert [event.type.partition("_")[2] for event in events] == [
         "saved", "renamed", "replaced", "deleted",
     ]  # fmt: skip
-    assert events[2].sentence.endswith("of the audit log, “CR-12”.")
+    assert events[2].sentence.endswith(f"updated saved view {created.json()['id']}, “CR-12”.")
     assert not any(b"CR-12" in bytes(event.entry) for event in events)
 
 

@@ -42,7 +42,7 @@ def test_has_permission_matches_grants(people):
     for user in (user for user in people if user.is_active and not is_administrator(user)):
         for project in Project.objects.all():
             for permission in PROJECT_PERMISSIONS:
-                permissions = Grant.objects.held_by(user, permission.codename)
+                permissions = Grant.objects.granted_to(user, permission.codename)
                 expected = permissions.filter(content_object=project).exists()
                 assert has_permission(user, permission, project) == expected, (user, permission)
         for environment in Environment.objects.all():
@@ -91,7 +91,7 @@ def test_find_project_with_permissions_matches_separate_lookups(people):
 
 def test_visible_projects_are_those_with_a_live_view_permission(people):
     for user in (user for user in people if not user.is_superuser):
-        grants = Grant.objects.held_by(user, "view_project")
+        grants = Grant.objects.granted_to(user, "view_project")
         expected = {grant.content_object for grant in grants}
         assert set(Project.objects.visible_to(user)) == expected, user
 
