@@ -110,6 +110,7 @@ def parameter_values(calendar_secrets):
         "clusters/name": ["east"],
         "evidence-kinds/name": ["junit"],
         "help/name": ["administration/secrets"],
+        "images/name": ["change-request"],
         "policies/name": ["standard"],
         "retention/name": ["addresses"],
         "signal-sources/name": [scenario.SOURCE, "prometheus"],

@@ -468,6 +468,7 @@ delivery/
 findings/
 help/
 help/<path:name>/
+help/images/<slug:name>.png
 inbox/
 model-cards/
 people/
