@@ -15,7 +15,7 @@ def axe_source():
 
 @pytest.fixture(scope="module")
 def gallery_url():
-    with gallery.served() as url:
+    with gallery.serve() as url:
         yield url
 
 
