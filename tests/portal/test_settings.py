@@ -20,7 +20,9 @@ THIRD_PARTY_VARIABLES = re.compile(
 
 def get_read_variables():
     """Return the variables that the settings modules and the audit log services read."""
-    call = re.compile(r"""\b(?:env_(?:str|bool|int|list|choice)|variable)\(\s*"([A-Z0-9_]+)\"""")
+    call = re.compile(
+        r"""\b(?:env_(?:str|bool|int|list|choice)|read_variable)\(\s*"([A-Z0-9_]+)\""""
+    )
     names = {name for path in SOURCE_FILES for name in call.findall(path.read_text())}
     return names | {"DJANGO_SETTINGS_MODULE"}
 
@@ -56,11 +58,11 @@ def test_every_setting_that_is_read_is_documented():
     assert get_read_variables() - find_uppercase_words(MANUAL) <= DEMO_VARIABLES
 
 
-def test_every_setting_in_the_operators_table_is_get_read_variables():
+def test_every_setting_in_the_operators_table_is_read():
     assert get_documented_variables() - get_read_variables() == set()
 
 
-def test_every_variable_of_the_containers_is_get_read_variables():
+def test_every_variable_of_the_containers_is_read():
     assert get_container_variables() - get_read_variables() == set()
 
 

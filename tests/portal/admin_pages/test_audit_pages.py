@@ -333,7 +333,10 @@ def test_unavailable_proof_shows_reason(signing, browse):
     )
     shutil.rmtree(signing.root / "tile")
     response = client.get(reverse("audit:proof", args=[Event.objects.first().pk]))
-    assert (response.status_code, "Cannot read the published" in text_of(response)) == (503, True)
+    assert (response.status_code, "published log is unavailable" in text_of(response)) == (
+        503,
+        True,
+    )
 
 
 def test_events_are_filtered_by_environment(policy, payments, browse):
