@@ -143,8 +143,8 @@ def _check_syslog(spec: DestinationSpec) -> None:
 def _check_file(spec: DestinationSpec) -> None:
     if not _FILE_NAME_PATTERN.fullmatch(spec.file_name):
         raise StreamingError(
-            "Enter a file name that ends in .jsonl, such as audit.jsonl. The file is created in "
-            "STREAMING_ROOT.",
+            "Enter a file name that ends in .jsonl, without a path, such as audit.jsonl. The "
+            "file is created in STREAMING_ROOT.",
             field="file_name",
         )
 

@@ -19,12 +19,20 @@ from tests.support.erasure_events import say_pruned
 EVENT_ENUMS = get_event_enums()
 NAMES = [name for names in EVENT_ENUMS for name in names]
 
+# Event types never change, so they keep their prefix when their package is moved or renamed.
+RELEASED_PREFIXES = {
+    "alerts": "signals",
+    "assurance": "(audit|releases)",
+    "ci_gates": "deployment_gates",
+    "git_providers": "forges",
+}
+
 
 @pytest.mark.parametrize("names", EVENT_ENUMS, ids=lambda names: names.__name__)
 def test_event_types_are_prefixed_with_their_app(names):
     assert issubclass(names, EventName)
-    # Event types never change, and these events moved to assurance from the other two apps.
-    app = names.__module__.split(".")[-2].replace("assurance", "(audit|releases)")
+    package = names.__module__.split(".")[-2]
+    app = RELEASED_PREFIXES.get(package, package)
     assert all(re.fullmatch(rf"{app}\.[a-z]+(_[a-z]+)*", str(name)) for name in names)
 
 

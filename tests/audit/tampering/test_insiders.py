@@ -347,7 +347,7 @@ def test_stream_reordered_by_sequencer_is_detected(log, findings):
             "UPDATE audit_tree SET size = %s, frontier = %s, root = %s",
             [frontier.size, frontier.hashes, frontier.root()],
         )
-    assert "thing/3 #2 comes after #1 in the tree" in findings()
+    assert "thing/3 #1 comes after #2 in the tree" in findings()
 
 
 def test_checkpoint_forged_with_signer_role_is_detected(log, findings):
