@@ -46,7 +46,7 @@ def test_each_save_creates_revision_and_event(cards):
     assert [first.number, second.number] == [1, 2]
     assert first.digest != second.digest == second.compute_digest()
     assert event_descriptions(version)[0].startswith(
-        "Mei saved revision 1 of the card of credit-model 1.1.0: What"
+        "Mei saved revision 1 of the card of credit-model 1.1.0: Overview"
     )
     assert event_descriptions(version)[0].endswith("first draft")
     assert (
