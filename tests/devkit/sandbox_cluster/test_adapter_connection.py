@@ -186,7 +186,7 @@ def test_client_matches_protocol_signatures():
     from deployments.clients.serving import ServingCluster  # noqa: PLC0415 -- only here
 
     container_methods = ("check", "current", "apply", "rollout", "delete_pod", "running_digests")
-    model_methods = ("serving", "serve", "serving_rollout", "traffic", "served")
+    model_methods = ("serving", "serve", "serving_rollout", "traffic", "get_backends")
     for name in (*container_methods, *model_methods):
         signature = inspect.signature(getattr(KubernetesCluster, name))
         assert signature == inspect.signature(getattr(ServingCluster, name)), name

@@ -87,7 +87,7 @@ def test_refused_connection_raises_cluster_unavailable():
     with socket.socket() as taken:
         taken.bind(("127.0.0.1", 0))
         url = f"http://127.0.0.1:{taken.getsockname()[1]}"
-        with pytest.raises(ClusterUnavailable, match="Could not connect to the cluster"):
+        with pytest.raises(ClusterUnavailable, match="could not be reached"):
             connect_to(url).current(API)
 
 
