@@ -70,7 +70,7 @@ def test_setting_target_increments_revision_and_records_event(ground, cluster):
     assert Target.objects.count() == 1
     events = Event.objects.filter(type="deployments.target_set", stream=ground.staging.audit_stream)
     assert [e.facts["data"]["what"] for e in events.order_by("stream_seq")] == [
-        "manually",
+        "manual deployment",
         "namespace payments in cluster sandbox",
     ]
 
