@@ -79,7 +79,7 @@ def test_retention_period_can_be_changed(officers, browse):
     assert "400 days" in get_html(vera.get(PRIVACY))
     assert 'value="400"' in get_html(vera.get(f"{PRIVACY}retention/addresses/"))
     response = vera.post(f"{PRIVACY}retention/addresses/", {"days": "90"}, follow=True)
-    assert "Saved the retention period for “IP addresses”: 90 days." in get_html(response)
+    assert "Saved the retention period for IP addresses: 90 days." in get_html(response)
     assert vera.post(f"{PRIVACY}retention/addresses/", {"days": "3"}).status_code == 422
     assert vera.get(f"{PRIVACY}retention/memories/").status_code == 404
 
