@@ -152,7 +152,10 @@ def test_key_file_is_created_once_with_mode_600(process, tmp_path):
         (lambda home: (home / "key").chmod(0o644), "chmod 600"),
         (lambda home: (home / "key").write_text("no key"), "PRIVATE+KEY"),
         (lambda home: (home / "key").unlink(), "No such file"),
-        (lambda home: (home / "key").write_text(SigningKey.generate("l").encoded), "cosignatures"),
+        (
+            lambda home: (home / "key").write_text(SigningKey.generate("l").encoded),
+            "must be cosignature keys",
+        ),
     ],
     ids=["readable", "no key", "missing", "a log's key"],
 )
