@@ -80,10 +80,10 @@ def import_model_card(
     """
     require_permission(Permission.EDIT_MODEL_CARD, by, version.artifact.project)
     sha256, size = hash_stream(stream)
-    if size > min(MAX_CARD_BYTES, settings.EVIDENCE_MAX_BYTES):
+    if size > (limit := min(MAX_CARD_BYTES, settings.EVIDENCE_MAX_BYTES)):
         message = (
             f"The file is too large ({format_byte_size(size)}). The limit for a model card is "
-            f"{format_byte_size(MAX_CARD_BYTES)}."
+            f"{format_byte_size(limit)}."
         )
         raise EvidenceRefused.for_field("file", message)
     document = read_card(stream, digest=version.digest)

@@ -42,15 +42,15 @@ def test_time_without_zone_is_utc():
 
 
 def test_nonexistent_time_is_rejected():
-    assert "There is no 02:30 on 28 Mar 2027 in Europe/Berlin" in read("2027-03-28T02:30")
+    assert "02:30 on 28 Mar 2027 in Europe/Berlin does not exist" in read("2027-03-28T02:30")
     assert read("2027-03-28T03:00") == datetime(2027, 3, 28, 1, tzinfo=UTC)
 
 
 def test_ambiguous_time_requires_a_choice():
     assert "02:30 on 31 Oct 2027 in Europe/Berlin occurs twice" in read("2027-10-31T02:30")
     html = str(Sample({"at": "2027-10-31T02:30", "at_zone": "Europe/Berlin"}))
-    assert "The first, 02:30 CEST" in html
-    assert "The second, 02:30 CET" in html
+    assert "First: 02:30 CEST" in html
+    assert "Second: 02:30 CET" in html
     assert read("2027-10-31T02:30", which="0") == datetime(2027, 10, 31, 0, 30, tzinfo=UTC)
     assert read("2027-10-31T02:30", which="1") == datetime(2027, 10, 31, 1, 30, tzinfo=UTC)
     assert "at_which" not in str(Sample({"at": "2027-10-31T04:30", "at_zone": "Europe/Berlin"}))

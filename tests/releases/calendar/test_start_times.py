@@ -119,7 +119,7 @@ def test_occurrence_in_skipped_hour_is_shifted():
         ("FREQ=MONTHLY;BYDAY=FR;BYSETPOS=2", "every month on the second Friday"),
         ("FREQ=YEARLY", "every year on 12 March"),
         ("FREQ=DAILY;COUNT=3", "every day, 3 times"),
-        ("FREQ=DAILY;UNTIL=20270315T230000Z", "every day, last on 16 Mar 2027"),
+        ("FREQ=DAILY;UNTIL=20270315T230000Z", "every day, until 16 Mar 2027"),
         ("FREQ=YEARLY;BYMONTHDAY=12", "FREQ=YEARLY;BYMONTHDAY=12"),
         ("FREQ=MONTHLY;BYMONTHDAY=1,15", "FREQ=MONTHLY;BYMONTHDAY=1,15"),
     ],

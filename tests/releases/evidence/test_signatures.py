@@ -114,7 +114,7 @@ def test_openssl_verifies_certificate_chain(pipeline, tmp_path):
         ({"repository": "https://github.com/somebody/else"}, "which is not the repository of"),
         (
             {"root": {"certificateAuthorities": [], "timestampAuthorities": []}},
-            "no timestamp from a trusted log or timestamp authority",
+            "timestamp is not from an authority in the trusted root",
         ),
     ],
 )

@@ -203,8 +203,8 @@ def test_ci_cannot_upload_vex_and_gate_links_the_document(scene):
     vex_report = add_evidence(version, stream=stream(statement), by=scene.sofia)
     results = evaluate_scan_gate()
     assert results.outcome.outcome is GateVerdict.PASS
-    assert "Suppressed by VEX: CVE-1 in zlib" in results.outcome.sentence
-    assert "Sofia" not in results.outcome.sentence
+    assert "Suppressed by VEX: CVE-1 in zlib" in results.outcome.message
+    assert "Sofia" not in results.outcome.message
     assert f"sha256:{vex_report.sha256}" in results.statement_entry["inputs"]
     reevaluate(change_request.number, by=scene.priya)
     [linked] = change_request.gate_results.get(name="flaws").reports

@@ -81,14 +81,14 @@ def test_dividing_counts_gives_a_fraction():
 def test_dividing_by_zero_is_an_error(rule):
     outcome = evaluate(rule, {"failed": 0, "tests": 0})
     assert outcome.outcome is GateVerdict.ERROR
-    assert "divides by zero" in outcome.sentence
-    assert "tests is 0" in outcome.sentence
+    assert "divides by zero" in outcome.message
+    assert "tests is 0" in outcome.message
 
 
 def test_only_failing_conjuncts_are_quoted():
     rule = "evidence.failed == 0 && evidence.tests > 100 && evidence.errors == 0"
     outcome = evaluate(rule, {"failed": 2, "tests": 400, "errors": 1})
-    assert outcome.sentence == (
+    assert outcome.message == (
         "payments-api 1.4.2: failed is 2, the rule is evidence.failed == 0;"
         " errors is 1, the rule is evidence.errors == 0."
     )
@@ -97,14 +97,14 @@ def test_only_failing_conjuncts_are_quoted():
 def test_erroring_conjunct_is_not_quoted_when_another_fails():
     outcome = evaluate("evidence.absent > 1 && evidence.list[0] > 5", {"list": [1]})
     assert outcome.outcome is GateVerdict.FAIL
-    assert outcome.sentence == (
+    assert outcome.message == (
         "payments-api 1.4.2: list[0] is 1, the rule is evidence.list[0] > 5."
     )
 
 
 def test_disjunction_is_quoted_whole():
     outcome = evaluate("evidence.a > 1 || evidence.b > 1 && true", {"a": 0, "b": 0})
-    assert outcome.sentence == (
+    assert outcome.message == (
         "payments-api 1.4.2: a is 0 and b is 0,"
         " the rule is evidence.a > 1 || evidence.b > 1 && true."
     )
@@ -191,7 +191,7 @@ def test_evidence_of_wrong_kind_raises_value_error():
 def test_engine_error_gives_error_verdict_with_message(rule, facts, message):
     outcome = evaluate(rule, facts)
     assert outcome.outcome is GateVerdict.ERROR
-    assert message in outcome.sentence
+    assert message in outcome.message
 
 
 def test_deeply_nested_facts_are_an_error():
@@ -206,7 +206,7 @@ def test_deeply_nested_facts_are_an_error():
 def test_invalid_rule_is_an_error():
     outcome = evaluate("evidence.coverage >=", {"coverage": 99})
     assert outcome.outcome is GateVerdict.ERROR
-    assert "line 1, column 21" in outcome.sentence
+    assert "line 1, column 21" in outcome.message
 
 
 def test_on_fail_warn_applies_only_to_failures():
@@ -250,13 +250,13 @@ def test_quoted_values_are_truncated():
         'evidence.text == "x" && evidence.list == [] && evidence.group == {} && evidence.on',
         {"text": "é" * 500, "list": [1, 2], "group": {"a": 1}, "on": False},
     )
-    assert "a list of 2" in outcome.sentence
-    assert "an object with 1 field," in outcome.sentence
-    assert "on is false" in outcome.sentence
-    assert f'"{"é" * 78}…' in outcome.sentence
+    assert "a list of 2" in outcome.message
+    assert "an object with 1 field," in outcome.message
+    assert "on is false" in outcome.message
+    assert f'"{"é" * 78}…' in outcome.message
 
 
 def test_absent_value_is_described_as_missing():
     outcome = evaluate("has(evidence.coverage)", {})
     assert outcome.outcome is GateVerdict.FAIL
-    assert "coverage is missing" in outcome.sentence
+    assert "coverage is missing" in outcome.message

@@ -57,7 +57,7 @@ def test_group_of_exactly_min_n_counts():
 def test_failure_names_groups_and_requirement():
     result = evaluate(facts(("f", 500, 0.3), ("m", 500, 0.5)), min_n=100)
     assert result.outcome is GateVerdict.FAIL
-    assert result.sentence == (
+    assert result.message == (
         "credit 8: sex: selection_rate is 0.3 for f and 0.5 for m, 60 %; required: the lowest is at least "
         "80 % of the highest."
     )
@@ -66,7 +66,7 @@ def test_failure_names_groups_and_requirement():
 
 def test_displayed_ratio_is_not_rounded_up():
     result = evaluate(facts(("f", 500, 0.79999), ("m", 500, 1.0)))
-    assert "79.9 %" in result.sentence
+    assert "79.9 %" in result.message
 
 
 @pytest.mark.parametrize(
@@ -80,7 +80,7 @@ def test_policy_decides_how_small_groups_are_handled(choice, verdict):
     report = facts(("f", 500, 0.45), ("m", 500, 0.5), ("x", 4, 0.0))
     result = evaluate(report, min_n=30, small_slices=choice)
     assert result.outcome is verdict
-    assert "x (n = 4)" in result.sentence
+    assert "x (n = 4)" in result.message
 
 
 def test_single_remaining_group_is_inconclusive():
@@ -92,13 +92,13 @@ def test_single_remaining_group_is_inconclusive():
 def test_missing_attribute_is_inconclusive():
     result = evaluate(facts(("f", 500, 0.5), ("m", 500, 0.5)), attributes=("age",))
     assert result.outcome is GateVerdict.INCONCLUSIVE
-    assert "age" in result.sentence
+    assert "age" in result.message
 
 
 def test_group_without_metric_is_inconclusive():
     result = evaluate(facts(("f", 500, None), ("m", 500, 0.5), ("d", 500, 0.5)))
     assert result.outcome is GateVerdict.INCONCLUSIVE
-    assert "no value of selection_rate was reported for f" in result.sentence
+    assert "no value of selection_rate was reported for f" in result.message
 
 
 def test_max_difference_can_replace_ratio():

@@ -90,7 +90,7 @@ def test_failure_shows_values_and_required_value():
         make_inputs([measure("auc", "0.802")], [measure("auc", "0.8")]),
     )
     assert result.outcome is GateVerdict.FAIL
-    assert result.sentence == (
+    assert result.message == (
         "credit 8: auc is 0.802, credit 7 has 0.8; required: better by at least 0.01."
     )
     assert result.satisfied_by == "Use a version whose auc is at least 0.81."
@@ -115,7 +115,7 @@ def test_warn_gate_does_not_pass_missing_metric(on_fail):
 def test_missing_metric_is_inconclusive():
     result = evaluate(threshold(threshold="0.8"), make_inputs([]))
     assert result.outcome is GateVerdict.INCONCLUSIVE
-    assert result.sentence == "credit 8: No value was reported for auc."
+    assert result.message == "credit 8: No value was reported for auc."
     assert "Upload it as evidence of kind metrics for credit 8" in result.satisfied_by
 
 
@@ -126,7 +126,7 @@ def test_nan_is_inconclusive_on_either_side(side):
     challenger, champion = ([nan], [same]) if side == "challenger" else ([same], [nan])
     result = evaluate(threshold(min_absolute_change="0"), make_inputs(challenger, champion))
     assert result.outcome is GateVerdict.INCONCLUSIVE
-    assert "is NaN in the MLflow run" in result.sentence
+    assert "is NaN in the MLflow run" in result.message
     assert "finite number" in result.satisfied_by
     assert fine.value  # a metrics report would take precedence
 
@@ -135,7 +135,7 @@ def test_champion_without_metric_is_inconclusive():
     result = evaluate(threshold(min_absolute_change="0"), make_inputs([measure("auc", "0.9")], []))
     assert result.outcome is GateVerdict.INCONCLUSIVE
     assert (
-        result.sentence == "credit 8: The champion credit 7 has no auc, so nothing can be compared."
+        result.message == "credit 8: The champion credit 7 has no auc, so nothing can be compared."
     )
     assert result.satisfied_by.startswith("Measure credit 7 on the same data")
 
@@ -151,7 +151,7 @@ def test_policy_decides_outcome_without_champion(choice, verdict):
         no_champion=choice,
     )
     assert result.outcome is verdict
-    assert "No version of credit is deployed in production yet" in result.sentence
+    assert "No version of credit is deployed in production yet" in result.message
 
 
 def test_absolute_threshold_applies_without_champion():
@@ -170,7 +170,7 @@ def test_deployed_version_is_not_compared_with_itself():
     )
     result = evaluate(threshold(min_absolute_change="0.1"), inputs)
     assert result.outcome is GateVerdict.PASS
-    assert "This version is already deployed." in result.sentence
+    assert "This version is already deployed." in result.message
 
 
 def test_slice_pattern_covers_slices_of_both_versions():
@@ -179,15 +179,15 @@ def test_slice_pattern_covers_slices_of_both_versions():
     rule = threshold(slice="age=*", min_absolute_change="0")
     result = evaluate(rule, make_inputs(challenger, champion))
     assert result.outcome is GateVerdict.FAIL
-    assert "auc for age=young is 0.7, credit 7 has 0.75; required: not worse." in result.sentence
-    assert "old" not in result.sentence
+    assert "auc for age=young is 0.7, credit 7 has 0.75; required: not worse." in result.message
+    assert "old" not in result.message
 
     missing = evaluate(rule, make_inputs(challenger[:1], champion))
     assert missing.outcome is GateVerdict.INCONCLUSIVE
-    assert "No value was reported for auc for age=young." in missing.sentence
+    assert "No value was reported for auc for age=young." in missing.message
 
     both = evaluate(rule, make_inputs([measure("auc", "0.9")], champion))
-    assert both.sentence == "credit 8: No value was reported for auc for age=old, age=young."
+    assert both.message == "credit 8: No value was reported for auc for age=old, age=young."
     assert both.satisfied_by == (
         "Upload a fairness report with those slices for credit 8, or log the metrics auc__age=old,"
         " auc__age=young in its MLflow run before it is registered."
@@ -202,4 +202,4 @@ def test_both_versions_are_read_from_same_source():
     champion = [measure("auc", "0.85", source="MLflow run")]
     result = evaluate(threshold(min_absolute_change="0"), make_inputs(challenger, champion))
     assert result.outcome is GateVerdict.FAIL
-    assert "auc is 0.8, credit 7 has 0.85" in result.sentence
+    assert "auc is 0.8, credit 7 has 0.85" in result.message

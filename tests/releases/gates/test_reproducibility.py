@@ -37,7 +37,7 @@ def provenance_with(**changes):
 def test_complete_provenance_passes():
     result = evaluate(COMPLETE)
     assert result.outcome is GateVerdict.PASS
-    assert result.sentence == "credit 8: 6 of 6 checks passed."
+    assert result.message == "credit 8: 6 of 6 checks passed."
 
 
 @pytest.mark.parametrize(
@@ -67,7 +67,7 @@ def test_complete_provenance_passes():
 def test_each_check_reports_problem_and_remedy(changes, verdict, message, remedy):
     result = evaluate(provenance_with(**changes))
     assert result.outcome == verdict
-    assert message in result.sentence
+    assert message in result.message
     assert remedy in result.satisfied_by
 
 
@@ -100,7 +100,7 @@ def test_warn_gate_does_not_pass_unknown_values():
 def test_model_without_registry_is_inconclusive():
     result = evaluate(Provenance(has_record=False, commit="5d1c" * 10))
     assert result.outcome is GateVerdict.INCONCLUSIVE
-    assert "did not come from a model registry" in result.sentence
+    assert "did not come from a model registry" in result.message
 
 
 def test_image_requires_only_commit_and_digest():

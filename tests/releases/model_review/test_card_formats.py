@@ -135,7 +135,7 @@ def read(document, digest=""):
 
 
 def skipped(imported):
-    return {entry.path: entry.why for entry in imported.left}
+    return {entry.path: entry.why for entry in imported.skipped}
 
 
 def test_readme_front_matter_results_and_sections_are_imported():
@@ -306,7 +306,7 @@ def test_yaml_tags_are_rejected():
 @pytest.mark.parametrize(
     ("content", "field", "message"),
     [
-        ({"wisdom": "x"}, "wisdom", "has no field 'wisdom'"),
+        ({"wisdom": "x"}, "wisdom", "Unknown model card field 'wisdom'"),
         ({"users": "officers"}, "users", "must be a list"),
         ({"users": [7]}, "users", "Item 1: the value must be text"),
         ({"users": ["x" * 2001]}, "users", "has 2001 characters, but the limit is 2000"),

@@ -197,7 +197,7 @@ def test_import_without_changes_is_rejected(cards):
 
 def test_oversized_file_is_rejected(cards, settings):
     settings.EVIDENCE_MAX_BYTES = 10
-    with pytest.raises(EvidenceRefused, match=r"too large \(21 bytes\)"):
+    with pytest.raises(EvidenceRefused, match=r"too large \(21 bytes\).* is 10 bytes"):
         import_model_card(cards.version(), document(), by=cards.mei)
 
 
@@ -409,7 +409,7 @@ def test_gate_passes_for_reviewed_card(cards, card_gate):
 def test_gate_is_inconclusive_without_card(cards, card_gate):
     outcome = card_gate(cards.version()).outcome
     assert outcome.outcome == "inconclusive"
-    assert "credit-model 1.1.0 has no model card" in outcome.sentence
+    assert "credit-model 1.1.0 has no model card" in outcome.message
     assert "have another user review it" in outcome.satisfied_by
 
 
@@ -417,7 +417,7 @@ def test_gate_lists_missing_fields_and_remedy(cards, card_gate):
     card = cards.saved(owner=None, content={**CONTENT, "users": []}).card
     outcome = card_gate(card.artifact_version).outcome
     assert outcome.outcome == "fail"
-    assert "Users, Owner are missing; revision 1 has not been reviewed" in outcome.sentence
+    assert "Users, Owner are missing; revision 1 has not been reviewed" in outcome.message
     assert outcome.satisfied_by.startswith(
         "Complete the model card. Ask a user who did not write the card"
     )
@@ -428,7 +428,7 @@ def test_gate_fails_for_overdue_card(cards, card_gate):
     later = card.next_review_at + timedelta(days=1)
     outcome = card_gate(card.artifact_version, at=later).outcome
     assert outcome.outcome == "fail"
-    assert f"the review was due on {card.next_review_at:%Y-%m-%d}" in outcome.sentence
+    assert f"the review was due on {card.next_review_at:%Y-%m-%d}" in outcome.message
 
 
 def test_edit_triggers_reevaluation_of_open_requests(cards, card_gate):
