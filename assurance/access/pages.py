@@ -297,7 +297,7 @@ def _build_environment_row(
         names = _get_account_names(
             right for right in grants if f"{title}{suffix}" in right.counts_for
         )
-        rules.append({"title": f"Approve for {title} ({rule.required} required)", "names": names})
+        rules.append({"title": f"Approvers of {title} ({rule.required} required)", "names": names})
     verbs = [
         {
             "title": title,

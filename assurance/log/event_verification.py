@@ -126,7 +126,7 @@ class PageVerification:
         return (
             "All events on this page are verified"
             if self.tone == "good"
-            else "Some events are not sealed yet"
+            else "Some events are not in a signed checkpoint yet"
         )
 
     @property

@@ -84,8 +84,8 @@ class OverrideSerializer(StrictSerializer):
         child=StrictCharField(max_length=4000),
         required=False,
         max_length=100,
-        help_text="The `may_begin.reasons` that you reviewed. The call fails with 409 if another "
-        "restriction applies by now.",
+        help_text="The deployment restrictions that you reviewed, copied from `may_begin.reasons`. "
+        "The call fails with 409 if a new restriction has started since.",
     )
 
 
