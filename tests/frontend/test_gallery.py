@@ -166,7 +166,7 @@ def test_tab_focuses_the_skip_link_and_slash_focuses_search(page, gallery_url):
 def test_mobile_menu_works_with_the_keyboard(page, gallery_url):
     page.set_viewport_size({"width": 390, "height": 800})
     page.goto(f"{gallery_url}/inbox/")
-    page.get_by_role("button", name="Menu").press("Enter")
+    page.get_by_role("button", name="Menu", exact=True).press("Enter")
     assert page.get_by_role("link", name="Policies").is_visible()
     page.keyboard.press("Escape")
     assert page.get_by_role("link", name="Policies").is_hidden()
