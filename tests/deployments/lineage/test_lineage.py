@@ -171,7 +171,7 @@ def test_nodes_in_column_do_not_overlap():
     )
     layout = layout_graph(build_graph(LineageData(versions=[version], releases=[release_info()])))
     assert [column.title for column in layout.columns] == [
-        "Data", "Derived datasets", "Training", "Versions", "Releases",
+        "Datasets", "Derived datasets", "Training", "Versions", "Releases",
     ]  # fmt: skip
     for column in layout.columns:
         rows = sorted(node.row for node in column.nodes)
