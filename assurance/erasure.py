@@ -4,7 +4,7 @@ from django.db.models import Q
 
 from assurance.models import AccessDecision, AccessReview, Pack, SavedView
 from audit.privacy.erasers import ErasureResult
-from audit.reading.descriptions import ERASED
+from audit.reading.descriptions import ERASED_PLACEHOLDER
 from catalog.models import User
 
 
@@ -35,7 +35,11 @@ def _erase_review_texts(person: User) -> int:
     Signed documents stay, because they contain only pseudonyms and commitments. The salt is erased
     too, so a note cannot be guessed from its commitment.
     """
-    reviews = AccessReview.objects.filter(owner=person).exclude(comment__in=["", ERASED])
+    reviews = AccessReview.objects.filter(owner=person).exclude(
+        comment__in=["", ERASED_PLACEHOLDER]
+    )
     condition = Q(decided_by=person) | Q(account=person)
-    notes = AccessDecision.objects.filter(condition).exclude(note__in=["", ERASED])
-    return reviews.update(comment=ERASED) + notes.update(note=ERASED, note_salt=b"")
+    notes = AccessDecision.objects.filter(condition).exclude(note__in=["", ERASED_PLACEHOLDER])
+    return reviews.update(comment=ERASED_PLACEHOLDER) + notes.update(
+        note=ERASED_PLACEHOLDER, note_salt=b""
+    )

@@ -19,18 +19,30 @@ register_converter(ExportFormatConverter, "table_kind")
 
 app_name = "audit"
 
-ACCESS = "projects/<slug:slug>/access/"
-REVIEW = "access-reviews/<int:pk>/"
+ACCESS_PATH = "projects/<slug:slug>/access/"
+ACCESS_REVIEW_PATH = "access-reviews/<int:pk>/"
 
 access_patterns: list[URLPattern | URLResolver] = [
     path("access-reviews/", access.AccessReviewsPage.as_view(), name="access-reviews"),
-    path(REVIEW, access.AccessReviewPage.as_view(), name="access-review"),
-    path(f"{REVIEW}decide/", access.DecideAccess.as_view(), name="decide-access"),
-    path(f"{REVIEW}sign/", access.SignReview.as_view(), name="sign-access-review"),
-    path(f"{REVIEW}export.<table_kind:kind>", access.ReviewExport.as_view(), name="export-review"),
-    path(ACCESS, access.AccessPage.as_view(), name="access"),
-    path(f"{ACCESS}open/", access.OpenReview.as_view(), name="open-access-review"),
-    path(f"{ACCESS}export.<table_kind:kind>", access.AccessExport.as_view(), name="export-access"),
+    path(ACCESS_REVIEW_PATH, access.AccessReviewPage.as_view(), name="access-review"),
+    path(
+        f"{ACCESS_REVIEW_PATH}decide/", access.RecordAccessDecisions.as_view(), name="decide-access"
+    ),
+    path(
+        f"{ACCESS_REVIEW_PATH}sign/", access.SignAccessReview.as_view(), name="sign-access-review"
+    ),
+    path(
+        f"{ACCESS_REVIEW_PATH}export.<table_kind:kind>",
+        access.AccessReviewCsvExport.as_view(),
+        name="export-review",
+    ),
+    path(ACCESS_PATH, access.AccessPage.as_view(), name="access"),
+    path(f"{ACCESS_PATH}open/", access.OpenAccessReview.as_view(), name="open-access-review"),
+    path(
+        f"{ACCESS_PATH}export.<table_kind:kind>",
+        access.ProjectAccessCsvExport.as_view(),
+        name="export-access",
+    ),
 ]
 
 urlpatterns: list[URLPattern | URLResolver] = [

@@ -1,7 +1,7 @@
 """Errors raised when recording audit events."""
 
 
-class NotRecordable(ValueError):
+class InvalidAuditEvent(ValueError):
     """An event's data is too large or has no canonical form.
 
     Has the same attributes as the domain errors, which this app cannot import.

@@ -9,30 +9,32 @@ from benchmarks.machine import Machine
 from deployments.models import Cluster
 from devkit.launcher.ports import free_port
 from releases.models import Release
-from tests.deployments.scenario import Api, Ground
+from tests.deployments.scenario import DeploymentScenario, SandboxApi
 
 _TIMEOUT_SECONDS: Final = 600.0
 
 
-def start_cluster(machine: Machine, policy: str, **rules: Any) -> tuple[Ground, Api]:
+def start_cluster(
+    machine: Machine, policy: str, **rules: Any
+) -> tuple[DeploymentScenario, SandboxApi]:
     """Return the project and cluster client, under a new policy. An existing project is reused."""
     port = free_port()
     command = [sys.executable, "-m", "devkit.sandbox_cluster", "--port", str(port)]
     machine.spawn("cluster", [*command, "--start-delay", "0.05"])
-    api = Api(f"http://127.0.0.1:{port}")
+    api = SandboxApi(f"http://127.0.0.1:{port}")
     wait_until(lambda: _is_responding(api))
     if Cluster.objects.filter(name="sandbox").update(server=api.url):
-        ground = Ground.there()
+        ground = DeploymentScenario.there()
         ground.count = Release.objects.count()  # skip the version numbers already used
     else:
-        ground = Ground.make()
+        ground = DeploymentScenario.make()
         ground.on_cluster(api.url)
         ground.bind()  # type: ignore[no-untyped-call]  # tests have no types
     ground.policy(policy, **rules)
     return ground, api
 
 
-def _is_responding(api: Api) -> bool:
+def _is_responding(api: SandboxApi) -> bool:
     try:
         api.namespace()
     except Exception:  # noqa: BLE001 -- any error means that it is not ready yet

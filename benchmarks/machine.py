@@ -19,7 +19,7 @@ from benchmarks.client import (
     repeat_request,
 )
 from devkit.launcher.environment import Installation
-from devkit.launcher.layout import ROOT, Layout, socket_directory
+from devkit.launcher.layout import ROOT, InstallationPaths, get_socket_directory
 from devkit.launcher.ports import free_port
 from devkit.launcher.postgres import PostgresServer
 from devkit.launcher.programs import get_application_programs
@@ -87,7 +87,7 @@ class Machine:
     def installation(self, port: int) -> Installation:
         """Return a launcher installation that uses these services."""
         variables = self.environment()
-        return Installation(Layout(self.home), variables, port)
+        return Installation(InstallationPaths(self.home), variables, port)
 
     def command(self, program: str, port: int) -> list[str]:
         """Return the exact command line that `make run` uses for the program."""
@@ -147,7 +147,7 @@ def temporary_machine() -> Iterator[Machine]:
     """Yield a machine with an empty database, and delete all its files afterwards."""
     home = Path(tempfile.mkdtemp(prefix="gatehouse-bench-"))
     postgres = PostgresServer(
-        data=postgres_identity().data_directory(home), sockets=socket_directory(home)
+        data=postgres_identity().data_directory(home), sockets=get_socket_directory(home)
     )
     valkey = ValkeyServer(home / "valkey", free_port(), "only-for-measuring")
     (home / "static").mkdir()

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from benchmarks.client import CLIENTS, Measurement
 from benchmarks.machine import DATABASE, Machine
-from devkit.launcher.binaries import postgres_binary
+from devkit.launcher.binaries import find_postgres_binary
 
 _VERSION = r"""
 \set artifact 5000 + :client_id
@@ -67,7 +67,12 @@ def pgbench(machine: Machine, script: str, seconds: float, clients: int = CLIENT
     with tempfile.TemporaryDirectory() as home:
         path = Path(home) / "script.sql"
         path.write_text(script)
-        command = [os.fspath(postgres_binary("pgbench")), "--no-vacuum", "--protocol", "prepared"]
+        command = [
+            os.fspath(find_postgres_binary("pgbench")),
+            "--no-vacuum",
+            "--protocol",
+            "prepared",
+        ]
         command += ["--define", f"body={BODY}", "--define", f"sealed={SEALED}"]
         command += ["--client", str(clients), "--jobs", str(min(2, clients))]
         command += ["--time", str(max(1, round(seconds)))]

@@ -10,7 +10,7 @@ from django.utils import timezone
 from audit.privacy.deletion import delete_field_values
 from audit.privacy.erasers import ErasureResult
 from catalog.access.affected_projects import get_user_project_ids
-from catalog.accounts.in_progress import Initiator, stop_pending_work
+from catalog.accounts.in_progress import WorkInitiator, stop_pending_work
 from catalog.artifacts.authors import MLFLOW, normalize_author, parse_noreply_login
 from catalog.audit_events import CatalogEvent
 from catalog.db.locking import lock_projects
@@ -39,7 +39,7 @@ def erase(person: User) -> ErasureResult:
     tokens = ApiToken.objects.filter(user=person)
     tokens.filter(revoked_at=None).update(revoked_at=timezone.now())
     if person.is_active:  # not deactivated earlier, so the user's pending work must be stopped here
-        stop_pending_work(Initiator(person), subject=person, by=get_system_user())
+        stop_pending_work(WorkInitiator(person), subject=person, by=get_system_user())
     Absence.objects.filter(person=person).delete()
     identities, _ = Identity.objects.filter(user=person).delete()
     Identity.objects.create(user=person, kind=IdentityKind.SCM_LOGIN, value=person.pseudonym)

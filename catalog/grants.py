@@ -19,8 +19,8 @@ from django.utils.module_loading import import_string
 
 from catalog.models import Project, UserKind
 from catalog.permissions import (
-    DISABLED_WHEN_ARCHIVED,
     ENVIRONMENT_PERMISSIONS,
+    PERMISSIONS_DISABLED_WHEN_ARCHIVED,
     PROJECT_PERMISSIONS,
     Permission,
 )
@@ -115,7 +115,9 @@ def _build_parameters(model: str, permissions: Iterable[Permission]) -> dict[str
         "codenames": [permission.codename for permission in permissions],
         "person": UserKind.PERSON.value,
         "only_people": [permission.codename for permission in HUMAN_ONLY_PERMISSIONS],
-        "not_while_archived": [permission.codename for permission in DISABLED_WHEN_ARCHIVED],
+        "not_while_archived": [
+            permission.codename for permission in PERMISSIONS_DISABLED_WHEN_ARCHIVED
+        ],
     }
 
 

@@ -73,7 +73,7 @@ ENVIRONMENT_PERMISSIONS = frozenset(
 )
 PROJECT_PERMISSIONS = frozenset(Permission) - ENVIRONMENT_PERMISSIONS
 
-DISABLED_WHEN_ARCHIVED = frozenset(
+PERMISSIONS_DISABLED_WHEN_ARCHIVED = frozenset(
     {
         Permission.REGISTER_ARTIFACT,
         Permission.ADD_EVIDENCE,
@@ -142,7 +142,7 @@ def require_permission(permission: Permission, user: User, on: Project | Environ
     is_allowed = has_permission(user, permission, on)
     if not is_allowed:
         _require_visible(permission, user, on)
-    check_in_use(on, permission)
+    check_not_archived_or_retired(on, permission)
     if not is_allowed:
         scope_type = "environment" if isinstance(on, Environment) else "project"
         label = PERMISSION_LABELS[permission]
@@ -164,7 +164,9 @@ def _require_visible(permission: Permission, user: User, on: Project | Environme
         )
 
 
-def check_in_use(on: Project | Environment, permission: Permission | None = None) -> None:
+def check_not_archived_or_retired(
+    on: Project | Environment, permission: Permission | None = None
+) -> None:
     """Reject actions in a retired environment or an archived project, for every user.
 
     Raises:
@@ -177,7 +179,7 @@ def check_in_use(on: Project | Environment, permission: Permission | None = None
                 "administrator can restore it in the environment settings."
             )
     elif on.archived_at is not None and (
-        permission is None or permission in DISABLED_WHEN_ARCHIVED
+        permission is None or permission in PERMISSIONS_DISABLED_WHEN_ARCHIVED
     ):
         raise InvalidState(
             f"The project {on} was archived on {on.archived_at:%Y-%m-%d}. A project administrator "

@@ -4,17 +4,20 @@ from celery import shared_task
 
 from audit.privacy.models import Erasure
 from audit.privacy.states import ErasureState
-from audit.recording.origin import Origin, use_origin
+from audit.recording.origin import RequestOrigin, use_request_origin
 from catalog.actions.erase_user import erase_user, repeat_erasures_after_restore
 from catalog.actions.expire_memberships import expire_memberships
-from catalog.actions.stop_late_work import find_recently_revoked_tokens, stop_late_work
+from catalog.actions.stop_revoked_token_work import (
+    find_recently_revoked_tokens,
+    stop_work_from_revoked_tokens,
+)
 from catalog.actions.sync_delegations import sync_all_delegations
 
 
 @shared_task(name="catalog.expire_memberships", soft_time_limit=300, time_limit=330)
 def sweep_memberships() -> None:
     """End expired memberships, and start or end due delegations."""
-    with use_origin(Origin("worker")):
+    with use_request_origin(RequestOrigin("worker")):
         expire_memberships()
         sync_all_delegations()
 
@@ -22,15 +25,15 @@ def sweep_memberships() -> None:
 @shared_task(name="catalog.stop_latecomers", soft_time_limit=60)
 def sweep_revoked_tokens() -> None:
     """Stop work started by requests that were in flight when their token was revoked."""
-    with use_origin(Origin("worker")):
+    with use_request_origin(RequestOrigin("worker")):
         for token in find_recently_revoked_tokens():
-            stop_late_work(token)
+            stop_work_from_revoked_tokens(token)
 
 
 @shared_task(name="catalog.erase", soft_time_limit=1700)
 def run_erasure(erasure_id: int) -> None:
     """Run a confirmed erasure. Idempotent."""
-    with use_origin(Origin("worker")):
+    with use_request_origin(RequestOrigin("worker")):
         erase_user(erasure_id)
 
 
@@ -40,7 +43,7 @@ def sweep_erasures() -> None:
 
     An erasure stays pending if its task message was lost or a legal hold blocked it.
     """
-    with use_origin(Origin("worker")):
+    with use_request_origin(RequestOrigin("worker")):
         confirmed = Erasure.objects.filter(state=ErasureState.CONFIRMED).order_by("pk")
         for erasure_id in confirmed.values_list("pk", flat=True)[:20]:
             erase_user(erasure_id)

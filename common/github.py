@@ -12,14 +12,14 @@ class InvalidAppKey(ValueError):
     """The text is not the RSA private key of a GitHub App."""
 
 
-def api_url(origin: str) -> str:
+def get_github_api_url(origin: str) -> str:
     """Return the API root for ``scheme://host``: GitHub's hosted service, or an Enterprise Server."""
     scheme, _, host = origin.partition("://")
     is_hosted = host == "github.com" or host.endswith(".ghe.com")
     return f"{scheme}://api.{host}" if is_hosted else f"{origin}/api/v3"
 
 
-def api_headers(token: str) -> dict[str, str]:
+def build_github_headers(token: str) -> dict[str, str]:
     """Return the headers for an API request. An empty token makes the request anonymous."""
     return {
         "accept": "application/vnd.github+json",
@@ -28,7 +28,7 @@ def api_headers(token: str) -> dict[str, str]:
     }
 
 
-def app_jwt(app_id: str, private_key: str) -> str:
+def create_github_app_jwt(app_id: str, private_key: str) -> str:
     """Return a JWT that authenticates as a GitHub App.
 
     GitHub allows a lifetime of ten minutes, and recommends backdating by one for clock drift.
@@ -44,7 +44,7 @@ def app_jwt(app_id: str, private_key: str) -> str:
         raise InvalidAppKey from error
 
 
-def installation_token_request(
+def build_installation_token_request(
     api: str, installation_id: int, repository_id: int, **permissions: str
 ) -> tuple[str, dict[str, Any]]:
     """Return the URL and body that request a one-hour token for a single repository."""

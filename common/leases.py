@@ -12,7 +12,7 @@ from typing import Any, Generic, TypeVar
 from django.db.models import Model, Q, QuerySet
 from django.utils import timezone
 
-Row = TypeVar("Row", bound=Model)
+RowT = TypeVar("RowT", bound=Model)
 
 
 class LeaseLost(Exception):
@@ -29,7 +29,7 @@ def build_unleased_filter(now: datetime, expiry_field: str = "lease_until") -> Q
     return Q(**{expiry_field: None}) | Q(**{f"{expiry_field}__lte": now})
 
 
-class Lease(Generic[Row]):
+class Lease(Generic[RowT]):
     """The lease on one row. The fencing token is read from ``row``, and writes are copied to ``row``.
 
     Args:
@@ -41,7 +41,7 @@ class Lease(Generic[Row]):
 
     def __init__(
         self,
-        row: Row,
+        row: RowT,
         duration: timedelta,
         *,
         expiry_field: str = "lease_until",
@@ -80,14 +80,14 @@ class Lease(Generic[Row]):
         """
         return self._save(self._columns("", available_at) | changes)
 
-    def lock(self) -> Row:
+    def lock(self) -> RowT:
         """Return the current row, locked until the transaction ends, or raise :class:`LeaseLost`."""
         current = self.held().select_for_update(of=("self",), no_key=True).first()
         if current is None:
             raise self._lost()
         return current
 
-    def held(self) -> QuerySet[Row]:
+    def held(self) -> QuerySet[RowT]:
         """Return a queryset that matches the row only while this lease is held."""
         token = {self._token_field: getattr(self.row, self._token_field)}
         return QuerySet(type(self.row)).filter(pk=self.row.pk, **token)

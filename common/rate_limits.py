@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from http import HTTPStatus
 from typing import Final
 
-DEFAULT_WAIT: Final = 60.0
+DEFAULT_RATE_LIMIT_DELAY: Final = 60.0
 """Seconds that GitHub asks clients to wait when the response gives no time."""
 
 
@@ -30,4 +30,4 @@ def get_rate_limit_delay(
         if headers.get(f"{prefix}-remaining") == "0" and reset.isdecimal():
             return max(float(reset[:12]) - time.time(), 1.0)
     is_limited = status == HTTPStatus.TOO_MANY_REQUESTS or b"rate limit" in body.lower()
-    return DEFAULT_WAIT if is_limited else None
+    return DEFAULT_RATE_LIMIT_DELAY if is_limited else None

@@ -2,7 +2,7 @@
 
 from audit.models import Event
 from audit.privacy.erasers import ErasureResult
-from audit.reading.descriptions import ERASED
+from audit.reading.descriptions import ERASED_PLACEHOLDER
 from catalog.models import User
 from deployments.audit_events import DeploymentEvent
 from deployments.models import Deployment, DeploymentStep, StepType
@@ -18,6 +18,6 @@ def erase(user: User) -> ErasureResult:
     attested = [event for event in events if type(event) is int]
     deployments = Deployment.objects.filter(pk__in=attested)
     steps = DeploymentStep.objects.filter(deployment__in=deployments, verb=StepType.ATTEST)
-    erased_count = steps.exclude(sentence=ERASED).update(sentence=ERASED)
-    deployments.exclude(reason="").update(reason=ERASED)
+    erased_count = steps.exclude(sentence=ERASED_PLACEHOLDER).update(sentence=ERASED_PLACEHOLDER)
+    deployments.exclude(reason="").update(reason=ERASED_PLACEHOLDER)
     return ErasureResult({"attestations": erased_count})

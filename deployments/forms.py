@@ -18,7 +18,7 @@ from deployments.executors.kubernetes.workloads import WORKLOADS
 from deployments.executors.registry import get_executors, target_fields
 from deployments.lifecycle.results import MAX_COMMENT_LENGTH
 from deployments.lineage.dataset_versions import MAX_QUERY_LENGTH
-from deployments.states import Result
+from deployments.states import ReportedDeploymentResult
 from models_registry.models import FindingState
 from models_registry.models.finding import FindingQuerySet
 
@@ -86,7 +86,7 @@ class AcceptRiskForm(ReasonForm):
     )
 
 
-class TargetForm(forms.Form):
+class DeploymentTargetForm(forms.Form):
     """A deployment target. Each executor's fields are added between the executor and the timeout."""
 
     executor = forms.ChoiceField(
@@ -137,7 +137,7 @@ _FIELDS_BY_KIND: Final = {
 """The fields that are specific to a workload kind."""
 
 
-class BindingForm(forms.Form):
+class WorkloadBindingForm(forms.Form):
     """Bind an image to a container, or a model to an InferenceService."""
 
     artifact = forms.TypedChoiceField(
@@ -238,7 +238,7 @@ class ReportResultForm(forms.Form):
     """Report the result of a manual deployment or manual verification."""
 
     step = forms.IntegerField(required=False, widget=forms.HiddenInput)
-    result = forms.ChoiceField(choices=Result, widget=forms.RadioSelect)
+    result = forms.ChoiceField(choices=ReportedDeploymentResult, widget=forms.RadioSelect)
     comment = forms.CharField(
         required=False,
         max_length=MAX_COMMENT_LENGTH,

@@ -3,7 +3,7 @@
 from django.db.models import TextChoices
 
 
-class Result(TextChoices):
+class ReportedDeploymentResult(TextChoices):
     """A reported result."""
 
     SUCCEEDED = "succeeded", "Succeeded"

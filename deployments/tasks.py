@@ -6,7 +6,7 @@ from typing import Any
 from celery import shared_task
 from django.db.models import Q
 
-from audit.recording.origin import Origin, use_origin
+from audit.recording.origin import RequestOrigin, use_request_origin
 from catalog.models import Environment
 from catalog.workers.enqueue import enqueue_task
 from catalog.workers.external_calls import run_external_call
@@ -15,9 +15,9 @@ from deployments.actions.time_out_deployment import time_out_deployment
 from deployments.executors.work import get_lease_expiry
 from deployments.lifecycle.queue import (
     AUTO_ROLLBACK_TASK,
-    due_dry_runs,
     enqueue_auto_rollback,
     enqueue_deployment,
+    find_due_dry_runs,
     find_environments_with_version,
     find_unclaimed_requests,
 )
@@ -25,7 +25,7 @@ from deployments.models import Deployment, TargetTest
 from deployments.runner.auto_rollback import submit_auto_rollback
 from deployments.runner.deploy import run_deployment as carry_out_change_request
 from deployments.runner.dry_run import dry_run as dry_run_of_change_request
-from deployments.runner.endpoints import deployment_endpoint, target_endpoint
+from deployments.runner.endpoints import get_deployment_endpoint, get_target_endpoint
 from deployments.targets.connection_test import CONNECTION_TEST_TASK, run_pending_test
 from releases.changes.queue import DEPLOY_TASK, DRY_RUN_TASK, RECHECK_VERSION_TASK, enqueue_dry_run
 
@@ -34,33 +34,33 @@ from releases.changes.queue import DEPLOY_TASK, DRY_RUN_TASK, RECHECK_VERSION_TA
 def deploy(self: Any, number: int) -> None:
     """Start or continue a change request's deployment. Duplicate and late messages are harmless."""
     turn = partial(carry_out_change_request, worker=self.request.hostname or "worker")
-    run_external_call(deployment_endpoint(number), turn, number)
+    run_external_call(get_deployment_endpoint(number), turn, number)
 
 
 @shared_task(name=DRY_RUN_TASK, soft_time_limit=90)
 def dry_run(number: int) -> None:
     """Run a change request's dry run if it is due."""
-    endpoint = target_endpoint(Q(environment__change_requests=number))
+    endpoint = get_target_endpoint(Q(environment__change_requests=number))
     run_external_call(endpoint, dry_run_of_change_request, number)
 
 
 @shared_task(name=CONNECTION_TEST_TASK, soft_time_limit=90)
 def run_connection_test_task(target_id: int) -> None:
     # A test also probes the hosts of the target's checks, so it must not count against the target's limit.
-    run_external_call(f"test:{target_endpoint(Q(pk=target_id))}", run_pending_test, target_id)
+    run_external_call(f"test:{get_target_endpoint(Q(pk=target_id))}", run_pending_test, target_id)
 
 
 @shared_task(name=AUTO_ROLLBACK_TASK, soft_time_limit=60)
 def auto_rollback(deployment_id: int) -> None:
     """Submit the automatic rollback request for a deployment that failed verification."""
-    with use_origin(Origin("worker")):
+    with use_request_origin(RequestOrigin("worker")):
         submit_auto_rollback(deployment_id)
 
 
 @shared_task(name=RECHECK_VERSION_TASK, soft_time_limit=60)
 def recheck_version_gates(artifact_version_id: int) -> None:
     """Re-evaluate the gates in every environment to which the version has been deployed."""
-    with use_origin(Origin("worker")):
+    with use_request_origin(RequestOrigin("worker")):
         for environment_id in find_environments_with_version(artifact_version_id):
             recheck_gates(environment_id)
 
@@ -68,7 +68,7 @@ def recheck_version_gates(artifact_version_id: int) -> None:
 @shared_task(name="deployments.judge_everything", soft_time_limit=1500)
 def recheck_all_gates() -> None:
     """Re-evaluate the gates in all environments, to catch expired waivers and lost messages."""
-    with use_origin(Origin("worker")):
+    with use_request_origin(RequestOrigin("worker")):
         for environment_id in Environment.objects.in_use().values_list("pk", flat=True):
             recheck_gates(environment_id)
 
@@ -76,14 +76,14 @@ def recheck_all_gates() -> None:
 @shared_task(name="deployments.sweep", soft_time_limit=60)
 def sweep() -> None:
     """Recover stalled work: lost messages, expired leases, due retries and overdue results."""
-    with use_origin(Origin("worker")):
+    with use_request_origin(RequestOrigin("worker")):
         # A live worker renews its lease within this time.
         Deployment.objects.with_skewed_lease().update(
             lease_until=get_lease_expiry(), try_again_at=None
         )
         for number in find_unclaimed_requests():
             enqueue_deployment(number)
-        for number in due_dry_runs():
+        for number in find_due_dry_runs():
             enqueue_dry_run(number)
         for deployment_id in Deployment.objects.filter(is_to_take_back=True).values_list(
             "pk", flat=True

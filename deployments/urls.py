@@ -6,20 +6,22 @@ from deployments.views import environments, findings, lineage, metrics, retireme
 
 app_name = "deployments"
 
-ENVIRONMENT = "projects/<slug:slug>/environments/<slug:name>/"
+ENVIRONMENT_PATH = "projects/<slug:slug>/environments/<slug:name>/"
 
 urlpatterns: list[URLPattern | URLResolver] = [
-    path(ENVIRONMENT, environments.EnvironmentPage.as_view(), name="environment"),
-    path(f"{ENVIRONMENT}rollback/", environments.RollBack.as_view(), name="roll-back"),
-    path(f"{ENVIRONMENT}unpin/", environments.Unpin.as_view(), name="unpin"),
-    path(f"{ENVIRONMENT}seen/", environments.LiveStateFragment.as_view(), name="seen"),
+    path(ENVIRONMENT_PATH, environments.EnvironmentPage.as_view(), name="environment"),
     path(
-        f"{ENVIRONMENT}metrics/<path:artifact>/",
+        f"{ENVIRONMENT_PATH}rollback/", environments.RollBackEnvironment.as_view(), name="roll-back"
+    ),
+    path(f"{ENVIRONMENT_PATH}unpin/", environments.UnpinEnvironment.as_view(), name="unpin"),
+    path(f"{ENVIRONMENT_PATH}seen/", environments.LiveStateFragment.as_view(), name="seen"),
+    path(
+        f"{ENVIRONMENT_PATH}metrics/<path:artifact>/",
         metrics.MetricHistoryPage.as_view(),
         name="measured",
     ),
     path(
-        f"{ENVIRONMENT}lineage/",
+        f"{ENVIRONMENT_PATH}lineage/",
         lineage.EnvironmentLineage.as_view(),
         name="environment-lineage",
     ),
@@ -34,11 +36,13 @@ urlpatterns: list[URLPattern | URLResolver] = [
         name="model-version-lineage",
     ),
     path("data/", lineage.DatasetPage.as_view(), name="data"),
-    path(f"{ENVIRONMENT}lock/", environments.LockEnvironment.as_view(), name="lock"),
-    path(f"{ENVIRONMENT}unlock/", environments.UnlockEnvironment.as_view(), name="unlock"),
-    path(f"{ENVIRONMENT}retire/", retirement.RetireEnvironment.as_view(), name="retire"),
-    path(f"{ENVIRONMENT}rename/", retirement.RenameEnvironment.as_view(), name="rename"),
-    path(f"{ENVIRONMENT}reinstate/", retirement.ReinstateEnvironment.as_view(), name="reinstate"),
+    path(f"{ENVIRONMENT_PATH}lock/", environments.LockEnvironment.as_view(), name="lock"),
+    path(f"{ENVIRONMENT_PATH}unlock/", environments.UnlockEnvironment.as_view(), name="unlock"),
+    path(f"{ENVIRONMENT_PATH}retire/", retirement.RetireEnvironment.as_view(), name="retire"),
+    path(f"{ENVIRONMENT_PATH}rename/", retirement.RenameEnvironment.as_view(), name="rename"),
+    path(
+        f"{ENVIRONMENT_PATH}reinstate/", retirement.ReinstateEnvironment.as_view(), name="reinstate"
+    ),
     path("projects/<slug:slug>/archive/", retirement.ArchiveProject.as_view(), name="archive"),
     path(
         "projects/<slug:slug>/unarchive/", retirement.UnarchiveProject.as_view(), name="unarchive"
@@ -48,15 +52,23 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path("findings/<int:pk>/accept/", findings.AcceptFinding.as_view(), name="accept-finding"),
     path("findings/<int:pk>/restore/", findings.RevertDrift.as_view(), name="restore-finding"),
     path("findings/<int:pk>/adopt/", findings.AdoptLiveState.as_view(), name="adopt-finding"),
-    path(f"{ENVIRONMENT}target/", targets.SetTarget.as_view(), name="set-target"),
     path(
-        f"{ENVIRONMENT}target/test/", targets.ConnectionTestFragment.as_view(), name="target-tested"
+        f"{ENVIRONMENT_PATH}target/", targets.DeploymentTargetFormPage.as_view(), name="set-target"
     ),
-    path(f"{ENVIRONMENT}target/test/now/", targets.TestConnection.as_view(), name="test-target"),
-    path(f"{ENVIRONMENT}bindings/", targets.AddBinding.as_view(), name="add-binding"),
     path(
-        f"{ENVIRONMENT}bindings/<int:pk>/remove/",
-        targets.RemoveBinding.as_view(),
+        f"{ENVIRONMENT_PATH}target/test/",
+        targets.ConnectionTestFragment.as_view(),
+        name="target-tested",
+    ),
+    path(
+        f"{ENVIRONMENT_PATH}target/test/now/", targets.TestConnection.as_view(), name="test-target"
+    ),
+    path(
+        f"{ENVIRONMENT_PATH}bindings/", targets.AddWorkloadBindingPage.as_view(), name="add-binding"
+    ),
+    path(
+        f"{ENVIRONMENT_PATH}bindings/<int:pk>/remove/",
+        targets.RemoveWorkloadBinding.as_view(),
         name="remove-binding",
     ),
 ]

@@ -4,11 +4,11 @@ import os
 
 from django.core.exceptions import ImproperlyConfigured
 
-from devkit.launcher.environment import current_layout, read_env_file
+from devkit.launcher.environment import get_current_layout, read_env_file
 from devkit.launcher.layout import format_command
 
 # Management commands read the URLs of the running services from this file.
-for _name, _value in read_env_file(current_layout().environment).items():
+for _name, _value in read_env_file(get_current_layout().environment).items():
     os.environ.setdefault(_name, _value)
 if "SECRET_KEY" not in os.environ and "SECRET_KEY_FILE" not in os.environ:
     raise ImproperlyConfigured(
@@ -23,7 +23,7 @@ INSTALLED_APPS = [*INSTALLED_APPS, "devkit"]
 OUTGOING_ALLOWED_HOSTS = ["127.0.0.1", "localhost"]
 # The demo sends no notifications. They appear on the mailbox page instead.
 MESSAGES_STAY_IN = "devkit.mailbox.keeping.keep"
-MAILBOX_ROOT = str(current_layout().home / "mailbox")
+MAILBOX_ROOT = str(get_current_layout().home / "mailbox")
 MAILBOX_URL = "/mailbox/"
 ROOT_URLCONF = "devkit.urls"
 # A real cluster may need a minute to pull an image; the sandbox cluster decides in a second.

@@ -7,7 +7,7 @@ from django.db.models.functions import Cast, Lower
 
 from audit.privacy.deletion import delete_field_values
 from audit.privacy.erasers import ErasureResult
-from audit.reading.descriptions import ERASED
+from audit.reading.descriptions import ERASED_PLACEHOLDER
 from catalog.erasure import get_author_names
 from catalog.models import User
 from models_registry.audit_events import ModelEvent
@@ -23,7 +23,7 @@ def erase(person: User) -> ErasureResult:
     MLflow.
     """
     resolved = Finding.objects.filter(settled_by=person).exclude(comment="")
-    comments = resolved.update(comment=ERASED)
+    comments = resolved.update(comment=ERASED_PLACEHOLDER)
     erased = ErasureResult(
         {"comments": comments, "models": 0, "reasons": _erase_retraining_reasons(person)}
     )
@@ -41,8 +41,8 @@ def erase(person: User) -> ErasureResult:
 
 def _erase_retraining_reasons(person: User) -> int:
     requests = RetrainingRequest.objects.filter(requested_by=person)
-    requests.exclude(override="").update(override=ERASED)
-    return requests.exclude(reason=ERASED).update(reason=ERASED)
+    requests.exclude(override="").update(override=ERASED_PLACEHOLDER)
+    return requests.exclude(reason=ERASED_PLACEHOLDER).update(reason=ERASED_PLACEHOLDER)
 
 
 def _find_candidate_versions(names: set[str]) -> list[ModelVersion]:

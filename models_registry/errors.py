@@ -39,7 +39,7 @@ class InvalidTrigger(InvalidInput):
     code = "trigger_unfit"
 
 
-class NoTrigger(InvalidState):
+class RetrainingTriggerMissing(InvalidState):
     """The model has no enabled retraining trigger."""
 
     code = "no_trigger"

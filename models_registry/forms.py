@@ -8,8 +8,8 @@ from models_registry.actions.resolve_finding import MAX_COMMENT_LENGTH
 from models_registry.models import Finding, RetrainingTrigger, TriggerKind
 from models_registry.retraining.rules import MAX_TEXT_LENGTH
 
-HOUR: Final = 3600
-PLAIN_TEXT: Final = {"autocapitalize": "off", "spellcheck": "false"}
+SECONDS_PER_HOUR: Final = 3600
+PLAIN_TEXT_ATTRS: Final = {"autocapitalize": "off", "spellcheck": "false"}
 
 
 class RegistryForm(forms.Form):
@@ -24,13 +24,13 @@ class RegistryForm(forms.Form):
         initial="*",
         label="Model name patterns",
         help_text="Comma-separated patterns, such as credit-*. Use * for all models.",
-        widget=forms.TextInput(attrs=PLAIN_TEXT),
+        widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
     )
     credentials = forms.CharField(
         required=False,
         max_length=100,
         help_text="Name of the file that contains a token or user:password. Do not enter the secret itself.",
-        widget=forms.TextInput(attrs=PLAIN_TEXT),
+        widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
     )
     webhook_secret = forms.CharField(
         required=False,
@@ -40,7 +40,7 @@ class RegistryForm(forms.Form):
             "Name of the file that contains the secret. Leave empty to disable webhooks and rely "
             "on the periodic sync."
         ),
-        widget=forms.TextInput(attrs=PLAIN_TEXT),
+        widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
     )
     is_active = forms.BooleanField(required=False, initial=True, label="Enable sync")
 
@@ -49,7 +49,7 @@ class NewRegistryForm(RegistryForm):
     name = forms.CharField(
         max_length=63,
         help_text="Lowercase letters, digits and hyphens, such as main. Cannot be changed later.",
-        widget=forms.TextInput(attrs=PLAIN_TEXT),
+        widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
     )
 
     field_order = ("name", "tracking_url", "name_pattern", "credentials", "webhook_secret")
@@ -99,7 +99,7 @@ class WithdrawForm(forms.Form):
     )
 
 
-class VerifyStartForm(forms.Form):
+class VerifyRetrainingStartForm(forms.Form):
     has_begun = forms.ChoiceField(
         label="Run status",
         choices=[("yes", "The run started"), ("no", "The run did not start (trigger it again)")],
@@ -127,7 +127,7 @@ class TriggerForm(forms.Form):
         max_length=200,
         label="Branch or tag",
         help_text="For GitLab and GitHub, such as main.",
-        widget=forms.TextInput(attrs=PLAIN_TEXT),
+        widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
     )
     secret = forms.CharField(
         max_length=100,
@@ -135,12 +135,12 @@ class TriggerForm(forms.Form):
             "Name of the file that contains the token, user:password or signing secret. Must be "
             "the project slug or start with the slug and a dot. Do not enter the secret itself."
         ),
-        widget=forms.TextInput(attrs=PLAIN_TEXT),
+        widget=forms.TextInput(attrs=PLAIN_TEXT_ATTRS),
     )
     parameters = forms.CharField(
         required=False,
         help_text="One name=value pair per line. Sent with the request ID and the model name.",
-        widget=forms.Textarea(attrs={"rows": 3, **PLAIN_TEXT}),
+        widget=forms.Textarea(attrs={"rows": 3, **PLAIN_TEXT_ATTRS}),
     )
     cooldown_hours = forms.IntegerField(
         min_value=0,
@@ -165,8 +165,8 @@ class TriggerForm(forms.Form):
         return {
             **current,
             "parameters": "\n".join(lines),
-            "cooldown_hours": trigger.cooldown_seconds // HOUR,
-            "timeout_hours": max(1, trigger.timeout_seconds // HOUR),
+            "cooldown_hours": trigger.cooldown_seconds // SECONDS_PER_HOUR,
+            "timeout_hours": max(1, trigger.timeout_seconds // SECONDS_PER_HOUR),
             "is_active": trigger.is_active,
         }
 
@@ -182,5 +182,5 @@ class TriggerForm(forms.Form):
         fields = dict(super().clean() or {})
         for name in ("cooldown", "timeout"):
             if (hours := fields.pop(f"{name}_hours", None)) is not None:
-                fields[f"{name}_seconds"] = hours * HOUR
+                fields[f"{name}_seconds"] = hours * SECONDS_PER_HOUR
         return fields

@@ -6,12 +6,12 @@ from models_registry.views import models, registries, retraining
 
 app_name = "models_registry"
 
-PROJECT = "projects/<slug:slug>/"
-REGISTRY = "model-registries/<int:pk>/"
-RETRAINING = "retraining-requests/<int:pk>/"
+PROJECT_PATH = "projects/<slug:slug>/"
+REGISTRY_PATH = "model-registries/<int:pk>/"
+RETRAINING_PATH = "retraining-requests/<int:pk>/"
 
 urlpatterns: list[URLPattern | URLResolver] = [
-    path(f"{PROJECT}models/", models.ModelsPage.as_view(), name="models"),
+    path(f"{PROJECT_PATH}models/", models.ModelsPage.as_view(), name="models"),
     path("models/<int:pk>/", models.ModelPage.as_view(), name="model"),
     path("model-versions/<int:pk>/", models.ModelVersionPage.as_view(), name="version"),
     path(
@@ -19,11 +19,15 @@ urlpatterns: list[URLPattern | URLResolver] = [
         models.ResolveFindingPage.as_view(),
         name="settle-finding",
     ),
-    path(f"{PROJECT}new-model-registry/", registries.NewRegistry.as_view(), name="new-registry"),
-    path(REGISTRY, registries.RegistryPage.as_view(), name="registry"),
-    path(f"{REGISTRY}live/", registries.SyncStatusFragment.as_view(), name="registry-live"),
-    path(f"{REGISTRY}sync/", registries.SyncNow.as_view(), name="sync-now"),
-    path(f"{REGISTRY}edit/", registries.EditRegistry.as_view(), name="edit-registry"),
+    path(
+        f"{PROJECT_PATH}new-model-registry/",
+        registries.NewRegistryPage.as_view(),
+        name="new-registry",
+    ),
+    path(REGISTRY_PATH, registries.RegistryPage.as_view(), name="registry"),
+    path(f"{REGISTRY_PATH}live/", registries.SyncStatusFragment.as_view(), name="registry-live"),
+    path(f"{REGISTRY_PATH}sync/", registries.SyncRegistryNow.as_view(), name="sync-now"),
+    path(f"{REGISTRY_PATH}edit/", registries.EditRegistryPage.as_view(), name="edit-registry"),
     path(
         "models/<int:pk>/ask-for-retraining/",
         retraining.RequestRetrainingPage.as_view(),
@@ -35,21 +39,23 @@ urlpatterns: list[URLPattern | URLResolver] = [
         name="model-trigger",
     ),
     path(
-        f"{PROJECT}retraining-trigger/",
+        f"{PROJECT_PATH}retraining-trigger/",
         retraining.TriggerPage.as_view(),
         name="project-trigger",
     ),
-    path(RETRAINING, retraining.RetrainingPage.as_view(), name="retraining"),
+    path(RETRAINING_PATH, retraining.RetrainingPage.as_view(), name="retraining"),
     path(
-        f"{RETRAINING}live/", retraining.RetrainingStatusFragment.as_view(), name="retraining-live"
+        f"{RETRAINING_PATH}live/",
+        retraining.RetrainingStatusFragment.as_view(),
+        name="retraining-live",
     ),
     path(
-        f"{RETRAINING}withdraw/",
+        f"{RETRAINING_PATH}withdraw/",
         retraining.WithdrawRetraining.as_view(),
         name="withdraw-retraining",
     ),
     path(
-        f"{RETRAINING}clear/",
+        f"{RETRAINING_PATH}clear/",
         retraining.VerifyRetrainingStartPage.as_view(),
         name="clear-retraining",
     ),

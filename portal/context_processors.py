@@ -9,7 +9,7 @@ from django.urls import reverse
 from django.utils.functional import cached_property
 
 from catalog.models import User
-from portal.help.places import help_for
+from portal.help.topics import get_help_topic
 from portal.inbox.query import count_pending_tasks
 
 
@@ -43,9 +43,9 @@ class AccountMenu:
     logout_url: str
 
 
-INBOX: Final = MenuEntry("portal:inbox", "Inbox", "inbox")
+INBOX_MENU_ENTRY: Final = MenuEntry("portal:inbox", "Inbox", "inbox")
 MAIN_MENU: Final = (
-    INBOX,
+    INBOX_MENU_ENTRY,
     MenuEntry("catalog:projects", "Projects", "stack-2"),
     MenuEntry("releases:calendar", "Calendar", "calendar"),
     MenuEntry("releases:policies", "Policies", "scale"),
@@ -55,10 +55,10 @@ MAIN_MENU: Final = (
     MenuEntry("catalog:service-accounts", "Service accounts", "robot"),
 )
 SYSTEM: Final = MenuEntry("portal:system", "System status", "heart-rate-monitor")
-SECRETS: Final = MenuEntry("secrets:bindings", "Secrets", "lock")
-ADMIN_ONLY: Final = (SYSTEM, SECRETS)
+SECRETS_MENU_ENTRY: Final = MenuEntry("secrets:bindings", "Secrets", "lock")
+ADMIN_ONLY_MENU_ENTRIES: Final = (SYSTEM, SECRETS_MENU_ENTRY)
 ACCOUNT_MENU: Final = (
-    *ADMIN_ONLY,
+    *ADMIN_ONLY_MENU_ENTRIES,
     MenuEntry("notifications:mine", "Notifications", "bell"),
     MenuEntry("catalog:my-absences", "Absences", "calendar-time"),
     MenuEntry("catalog:time-zone", "Time zone", "world"),
@@ -86,7 +86,7 @@ class Navigation:
             items=tuple(
                 self._build_item(entry)
                 for entry in ACCOUNT_MENU
-                if entry not in ADMIN_ONLY or self._user.is_superuser
+                if entry not in ADMIN_ONLY_MENU_ENTRIES or self._user.is_superuser
             ),
             logout_url=reverse("account_logout"),
         )
@@ -95,7 +95,7 @@ class Navigation:
     def help_url(self) -> str:
         """The URL of the help page for the current view."""
         match = self._request.resolver_match
-        return help_for(match.view_name if match else "")
+        return get_help_topic(match.view_name if match else "")
 
     @property
     def search_url(self) -> str:
@@ -110,7 +110,7 @@ class Navigation:
         path = self._request.path
         is_current = path == url if url == "/" else path.startswith(url)
         return MenuItem(
-            url, entry.label, entry.icon, is_current=is_current, is_inbox=entry is INBOX
+            url, entry.label, entry.icon, is_current=is_current, is_inbox=entry is INBOX_MENU_ENTRY
         )
 
     @cached_property

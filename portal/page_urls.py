@@ -39,7 +39,7 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path("bars/", quarantines.QuarantineListPage.as_view(), name="bars"),
     path("bars/<int:pk>/", quarantines.QuarantineDetailPage.as_view(), name="bar"),
     path("bars/<int:pk>/lift/", quarantines.RemoveQuarantine.as_view(), name="lift-bar"),
-    path("inbox/", inbox.LiveInbox.as_view(), name="live-inbox"),
+    path("inbox/", inbox.InboxLiveFragment.as_view(), name="live-inbox"),
     path("system/", system.SystemPage.as_view(), name="system"),
     path("help/", HelpPage.as_view(), name="help"),
     path("help/images/<slug:name>.png", HelpImage.as_view(), name="help-image"),
@@ -48,16 +48,34 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path("projects/<slug:slug>/", project.OverviewPage.as_view(), name="project"),
     path("projects/<slug:slug>/set-up/", setup.SetupPage.as_view(), name="set-up"),
     path(
-        "projects/<slug:slug>/set-up/<slug:step>/", setup.SubmitStep.as_view(), name="set-up-step"
+        "projects/<slug:slug>/set-up/<slug:step>/",
+        setup.SubmitSetupStep.as_view(),
+        name="set-up-step",
     ),
     path("projects/<slug:slug>/check/", dry_run.DryRunPage.as_view(), name="check"),
     path("change-requests/", changes.ChangesPage.as_view(), name="changes"),
     path("change-requests/export.csv", changes.ChangesExport.as_view(), name="changes-file"),
     path(CHANGE_REQUEST_PREFIX, change_requests.ChangeRequestPage.as_view(), name="change-request"),
-    path(f"{CHANGE_REQUEST_PREFIX}live/", change_requests.LiveChangeRequest.as_view(), name="live"),
-    path(f"{CHANGE_REQUEST_PREFIX}approve/", change_requests.Approve.as_view(), name="approve"),
-    path(f"{CHANGE_REQUEST_PREFIX}reject/", change_requests.Reject.as_view(), name="reject"),
-    path(f"{CHANGE_REQUEST_PREFIX}withdraw/", change_requests.Withdraw.as_view(), name="withdraw"),
+    path(
+        f"{CHANGE_REQUEST_PREFIX}live/",
+        change_requests.ChangeRequestLiveFragment.as_view(),
+        name="live",
+    ),
+    path(
+        f"{CHANGE_REQUEST_PREFIX}approve/",
+        change_requests.ApproveChangeRequest.as_view(),
+        name="approve",
+    ),
+    path(
+        f"{CHANGE_REQUEST_PREFIX}reject/",
+        change_requests.RejectChangeRequest.as_view(),
+        name="reject",
+    ),
+    path(
+        f"{CHANGE_REQUEST_PREFIX}withdraw/",
+        change_requests.WithdrawChangeRequest.as_view(),
+        name="withdraw",
+    ),
     path(f"{CHANGE_REQUEST_PREFIX}comment/", change_requests.AddComment.as_view(), name="comment"),
     path(
         f"{CHANGE_REQUEST_PREFIX}review/", change_requests.ReviewEmergency.as_view(), name="review"
@@ -68,5 +86,9 @@ urlpatterns: list[URLPattern | URLResolver] = [
         change_requests.OverrideCalendar.as_view(),
         name="override",
     ),
-    path(f"{CHANGE_REQUEST_PREFIX}attest/", change_requests.ReportResult.as_view(), name="attest"),
+    path(
+        f"{CHANGE_REQUEST_PREFIX}attest/",
+        change_requests.ReportDeploymentResult.as_view(),
+        name="attest",
+    ),
 ]

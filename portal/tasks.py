@@ -3,14 +3,14 @@
 from celery import shared_task
 
 from catalog.workers.heartbeats import send_heartbeat
-from portal.api import stored_responses
+from portal.api import idempotency_store
 from portal.system.certificates import refresh_certificate_expiry
 
 
 @shared_task(name="portal.forget_idempotency_keys")
 def forget_idempotency_keys() -> None:
     """Delete stored responses older than 24 hours."""
-    stored_responses.delete_expired()
+    idempotency_store.delete_expired_idempotency_keys()
 
 
 @shared_task(name="portal.heartbeat", soft_time_limit=30)

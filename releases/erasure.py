@@ -5,7 +5,7 @@ from typing import Any
 from django.db.models import Q
 
 from audit.privacy.erasers import ErasureResult
-from audit.reading.descriptions import ERASED
+from audit.reading.descriptions import ERASED_PLACEHOLDER
 from catalog.models import Bar, User
 from releases.models import (
     Approval,
@@ -24,23 +24,23 @@ from releases.models import (
 
 def erase(person: User) -> ErasureResult:
     """Erase names and free text. Approvals and change requests remain, under the pseudonym."""
-    requests = ChangeRequest.objects.filter(requested_by=person).exclude(reason=ERASED)
+    requests = ChangeRequest.objects.filter(requested_by=person).exclude(reason=ERASED_PLACEHOLDER)
     approvals = Approval.objects.filter(person=person)
     comments = approvals.exclude(comment="").count()
-    approvals.exclude(comment="").update(comment=ERASED)
+    approvals.exclude(comment="").update(comment=ERASED_PLACEHOLDER)
     counts = {
-        "reasons": requests.update(reason=ERASED),
+        "reasons": requests.update(reason=ERASED_PLACEHOLDER),
         "comments": comments,
-        "names under signatures": approvals.update(person_name=ERASED),
+        "names under signatures": approvals.update(person_name=ERASED_PLACEHOLDER),
         "texts about model cards": _erase_in_model_cards(person),
         "reasons of bars": _erase_in_quarantines(person),
         "texts about waivers": _erase_in_waivers(person),
         "comments on requests": Comment.objects.filter(written_by=person)
-        .exclude(text=ERASED)
-        .update(text=ERASED),
+        .exclude(text=ERASED_PLACEHOLDER)
+        .update(text=ERASED_PLACEHOLDER),
         "notes of reviews": Review.objects.filter(reviewed_by=person)
-        .exclude(notes__in=["", ERASED])
-        .update(notes=ERASED),
+        .exclude(notes__in=["", ERASED_PLACEHOLDER])
+        .update(notes=ERASED_PLACEHOLDER),
         "reasons in the calendar": _erase_in_calendar(person),
         "mentions": _erase_in_rules(person) + _erase_in_gates(person),
     }
@@ -49,22 +49,22 @@ def erase(person: User) -> ErasureResult:
 
 def _erase_in_quarantines(person: User) -> int:
     """Erase the reasons for adding and removing quarantines. The quarantines remain."""
-    added = Bar.objects.filter(barred_by=person).exclude(reason=ERASED)
-    removed = Bar.objects.filter(lifted_by=person).exclude(why_lifted__in=["", ERASED])
-    return added.update(reason=ERASED) + removed.update(why_lifted=ERASED)
+    added = Bar.objects.filter(barred_by=person).exclude(reason=ERASED_PLACEHOLDER)
+    removed = Bar.objects.filter(lifted_by=person).exclude(why_lifted__in=["", ERASED_PLACEHOLDER])
+    return added.update(reason=ERASED_PLACEHOLDER) + removed.update(why_lifted=ERASED_PLACEHOLDER)
 
 
 def _erase_in_waivers(person: User) -> int:
     """Erase the reasons for granting and revoking waivers. Their scope and expiry remain."""
-    granted = Waiver.objects.filter(waived_by=person).exclude(reason=ERASED)
+    granted = Waiver.objects.filter(waived_by=person).exclude(reason=ERASED_PLACEHOLDER)
     controls = Waiver.objects.filter(waived_by=person).exclude(
-        compensating_control__in=["", ERASED]
+        compensating_control__in=["", ERASED_PLACEHOLDER]
     )
-    ended = Waiver.objects.filter(ended_by=person).exclude(why_ended__in=["", ERASED])
+    ended = Waiver.objects.filter(ended_by=person).exclude(why_ended__in=["", ERASED_PLACEHOLDER])
     return (
-        controls.update(compensating_control=ERASED)
-        + granted.update(reason=ERASED)
-        + ended.update(why_ended=ERASED)
+        controls.update(compensating_control=ERASED_PLACEHOLDER)
+        + granted.update(reason=ERASED_PLACEHOLDER)
+        + ended.update(why_ended=ERASED_PLACEHOLDER)
     )
 
 
@@ -78,20 +78,20 @@ def _erase_in_calendar(person: User) -> int:
     )
     return sum(
         model._default_manager.filter(**{by: person})
-        .exclude(**{f"{text}__in": ["", ERASED]})
-        .update(**{text: ERASED})
+        .exclude(**{f"{text}__in": ["", ERASED_PLACEHOLDER]})
+        .update(**{text: ERASED_PLACEHOLDER})
         for model, by, text in texts
     )
 
 
 def _erase_in_model_cards(person: User) -> int:
     """Erase revision notes and review comments. Card content describes the model and remains."""
-    notes = CardRevision.objects.filter(saved_by=person).exclude(note__in=["", ERASED])
+    notes = CardRevision.objects.filter(saved_by=person).exclude(note__in=["", ERASED_PLACEHOLDER])
     reviews = CardReview.objects.filter(reviewed_by=person)
     return (
-        notes.update(note=ERASED)
-        + reviews.exclude(comment__in=["", ERASED]).update(comment=ERASED)
-        + reviews.exclude(reason__in=["", ERASED]).update(reason=ERASED)
+        notes.update(note=ERASED_PLACEHOLDER)
+        + reviews.exclude(comment__in=["", ERASED_PLACEHOLDER]).update(comment=ERASED_PLACEHOLDER)
+        + reviews.exclude(reason__in=["", ERASED_PLACEHOLDER]).update(reason=ERASED_PLACEHOLDER)
     )
 
 

@@ -42,7 +42,7 @@ class ChangeRequestState(TextChoices):
     ROLLED_BACK = "rolled_back", "Rolled back"
 
 
-class Transition(TextChoices):
+class ChangeRequestTransition(TextChoices):
     """The transitions of a change request. Labels complete the phrase "Cannot … CR-12"."""
 
     CHECK = "check", "check"
@@ -70,33 +70,42 @@ APPROVED_STATES = (_S.APPROVED, _S.SCHEDULED, _S.QUEUED)
 """Approved but not started."""
 STARTED_STATES = (_S.DEPLOYING, _S.VERIFYING)
 
-TRANSITIONS: dict[tuple[ChangeRequestState, Transition], ChangeRequestState] = {
-    (_S.SUBMITTED, Transition.CHECK): _S.CHECKING,
-    (_S.CHECKING, Transition.BLOCK): _S.BLOCKED,
-    (_S.CHECKING, Transition.ASK): _S.AWAITING_APPROVAL,
-    (_S.AWAITING_APPROVAL, Transition.APPROVE): _S.APPROVED,
-    (_S.APPROVED, Transition.SCHEDULE): _S.SCHEDULED,
-    (_S.APPROVED, Transition.QUEUE): _S.QUEUED,
-    (_S.SCHEDULED, Transition.QUEUE): _S.QUEUED,
-    (_S.QUEUED, Transition.SCHEDULE): _S.SCHEDULED,
-    (_S.QUEUED, Transition.START): _S.DEPLOYING,
-    (_S.DEPLOYING, Transition.VERIFY): _S.VERIFYING,
-    (_S.VERIFYING, Transition.FINISH): _S.DEPLOYED,
-    (_S.DEPLOYED, Transition.ROLL_BACK): _S.ROLLED_BACK,
-    **{(state, Transition.CHECK): _S.CHECKING for state in (*_WAITING, *APPROVED_STATES)},
-    **{(state, Transition.REJECT): _S.REJECTED for state in (*_WAITING, *APPROVED_STATES)},
+TRANSITIONS: dict[tuple[ChangeRequestState, ChangeRequestTransition], ChangeRequestState] = {
+    (_S.SUBMITTED, ChangeRequestTransition.CHECK): _S.CHECKING,
+    (_S.CHECKING, ChangeRequestTransition.BLOCK): _S.BLOCKED,
+    (_S.CHECKING, ChangeRequestTransition.ASK): _S.AWAITING_APPROVAL,
+    (_S.AWAITING_APPROVAL, ChangeRequestTransition.APPROVE): _S.APPROVED,
+    (_S.APPROVED, ChangeRequestTransition.SCHEDULE): _S.SCHEDULED,
+    (_S.APPROVED, ChangeRequestTransition.QUEUE): _S.QUEUED,
+    (_S.SCHEDULED, ChangeRequestTransition.QUEUE): _S.QUEUED,
+    (_S.QUEUED, ChangeRequestTransition.SCHEDULE): _S.SCHEDULED,
+    (_S.QUEUED, ChangeRequestTransition.START): _S.DEPLOYING,
+    (_S.DEPLOYING, ChangeRequestTransition.VERIFY): _S.VERIFYING,
+    (_S.VERIFYING, ChangeRequestTransition.FINISH): _S.DEPLOYED,
+    (_S.DEPLOYED, ChangeRequestTransition.ROLL_BACK): _S.ROLLED_BACK,
     **{
-        (state, Transition.WITHDRAW): _S.WITHDRAWN
+        (state, ChangeRequestTransition.CHECK): _S.CHECKING
+        for state in (*_WAITING, *APPROVED_STATES)
+    },
+    **{
+        (state, ChangeRequestTransition.REJECT): _S.REJECTED
+        for state in (*_WAITING, *APPROVED_STATES)
+    },
+    **{
+        (state, ChangeRequestTransition.WITHDRAW): _S.WITHDRAWN
         for state in (_S.SUBMITTED, *_WAITING, *APPROVED_STATES)
     },
     **{
-        (state, Transition.EXPIRE): _S.EXPIRED
+        (state, ChangeRequestTransition.EXPIRE): _S.EXPIRED
         for state in (_S.SUBMITTED, *_WAITING, *APPROVED_STATES)
     },
-    **{(state, Transition.SUPERSEDE): _S.SUPERSEDED for state in (*_WAITING, *APPROVED_STATES)},
-    **{(state, Transition.FAIL): _S.FAILED for state in STARTED_STATES},
-    **{(state, Transition.GIVE_UP): _S.ERRORED for state in STARTED_STATES},
-    **{(state, Transition.ABORT): _S.ABORTED_BY_FREEZE for state in STARTED_STATES},
+    **{
+        (state, ChangeRequestTransition.SUPERSEDE): _S.SUPERSEDED
+        for state in (*_WAITING, *APPROVED_STATES)
+    },
+    **{(state, ChangeRequestTransition.FAIL): _S.FAILED for state in STARTED_STATES},
+    **{(state, ChangeRequestTransition.GIVE_UP): _S.ERRORED for state in STARTED_STATES},
+    **{(state, ChangeRequestTransition.ABORT): _S.ABORTED_BY_FREEZE for state in STARTED_STATES},
 }
 
 OPEN_STATES = frozenset({_S.SUBMITTED, *_WAITING, *APPROVED_STATES})

@@ -9,7 +9,7 @@ from django.db import InterfaceError, OperationalError
 from django.db.models import Case, Q, When
 from django.utils import timezone
 
-from audit.recording.origin import Origin, use_origin
+from audit.recording.origin import RequestOrigin, use_request_origin
 from catalog.models import Environment, get_system_user
 from releases.actions.reevaluate import reevaluate as reevaluate_change_request
 from releases.evaluation.evaluator import MAX_EVALUATION_INTERVAL
@@ -28,7 +28,7 @@ SWEEP_CLAIM_DURATION = timedelta(minutes=1)
 @shared_task(name="releases.reevaluate", soft_time_limit=60)
 def reevaluate(number: int) -> None:
     """Evaluate one change request again."""
-    with use_origin(Origin("worker")):
+    with use_request_origin(RequestOrigin("worker")):
         reevaluate_change_request(number, by=get_system_user())
 
 

@@ -25,26 +25,26 @@ register_converter(ReleaseVersionConverter, "release_version")
 
 app_name = "releases"
 
-PROJECT = "projects/<slug:slug>/"
-POLICY = "policies/<slug:name>/"
-POLICY_VERSION = f"{POLICY}versions/<int:number>/"
-CARD = "artifact-versions/<int:pk>/card/"
-RELEASE = f"{PROJECT}releases/<release_version:version>/"
+PROJECT_PATH = "projects/<slug:slug>/"
+POLICY_PATH = "policies/<slug:name>/"
+POLICY_VERSION_PATH = f"{POLICY_PATH}versions/<int:number>/"
+MODEL_CARD_PATH = "artifact-versions/<int:pk>/card/"
+RELEASE_PATH = f"{PROJECT_PATH}releases/<release_version:version>/"
 
 release_patterns: list[URLPattern | URLResolver] = [
-    path(f"{PROJECT}releases/", releases.ReleasesPage.as_view(), name="releases"),
-    path(f"{PROJECT}new-release/", releases.NewRelease.as_view(), name="new-release"),
-    path(RELEASE, releases.ReleasePage.as_view(), name="release"),
-    path(f"{RELEASE}bar/", quarantines.QuarantineReleasePage.as_view(), name="bar-release"),
+    path(f"{PROJECT_PATH}releases/", releases.ReleasesPage.as_view(), name="releases"),
+    path(f"{PROJECT_PATH}new-release/", releases.NewRelease.as_view(), name="new-release"),
+    path(RELEASE_PATH, releases.ReleasePage.as_view(), name="release"),
+    path(f"{RELEASE_PATH}bar/", quarantines.QuarantineReleasePage.as_view(), name="bar-release"),
     path(
-        f"{RELEASE}evidence/",
+        f"{RELEASE_PATH}evidence/",
         artifacts.AddEvidenceToRelease.as_view(),
         name="add-evidence-to-release",
     ),
 ]
 
 artifact_patterns: list[URLPattern | URLResolver] = [
-    path(f"{PROJECT}artifacts/", artifacts.ArtifactsPage.as_view(), name="artifacts"),
+    path(f"{PROJECT_PATH}artifacts/", artifacts.ArtifactsPage.as_view(), name="artifacts"),
     path(
         "artifact-versions/<int:pk>/",
         artifacts.ArtifactVersionPage.as_view(),
@@ -71,14 +71,18 @@ artifact_patterns: list[URLPattern | URLResolver] = [
         name="add-reports",
     ),
     path(
-        f"{RELEASE}reports/",
+        f"{RELEASE_PATH}reports/",
         artifacts.AddMixedReportsToRelease.as_view(),
         name="add-reports-to-release",
     ),
-    path(f"{PROJECT}trusted-signers/", signers.SignersPage.as_view(), name="signers"),
-    path(f"{PROJECT}trusted-signers/add/", signers.AddTrustedSigner.as_view(), name="trust-signer"),
+    path(f"{PROJECT_PATH}trusted-signers/", signers.SignersPage.as_view(), name="signers"),
     path(
-        f"{PROJECT}trusted-signers/<int:pk>/remove/",
+        f"{PROJECT_PATH}trusted-signers/add/",
+        signers.AddTrustedSigner.as_view(),
+        name="trust-signer",
+    ),
+    path(
+        f"{PROJECT_PATH}trusted-signers/<int:pk>/remove/",
         signers.RemoveTrustedSigner.as_view(),
         name="stop-trusting",
     ),
@@ -87,12 +91,12 @@ artifact_patterns: list[URLPattern | URLResolver] = [
 
 change_request_patterns: list[URLPattern | URLResolver] = [
     path(
-        f"{PROJECT}change-requests/",
+        f"{PROJECT_PATH}change-requests/",
         change_requests.ChangeRequestsPage.as_view(),
         name="change-requests",
     ),
     path(
-        f"{PROJECT}change-requests/new/",
+        f"{PROJECT_PATH}change-requests/new/",
         change_requests.NewChangeRequest.as_view(),
         name="new-change-request",
     ),
@@ -111,7 +115,7 @@ policy_patterns: list[URLPattern | URLResolver] = [
         "evidence-kinds/<slug:name>/", evidence_kinds.EditEvidenceKind.as_view(), name="edit-kind"
     ),
     path(
-        f"{PROJECT}environments/<slug:name>/policy/",
+        f"{PROJECT_PATH}environments/<slug:name>/policy/",
         policies.ChoosePolicy.as_view(),
         name="choose-policy",
     ),
@@ -124,32 +128,42 @@ policy_patterns: list[URLPattern | URLResolver] = [
     ),
     path("policies/", policies.PoliciesPage.as_view(), name="policies"),
     path("policies/-/new/", policy_editor.NewPolicyPage.as_view(), name="new-policy"),
-    path(POLICY, policies.PolicyPage.as_view(), name="policy"),
-    path(f"{POLICY}edit/", policy_editor.EditPolicyPage.as_view(), name="edit-policy"),
-    path(f"{POLICY}compare/", policies.ComparePolicyPage.as_view(), name="compare-policy"),
-    path(POLICY_VERSION, policies.PolicyVersionPage.as_view(), name="policy-version"),
-    path(f"{POLICY_VERSION}replay/", replays.ReplayPage.as_view(), name="replay-policy"),
-    path(f"{POLICY_VERSION}publish/", policies.PublishPolicy.as_view(), name="publish-policy"),
-    path(f"{POLICY_VERSION}activate/", policies.ActivatePolicy.as_view(), name="activate-policy"),
+    path(POLICY_PATH, policies.PolicyPage.as_view(), name="policy"),
+    path(f"{POLICY_PATH}edit/", policy_editor.EditPolicyPage.as_view(), name="edit-policy"),
+    path(f"{POLICY_PATH}compare/", policies.ComparePolicyPage.as_view(), name="compare-policy"),
+    path(POLICY_VERSION_PATH, policies.PolicyVersionPage.as_view(), name="policy-version"),
+    path(f"{POLICY_VERSION_PATH}replay/", replays.PolicyReplayPage.as_view(), name="replay-policy"),
+    path(f"{POLICY_VERSION_PATH}publish/", policies.PublishPolicy.as_view(), name="publish-policy"),
+    path(
+        f"{POLICY_VERSION_PATH}activate/", policies.ActivatePolicy.as_view(), name="activate-policy"
+    ),
 ]
 
 card_patterns: list[URLPattern | URLResolver] = [
     path("model-cards/", cards.ModelCardsPage.as_view(), name="cards"),
-    path(CARD, cards.ModelCardPage.as_view(), name="card"),
-    path(f"{CARD}edit/", cards.EditModelCard.as_view(), name="edit-card"),
-    path(f"{CARD}import/", cards.ImportModelCard.as_view(), name="import-card"),
-    path(f"{CARD}review/", cards.ReviewModelCard.as_view(), name="review-card"),
-    path(f"{CARD}compare/", cards.CompareModelCard.as_view(), name="compare-card"),
+    path(MODEL_CARD_PATH, cards.ModelCardPage.as_view(), name="card"),
+    path(f"{MODEL_CARD_PATH}edit/", cards.EditModelCard.as_view(), name="edit-card"),
+    path(f"{MODEL_CARD_PATH}import/", cards.ImportModelCard.as_view(), name="import-card"),
+    path(f"{MODEL_CARD_PATH}review/", cards.ReviewModelCard.as_view(), name="review-card"),
+    path(f"{MODEL_CARD_PATH}compare/", cards.CompareModelCard.as_view(), name="compare-card"),
     path(
-        f"{CARD}export.cdx.json", cards.ExportModelCard.as_view(), {"form": "cdx"}, name="card-cdx"
+        f"{MODEL_CARD_PATH}export.cdx.json",
+        cards.ExportModelCard.as_view(),
+        {"form": "cdx"},
+        name="card-cdx",
     ),
-    path(f"{CARD}export.md", cards.ExportModelCard.as_view(), {"form": "md"}, name="card-md"),
+    path(
+        f"{MODEL_CARD_PATH}export.md",
+        cards.ExportModelCard.as_view(),
+        {"form": "md"},
+        name="card-md",
+    ),
 ]
 
 calendar_patterns: list[URLPattern | URLResolver] = [
     path("calendar/", calendar.CalendarPage.as_view(), name="calendar"),
-    path("calendar/new-freeze/", periods.NewFreeze.as_view(), name="new-freeze"),
-    path("calendar/new-window/", periods.NewWindow.as_view(), name="new-window"),
+    path("calendar/new-freeze/", periods.NewFreezePage.as_view(), name="new-freeze"),
+    path("calendar/new-window/", periods.NewChangeWindowPage.as_view(), name="new-window"),
     path("calendar/import/", calendar_feeds.ImportFreezes.as_view(), name="import-freezes"),
     path("calendar/address/", calendar_feeds.CalendarFeedPage.as_view(), name="calendar-address"),
     path(
@@ -162,9 +176,9 @@ calendar_patterns: list[URLPattern | URLResolver] = [
         calendar_feeds.RevokeCalendarFeed.as_view(),
         name="revoke-calendar-address",
     ),
-    path("calendar/<int:pk>/", periods.PeriodPage.as_view(), name="period"),
-    path("calendar/<int:pk>/edit/", periods.EditPeriod.as_view(), name="change-period"),
-    path("calendar/<int:pk>/lift/", periods.RemovePeriod.as_view(), name="lift-period"),
+    path("calendar/<int:pk>/", periods.CalendarPeriodPage.as_view(), name="period"),
+    path("calendar/<int:pk>/edit/", periods.EditCalendarPeriodPage.as_view(), name="change-period"),
+    path("calendar/<int:pk>/lift/", periods.RemoveCalendarPeriod.as_view(), name="lift-period"),
     path("calendar/<str:secret>.ics", calendar_feeds.serve_calendar_feed, name="calendar-file"),
 ]
 

@@ -25,7 +25,7 @@ from report_formats.parsing.xml_tree import Element
 from report_formats.port import Facts, Parsed
 from report_formats.sniffing import ReportPreview
 
-SCHEMA: Final = "gatehouse.kind/v1"
+KIND_DEFINITION_SCHEMA_ID: Final = "gatehouse.kind/v1"
 MAX_REPORT_BYTES: Final = 16 * 1024 * 1024
 _MAX_FACTS: Final = 100
 _MAX_VALIDATED_ITEMS: Final = 5_000
@@ -218,9 +218,9 @@ def _truncate_lists(value: Any, budget: list[int]) -> Any:
 
 def _validate_definition(definition: Json) -> Facts:
     spec = as_mapping(definition)
-    if spec.get("schema") != SCHEMA:
+    if spec.get("schema") != KIND_DEFINITION_SCHEMA_ID:
         raise InvalidKindDefinition(
-            f'The definition must be a JSON object with "schema": "{SCHEMA}".'
+            f'The definition must be a JSON object with "schema": "{KIND_DEFINITION_SCHEMA_ID}".'
         )
     if unknown := spec.keys() - _DEFINITION_FIELDS:
         raise InvalidKindDefinition(

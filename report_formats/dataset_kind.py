@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from common.canonical import Json
-from report_formats.facts.dataset_versions import STRENGTHS, STRONG
+from report_formats.facts.dataset_versions import DIGEST_STRENGTHS, STRONG
 from report_formats.kind import Kind, as_list, as_mapping
 from report_formats.port import Facts
 
@@ -12,7 +12,7 @@ class DatasetKind(Kind):
     """A kind whose `datasets` fact lists datasets, each with `name`, `digest` and `strength`."""
 
     first_facts = ("total", "weakest")
-    facts_for_rules = frozenset({*STRENGTHS, "schema"})
+    facts_for_rules = frozenset({*DIGEST_STRENGTHS, "schema"})
 
     def speaks_of(self, facts: Facts) -> frozenset[str]:
         """Return the dataset names."""

@@ -87,14 +87,14 @@ def pytest_unconfigure(config):
 def django_db_setup(django_test_environment, django_db_blocker):
     """Create this process's database. It is removed with the session's server."""
     from tests.support import database, row_order  # noqa: PLC0415 -- needs Django
-    from tests.support.cached_fixtures import kept  # noqa: PLC0415 -- needs Django
+    from tests.support.cached_fixtures import fixture_cache  # noqa: PLC0415 -- needs Django
 
     with django_db_blocker.unblock():
         database.create()
     row_order.install()
     yield
     with django_db_blocker.unblock():
-        kept.give_up()
+        fixture_cache.discard()
     database.disconnect()
 
 
@@ -102,10 +102,10 @@ def django_db_setup(django_test_environment, django_db_blocker):
 def pytest_runtest_setup(item):
     """Reset the database between test files, and check for required programs."""
     if item.path != item.config.stash.get(_FILE, item.path):
-        from tests.support.cached_fixtures import kept  # noqa: PLC0415 -- needs Django
+        from tests.support.cached_fixtures import fixture_cache  # noqa: PLC0415 -- needs Django
 
         with item.config.stash[blocking_manager_key].unblock():
-            kept.count_from_one()
+            fixture_cache.reset_sequences()
     item.config.stash[_FILE] = item.path
     for marker in item.iter_markers("requires"):
         suites.require(*marker.args, **marker.kwargs)
@@ -115,19 +115,19 @@ def pytest_runtest_setup(item):
 def pytest_fixture_setup(fixturedef, request):
     """Open the cached fixture's transaction before pytest-django opens the test's."""
     if fixturedef.argname == "_django_db_helper":
-        from tests.support.cached_fixtures import kept  # noqa: PLC0415 -- needs Django
+        from tests.support.cached_fixtures import fixture_cache  # noqa: PLC0415 -- needs Django
 
         with request.config.stash[blocking_manager_key].unblock():
-            kept.prepare(request.node)
+            fixture_cache.prepare(request.node)
 
 
 @pytest.fixture
 def kept_payments(db):
     """The payments project with all sample users. Cached, and safe for the test to modify."""
     from catalog.models import Project  # noqa: PLC0415 -- needs Django
-    from tests.support.cached_fixtures import kept  # noqa: PLC0415 -- needs Django
+    from tests.support.cached_fixtures import fixture_cache  # noqa: PLC0415 -- needs Django
 
-    kept.ensure("kept_payments")
+    fixture_cache.ensure("kept_payments")
     return Project.objects.get(slug="payments")
 
 
@@ -135,29 +135,29 @@ def kept_payments(db):
 def kept_world(db):
     """The cached sample project for page tests."""
     from tests.portal.pages.sample_project import World  # noqa: PLC0415 -- needs Django
-    from tests.support.cached_fixtures import kept  # noqa: PLC0415 -- needs Django
+    from tests.support.cached_fixtures import fixture_cache  # noqa: PLC0415 -- needs Django
 
-    kept.ensure("kept_world")
+    fixture_cache.ensure("kept_world")
     return World.there()
 
 
 @pytest.fixture
 def kept_ground(db):
     """The cached scenario for deployment tests."""
-    from tests.deployments.scenario import Ground  # noqa: PLC0415 -- needs Django
-    from tests.support.cached_fixtures import kept  # noqa: PLC0415 -- needs Django
+    from tests.deployments.scenario import DeploymentScenario  # noqa: PLC0415 -- needs Django
+    from tests.support.cached_fixtures import fixture_cache  # noqa: PLC0415 -- needs Django
 
-    kept.ensure("kept_ground")
-    return Ground.there()
+    fixture_cache.ensure("kept_ground")
+    return DeploymentScenario.there()
 
 
 def _define_cached_fixture(name: str):
     """Define a fixture for an entry in `tests.support.cached_fixtures.FACTORIES`."""
 
     def fixture(db):
-        from tests.support.cached_fixtures import kept  # noqa: PLC0415 -- needs Django
+        from tests.support.cached_fixtures import fixture_cache  # noqa: PLC0415 -- needs Django
 
-        return kept.ensure(name)
+        return fixture_cache.ensure(name)
 
     return pytest.fixture(fixture, name=name)
 

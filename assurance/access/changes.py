@@ -9,7 +9,7 @@ from audit.models import Event
 from audit.reading.descriptions import attach_descriptions
 from catalog.models import Membership, Project
 
-MAX_EVENTS: Final = 100
+MAX_ACCESS_CHANGE_EVENTS: Final = 100
 
 _PROJECT_EVENTS: Final = (
     "catalog.membership_given",
@@ -45,4 +45,4 @@ def get_access_changes(project: Project, last: AccessReview | None) -> list[Even
     events = Event.objects.filter(condition).defer("entry", "leaf_hash", "body")
     if last is not None:
         events = events.filter(recorded_at__gt=last.signed_at)
-    return attach_descriptions(events.order_by("-pk")[:MAX_EVENTS])
+    return attach_descriptions(events.order_by("-pk")[:MAX_ACCESS_CHANGE_EVENTS])

@@ -10,8 +10,8 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from assurance.access.grants import (
-    EDIT_POLICIES,
-    MANAGE_PEOPLE,
+    EDIT_POLICIES_PERMISSION,
+    MANAGE_USERS_PERMISSION,
     AccessGrant,
     EnvironmentRules,
     GrantSource,
@@ -157,12 +157,12 @@ def _check_policy_activator_approves(access: _AccountAccess) -> Iterator[AccessC
 def _check_policy_author_activates(access: _AccountAccess) -> Iterator[AccessConflict]:
     by_role = [right for right in access.rights if right.way != GrantSource.SUPERUSER]
     verbs = {verb for right in by_role for verb in right.verbs}
-    if {EDIT_POLICIES, _ACTIVATE_POLICY} <= verbs:
+    if {EDIT_POLICIES_PERMISSION, _ACTIVATE_POLICY} <= verbs:
         yield _build_conflict(
             access,
             "writes-and-chooses-policy",
             "writes policies and puts them in force",
-            access.get_grant_keys(EDIT_POLICIES, _ACTIVATE_POLICY),
+            access.get_grant_keys(EDIT_POLICIES_PERMISSION, _ACTIVATE_POLICY),
         )
 
 
@@ -172,12 +172,12 @@ def _check_admin_approves(access: _AccountAccess) -> Iterator[AccessConflict]:
             access,
             "administers-and-signs",
             "decides who may sign, and signs",
-            access.get_grant_keys(_MANAGE_MEMBERS, MANAGE_PEOPLE, _APPROVE),
+            access.get_grant_keys(_MANAGE_MEMBERS, MANAGE_USERS_PERMISSION, _APPROVE),
         )
 
 
 def _can_grant_access(access: _AccountAccess) -> bool:
-    return bool({_MANAGE_MEMBERS, MANAGE_PEOPLE} & access.verbs)
+    return bool({_MANAGE_MEMBERS, MANAGE_USERS_PERMISSION} & access.verbs)
 
 
 def _check_service_account_approves(access: _AccountAccess) -> Iterator[AccessConflict]:

@@ -8,12 +8,12 @@ from assurance.access.models import AccessDecision, AccessReview
 from assurance.access.project_access import ProjectAccess, ReviewProgress
 from assurance.packs.csv_text import build_csv
 
-HEADER: Final = (
+CSV_HEADER: Final = (
     "account", "name", "kind", "right", "how", "team", "environments", "may", "counts_for", "given_at",
     "given_by", "until", "last_used", "to_look_at", "verdict", "note", "decided_by", "decided_at",
 )  # fmt: skip
 
-SIGNED_HEADER: Final = (
+SIGNED_REVIEW_CSV_HEADER: Final = (
     "account", "kind", "right", "how", "team", "environments", "may", "counts_for", "until", "to_look_at",
     "verdict", "decided_by", "decided_at",
 )  # fmt: skip
@@ -26,7 +26,7 @@ def build_access_csv(access: ProjectAccess, progress: ReviewProgress | None = No
         _build_row(right, conflicts, progress.get_decision(right) if progress else None)
         for right in access.rights
     ]
-    return build_csv(HEADER, rows)
+    return build_csv(CSV_HEADER, rows)
 
 
 def get_conflicts_by_grant(access: ProjectAccess) -> Mapping[str, list[str]]:
@@ -92,4 +92,4 @@ def build_signed_review_csv(review: AccessReview) -> bytes:
         )
         for item in (*signed.get("rights", ()), *signed.get("revoked", ()))
     ]
-    return build_csv(SIGNED_HEADER, rows)
+    return build_csv(SIGNED_REVIEW_CSV_HEADER, rows)

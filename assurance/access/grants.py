@@ -18,14 +18,14 @@ from audit.models import Event
 from catalog.grants import HUMAN_ONLY_PERMISSIONS
 from catalog.models import Environment, Membership, Project, Team, User
 from catalog.permissions import GlobalPermission, Permission
-from releases.policy.baselines.effective import effective_policies
+from releases.policy.baselines.effective import get_effective_policies
 from releases.policy.document import ApprovalRule
 
-EDIT_POLICIES: Final = GlobalPermission.EDIT_POLICIES.value.partition(".")[2]
-MANAGE_PEOPLE: Final = GlobalPermission.MANAGE_USERS.value.partition(".")[2]
+EDIT_POLICIES_PERMISSION: Final = GlobalPermission.EDIT_POLICIES.value.partition(".")[2]
+MANAGE_USERS_PERMISSION: Final = GlobalPermission.MANAGE_USERS.value.partition(".")[2]
 GLOBAL_PERMISSION_TITLES: Final = {
-    EDIT_POLICIES: "Writes policies",
-    MANAGE_PEOPLE: "Manages people, teams and roles",
+    EDIT_POLICIES_PERMISSION: "Writes policies",
+    MANAGE_USERS_PERMISSION: "Manages people, teams and roles",
 }
 
 PERMISSION_LABELS: Final[Mapping[str, str]] = {
@@ -33,11 +33,11 @@ PERMISSION_LABELS: Final[Mapping[str, str]] = {
     Permission.APPROVE_CHANGE.codename: "approve",
     Permission.DEPLOY.codename: "deploy",
     Permission.ACTIVATE_POLICY.codename: "activate policies",
-    EDIT_POLICIES: "edit policies",
+    EDIT_POLICIES_PERMISSION: "edit policies",
     Permission.MANAGE_PROJECT.codename: "manage project",
     Permission.MANAGE_MEMBERS.codename: "manage members",
     Permission.MANAGE_SERVICE_ACCOUNTS.codename: "manage service accounts",
-    MANAGE_PEOPLE: "manage users",
+    MANAGE_USERS_PERMISSION: "manage users",
     Permission.REGISTER_ARTIFACT.codename: "register artifacts",
     Permission.CREATE_RELEASE.codename: "create releases",
     Permission.ADD_EVIDENCE.codename: "add evidence",
@@ -51,7 +51,7 @@ _USAGE_EVENTS: Final[Mapping[str, Collection[str]]] = {
     Permission.APPROVE_CHANGE.codename: {"releases.approved", "releases.rejected"},
     Permission.DEPLOY.codename: {"deployments.attested", "deployments.reported"},
     Permission.ACTIVATE_POLICY.codename: {"releases.policy_activated"},
-    EDIT_POLICIES: {
+    EDIT_POLICIES_PERMISSION: {
         "releases.policy_created",
         "releases.policy_version_saved",
         "releases.policy_published",
@@ -77,7 +77,7 @@ _USAGE_EVENTS: Final[Mapping[str, Collection[str]]] = {
         "catalog.token_issued",
         "catalog.token_revoked",
     },
-    MANAGE_PEOPLE: {
+    MANAGE_USERS_PERMISSION: {
         "catalog.person_created",
         "catalog.person_changed",
         "catalog.person_deactivated",
@@ -200,7 +200,7 @@ def get_environment_rules(project: Project) -> list[EnvironmentRules]:
     environments = list(project.environments.in_use().order_by("position"))
     rules = {
         pk: tuple(dict.fromkeys(effective.policy.all_approval_rules))
-        for pk, effective in effective_policies(environments).items()
+        for pk, effective in get_effective_policies(environments).items()
         if effective.policy
     }
     return [

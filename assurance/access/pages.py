@@ -14,7 +14,7 @@ from django.shortcuts import redirect
 from django.urls import reverse
 from django.utils.functional import cached_property
 
-from assurance.access.actions.decide import DecisionInput, decide_access
+from assurance.access.actions.decide import AccessDecisionInput, record_access_decisions
 from assurance.access.actions.open_review import open_access_review
 from assurance.access.actions.sign import sign_access_review
 from assurance.access.changes import get_access_changes
@@ -25,7 +25,7 @@ from assurance.access.export import (
     get_conflicts_by_grant,
 )
 from assurance.access.forms import OpenReviewForm, SignReviewForm
-from assurance.access.grants import EDIT_POLICIES, AccessGrant, EnvironmentRules
+from assurance.access.grants import EDIT_POLICIES_PERMISSION, AccessGrant, EnvironmentRules
 from assurance.access.models import AccessReview, AccessReviewState
 from assurance.access.permissions import can_view_access, get_reviewable_projects
 from assurance.access.project_access import (
@@ -59,7 +59,7 @@ _PERMISSION_GROUPS: Final = (
     ("Request changes", (Permission.SUBMIT_CHANGE.codename,)),
     ("Retry or stop deployments", (Permission.DEPLOY.codename,)),
     ("Activate policies", (Permission.ACTIVATE_POLICY.codename,)),
-    ("Edit policies", (EDIT_POLICIES,)),
+    ("Edit policies", (EDIT_POLICIES_PERMISSION,)),
     ("Administer", _ADMIN_PERMISSIONS),
 )
 
@@ -128,7 +128,7 @@ class AccessPage(ProjectPage):
         return reverse("audit:access", args=[self.project.slug])
 
 
-class OpenReview(PageAction, AccessPage):
+class OpenAccessReview(PageAction, AccessPage):
     """``/projects/<slug>/access/open/``."""
 
     def get_form(self, data: Any = None) -> forms.Form:
@@ -140,7 +140,7 @@ class OpenReview(PageAction, AccessPage):
         return redirect("audit:access-review", pk=review.pk)
 
 
-class AccessExport(AccessPage):
+class ProjectAccessCsvExport(AccessPage):
     """``/projects/<slug>/access/export.<kind>``: download as CSV or JSON."""
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
@@ -206,12 +206,14 @@ class AccessReviewPage(Page):
         return reverse("audit:access-review", args=[self.review.pk])
 
 
-class DecideAccess(PageAction, AccessReviewPage):
+class RecordAccessDecisions(PageAction, AccessReviewPage):
     """``/access-reviews/<pk>/decide/``."""
 
     def perform_action(self, fields: dict[str, Any]) -> HttpResponse | str:
         """Save the decisions and apply the revocations."""
-        errors = decide_access(self.review, _parse_decisions(self.request), by=self.caller)
+        errors = record_access_decisions(
+            self.review, _parse_decisions(self.request), by=self.caller
+        )
         for message in errors:
             messages.error(self.request, message)
         return redirect(self.get_success_url()) if errors else "Decisions saved."
@@ -222,7 +224,7 @@ class DecideAccess(PageAction, AccessReviewPage):
         return super().render_page(status, **instead)
 
 
-class SignReview(PageAction, AccessReviewPage):
+class SignAccessReview(PageAction, AccessReviewPage):
     """``/access-reviews/<pk>/sign/``."""
 
     form_class = SignReviewForm
@@ -232,7 +234,7 @@ class SignReview(PageAction, AccessReviewPage):
         return f"Signed {review}."
 
 
-class ReviewExport(AccessReviewPage):
+class AccessReviewCsvExport(AccessReviewPage):
     """``/access-reviews/<pk>/export.<kind>``: download as CSV or JSON."""
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
@@ -254,14 +256,14 @@ class ReviewExport(AccessReviewPage):
         )
 
 
-def _parse_decisions(request: HttpRequest) -> Mapping[str, DecisionInput]:
+def _parse_decisions(request: HttpRequest) -> Mapping[str, AccessDecisionInput]:
     """Return the submitted verdict and note for each grant."""
     decisions = {}
     for name, verdict in request.POST.items():
         prefix, _, key = name.partition(":")
         if prefix == "verdict" and verdict:
             note = request.POST.get(f"note:{key}", "")
-            decisions[key] = DecisionInput(str(verdict), str(note))
+            decisions[key] = AccessDecisionInput(str(verdict), str(note))
     return decisions
 
 

@@ -16,7 +16,7 @@ from audit.entries.timestamps import format_utc
 from catalog.models import Project
 from common.canonical import canonical_digest
 
-SCHEMA: Final = "gatehouse.access-review/v2"
+ACCESS_REVIEW_SCHEMA_ID: Final = "gatehouse.access-review/v2"
 
 
 @dataclass(frozen=True)
@@ -86,7 +86,7 @@ class ReviewProgress:
         """The document that the review owner signs. Its content is hashed and must stay stable."""
         decided = [(right, self.get_decision(right)) for right in self.access.rights]
         return {
-            "schema": SCHEMA,
+            "schema": ACCESS_REVIEW_SCHEMA_ID,
             "review": self.review.pk,
             "project": self.access.project.slug,
             "opened_at": format_utc(self.review.opened_at),

@@ -9,7 +9,11 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from assurance.access.actions.decide import MAX_NOTE_LENGTH, DecisionInput, decide_access
+from assurance.access.actions.decide import (
+    MAX_NOTE_LENGTH,
+    AccessDecisionInput,
+    record_access_decisions,
+)
 from assurance.access.actions.open_review import open_access_review
 from assurance.access.actions.sign import sign_access_review
 from assurance.access.export import build_access_csv, build_signed_review_csv
@@ -22,7 +26,7 @@ from assurance.access.project_access import (
 )
 from assurance.access.review_due import get_review_statuses
 from catalog.access.audit_log_readers import get_audit_scope
-from catalog.api.endpoint import Endpoint
+from catalog.api.endpoint import BaseApiView
 from catalog.api.openapi import api_operation
 from catalog.api.strict import (
     StrictCharField,
@@ -154,7 +158,7 @@ class AccessSignatureSerializer(StrictSerializer):
     comment = StrictCharField(required=False, allow_blank=True, max_length=4000)
 
 
-class AccessView(Endpoint):
+class AccessView(BaseApiView):
     """``projects/{slug}/access/``."""
 
     @api_operation("access", "Get project access", name="access_read", response=AccessSerializer)
@@ -170,7 +174,7 @@ class AccessView(Endpoint):
         return Response(AccessSerializer(result).data)
 
 
-class ReviewsView(Endpoint):
+class ReviewsView(BaseApiView):
     """``projects/{slug}/access-reviews/``."""
 
     queryset = AccessReview.objects.none()
@@ -209,7 +213,7 @@ class ReviewsView(Endpoint):
         return Response(AccessReviewSerializer(review).data, status=201)
 
 
-class ReviewView(Endpoint):
+class ReviewView(BaseApiView):
     """``access-reviews/{id}/``."""
 
     @api_operation(
@@ -223,7 +227,7 @@ class ReviewView(Endpoint):
         return _build_review_response(_get_review(pk, self.caller))
 
 
-class ReviewDecideView(Endpoint):
+class ReviewDecideView(BaseApiView):
     """``access-reviews/{id}/decide/``."""
 
     @api_operation(
@@ -239,14 +243,14 @@ class ReviewDecideView(Endpoint):
         review = _get_review(pk, self.caller)
         payload = self.validate_body(AccessDecisionsSerializer)["decisions"]
         decisions = {
-            decision["right"]: DecisionInput(decision["verdict"], decision.get("note", ""))
+            decision["right"]: AccessDecisionInput(decision["verdict"], decision.get("note", ""))
             for decision in payload
         }
-        refused = decide_access(review, decisions, by=self.caller)
+        refused = record_access_decisions(review, decisions, by=self.caller)
         return _build_review_response(review, refused)
 
 
-class ReviewSignView(Endpoint):
+class ReviewSignView(BaseApiView):
     """``access-reviews/{id}/sign/``."""
 
     @api_operation(
@@ -269,7 +273,7 @@ class ReviewSignView(Endpoint):
         return _build_review_response(signed)
 
 
-class ReviewCsvView(Endpoint):
+class ReviewCsvView(BaseApiView):
     """``access-reviews/{id}/csv/``."""
 
     @extend_schema(

@@ -10,7 +10,7 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from assurance.api.log_access import require_log_scope
-from assurance.controls.catalog import Framework, find_control, get_frameworks
+from assurance.controls.catalog import ComplianceFramework, find_control, get_frameworks
 from assurance.controls.errors import InvalidControlScope
 from assurance.controls.evaluation import (
     MAX_EXCEPTIONS_SHOWN,
@@ -163,7 +163,7 @@ def _parse_scope(request: Request, reach: AuditScope) -> ControlScope:
 
 
 def _serialize_framework(
-    framework: Framework, control_results: list[ControlResult]
+    framework: ComplianceFramework, control_results: list[ControlResult]
 ) -> dict[str, Any]:
     return {
         "framework": framework.key,

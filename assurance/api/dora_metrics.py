@@ -11,7 +11,7 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from assurance.dora_metrics.calculation import compute_dora_metrics
-from catalog.api.endpoint import Endpoint
+from catalog.api.endpoint import BaseApiView
 from catalog.api.openapi import api_operation, query_parameter
 from catalog.api.strict import (
     StrictCharField,
@@ -77,7 +77,7 @@ class _AskedSerializer(StrictSerializer):
         }
 
 
-class DoraMetricsView(Endpoint):
+class DoraMetricsView(BaseApiView):
     """``delivery/``."""
 
     @api_operation(

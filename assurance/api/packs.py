@@ -14,7 +14,7 @@ from rest_framework.response import Response
 
 from assurance.api.strict import RejectUnknownFieldsSerializer
 from assurance.packs.download import download_pack
-from assurance.packs.errors import PackNotAllowed, PackNotReady, PackRequestError
+from assurance.packs.errors import PackNotReady, PackPermissionDenied, PackRequestError
 from assurance.packs.models import Pack
 from assurance.packs.request import request_pack, require_pack_access
 from assurance.packs.scope import (
@@ -153,7 +153,7 @@ class PacksView(GenericAPIView[Pack]):
         payload.is_valid(raise_exception=True)
         try:
             pack = request_pack(_build_scope(payload.validated_data), by=request.user)
-        except PackNotAllowed as error:
+        except PackPermissionDenied as error:
             raise PermissionDenied(error.sentence) from error
         except PackRequestError as error:
             raise ValidationError({error.field or "body": [error.sentence]}) from error
@@ -214,7 +214,7 @@ def _get_visible_pack(request: Request, pk: int) -> Pack:
         raise NotFound(f"Evidence pack {pk} does not exist, or you do not have access to it.")
     try:
         require_pack_access(pack.parsed_scope, reach)
-    except PackNotAllowed as error:
+    except PackPermissionDenied as error:
         raise PermissionDenied(error.sentence) from error
     return pack
 

@@ -11,12 +11,12 @@ from assurance.point_in_time.serializers import MomentSerializer, serialize_poin
 from assurance.point_in_time.state import get_point_in_time_state
 from audit.actions.record_log_access import AccessChannel
 from catalog.access.audit_log_readers import get_audit_scope
-from catalog.api.endpoint import Endpoint
+from catalog.api.endpoint import BaseApiView
 from catalog.api.openapi import api_operation, query_parameter
 from catalog.errors import InvalidInput
 
 
-class PointInTimeView(Endpoint):
+class PointInTimeView(BaseApiView):
     """``projects/{slug}/environments/{name}/at/``."""
 
     @api_operation(

@@ -17,7 +17,7 @@ from assurance.saved_views.actions import (
     PROJECT_REQUIRED_MESSAGE,
     NotViewOwner,
     SavedViewError,
-    Sharing,
+    SharingOption,
     delete_view,
     rename_view,
     replace_view,
@@ -104,7 +104,7 @@ class SavedViewsView(GenericAPIView[SavedView]):
     def post(self, request: Request) -> Response:
         """The name must be unique among your views."""
         fields, sharing = _parse_view(request, require_log_scope(request.user))
-        share_with = None if isinstance(sharing, Sharing) else sharing
+        share_with = None if isinstance(sharing, SharingOption) else sharing
         view = _run_action(lambda: save_view(**fields, share_with=share_with, by=request.user))
         return Response(SavedViewSerializer(view).data, status=201)
 
@@ -182,7 +182,9 @@ def _get_visible_view(request: Request, pk: int) -> SavedView:
     return view
 
 
-def _parse_view(request: Request, reach: AuditScope) -> tuple[dict[str, Any], str | Sharing | None]:
+def _parse_view(
+    request: Request, reach: AuditScope
+) -> tuple[dict[str, Any], str | SharingOption | None]:
     """Validate the body and return the view's fields and sharing target."""
     serializer = WantedViewSerializer(data=request.data)
     serializer.is_valid(raise_exception=True)
@@ -199,7 +201,9 @@ def _parse_view(request: Request, reach: AuditScope) -> tuple[dict[str, Any], st
     project: str = form.cleaned_data["project"]
     if fields.get("share") and not project:
         raise ValidationError({"share": [PROJECT_REQUIRED_MESSAGE]})
-    sharing = (project if fields["share"] else None) if "share" in fields else Sharing.UNCHANGED
+    sharing = (
+        (project if fields["share"] else None) if "share" in fields else SharingOption.UNCHANGED
+    )
     return {"name": fields["name"], "query": encode_filter(fields["filter"])}, sharing
 
 

@@ -22,7 +22,7 @@ from assurance.api.log_access import get_readable_events
 from audit.actions.record_log_access import AccessChannel, record_log_access
 from audit.models import Checkpoint, Event, Tree
 from audit.status.event_status import (
-    NotSealed,
+    EventNotSealed,
     build_cosigned_note,
     build_inclusion_proof,
     get_log_files,
@@ -163,7 +163,7 @@ class ProofView(TransparencyLogView):
             )
         try:
             proof = build_inclusion_proof(event)
-        except NotSealed as error:
+        except EventNotSealed as error:
             raise ProofNotReady(str(error)) from error
         except OSError as error:
             raise LogFilesUnavailable from error

@@ -14,8 +14,8 @@ import orjson
 from django.db import OperationalError
 from django.utils import timezone
 
-from assurance.controls.catalog import Control
-from assurance.controls.check import Check
+from assurance.controls.catalog import ComplianceControl
+from assurance.controls.check import ControlCheck
 from assurance.controls.checks import get_all_checks
 from assurance.controls.evaluation import (
     DEFAULT_EXCEPTION_LIMIT,
@@ -31,9 +31,9 @@ from assurance.controls.scope import ControlScope
 from catalog.workers.enqueue import enqueue_task
 
 EVALUATE_TASK: Final = "audit.count_controls"
-INLINE_TIMEOUT: Final = "2s"
+INLINE_EVALUATION_TIMEOUT: Final = "2s"
 """The statement timeout for evaluating in the request when nothing is cached."""
-REFRESH_AFTER: Final = timedelta(minutes=5)
+CACHE_REFRESH_AGE: Final = timedelta(minutes=5)
 CACHE_RETENTION: Final = timedelta(days=2)
 
 
@@ -51,7 +51,7 @@ class ControlEvaluation:
 
 
 def get_control_evaluation(
-    controls: Sequence[Control],
+    controls: Sequence[ComplianceControl],
     scope: ControlScope,
     *,
     whole: bool,
@@ -63,13 +63,15 @@ def get_control_evaluation(
     count = ControlCount.objects.filter(key=key).first()
     if count is None:
         try:
-            rows = query_check_rows(checks, scope.document, shown=shown, within=INLINE_TIMEOUT)
+            rows = query_check_rows(
+                checks, scope.document, shown=shown, within=INLINE_EVALUATION_TIMEOUT
+            )
         except OperationalError:
             count = _queue_evaluation(key, checks, scope.document, shown)
         else:
             results = parse_check_rows(checks, rows, whole=whole)
             return ControlEvaluation(answers=build_control_results(controls, results))
-    elif count.counted_at is None or count.counted_at < timezone.now() - REFRESH_AFTER:
+    elif count.counted_at is None or count.counted_at < timezone.now() - CACHE_REFRESH_AGE:
         _queue_refresh(count)
     if count.found is None:
         return ControlEvaluation(answers=None)
@@ -101,7 +103,7 @@ def sweep_evaluations() -> None:
 
 
 def _queue_evaluation(
-    key: str, checks: Sequence[Check], parameters: Any, shown: int
+    key: str, checks: Sequence[ControlCheck], parameters: Any, shown: int
 ) -> ControlCount:
     defaults = {
         "checks": [check.name for check in checks],
@@ -119,7 +121,7 @@ def _queue_refresh(count: ControlCount) -> None:
         enqueue_task(EVALUATE_TASK, count.pk)
 
 
-def _build_cache_key(checks: Sequence[Check], parameters: Any, shown: int) -> str:
+def _build_cache_key(checks: Sequence[ControlCheck], parameters: Any, shown: int) -> str:
     """Return a cache key over the SQL and parameters, so that changing a check invalidates it."""
     inputs = [build_checks_sql(checks) if checks else "", parameters, shown]
     return hashlib.sha256(orjson.dumps(inputs)).hexdigest()

@@ -11,7 +11,7 @@ import yaml
 from django.conf import settings
 from jsonschema import Draft202012Validator
 
-from assurance.controls.check import Check
+from assurance.controls.check import ControlCheck
 from assurance.controls.checks import get_all_checks
 from assurance.controls.errors import InvalidControlCatalog
 
@@ -20,7 +20,7 @@ _SCHEMA_FILE: Final = _PACKAGE_DIR / "catalogue.schema.json"
 
 
 @dataclass(frozen=True, kw_only=True)
-class Control:
+class ComplianceControl:
     """One requirement of a compliance framework.
 
     Attributes:
@@ -36,7 +36,7 @@ class Control:
     id: str
     title: str
     asks: str
-    checks: tuple[Check, ...]
+    checks: tuple[ControlCheck, ...]
     left_to: str
 
     @property
@@ -46,7 +46,7 @@ class Control:
 
 
 @dataclass(frozen=True, kw_only=True)
-class Framework:
+class ComplianceFramework:
     """A compliance framework.
 
     Attributes:
@@ -59,11 +59,11 @@ class Framework:
     title: str
     edition: str
     note: str
-    controls: tuple[Control, ...]
+    controls: tuple[ComplianceControl, ...]
 
 
 @cache
-def get_frameworks() -> tuple[Framework, ...]:
+def get_frameworks() -> tuple[ComplianceFramework, ...]:
     """Return the built-in frameworks followed by those in settings.CONTROLS_DIR.
 
     Raises:
@@ -76,12 +76,12 @@ def get_frameworks() -> tuple[Framework, ...]:
     return tuple(loaded)
 
 
-def find_control(name: str) -> Control | None:
+def find_control(name: str) -> ComplianceControl | None:
     """Return the control with a qualified name such as ``soc2/CC8.1``, or None."""
     return _get_controls_by_name().get(name)
 
 
-def load_framework(path: Path) -> Framework:
+def load_framework(path: Path) -> ComplianceFramework:
     """Load a framework from a catalog file.
 
     Raises:
@@ -98,7 +98,7 @@ def load_framework(path: Path) -> Framework:
 
 
 @cache
-def _get_controls_by_name() -> Mapping[str, Control]:
+def _get_controls_by_name() -> Mapping[str, ComplianceControl]:
     return {
         control.name: control for framework in get_frameworks() for control in framework.controls
     }
@@ -115,13 +115,13 @@ def _get_validator() -> Draft202012Validator:
     return Draft202012Validator(json.loads(_SCHEMA_FILE.read_text(encoding="utf-8")))
 
 
-def _build_framework(file: str, document: Mapping[str, Any]) -> Framework:
+def _build_framework(file: str, document: Mapping[str, Any]) -> ComplianceFramework:
     key = document["framework"]
     controls = tuple(_build_control(file, key, definition) for definition in document["controls"])
     ids = [control.id for control in controls]
     if duplicates := {control_id for control_id in ids if ids.count(control_id) > 1}:
         raise InvalidControlCatalog(f"{file} defines the control {min(duplicates)} more than once.")
-    return Framework(
+    return ComplianceFramework(
         key=key,
         title=document["title"],
         edition=document["edition"],
@@ -130,8 +130,8 @@ def _build_framework(file: str, document: Mapping[str, Any]) -> Framework:
     )
 
 
-def _build_control(file: str, framework: str, definition: Mapping[str, Any]) -> Control:
-    return Control(
+def _build_control(file: str, framework: str, definition: Mapping[str, Any]) -> ComplianceControl:
+    return ComplianceControl(
         framework=framework,
         id=definition["id"],
         title=definition["title"],
@@ -141,7 +141,7 @@ def _build_control(file: str, framework: str, definition: Mapping[str, Any]) -> 
     )
 
 
-def _resolve_checks(file: str, definition: Mapping[str, Any]) -> Iterator[Check]:
+def _resolve_checks(file: str, definition: Mapping[str, Any]) -> Iterator[ControlCheck]:
     available = get_all_checks()
     names: Sequence[str] = definition.get("shown_by", ())
     for name in names:

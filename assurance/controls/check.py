@@ -8,15 +8,15 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final
 
-PARAMETERS: Final = ("projects", "environment", "since", "until")
+CHECK_SQL_PARAMETERS: Final = ("projects", "environment", "since", "until")
 """The SQL parameters: project slugs, an environment name and the period. Each can be NULL."""
 
-COLUMNS: Final = ("about", "id", "label", "at", "holds", "why", "cases")
+CHECK_RESULT_COLUMNS: Final = ("about", "id", "label", "at", "holds", "why", "cases")
 """The result columns: object type, key, label, time, pass flag, failure reason and case count."""
 
 
 @dataclass(frozen=True, kw_only=True)
-class Check:
+class ControlCheck:
     """One compliance check.
 
     Attributes:
@@ -42,12 +42,12 @@ class Check:
 
 
 @dataclass(frozen=True, kw_only=True)
-class CheckSource:
+class ControlCheckGroup:
     """The checks for one app.
 
     Attributes:
         shared: CTEs used by several checks, by name. A CTE can refer to earlier ones.
     """
 
-    checks: Sequence[Check]
+    checks: Sequence[ControlCheck]
     shared: Mapping[str, str] = field(default_factory=dict)

@@ -8,8 +8,8 @@ from typing import Any, Final
 import orjson
 from django.db import connection, transaction
 
-from assurance.controls.catalog import Control
-from assurance.controls.check import Check
+from assurance.controls.catalog import ComplianceControl
+from assurance.controls.check import ControlCheck
 from assurance.controls.checks import get_shared_ctes
 from assurance.controls.scope import ControlScope
 
@@ -62,7 +62,7 @@ class CheckResult:
         listed: The latest of those records.
     """
 
-    check: Check
+    check: ControlCheck
     cases: int
     exceptions: int
     shown: Sequence[CheckException] = ()
@@ -81,7 +81,7 @@ class CheckResult:
 class ControlResult:
     """A control and the results of its checks."""
 
-    control: Control
+    control: ComplianceControl
     results: Sequence[CheckResult]
 
     @property
@@ -104,7 +104,7 @@ class ControlResult:
 
 
 def evaluate_controls(
-    controls: Iterable[Control],
+    controls: Iterable[ComplianceControl],
     scope: ControlScope,
     *,
     whole: bool,
@@ -122,13 +122,13 @@ def evaluate_controls(
     )
 
 
-def get_unique_checks(controls: Iterable[Control]) -> list[Check]:
+def get_unique_checks(controls: Iterable[ComplianceControl]) -> list[ControlCheck]:
     """Return the controls' checks without duplicates."""
     return list({check.name: check for control in controls for check in control.checks}.values())
 
 
 def build_control_results(
-    controls: Iterable[Control], by_name: Mapping[str, CheckResult]
+    controls: Iterable[ComplianceControl], by_name: Mapping[str, CheckResult]
 ) -> list[ControlResult]:
     return [
         ControlResult(control=control, results=[by_name[check.name] for check in control.checks])
@@ -137,7 +137,7 @@ def build_control_results(
 
 
 def run_checks(
-    checks: Sequence[Check],
+    checks: Sequence[ControlCheck],
     scope: ControlScope,
     *,
     whole: bool,
@@ -149,7 +149,7 @@ def run_checks(
 
 
 def query_check_rows(
-    checks: Sequence[Check], parameters: Mapping[str, Any], *, shown: int, within: str = ""
+    checks: Sequence[ControlCheck], parameters: Mapping[str, Any], *, shown: int, within: str = ""
 ) -> list[Sequence[Any]]:
     """Run the checks and return one raw row per check.
 
@@ -175,7 +175,7 @@ def query_check_rows(
 
 
 def parse_check_rows(
-    checks: Sequence[Check], rows: Iterable[Sequence[Any]], *, whole: bool
+    checks: Sequence[ControlCheck], rows: Iterable[Sequence[Any]], *, whole: bool
 ) -> dict[str, CheckResult]:
     """Convert raw rows into results by check name."""
     return {
@@ -184,7 +184,7 @@ def parse_check_rows(
     }
 
 
-def build_checks_sql(checks: Sequence[Check]) -> str:
+def build_checks_sql(checks: Sequence[ControlCheck]) -> str:
     """Build SQL that returns each check's index, case count, exception count and latest exceptions."""
     cases = [f"cases_{n} AS MATERIALIZED ({check.sql})" for n, check in enumerate(checks)]
     counts = [
@@ -207,7 +207,7 @@ FROM cases_{n}
 
 
 def _build_result(
-    check: Check, cases: int, exceptions: int, listed: Any, *, whole: bool
+    check: ControlCheck, cases: int, exceptions: int, listed: Any, *, whole: bool
 ) -> CheckResult:
     withheld = check.is_global and not whole and exceptions > 0
     records = [] if withheld else [CheckException(**row) for row in orjson.loads(listed)]

@@ -14,7 +14,7 @@ from releases.models import ChangeRequest
 from releases.states import ACTIVE_STATES
 
 
-def collect_delivery_samples() -> Iterator[MetricSample]:
+def collect_dora_metric_samples() -> Iterator[MetricSample]:
     """Yield the gauges. Each query counts only open records or uses an index."""
     open_requests = ChangeRequest.objects.filter(state__in=ACTIVE_STATES).values_list("state")
     request_counts = dict(open_requests.annotate(Count("pk")).order_by())

@@ -10,8 +10,8 @@ from django.db import transaction
 from assurance.audit_events import ExportEvent
 from audit.recording.event_types import EventName
 from audit.recording.log_subject import AuditLogSubject
-from audit.recording.origin import Origin, current_origin, use_origin
-from audit.recording.record import Actor, record
+from audit.recording.origin import RequestOrigin, get_request_origin, use_request_origin
+from audit.recording.record import AuditActor, record
 
 ExportChunks = Iterator[tuple[int, bytes]]
 """Chunks of the file, each with the number of events it contains."""
@@ -20,7 +20,7 @@ _NO_PRIVATE_FIELDS: Final[Mapping[str, str]] = {}
 
 
 @dataclass(kw_only=True)
-class Export:
+class AuditLogExport:
     """An export in progress. It can be iterated only once.
 
     Attributes:
@@ -32,9 +32,9 @@ class Export:
     lines: ExportChunks
     of: AuditLogSubject
     kind: str
-    by: Actor
+    by: AuditActor
     start_event_id: int
-    origin: Origin
+    origin: RequestOrigin
     rows: int = 0
     size: int = 0
     digest: Any = field(default_factory=hashlib.sha256)
@@ -50,7 +50,7 @@ class Export:
             self.size += len(chunk)
             self.digest.update(chunk)
             yield chunk
-        with use_origin(self.origin), transaction.atomic(durable=True):
+        with use_request_origin(self.origin), transaction.atomic(durable=True):
             record(
                 ExportEvent.FINISHED,
                 subject=self.of,
@@ -68,10 +68,10 @@ def start_export(
     *,
     of: AuditLogSubject,
     kind: str,
-    by: Actor,
+    by: AuditActor,
     private: Mapping[str, str] = _NO_PRIVATE_FIELDS,
     **facts: Any,
-) -> Export:
+) -> AuditLogExport:
     """Record the start of an export and return it.
 
     Args:
@@ -84,11 +84,11 @@ def start_export(
     """
     with transaction.atomic(durable=True):
         receipt = record(event, subject=of, by=by, private=private, format=kind, **facts)
-    return Export(
+    return AuditLogExport(
         lines=lines,
         of=of,
         kind=kind,
         by=by,
         start_event_id=receipt.event_id,
-        origin=current_origin(),
+        origin=get_request_origin(),
     )

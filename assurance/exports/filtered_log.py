@@ -5,7 +5,7 @@ from dataclasses import replace
 from typing import Any
 
 from assurance.audit_events import ExportEvent
-from assurance.exports.export import Export, start_export
+from assurance.exports.export import AuditLogExport, start_export
 from assurance.exports.formats import ExportFormat, iter_export_chunks
 from assurance.log.filtering import find_events
 from audit.models import Event
@@ -16,7 +16,7 @@ from catalog.access.audit_log_readers import AuditScope
 
 def export_filtered_events(
     filters: Mapping[str, Any], reach: AuditScope, file_format: ExportFormat, *, by: Any
-) -> Export:
+) -> AuditLogExport:
     """Start an export of the matching events that the user can read.
 
     Args:

@@ -18,7 +18,7 @@ from audit.status.event_status import attach_sealing
 BATCH_SIZE: Final = 500
 """The number of events in memory at a time."""
 
-COLUMNS: Final = (
+EXPORT_COLUMNS: Final = (
     "index", "id", "uid", "recorded_at", "type", "outcome", "actor", "actor_name", "project", "stream",
     "stream_seq", "object", "sentence", "seal", "leaf_hash",
 )  # fmt: skip
@@ -90,12 +90,12 @@ def _index_by_name(formats: Iterable[ExportFormat]) -> dict[str, ExportFormat]:
     return {file_format.name: file_format for file_format in formats}
 
 
-FORMATS: Final = _index_by_name(
+EXPORT_FORMATS: Final = _index_by_name(
     [
         ExportFormat(
             "csv",
             "text/csv; charset=utf-8",
-            csv_text.format_csv_row(COLUMNS).encode(),
+            csv_text.format_csv_row(EXPORT_COLUMNS).encode(),
             _format_csv_line,
         ),
         ExportFormat("jsonl", "application/jsonl", b"", _format_json_line),

@@ -8,7 +8,7 @@ from django.http.response import HttpResponseBase
 from django.views.decorators.http import require_POST
 
 from assurance.exports.filtered_log import export_filtered_events
-from assurance.exports.formats import FORMATS
+from assurance.exports.formats import EXPORT_FORMATS
 from assurance.log.forms import EventFilter
 from catalog.access.audit_log_readers import get_audit_scope
 
@@ -18,7 +18,7 @@ from catalog.access.audit_log_readers import get_audit_scope
 def export(request: HttpRequest) -> HttpResponseBase:
     """``/audit/export/?<filter>``: stream the matching events. The export is audited."""
     reach = get_audit_scope(request.user)
-    file_format = FORMATS.get(request.POST.get("format", ""))
+    file_format = EXPORT_FORMATS.get(request.POST.get("format", ""))
     if not (reach.is_global or reach.projects):
         raise Http404
     form = EventFilter(reach, request.GET)

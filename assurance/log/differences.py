@@ -15,7 +15,7 @@ _DIFF_FIELDS_BY_TYPE: Final = {
 
 
 @dataclass(frozen=True)
-class Difference:
+class EventFieldChange:
     """One row of a before-and-after comparison.
 
     Attributes:
@@ -30,7 +30,7 @@ class Difference:
     is_digest: bool = False
 
 
-def get_event_differences(facts: Mapping[str, Any]) -> list[Difference]:
+def get_event_differences(facts: Mapping[str, Any]) -> list[EventFieldChange]:
     """Return the changes that an event records, if any."""
     data = get_facts_section(facts, "data")
     differences = list(_diff_fields(data.get("changed")))
@@ -62,7 +62,7 @@ def _format_state(value: Any) -> Any:
     return value.replace("_", " ") if isinstance(value, str) else value
 
 
-def _diff_fields(changed: Any) -> Iterator[Difference]:
+def _diff_fields(changed: Any) -> Iterator[EventFieldChange]:
     if not isinstance(changed, Mapping):
         return
     for name, sides in changed.items():
@@ -70,7 +70,7 @@ def _diff_fields(changed: Any) -> Iterator[Difference]:
             yield from _diff_values(name.replace("_", " "), *sides)
 
 
-def _diff_values(name: str, old: Any, new: Any) -> Iterator[Difference]:
+def _diff_values(name: str, old: Any, new: Any) -> Iterator[EventFieldChange]:
     """Yield one row, or one row per item if both values are lists."""
     if isinstance(old, list) and isinstance(new, list):
         for member in [*old, *(item for item in new if item not in old)]:
@@ -80,14 +80,14 @@ def _diff_values(name: str, old: Any, new: Any) -> Iterator[Difference]:
     yield _build_difference(name, _format_value(old), _format_value(new))
 
 
-def _build_difference(name: str, old: str, new: str) -> Difference:
+def _build_difference(name: str, old: str, new: str) -> EventFieldChange:
     if old == new:
         change = "unchanged"
     elif old and new:
         change = "changed"
     else:
         change = "added" if new else "removed"
-    return Difference(name, change, old, new, is_digest=old[:7] == new[:7] == "sha256:")
+    return EventFieldChange(name, change, old, new, is_digest=old[:7] == new[:7] == "sha256:")
 
 
 def _format_value(value: Any) -> str:

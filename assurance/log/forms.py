@@ -15,7 +15,7 @@ from catalog.access.audit_log_readers import AuditScope
 from catalog.accounts.lookup import find_users_by_name
 from catalog.models import User
 
-OUTCOMES: Final = ("success", "failure", "denied", "error")
+OUTCOME_CHOICES: Final = ("success", "failure", "denied", "error")
 _CHANGE_REQUEST: Final = re.compile(r"cr-(\d{1,18})", re.IGNORECASE)
 
 
@@ -68,7 +68,7 @@ class EventFilter(forms.Form):
     outcome = forms.ChoiceField(
         label="Outcome",
         required=False,
-        choices=[("", "Any"), *((one, one.capitalize()) for one in OUTCOMES)],
+        choices=[("", "Any"), *((one, one.capitalize()) for one in OUTCOME_CHOICES)],
     )
     seal = forms.ChoiceField(
         label="Integrity status",

@@ -34,7 +34,7 @@ from audit.reading.pagination import (
     get_page_urls,
     parse_event_cursor,
 )
-from audit.status.event_status import NotSealed, attach_sealing, build_inclusion_proof
+from audit.status.event_status import EventNotSealed, attach_sealing, build_inclusion_proof
 from catalog.access.audit_log_readers import AuditScope, get_audit_scope
 
 ADVANCED_FILTERS: Final = ("type", "outcome", "seal", "stream", "token", "since", "until", "order")
@@ -150,7 +150,7 @@ def download_proof(request: HttpRequest, pk: int) -> HttpResponse:
     audit_event = _get_readable_event(request, pk)
     try:
         content = build_inclusion_proof(audit_event)
-    except NotSealed as error:
+    except EventNotSealed as error:
         return _render_proof_unavailable(request, audit_event, str(error), HTTPStatus.CONFLICT)
     except OSError:
         message = "Cannot create a proof because the published log is unavailable."

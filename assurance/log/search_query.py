@@ -12,7 +12,7 @@ from functools import cache
 from string import Formatter
 from typing import Final
 
-from assurance.log.names import find_pseudonyms_by_name
+from assurance.log.user_name_search import find_pseudonyms_by_name
 from audit.reading import descriptions
 
 MAX_TERMS: Final = 12

@@ -13,7 +13,7 @@ from django.utils import timezone
 from prometheus_client import CONTENT_TYPE_PLAIN_0_0_4, Metric, generate_latest
 from prometheus_client.registry import Collector
 
-from assurance.dora_metrics.gauges import collect_delivery_samples
+from assurance.dora_metrics.gauges import collect_dora_metric_samples
 from assurance.monitoring.sample import MetricSample
 from audit.integrity.models import Alarm, IntegrityAlertKind, VerificationRun, WitnessStanding
 from audit.integrity.monitoring import (
@@ -24,7 +24,7 @@ from audit.integrity.monitoring import (
 from audit.models import Anchor, Checkpoint, Event, Halt, Pending, Tree
 from audit.streaming.lag import get_streaming_lags
 from audit.streaming.models import Destination
-from audit.witness.cosigned import get_witnessed_size
+from audit.witness.witnessed_checkpoints import get_witnessed_size
 
 CONTENT_TYPE: Final = CONTENT_TYPE_PLAIN_0_0_4
 _BEARER: Final = "Bearer "
@@ -89,7 +89,7 @@ def _collect_samples() -> Iterator[MetricSample]:
             "audit_witness_trouble", "1 if the witness failed to cosign.", has_error, labels
         )
     yield from _collect_streaming_samples()
-    yield from collect_delivery_samples()
+    yield from collect_dora_metric_samples()
 
 
 def _collect_tree_samples() -> Iterator[MetricSample]:

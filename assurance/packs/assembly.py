@@ -8,8 +8,9 @@ from typing import IO, Any, Final
 import orjson
 from django.conf import settings
 
+from assurance.packs.checkpointed_log import CheckpointedLog, load_checkpointed_log
 from assurance.packs.completeness import CompletenessStatement
-from assurance.packs.control import add_control
+from assurance.packs.control import add_control_to_pack
 from assurance.packs.entries import find_indexes_in_scope
 from assurance.packs.event_files import EventFileWriter
 from assurance.packs.formats.cyclonedx import build_cyclonedx_declarations
@@ -23,11 +24,14 @@ from assurance.packs.readme import render_pack_readme
 from assurance.packs.report import render_pack_report
 from assurance.packs.samples import SampledChange, add_sample, get_sample_streams, select_samples
 from assurance.packs.scope import PackMode, PackScope
-from assurance.packs.sealed_log import SealedLog, load_sealed_log
-from assurance.packs.signing_key import PackKey
+from assurance.packs.signing_key import PackSigningKey
 from assurance.packs.snapshot import DatabaseSnapshot
-from assurance.packs.timestamps import StampedCheckpoint, add_timestamps, find_stamped_checkpoints
-from assurance.packs.zip_file import Archive
+from assurance.packs.timestamps import (
+    TimestampedCheckpoint,
+    add_timestamps,
+    find_timestamped_checkpoints,
+)
+from assurance.packs.zip_file import PackZipArchive
 from audit.entries.timestamps import format_utc
 from audit.tlog.tiles import TILE_WIDTH
 from audit.verify import gatehouse_verify
@@ -62,7 +66,7 @@ class PackAssembler:
 
     pack: Pack
     snapshot: DatabaseSnapshot
-    key: PackKey
+    key: PackSigningKey
     progress: BuildProgress
 
     def write(self, out: IO[bytes]) -> BuildResult:
@@ -71,9 +75,9 @@ class PackAssembler:
         Raises:
             CannotBuild: The log is not sealed or was modified, or the scope is invalid.
         """
-        archive = Archive(settings.PACK_SCRATCH)
+        archive = PackZipArchive(settings.PACK_SCRATCH)
         try:
-            log = load_sealed_log(self.snapshot, self._request)
+            log = load_checkpointed_log(self.snapshot, self._request)
             entries = self._fill(archive, log)
             return self._close(archive, out, log, entries)
         finally:
@@ -85,7 +89,7 @@ class PackAssembler:
             raise ValueError("The pack has no request event.")
         return self.pack.request_event
 
-    def _fill(self, archive: Archive, log: SealedLog) -> int:
+    def _fill(self, archive: PackZipArchive, log: CheckpointedLog) -> int:
         scope, sources = self.pack.parsed_scope, SOURCES
         parameters = {**scope.parameters, "size": log.size}
         self.progress.step("Find entries", 1)
@@ -96,7 +100,7 @@ class PackAssembler:
             None if scope.mode == PackMode.FULL else {index // TILE_WIDTH for index in indexes}
         )
         log.add_tiles(archive, tile_indexes, self.progress.at)
-        stamped = find_stamped_checkpoints(self.snapshot, log, scope, self._request)
+        stamped = find_timestamped_checkpoints(self.snapshot, log, scope, self._request)
         add_timestamps(archive, log, stamped)
         statement = CompletenessStatement()
         self._add_entries(archive, log, indexes, statement)
@@ -107,8 +111,8 @@ class PackAssembler:
 
     def _add_entries(
         self,
-        archive: Archive,
-        log: SealedLog,
+        archive: PackZipArchive,
+        log: CheckpointedLog,
         indexes: "array[int]",
         statement: CompletenessStatement,
     ) -> None:
@@ -118,7 +122,7 @@ class PackAssembler:
 
     def _add_lists(
         self,
-        archive: Archive,
+        archive: PackZipArchive,
         sources: Sequence[PopulationSource],
         parameters: dict[str, Any],
         statement: CompletenessStatement,
@@ -130,15 +134,15 @@ class PackAssembler:
             statement.add_population(archive, self.snapshot, population, parameters)
             self.progress.at(number)
         if scope.control:
-            add_control(archive, self.snapshot, statement, scope, parameters)
+            add_control_to_pack(archive, self.snapshot, statement, scope, parameters)
         self.progress.step("Reconcile counts", 1)
         statement.compare(self.snapshot, sources, parameters)
 
     def _add_samples(
         self,
-        archive: Archive,
+        archive: PackZipArchive,
         sources: Sequence[PopulationSource],
-        log: SealedLog,
+        log: CheckpointedLog,
         scope: PackScope,
     ) -> list[SampledChange]:
         numbers = self._find_sealed_changes(sources, scope, log.size)
@@ -166,12 +170,12 @@ class PackAssembler:
 
     def _add_reports(
         self,
-        archive: Archive,
-        log: SealedLog,
+        archive: PackZipArchive,
+        log: CheckpointedLog,
         scope: PackScope,
         statement: CompletenessStatement,
         samples: Sequence[SampledChange],
-        stamped: Sequence[StampedCheckpoint],
+        stamped: Sequence[TimestampedCheckpoint],
     ) -> None:
         self.progress.step("Write report", 3)
         metadata = self._build_metadata(log, scope, stamped)
@@ -191,7 +195,7 @@ class PackAssembler:
             archive.copy("gatehouse_verify.py", verifier)
 
     def _build_metadata(
-        self, log: SealedLog, scope: PackScope, stamped: Sequence[StampedCheckpoint]
+        self, log: CheckpointedLog, scope: PackScope, stamped: Sequence[TimestampedCheckpoint]
     ) -> dict[str, Any]:
         """Return the statement's metadata. It does not depend on the current time."""
         at = self.snapshot.one(_REQUEST_TIME_SQL, {"event": self.pack.request_event})
@@ -212,7 +216,7 @@ class PackAssembler:
 
     def _add_standard_formats(
         self,
-        archive: Archive,
+        archive: PackZipArchive,
         metadata: dict[str, Any],
         seed: str,
         statement: CompletenessStatement,
@@ -241,7 +245,9 @@ class PackAssembler:
         )
         archive.add("formats/oscal-assessment-results.json", _dump_json(results))
 
-    def _close(self, archive: Archive, out: IO[bytes], log: SealedLog, entries: int) -> BuildResult:
+    def _close(
+        self, archive: PackZipArchive, out: IO[bytes], log: CheckpointedLog, entries: int
+    ) -> BuildResult:
         self.progress.step("Sign and package", 1)
         manifest = archive.manifest
         archive.add("MANIFEST.sha256", manifest)

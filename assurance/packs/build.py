@@ -17,11 +17,11 @@ from django.utils import timezone
 from assurance.audit_events import PackEvent
 from assurance.packs.assembly import BuildResult, PackAssembler
 from assurance.packs.erasure import remove_pack_file
-from assurance.packs.errors import CheckpointPending, PackBuildError, PackNotAllowed
+from assurance.packs.errors import CheckpointPending, PackBuildError, PackPermissionDenied
 from assurance.packs.models import Pack, PackState
 from assurance.packs.progress import BUILD_LEASE_DURATION, BuildProgress
 from assurance.packs.request import require_pack_access
-from assurance.packs.signing_key import PackKey, load_or_create_pack_key
+from assurance.packs.signing_key import PackSigningKey, load_or_create_pack_key
 from assurance.packs.snapshot import open_snapshot
 from audit.models import Event
 from audit.privacy.models import Erasure
@@ -52,7 +52,7 @@ def build_evidence_pack(pack_id: int, *, worker: str) -> Pack | None:
         return _build(pack)
     except CheckpointPending as error:
         return _wait_or_fail(pack, error)
-    except (PackBuildError, PackNotAllowed, OSError, DatabaseError) as error:
+    except (PackBuildError, PackPermissionDenied, OSError, DatabaseError) as error:
         log.exception("pack_failed", pack=pack.pk)
         return fail_pack(pack, _describe_error(error))
     except LeaseLost:
@@ -144,7 +144,7 @@ def _wait_or_fail(pack: Pack, error: CheckpointPending) -> Pack:
 
 
 @transaction.atomic(durable=True)
-def announce_signing_key(key: PackKey) -> None:
+def announce_signing_key(key: PackSigningKey) -> None:
     """Record the pack signing key in the audit log, unless it is already there."""
     digest = hashlib.sha256(key.blob).hexdigest()
     announcements = Event.objects.filter(
@@ -162,7 +162,7 @@ def announce_signing_key(key: PackKey) -> None:
 
 
 def _describe_error(error: Exception) -> str:
-    if isinstance(error, PackNotAllowed):
+    if isinstance(error, PackPermissionDenied):
         return error.sentence
     if isinstance(error, PackBuildError):
         return str(error)

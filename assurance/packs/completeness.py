@@ -11,11 +11,11 @@ import orjson
 
 from assurance.packs.csv_text import build_csv, format_csv_row
 from assurance.packs.lists import get_column_descriptions
-from assurance.packs.population import PARAMETERS, Population, PopulationSource
+from assurance.packs.population import POPULATION_SQL_PARAMETERS, AuditPopulation, PopulationSource
 from assurance.packs.samples import TIMELINE_COLUMNS
 from assurance.packs.scope import PackScope
 from assurance.packs.snapshot import DatabaseSnapshot
-from assurance.packs.zip_file import Archive
+from assurance.packs.zip_file import PackZipArchive
 from audit.entries.timestamps import format_utc
 
 VERSION: Final = "gatehouse.ipe/v1"
@@ -91,9 +91,9 @@ class CompletenessStatement:
 
     def add_population(
         self,
-        archive: Archive,
+        archive: PackZipArchive,
         snapshot: DatabaseSnapshot,
-        population: Population,
+        population: AuditPopulation,
         parameters: dict[str, Any],
     ) -> None:
         """Stream a list into the archive as CSV."""
@@ -146,7 +146,7 @@ class CompletenessStatement:
         """The reconciliation checks whose counts differ."""
         return [item for item in self.compared if item.result != "equal"]
 
-    def add_to(self, archive: Archive, metadata: dict[str, Any], scope: PackScope) -> None:
+    def add_to(self, archive: PackZipArchive, metadata: dict[str, Any], scope: PackScope) -> None:
         """Add the statement, the reconciliation table and the column descriptions to the archive."""
         rows = [(item.check, item.expected, item.actual, item.result) for item in self.compared]
         self._add_table(
@@ -167,7 +167,7 @@ class CompletenessStatement:
         self._add_table(archive, "columns", "Descriptions of all columns", _COLUMNS, column_rows)
         values = {
             name: _to_json_value(scope.parameters.get(name))
-            for name in PARAMETERS
+            for name in POPULATION_SQL_PARAMETERS
             if name != "size"
         }
         content = {
@@ -182,7 +182,7 @@ class CompletenessStatement:
 
     def _add_table(
         self,
-        archive: Archive,
+        archive: PackZipArchive,
         name: str,
         title: str,
         columns: Sequence[str],

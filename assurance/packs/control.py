@@ -9,10 +9,10 @@ from assurance.controls.checks import build_check_rows_sql
 from assurance.controls.evaluation import ControlResult, build_checks_sql, parse_check_rows
 from assurance.packs.completeness import CompletenessStatement
 from assurance.packs.errors import PackBuildError
-from assurance.packs.population import Population
+from assurance.packs.population import AuditPopulation
 from assurance.packs.scope import PackScope
 from assurance.packs.snapshot import DatabaseSnapshot
-from assurance.packs.zip_file import Archive
+from assurance.packs.zip_file import PackZipArchive
 
 _COLUMNS: Final = {
     "about": "Type of the checked record",
@@ -31,8 +31,8 @@ _COLUMNS: Final = {
 }
 
 
-def add_control(
-    archive: Archive,
+def add_control_to_pack(
+    archive: PackZipArchive,
     snapshot: DatabaseSnapshot,
     statement: CompletenessStatement,
     scope: PackScope,
@@ -58,7 +58,7 @@ def add_control(
     archive.add("control.json", _dump_json(statement.control))
     for check in control.checks:
         if whole or not check.is_global:
-            population = Population(
+            population = AuditPopulation(
                 name=f"check-{check.name}",
                 title=check.title,
                 source=tuple(check.source),

@@ -13,11 +13,13 @@ from typing import Any, Final
 
 from audit.entries.timestamps import format_utc
 
-BLANKS: Final = " \u00a0\t\r\n"
-FORMULAS: Final = "=+-@\uff1d\uff0b\uff0d\uff20"
-_FORMULA: Final = re.compile(rf"'*(?:[{BLANKS}]*[{re.escape(FORMULAS)}]|[\t\r\n])")
+WHITESPACE_CHARACTERS: Final = " \u00a0\t\r\n"
+FORMULA_PREFIX_CHARACTERS: Final = "=+-@\uff1d\uff0b\uff0d\uff20"
+_FORMULA: Final = re.compile(
+    rf"'*(?:[{WHITESPACE_CHARACTERS}]*[{re.escape(FORMULA_PREFIX_CHARACTERS)}]|[\t\r\n])"
+)
 _QUOTED: Final = re.compile(r'[",\r\n]')
-_SUSPECT: Final = frozenset(f"'{BLANKS}{FORMULAS}")
+_SUSPECT: Final = frozenset(f"'{WHITESPACE_CHARACTERS}{FORMULA_PREFIX_CHARACTERS}")
 """Leading characters that may need escaping. Other cells take the fast path."""
 
 

@@ -20,7 +20,7 @@ class PackRequestError(Exception):
         self.field = field
 
 
-class PackNotAllowed(PackRequestError):
+class PackPermissionDenied(PackRequestError):
     """The user cannot read the pack's content."""
 
     code = "not_permitted"

@@ -16,9 +16,9 @@ from assurance.packs.formats.in_toto import (
     build_dsse_envelope,
     is_approval_entry,
 )
-from assurance.packs.signing_key import PackKey
+from assurance.packs.signing_key import PackSigningKey
 from assurance.packs.snapshot import DatabaseSnapshot
-from assurance.packs.zip_file import Archive, MemberWriter
+from assurance.packs.zip_file import PackZipArchive, ZipMemberWriter
 from audit.entries.sealed_entry import SealedEntry
 from audit.parts import get_facts_section
 from audit.streaming.ocsf import build_ocsf_event
@@ -38,7 +38,7 @@ _SOURCE: Final = ("audit_event", "audit_leaf")
 class _LineBuffer:
     """A buffered, line-counting writer for one file."""
 
-    out: MemberWriter
+    out: ZipMemberWriter
     waiting: list[bytes] = field(default_factory=list)
     rows: int = 0
 
@@ -66,13 +66,13 @@ _FILES: Final = {
 class EventFileWriter:
     """Writes the entries in all formats. ``origin`` is the log's name."""
 
-    key: PackKey
+    key: PackSigningKey
     origin: str
     _releases: dict[str, tuple[str, str]] = field(default_factory=dict)
 
     def add_to(
         self,
-        archive: Archive,
+        archive: PackZipArchive,
         snapshot: DatabaseSnapshot,
         indexes: "array[int]",
         statement: CompletenessStatement,

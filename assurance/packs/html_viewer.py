@@ -8,10 +8,10 @@ from typing import Any, Final
 
 import orjson
 
+from assurance.packs.checkpointed_log import CheckpointedLog
 from assurance.packs.completeness import CompletenessStatement
 from assurance.packs.samples import SampledChange
 from assurance.packs.scope import PackScope
-from assurance.packs.sealed_log import SealedLog
 from assurance.packs.timestamps import describe_timestamp
 from audit.reading.descriptions import describe_entry_body
 
@@ -22,7 +22,7 @@ _MAX_SAMPLES: Final = 50
 def render_pack_viewer(
     metadata: dict[str, Any],
     scope: PackScope,
-    log: SealedLog,
+    log: CheckpointedLog,
     statement: CompletenessStatement,
     samples: Sequence[SampledChange],
 ) -> bytes:
@@ -67,7 +67,7 @@ def _csp_hash(text: str) -> str:
     return f"sha256-{base64.b64encode(hashlib.sha256(text.encode()).digest()).decode()}"
 
 
-def _serialize_sample(sample: SampledChange, log: SealedLog) -> dict[str, Any]:
+def _serialize_sample(sample: SampledChange, log: CheckpointedLog) -> dict[str, Any]:
     change = sample.change
     events = []
     for sealed in sample.entries:

@@ -13,7 +13,7 @@ from django.views.decorators.cache import never_cache
 from django.views.decorators.http import require_http_methods, require_safe
 
 from assurance.packs.download import download_pack
-from assurance.packs.errors import PackNotAllowed, PackNotReady, PackRequestError
+from assurance.packs.errors import PackNotReady, PackPermissionDenied, PackRequestError
 from assurance.packs.forms import NewPackForm
 from assurance.packs.models import Pack, PackState
 from assurance.packs.request import request_pack, require_pack_access
@@ -52,7 +52,7 @@ def pack_list(request: HttpRequest) -> HttpResponse:
         return _render_list(request, reach, form, HTTPStatus.UNPROCESSABLE_ENTITY)
     try:
         pack = request_pack(form.scope, by=request.user)
-    except PackNotAllowed as error:
+    except PackPermissionDenied as error:
         messages.error(request, error.sentence)
         return _render_list(request, reach, form, HTTPStatus.FORBIDDEN)
     except PackRequestError as error:
@@ -108,7 +108,7 @@ def _get_visible_pack(request: HttpRequest, pk: int) -> Pack:
         raise Http404
     try:
         require_pack_access(evidence_pack.parsed_scope, reach)
-    except PackNotAllowed as error:
+    except PackPermissionDenied as error:
         raise PermissionDenied(error.sentence) from error
     return evidence_pack
 

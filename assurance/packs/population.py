@@ -8,7 +8,15 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final
 
-PARAMETERS: Final = ("project", "projects", "environment", "numbers", "since", "until", "size")
+POPULATION_SQL_PARAMETERS: Final = (
+    "project",
+    "projects",
+    "environment",
+    "numbers",
+    "since",
+    "until",
+    "size",
+)
 """The SQL parameters that lists can use.
 
 They are the project slug, the same as text[], the environment name, change numbers as bigint[], the
@@ -17,7 +25,7 @@ period, and the checkpoint size. All but the size can be NULL.
 
 
 @dataclass(frozen=True)
-class Population:
+class AuditPopulation:
     """One CSV list in a pack.
 
     Attributes:
@@ -35,7 +43,7 @@ class Population:
 
 
 @dataclass(frozen=True)
-class Reconciliation:
+class PopulationReconciliation:
     """Two counts that must match, one from the audit log and one from the tables.
 
     Attributes:
@@ -59,7 +67,7 @@ class PopulationSource:
         columns: Column descriptions by name, without a trailing period.
     """
 
-    populations: Sequence[Population] = ()
-    reconciliations: Sequence[Reconciliation] = ()
+    populations: Sequence[AuditPopulation] = ()
+    reconciliations: Sequence[PopulationReconciliation] = ()
     streams: str = ""
     columns: Mapping[str, str] = field(default_factory=dict)

@@ -3,9 +3,9 @@
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from assurance.packs.checkpointed_log import CheckpointedLog
 from assurance.packs.scope import PackMode, PackScope
-from assurance.packs.sealed_log import SealedLog
-from assurance.packs.signing_key import NAMESPACE, PackKey
+from assurance.packs.signing_key import NAMESPACE, PackSigningKey
 from assurance.packs.timestamps import (
     PREVIOUS_CHECKPOINTS_DIR,
     TIMESTAMP_ROOTS_PATH,
@@ -107,7 +107,10 @@ _PARTIAL_LOG_NOTE = (
 
 
 def render_pack_readme(
-    scope: PackScope, log: SealedLog, key: PackKey, stamps: Sequence[Mapping[str, Any]] = ()
+    scope: PackScope,
+    log: CheckpointedLog,
+    key: PackSigningKey,
+    stamps: Sequence[Mapping[str, Any]] = (),
 ) -> str:
     """Render the README. ``stamps`` describes the timestamped checkpoints."""
     full = scope.mode == PackMode.FULL

@@ -4,10 +4,10 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from assurance.rules import approved_first, no_self_approval
+from assurance.rules import approved_before_deployment, no_self_approval
 from audit.entries.sealed_entry import SealedEntry
 from audit.parts import get_facts_section
-from audit.reading.descriptions import ERASED
+from audit.reading.descriptions import ERASED_PLACEHOLDER
 
 
 @dataclass(frozen=True)
@@ -25,7 +25,7 @@ class RecordedApproval:
 
 
 @dataclass
-class RecordedChange:
+class ReconstructedChangeRequest:
     """A change request as recorded in its own and its release's log entries.
 
     Attributes:
@@ -68,7 +68,7 @@ class RecordedChange:
                 self._apply_submission(sealed, data, disclosed)
             case "releases.approved" | "releases.rejected":
                 self._apply_approval(sealed, data, disclosed)
-            case approved_first.DEPLOYMENT_STARTED_EVENT:
+            case approved_before_deployment.DEPLOYMENT_STARTED_EVENT:
                 self.approved_first = self.granted and self.approved_first is not False
             case "releases.deployed":
                 self.deployed_at = sealed.entry["at"]
@@ -76,12 +76,14 @@ class RecordedChange:
                 self._apply_rule_event(other, data)
 
     def _apply_rule_event(self, event: str, data: dict[str, Any]) -> None:
-        self.granted = approved_first.is_met(event, before=self.granted)
+        self.granted = approved_before_deployment.was_approved_before_deployment(
+            event, before=self.granted
+        )
         match event:
             case "releases.approvals_voided":
                 for approval in _as_ints(data.get("approvals")):
                     self.standing.pop(approval, None)
-            case approved_first.RULES_MET_EVENT:
+            case approved_before_deployment.RULES_MET_EVENT:
                 counted_entries = [
                     item for item in _as_list(data.get("counted")) if isinstance(item, Mapping)
                 ]
@@ -118,7 +120,7 @@ class RecordedChange:
             RecordedApproval(
                 event=sealed.uid,
                 actor=actor,
-                name=disclosed.get("actor", ERASED),
+                name=disclosed.get("actor", ERASED_PLACEHOLDER),
                 decision=decision,
                 roles=", ".join(map(str, _as_list(data.get("roles")))),
                 at=sealed.entry["at"],
@@ -142,7 +144,7 @@ def _as_ints(value: Any) -> list[int]:
 
 def reconstruct_change(
     label: str, entries: Iterable[SealedEntry], names: Mapping[str, dict[str, str]]
-) -> RecordedChange:
+) -> ReconstructedChangeRequest:
     """Reconstruct a change from its log entries.
 
     Args:
@@ -150,7 +152,7 @@ def reconstruct_change(
         entries: The sample's entries, in log order.
         names: The disclosed private values by event.
     """
-    change = RecordedChange(label)
+    change = ReconstructedChangeRequest(label)
     own_stream = f"change-request/{label.removeprefix('CR-')}"
     for sealed in entries:
         if sealed.body["type"] == "releases.sealed":

@@ -30,7 +30,7 @@ _FONT_RANGES: Final = (
 )  # fmt: skip
 """Code points that the font covers. PDF/A rejects missing glyphs, so others are escaped."""
 
-LIMITATIONS: Final = (
+REPORT_LIMITATIONS: Final = (
     "The pack does not cover activity outside Gatehouse.",
     (
         "The log proves that no entry was changed, removed or inserted later, but not that "
@@ -152,7 +152,7 @@ def _build_report_data(
         "samples": [_format_sample(sample) for sample in samples[:_MAX_SAMPLES]],
         "steps": [*_STEPS[:-1], *_build_timestamp_steps(stamps), _STEPS[-1]],
         "limits": [
-            *LIMITATIONS,
+            *REPORT_LIMITATIONS,
             *(() if scope.mode == PackMode.FULL else (PARTIAL_LOG_LIMITATION,)),
             *(() if stamps else (NO_TIMESTAMP_LIMITATION,)),
         ],

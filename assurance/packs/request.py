@@ -5,11 +5,11 @@ from typing import Any
 from django.db import transaction
 
 from assurance.audit_events import PackEvent
-from assurance.packs.errors import PackNotAllowed, PackRequestError
+from assurance.packs.errors import PackPermissionDenied, PackRequestError
 from assurance.packs.models import Pack
 from assurance.packs.queue import enqueue_pack_build
 from assurance.packs.scope import PackMode, PackScope
-from audit.recording.record import Actor, record
+from audit.recording.record import AuditActor, record
 from catalog.access.audit_log_readers import AuditScope, get_audit_scope
 from catalog.models import Environment, Project
 from releases.models import ChangeRequest
@@ -54,22 +54,22 @@ def require_pack_access(scope: PackScope, reach: AuditScope) -> None:
     if reach.is_global:
         return
     if not reach.projects:
-        raise PackNotAllowed(
+        raise PackPermissionDenied(
             "You do not have permission to read the audit log. Ask a project administrator for a "
             "role that includes it."
         )
     if scope.mode == PackMode.FULL:
-        raise PackNotAllowed(
+        raise PackPermissionDenied(
             "A pack in full mode requires permission to read the whole audit log. Ask a "
             "Gatehouse administrator for access."
         )
     if scope.project is None:
-        raise PackNotAllowed(
+        raise PackPermissionDenied(
             "A pack for all projects requires permission to read the whole audit log. Select a "
             "project that you can audit."
         )
     if scope.project not in reach.projects:
-        raise PackNotAllowed(
+        raise PackPermissionDenied(
             f"You do not have permission to read the audit log of project {scope.project:.80}. "
             "Ask a project administrator for a role that includes it."
         )
@@ -109,6 +109,6 @@ def _check_pending_limit(by: Any) -> None:
         )
 
 
-def _as_actor(by: Any) -> Actor:
-    actor: Actor = by
+def _as_actor(by: Any) -> AuditActor:
+    actor: AuditActor = by
     return actor

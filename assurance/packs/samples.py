@@ -8,15 +8,15 @@ from typing import Any, Final
 
 import orjson
 
+from assurance.packs.checkpointed_log import CheckpointedLog
 from assurance.packs.csv_text import build_csv
 from assurance.packs.entries import iter_sealed_entries
 from assurance.packs.errors import PackBuildError
 from assurance.packs.population import PopulationSource
-from assurance.packs.recorded_change import RecordedChange, reconstruct_change
+from assurance.packs.recorded_change import ReconstructedChangeRequest, reconstruct_change
 from assurance.packs.scope import PackScope
-from assurance.packs.sealed_log import SealedLog
 from assurance.packs.snapshot import DatabaseSnapshot
-from assurance.packs.zip_file import Archive
+from assurance.packs.zip_file import PackZipArchive
 from audit.entries.sealed_entry import SealedEntry
 from audit.parts import get_facts_section
 from audit.privacy.disclosures import DISCLOSURES_SQL, decrypt_disclosure_rows
@@ -44,7 +44,7 @@ _SHA256: Final = re.compile(r"[0-9a-f]{64}")
 class SampledChange:
     """A sampled change with its entries and its disclosed private values by event."""
 
-    change: RecordedChange
+    change: ReconstructedChangeRequest
     entries: Sequence[SealedEntry]
     disclosed: Mapping[str, Mapping[str, Sequence[str]]]
     missing: Sequence[str]
@@ -89,9 +89,9 @@ def get_sample_streams(
 
 
 def add_sample(
-    archive: Archive,
+    archive: PackZipArchive,
     snapshot: DatabaseSnapshot,
-    log: SealedLog,
+    log: CheckpointedLog,
     number: int,
     streams: Sequence[str],
 ) -> SampledChange:
@@ -152,7 +152,9 @@ def _build_timeline_row(
     )
 
 
-def _add_attachments(archive: Archive, base: str, entries: Sequence[SealedEntry]) -> list[str]:
+def _add_attachments(
+    archive: PackZipArchive, base: str, entries: Sequence[SealedEntry]
+) -> list[str]:
     """Add the evidence files that the entries refer to, and return the missing digests."""
     digests = {
         str(get_facts_section(sealed.body, "data").get("sha256"))

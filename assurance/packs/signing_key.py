@@ -33,7 +33,7 @@ def _encode_ssh_string(data: bytes) -> bytes:
 
 
 @dataclass(frozen=True, repr=False)
-class PackKey:
+class PackSigningKey:
     """An Ed25519 key with OpenSSH encodings. Its ``repr`` omits the private key."""
 
     private: Ed25519PrivateKey
@@ -95,7 +95,7 @@ class PackKey:
         return f"<PackKey {self.fingerprint}>"
 
 
-def load_or_create_pack_key(path: Path) -> PackKey:
+def load_or_create_pack_key(path: Path) -> PackSigningKey:
     """Load the key from an unencrypted OpenSSH file, creating it with mode 0600 if needed.
 
     Raises:
@@ -109,7 +109,7 @@ def load_or_create_pack_key(path: Path) -> PackKey:
         raise PackBuildError(f"Cannot read the pack signing key in {path}: {error}.") from error
     if not isinstance(key, Ed25519PrivateKey):
         raise PackBuildError(f"The pack signing key in {path} must be of type ssh-ed25519.")
-    return PackKey(key)
+    return PackSigningKey(key)
 
 
 def _generate_key_file(path: Path) -> None:

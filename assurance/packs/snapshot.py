@@ -15,7 +15,7 @@ from psycopg.sql import SQL
 _BATCH_SIZE: Final = 2000
 """Rows per cursor fetch."""
 
-Row = Sequence[Any]
+DatabaseRow = Sequence[Any]
 
 
 @dataclass(frozen=True)
@@ -34,7 +34,9 @@ class DatabaseSnapshot:
         row = self.connection.execute(sql, parameters).fetchone()
         return None if row is None else row[0]
 
-    def all(self, sql: str, parameters: Mapping[str, Any], *, binary: bool = False) -> list[Row]:
+    def all(
+        self, sql: str, parameters: Mapping[str, Any], *, binary: bool = False
+    ) -> list[DatabaseRow]:
         """Return all rows of a small query. ``binary`` is faster for bytes."""
         if not binary:
             return self.connection.execute(sql, parameters).fetchall()
@@ -44,7 +46,7 @@ class DatabaseSnapshot:
 
     def stream(
         self, sql: str, parameters: Mapping[str, Any]
-    ) -> Iterator[tuple[list[str], Iterator[Row]]]:
+    ) -> Iterator[tuple[list[str], Iterator[DatabaseRow]]]:
         """Yield the column names and a row iterator backed by a server-side cursor."""
         with self.connection.cursor(name="gatehouse_pack") as cursor:
             cursor.itersize = _BATCH_SIZE
@@ -84,7 +86,7 @@ class DatabaseSnapshot:
                 raise error_from_result(result)
         return rows
 
-    def rows(self, sql: str, parameters: Mapping[str, Any]) -> Iterator[Row]:
+    def rows(self, sql: str, parameters: Mapping[str, Any]) -> Iterator[DatabaseRow]:
         """Stream the rows of a large query."""
         with self.streaming(sql, parameters) as (_, rows):
             yield from rows

@@ -14,11 +14,11 @@ from typing import Any, Final, Self
 
 from django.conf import settings
 
+from assurance.packs.checkpointed_log import CheckpointedLog
 from assurance.packs.errors import PackBuildError
 from assurance.packs.scope import PackScope
-from assurance.packs.sealed_log import SealedLog
 from assurance.packs.snapshot import DatabaseSnapshot
-from assurance.packs.zip_file import Archive
+from assurance.packs.zip_file import PackZipArchive
 from audit.anchors.tokens import (
     RFC_3161,
     InvalidTimestamp,
@@ -50,7 +50,7 @@ WHERE l.idx < %(size)s AND e.recorded_at < %(until)s ORDER BY l.idx DESC LIMIT 1
 
 
 @dataclass(frozen=True)
-class StampedCheckpoint:
+class TimestampedCheckpoint:
     """A signed checkpoint and its timestamp token."""
 
     note: Note
@@ -97,9 +97,9 @@ def describe_timestamp(stamp: Mapping[str, Any]) -> str:
     return f"According to {by}, the first {stamp['size']} log entries existed by {at} UTC."
 
 
-def find_stamped_checkpoints(
-    snapshot: DatabaseSnapshot, log: SealedLog, scope: PackScope, event_id: int
-) -> list[StampedCheckpoint]:
+def find_timestamped_checkpoints(
+    snapshot: DatabaseSnapshot, log: CheckpointedLog, scope: PackScope, event_id: int
+) -> list[TimestampedCheckpoint]:
     """Return the relevant timestamped checkpoints, smallest first.
 
     These are the latest one that the pack's checkpoint covers and, if the period has an end, the
@@ -117,12 +117,14 @@ def find_stamped_checkpoints(
         last = snapshot.one(_LAST_BEFORE, {"size": log.size, "until": scope.until})
         if last is not None:
             rows += snapshot.all(_FIRST, {**params, "above": last})
-    candidates = [StampedCheckpoint.of(note, bytes(token)) for note, token in rows]
+    candidates = [TimestampedCheckpoint.of(note, bytes(token)) for note, token in rows]
     by_size = {item.checkpoint.size: item for item in candidates}
     return [by_size[size] for size in sorted(by_size)]
 
 
-def add_timestamps(archive: Archive, log: SealedLog, stamped: list[StampedCheckpoint]) -> None:
+def add_timestamps(
+    archive: PackZipArchive, log: CheckpointedLog, stamped: list[TimestampedCheckpoint]
+) -> None:
     """Add each checkpoint with its timestamp and consistency proof. Call ``add_tiles`` first.
 
     Raises:
@@ -140,7 +142,7 @@ def add_timestamps(archive: Archive, log: SealedLog, stamped: list[StampedCheckp
         archive.add(TIMESTAMP_ROOTS_PATH, roots)
 
 
-def _build_consistency_proof(log: SealedLog, earlier: Checkpoint) -> bytes:
+def _build_consistency_proof(log: CheckpointedLog, earlier: Checkpoint) -> bytes:
     """Return the consistency proof as base64 lines, as served by ``audit/log/consistency``."""
     path = log.consistency_path(earlier.size)
     try:

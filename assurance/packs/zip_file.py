@@ -34,7 +34,7 @@ _LOCATOR: Final = struct.Struct("<IIQI")
 
 
 @dataclass(frozen=True)
-class Member:
+class ZipMember:
     """An archive member. ``start`` and ``packed`` locate its compressed bytes in a temporary file."""
 
     name: str
@@ -45,7 +45,7 @@ class Member:
     start: int
 
 
-class MemberWriter:
+class ZipMemberWriter:
     """Compresses and hashes one member."""
 
     def __init__(self, spool: BinaryIO) -> None:
@@ -64,35 +64,35 @@ class MemberWriter:
         self.packed += len(data)
         self._aside.write(data)
 
-    def finish(self, name: str, start: int) -> Member:
+    def finish(self, name: str, start: int) -> ZipMember:
         """Flush the compressor and return the member's metadata."""
         self._put(self._deflate.flush())
         digest = self._sha256.hexdigest()
-        return Member(name, digest, self._crc, self.size, self.packed, start)
+        return ZipMember(name, digest, self._crc, self.size, self.packed, start)
 
 
-class Archive:
+class PackZipArchive:
     """Collects members in any order and keeps their content on disk. ``assemble`` writes the ZIP."""
 
     def __init__(self, scratch: str | None = None) -> None:
         """Use temporary files in ``scratch``, or in the system's temporary directory."""
         self._scratch = scratch
-        self._members: dict[str, tuple[Member, BinaryIO]] = {}
+        self._members: dict[str, tuple[ZipMember, BinaryIO]] = {}
         self._shared: BinaryIO = tempfile.TemporaryFile(dir=scratch)  # noqa: SIM115 -- owned, and closed by close()
         self._own: list[BinaryIO] = []
 
     def add(self, name: str, data: bytes) -> None:
         start = self._shared.tell()
-        writer = MemberWriter(self._shared)
+        writer = ZipMemberWriter(self._shared)
         writer.write(data)
         self._register(writer.finish(name, start), self._shared)
 
     @contextmanager
-    def open_member(self, name: str) -> Iterator[MemberWriter]:
+    def open_member(self, name: str) -> Iterator[ZipMemberWriter]:
         """Yield a writer for a new file. Several writers can be open at once."""
         member_spool: BinaryIO = tempfile.TemporaryFile(dir=self._scratch)  # noqa: SIM115 -- read by ``assemble``
         self._own.append(member_spool)
-        writer = MemberWriter(member_spool)
+        writer = ZipMemberWriter(member_spool)
         yield writer
         self._register(writer.finish(name, 0), member_spool)
 
@@ -101,7 +101,7 @@ class Archive:
             while chunk := stream.read(_CHUNK):
                 writer.write(chunk)
 
-    def _register(self, member: Member, spool: BinaryIO) -> None:
+    def _register(self, member: ZipMember, spool: BinaryIO) -> None:
         if member.name in self._members:
             raise ValueError(f"{member.name} was added twice.")
         self._members[member.name] = member, spool
@@ -162,7 +162,7 @@ def _copy(source: BinaryIO, out: _HashingWriter, length: int) -> None:
         length -= len(data)
 
 
-def _local_header(member: Member) -> bytes:
+def _local_header(member: ZipMember) -> bytes:
     name = member.name.encode("ascii")
     large = max(member.size, member.packed) >= _MAX_UINT32
     extra = struct.pack("<HHQQ", 1, 16, member.size, member.packed) if large else b""
@@ -174,7 +174,7 @@ def _local_header(member: Member) -> bytes:
     return header + name + extra
 
 
-def _central_header(member: Member, offset: int) -> bytes:
+def _central_header(member: ZipMember, offset: int) -> bytes:
     name = member.name.encode("ascii")
     values = [member.size, member.packed, offset]
     extra = b"".join(struct.pack("<Q", value) for value in values if value >= _MAX_UINT32)

@@ -6,7 +6,7 @@ from audit.models import Event
 from catalog.audit_events import CatalogEvent
 from catalog.models import Environment
 from releases.audit_events import ReleaseEvent
-from releases.models.baseline_selector import Selector
+from releases.models.baseline_selector import EnvironmentSelector
 
 
 def get_baselines_at(environment: Environment, history: EventHistory) -> list[PolicyReference]:
@@ -36,6 +36,6 @@ def get_baselines_at(environment: Environment, history: EventHistory) -> list[Po
     ]
 
 
-def _build_selector(event: Event) -> Selector:
+def _build_selector(event: Event) -> EnvironmentSelector:
     data = get_event_data(event)
-    return Selector.of(data["tiers"], data["risk_tiers"], data["project_ids"])
+    return EnvironmentSelector.of(data["tiers"], data["risk_tiers"], data["project_ids"])

@@ -5,7 +5,7 @@ from typing import Any
 from rest_framework import serializers
 
 from assurance.point_in_time.approvals import ApprovalHistory
-from assurance.point_in_time.deployed import PastArtifact
+from assurance.point_in_time.past_deployments import PastArtifact
 from assurance.point_in_time.state import PointInTimeState
 from audit.entries.timestamps import format_utc
 from audit.models import Event

@@ -15,8 +15,8 @@ from assurance.point_in_time.approvals import (
     get_approval_history,
 )
 from assurance.point_in_time.baselines import get_baselines_at
-from assurance.point_in_time.deployed import PastDeployment, get_past_deployment
 from assurance.point_in_time.history import EventHistory, get_event_data
+from assurance.point_in_time.past_deployments import PastDeployment, get_past_deployment
 from assurance.point_in_time.permissions import (
     PastPermission,
     get_past_permissions,
@@ -66,7 +66,7 @@ class PointInTimeState:
         return [*self.running.problems, *approval_problems, *self.odd[:MAX_MALFORMED_SHOWN], *rest]
 
     @property
-    def under_way_sentences(self) -> list[str]:
+    def in_progress_messages(self) -> list[str]:
         """A description of the deployment in progress, if any."""
         if self.under_way is None:
             return []

@@ -17,8 +17,8 @@ from django.utils import timezone
 from assurance.audit_events import PackEvent
 from assurance.packs.erasure import find_packs_mentioning, remove_files_of_removed_packs
 from assurance.packs.models import Pack
-from assurance.packs.signing_key import PackKey, load_or_create_pack_key
-from assurance.packs.zip_file import Archive
+from assurance.packs.signing_key import PackSigningKey, load_or_create_pack_key
+from assurance.packs.zip_file import PackZipArchive
 from audit.audit_events import PrivacyEvent
 from audit.entries.timestamps import format_utc
 from audit.models import Event, Tree
@@ -29,7 +29,7 @@ from audit.privacy.states import ErasureState, ErasureTransition, next_state
 from audit.publishing.paths import VERIFIER_KEYS_FILE, get_log_path
 from audit.recording.log_subject import get_system_actor
 from audit.recording.record import record
-from audit.status.event_status import NotSealed, build_inclusion_proof
+from audit.status.event_status import EventNotSealed, build_inclusion_proof
 from audit.verify import gatehouse_verify
 
 VERSION: Final = "gatehouse.erasure-receipt/v1"
@@ -90,7 +90,7 @@ def issue_erasure_receipt(erasure_id: int) -> bool:
     remove_files_of_removed_packs()
     try:
         _save_receipt(erasure_id)
-    except (NotSealed, FileNotFoundError):  # the checkpoint is not signed or published yet
+    except (EventNotSealed, FileNotFoundError):  # the checkpoint is not signed or published yet
         return False
     return True
 
@@ -117,11 +117,11 @@ def _save_receipt(erasure_id: int) -> None:
     )
 
 
-def _build_zip(erasure: Erasure, key: PackKey) -> tuple[bytes, str]:
+def _build_zip(erasure: Erasure, key: PackSigningKey) -> tuple[bytes, str]:
     event = Event.objects.get(pk=erasure.event or 0)
     tree = Tree.objects.get()
     keys = get_log_path(Path(settings.LOG_ROOT), tree.incarnation) / VERIFIER_KEYS_FILE
-    archive = Archive()
+    archive = PackZipArchive()
     try:
         archive.add("receipt.json", _dump_json(_build_receipt(erasure, event)))
         archive.add("commitments.jsonl", decompress_listing(bytes(erasure.listing)))

@@ -30,14 +30,14 @@ MAX_BATCHES: Final = 200
 """Transactions per run. The next run deletes the rest."""
 
 
-class Pruner(Protocol):
+class PruneFunction(Protocol):
     """Deletes the oldest items of a retention class that are not under a legal hold."""
 
     def __call__(self, retention: RetentionClass, before: datetime, limit: int, /) -> PruneResult:
         """Delete at most ``limit`` items older than ``before``, in the caller's transaction."""
 
 
-_PRUNERS: Final[Mapping[str, Pruner]] = {
+_PRUNERS: Final[Mapping[str, PruneFunction]] = {
     "packs": prune_packs,
     "evidence": prune_evidence,
     "messages": prune_messages,

@@ -13,13 +13,13 @@ from assurance.reconciliation import (
 )
 from assurance.reconciliation.compare import ReconciliationCheck, ReconciliationResult
 
-COMPARISONS: Final[Sequence[ReconciliationCheck]] = (
-    *log.POPULATIONS,
-    *personal_data.POPULATIONS,
-    *catalog.POPULATIONS,
-    *models_registry.POPULATIONS,
-    *releases.POPULATIONS,
-    *deployments.POPULATIONS,
+ALL_RECONCILIATION_CHECKS: Final[Sequence[ReconciliationCheck]] = (
+    *log.RECONCILIATION_CHECKS,
+    *personal_data.RECONCILIATION_CHECKS,
+    *catalog.RECONCILIATION_CHECKS,
+    *models_registry.RECONCILIATION_CHECKS,
+    *releases.RECONCILIATION_CHECKS,
+    *deployments.RECONCILIATION_CHECKS,
 )
 
 
@@ -29,4 +29,4 @@ def reconcile() -> list[ReconciliationResult]:
     Raises:
         DatabaseError: The database is unavailable.
     """
-    return [comparison.compare() for comparison in COMPARISONS]
+    return [comparison.compare() for comparison in ALL_RECONCILIATION_CHECKS]

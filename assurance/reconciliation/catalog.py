@@ -45,7 +45,7 @@ def select_streams(rows: QuerySet[Any, Any], prefix: str, key: str = "pk") -> Qu
     return rows.values_list(stream)
 
 
-POPULATIONS: Final[Sequence[ReconciliationCheck]] = [
+RECONCILIATION_CHECKS: Final[Sequence[ReconciliationCheck]] = [
     RowCountCheck(
         "Projects",
         lambda: select_streams(Project.objects.all(), "project"),

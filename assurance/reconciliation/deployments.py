@@ -11,7 +11,7 @@ from assurance.reconciliation.compare import (
     ReconciliationCheck,
     RowCountCheck,
 )
-from assurance.rules import approved_first
+from assurance.rules import approved_before_deployment
 from deployments.audit_events import DeploymentEvent
 from deployments.models import Cluster, Deployment, DeploymentState
 from releases.audit_events import ReleaseEvent
@@ -24,7 +24,7 @@ WHERE state IN ({", ".join(f"'{state}'" for state in sorted(OPEN_STATES))})
     AND coalesce(expires_at, 'infinity') > clock_timestamp() - interval '1 day'
 """
 
-POPULATIONS: Final[Sequence[ReconciliationCheck]] = [
+RECONCILIATION_CHECKS: Final[Sequence[ReconciliationCheck]] = [
     RowCountCheck(
         "Clusters",
         lambda: select_streams(Cluster.objects.all(), "cluster"),
@@ -50,7 +50,9 @@ POPULATIONS: Final[Sequence[ReconciliationCheck]] = [
         ),
         [DeploymentEvent.SUCCEEDED, DeploymentEvent.FAILED, DeploymentEvent.ERRORED],
     ),
-    InvariantCheck("Deployments approved before they started", approved_first.CASES_SQL),
+    InvariantCheck(
+        "Deployments approved before they started", approved_before_deployment.CASES_SQL
+    ),
     PrecedenceCheck(
         "Deployed change requests that have a deployment",
         event=ReleaseEvent.DEPLOYED,

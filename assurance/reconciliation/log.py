@@ -16,7 +16,7 @@ def select_log_stream(rows: QuerySet[Any, Any]) -> QuerySet[Any, Any]:
     return rows.values_list(Value(AuditLogSubject().audit_stream, output_field=CharField()))
 
 
-POPULATIONS: Final[Sequence[ReconciliationCheck]] = [
+RECONCILIATION_CHECKS: Final[Sequence[ReconciliationCheck]] = [
     RowCountCheck(
         "Audit log verifications",
         lambda: select_log_stream(VerificationRun.objects.all()),

@@ -16,7 +16,7 @@ from models_registry.models import (
     RetrainingTrigger,
 )
 
-POPULATIONS: Final[Sequence[ReconciliationCheck]] = [
+RECONCILIATION_CHECKS: Final[Sequence[ReconciliationCheck]] = [
     RowCountCheck(
         "Model registries",
         lambda: select_streams(Registry.objects.all(), "model-registry"),

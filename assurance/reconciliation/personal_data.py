@@ -26,7 +26,7 @@ def _select_streams(rows: QuerySet[Any, Any], prefix: str) -> QuerySet[Any, Any]
     return rows.values_list(stream)
 
 
-POPULATIONS: Final[Sequence[ReconciliationCheck]] = [
+RECONCILIATION_CHECKS: Final[Sequence[ReconciliationCheck]] = [
     RowCountCheck(
         "Legal holds",
         lambda: _select_streams(LegalHold.objects.all(), "legal-hold"),

@@ -60,7 +60,7 @@ def _select_approval_streams(decision: ApprovalDecision) -> QuerySet[Any, Any]:
     return select_streams(rows, "change-request", "change_request_id")
 
 
-POPULATIONS: Final[Sequence[ReconciliationCheck]] = [
+RECONCILIATION_CHECKS: Final[Sequence[ReconciliationCheck]] = [
     RowCountCheck("Evidence", _select_evidence_streams, [ReleaseEvent.EVIDENCE_ADDED]),
     # Only a retention run may delete evidence files.
     ValueCheck(

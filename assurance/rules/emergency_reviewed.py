@@ -2,16 +2,16 @@
 
 from typing import Final
 
-from assurance.controls.check import Check
+from assurance.controls.check import ControlCheck
 from releases.audit_events import ReleaseEvent
 from releases.models import ChangeKind
 
 TITLE: Final = "Emergency changes were reviewed afterwards"
-REVIEWED_KIND: Final = ChangeKind.EMERGENCY
+EMERGENCY_CHANGE_KIND: Final = ChangeKind.EMERGENCY
 """The kind of change that requires a review."""
 REVIEWED_EVENT: Final = ReleaseEvent.REVIEWED
 
-CHECK: Final = Check(
+EMERGENCY_REVIEWED_CHECK: Final = ControlCheck(
     name="emergencies-reviewed",
     title=TITLE,
     cases="emergency changes",
@@ -24,6 +24,6 @@ SELECT c.about, c.key AS id, c.label, c.at,
         ELSE 'The review of this emergency change is overdue.' END AS why, 1::bigint AS cases
 FROM (SELECT *, state IN ('running', 'waiting') AS deployment_runs FROM changes) c
     LEFT JOIN releases_review r ON r.change_request_id = c.number
-WHERE c.kind = '{REVIEWED_KIND}'
+WHERE c.kind = '{EMERGENCY_CHANGE_KIND}'
 """,
 )

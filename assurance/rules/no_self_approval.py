@@ -3,7 +3,7 @@
 from collections.abc import Collection
 from typing import Final
 
-from assurance.controls.check import Check
+from assurance.controls.check import ControlCheck
 
 TITLE: Final = "No user approved a change they requested or a release they created"
 
@@ -33,7 +33,7 @@ WHERE {VALID_APPROVAL_SQL.format("a")}
 
 _TABLES: Final = ("deployments_deployment", "releases_changerequest", "releases_approval")
 
-REQUESTER_CHECK: Final = Check(
+REQUESTER_CHECK: Final = ControlCheck(
     name="requester-did-not-sign",
     title="No requester approved their own change",
     cases="deployed changes",
@@ -51,7 +51,7 @@ FROM standing s GROUP BY s.number, s.label, s.at
 # of author that the gate knows. The rest of the query finds authors whose email or login was linked
 # to their account after the deployment. As in the gate, each author maps to one account: the first
 # matching name decides, and a linked identity takes precedence over an account's own email.
-CONTRIBUTOR_CHECK: Final = Check(
+CONTRIBUTOR_CHECK: Final = ControlCheck(
     name="makers-did-not-sign",
     title="No approver created the release, or wrote or registered its content",
     cases="deployed changes",

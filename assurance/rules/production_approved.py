@@ -5,7 +5,7 @@
 
 from typing import Final
 
-from assurance.controls.check import Check
+from assurance.controls.check import ControlCheck
 
 _TABLES: Final = ("deployments_deployment", "releases_changerequest", "releases_statement")
 
@@ -18,10 +18,10 @@ FROM changes c LEFT JOIN releases_statement st ON st.id = c.statement_id
 WHERE c.tier = 'production'
 """
 
-SHARED: Final = {"production_changes": _PRODUCTION_CHANGES}
-_NEEDS: Final = ("carried", "changes", "standing", *SHARED)
+SHARED_CTES: Final = {"production_changes": _PRODUCTION_CHANGES}
+_NEEDS: Final = ("carried", "changes", "standing", *SHARED_CTES)
 
-CHECK: Final = Check(
+PRODUCTION_APPROVED_CHECK: Final = ControlCheck(
     name="production-changes-approved",
     title="Every production change was approved by a person or was a standard change",
     cases="production changes",
@@ -35,7 +35,7 @@ FROM production_changes
 """,
 )
 
-STANDARD_CHANGES: Final = Check(
+STANDARD_CHANGES_CHECK: Final = ControlCheck(
     name="standard-changes",
     title="Standard changes deployed to production without approval",
     cases="standard changes",

@@ -22,7 +22,7 @@ PROJECT_REQUIRED_MESSAGE = (
 )
 
 
-class Sharing(Enum):
+class SharingOption(Enum):
     """Sentinel that leaves a replaced view's sharing unchanged."""
 
     UNCHANGED = "as it is"
@@ -42,7 +42,7 @@ class NotViewOwner(SavedViewError):
     """The view belongs to another user."""
 
 
-class NotShareable(SavedViewError):
+class ViewNotShareable(SavedViewError):
     """The view cannot be shared with the requested project."""
 
     field = "share"
@@ -77,7 +77,7 @@ def replace_view(
     name: str,
     query: str,
     *,
-    share_with: str | Sharing | None = Sharing.UNCHANGED,
+    share_with: str | SharingOption | None = SharingOption.UNCHANGED,
     by: Any,
 ) -> SavedView:
     """Replace a view's name, filter and sharing.
@@ -96,7 +96,7 @@ def replace_view(
     name = _clean_name(name)
     with _view_transaction():
         own_view = _lock_own_view(view, by)
-        if isinstance(share_with, Sharing):
+        if isinstance(share_with, SharingOption):
             _check_shared_project(own_view, query)
             share_with = own_view.project
         _ensure_shareable(share_with, by)
@@ -151,13 +151,15 @@ def _record_filter(name: SavedViewEvent, view: SavedView, *, by: Any) -> None:
 
 def _ensure_shareable(share_with: str | None, by: Any) -> None:
     if share_with and share_with not in get_audit_scope(by).projects:
-        raise NotShareable("You can only share a view with a project whose audit log you can read.")
+        raise ViewNotShareable(
+            "You can only share a view with a project whose audit log you can read."
+        )
 
 
 def _check_shared_project(view: SavedView, query: str) -> None:
     """Check that a shared view still filters by the project that it is shared with."""
     if view.project and QueryDict(query).get("project") != view.project:
-        raise NotShareable(
+        raise ViewNotShareable(
             f"The view was not saved. It is shared with the auditors of {view.project}, but the "
             "new filter does not select that project. Add the project to the filter or change "
             "the sharing."

@@ -15,10 +15,10 @@ from django.views.decorators.http import require_http_methods, require_POST
 from assurance.log.forms import EventFilter
 from assurance.saved_views.actions import (
     PROJECT_REQUIRED_MESSAGE,
-    NotShareable,
     NotViewOwner,
     SavedViewError,
-    Sharing,
+    SharingOption,
+    ViewNotShareable,
     delete_view,
     rename_view,
     replace_view,
@@ -93,13 +93,13 @@ def _save_from_request(request: HttpRequest, project: str | None) -> SavedView:
     return replace_view(view, view.name, query, share_with=sharing, by=request.user)
 
 
-def _parse_sharing(choice: str, project: str | None) -> str | Sharing | None:
+def _parse_sharing(choice: str, project: str | None) -> str | SharingOption | None:
     """Convert the submitted sharing choice. An empty choice leaves sharing unchanged."""
     if choice == "share" and project is None:
-        raise NotShareable(PROJECT_REQUIRED_MESSAGE)
-    options = {"": Sharing.UNCHANGED, "share": project, "own": None}
+        raise ViewNotShareable(PROJECT_REQUIRED_MESSAGE)
+    options = {"": SharingOption.UNCHANGED, "share": project, "own": None}
     if choice not in options:
-        raise NotShareable("The view was not saved. Select a valid sharing option.")
+        raise ViewNotShareable("The view was not saved. Select a valid sharing option.")
     return options[choice]
 
 

@@ -8,7 +8,7 @@ from celery import shared_task
 from assurance.packs.build import build_evidence_pack as build_pack
 from assurance.packs.models import Pack, PackState
 from assurance.packs.queue import BUILD_PACK_TASK, enqueue_pack_build
-from audit.recording.origin import Origin, use_origin
+from audit.recording.origin import RequestOrigin, use_request_origin
 
 _MAX_ATTEMPTS: Final = 8
 _RETRY_DELAY_SECONDS: Final = 0.75
@@ -18,7 +18,7 @@ _RETRY_DELAY_SECONDS: Final = 0.75
 @shared_task(name=BUILD_PACK_TASK, bind=True, acks_late=True)
 def build(self: Any, pack_id: int) -> None:
     """Build a pack. Idempotent."""
-    with use_origin(Origin("worker", request_id=self.request.id or "")):
+    with use_request_origin(RequestOrigin("worker", request_id=self.request.id or "")):
         for _ in range(_MAX_ATTEMPTS):
             pack = build_pack(pack_id, worker=self.request.hostname or "worker")
             if pack is None or pack.state != PackState.WAITING:

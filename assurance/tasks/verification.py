@@ -10,7 +10,7 @@ from assurance.actions.verify_log import run_log_verification
 from audit.integrity.monitoring import check_log_health as watch_over
 from audit.integrity.monitoring import is_verification_due
 from audit.integrity.progress import get_verification_progress
-from audit.recording.origin import Origin, use_origin
+from audit.recording.origin import RequestOrigin, use_request_origin
 from audit.streaming.monitoring import check_destinations
 
 VERIFICATION_TIME_LIMIT: Final = 3000
@@ -21,7 +21,7 @@ _QUEUED_CACHE_KEY: Final = "audit:verification-asked-for"
 @shared_task(name="audit.watch", soft_time_limit=60)
 def watch() -> None:
     """Raise and resolve alerts, and start a verification if one is overdue or requested."""
-    with use_origin(Origin("worker")):
+    with use_request_origin(RequestOrigin("worker")):
         watch_over()
         check_destinations()
     is_needed = is_verification_due() or is_verification_requested()
@@ -40,5 +40,5 @@ def watch() -> None:
 )
 def verify(_request: int | None = None) -> None:
     """Verify the whole log and reconcile it with the tables."""
-    with use_origin(Origin("worker")):
+    with use_request_origin(RequestOrigin("worker")):
         run_log_verification()

@@ -3,15 +3,15 @@
 from django.db import transaction
 
 from audit.audit_events import AuditEvent
-from audit.errors import NotRecordable
+from audit.errors import InvalidAuditEvent
 from audit.recording.log_subject import AuditLogSubject
-from audit.recording.record import Actor, Receipt, record
+from audit.recording.record import AuditActor, AuditEventReceipt, record
 from audit.tlog.errors import MalformedDocument
 from audit.tlog.keys import VerifierKey
 
 
 @transaction.atomic(durable=True)
-def announce_key(vkey: str, *, by: Actor) -> Receipt:
+def announce_verifier_key(vkey: str, *, by: AuditActor) -> AuditEventReceipt:
     """Record a verifier key, whose private key the signer uses from the next checkpoint on.
 
     The previous key also signs that checkpoint, which authenticates the announcement.
@@ -22,7 +22,7 @@ def announce_key(vkey: str, *, by: Actor) -> Receipt:
     try:
         key = VerifierKey.parse(vkey)
     except MalformedDocument as error:
-        raise NotRecordable(f"Invalid verifier key: {error}") from error
+        raise InvalidAuditEvent(f"Invalid verifier key: {error}") from error
     return record(
         AuditEvent.KEY_ROTATED,
         subject=AuditLogSubject(),

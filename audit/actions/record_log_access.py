@@ -12,8 +12,8 @@ from audit.audit_events import AuditEvent
 from audit.reading.query_summary import describe_filters, summarize_filters
 from audit.reading.recent_reads import is_read_recorded, mark_read_recorded
 from audit.recording.log_subject import AuditLogSubject
-from audit.recording.origin import current_origin
-from audit.recording.record import Actor, record
+from audit.recording.origin import get_request_origin
+from audit.recording.record import AuditActor, record
 
 
 class AccessChannel(StrEnum):
@@ -46,7 +46,7 @@ def record_log_access(
     """
     # The project is user input and may contain characters that are invalid in cache keys.
     project_hash = hashlib.sha256(project.encode()).hexdigest() if project else ""
-    key = f"audit:read:{by.pk}:{way.name}:{project_hash}:{current_origin().token or ''}"
+    key = f"audit:read:{by.pk}:{way.name}:{project_hash}:{get_request_origin().token or ''}"
     if is_read_recorded(key):
         return
     _record(way, wanted or {}, project, by=by)
@@ -55,7 +55,7 @@ def record_log_access(
 
 @transaction.atomic(durable=True)
 def _record(
-    way: AccessChannel, wanted: Mapping[str, Any], project: str | None, *, by: Actor
+    way: AccessChannel, wanted: Mapping[str, Any], project: str | None, *, by: AuditActor
 ) -> None:
     used_filters, search_terms = summarize_filters(wanted), wanted.get("text")
     record(

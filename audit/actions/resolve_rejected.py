@@ -5,10 +5,10 @@ from typing import Final
 from django.db import transaction
 
 from audit.audit_events import AuditEvent
-from audit.errors import NotRecordable
-from audit.integrity.rejected import get_unreviewed_rejections
+from audit.errors import InvalidAuditEvent
+from audit.integrity.rejected_entries import get_unreviewed_rejections
 from audit.recording.log_subject import AuditLogSubject
-from audit.recording.record import Actor, Receipt, record
+from audit.recording.record import AuditActor, AuditEventReceipt, record
 from audit.sequencer.validation import is_valid_stream_name
 
 MAX_ENTRIES_PER_EVENT: Final = 200
@@ -16,7 +16,7 @@ MAX_ENTRIES_PER_EVENT: Final = 200
 
 
 @transaction.atomic(durable=True)
-def resolve_rejected_entries(because: str, *, by: Actor) -> list[Receipt]:
+def resolve_rejected_entries(because: str, *, by: AuditActor) -> list[AuditEventReceipt]:
     """Record that all entries rejected so far were reviewed, which resolves their alert.
 
     The entries stay out of the tree and leave gaps in their streams. The events list the sequence
@@ -29,9 +29,9 @@ def resolve_rejected_entries(because: str, *, by: Actor) -> list[Receipt]:
         get_unreviewed_rejections().values_list("pk", "event__stream", "event__stream_seq")
     )
     if not rejected:
-        raise NotRecordable("There are no rejected entries to review.")
+        raise InvalidAuditEvent("There are no rejected entries to review.")
     if not because.strip():
-        raise NotRecordable(
+        raise InvalidAuditEvent(
             "Enter a reason that states who recorded the entries and what action was taken."
         )
     return [

@@ -18,7 +18,7 @@ from rfc3161_client import (
 )
 
 RFC_3161: Final = "rfc3161"
-QUERY_TYPE: Final = "application/timestamp-query"
+TIMESTAMP_QUERY_CONTENT_TYPE: Final = "application/timestamp-query"
 
 
 class InvalidTimestamp(Exception):

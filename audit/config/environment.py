@@ -5,11 +5,11 @@ from pathlib import Path
 from urllib.parse import urlsplit
 
 
-class MissingVariable(Exception):
+class MissingEnvironmentVariable(Exception):
     """A required environment variable is missing."""
 
 
-def read_variable(name: str, default: str | None = None) -> str:
+def read_environment_variable(name: str, default: str | None = None) -> str:
     """Return an environment variable, or the contents of the file named by ``<name>_FILE``.
 
     Raises:
@@ -19,7 +19,7 @@ def read_variable(name: str, default: str | None = None) -> str:
         return Path(path).read_text(encoding="utf-8").strip()
     value = os.environ.get(name, default)
     if value is None:
-        raise MissingVariable(
+        raise MissingEnvironmentVariable(
             f"Set {name}, or set {name}_FILE to the path of a file that contains the value."
         )
     return value
@@ -27,5 +27,8 @@ def read_variable(name: str, default: str | None = None) -> str:
 
 def get_log_origin() -> str:
     """Return the log's name: LOG_ORIGIN, or the host of PUBLIC_URL with ``/gatehouse``."""
-    host = urlsplit(read_variable("PUBLIC_URL", "http://localhost")).hostname or "localhost"
-    return read_variable("LOG_ORIGIN", f"{host}/gatehouse")
+    host = (
+        urlsplit(read_environment_variable("PUBLIC_URL", "http://localhost")).hostname
+        or "localhost"
+    )
+    return read_environment_variable("LOG_ORIGIN", f"{host}/gatehouse")

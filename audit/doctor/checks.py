@@ -22,7 +22,7 @@ from audit.doctor.roles import (
 )
 from audit.doctor.tree import check_sealing, check_tree
 
-CHECKS: Sequence[Callable[[], DoctorResult]] = (
+DOCTOR_CHECKS: Sequence[Callable[[], DoctorResult]] = (
     check_roles,
     check_connection,
     check_writers,
@@ -45,4 +45,4 @@ def run_doctor_checks() -> list[DoctorResult]:
     with transaction.atomic(), connection.cursor() as cursor:
         # Checking a large log takes longer than the default statement timeout allows.
         cursor.execute("SET LOCAL statement_timeout = '10min'")
-        return [check() for check in CHECKS]
+        return [check() for check in DOCTOR_CHECKS]

@@ -3,7 +3,14 @@
 import hashlib
 from collections.abc import Iterator
 
-from audit.doctor.expected import APP, AUDITED_TABLES, FUNCTIONS, SEQUENCER, SIGNER, TRIGGERS
+from audit.doctor.expected_schema import (
+    APP,
+    AUDITED_TABLES,
+    EXPECTED_FUNCTIONS,
+    SEQUENCER,
+    SIGNER,
+    TRIGGERS,
+)
 from audit.doctor.results import DoctorResult, build_result, fetch_rows, fetch_value
 
 _TRIGGERS_SQL = """
@@ -14,8 +21,8 @@ JOIN pg_class c ON c.oid = t.tgrelid
 JOIN pg_proc p ON p.oid = t.tgfoid
 WHERE NOT t.tgisinternal AND p.proname LIKE 'audit\\_%'
 """
-ALWAYS = "A"
-DISABLED = "D"
+TRIGGER_ENABLED_ALWAYS = "A"
+TRIGGER_DISABLED = "D"
 
 
 def check_triggers() -> DoctorResult:
@@ -28,7 +35,7 @@ def check_triggers() -> DoctorResult:
             problems.append(f"The trigger {name} on {table} is missing.")
         elif called != function:
             problems.append(f"The trigger {name} on {table} calls {called}, not {function}.")
-        elif enabled != ALWAYS:
+        elif enabled != TRIGGER_ENABLED_ALWAYS:
             problems.append(f"The trigger {name} on {table} is not set to ENABLE ALWAYS.")
     return build_result(
         "triggers",
@@ -46,8 +53,8 @@ def check_audited_tables() -> DoctorResult:
     }
     problems = []
     for table in AUDITED_TABLES:
-        enabled, at_commit = triggers.get(table, (DISABLED, False))
-        if enabled == DISABLED or not at_commit:
+        enabled, at_commit = triggers.get(table, (TRIGGER_DISABLED, False))
+        if enabled == TRIGGER_DISABLED or not at_commit:
             problems.append(
                 f"{table} can be changed without an audit event because its constraint trigger is "
                 "missing or disabled."
@@ -64,9 +71,9 @@ def check_audited_tables() -> DoctorResult:
 def check_functions() -> DoctorResult:
     """Check that the trigger functions match this version of Gatehouse."""
     query = "SELECT proname::text, prosrc FROM pg_proc WHERE proname = ANY(%s)"
-    installed = dict(fetch_rows(query, list(FUNCTIONS)))
+    installed = dict(fetch_rows(query, list(EXPECTED_FUNCTIONS)))
     problems = []
-    for name, expected in FUNCTIONS.items():
+    for name, expected in EXPECTED_FUNCTIONS.items():
         if name not in installed:
             problems.append(f"The function {name} is missing.")
         elif hash_function_source(installed[name]) != expected:

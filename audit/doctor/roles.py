@@ -2,14 +2,14 @@
 
 from collections.abc import Iterator
 
-from audit.doctor.expected import (
+from audit.doctor.expected_schema import (
     APP,
+    EXPECTED_PRIVILEGES,
+    EXPECTED_ROLES,
+    EXPECTED_TABLES,
     OWNER,
-    PRIVILEGES,
-    ROLES,
     SEQUENCER,
     SIGNER,
-    TABLES,
     WRITABLE_EVENT_COLUMNS,
 )
 from audit.doctor.results import DoctorResult, build_result, fetch_rows, fetch_value
@@ -24,10 +24,10 @@ _ALL_PRIVILEGES = ("SELECT", "INSERT", "UPDATE", "DELETE", "TRUNCATE", "REFERENC
 
 def check_roles() -> DoctorResult:
     """Check that the roles exist and have no administrative attributes."""
-    roles = {row[0]: row[1:] for row in fetch_rows(_ROLE_ATTRIBUTES_SQL, list(ROLES))}
+    roles = {row[0]: row[1:] for row in fetch_rows(_ROLE_ATTRIBUTES_SQL, list(EXPECTED_ROLES))}
     problems = [
         f"The role {name} does not exist. Run audit/sql/roles.sql as a superuser."
-        for name in ROLES
+        for name in EXPECTED_ROLES
         if name not in roles
     ]
     for name, attributes in roles.items():
@@ -52,7 +52,7 @@ def check_connection() -> DoctorResult:
             f"Gatehouse connects as {user}, a superuser that can disable every protection. Use "
             f"{APP} in DATABASE_URL."
         )
-    elif fetch_rows(_OWNED_TABLES_SQL, list(TABLES)):
+    elif fetch_rows(_OWNED_TABLES_SQL, list(EXPECTED_TABLES)):
         problems.append(
             f"Gatehouse connects as {user}, which owns the audit tables and can disable their "
             f"triggers. Use {APP} in DATABASE_URL."
@@ -71,17 +71,17 @@ def check_writers() -> DoctorResult:
             f"recently on {newest:%Y-%m-%d %H:%M} UTC. Find out who has that role's credentials."
         )
         for name, is_super, number, newest in fetch_rows(
-            _OTHER_WRITERS_SQL, RECENT_DAYS, [APP, OWNER]
+            _OTHER_WRITERS_SQL, WRITER_LOOKBACK_DAYS, [APP, OWNER]
         )
     ]
     return build_result(
         "writers",
         problems,
-        success_message=f"Only {APP} or {OWNER} wrote entries in the last {RECENT_DAYS} days.",
+        success_message=f"Only {APP} or {OWNER} wrote entries in the last {WRITER_LOOKBACK_DAYS} days.",
     )
 
 
-RECENT_DAYS = 30
+WRITER_LOOKBACK_DAYS = 30
 """Entries are permanent, so without this limit one incident would be reported forever."""
 _OTHER_WRITERS_SQL = """
 SELECT e.db_user, coalesce(bool_or(r.rolsuper), false), count(*), max(e.recorded_at)
@@ -95,7 +95,7 @@ def check_ownership() -> DoctorResult:
     """Check that the owner role owns all audit objects and that no other role is a member of it."""
     problems = [
         f"{name} is owned by {owner} instead of {OWNER}."
-        for name, owner in fetch_rows(_OWNERS_SQL, list(TABLES))
+        for name, owner in fetch_rows(_OWNERS_SQL, list(EXPECTED_TABLES))
         if owner != OWNER
     ]
     problems += [
@@ -128,7 +128,7 @@ WHERE m.rolname = ANY(%s) AND g.rolname = %s
 def check_privileges() -> DoctorResult:
     """Check that each role has exactly the expected privileges, directly or through PUBLIC."""
     problems = []
-    for role in PRIVILEGES:
+    for role in EXPECTED_PRIVILEGES:
         if not fetch_rows("SELECT FROM pg_roles WHERE rolname = %s", role):
             problems.append(f"There is no role {role}.")
             continue
@@ -145,8 +145,8 @@ def check_privileges() -> DoctorResult:
 
 
 def _find_table_privilege_errors(role: str) -> Iterator[str]:
-    for table in TABLES:
-        expected = PRIVILEGES[role].get(table, set())
+    for table in EXPECTED_TABLES:
+        expected = EXPECTED_PRIVILEGES[role].get(table, set())
         granted = {
             privilege
             for privilege in _ALL_PRIVILEGES

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from django.db import connection
 
 from audit.doctor.results import DoctorResult, build_result, fetch_rows, fetch_value
-from audit.tlog.merkle import Frontier
+from audit.tlog.merkle import MerkleFrontier
 
 _CHUNK_SIZE = 20_000
 _LATEST_CHECKPOINT_SQL = (
@@ -24,7 +24,7 @@ def check_tree() -> DoctorResult:
         )
     if differing := fetch_value(_HASH_MISMATCH_SQL):
         problems.append(f"{differing} leaves do not match their event's hash.")
-    computed = Frontier()
+    computed = MerkleFrontier()
     computed.extend(_iter_leaf_hashes())
     if computed.root() != bytes(root) or computed.hashes != [bytes(node) for node in frontier]:
         problems.append("The leaves do not match the stored root hash.")

@@ -21,7 +21,7 @@ from django.utils import timezone
 
 from audit.fallbacks.port import NotKept
 from audit.fallbacks.s3 import create_s3_client, read_s3_credentials
-from common.http.guard import OutgoingError
+from common.http.guard import OutboundRequestError
 
 COMPLIANCE: Final = "COMPLIANCE"
 GOVERNANCE: Final = "GOVERNANCE"
@@ -166,7 +166,7 @@ class LockedBucket:
             yield
         except ClientError as error:
             raise NotKept(self._format_client_error(error)) from error
-        except OutgoingError as error:
+        except OutboundRequestError as error:
             raise NotKept(error.message) from error
         except (BotoCoreError, ValueError) as error:
             raise NotKept(f"{self._label}: {error}"[:_MAX_ERROR_LENGTH]) from error

@@ -17,7 +17,7 @@ from botocore.config import Config
 from botocore.exceptions import HTTPClientError
 
 from audit.fallbacks.port import NotKept
-from common.http.guard import OutgoingUnavailable, send
+from common.http.guard import OutboundHostUnavailable, send
 
 MAX_ATTEMPTS: Final = 3
 """Attempts per request before the store is considered unavailable."""
@@ -137,6 +137,6 @@ def _send_request(request: AWSPreparedRequest, ca_file: str) -> AWSResponse:
     content = body if isinstance(body, bytes) else body.read()
     try:
         response = send(request.method, request.url, content, headers, ca_file=ca_file)
-    except OutgoingUnavailable as error:
+    except OutboundHostUnavailable as error:
         raise StoreUnavailable(sentence=error.message) from error
     return AWSResponse(request.url, response.status, response.headers, _RawBody(response.content))

@@ -9,10 +9,10 @@ from django.utils import timezone
 
 from audit.integrity.alerts import raise_integrity_alert, resolve_integrity_alert
 from audit.integrity.models import IntegrityAlertKind, VerificationRun
-from audit.integrity.rejected import get_rejection_alert_message
+from audit.integrity.rejected_entries import get_rejection_alert_message
 from audit.models import Checkpoint, Event, Halt, Leaf, Pending, Tree
-from audit.witness.cosigned import get_witnessed_size
 from audit.witness.trust import InvalidWitnessPolicy, load_witness_policy
+from audit.witness.witnessed_checkpoints import get_witnessed_size
 
 MAX_SEALING_DELAY: Final = timedelta(minutes=1)
 MAX_SIGNING_DELAY: Final = timedelta(minutes=2)

@@ -4,7 +4,7 @@ from typing import Final
 
 from audit.audit_events import AuditEvent
 from audit.models import Event, EventQuerySet
-from common.db.prepared import run_prepared
+from common.db.prepared_statements import run_prepared_statement
 
 RESTORE_BLOCKER_SQL: Final = (
     "SELECT sentence FROM audit_alarm WHERE kind = 'restored' AND lifted_at IS NULL"
@@ -14,7 +14,7 @@ RESTORE_BLOCKER_SQL: Final = (
 
 def get_restore_blocker() -> str:
     """Return why deployments are blocked after a restore, or an empty string."""
-    return next((message for (message,) in run_prepared(RESTORE_BLOCKER_SQL, {})), "")
+    return next((message for (message,) in run_prepared_statement(RESTORE_BLOCKER_SQL, {})), "")
 
 
 def get_recovered_events() -> EventQuerySet | None:

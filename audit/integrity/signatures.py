@@ -88,7 +88,7 @@ def _verify_cosignatures(
     return verified
 
 
-def check_anchors(
+def check_trusted_timestamps(
     tree: Tree, verifier: TimestampVerifier | None, problems: ProblemCollector
 ) -> None:
     """Check that every timestamp covers its checkpoint and chains to a trusted root."""

@@ -9,7 +9,7 @@ from audit.integrity.entries import LeafRow
 from audit.integrity.problems import ProblemCollector
 from audit.integrity.published_files import PublishedFilesCheck
 from audit.sequencer.validation import find_entry_error
-from audit.tlog.merkle import EMPTY_ROOT, Frontier
+from audit.tlog.merkle import EMPTY_ROOT, MerkleFrontier
 
 CHUNK_SIZE: Final = 1000
 
@@ -44,7 +44,7 @@ class TreeCheck:
         self._problems = problems
         self._known_roots = heads or {}
         self._files = files
-        self._frontier = Frontier()
+        self._frontier = MerkleFrontier()
         self._heads = 0
         self._leaves: list[bytes] = []
         self._entries: list[bytes] = []

@@ -16,8 +16,12 @@ from audit.integrity.entries import iter_leaf_rows
 from audit.integrity.problems import ProblemCollector
 from audit.integrity.progress import with_progress
 from audit.integrity.published_files import PublishedFilesCheck
-from audit.integrity.rejected import check_rejected_entries
-from audit.integrity.signatures import check_anchors, check_checkpoints, check_cosignatures
+from audit.integrity.rejected_entries import check_rejected_entries
+from audit.integrity.signatures import (
+    check_checkpoints,
+    check_cosignatures,
+    check_trusted_timestamps,
+)
 from audit.integrity.tree import RecomputedTree, TreeCheck
 from audit.models import Tree
 from audit.publishing.paths import CHECKPOINT_FILE
@@ -95,7 +99,7 @@ def verify_log(*, with_files: bool = True) -> LogVerificationResult:
         recomputed = _check_tree(tree, published, problems, with_files=with_files)
         check_checkpoints(tree, trusted.keys, problems)
         check_cosignatures(tree, trusted.policy, problems)
-        check_anchors(tree, trusted.stamps, problems)
+        check_trusted_timestamps(tree, trusted.stamps, problems)
         check_queue(problems)
         check_rejected_entries(problems)
         check_order(problems)

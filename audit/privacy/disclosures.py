@@ -9,7 +9,7 @@ import orjson
 
 from audit.privacy.sealing import unseal
 from audit.privacy.wrapping import DataKey, unwrap_key
-from common.db.prepared import run_prepared
+from common.db.prepared_statements import run_prepared_statement
 
 DISCLOSURES_SQL: Final = """
 WITH kept AS (
@@ -33,7 +33,9 @@ def get_disclosed_values(event_ids: Collection[int]) -> dict[int, dict[str, str]
     Raises:
         WrongPrivacyKey: PRIVACY_KEY cannot decrypt a subject key.
     """
-    decrypted = decrypt_disclosure_rows(run_prepared(DISCLOSURES_SQL, {"ids": list(event_ids)}))
+    decrypted = decrypt_disclosure_rows(
+        run_prepared_statement(DISCLOSURES_SQL, {"ids": list(event_ids)})
+    )
     return {
         event: {field: value for field, (_, value) in fields.items()}
         for event, fields in decrypted.items()

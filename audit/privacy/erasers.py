@@ -21,13 +21,13 @@ class ErasureResult:
     taken: list[ErasedCommitment] = field(default_factory=list)
 
 
-class Eraser(Protocol):
+class ErasureHandler(Protocol):
     """Runs in the erasure's transaction and sees the changes made by earlier erasers."""
 
     def __call__(self, person: Any) -> ErasureResult:
         """Erase this app's data about the user."""
 
 
-def load_erasers() -> Sequence[Eraser]:
+def load_erasure_handlers() -> Sequence[ErasureHandler]:
     """Return the erasers in reverse app order, so that higher layers can still read names."""
     return [module.erase for module in reversed(load_app_modules("erasure"))]

@@ -10,12 +10,12 @@ from audit.privacy.disclosures import get_disclosed_values
 from audit.recording.event_types import EventName
 from common.plugins import load_app_modules
 
-ERASED = "(erased)"
+ERASED_PLACEHOLDER = "(erased)"
 
 
 class _TemplateValues(dict[str, Any]):
     def __missing__(self, key: str) -> str:
-        return ERASED
+        return ERASED_PLACEHOLDER
 
 
 @cache
@@ -67,6 +67,6 @@ def attach_descriptions(events: Iterable[Event]) -> list[Event]:
     for event in event_list:
         values = values_by_event.get(event.pk, {})
         event.disclosed = values  # type: ignore[attr-defined]  # not a model field
-        event.actor_name = values.get("actor", ERASED)  # type: ignore[attr-defined]  # not a model field
+        event.actor_name = values.get("actor", ERASED_PLACEHOLDER)  # type: ignore[attr-defined]  # not a model field
         event.sentence = describe_event(event, values)  # type: ignore[attr-defined]  # not a model field
     return event_list

@@ -5,7 +5,7 @@ from typing import Any, Final
 
 from django.contrib.auth import get_user_model
 
-from audit.recording.record import Actor
+from audit.recording.record import AuditActor
 
 SYSTEM_USERNAME: Final = "gatehouse"
 
@@ -26,7 +26,7 @@ class AuditLogSubject:
         return {"type": "audit-log", "id": 1, "label": "audit log"}
 
 
-def get_system_actor() -> Actor:
+def get_system_actor() -> AuditActor:
     """Return the system account, which is the actor of automatic events."""
-    actor: Actor = get_user_model().objects.get(username=SYSTEM_USERNAME)
+    actor: AuditActor = get_user_model().objects.get(username=SYSTEM_USERNAME)
     return actor

@@ -11,7 +11,7 @@ from dataclasses import dataclass, replace
 
 
 @dataclass(frozen=True)
-class Origin:
+class RequestOrigin:
     """How a request reached Gatehouse."""
 
     channel: str = "system"
@@ -23,11 +23,11 @@ class Origin:
     """The ID of the API token used, never its secret."""
 
 
-_SYSTEM = Origin()
-_current: ContextVar[Origin] = ContextVar("audit_origin", default=_SYSTEM)
+_SYSTEM = RequestOrigin()
+_current: ContextVar[RequestOrigin] = ContextVar("audit_origin", default=_SYSTEM)
 
 
-def current_origin() -> Origin:
+def get_request_origin() -> RequestOrigin:
     return _current.get()
 
 
@@ -37,7 +37,7 @@ def set_origin_token(token_id: int) -> None:
 
 
 @contextmanager
-def use_origin(origin: Origin) -> Iterator[None]:
+def use_request_origin(origin: RequestOrigin) -> Iterator[None]:
     """Record all events inside the block with this origin."""
     token = _current.set(origin)
     try:

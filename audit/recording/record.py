@@ -13,17 +13,17 @@ from uuid import UUID
 import orjson
 from django.db import connection
 
-from audit.errors import NotRecordable
+from audit.errors import InvalidAuditEvent
 from audit.privacy.sealing import SALT_BYTES, EncryptedValues, Private, seal
 from audit.privacy.subject_keys import get_subject_keys
 from audit.recording.data_subjects import PersonalText
 from audit.recording.event_types import BUILT_IN_PLACEHOLDERS, EventName
-from audit.recording.origin import Origin, current_origin
+from audit.recording.origin import RequestOrigin, get_request_origin
 from audit.status.restore_detection import check_not_restored
 from common.canonical import CanonicalizationError, UnsupportedType, canonical_event_bytes
-from common.db.prepared import run_prepared
+from common.db.prepared_statements import run_prepared_statement
 
-MAX_FREE_TEXT = 4000
+MAX_FREE_TEXT_LENGTH = 4000
 """Longer private values are truncated to this number of characters."""
 
 MAX_BODY_BYTES = 65_535 - 512
@@ -40,7 +40,7 @@ SELECT id, uid, stream_seq, recorded_at, leaf_hash FROM written
 """
 
 
-class Actor(Protocol):
+class AuditActor(Protocol):
     """The user, service account or system account that performs an action."""
 
     pseudonym: str
@@ -51,7 +51,7 @@ class Actor(Protocol):
         """The actor's current display name."""
 
 
-class Subject(Protocol):
+class AuditSubject(Protocol):
     """The object that an event is about."""
 
     @property
@@ -68,7 +68,7 @@ class Subject(Protocol):
 
 
 @dataclass(frozen=True)
-class Receipt:
+class AuditEventReceipt:
     """Identifies a recorded event."""
 
     event_id: int
@@ -93,12 +93,12 @@ def record(
     name: EventName,
     /,
     *,
-    subject: Subject,
-    by: Actor,
+    subject: AuditSubject,
+    by: AuditActor,
     outcome: str = "success",
     private: Mapping[str, str] | None = None,
     **data: Any,
-) -> Receipt:
+) -> AuditEventReceipt:
     """Append an event to its subject's stream.
 
     Args:
@@ -121,7 +121,7 @@ def record(
         raise RuntimeError("record() must share the transaction of the change it describes.")
     check_not_restored()
     _warn_missing_placeholders(name, {*data, *(private or {})})
-    origin = current_origin()
+    origin = get_request_origin()
     disclosed = {"actor": by.display_name, **(private or {})}
     if origin.address:
         disclosed["address"] = origin.address
@@ -145,7 +145,7 @@ def record(
     return _insert(subject.audit_stream, _serialize_body(body, name), sealed)
 
 
-def _build_source(origin: Origin) -> dict[str, str | int]:
+def _build_source(origin: RequestOrigin) -> dict[str, str | int]:
     source: dict[str, str | int] = {"channel": origin.channel, "request": origin.request_id}
     # Omit the key when there is no token, so that other entries keep their format.
     return source if origin.token is None else {**source, "token": origin.token}
@@ -163,11 +163,11 @@ def _serialize_body(body: dict[str, Any], name: EventName) -> bytes:
     except UnsupportedType:
         raise  # a programming error, not invalid input
     except CanonicalizationError as error:
-        raise NotRecordable(
+        raise InvalidAuditEvent(
             f"The event cannot be recorded: {error.path} {error.sentence}"
         ) from error
     if len(serialized) > MAX_BODY_BYTES:
-        raise NotRecordable(
+        raise InvalidAuditEvent(
             f"The audit event {name} is {len(serialized)} bytes, which exceeds the limit of "
             f"{MAX_BODY_BYTES}. Split the operation into smaller steps."
         )
@@ -180,7 +180,7 @@ def _salt_values(private: Mapping[str, str], actor: str) -> list[Private]:
         Private(
             field,
             salts[index * SALT_BYTES : (index + 1) * SALT_BYTES],
-            _sanitize_text(value[:MAX_FREE_TEXT]),
+            _sanitize_text(value[:MAX_FREE_TEXT_LENGTH]),
             value.subjects if isinstance(value, PersonalText) else (actor,),
         )
         for index, (field, value) in enumerate(private.items())
@@ -192,7 +192,9 @@ def _sanitize_text(text: str) -> str:
     return text.replace("\x00", "").encode(errors="replace").decode()
 
 
-def _insert(stream: str, body: bytes, sealed: EncryptedValues) -> Receipt:
+def _insert(stream: str, body: bytes, sealed: EncryptedValues) -> AuditEventReceipt:
     values = [stream, body.decode(), orjson.dumps(sealed).decode()]
-    ((event_id, uid, seq, at, leaf_hash),) = run_prepared(_INSERT_SQL, values, binary=True)
-    return Receipt(event_id, uid, stream, seq, at, bytes(leaf_hash))
+    ((event_id, uid, seq, at, leaf_hash),) = run_prepared_statement(
+        _INSERT_SQL, values, binary=True
+    )
+    return AuditEventReceipt(event_id, uid, stream, seq, at, bytes(leaf_hash))

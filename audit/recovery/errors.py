@@ -1,5 +1,5 @@
 """Log recovery errors."""
 
 
-class CannotRecover(Exception):
+class LogRecoveryError(Exception):
     """The recovery failed and nothing was changed."""

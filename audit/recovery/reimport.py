@@ -11,18 +11,18 @@ from audit.audit_events import AuditEvent
 from audit.integrity.alerts import raise_integrity_alert
 from audit.integrity.models import IntegrityAlertKind
 from audit.recording.log_subject import AuditLogSubject
-from audit.recording.record import Actor, record
-from audit.recovery.errors import CannotRecover
-from audit.recovery.published import PublishedLog
+from audit.recording.record import AuditActor, record
+from audit.recovery.errors import LogRecoveryError
+from audit.recovery.published_log import PublishedLog
 from audit.recovery.sequences import advance_sequences
 from audit.recovery.tables import (
     RESTORE_ALERT_MESSAGE,
+    disable_append_only_triggers,
     execute,
     get_stream_names,
     iter_leaf_hashes,
-    lock_tree,
+    lock_merkle_tree_row,
     rebuild_tree,
-    triggers_disabled,
 )
 from audit.tlog.merkle import leaf_hash
 
@@ -45,27 +45,27 @@ class ReimportResult:
 
 
 @transaction.atomic(durable=True)
-def reimport_entries(published: PublishedLog, *, by: Actor) -> ReimportResult:
+def reimport_entries(published: PublishedLog, *, by: AuditActor) -> ReimportResult:
     """Restore the signed log in the database. Private values of lost entries cannot be recovered.
 
     Raises:
         CannotRecover: Files are incomplete, or newer events reuse the lost entries' sequence
             numbers.
     """
-    locked_tree = lock_tree()
+    locked_tree = lock_merkle_tree_row()
     if locked_tree.origin not in {"", published.state.origin}:
-        raise CannotRecover(
+        raise LogRecoveryError(
             f"The database contains the log {locked_tree.origin}, but the signed log is "
             f"{published.state.origin}."
         )
     published.verify_tiles()
     kept = _count_matching_leaves(published)
-    with triggers_disabled():
+    with disable_append_only_triggers():
         requeued = _requeue(kept)
         imported = _import_entries(published, kept)
         frontier = rebuild_tree(published.state.origin, published.incarnation)
         if (frontier.size, frontier.root()) != (published.size, published.state.checkpoint.root):
-            raise CannotRecover("The recovered leaves do not match the signed root hash.")
+            raise LogRecoveryError("The recovered leaves do not match the signed root hash.")
         _store_checkpoint(published)
     advance_sequences(get_stream_names(), lost=imported)
     result = ReimportResult(kept, imported, requeued, published.size)
@@ -110,7 +110,7 @@ def _find_existing_event(envelope: dict[str, Any], entry: bytes) -> int | None:
     if not rows:
         return None
     if bytes(rows[0][1]) != entry:
-        raise CannotRecover(
+        raise LogRecoveryError(
             f"Event {envelope['id']} in the database differs from the signed event."
         )
     return int(rows[0][0])
@@ -133,7 +133,7 @@ def _insert(envelope: dict[str, Any], entry: bytes) -> int:
                 ],
             )  # fmt: skip
     except IntegrityError as error:
-        raise CannotRecover(
+        raise LogRecoveryError(
             f"Cannot import event {envelope['seq']} of the stream {envelope['s']} because its "
             "number was reused after the restore. Open a new log instead: manage.py recover_log "
             "--open-new"

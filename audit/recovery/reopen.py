@@ -14,17 +14,17 @@ from audit.audit_events import AuditEvent
 from audit.integrity.alerts import raise_integrity_alert
 from audit.integrity.models import IntegrityAlertKind
 from audit.publishing.paths import build_log_origin
-from audit.recording.record import Actor, Receipt, record
-from audit.recovery.errors import CannotRecover
-from audit.recovery.published import PublishedLog
+from audit.recording.record import AuditActor, AuditEventReceipt, record
+from audit.recovery.errors import LogRecoveryError
+from audit.recovery.published_log import PublishedLog
 from audit.recovery.sequences import advance_sequences
 from audit.recovery.tables import (
     RESTORE_ALERT_MESSAGE,
+    disable_append_only_triggers,
     execute,
     get_stream_names,
-    lock_tree,
+    lock_merkle_tree_row,
     rebuild_tree,
-    triggers_disabled,
 )
 from audit.signer.state import SignerState
 from audit.tlog.tiles import TreeEdge
@@ -47,7 +47,7 @@ class _Incarnation:
         return {"type": "audit-log", "id": self.number, "label": f"audit log {self.number}"}
 
 
-def open_new_log(published: PublishedLog, name: str, state_file: Path, *, by: Actor) -> str:
+def open_new_log(published: PublishedLog, name: str, state_file: Path, *, by: AuditActor) -> str:
     """Move all events in the database into a new tree and return the new log's name.
 
     The old log's published files are retained, so its proofs stay valid.
@@ -64,9 +64,9 @@ def open_new_log(published: PublishedLog, name: str, state_file: Path, *, by: Ac
     number = published.incarnation + 1
     origin = build_log_origin(name, number)
     with transaction.atomic(durable=True):
-        locked_tree = lock_tree()
+        locked_tree = lock_merkle_tree_row()
         if locked_tree.origin not in {published.state.origin, origin, ""}:
-            raise CannotRecover(
+            raise LogRecoveryError(
                 f"The database contains the log {locked_tree.origin}, but the signed log is "
                 f"{published.state.origin}."
             )
@@ -80,10 +80,10 @@ def open_new_log(published: PublishedLog, name: str, state_file: Path, *, by: Ac
     return origin
 
 
-def _reopen_tables(published: PublishedLog, number: int, origin: str, *, by: Actor) -> None:
+def _reopen_tables(published: PublishedLog, number: int, origin: str, *, by: AuditActor) -> None:
     note = published.note()
     checkpoint = published.state.checkpoint
-    with triggers_disabled():
+    with disable_append_only_triggers():
         execute("UPDATE audit_tree SET origin = %s, incarnation = %s", [origin, number])
     receipt = record(
         AuditEvent.LOG_REOPENED,
@@ -95,19 +95,19 @@ def _reopen_tables(published: PublishedLog, number: int, origin: str, *, by: Act
         root=checkpoint.root.hex(),
         checkpoint=bytes(note).decode() if note else checkpoint.text,
     )
-    with triggers_disabled():
+    with disable_append_only_triggers():
         _insert_first_leaf(receipt)
         rebuild_tree(origin, number)
 
 
 def _iter_lost_streams(published: PublishedLog, tree_size: int) -> Iterator[str]:
     """Yield the stream of each lost entry, stopping at the first unreadable file."""
-    with suppress(CannotRecover):
+    with suppress(LogRecoveryError):
         for _, entry in published.entries(tree_size):
             yield orjson.loads(entry)["s"]
 
 
-def _insert_first_leaf(receipt: Receipt) -> None:
+def _insert_first_leaf(receipt: AuditEventReceipt) -> None:
     execute("CREATE TEMPORARY TABLE former ON COMMIT DROP AS TABLE audit_leaf")
     execute("DELETE FROM audit_leaf")
     execute(

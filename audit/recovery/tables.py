@@ -6,8 +6,8 @@ from typing import Any, Final, NamedTuple
 
 from django.db import connection
 
-from audit.recovery.errors import CannotRecover
-from audit.tlog.merkle import Frontier
+from audit.recovery.errors import LogRecoveryError
+from audit.tlog.merkle import MerkleFrontier
 
 _PROTECTIVE_TRIGGERS: Final = (
     ("audit_event", "audit_event_is_composed_here"),
@@ -23,7 +23,7 @@ RESTORE_ALERT_MESSAGE: Final = (
 """The message of the alert raised after a recovery."""
 
 
-class LockedTree(NamedTuple):
+class MerkleTreeRow(NamedTuple):
     """The tree's row, locked until the transaction ends."""
 
     origin: str
@@ -39,7 +39,7 @@ def execute(query: str, parameters: list[Any] | None = None) -> list[tuple[Any, 
     return rows
 
 
-def lock_tree() -> LockedTree:
+def lock_merkle_tree_row() -> MerkleTreeRow:
     """Lock the tree against sequencers until the transaction ends, and return it.
 
     Raises:
@@ -48,20 +48,20 @@ def lock_tree() -> LockedTree:
     if not execute(
         "SELECT 1 FROM pg_class WHERE relname = 'audit_event' AND pg_has_role(relowner, 'USAGE')"
     ):
-        raise CannotRecover(
+        raise LogRecoveryError(
             "Only the schema owner can recover the log. Run: GATEHOUSE_DB_ROLE=owner manage.py recover_log"
         )
     execute("SET LOCAL statement_timeout = 0")
     rows = execute("SELECT origin, incarnation, size FROM audit_tree WHERE id = 1 FOR UPDATE")
     if not rows:
-        raise CannotRecover(
+        raise LogRecoveryError(
             "The tree's row is missing from the database. Run the migrations first."
         )
-    return LockedTree(*rows[0])
+    return MerkleTreeRow(*rows[0])
 
 
 @contextmanager
-def triggers_disabled() -> Iterator[None]:
+def disable_append_only_triggers() -> Iterator[None]:
     """Disable the protective triggers for the duration of the block.
 
     If the block fails, rolling back the transaction enables them again.
@@ -82,9 +82,9 @@ def iter_leaf_hashes() -> Iterator[list[bytes]]:
             yield [bytes(leaf) for (leaf,) in chunk]
 
 
-def rebuild_tree(origin: str, incarnation: int) -> Frontier:
+def rebuild_tree(origin: str, incarnation: int) -> MerkleFrontier:
     """Recompute and store the tree from its leaves, and clear any halt."""
-    frontier = Frontier()
+    frontier = MerkleFrontier()
     for hashes in iter_leaf_hashes():
         frontier.extend(hashes)
     execute(

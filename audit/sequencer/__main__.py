@@ -5,23 +5,27 @@ import signal
 import sys
 from pathlib import Path
 
-from audit.config.environment import MissingVariable, get_log_origin, read_variable
+from audit.config.environment import (
+    MissingEnvironmentVariable,
+    get_log_origin,
+    read_environment_variable,
+)
 from audit.sequencer.run import Sequencer
 
 
 def main() -> int:
     """Run until SIGTERM or SIGINT; return the exit status."""
     logging.basicConfig(
-        level=read_variable("LOG_LEVEL", "INFO"),
+        level=read_environment_variable("LOG_LEVEL", "INFO"),
         stream=sys.stdout,
         format="%(levelname)s %(message)s",
     )
     try:
-        url, origin = read_variable("DATABASE_SEQUENCER_URL"), get_log_origin()
-    except MissingVariable as error:
+        url, origin = read_environment_variable("DATABASE_SEQUENCER_URL"), get_log_origin()
+    except MissingEnvironmentVariable as error:
         sys.stderr.write(f"gatehouse: {error}\n")
         return 1
-    root = read_variable("LOG_ROOT", "")
+    root = read_environment_variable("LOG_ROOT", "")
     sequencer = Sequencer(url, origin, Path(root) if root else None)
     for signum in (signal.SIGTERM, signal.SIGINT):
         signal.signal(signum, lambda *_: sequencer.stopping.set())

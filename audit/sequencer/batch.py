@@ -7,7 +7,7 @@ from typing import Any, Final
 import psycopg
 
 from audit.sequencer.validation import find_entry_error
-from audit.tlog.merkle import Frontier
+from audit.tlog.merkle import MerkleFrontier
 
 MAX_BATCH_SIZE: Final = 5000
 """Limits the transaction's WAL size and how long other sequencers wait."""
@@ -132,7 +132,7 @@ def sequence_batch(connection: Connection, limit: int = MAX_BATCH_SIZE) -> int:
             return len(malformed.flaws) + len(malformed.valid_ids)
 
 
-def _lock_tree(cursor: Cursor) -> Frontier:
+def _lock_tree(cursor: Cursor) -> MerkleFrontier:
     try:
         row = cursor.execute(_LOCK_TREE_SQL).fetchone()
     except psycopg.errors.LockNotAvailable as error:
@@ -145,7 +145,7 @@ def _lock_tree(cursor: Cursor) -> Frontier:
     if reason is not None:
         raise SequencerHalted(reason)
     try:
-        return Frontier(size, hashes)
+        return MerkleFrontier(size, hashes)
     except ValueError as error:
         raise SequencerHalted(f"The tree's row in the database is corrupt: {error}") from error
 

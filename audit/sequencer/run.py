@@ -18,8 +18,8 @@ from audit.sequencer.batch import (
 )
 from audit.sequencer.start_checks import ensure_origin, halt_if_behind
 
-IDLE_SECONDS: Final = 0.1
-RETRY_SECONDS: Final = 3.0
+IDLE_POLL_SECONDS: Final = 0.1
+RETRY_DELAY_SECONDS: Final = 3.0
 """The delay after a database error or while sequencing is halted."""
 
 _OPTIONS: Final = "-c synchronous_commit=on -c statement_timeout=60000 -c lock_timeout=10000"
@@ -55,7 +55,7 @@ class Sequencer:
                 self._log_status(str(halt))
             except psycopg.Error as error:
                 self._log_status(f"Database error: {str(error).strip()}")
-            self.stopping.wait(RETRY_SECONDS)
+            self.stopping.wait(RETRY_DELAY_SECONDS)
 
     def connect(self) -> Connection:
         """Connect and run the startup checks.
@@ -84,7 +84,7 @@ class Sequencer:
             has_more = self.step(connection)
             self._log_status("")
             if not has_more:
-                self.stopping.wait(IDLE_SECONDS)
+                self.stopping.wait(IDLE_POLL_SECONDS)
 
     def step(self, connection: Connection) -> bool:
         """Sequence one batch and return whether more events may be waiting.

@@ -7,7 +7,7 @@ import sys
 from collections.abc import Sequence
 from pathlib import Path
 
-from audit.config.environment import MissingVariable, read_variable
+from audit.config.environment import MissingEnvironmentVariable, read_environment_variable
 from audit.signer.keys import KeyFile
 from audit.signer.run import SignerService
 from audit.signer.signing import Signer
@@ -23,14 +23,14 @@ def main(arguments: Sequence[str] | None = None) -> int:
     )
     options = parser.parse_args(arguments)
     logging.basicConfig(
-        level=read_variable("LOG_LEVEL", "INFO"),
+        level=read_environment_variable("LOG_LEVEL", "INFO"),
         stream=sys.stdout,
         format="%(levelname)s %(message)s",
     )
     try:
         signer = load_signer(adopting=options.adopt)
-        service = SignerService(read_variable("DATABASE_SIGNER_URL"), signer)
-    except MissingVariable as error:
+        service = SignerService(read_environment_variable("DATABASE_SIGNER_URL"), signer)
+    except MissingEnvironmentVariable as error:
         sys.stderr.write(f"gatehouse: {error}\n")
         return 1
     for signum in (signal.SIGTERM, signal.SIGINT):
@@ -46,9 +46,9 @@ def load_signer(*, adopting: bool = False) -> Signer:
         MissingVariable: A required variable is not set.
     """
     return Signer(
-        log_root=Path(read_variable("LOG_ROOT")),
-        state_file=Path(read_variable("SIGNER_STATE_FILE")),
-        key_file=KeyFile(Path(read_variable("SIGNER_KEY_FILE"))),
+        log_root=Path(read_environment_variable("LOG_ROOT")),
+        state_file=Path(read_environment_variable("SIGNER_STATE_FILE")),
+        key_file=KeyFile(Path(read_environment_variable("SIGNER_KEY_FILE"))),
         adopting=adopting,
     )
 

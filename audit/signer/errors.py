@@ -9,5 +9,5 @@ class LogMismatch(SignerError):
     """The database does not match the signed log. Sequencing must halt until it is recovered."""
 
 
-class CannotSign(SignerError):
+class CheckpointSigningError(SignerError):
     """The signer's keys, state or files are unusable. The database may be intact."""

@@ -6,7 +6,7 @@ Two Ed25519 keys indicate a rotation in progress. An ML-DSA-44 key cosigns.
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from audit.signer.errors import CannotSign
+from audit.signer.errors import CheckpointSigningError
 from audit.tlog.errors import MalformedDocument
 from audit.tlog.keys import SignatureType, SigningKey
 
@@ -32,7 +32,7 @@ class KeyFile:
                 self._keys = _parse_keys(self.path.read_text(encoding="utf-8"))
                 self._file_version = version
         except (OSError, UnicodeDecodeError, MalformedDocument) as error:
-            raise CannotSign(f"Cannot use the key file {self.path}: {error}") from error
+            raise CheckpointSigningError(f"Cannot use the key file {self.path}: {error}") from error
         return self._keys
 
     @property

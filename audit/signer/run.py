@@ -13,11 +13,11 @@ from audit.signer.database import Connection, connect, halt_sequencing
 from audit.signer.errors import LogMismatch, SignerError
 from audit.signer.signing import Signer
 
-IDLE_SECONDS: Final = 1.0
+IDLE_POLL_SECONDS: Final = 1.0
 """The time to wait for a notification before polling."""
 MIN_CHECKPOINT_INTERVAL_SECONDS: Final = 0.25
 """The minimum time between checkpoints, so that one covers many entries under load."""
-RETRY_SECONDS: Final = 3.0
+RETRY_DELAY_SECONDS: Final = 3.0
 
 log = logging.getLogger("gatehouse.signer")
 
@@ -49,7 +49,7 @@ class SignerService:
                 self._log_status(f"Database error: {str(error).strip()}")
             except OSError as error:
                 self._log_status(f"Cannot write a file: {error}")
-            self.stopping.wait(RETRY_SECONDS)
+            self.stopping.wait(RETRY_DELAY_SECONDS)
         if lock is not None:
             lock.close()
 
@@ -63,7 +63,7 @@ class SignerService:
                 fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
             except BlockingIOError:
                 self._log_status(f"Another signer holds the lock {path}.")
-                self.stopping.wait(RETRY_SECONDS)
+                self.stopping.wait(RETRY_DELAY_SECONDS)
             else:
                 return lock
         lock.close()
@@ -80,7 +80,7 @@ class SignerService:
             if has_signed:
                 self.stopping.wait(MIN_CHECKPOINT_INTERVAL_SECONDS)
             else:
-                for _ in connection.notifies(timeout=IDLE_SECONDS, stop_after=1):
+                for _ in connection.notifies(timeout=IDLE_POLL_SECONDS, stop_after=1):
                     pass
 
     def _log_status(self, message: str) -> None:

@@ -21,9 +21,9 @@ from audit.signer.database import (
     store_checkpoint,
     wait_until_durable,
 )
-from audit.signer.errors import CannotSign, LogMismatch
+from audit.signer.errors import CheckpointSigningError, LogMismatch
 from audit.signer.keys import KeyFile
-from audit.signer.state import KeyUse, SignerState, get_file_version, locked_state
+from audit.signer.state import SignerState, SigningKeyPeriod, get_file_version, lock_signer_state
 from audit.signer.tree_extension import TreeExtension, repair_tiles
 from audit.tlog.checkpoints import Checkpoint
 from audit.tlog.errors import TlogError
@@ -62,7 +62,7 @@ class Signer:
             OSError: Files cannot be written.
             psycopg.Error: The database is unavailable.
         """
-        with locked_state(self.state_file):
+        with lock_signer_state(self.state_file):
             return self._step(connection)
 
     def _step(self, connection: Connection) -> bool:
@@ -110,7 +110,7 @@ class Signer:
             self._check_no_checkpoint(head)
             return SignerState(head.origin, TreeEdge())
         if not self.adopting:
-            raise CannotSign(
+            raise CheckpointSigningError(
                 f"{published.size} entries of {published.origin} are published, but the signer's "
                 f"state file {self.state_file} is missing. Restore it from a backup, or trust the "
                 "published checkpoint by running this once: manage.py signer --adopt"
@@ -124,7 +124,7 @@ class Signer:
     def _check_no_checkpoint(self, head: TreeHead) -> None:
         path = self._directory(head) / CHECKPOINT_FILE
         if path.exists():
-            raise CannotSign(
+            raise CheckpointSigningError(
                 f"{path} is corrupt or not signed by any key in {self.key_file.path}, and the "
                 f"signer's state file {self.state_file} is missing. Signing would start a second "
                 "log with the same name. Restore the state file and keys from a backup, or move "
@@ -134,7 +134,7 @@ class Signer:
     def _check_state_is_current(self, state: SignerState, head: TreeHead) -> None:
         published = self._read_published(head) if state.origin == head.origin else None
         if published and published.size > state.size:
-            raise CannotSign(
+            raise CheckpointSigningError(
                 f"{published.size} entries of {published.origin} are published with the signer's "
                 f"key, but its state file {self.state_file} ends at {state.size}. The file was "
                 "restored from an older backup. Delete it and trust the published checkpoint by "
@@ -155,7 +155,7 @@ class Signer:
         """Return the keys under the current log's name, which changes when a new log is opened."""
         expected = build_log_origin(self.key_file.name, head.incarnation)
         if head.origin != expected:
-            raise CannotSign(
+            raise CheckpointSigningError(
                 f"The database's log is named {head.origin}, but the keys in {self.key_file.path} "
                 f"are for {expected}. Use the same name for both (LOG_ORIGIN)."
             )
@@ -168,7 +168,7 @@ class Signer:
         keys = self._named_keys(head)
         signing = [key for key in keys if state.is_key_authorized(str(key.verifier))]
         if not any(key.type is SignatureType.ED25519 for key in signing):
-            raise CannotSign(
+            raise CheckpointSigningError(
                 f"No key in {self.key_file.path} was announced in the log {head.origin}. Add the "
                 "previous key back to the file, then announce the new key: manage.py "
                 f"announce_signer_key '{keys[0].verifier}'"
@@ -251,11 +251,12 @@ def _format_key_history(state: SignerState) -> bytes:
     return json.dumps([vars(use) for use in state.keys], indent=1).encode() + b"\n"
 
 
-def _read_key_history(directory: Path) -> tuple[KeyUse, ...]:
+def _read_key_history(directory: Path) -> tuple[SigningKeyPeriod, ...]:
     """Return the published key history, or an empty tuple if it is unreadable."""
     try:
         return tuple(
-            KeyUse(**use) for use in json.loads((directory / KEY_HISTORY_FILE).read_bytes())
+            SigningKeyPeriod(**use)
+            for use in json.loads((directory / KEY_HISTORY_FILE).read_bytes())
         )
     except (OSError, ValueError, TypeError):
         return ()

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from audit.publishing.store import write_atomically
-from audit.signer.errors import CannotSign
+from audit.signer.errors import CheckpointSigningError
 from audit.tlog.checkpoints import Checkpoint, from_base64, to_base64
 from audit.tlog.errors import MalformedDocument
 from audit.tlog.keys import VerifierKey
@@ -19,7 +19,7 @@ _FORMAT_VERSION: Final = 1
 
 
 @dataclass(frozen=True)
-class KeyUse:
+class SigningKeyPeriod:
     """A key and the range of tree sizes that it signed. ``until`` is None for a current key."""
 
     vkey: str
@@ -44,7 +44,7 @@ class SignerState:
 
     origin: str
     edge: TreeEdge
-    keys: tuple[KeyUse, ...] = ()
+    keys: tuple[SigningKeyPeriod, ...] = ()
     announced: tuple[str, ...] = ()
 
     @property
@@ -69,7 +69,7 @@ class SignerState:
             for use in self.keys
         ]
         known_keys = {use.vkey for use in uses}
-        uses += [KeyUse(vkey, self.size) for vkey in vkeys if vkey not in known_keys]
+        uses += [SigningKeyPeriod(vkey, self.size) for vkey in vkeys if vkey not in known_keys]
         return replace(self, keys=tuple(uses))
 
     def save(self, path: Path) -> None:
@@ -104,13 +104,13 @@ class SignerState:
             return cls(
                 document["origin"],
                 edge,
-                tuple(KeyUse(**use) for use in document["keys"]),
+                tuple(SigningKeyPeriod(**use) for use in document["keys"]),
                 tuple(document["announced"]),
             )
         except FileNotFoundError:
             return None
         except (OSError, ValueError, KeyError, TypeError) as error:
-            raise CannotSign(
+            raise CheckpointSigningError(
                 f"Cannot use the signer's state file {path}: {error}. Restore it from a backup, "
                 "or trust the published checkpoint by running this once: manage.py signer --adopt"
             ) from error
@@ -124,7 +124,7 @@ def _decode_hashes(level: list[str]) -> list[bytes]:
 
 
 @contextmanager
-def locked_state(path: Path) -> Iterator[None]:
+def lock_signer_state(path: Path) -> Iterator[None]:
     """Lock the state file, so that a signer step and a recovery never overlap."""
     path.parent.mkdir(parents=True, exist_ok=True)
     with Path(f"{path}.step").open("a") as lock:

@@ -26,7 +26,7 @@ class SealStatus(StrEnum):
 
 
 @dataclass(frozen=True)
-class EventSealing:
+class EventSealStatus:
     """An event's status and position in the log.
 
     Attributes:
@@ -40,7 +40,7 @@ class EventSealing:
     size: int | None = None
 
 
-class NotSealed(Exception):
+class EventNotSealed(Exception):
     """No signed checkpoint covers the event."""
 
 
@@ -54,12 +54,12 @@ WHERE l.event_id = ANY(%s)
 """
 
 
-def get_sealing_by_event(event_ids: Collection[int]) -> dict[int, EventSealing]:
+def get_sealing_by_event(event_ids: Collection[int]) -> dict[int, EventSealStatus]:
     """Return the status of each event, in one query."""
-    statuses = dict.fromkeys(event_ids, EventSealing(SealStatus.RECORDED))
+    statuses = dict.fromkeys(event_ids, EventSealStatus(SealStatus.RECORDED))
     for event_id, index, size, is_witnessed in fetch_rows(_EVENT_STATUS_SQL, list(event_ids)):
         seal = SealStatus.RECORDED if size is None else SealStatus.SEALED
-        statuses[event_id] = EventSealing(
+        statuses[event_id] = EventSealStatus(
             SealStatus.WITNESSED if is_witnessed else seal, index, size
         )
     return statuses
@@ -128,11 +128,13 @@ def build_inclusion_proof(event: Event) -> bytes:
     """
     rejection = RefusedEntry.objects.filter(event=event).first()
     if rejection:
-        raise NotSealed(f"The event has no proof because the log rejected it. {rejection.reason}")
+        raise EventNotSealed(
+            f"The event has no proof because the log rejected it. {rejection.reason}"
+        )
     index = Leaf.objects.filter(event=event).values_list("idx", flat=True).first()
     checkpoint = get_best_checkpoint(above=index) if index is not None else None
     if index is None or checkpoint is None:
-        raise NotSealed(
+        raise EventNotSealed(
             "The event is recorded but not yet covered by a signed checkpoint. Try again in a few seconds."
         )
     path = get_log_files().inclusion_path(index, checkpoint.size)

@@ -17,8 +17,8 @@ from audit.models import Checkpoint, Tree
 from audit.status.event_status import build_cosigned_note
 from audit.streaming.errors import TransientDeliveryError
 from audit.streaming.records import (
-    Batch,
-    Record,
+    StreamingBatch,
+    StreamingRecord,
     build_checkpoint_record,
     build_entry_record,
     build_missing_record,
@@ -60,13 +60,13 @@ def find_batch_end(first: int, signed: int, *, records: int, size: int) -> int |
     return int(_fetch_rows(_BATCH_END_SQL, first=first, last=last, most=size)[0][0])
 
 
-def build_batch(origin: str, first: int, end: int, record_format: str) -> Batch:
+def build_batch(origin: str, first: int, end: int, record_format: str) -> StreamingBatch:
     """Return a batch of the entries ``[first, end)``.
 
     Raises:
         TransientDeliveryError: An entry does not match its leaf hash.
     """
-    return Batch(
+    return StreamingBatch(
         f"{get_log_id(origin)}-{first}-{end - 1}",
         origin,
         list(_iter_records(origin, first, end, record_format)),
@@ -80,7 +80,7 @@ def get_checkpoint_note(origin: str) -> str | None:
     return bytes(build_cosigned_note(newest)).decode() if newest else None
 
 
-def get_checkpoint_records(batch: Batch, record_format: str) -> list[Record]:
+def get_checkpoint_records(batch: StreamingBatch, record_format: str) -> list[StreamingRecord]:
     """Return the batch's checkpoint as a record, for transports that send only records."""
     if batch.checkpoint is None:
         return []
@@ -92,7 +92,9 @@ def _get_latest_checkpoint(origin: str) -> Checkpoint | None:
     return Checkpoint.objects.filter(origin=origin, size__gt=0).order_by("-size").first()
 
 
-def _iter_records(origin: str, first: int, end: int, record_format: str) -> Iterator[Record]:
+def _iter_records(
+    origin: str, first: int, end: int, record_format: str
+) -> Iterator[StreamingRecord]:
     sizes = _get_covering_sizes(origin, first, end)
     for index, event_id, uid, raw, leaf in _fetch_rows(_ENTRIES_SQL, first=first, end=end):
         size, leaf_hash = sizes[bisect_right(sizes, index)], bytes(leaf).hex()

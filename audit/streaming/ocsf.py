@@ -12,28 +12,28 @@ from audit.entries.sealed_entry import SealedEntry
 VERSION: Final = "1.8.0"
 _PRODUCT: Final = {"name": "Gatehouse", "vendor_name": "Gatehouse"}
 
-AUTHENTICATION: Final = 3002
-ENTITY_MANAGEMENT: Final = 3004
-USER_ACCESS: Final = 3005
-API_ACTIVITY: Final = 6003
+AUTHENTICATION_CLASS_UID: Final = 3002
+ENTITY_MANAGEMENT_CLASS_UID: Final = 3004
+USER_ACCESS_CLASS_UID: Final = 3005
+API_ACTIVITY_CLASS_UID: Final = 6003
 _CLASS_DETAILS: Final = {
-    AUTHENTICATION: ("Authentication", 3, "Identity & Access Management"),
-    ENTITY_MANAGEMENT: ("Entity Management", 3, "Identity & Access Management"),
-    USER_ACCESS: ("User Access Management", 3, "Identity & Access Management"),
-    API_ACTIVITY: ("API Activity", 6, "Application Activity"),
+    AUTHENTICATION_CLASS_UID: ("Authentication", 3, "Identity & Access Management"),
+    ENTITY_MANAGEMENT_CLASS_UID: ("Entity Management", 3, "Identity & Access Management"),
+    USER_ACCESS_CLASS_UID: ("User Access Management", 3, "Identity & Access Management"),
+    API_ACTIVITY_CLASS_UID: ("API Activity", 6, "Application Activity"),
 }
 _OTHER: Final = 99
 _CLASS_BY_EVENT_TYPE: Final = {
     # Event type: (class ID, activity ID, activity name)
-    "catalog.signed_in": (AUTHENTICATION, 1, "Logon"),
-    "catalog.sign_in_failed": (AUTHENTICATION, 1, "Logon"),
-    "catalog.signed_out": (AUTHENTICATION, 2, "Logoff"),
-    "catalog.membership_given": (USER_ACCESS, 1, "Assign Privileges"),
-    "catalog.membership_ended": (USER_ACCESS, 2, "Revoke Privileges"),
-    "catalog.membership_expired": (USER_ACCESS, 2, "Revoke Privileges"),
-    "catalog.portal_permissions_changed": (USER_ACCESS, 1, "Assign Privileges"),
-    "audit.pack_downloaded": (API_ACTIVITY, 2, "Read"),
-    "audit.log_read": (API_ACTIVITY, 2, "Read"),
+    "catalog.signed_in": (AUTHENTICATION_CLASS_UID, 1, "Logon"),
+    "catalog.sign_in_failed": (AUTHENTICATION_CLASS_UID, 1, "Logon"),
+    "catalog.signed_out": (AUTHENTICATION_CLASS_UID, 2, "Logoff"),
+    "catalog.membership_given": (USER_ACCESS_CLASS_UID, 1, "Assign Privileges"),
+    "catalog.membership_ended": (USER_ACCESS_CLASS_UID, 2, "Revoke Privileges"),
+    "catalog.membership_expired": (USER_ACCESS_CLASS_UID, 2, "Revoke Privileges"),
+    "catalog.portal_permissions_changed": (USER_ACCESS_CLASS_UID, 1, "Assign Privileges"),
+    "audit.pack_downloaded": (API_ACTIVITY_CLASS_UID, 2, "Read"),
+    "audit.log_read": (API_ACTIVITY_CLASS_UID, 2, "Read"),
 }
 _ACTIVITY_BY_SUFFIX: Final = (
     ("created", 1, "Create"),
@@ -99,8 +99,8 @@ def _classify(event_type: str) -> tuple[int, int, str]:
         return _CLASS_BY_EVENT_TYPE[event_type]
     for suffix, activity, activity_name in _ACTIVITY_BY_SUFFIX:
         if event_type.endswith(suffix):
-            return ENTITY_MANAGEMENT, activity, activity_name
-    return ENTITY_MANAGEMENT, 3, "Update"
+            return ENTITY_MANAGEMENT_CLASS_UID, activity, activity_name
+    return ENTITY_MANAGEMENT_CLASS_UID, 3, "Update"
 
 
 def _build_class_fields(class_uid: int, body: Any, actor: dict[str, Any]) -> dict[str, Any]:
@@ -110,13 +110,13 @@ def _build_class_fields(class_uid: int, body: Any, actor: dict[str, Any]) -> dic
         "type": str(target.get("type", "")),
         "uid": str(target.get("id", "")),
     }
-    if class_uid == AUTHENTICATION:
+    if class_uid == AUTHENTICATION_CLASS_UID:
         return {"user": actor, "service": {"name": "Gatehouse"}}
-    if class_uid == USER_ACCESS:
+    if class_uid == USER_ACCESS_CLASS_UID:
         data = body.get("data") or {}
         user = {"uid": str(data.get("member") or target.get("id", ""))}
         return {"privileges": [str(data.get("role", ""))], "user": user}
-    if class_uid == API_ACTIVITY:
+    if class_uid == API_ACTIVITY_CLASS_UID:
         endpoint = {"name": "Gatehouse"}
         return {
             "api": {"operation": str(body["type"])},

@@ -22,7 +22,7 @@ _TEST: Final = "audit.test_record"
 
 
 @dataclass(frozen=True, slots=True)
-class Record:
+class StreamingRecord:
     """A serialized record.
 
     Attributes:
@@ -43,7 +43,7 @@ class Record:
 
 
 @dataclass(frozen=True)
-class Batch:
+class StreamingBatch:
     """Records that are sent together.
 
     Attributes:
@@ -55,7 +55,7 @@ class Batch:
 
     id: str
     origin: str
-    records: Sequence[Record]
+    records: Sequence[StreamingRecord]
     checkpoint: str | None = None
 
 
@@ -66,7 +66,7 @@ def get_log_id(origin: str) -> str:
 
 def build_entry_record(
     sealed: SealedEntry, origin: str, checkpoint_size: int, record_format: str
-) -> Record:
+) -> StreamingRecord:
     """Build the record for an entry.
 
     Args:
@@ -92,14 +92,14 @@ def build_entry_record(
         line = orjson.dumps(position)[:-1] + b',"entry":' + sealed.raw + b"}"
     body = sealed.body
     outcome = str(body.get("outcome", "success"))
-    return Record(
+    return StreamingRecord(
         record_id, sealed.index, str(body["type"]), str(sealed.entry["at"]), outcome, line
     )
 
 
 def build_missing_record(
     index: int, leaf_hash: str, origin: str, checkpoint_size: int, record_format: str
-) -> Record:
+) -> StreamingRecord:
     """Build a placeholder record for a missing entry, so that the indexes have no gaps."""
     facts = {
         "origin": origin,
@@ -113,7 +113,9 @@ def build_missing_record(
     )
 
 
-def build_checkpoint_record(origin: str, size: int, note: str, record_format: str) -> Record:
+def build_checkpoint_record(
+    origin: str, size: int, note: str, record_format: str
+) -> StreamingRecord:
     """Build a record for a signed checkpoint. Its ID changes when cosignatures are added."""
     facts = {"origin": origin, "checkpoint_size": size, "checkpoint": note}
     fingerprint = hashlib.sha256(note.encode()).hexdigest()[:16]
@@ -122,7 +124,7 @@ def build_checkpoint_record(origin: str, size: int, note: str, record_format: st
     )
 
 
-def build_test_record(record_id: str, origin: str, record_format: str) -> Record:
+def build_test_record(record_id: str, origin: str, record_format: str) -> StreamingRecord:
     facts = {
         "test": True,
         "origin": origin,
@@ -141,13 +143,13 @@ def _build_special_record(
     record_format: str,
     *,
     index: int | None = None,
-) -> Record:
+) -> StreamingRecord:
     now = datetime.now(UTC)
     at = now.strftime("%Y-%m-%dT%H:%M:%S.%fZ")
     document: dict[str, Any] = {"id": record_id, "type": kind, **facts}
     if record_format == RecordFormat.OCSF:
         document = _base_event(document, round(now.timestamp() * 1000))
-    return Record(record_id, index, kind, at, "success", orjson.dumps(document))
+    return StreamingRecord(record_id, index, kind, at, "success", orjson.dumps(document))
 
 
 def _base_event(document: dict[str, Any], milliseconds: int) -> dict[str, Any]:

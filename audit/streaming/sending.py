@@ -18,7 +18,7 @@ from audit.recording.record import record
 from audit.streaming.batches import build_batch, find_batch_end, get_checkpoint_note, get_signed_log
 from audit.streaming.errors import RecordsRejected, TransientDeliveryError
 from audit.streaming.models import DeadLetter, Destination, DestinationKind
-from audit.streaming.records import Batch, build_test_record
+from audit.streaming.records import StreamingBatch, build_test_record
 from audit.streaming.transports.base import Transport
 from audit.streaming.transports.file import JsonLinesTransport
 from audit.streaming.transports.syslog import SyslogTransport
@@ -258,7 +258,7 @@ class DeliverySession:
         requested_at = destination.test_asked_at
         origin, _ = get_signed_log()
         record_id = f"test-{destination.pk}-{requested_at:%Y%m%d%H%M%S%f}"
-        batch = Batch(
+        batch = StreamingBatch(
             record_id,
             origin,
             [build_test_record(record_id, origin, destination.format)],

@@ -13,7 +13,7 @@ from audit.streaming.models import (
     RecordFormat,
 )
 from audit.streaming.transports.syslog import DEFAULT_SYSLOG_PORT
-from common.http.guard import OutgoingBlocked, check_url
+from common.http.guard import OutboundRequestBlocked, check_url
 from common.http.webhook_signing import SECRET_NAME_PATTERN
 
 MAX_NAME_LENGTH: Final = 63
@@ -114,7 +114,7 @@ def _check_webhook(spec: DestinationSpec) -> None:
         raise StreamingError(f"Enter at most {MAX_URL_LENGTH} characters.", field="url")
     try:
         check_url(spec.url)
-    except OutgoingBlocked as error:
+    except OutboundRequestBlocked as error:
         raise StreamingError(error.message, field="url") from error
     if "?" in spec.url or not spec.url.isascii() or not spec.url.isprintable():
         raise StreamingError(

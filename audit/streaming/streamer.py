@@ -15,7 +15,7 @@ from typing import Final
 from django.db import DatabaseError, close_old_connections, connection
 from django.utils import timezone
 
-from audit.recording.origin import Origin, use_origin
+from audit.recording.origin import RequestOrigin, use_request_origin
 from audit.streaming.models import Destination
 from audit.streaming.sending import deliver_pending
 
@@ -76,7 +76,7 @@ class Streamer:
             connection.close()
 
     def _deliver(self, pk: int) -> bool:
-        with use_origin(Origin("worker")):
+        with use_request_origin(RequestOrigin("worker")):
             attempted = deliver_pending(pk, worker=self._name)
             while attempted and not self.stopping.is_set():
                 attempted = deliver_pending(pk, worker=self._name)

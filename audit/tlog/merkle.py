@@ -37,7 +37,7 @@ def fold_subtrees(perfect: Sequence[bytes]) -> bytes:
     return root
 
 
-class Frontier:
+class MerkleFrontier:
     """The roots of a growing tree's maximal perfect subtrees, left to right.
 
     There is one hash per 1 bit of the size, so always fewer than 64.
@@ -74,7 +74,7 @@ class Frontier:
 
 def compute_root(leaves: Iterable[bytes]) -> bytes:
     """Compute the root hash of a sequence of leaf hashes."""
-    frontier = Frontier()
+    frontier = MerkleFrontier()
     frontier.extend(leaves)
     return frontier.root()
 

@@ -17,7 +17,7 @@ _SPACE: Final = re.compile(r"[ \t]+")
 
 
 @dataclass(frozen=True)
-class Party:
+class PolicyParticipant:
     """A log or witness, with its key and optional URL."""
 
     key: VerifierKey
@@ -25,7 +25,7 @@ class Party:
 
 
 @dataclass(frozen=True)
-class Group:
+class WitnessGroup:
     """A set of witnesses or groups, of which ``needed`` must cosign."""
 
     needed: int
@@ -36,9 +36,9 @@ class Group:
 class Policy:
     """A parsed policy file. ``quorum`` is the name of a witness or group, or ``none``."""
 
-    logs: Sequence[Party]
-    witnesses: Mapping[str, Party]
-    groups: Mapping[str, Group]
+    logs: Sequence[PolicyParticipant]
+    witnesses: Mapping[str, PolicyParticipant]
+    groups: Mapping[str, WitnessGroup]
     quorum: str
 
     @property
@@ -73,9 +73,9 @@ class Policy:
 class _PolicyParser:
     """The state of a policy while it is being parsed."""
 
-    logs: list[Party] = field(default_factory=list)
-    witnesses: dict[str, Party] = field(default_factory=dict)
-    groups: dict[str, Group] = field(default_factory=dict)
+    logs: list[PolicyParticipant] = field(default_factory=list)
+    witnesses: dict[str, PolicyParticipant] = field(default_factory=dict)
+    groups: dict[str, WitnessGroup] = field(default_factory=dict)
     grouped: set[str] = field(default_factory=set)
     quorum: str | None = None
 
@@ -84,7 +84,7 @@ class _PolicyParser:
         if key.type is not SignatureType.ED25519:
             raise MalformedDocument(f"The key of the log {key.name} must not be a cosignature key.")
         self._reject_duplicate(key, self.logs)
-        self.logs.append(Party(key, url))
+        self.logs.append(PolicyParticipant(key, url))
 
     def witness(self, name: str, vkey: str, url: str = "") -> None:
         self._define(name)
@@ -92,7 +92,7 @@ class _PolicyParser:
         if not key.type.is_cosignature:
             raise MalformedDocument(f"The key of the witness {name} must be a cosignature key.")
         self._reject_duplicate(key, self.witnesses.values())
-        self.witnesses[name] = Party(key, url)
+        self.witnesses[name] = PolicyParticipant(key, url)
 
     def group(self, name: str, needed: str, *members: str) -> None:
         self._define(name)
@@ -109,7 +109,7 @@ class _PolicyParser:
             raise MalformedDocument(
                 f"The threshold {needed} is invalid for the group {name}, which has {len(members)} members."
             )
-        self.groups[name] = Group(threshold, members)
+        self.groups[name] = WitnessGroup(threshold, members)
 
     def set_quorum(self, name: str) -> None:
         if self.quorum is not None:
@@ -127,7 +127,7 @@ class _PolicyParser:
             raise MalformedDocument(f"{name} must be defined before it is used.")
 
     @staticmethod
-    def _reject_duplicate(key: VerifierKey, parties: Collection[Party]) -> None:
+    def _reject_duplicate(key: VerifierKey, parties: Collection[PolicyParticipant]) -> None:
         if any(party.key.public == key.public for party in parties):
             raise MalformedDocument(f"The key of {key.name} is listed twice.")
 

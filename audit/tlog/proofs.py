@@ -10,8 +10,8 @@ from audit.tlog.keys import VerifierKey
 from audit.tlog.merkle import check_inclusion, leaf_hash
 from audit.tlog.notes import VerifiedSignature, open_checkpoint
 
-HEADER: Final = "c2sp.org/tlog-proof@v1"
-MAX_PATH_LENGTH: Final = 63
+PROOF_FORMAT_HEADER: Final = "c2sp.org/tlog-proof@v1"
+MAX_PROOF_HASHES: Final = 63
 
 
 @dataclass(frozen=True)
@@ -31,7 +31,7 @@ class InclusionProof:
     extra: bytes | None = None
 
     def __bytes__(self) -> bytes:
-        lines = [HEADER]
+        lines = [PROOF_FORMAT_HEADER]
         if self.extra is not None:
             lines.append(f"extra {to_base64(self.extra)}")
         lines += [f"index {self.index}", *map(to_base64, self.path), "", ""]
@@ -53,16 +53,16 @@ class InclusionProof:
             raise MalformedDocument(
                 "The lines before a proof's checkpoint must be ASCII."
             ) from error
-        if lines.pop(0) != HEADER:
-            raise MalformedDocument(f"A proof must start with the line {HEADER}.")
+        if lines.pop(0) != PROOF_FORMAT_HEADER:
+            raise MalformedDocument(f"A proof must start with the line {PROOF_FORMAT_HEADER}.")
         extra = None
         if lines and lines[0].startswith("extra "):
             extra = from_base64(lines.pop(0).removeprefix("extra "))
         if not lines or not lines[0].startswith("index "):
             raise MalformedDocument("A proof must have an index line.")
         index = parse_decimal(lines.pop(0).removeprefix("index "))
-        if len(lines) > MAX_PATH_LENGTH:
-            raise MalformedDocument(f"A proof must not have more than {MAX_PATH_LENGTH} hashes.")
+        if len(lines) > MAX_PROOF_HASHES:
+            raise MalformedDocument(f"A proof must not have more than {MAX_PROOF_HASHES} hashes.")
         return cls(index, tuple(map(from_base64, lines)), checkpoint, extra)
 
     def verify(

@@ -11,12 +11,12 @@ from dataclasses import dataclass
 from typing import Final
 
 from audit.tlog.errors import MalformedDocument
-from audit.tlog.merkle import HASH_SIZE, Frontier, compute_root, fold_subtrees
+from audit.tlog.merkle import HASH_SIZE, MerkleFrontier, compute_root, fold_subtrees
 
 TILE_WIDTH: Final = 256
 TILE_HEIGHT: Final = 8
 MAX_ENTRY_BYTES: Final = 0xFFFF
-ENTRIES: Final = "entries"
+ENTRIES_PATH_SEGMENT: Final = "entries"
 _LENGTH: Final = struct.Struct(">H")
 _PATH: Final = re.compile(
     r"tile/(?P<level>entries|[0-9]|[1-5][0-9]|6[0-3])/"
@@ -45,7 +45,7 @@ class Tile:
         while rest:
             groups.insert(0, f"x{rest % 1000:03d}")
             rest //= 1000
-        level = ENTRIES if self.level is None else str(self.level)
+        level = ENTRIES_PATH_SEGMENT if self.level is None else str(self.level)
         partial = "" if self.is_full else f".p/{self.width}"
         return f"tile/{level}/{'/'.join(groups)}{partial}"
 
@@ -59,7 +59,7 @@ class Tile:
         match = _PATH.fullmatch(path)
         if match is None:
             raise MalformedDocument(f"{path!r:.80} is not a valid tile path.")
-        level = None if match["level"] == ENTRIES else int(match["level"])
+        level = None if match["level"] == ENTRIES_PATH_SEGMENT else int(match["level"])
         index = int(match["index"].replace("x", "").replace("/", ""))
         tile = cls(level, index, int(match["width"] or TILE_WIDTH))
         if tile.path != path:
@@ -189,7 +189,7 @@ def _widths(size: int) -> list[int]:
 
 
 def _frontier(hashes: Sequence[bytes]) -> list[bytes]:
-    frontier = Frontier()
+    frontier = MerkleFrontier()
     frontier.extend(hashes)
     return frontier.hashes
 

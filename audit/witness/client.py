@@ -10,7 +10,7 @@ from audit.tlog.errors import TlogError
 from audit.tlog.keys import VerifierKey
 from audit.tlog.notes import Note, Signature
 from audit.tlog.policy_file import Policy
-from audit.witness.submission import ADD_CHECKPOINT_PATH, Submission
+from audit.witness.submission import ADD_CHECKPOINT_PATH, CheckpointSubmission
 
 MAX_ATTEMPTS: Final = 3
 """If the witness has cosigned a different size, it returns that size and the request is repeated."""
@@ -33,7 +33,7 @@ class WitnessResponse(Protocol):
         """The response body."""
 
 
-Post = Callable[[str, bytes], WitnessResponse]
+HttpPostFunction = Callable[[str, bytes], WitnessResponse]
 
 
 @dataclass(frozen=True)
@@ -96,7 +96,7 @@ class WitnessConflict(WitnessError):
 
 
 def request_cosignatures(
-    witness: WitnessEndpoint, note: Note, old: int, proof_from: ProofBuilder, post: Post
+    witness: WitnessEndpoint, note: Note, old: int, proof_from: ProofBuilder, post: HttpPostFunction
 ) -> list[Cosignature]:
     """Request and verify a witness's cosignatures on a checkpoint.
 
@@ -113,7 +113,7 @@ def request_cosignatures(
     """
     checkpoint = Checkpoint.from_text(note.text)
     for _ in range(MAX_ATTEMPTS):
-        submission = Submission(old, proof_from(old) if old else (), bytes(note))
+        submission = CheckpointSubmission(old, proof_from(old) if old else (), bytes(note))
         response = post(witness.url + ADD_CHECKPOINT_PATH, bytes(submission))
         if response.status == HTTPStatus.OK:
             return _verify_cosignatures(witness, note, response.text)

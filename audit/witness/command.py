@@ -14,7 +14,7 @@ from audit.tlog.keys import SignatureType, SigningKey, VerifierKey
 from audit.tlog.policy_file import parse_policy
 from audit.witness.server import WitnessServer
 from audit.witness.service import Witness
-from audit.witness.state import StateInUse, WitnessState, write_durably
+from audit.witness.state import WitnessState, WitnessStateLocked, write_durably
 
 COSIGNATURE_TYPES: Final = (SignatureType.ED25519_COSIGNATURE, SignatureType.ML_DSA_44_COSIGNATURE)
 
@@ -60,7 +60,7 @@ def run(arguments: Sequence[str], program: str = "witness") -> int:
     try:
         witness = _build_witness(options)
         server = WitnessServer(options.listen, witness, quiet=options.quiet)
-    except (MalformedDocument, StateInUse, OSError) as error:
+    except (MalformedDocument, WitnessStateLocked, OSError) as error:
         sys.stderr.write(f"witness: {error}\n")
         return 1
     if not options.quiet:

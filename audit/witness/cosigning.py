@@ -34,7 +34,7 @@ from audit.witness.client import (
 )
 from audit.witness.clocks import compare_clocks
 from audit.witness.trust import get_log_directory
-from common.http.guard import OutgoingError, post
+from common.http.guard import OutboundRequestError, post
 from common.retries import backoff
 
 MAX_BACKOFF_SECONDS: Final = 300.0
@@ -43,7 +43,7 @@ _HEADERS: Final = {"content-type": "text/plain; charset=utf-8", "user-agent": "G
 
 log = logging.getLogger("gatehouse.courier")
 
-Outcome = list[Cosignature] | WitnessError | OutgoingError | OSError
+CosigningOutcome = list[Cosignature] | WitnessError | OutboundRequestError | OSError
 
 
 @dataclass
@@ -115,7 +115,11 @@ class CosignatureCollector:
         return self._backoffs.setdefault(witness.url, _Backoff())
 
     def _handle_outcome(
-        self, tree: Tree, checkpoint: Checkpoint, witness: WitnessEndpoint, outcome: Outcome
+        self,
+        tree: Tree,
+        checkpoint: Checkpoint,
+        witness: WitnessEndpoint,
+        outcome: CosigningOutcome,
     ) -> int:
         if isinstance(outcome, list):
             self._backoffs.pop(witness.url, None)
@@ -190,13 +194,13 @@ def _submit_checkpoint(
     known_sizes: dict[str, int],
     checkpoint: Checkpoint,
     proof_from: Callable[[int], tuple[bytes, ...]],
-) -> Outcome:
+) -> CosigningOutcome:
     """Request one witness's cosignatures. Runs in a thread, so errors are returned."""
     # The stored size may belong to an earlier log, in which case the witness corrects it.
     old = min(known_sizes.get(witness.label, 0), checkpoint.size)
     try:
         return request_cosignatures(witness, note, old, proof_from, partial(post, headers=_HEADERS))
-    except (WitnessError, OutgoingError, OSError) as error:
+    except (WitnessError, OutboundRequestError, OSError) as error:
         return error
     except ValueError as error:
         return WitnessRejected(

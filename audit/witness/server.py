@@ -4,12 +4,12 @@ from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Final
 
-from audit.witness.service import Reply, Witness
+from audit.witness.service import Witness, WitnessReply
 from audit.witness.submission import ADD_CHECKPOINT_PATH
 
 MAX_REQUEST_BYTES: Final = 512 * 1024
 """Enough for 63 hashes and 100 signatures of 2,420 bytes, in Base64."""
-IDLE_SECONDS: Final = 30
+IDLE_TIMEOUT_SECONDS: Final = 30
 
 
 class WitnessServer(ThreadingHTTPServer):
@@ -32,7 +32,7 @@ class _Handler(BaseHTTPRequestHandler):
     server: WitnessServer
     protocol_version = "HTTP/1.1"
     server_version, sys_version = "gatehouse-witness", ""
-    timeout = IDLE_SECONDS
+    timeout = IDLE_TIMEOUT_SECONDS
 
     def do_POST(self) -> None:
         if self.path != ADD_CHECKPOINT_PATH:
@@ -45,7 +45,7 @@ class _Handler(BaseHTTPRequestHandler):
             reply = self.server.witness.add_checkpoint(body)
         except (OSError, RuntimeError) as error:
             self.log_error("%s", error)
-            reply = Reply(
+            reply = WitnessReply(
                 HTTPStatus.INTERNAL_SERVER_ERROR,
                 "The witness cannot access its state. Nothing was cosigned.\n",
             )
@@ -53,9 +53,9 @@ class _Handler(BaseHTTPRequestHandler):
 
     def do_GET(self) -> None:
         if self.path == "/livez":
-            self._send(Reply(HTTPStatus.OK, "ok\n"))
+            self._send(WitnessReply(HTTPStatus.OK, "ok\n"))
         elif self.path == "/":
-            self._send(Reply(HTTPStatus.OK, self._render_status()))
+            self._send(WitnessReply(HTTPStatus.OK, self._render_status()))
         else:
             self._not_found()
 
@@ -67,12 +67,14 @@ class _Handler(BaseHTTPRequestHandler):
         length = self.headers.get("Content-Length", "")
         if not length.isascii() or not length.isdigit():
             self.close_connection = True
-            self._send(Reply(HTTPStatus.LENGTH_REQUIRED, "A Content-Length header is required.\n"))
+            self._send(
+                WitnessReply(HTTPStatus.LENGTH_REQUIRED, "A Content-Length header is required.\n")
+            )
             return None
         if int(length) > MAX_REQUEST_BYTES:
             self.close_connection = True  # the body is left unread
             text = f"The request body must not exceed {MAX_REQUEST_BYTES} bytes.\n"
-            self._send(Reply(HTTPStatus.REQUEST_ENTITY_TOO_LARGE, text))
+            self._send(WitnessReply(HTTPStatus.REQUEST_ENTITY_TOO_LARGE, text))
             return None
         return self.rfile.read(int(length))
 
@@ -90,9 +92,9 @@ class _Handler(BaseHTTPRequestHandler):
             f"Use POST {ADD_CHECKPOINT_PATH} to request a cosignature or GET / to list the latest "
             "checkpoints.\n"
         )
-        self._send(Reply(HTTPStatus.NOT_FOUND, text))
+        self._send(WitnessReply(HTTPStatus.NOT_FOUND, text))
 
-    def _send(self, reply: Reply) -> None:
+    def _send(self, reply: WitnessReply) -> None:
         body = reply.body.encode()
         self.send_response(reply.status)
         self.send_header("Content-Type", reply.type)

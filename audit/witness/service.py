@@ -12,13 +12,13 @@ from audit.tlog.keys import SigningKey, VerifierKey
 from audit.tlog.merkle import EMPTY_ROOT, check_consistency
 from audit.tlog.notes import Note, open_checkpoint, sign_checkpoint
 from audit.witness.state import WitnessState
-from audit.witness.submission import SIZE_CONTENT_TYPE, Submission
+from audit.witness.submission import SIZE_CONTENT_TYPE, CheckpointSubmission
 
 TEXT_CONTENT_TYPE = "text/plain; charset=utf-8"
 
 
 @dataclass(frozen=True)
-class Reply:
+class WitnessReply:
     """An HTTP status, body and content type."""
 
     status: HTTPStatus
@@ -64,22 +64,22 @@ class Witness:
     def keys(self) -> list[VerifierKey]:
         return [key.verifier for key in self._keys]
 
-    def add_checkpoint(self, raw: bytes) -> Reply:
+    def add_checkpoint(self, raw: bytes) -> WitnessReply:
         """Handle an ``add-checkpoint`` request. The checkpoint is saved to disk before this returns."""
         try:
-            submission = Submission.parse(raw)
+            submission = CheckpointSubmission.parse(raw)
             note = Note.parse(submission.checkpoint)
             checkpoint = Checkpoint.from_text(note.text)
         except MalformedDocument as error:
             return _error_reply(HTTPStatus.BAD_REQUEST, error)
         if checkpoint.origin not in self._logs:
-            return Reply(HTTPStatus.NOT_FOUND, f"Unknown log: {checkpoint.origin}\n")
+            return WitnessReply(HTTPStatus.NOT_FOUND, f"Unknown log: {checkpoint.origin}\n")
         try:
             note.verify(self._logs[checkpoint.origin])
         except InvalidSignature as error:
             return _error_reply(HTTPStatus.FORBIDDEN, error)
         if submission.old > checkpoint.size:
-            return Reply(
+            return WitnessReply(
                 HTTPStatus.BAD_REQUEST, "The old size is larger than the checkpoint size.\n"
             )
         with self._lock:  # the comparison and the update must be atomic
@@ -90,7 +90,9 @@ class Witness:
         checkpoints = (self._state.checkpoint(origin) for origin in sorted(self._logs))
         return [checkpoint for checkpoint in checkpoints if checkpoint is not None]
 
-    def _cosign(self, submission: Submission, new: Checkpoint, raw: bytes) -> Reply:
+    def _cosign(
+        self, submission: CheckpointSubmission, new: Checkpoint, raw: bytes
+    ) -> WitnessReply:
         previous, stated_at = self._get_last_cosigned(new.origin)
         if submission.old != previous.size:
             return _conflict_reply(previous)
@@ -105,14 +107,14 @@ class Witness:
         now = int(self._now())
         if now < stated_at:
             # An earlier timestamp on a later tree would invalidate both timestamps.
-            return Reply(
+            return WitnessReply(
                 HTTPStatus.SERVICE_UNAVAILABLE,
                 "The witness clock is behind the time of its last cosignature.\n",
             )
         signed = sign_checkpoint(new, self._keys, at=now)
         cosigned = Note.parse(submission.checkpoint).with_signatures(signed.signatures)
         self._state.save_checkpoint(new.origin, bytes(cosigned))
-        return Reply(HTTPStatus.OK, "".join(map(str, signed.signatures)))
+        return WitnessReply(HTTPStatus.OK, "".join(map(str, signed.signatures)))
 
     def _get_last_cosigned(self, origin: str) -> tuple[Checkpoint, int]:
         """Return the last cosigned checkpoint and its time, initially the empty tree and 0."""
@@ -140,9 +142,9 @@ def _verify_consistency(previous: Checkpoint, new: Checkpoint, path: Sequence[by
     check_consistency(previous.size, new.size, path, previous.root, new.root)
 
 
-def _conflict_reply(previous: Checkpoint) -> Reply:
-    return Reply(HTTPStatus.CONFLICT, f"{previous.size}\n", SIZE_CONTENT_TYPE)
+def _conflict_reply(previous: Checkpoint) -> WitnessReply:
+    return WitnessReply(HTTPStatus.CONFLICT, f"{previous.size}\n", SIZE_CONTENT_TYPE)
 
 
-def _error_reply(status: HTTPStatus, error: TlogError) -> Reply:
-    return Reply(status, f"{error}\n")
+def _error_reply(status: HTTPStatus, error: TlogError) -> WitnessReply:
+    return WitnessReply(status, f"{error}\n")

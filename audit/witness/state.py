@@ -14,7 +14,7 @@ MAX_STORED_CONFLICTS: Final = 1000
 """Rejected requests are stored as proof of misbehavior, up to this limit to protect the disk."""
 
 
-class StateInUse(Exception):
+class WitnessStateLocked(Exception):
     """Another witness is using the state directory."""
 
 
@@ -35,7 +35,7 @@ class WitnessState:
             fcntl.flock(self._lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except OSError as error:
             self._lock.close()
-            raise StateInUse(f"Another witness is using {directory}.") from error
+            raise WitnessStateLocked(f"Another witness is using {directory}.") from error
 
     def close(self) -> None:
         """Release the lock on the directory."""

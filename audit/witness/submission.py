@@ -6,14 +6,14 @@ from typing import Final
 from audit.tlog.checkpoints import from_base64, parse_decimal, to_base64
 from audit.tlog.errors import MalformedDocument
 
-MAX_PATH_LENGTH: Final = 63
+MAX_PROOF_HASHES: Final = 63
 ADD_CHECKPOINT_PATH: Final = "/add-checkpoint"
 SIZE_CONTENT_TYPE: Final = "text/x.tlog.size"
 _OLD_SIZE_PREFIX: Final = "old "
 
 
 @dataclass(frozen=True)
-class Submission:
+class CheckpointSubmission:
     """A checkpoint with a proof that it extends the witness's last checkpoint.
 
     Attributes:
@@ -31,7 +31,7 @@ class Submission:
         return "\n".join(lines).encode() + self.checkpoint
 
     @classmethod
-    def parse(cls, raw: bytes) -> "Submission":
+    def parse(cls, raw: bytes) -> "CheckpointSubmission":
         """Parse a request body without verifying it.
 
         Raises:
@@ -46,9 +46,9 @@ class Submission:
             raise MalformedDocument("The lines before the checkpoint must be ASCII.") from error
         if not first.startswith(_OLD_SIZE_PREFIX):
             raise MalformedDocument("The first line must be `old` followed by a size.")
-        if len(hashes) > MAX_PATH_LENGTH:
+        if len(hashes) > MAX_PROOF_HASHES:
             raise MalformedDocument(
-                f"A consistency proof must not have more than {MAX_PATH_LENGTH} hashes."
+                f"A consistency proof must not have more than {MAX_PROOF_HASHES} hashes."
             )
         return cls(
             parse_decimal(first.removeprefix(_OLD_SIZE_PREFIX)),

@@ -12,7 +12,7 @@ from django.utils import timezone
 from benchmarks.context import BenchmarkContext
 from benchmarks.report import Row
 from benchmarks.scenarios.pages import count_queries
-from releases.blockers.start_check import check_start
+from releases.blockers.start_check import check_deployment_start
 from releases.models import ChangeRequest
 
 _FREEZES, _CHANGES = 1000, 10_000
@@ -56,13 +56,13 @@ def measure(context: BenchmarkContext) -> Iterator[Row]:
     client.cookies["sessionid"] = context.dataset.sessions["sofia"]
     at = timezone.now() + timedelta(minutes=1)
     with transaction.atomic():
-        without_freezes = _median_ms(lambda: check_start(request, at=at), _CALLS)
+        without_freezes = _median_ms(lambda: check_deployment_start(request, at=at), _CALLS)
         for label, hours_back in (("in the future", 0), ("already started", _FREEZES)):
             with connection.cursor() as cursor:
                 cursor.execute("UPDATE releases_period SET lifted_at = now()")
                 cursor.execute(_FREEZE, [_FREEZES, hours_back])
                 cursor.execute("ANALYZE releases_period")
-            with_freezes = _median_ms(lambda: check_start(request, at=at), _CALLS)
+            with_freezes = _median_ms(lambda: check_deployment_start(request, at=at), _CALLS)
             yield Row(
                 f"restriction check with {_FREEZES:,} freezes {label} / without: milliseconds",
                 f"{without_freezes:.2f} ms", f"{with_freezes:.2f} ms",

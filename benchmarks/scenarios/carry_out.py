@@ -15,7 +15,7 @@ from releases.actions.create_release import create_release
 from releases.actions.submit import submit
 from releases.models import ChangeRequest
 from tests import factories
-from tests.deployments.scenario import Ground
+from tests.deployments.scenario import DeploymentScenario
 
 _APPROVALS = [{"name": "security", "title": "Security", "roles": ["security"], "required": 1}]
 _GOAL_SECONDS = 0.5
@@ -39,7 +39,7 @@ def measure(context: BenchmarkContext) -> Iterator[Row]:
     )  # fmt: skip
 
 
-def _set_up(machine: Machine) -> Ground:
+def _set_up(machine: Machine) -> DeploymentScenario:
     ground, _ = start_cluster(machine, "security-signs", approvals=_APPROVALS)
     worker = machine.command("worker", free_port())
     machine.spawn("worker", worker, **machine.environment(CARRY_OUT_STEADY_SECONDS="0"))
@@ -47,7 +47,7 @@ def _set_up(machine: Machine) -> Ground:
     return ground
 
 
-def _measure_apply_latency(ground: Ground, number: int) -> float:
+def _measure_apply_latency(ground: DeploymentScenario, number: int) -> float:
     """Return the seconds from the approval event to the apply event, by the database clock."""
     release = create_release(
         ground.project,

@@ -9,7 +9,7 @@ from django.utils import timezone
 
 from benchmarks.context import BenchmarkContext
 from benchmarks.report import Row
-from releases.contents.authorship import Authors
+from releases.contents.authorship import ReleaseAuthors
 from releases.evaluation.gate_results import evaluate_gates
 from releases.policy.document import Policy
 from tests.portal.pages.sample_project import POLICY, World
@@ -32,7 +32,7 @@ def measure(_context: BenchmarkContext) -> Iterator[Row]:
     durations = []
     for _ in range(21):
         started_at = time.process_time()
-        evaluate_gates(request, policy, items, Authors({}, ()), timezone.now())
+        evaluate_gates(request, policy, items, ReleaseAuthors({}, ()), timezone.now())
         durations.append((time.process_time() - started_at) * 1000)
     label, duration = f"{_GATES} gates over {_ITEMS} items: CPU time / goal", median(durations)
     yield Row(label, f"{_GOAL_MS} ms", f"{duration:.1f} ms", duration / _GOAL_MS, at_most=1)

@@ -27,7 +27,7 @@ from models_registry.actions.create_registry import RegistrySpec, create_registr
 from models_registry.models import ModelVersion, Registry, SyncResult
 from models_registry.workers import registry_sync
 from portal.celery import app
-from tests.support.mlflow_writer import Writer
+from tests.support.mlflow_writer import MlflowWriter
 
 MODELS = 200
 WORKERS = 4
@@ -103,7 +103,7 @@ def _measure_webhooks(
     environment = machine.environment(MLFLOW_CREDENTIALS_DIR=secrets)
     machine.spawn("models-worker", machine.command("worker", port), **environment)
     _wait_until(lambda: bool(app.control.ping(timeout=0.5)))
-    writer = Writer(server.url)  # type: ignore[no-untyped-call]  # tests have no types
+    writer = MlflowWriter(server.url)  # type: ignore[no-untyped-call]  # tests have no types
     address = reverse("mlflow-webhook", args=[registry.webhook_key])
     writer.call(  # type: ignore[no-untyped-call]  # untyped outside
         "POST",
@@ -133,7 +133,7 @@ def _print_progress(message: str) -> None:
     print(f"    {message}", flush=True)
 
 
-def _measure_import_latency(writer: Writer) -> float:
+def _measure_import_latency(writer: MlflowWriter) -> float:
     started_at = time.perf_counter()
     number = writer.version("model-000")  # type: ignore[no-untyped-call]  # untyped outside
     _wait_until(

@@ -19,7 +19,7 @@ from releases.actions.submit import submit
 from releases.models import ChangeRequest, Release
 from tests import factories
 from tests.deployments.many_environments import add_cluster_environments
-from tests.deployments.scenario import Ground
+from tests.deployments.scenario import DeploymentScenario
 
 _GOAL_SECONDS = 2.0
 
@@ -57,7 +57,7 @@ def measure(context: BenchmarkContext) -> Iterator[Row]:
     )  # fmt: skip
 
 
-def _release(ground: Ground) -> Release:
+def _release(ground: DeploymentScenario) -> Release:
     return ground.sealed(ground.version())  # type: ignore[no-untyped-call]  # tests have no types
 
 

@@ -12,7 +12,7 @@ import psycopg
 from audit.integrity.verification import verify_log
 from audit.publishing.paths import CHECKPOINT_FILE, VERIFIER_KEYS_FILE
 from audit.tlog.checkpoints import Checkpoint
-from audit.tlog.merkle import Frontier
+from audit.tlog.merkle import MerkleFrontier
 from audit.tlog.notes import Note
 from audit.tlog.tiles import TILE_WIDTH, Tile, decode_bundle
 from audit.verify import gatehouse_verify
@@ -61,7 +61,7 @@ def _rows(label: str, ours: float, hashing: float, size: int) -> Iterator[Row]:
 
 def _time_hashing(files: Path, size: int) -> float:
     """Return the seconds that one process takes to hash the leaves, nodes and root."""
-    frontier, elapsed = Frontier(), 0.0
+    frontier, elapsed = MerkleFrontier(), 0.0
     for index in range(-(-size // TILE_WIDTH)):
         tile = Tile(None, index, min(TILE_WIDTH, size - index * TILE_WIDTH))
         entries = decode_bundle((files / tile.path).read_bytes())
@@ -81,7 +81,7 @@ def _time_verifier(files: Path) -> float:
 
 
 def _time_reading(machine: Machine) -> float:
-    frontier, leaves = Frontier(), []
+    frontier, leaves = MerkleFrontier(), []
     started_at = time.perf_counter()
     url = machine.postgres.url("gatehouse_app", DATABASE)
     with psycopg.connect(url) as connection, connection.cursor().copy(_ENTRIES) as copy:

@@ -15,7 +15,7 @@ from benchmarks.report import Row
 from deployments.findings.registry import get_finding_kinds
 from deployments.models import Snapshot
 from models_registry.models import Finding
-from tests.deployments.scenario import Api, Ground, run
+from tests.deployments.scenario import DeploymentScenario, SandboxApi, run
 
 _GOAL_SECONDS = 2.0
 _MAX_MEMORY_MB = 250.0
@@ -63,7 +63,7 @@ def measure(context: BenchmarkContext) -> Iterator[Row]:
     assert ground.staging.pk
 
 
-def _set_up(machine: Machine) -> tuple[Ground, Api]:
+def _set_up(machine: Machine) -> tuple[DeploymentScenario, SandboxApi]:
     ground, api = start_cluster(machine, "watched")
     deployment = run(ground.request(ground.version()))  # type: ignore[no-untyped-call]  # tests have no types
     assert deployment is not None, "the request was not deployed"
@@ -71,8 +71,8 @@ def _set_up(machine: Machine) -> tuple[Ground, Api]:
     return ground, api
 
 
-def _create_other_workload(api: Api, number: int) -> None:
-    api.by_kubectl(f"other-{number}", f"{_IMAGE}{number:064x}", replicas=_PODS)  # type: ignore[no-untyped-call]  # as above
+def _create_other_workload(api: SandboxApi, number: int) -> None:
+    api.kubectl_apply(f"other-{number}", f"{_IMAGE}{number:064x}", replicas=_PODS)  # type: ignore[no-untyped-call]  # as above
 
 
 def _images() -> list[object]:
@@ -80,11 +80,11 @@ def _images() -> list[object]:
     return list(newest.images) if newest else []
 
 
-def _measure_detection_latency(api: Api, number: int) -> float:
+def _measure_detection_latency(api: SandboxApi, number: int) -> float:
     """Change the workload's image and return the seconds until its finding appears."""
     image = f"{_IMAGE}{'f' * 60}{number:04x}"
     started_at = time.monotonic()
-    api.by_kubectl("api", image, manager="kubectl-set")  # type: ignore[no-untyped-call]  # as above
+    api.kubectl_apply("api", image, manager="kubectl-set")  # type: ignore[no-untyped-call]  # as above
     findings = Finding.objects.open().filter(kind="changed_by_hand", facts__image=image)
     wait_until(findings.exists)
     return time.monotonic() - started_at

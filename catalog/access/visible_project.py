@@ -10,12 +10,12 @@ from catalog.access.project_permissions import (
     parse_permissions,
 )
 from catalog.models import Project, User
-from catalog.models.visibility import project_is_visible_sql, visibility_parameters
+from catalog.models.visibility import build_project_is_visible_sql, get_visibility_parameters
 from common.db.from_json import build_instance
 from common.db.raw_sql import fetch_rows
 
 _FROM_VISIBLE_PROJECT: Final = (
-    f"FROM catalog_project p WHERE p.slug = %(slug)s AND {project_is_visible_sql('p.id')}"
+    f"FROM catalog_project p WHERE p.slug = %(slug)s AND {build_project_is_visible_sql('p.id')}"
 )
 _PROJECT_SQL: Final = f"SELECT to_json(p)::text {_FROM_VISIBLE_PROJECT}"
 _PROJECT_WITH_PERMISSIONS_SQL: Final = (
@@ -46,4 +46,4 @@ def find_project_with_permissions(
 
 
 def _build_params(slug: str, caller: User) -> dict[str, object]:
-    return {"slug": slug, **visibility_parameters(caller)}
+    return {"slug": slug, **get_visibility_parameters(caller)}

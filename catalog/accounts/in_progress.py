@@ -25,7 +25,7 @@ MAX_LISTED_ITEMS: Final = 100
 
 
 @dataclass(frozen=True)
-class Initiator:
+class WorkInitiator:
     """The account, or the single token, that started some work."""
 
     account: User
@@ -54,7 +54,7 @@ class StopCallback(Protocol):
 
 
 @dataclass(frozen=True)
-class WorkItem:
+class UnfinishedWorkItem:
     """An unfinished piece of work, such as an open change request.
 
     Attributes:
@@ -74,16 +74,18 @@ class WorkItem:
     stop: StopCallback
 
 
-WorkFinder = Callable[[Initiator], list[WorkItem]]
+UnfinishedWorkFinder = Callable[[WorkInitiator], list[UnfinishedWorkItem]]
 
 
-def find_unfinished_work(initiator: Initiator) -> list[WorkItem]:
+def find_unfinished_work(initiator: WorkInitiator) -> list[UnfinishedWorkItem]:
     """Return all unfinished work that the initiator started. Runs a constant number of queries."""
-    sources: list[WorkFinder] = [import_string(path) for path in settings.UNDER_WAY]
+    sources: list[UnfinishedWorkFinder] = [import_string(path) for path in settings.UNDER_WAY]
     return [item for source in sources for item in source(initiator)]
 
 
-def stop_pending_work(initiator: Initiator, *, subject: Any, by: User) -> list[WorkItem]:
+def stop_pending_work(
+    initiator: WorkInitiator, *, subject: Any, by: User
+) -> list[UnfinishedWorkItem]:
     """Stop the work that has not started, record an audit event, and return the stopped items."""
     pending = [item for item in find_unfinished_work(initiator) if not item.has_begun]
     stopped = [item for item in pending if item.stop(reason=initiator.stop_reason, by=by)]
@@ -117,7 +119,9 @@ def _format_names(names: Sequence[str]) -> str:
     return ", ".join(first_names) + (f" and {remaining} more" if remaining > 0 else "")
 
 
-def filter_visible_work(viewer: User, items: Sequence[WorkItem]) -> list[WorkItem]:
+def filter_visible_work(
+    viewer: User, items: Sequence[UnfinishedWorkItem]
+) -> list[UnfinishedWorkItem]:
     """Return the items that the viewer can see. Runs one query."""
     project_ids = {item.project_id for item in items if item.project_id is not None}
     visible_ids = set(
@@ -126,7 +130,7 @@ def filter_visible_work(viewer: User, items: Sequence[WorkItem]) -> list[WorkIte
     return [item for item in items if item.project_id is None or item.project_id in visible_ids]
 
 
-def build_initiator_filter(initiator: Initiator, *, stream: str, column: str = "pk") -> Q:
+def build_initiator_filter(initiator: WorkInitiator, *, stream: str, column: str = "pk") -> Q:
     """Return a filter for the rows that the initiator created, based on the first event of each row's stream.
 
     Args:

@@ -8,8 +8,8 @@ from django.utils import timezone
 from audit.recording.data_subjects import personal_name
 from audit.recording.record import record
 from catalog.accounts.in_progress import (
-    Initiator,
-    WorkItem,
+    UnfinishedWorkItem,
+    WorkInitiator,
     format_work_decision,
     get_ids_from_token_events,
     stop_pending_work,
@@ -37,10 +37,10 @@ def apply_token_revocation(token: ApiToken, *, keep_pending_work: bool, by: User
     token.work_is_stopped = token.work_is_stopped or not keep_pending_work
     token.save(update_fields=["revoked_at", "work_is_stopped"])
     if not keep_pending_work:
-        stop_pending_work(Initiator(token.user, token), subject=token, by=by)
+        stop_pending_work(WorkInitiator(token.user, token), subject=token, by=by)
 
 
-def find_issued_tokens(initiator: Initiator) -> list[WorkItem]:
+def find_issued_tokens(initiator: WorkInitiator) -> list[UnfinishedWorkItem]:
     """Return the usable tokens that the initiator issued.
 
     The issuer of a token has seen its value. Tokens issued with a revoked token are revoked too.
@@ -61,10 +61,10 @@ def find_issued_tokens(initiator: Initiator) -> list[WorkItem]:
     ]
 
 
-def _build_work_item(row: ApiToken, *, revoke_with_issuer: bool) -> WorkItem:
+def _build_work_item(row: ApiToken, *, revoke_with_issuer: bool) -> UnfinishedWorkItem:
     service_account = getattr(row.user, "service_account", None)
     url_name = "catalog:service-account" if service_account else "catalog:person"
-    return WorkItem(
+    return UnfinishedWorkItem(
         name=f"token {row.pk}",
         what=(
             f"Authenticates as {row.user.username} until {row.expires_at:%Y-%m-%d}. Its issuer "

@@ -12,9 +12,9 @@ from catalog.environments.promotion_order import check_position
 from catalog.errors import AlreadyExists
 from catalog.grants import sync_grants
 from catalog.models import Environment, Project, User
-from catalog.permissions import Permission, check_in_use, require_permission
+from catalog.permissions import Permission, check_not_archived_or_retired, require_permission
+from catalog.protection.required_protection import apply_required_protection
 from catalog.protection.rules import load_rule_source
-from catalog.protection.switch import apply_required_protection
 
 
 @transaction.atomic(durable=True)
@@ -38,7 +38,7 @@ def create_environment(
     """
     project = lock_row(project)
     require_permission(Permission.MANAGE_PROJECT, by, project)
-    check_in_use(project)
+    check_not_archived_or_retired(project)
     last = project.environments.aggregate(last=Max("position"))["last"] or 0
     environment = Environment(
         project=project, name=name, tier=tier, position=last + 1 if position is None else position

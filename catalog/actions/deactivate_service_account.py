@@ -4,7 +4,7 @@ from django.db import transaction
 from django.utils import timezone
 
 from audit.recording.record import record
-from catalog.accounts.in_progress import Initiator, format_work_decision, stop_pending_work
+from catalog.accounts.in_progress import WorkInitiator, format_work_decision, stop_pending_work
 from catalog.audit_events import CatalogEvent
 from catalog.db.locking import lock_row
 from catalog.grants import sync_grants
@@ -43,5 +43,5 @@ def deactivate_service_account(
             under_way=format_work_decision(keep_pending_work=keep_pending_work),
         )
     if not keep_pending_work:
-        stop_pending_work(Initiator(user), subject=project, by=by)
+        stop_pending_work(WorkInitiator(user), subject=project, by=by)
     return ServiceAccount.objects.select_related("user", "project").get(pk=account.pk)

@@ -9,7 +9,7 @@ from audit.recording.data_subjects import personal_name
 from audit.recording.record import record
 from catalog.access.account_authority import forbid_self_change, require_can_manage_user
 from catalog.access.affected_projects import get_user_project_ids
-from catalog.accounts.in_progress import Initiator, format_work_decision, stop_pending_work
+from catalog.accounts.in_progress import WorkInitiator, format_work_decision, stop_pending_work
 from catalog.audit_events import CatalogEvent
 from catalog.db.locking import lock_projects, lock_row
 from catalog.errors import Conflict
@@ -42,7 +42,7 @@ def deactivate_user(person: User, *, keep_pending_work: bool = False, by: User) 
         _check_not_last_superuser(person, superusers)
         _deactivate(person, keep_pending_work=keep_pending_work, by=by)
     if not keep_pending_work:
-        stop_pending_work(Initiator(person), subject=person, by=by)
+        stop_pending_work(WorkInitiator(person), subject=person, by=by)
     return person
 
 

@@ -7,7 +7,7 @@ from catalog.audit_events import CatalogEvent
 from catalog.db.locking import lock_row
 from catalog.db.validation import check_fields
 from catalog.models import Artifact, Project, User
-from catalog.permissions import Permission, check_in_use, require_permission
+from catalog.permissions import Permission, check_not_archived_or_retired, require_permission
 
 
 @transaction.atomic(durable=True)
@@ -21,7 +21,7 @@ def declare_artifact(project: Project, *, name: str, kind: str, by: User) -> Art
     """
     project = lock_row(project)
     require_permission(Permission.MANAGE_PROJECT, by, project)
-    check_in_use(project)
+    check_not_archived_or_retired(project)
     check_fields(Artifact(project=project, name=name, kind=kind), "name", "kind")
     artifact, is_new = project.artifacts.get_or_create(name=name, defaults={"kind": kind})
     if is_new:

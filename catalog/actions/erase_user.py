@@ -18,7 +18,7 @@ from audit.privacy.deletion import (
     delete_subject_values,
     destroy_key,
 )
-from audit.privacy.erasers import load_erasers
+from audit.privacy.erasers import load_erasure_handlers
 from audit.privacy.holds import describe_legal_holds, get_legal_holds, lock_legal_holds
 from audit.privacy.models import Erasure, ErasureBasis
 from audit.privacy.states import ErasureState, ErasureTransition, next_state
@@ -58,7 +58,7 @@ def _erase(erasure: Erasure, person: User) -> None:
     reevaluate_user_projects(person)
     removed_values: list[ErasedCommitment] = delete_subject_values(erasure.subject)
     counts: Counter[str] = Counter()
-    for erase in load_erasers():
+    for erase in load_erasure_handlers():
         erased = erase(person)
         counts.update(erased.counts)
         removed_values += erased.taken

@@ -5,7 +5,7 @@ from django.db import transaction
 from catalog.db.locking import lock_row
 from catalog.models import Environment, Project, User
 from catalog.permissions import Permission, require_permission
-from catalog.protection.switch import apply_required_protection
+from catalog.protection.required_protection import apply_required_protection
 
 
 @transaction.atomic(durable=True)

@@ -15,7 +15,7 @@ from catalog.db.validation import collect_field_errors, raise_if_errors
 from catalog.errors import Conflict, DigestConflict
 from catalog.models import Artifact, ArtifactVersion, CommitList, Project, User
 from catalog.permissions import Permission, require_permission
-from common.db.prepared import run_prepared
+from common.db.prepared_statements import run_prepared_statement
 
 Author = Mapping[str, str]
 
@@ -135,7 +135,7 @@ _VERSION_EXISTS_SQL = (
 
 def _lock_artifact(new_artifact: Artifact) -> Artifact:
     """Get or create the artifact and lock it, which serializes concurrent registrations."""
-    rows = run_prepared(_LOCK_ARTIFACT_SQL, [new_artifact.project_id, new_artifact.name])
+    rows = run_prepared_statement(_LOCK_ARTIFACT_SQL, [new_artifact.project_id, new_artifact.name])
     if rows:
         [(pk, kind)] = rows
         return Artifact(pk=pk, project=new_artifact.project, name=new_artifact.name, kind=kind)
@@ -149,7 +149,9 @@ def _lock_artifact(new_artifact: Artifact) -> Artifact:
 
 def _find_existing_version(new_version: ArtifactVersion) -> ArtifactVersion | None:
     """Return the version with the same label, if any. The artifact must be locked."""
-    if not run_prepared(_VERSION_EXISTS_SQL, [new_version.artifact_id, new_version.version]):
+    if not run_prepared_statement(
+        _VERSION_EXISTS_SQL, [new_version.artifact_id, new_version.version]
+    ):
         return None
     return ArtifactVersion.objects.select_related("artifact").get(
         artifact=new_version.artifact, version=new_version.version

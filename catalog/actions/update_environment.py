@@ -10,15 +10,15 @@ from catalog.environments.promotion_order import check_position, move_environmen
 from catalog.errors import Conflict
 from catalog.models import Environment, Project, Tier, User
 from catalog.permissions import Permission, require_permission
+from catalog.protection.required_protection import apply_required_protection
 from catalog.protection.review import require_second_approver, reviewed_action
 from catalog.protection.rules import (
     ScopedRule,
-    authorize_leaving_rule_scope,
+    authorize_rule_scope_change,
     describe_rules_no_longer_applied,
     get_review_permission,
     load_rule_source,
 )
-from catalog.protection.switch import apply_required_protection
 from catalog.workers.enqueue import REEVALUATE_PROJECT_TASK, enqueue_task
 
 
@@ -52,7 +52,7 @@ def update_environment(
         move_environment(environment, environment.position)
     environment.save(update_fields=["tier"])
     rules = load_rule_source().find_rules(environment)
-    escaped = authorize_leaving_rule_scope(rules_before, rules, by=by)
+    escaped = authorize_rule_scope_change(rules_before, rules, by=by)
     required_by = next((rule for rule in rules if rule.requires_protection), None)
     if required_by and protected is False:
         raise Conflict(f"Cannot turn off protection because {required_by.title} requires it.")

@@ -8,14 +8,14 @@ from catalog.db.locking import lock_row
 from catalog.db.validation import apply_changes, format_field_changes
 from catalog.models import Project, RiskTier, User
 from catalog.permissions import Permission, require_permission
+from catalog.protection.required_protection import apply_required_protection
 from catalog.protection.review import require_second_approver, reviewed_action
 from catalog.protection.rules import (
-    authorize_leaving_rule_scope,
+    authorize_rule_scope_change,
     describe_rules_no_longer_applied,
     get_review_permission,
     load_rule_source,
 )
-from catalog.protection.switch import apply_required_protection
 from catalog.workers.enqueue import REEVALUATE_PROJECT_TASK, enqueue_task
 
 
@@ -59,7 +59,7 @@ def _review_risk_tier(project: Project, changed: dict[str, list[Any]], by: User)
         rules_before = load_rule_source().find_rules(environment)
         environment.project = project
         rules = load_rule_source().find_rules(environment)
-        lost = authorize_leaving_rule_scope(rules_before, rules, by=by)
+        lost = authorize_rule_scope_change(rules_before, rules, by=by)
         escaped += lost
         if environment.protected and (lowered or lost):
             affected.append(environment)

@@ -11,7 +11,7 @@ from rest_framework.response import Response
 from catalog.actions.assign_delegate import assign_delegate
 from catalog.actions.create_absence import create_absence
 from catalog.actions.end_absence import end_absence
-from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation
 from catalog.api.strict import MAX_ID, StrictCharField, StrictDateTimeField, StrictSerializer
 from catalog.errors import InvalidInput
@@ -60,7 +60,7 @@ class NewDelegateSerializer(StrictSerializer):
     person = StrictCharField(max_length=150)
 
 
-class AbsencesView(Endpoint):
+class AbsencesView(BaseApiView):
     """``absences/``."""
 
     queryset = Absence.objects.none()
@@ -92,7 +92,7 @@ class AbsencesView(Endpoint):
         return Response(AbsenceSerializer(absence).data, status=201)
 
 
-class EndAbsenceView(Endpoint):
+class EndAbsenceView(BaseApiView):
     """``absences/{id}/end/``."""
 
     @api_operation(
@@ -110,7 +110,7 @@ class EndAbsenceView(Endpoint):
         return Response(AbsenceSerializer(absence).data)
 
 
-class DelegatesView(Endpoint):
+class DelegatesView(BaseApiView):
     """``absences/{id}/deputies/``."""
 
     @api_operation(
@@ -143,7 +143,7 @@ class DelegatesView(Endpoint):
         return Response(AbsenceSerializer(_get_visible_absences(self).get(pk=pk)).data, status=201)
 
 
-def _get_visible_absences(view: Endpoint) -> Any:
+def _get_visible_absences(view: BaseApiView) -> Any:
     absences = Absence.objects.visible_to(view.caller).select_related("person")
     delegates = Deputy.objects.filter(
         stands_for__project__in=Project.objects.visible_to(view.caller)

@@ -12,7 +12,7 @@ from rest_framework.request import Request
 
 from catalog.actions.add_authors import add_authors
 from catalog.actions.register_artifact_version import register_artifact_version
-from catalog.api.endpoint import Endpoint
+from catalog.api.endpoint import BaseApiView
 from catalog.api.json_list import UTC_TIMESTAMP_SQL, JsonListQuery, clean_filters
 from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictChoiceField, StrictSerializer
@@ -150,7 +150,7 @@ class ArtifactVersionFilter(filters.FilterSet):
     digest = filters.CharFilter("digest")
 
 
-class ArtifactVersionsView(Endpoint):
+class ArtifactVersionsView(BaseApiView):
     """``projects/{slug}/artifact-versions/``."""
 
     queryset = ArtifactVersion.objects.none()
@@ -195,7 +195,7 @@ class ArtifactVersionsView(Endpoint):
         return self.raw_json_response(get_version_json(version.pk), status=201 if is_new else 200)
 
 
-class ArtifactVersionView(Endpoint):
+class ArtifactVersionView(BaseApiView):
     """``artifact-versions/{id}/``."""
 
     @api_operation(
@@ -209,7 +209,7 @@ class ArtifactVersionView(Endpoint):
         return self.raw_json_response(get_version_json(get_visible_version(pk, self.caller).pk))
 
 
-class AuthorsView(Endpoint):
+class AuthorsView(BaseApiView):
     """``artifact-versions/{id}/authors/``."""
 
     required_scope = Scope.ARTIFACTS

@@ -12,7 +12,7 @@ from catalog.actions.decide_config_change import (
     approve_config_change,
     reject_config_change,
 )
-from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictSerializer
 from catalog.models import ConfigChange, ConfigChangeState, TokenScope
@@ -62,7 +62,7 @@ class ConfigChangeFilter(filters.FilterSet):
     project = filters.CharFilter(field_name="project__slug")
 
 
-class ConfigChangesView(Endpoint):
+class ConfigChangesView(BaseApiView):
     """``config-changes/``."""
 
     queryset = ConfigChange.objects.none()
@@ -81,7 +81,7 @@ class ConfigChangesView(Endpoint):
         )
 
 
-class ConfigChangeEndpoint(Endpoint):
+class ConfigChangeEndpoint(BaseApiView):
     """Base class for the routes of one change."""
 
     def get_change(self, pk: int) -> ConfigChange:

@@ -23,7 +23,7 @@ from catalog.models import TokenScope as Scope
 ModelT = TypeVar("ModelT", bound=Model)
 
 
-class Endpoint(GenericAPIView[Any]):
+class BaseApiView(GenericAPIView[Any]):
     """Base class for API views. Reads start from ``visible_to(caller)``, and each write calls one action.
 
     Attributes:

@@ -8,7 +8,7 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from catalog.actions.create_environment import create_environment
-from catalog.api.endpoint import Endpoint
+from catalog.api.endpoint import BaseApiView
 from catalog.api.openapi import api_operation
 from catalog.api.strict import (
     StrictCharField,
@@ -61,7 +61,7 @@ class EnvironmentFilter(filters.FilterSet):
         fields = ["name", "tier"]
 
 
-class EnvironmentsView(Endpoint):
+class EnvironmentsView(BaseApiView):
     """``projects/{slug}/environments/``."""
 
     queryset = Environment.objects.none()

@@ -5,7 +5,7 @@ from rest_framework.response import Response
 
 from catalog.actions.add_identity import add_identity
 from catalog.actions.remove_identity import remove_identity
-from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation
 from catalog.api.service_accounts import get_visible_service_account
 from catalog.api.strict import StrictCharField, StrictChoiceField, StrictSerializer
@@ -21,7 +21,7 @@ class NewIdentitySerializer(StrictSerializer):
     value = StrictCharField(max_length=254)
 
 
-class IdentitiesView(Endpoint):
+class IdentitiesView(BaseApiView):
     """``people/{username}/identities/``."""
 
     required_scope = Scope.ADMIN
@@ -45,7 +45,7 @@ class IdentitiesView(Endpoint):
         return Response(IdentitySerializer(identity).data, status=201)
 
 
-class IdentityView(Endpoint):
+class IdentityView(BaseApiView):
     """``people/{username}/identities/{id}/``."""
 
     required_scope = Scope.ADMIN
@@ -64,7 +64,7 @@ class IdentityView(Endpoint):
         return Response(status=204)
 
 
-class ServiceAccountIdentitiesView(Endpoint):
+class ServiceAccountIdentitiesView(BaseApiView):
     """``service-accounts/{username}/identities/``."""
 
     required_scope = Scope.ADMIN
@@ -85,7 +85,7 @@ class ServiceAccountIdentitiesView(Endpoint):
         return Response(IdentitySerializer(identity).data, status=201)
 
 
-class ServiceAccountIdentityView(Endpoint):
+class ServiceAccountIdentityView(BaseApiView):
     """``service-accounts/{username}/identities/{id}/``."""
 
     required_scope = Scope.ADMIN

@@ -10,7 +10,7 @@ from rest_framework.response import Response
 
 from catalog.actions.end_membership import end_membership
 from catalog.actions.grant_membership import grant_membership
-from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation
 from catalog.api.strict import (
     RelatedNamesField,
@@ -57,7 +57,7 @@ class MembershipFilter(filters.FilterSet):
     role = filters.CharFilter("role__slug")
 
 
-class MembersView(Endpoint):
+class MembersView(BaseApiView):
     """``projects/{slug}/members/``."""
 
     queryset = Membership.objects.none()
@@ -100,7 +100,7 @@ class MembersView(Endpoint):
         return Response(MembershipSerializer(membership).data, status=201)
 
 
-class MemberView(Endpoint):
+class MemberView(BaseApiView):
     """``members/{id}/``."""
 
     required_scope = Scope.ADMIN

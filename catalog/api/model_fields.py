@@ -8,7 +8,7 @@ from rest_framework import serializers
 
 from catalog.api.strict import StrictCharField, StrictChoiceField, StrictDateTimeField
 
-Fields = dict[str, serializers.Field[Any, Any, Any, Any]]
+SerializerFieldMap = dict[str, serializers.Field[Any, Any, Any, Any]]
 
 
 class _ResponseFieldBuilder(serializers.ModelSerializer[Any]):
@@ -27,12 +27,12 @@ class _RequestFieldBuilder(serializers.ModelSerializer[Any]):
     serializer_choice_field = StrictChoiceField
 
 
-def build_request_fields(model: type[models.Model], names: Iterable[str]) -> Fields:
+def build_request_fields(model: type[models.Model], names: Iterable[str]) -> SerializerFieldMap:
     """Return request fields by name."""
     return _build_fields(_RequestFieldBuilder(), model, names, excluded_options=("help_text",))
 
 
-def build_response_fields(model: type[models.Model], names: Iterable[str]) -> Fields:
+def build_response_fields(model: type[models.Model], names: Iterable[str]) -> SerializerFieldMap:
     """Return response fields by name."""
     return _build_fields(
         _ResponseFieldBuilder(),
@@ -47,7 +47,7 @@ def _build_fields(
     model: type[models.Model],
     names: Iterable[str],
     excluded_options: Iterable[str],
-) -> Fields:
+) -> SerializerFieldMap:
     model_fields = {field.name: field for field in model._meta.fields}
     fields = {}
     for name in names:

@@ -13,7 +13,7 @@ from django.utils.dateparse import parse_datetime
 from rest_framework import serializers
 from rest_framework.response import Response
 
-INTERPRETED_FIELD: Final = "understood"
+INTERPRETED_TIMESTAMPS_FIELD: Final = "understood"
 """The response field that lists how each naive timestamp was interpreted."""
 
 
@@ -37,7 +37,7 @@ def add_interpreted_timestamps(response: HttpResponse, timestamps: Mapping[str, 
         return
     if isinstance(response, Response):
         if isinstance(response.data, dict):
-            response.data = {**response.data, INTERPRETED_FIELD: timestamps}
+            response.data = {**response.data, INTERPRETED_TIMESTAMPS_FIELD: timestamps}
     elif response.content[:2] == b'{"':  # JSON serialized by the database
-        encoded = orjson.dumps({INTERPRETED_FIELD: timestamps}, option=orjson.OPT_UTC_Z)
+        encoded = orjson.dumps({INTERPRETED_TIMESTAMPS_FIELD: timestamps}, option=orjson.OPT_UTC_Z)
         response.content = encoded[:-1] + b"," + response.content[1:]

@@ -8,7 +8,7 @@ from drf_spectacular.utils import OpenApiParameter, OpenApiResponse, extend_sche
 
 from catalog.models import TokenScope as Scope
 
-View = TypeVar("View", bound=Callable[..., Any])
+ViewT = TypeVar("ViewT", bound=Callable[..., Any])
 
 
 def api_operation(  # noqa: PLR0913 -- mostly optional keyword arguments
@@ -22,7 +22,7 @@ def api_operation(  # noqa: PLR0913 -- mostly optional keyword arguments
     other_statuses: dict[int, str] | None = None,
     parameters: Sequence[OpenApiParameter] = (),
     scope: Scope | None = None,
-) -> Callable[[View], View]:
+) -> Callable[[ViewT], ViewT]:
     """Describe one API operation.
 
     Args:

@@ -5,19 +5,19 @@ from typing import Any, Final
 from drf_spectacular.utils import extend_schema_serializer
 from rest_framework import serializers
 
-from catalog.accounts.in_progress import Initiator, filter_visible_work, find_unfinished_work
+from catalog.accounts.in_progress import WorkInitiator, filter_visible_work, find_unfinished_work
 from catalog.api.strict import StrictChoiceField, StrictSerializer
 from catalog.models import User
 
-STOP: Final = "stop"
-CONTINUE: Final = "go_on"
+STOP_PENDING_WORK: Final = "stop"
+KEEP_PENDING_WORK: Final = "go_on"
 
 
 @extend_schema_serializer(component_name="End")
 class PendingWorkChoiceSerializer(StrictSerializer):
     """Whether to stop pending work (`stop`, the default) or let it continue (`go_on`)."""
 
-    under_way = StrictChoiceField((STOP, CONTINUE), required=False)
+    under_way = StrictChoiceField((STOP_PENDING_WORK, KEEP_PENDING_WORK), required=False)
 
 
 @extend_schema_serializer(component_name="UnderWay")
@@ -33,10 +33,10 @@ class UnfinishedWorkSerializer(serializers.Serializer[Any]):
 
 def should_keep_pending_work(fields: dict[str, Any]) -> bool:
     """Return whether the validated request body asks to keep pending work."""
-    return bool(fields.get("under_way") == CONTINUE)
+    return bool(fields.get("under_way") == KEEP_PENDING_WORK)
 
 
-def serialize_unfinished_work(initiator: Initiator, caller: User) -> Any:
+def serialize_unfinished_work(initiator: WorkInitiator, caller: User) -> Any:
     """Serialize the initiator's unfinished work that the caller can see."""
     return UnfinishedWorkSerializer(
         filter_visible_work(caller, find_unfinished_work(initiator)), many=True

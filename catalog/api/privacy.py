@@ -18,7 +18,7 @@ from catalog.actions.release_legal_hold import release_legal_hold
 from catalog.actions.request_erasure import request_erasure
 from catalog.actions.set_retention import MAX_RETENTION_DAYS, set_retention
 from catalog.actions.withdraw_erasure import withdraw_erasure
-from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation
 from catalog.api.strict import (
     StrictCharField,
@@ -102,7 +102,7 @@ class NewRetentionSerializer(StrictSerializer):
     days = StrictIntegerField(max_value=MAX_RETENTION_DAYS, allow_null=True)
 
 
-class RequestErasureView(Endpoint):
+class RequestErasureView(BaseApiView):
     """``people/{username}/erasure/``."""
 
     required_scope = Scope.ADMIN
@@ -123,7 +123,7 @@ class RequestErasureView(Endpoint):
         return Response(ErasureSerializer(erasure).data, status=201)
 
 
-class ErasuresView(Endpoint):
+class ErasuresView(BaseApiView):
     """``privacy/erasures/``."""
 
     queryset = Erasure.objects.none()
@@ -137,7 +137,7 @@ class ErasuresView(Endpoint):
         return self.list_response(_get_erasures(), ErasureSerializer)
 
 
-class ErasureView(Endpoint):
+class ErasureView(BaseApiView):
     """``privacy/erasures/{id}/``."""
 
     @api_operation("privacy", "Get an erasure", name="erasures_read", response=ErasureSerializer)
@@ -151,7 +151,7 @@ class ErasureView(Endpoint):
         )
 
 
-class ConfirmErasureView(Endpoint):
+class ConfirmErasureView(BaseApiView):
     """``privacy/erasures/{id}/confirm/``."""
 
     required_scope = Scope.ADMIN
@@ -168,7 +168,7 @@ class ConfirmErasureView(Endpoint):
         return Response(ErasureSerializer(confirm_erasure(pk, by=self.caller)).data)
 
 
-class WithdrawErasureView(Endpoint):
+class WithdrawErasureView(BaseApiView):
     """``privacy/erasures/{id}/withdraw/``."""
 
     required_scope = Scope.ADMIN
@@ -185,7 +185,7 @@ class WithdrawErasureView(Endpoint):
         return Response(ErasureSerializer(withdraw_erasure(pk, by=self.caller)).data)
 
 
-class ErasureReceiptView(Endpoint):
+class ErasureReceiptView(BaseApiView):
     """``privacy/erasures/{id}/receipt/``."""
 
     @extend_schema(
@@ -206,7 +206,7 @@ class ErasureReceiptView(Endpoint):
         )
 
 
-class LegalHoldsView(Endpoint):
+class LegalHoldsView(BaseApiView):
     """``privacy/holds/``."""
 
     queryset = LegalHold.objects.none()
@@ -237,7 +237,7 @@ class LegalHoldsView(Endpoint):
         return Response(LegalHoldSerializer(hold).data, status=201)
 
 
-class ReleaseHoldView(Endpoint):
+class ReleaseHoldView(BaseApiView):
     """``privacy/holds/{id}/lift/``."""
 
     required_scope = Scope.ADMIN
@@ -254,7 +254,7 @@ class ReleaseHoldView(Endpoint):
         return Response(LegalHoldSerializer(release_legal_hold(pk, by=self.caller)).data)
 
 
-class RetentionView(Endpoint):
+class RetentionView(BaseApiView):
     """``privacy/retention/``."""
 
     @api_operation(
@@ -270,7 +270,7 @@ class RetentionView(Endpoint):
         return Response({"results": rows})
 
 
-class RetentionClassView(Endpoint):
+class RetentionClassView(BaseApiView):
     """``privacy/retention/{name}/``."""
 
     required_scope = Scope.ADMIN

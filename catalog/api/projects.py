@@ -9,7 +9,7 @@ from rest_framework.response import Response
 
 from catalog.actions.create_project import create_project
 from catalog.actions.update_project import update_project
-from catalog.api.endpoint import Endpoint
+from catalog.api.endpoint import BaseApiView
 from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictChoiceField, StrictSerializer
 from catalog.models import Project, RiskTier
@@ -55,7 +55,7 @@ class ProjectFilter(filters.FilterSet):
         fields = ["slug", "risk_tier"]
 
 
-class ProjectsView(Endpoint):
+class ProjectsView(BaseApiView):
     """``projects/``."""
 
     queryset = Project.objects.none()
@@ -87,7 +87,7 @@ class ProjectsView(Endpoint):
         return Response(ProjectSerializer(project).data, status=201)
 
 
-class ProjectView(Endpoint):
+class ProjectView(BaseApiView):
     """``projects/{slug}/``."""
 
     required_scope = Scope.ADMIN

@@ -9,7 +9,7 @@ from rest_framework.response import Response
 
 from catalog.actions.create_role import create_role
 from catalog.actions.update_role import update_role
-from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictSerializer
 from catalog.models import Role
@@ -54,7 +54,7 @@ class RoleFilter(filters.FilterSet):
         fields = ["slug", "built_in"]
 
 
-class RolesView(Endpoint):
+class RolesView(BaseApiView):
     """``roles/``."""
 
     queryset = Role.objects.none()
@@ -81,7 +81,7 @@ class RolesView(Endpoint):
         return Response(RoleSerializer(role).data, status=201)
 
 
-class RoleView(Endpoint):
+class RoleView(BaseApiView):
     """``roles/{slug}/``."""
 
     required_scope = Scope.ADMIN

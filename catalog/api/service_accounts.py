@@ -9,7 +9,7 @@ from rest_framework.response import Response
 
 from catalog.actions.create_service_account import create_service_account
 from catalog.actions.deactivate_service_account import deactivate_service_account
-from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation
 from catalog.api.pending_work import PendingWorkChoiceSerializer, should_keep_pending_work
 from catalog.api.strict import StrictCharField, StrictSerializer
@@ -41,7 +41,7 @@ class ServiceAccountFilter(filters.FilterSet):
     is_active = filters.BooleanFilter("user__is_active")
 
 
-class ServiceAccountsView(Endpoint):
+class ServiceAccountsView(BaseApiView):
     """``projects/{slug}/service-accounts/``."""
 
     queryset = ServiceAccount.objects.none()
@@ -79,7 +79,7 @@ class ServiceAccountsView(Endpoint):
         return Response(ServiceAccountSerializer(account).data, status=201)
 
 
-class ServiceAccountView(Endpoint):
+class ServiceAccountView(BaseApiView):
     """``service-accounts/{username}/``."""
 
     @api_operation(
@@ -95,7 +95,7 @@ class ServiceAccountView(Endpoint):
         )
 
 
-class DeactivateServiceAccountView(Endpoint):
+class DeactivateServiceAccountView(BaseApiView):
     """``service-accounts/{username}/deactivate/``."""
 
     required_scope = Scope.ADMIN

@@ -10,7 +10,7 @@ from rest_framework.response import Response
 from catalog.actions.add_team_member import add_team_member
 from catalog.actions.create_team import create_team
 from catalog.actions.remove_team_member import remove_team_member
-from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation
 from catalog.api.strict import RelatedNamesField, StrictCharField, StrictSerializer
 from catalog.errors import InvalidInput
@@ -48,7 +48,7 @@ class TeamFilter(filters.FilterSet):
         fields = ["slug"]
 
 
-class TeamsView(Endpoint):
+class TeamsView(BaseApiView):
     """``teams/``."""
 
     queryset = Team.objects.none()
@@ -75,7 +75,7 @@ class TeamsView(Endpoint):
         return Response(TeamSerializer(team).data, status=201)
 
 
-class TeamView(Endpoint):
+class TeamView(BaseApiView):
     """``teams/{slug}/``."""
 
     @api_operation("teams", "Get a team", name="teams_read", response=TeamSerializer)
@@ -84,7 +84,7 @@ class TeamView(Endpoint):
         return Response(TeamSerializer(_get_team(slug)).data)
 
 
-class TeamMembersView(Endpoint):
+class TeamMembersView(BaseApiView):
     """``teams/{slug}/members/``."""
 
     required_scope = Scope.ADMIN
@@ -107,7 +107,7 @@ class TeamMembersView(Endpoint):
         return Response(TeamSerializer(add_team_member(team, person, by=self.caller)).data)
 
 
-class TeamMemberView(Endpoint):
+class TeamMemberView(BaseApiView):
     """``teams/{slug}/members/{username}/``."""
 
     required_scope = Scope.ADMIN

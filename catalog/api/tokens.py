@@ -9,10 +9,10 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.accounts.in_progress import Initiator
+from catalog.accounts.in_progress import WorkInitiator
 from catalog.actions.issue_token import issue_token
 from catalog.actions.revoke_token import revoke_token
-from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation
 from catalog.api.pending_work import (
     PendingWorkChoiceSerializer,
@@ -89,7 +89,7 @@ class TokenFilter(filters.FilterSet):
         return queryset.filter(pk__in=usable) if value else queryset.exclude(pk__in=usable)
 
 
-class BaseTokensView(Endpoint):
+class BaseTokensView(BaseApiView):
     """Base view for listing and issuing one account's tokens."""
 
     queryset = ApiToken.objects.none()
@@ -166,7 +166,7 @@ class MyTokensView(BaseTokensView):
         return self.create_token(self.caller)
 
 
-class TokenView(Endpoint):
+class TokenView(BaseApiView):
     """``tokens/{id}/``."""
 
     @api_operation("tokens", "Get a token", name="tokens_read", response=TokenDetailSerializer)
@@ -176,11 +176,11 @@ class TokenView(Endpoint):
         ``audit/events/?token=`` lists its activity.
         """
         token = get_or_not_found(_get_visible_tokens(self.caller).filter(pk=pk), f"no token {pk}")
-        work = serialize_unfinished_work(Initiator(token.user, token), self.caller)
+        work = serialize_unfinished_work(WorkInitiator(token.user, token), self.caller)
         return Response(TokenSerializer(token).data | {"under_way": work})
 
 
-class RevokeTokenView(Endpoint):
+class RevokeTokenView(BaseApiView):
     """``tokens/{id}/revoke/``."""
 
     required_scope = Scope.ADMIN

@@ -49,17 +49,17 @@ from catalog.api.users import (
 
 register_converter(NameConverter, "api_name")
 
-PROJECT = "projects/<slug:slug>/"
-PERSON = "people/<api_name:username>/"
-SERVICE_ACCOUNT = "service-accounts/<api_name:username>/"
+PROJECT_PATH = "projects/<slug:slug>/"
+USER_PATH = "people/<api_name:username>/"
+SERVICE_ACCOUNT_PATH = "service-accounts/<api_name:username>/"
 
 urlpatterns: list[URLPattern | URLResolver] = [
     path("projects/", ProjectsView.as_view()),
-    path(PROJECT, ProjectView.as_view()),
-    path(f"{PROJECT}environments/", EnvironmentsView.as_view()),
-    path(f"{PROJECT}members/", MembersView.as_view()),
-    path(f"{PROJECT}service-accounts/", ServiceAccountsView.as_view()),
-    path(f"{PROJECT}artifact-versions/", ArtifactVersionsView.as_view()),
+    path(PROJECT_PATH, ProjectView.as_view()),
+    path(f"{PROJECT_PATH}environments/", EnvironmentsView.as_view()),
+    path(f"{PROJECT_PATH}members/", MembersView.as_view()),
+    path(f"{PROJECT_PATH}service-accounts/", ServiceAccountsView.as_view()),
+    path(f"{PROJECT_PATH}artifact-versions/", ArtifactVersionsView.as_view()),
     path("members/<int:pk>/", MemberView.as_view()),
     path("config-changes/", config_changes.ConfigChangesView.as_view()),
     path("config-changes/<int:pk>/", config_changes.ConfigChangeView.as_view()),
@@ -72,11 +72,11 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path("roles/", RolesView.as_view()),
     path("roles/<slug:slug>/", RoleView.as_view()),
     path("people/", UsersView.as_view()),
-    path(PERSON, UserView.as_view()),
-    path(f"{PERSON}deactivate/", DeactivateUserView.as_view()),
-    path(f"{PERSON}reactivate/", ReactivateUserView.as_view()),
-    path(f"{PERSON}portal-permissions/", GlobalPermissionsView.as_view()),
-    path(f"{PERSON}erasure/", RequestErasureView.as_view()),
+    path(USER_PATH, UserView.as_view()),
+    path(f"{USER_PATH}deactivate/", DeactivateUserView.as_view()),
+    path(f"{USER_PATH}reactivate/", ReactivateUserView.as_view()),
+    path(f"{USER_PATH}portal-permissions/", GlobalPermissionsView.as_view()),
+    path(f"{USER_PATH}erasure/", RequestErasureView.as_view()),
     path("privacy/erasures/", ErasuresView.as_view()),
     path("privacy/erasures/<int:pk>/", ErasureView.as_view()),
     path("privacy/erasures/<int:pk>/confirm/", ConfirmErasureView.as_view()),
@@ -86,13 +86,13 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path("privacy/holds/<int:pk>/lift/", ReleaseHoldView.as_view()),
     path("privacy/retention/", RetentionView.as_view()),
     path("privacy/retention/<slug:name>/", RetentionClassView.as_view()),
-    path(f"{PERSON}identities/", IdentitiesView.as_view()),
-    path(f"{PERSON}identities/<int:pk>/", IdentityView.as_view()),
-    path(SERVICE_ACCOUNT, ServiceAccountView.as_view()),
-    path(f"{SERVICE_ACCOUNT}identities/", ServiceAccountIdentitiesView.as_view()),
-    path(f"{SERVICE_ACCOUNT}identities/<int:pk>/", ServiceAccountIdentityView.as_view()),
-    path(f"{SERVICE_ACCOUNT}deactivate/", DeactivateServiceAccountView.as_view()),
-    path(f"{SERVICE_ACCOUNT}tokens/", ServiceAccountTokensView.as_view()),
+    path(f"{USER_PATH}identities/", IdentitiesView.as_view()),
+    path(f"{USER_PATH}identities/<int:pk>/", IdentityView.as_view()),
+    path(SERVICE_ACCOUNT_PATH, ServiceAccountView.as_view()),
+    path(f"{SERVICE_ACCOUNT_PATH}identities/", ServiceAccountIdentitiesView.as_view()),
+    path(f"{SERVICE_ACCOUNT_PATH}identities/<int:pk>/", ServiceAccountIdentityView.as_view()),
+    path(f"{SERVICE_ACCOUNT_PATH}deactivate/", DeactivateServiceAccountView.as_view()),
+    path(f"{SERVICE_ACCOUNT_PATH}tokens/", ServiceAccountTokensView.as_view()),
     path("absences/", AbsencesView.as_view()),
     path("absences/<int:pk>/end/", EndAbsenceView.as_view()),
     path("absences/<int:pk>/deputies/", DelegatesView.as_view()),

@@ -13,7 +13,7 @@ from catalog.actions.deactivate_user import deactivate_user
 from catalog.actions.reactivate_user import reactivate_user
 from catalog.actions.set_global_permissions import set_global_permissions
 from catalog.actions.update_user import update_user
-from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation
 from catalog.api.pending_work import PendingWorkChoiceSerializer, should_keep_pending_work
 from catalog.api.strict import StrictCharField, StrictSerializer
@@ -83,7 +83,7 @@ class UserFilter(filters.FilterSet):
     is_active = filters.BooleanFilter("is_active")
 
 
-class UsersView(Endpoint):
+class UsersView(BaseApiView):
     """``people/``."""
 
     queryset = User.objects.none()
@@ -112,7 +112,7 @@ class UsersView(Endpoint):
         return Response(_serialize_user(person, self.caller), status=201)
 
 
-class UserView(Endpoint):
+class UserView(BaseApiView):
     """``people/{username}/``."""
 
     required_scope = Scope.ADMIN
@@ -137,7 +137,7 @@ class UserView(Endpoint):
         return Response(_serialize_user(person, self.caller))
 
 
-class DeactivateUserView(Endpoint):
+class DeactivateUserView(BaseApiView):
     """``people/{username}/deactivate/``."""
 
     required_scope = Scope.ADMIN
@@ -166,7 +166,7 @@ class DeactivateUserView(Endpoint):
         return Response(_serialize_user(person, self.caller))
 
 
-class ReactivateUserView(Endpoint):
+class ReactivateUserView(BaseApiView):
     """``people/{username}/reactivate/``."""
 
     required_scope = Scope.ADMIN
@@ -184,7 +184,7 @@ class ReactivateUserView(Endpoint):
         return Response(_serialize_user(person, self.caller))
 
 
-class GlobalPermissionsView(Endpoint):
+class GlobalPermissionsView(BaseApiView):
     """``people/{username}/portal-permissions/``."""
 
     required_scope = Scope.ADMIN

@@ -11,7 +11,7 @@ MAX_AUTHORS: Final = 500
 _AUTHOR_FIELDS: Final = ("name", "email", "login")
 MLFLOW: Final = "mlflow"
 """Key for an author's MLflow username. Only the MLflow sync sets it."""
-BEFORE_START: Final = "before_start"
+BEFORE_STARTING_COMMIT_KEY: Final = "before_start"
 """Marks an author whose commits all precede the repository's starting commit."""
 _MAX_FIELD_LENGTH: Final = 254
 

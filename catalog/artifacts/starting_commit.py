@@ -8,7 +8,7 @@ fixes it for the project and repository.
 
 from collections.abc import Mapping, Sequence
 
-from catalog.artifacts.authors import BEFORE_START, MAX_AUTHORS, validate_authors
+from catalog.artifacts.authors import BEFORE_STARTING_COMMIT_KEY, MAX_AUTHORS, validate_authors
 from catalog.errors import Conflict, InvalidInput
 from catalog.models import ArtifactVersion
 
@@ -35,7 +35,9 @@ def add_earlier_authors(version: ArtifactVersion, earlier: Sequence[Mapping[str,
             "authors of all commits after the starting commit.",
         )
     marked = [
-        {**author, BEFORE_START: "true"} for author in authors if author not in version.authors
+        {**author, BEFORE_STARTING_COMMIT_KEY: "true"}
+        for author in authors
+        if author not in version.authors
     ]
     if len(version.authors) + len(marked) > MAX_AUTHORS:
         raise InvalidInput.for_field(

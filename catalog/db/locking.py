@@ -12,10 +12,10 @@ from django.db import models
 
 from catalog.models import Project
 
-Row = TypeVar("Row", bound=models.Model)
+ModelT = TypeVar("ModelT", bound=models.Model)
 
 
-def lock_row(row: Row) -> Row:
+def lock_row(row: ModelT) -> ModelT:
     """Reload the row and lock it until the transaction ends."""
     # Not type(): request.user is a lazy wrapper, and only __class__ returns the wrapped class.
     return row.__class__._default_manager.select_for_update(no_key=True).get(pk=row.pk)

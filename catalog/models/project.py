@@ -12,7 +12,7 @@ from django.utils import timezone
 from guardian.managers import UserObjectPermissionManager
 from guardian.models import UserObjectPermissionBase
 
-from catalog.models.visibility import sees_all_projects, visible_project_ids_sql
+from catalog.models.visibility import build_visible_project_ids_sql, can_view_all_projects
 
 if TYPE_CHECKING:
     from catalog.models.user import User
@@ -41,7 +41,7 @@ class ProjectQuerySet(models.QuerySet["Project"]):
 
     def visible_to(self, user: "User") -> "ProjectQuerySet":
         """Return the projects that the user can see. Start every lookup with this method."""
-        if sees_all_projects(user):
+        if can_view_all_projects(user):
             return self
         return self.filter(pk__in=get_visible_project_ids(user))
 
@@ -51,7 +51,7 @@ def get_visible_project_ids(user: "User") -> RawSQL:
 
     Ignores superuser status.
     """
-    sql = visible_project_ids_sql(user_id="%s", now="%s")
+    sql = build_visible_project_ids_sql(user_id="%s", now="%s")
     return RawSQL(sql, [user.pk, timezone.now()], models.BigIntegerField())  # noqa: S611 -- constants
 
 

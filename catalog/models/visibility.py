@@ -10,12 +10,12 @@ if TYPE_CHECKING:
     from catalog.models import User
 
 
-def sees_all_projects(user: "User") -> bool:
+def can_view_all_projects(user: "User") -> bool:
     """Return whether the user can see every project without having a role in it."""
     return user.is_superuser and user.is_active
 
 
-def visible_project_ids_sql(*, user_id: str = "%(caller)s", now: str = "now()") -> str:
+def build_visible_project_ids_sql(*, user_id: str = "%(caller)s", now: str = "now()") -> str:
     """Return a query for the IDs of the projects that a user can see through a role.
 
     Both arguments are SQL expressions. The permission ID is read into an array, so it is looked up once.
@@ -31,12 +31,12 @@ def visible_project_ids_sql(*, user_id: str = "%(caller)s", now: str = "now()") 
     """  # noqa: S608 -- composed of constants
 
 
-def project_is_visible_sql(project_id: str) -> str:
-    """Return the SQL condition that the project in a column is visible. Needs ``visibility_parameters``."""
-    has_role = f"{visible_project_ids_sql()} AND view_grant.content_object_id = {project_id}"
+def build_project_is_visible_sql(project_id: str) -> str:
+    """Return the SQL condition that the project in a column is visible. Needs ``get_visibility_parameters``."""
+    has_role = f"{build_visible_project_ids_sql()} AND view_grant.content_object_id = {project_id}"
     return f"(%(sees_everything)s OR EXISTS ({has_role}))"
 
 
-def visibility_parameters(user: "User") -> dict[str, int | bool]:
+def get_visibility_parameters(user: "User") -> dict[str, int | bool]:
     """Return the query parameters that identify the user."""
-    return {"sees_everything": sees_all_projects(user), "caller": user.pk}
+    return {"sees_everything": can_view_all_projects(user), "caller": user.pk}

@@ -4,7 +4,7 @@ import json
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-Path = tuple[str, ...]
+FieldPath = tuple[str, ...]
 
 
 def build_diff(before: Mapping[str, Any], after: Mapping[str, Any]) -> list[dict[str, str | None]]:
@@ -19,7 +19,7 @@ def build_diff(before: Mapping[str, Any], after: Mapping[str, Any]) -> list[dict
     ]
 
 
-def _flatten(value: Any, path: Path) -> Iterator[tuple[Path, str]]:
+def _flatten(value: Any, path: FieldPath) -> Iterator[tuple[FieldPath, str]]:
     children = _index_by_name(value) or value
     if isinstance(children, Mapping) and (children or not path):
         for key, child in children.items():

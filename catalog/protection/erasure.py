@@ -3,7 +3,7 @@
 from django.db.models import Q
 from django.utils import timezone
 
-from audit.reading.descriptions import ERASED
+from audit.reading.descriptions import ERASED_PLACEHOLDER
 from audit.recording.record import record
 from catalog.audit_events import CatalogEvent
 from catalog.models import ConfigChange, ConfigChangeState, User, get_system_user
@@ -22,5 +22,9 @@ def erase_from_config_changes(person: User) -> int:
         record(
             CatalogEvent.CONFIG_CHANGE_OUTDATED, subject=change, by=portal, summary=change.summary
         )
-    comments = ConfigChange.objects.filter(decided_by=person).exclude(comment__in=["", ERASED])
-    return changes.exclude(diff=[]).update(diff=[], arguments=[]) + comments.update(comment=ERASED)
+    comments = ConfigChange.objects.filter(decided_by=person).exclude(
+        comment__in=["", ERASED_PLACEHOLDER]
+    )
+    return changes.exclude(diff=[]).update(diff=[], arguments=[]) + comments.update(
+        comment=ERASED_PLACEHOLDER
+    )

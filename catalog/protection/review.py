@@ -15,7 +15,7 @@ from typing import Any, ParamSpec, TypeVar, cast
 from django.core.exceptions import ImproperlyConfigured, ObjectDoesNotExist
 from django.db import transaction
 
-from audit.recording.origin import Origin, current_origin, use_origin
+from audit.recording.origin import RequestOrigin, get_request_origin, use_request_origin
 from audit.recording.record import record
 from catalog.audit_events import CatalogEvent
 from catalog.models import ConfigChange, Environment, Project, User
@@ -171,10 +171,10 @@ def replay_action(change: ConfigChange) -> None:
         raise ConfigChangeOutdated(_STATE_CHANGED) from None
     replay = _Replay(change.fingerprint)
     token = _replay.set(replay)
-    origin = current_origin()
+    origin = get_request_origin()
     try:
         # The reviewer's IP address and token must not be attributed to the proposer.
-        with use_origin(Origin(origin.channel, origin.request_id)):
+        with use_request_origin(RequestOrigin(origin.channel, origin.request_id)):
             action(*args, **kwargs, by=change.proposed_by)
     finally:
         _replay.reset(token)

@@ -3,7 +3,7 @@
 from django.contrib.auth.backends import ModelBackend
 from django.db.models import Count, Q, QuerySet
 
-from audit.recording.origin import current_origin
+from audit.recording.origin import get_request_origin
 from catalog.models import (
     Absence,
     ApiToken,
@@ -22,7 +22,7 @@ from catalog.permissions import PROJECT_PERMISSIONS, GlobalPermission, Permissio
 def find_authors(proposer: User) -> set[int]:
     """Return the proposer, the users who control the credentials in use, and their delegates."""
     authors = {proposer.pk}
-    if current_origin().token is not None or not proposer.is_person:
+    if get_request_origin().token is not None or not proposer.is_person:
         authors.update(ApiToken.objects.filter(user=proposer).values_list("created_by", flat=True))
         authors.update(
             ServiceAccount.objects.filter(user=proposer).values_list("created_by", flat=True)
@@ -115,7 +115,7 @@ def can_reject(change: ConfigChange, user: User) -> bool:
 def _may_be_impersonated(change: ConfigChange, user: User) -> bool:
     """A token can issue further tokens, but only its owner can obtain one with the approve scope."""
     tokens = ApiToken.objects.filter(user=user)
-    token_id = current_origin().token
+    token_id = get_request_origin().token
     return (
         token_id is not None
         and not tokens.filter(pk=token_id, scopes__contains=[TokenScope.APPROVE]).exists()

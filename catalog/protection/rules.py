@@ -56,7 +56,7 @@ def load_rule_source() -> RuleSource:
     return cast("RuleSource", import_module(settings.ENVIRONMENT_RULES))
 
 
-def authorize_leaving_rule_scope(
+def authorize_rule_scope_change(
     before: Iterable[ScopedRule], after: Iterable[ScopedRule], *, by: User
 ) -> list[ScopedRule]:
     """Return the rules that an edit escapes.

@@ -11,7 +11,7 @@ from catalog.access.account_authority import require_superuser
 from catalog.errors import AlreadyExists, InvalidInput, InvalidState, NotFound
 from catalog.models import Project, User
 from catalog.secrets.audit_events import SecretEvent
-from catalog.secrets.binding import check_owner, lock_secret, save_binding
+from catalog.secrets.binding import check_secret_owner, lock_secret, save_binding
 from catalog.secrets.models import SecretBinding, SecretSource
 from common.http.webhook_signing import SECRET_NAME_PATTERN
 
@@ -20,7 +20,7 @@ _HOST_PATTERN: Final = re.compile(r"[\w.-]{1,253}|[0-9a-f]*:[0-9a-f]*:[0-9a-f:.]
 
 
 @transaction.atomic(durable=True)
-def create_binding(
+def create_secret_binding(
     *,
     name: str,
     source: str,
@@ -47,7 +47,7 @@ def create_binding(
     _validate(binding)
     lock_secret(name)
     history = SecretBinding.objects.filter(name=name)
-    check_owner(name, binding.project_id, list(history), field="name")
+    check_secret_owner(name, binding.project_id, list(history), field="name")
     scope = {"project": project, "all_projects": all_projects}
     if history.active().filter(source=source, host=binding.host, **scope).exists():
         raise AlreadyExists(f"The binding of {binding} already exists.")
@@ -56,7 +56,7 @@ def create_binding(
 
 
 @transaction.atomic(durable=True)
-def revoke_binding(pk: int, *, by: User) -> SecretBinding:
+def revoke_secret_binding(pk: int, *, by: User) -> SecretBinding:
     """Revoke a binding. References that depend on it fail from their next use.
 
     Raises:

@@ -9,11 +9,15 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from catalog.access.account_authority import require_superuser
-from catalog.api.endpoint import Endpoint
+from catalog.api.endpoint import BaseApiView
 from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictChoiceField, StrictSerializer
 from catalog.models import TokenScope as Scope
-from catalog.secrets.actions import MANAGE_BINDINGS_ACTION, create_binding, revoke_binding
+from catalog.secrets.actions import (
+    MANAGE_BINDINGS_ACTION,
+    create_secret_binding,
+    revoke_secret_binding,
+)
 from catalog.secrets.models import SecretBinding, SecretSource
 
 
@@ -59,7 +63,7 @@ class SecretBindingFilter(filters.FilterSet):
     active = filters.BooleanFilter("revoked_at", lookup_expr="isnull")
 
 
-class SecretBindingsView(Endpoint):
+class SecretBindingsView(BaseApiView):
     """``secret-bindings/``."""
 
     queryset = SecretBinding.objects.none()
@@ -91,11 +95,11 @@ class SecretBindingsView(Endpoint):
         fields = self.validate_body(NewSecretBindingSerializer)
         slug, source = fields.pop("project", None), fields.pop("directory")
         project = self.get_project(slug) if slug else None
-        binding = create_binding(**fields, source=source, project=project, by=self.caller)
+        binding = create_secret_binding(**fields, source=source, project=project, by=self.caller)
         return Response(SecretBindingSerializer(binding).data, status=201)
 
 
-class RevokeSecretBindingView(Endpoint):
+class RevokeSecretBindingView(BaseApiView):
     """``secret-bindings/{id}/revoke/``."""
 
     @api_operation(
@@ -107,7 +111,7 @@ class RevokeSecretBindingView(Endpoint):
     )
     def post(self, request: Request, pk: int) -> Response:
         """Administrators only. References that depend on the binding fail from their next use."""
-        return Response(SecretBindingSerializer(revoke_binding(pk, by=self.caller)).data)
+        return Response(SecretBindingSerializer(revoke_secret_binding(pk, by=self.caller)).data)
 
 
 urlpatterns: list[URLPattern | URLResolver] = [

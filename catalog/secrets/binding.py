@@ -14,12 +14,12 @@ from catalog.models import Project, User, get_system_user
 from catalog.permissions import is_administrator
 from catalog.secrets.audit_events import SecretEvent
 from catalog.secrets.models import SecretBinding, SecretSource
-from catalog.secrets.reference import SecretRef, find_owner
+from catalog.secrets.reference import SecretRef, find_secret_owner
 
 _HOW_TO_BIND = "An administrator can bind it on the Secrets page."
 
 
-def filter_bound(refs: Sequence[SecretRef]) -> set[SecretRef]:
+def filter_with_bound_secret(refs: Sequence[SecretRef]) -> set[SecretRef]:
     """Return the references that an active binding allows."""
     bindings = SecretBinding.objects.active().filter(name__in={ref.name for ref in refs})
     return {
@@ -31,9 +31,9 @@ def filter_bound(refs: Sequence[SecretRef]) -> set[SecretRef]:
     }
 
 
-def is_bound(ref: SecretRef) -> bool:
+def is_secret_bound(ref: SecretRef) -> bool:
     """Return whether an active binding allows this use."""
-    return bool(filter_bound([ref]))
+    return bool(filter_with_bound_secret([ref]))
 
 
 def bind_secret(ref: SecretRef, *, field: str, by: User | None) -> None:
@@ -50,13 +50,13 @@ def bind_secret(ref: SecretRef, *, field: str, by: User | None) -> None:
     Raises:
         InvalidInput: the secret may not be used for this project or host.
     """
-    if not ref.name or is_bound(ref):
+    if not ref.name or is_secret_bound(ref):
         return
     lock_secret(ref.name)
-    if is_bound(ref):
+    if is_secret_bound(ref):
         return
     history = list(SecretBinding.objects.filter(name=ref.name))
-    owner = check_owner(ref.name, ref.project_id, history, field=field)
+    owner = check_secret_owner(ref.name, ref.project_id, history, field=field)
     is_admin = by is not None and is_administrator(by)
     # Clusters are shared, so an administrator has to narrow their credentials explicitly.
     is_shared_cluster = ref.source == SecretSource.KUBERNETES and not history and owner is None
@@ -78,7 +78,7 @@ def lock_secret(name: str) -> None:
         cursor.execute("SELECT pg_advisory_xact_lock(hashtextextended(%s, 0))", [f"secret:{name}"])
 
 
-def check_owner(
+def check_secret_owner(
     name: str, project_id: int | None, history: Sequence[SecretBinding], *, field: str
 ) -> Project | None:
     """Return the project that the file is named after, if any.
@@ -86,7 +86,7 @@ def check_owner(
     Raises:
         InvalidInput: it is named after another project, and this project never had a binding.
     """
-    owner = find_owner(name)
+    owner = find_secret_owner(name)
     if owner is None or owner.pk == project_id:
         return owner
     if not any(row.all_projects or row.project_id == project_id for row in history):

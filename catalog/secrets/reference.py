@@ -31,7 +31,7 @@ class SecretRef:
         return urlsplit(self.url).hostname or ""
 
 
-def find_owner(name: str) -> Project | None:
+def find_secret_owner(name: str) -> Project | None:
     """Return the project that a file is named after.
 
     The name is the project's slug, optionally followed by ``.``, ``-`` or ``_`` and more text. The

@@ -4,7 +4,7 @@ from django.conf import settings
 from django.db import transaction
 
 from catalog.errors import InvalidInput
-from catalog.secrets.binding import bind_secret, is_bound
+from catalog.secrets.binding import bind_secret, is_secret_bound
 from catalog.secrets.reference import SecretRef
 from common.http import webhook_signing
 from common.http.webhook_signing import SecretUnreadable
@@ -19,7 +19,7 @@ def authorize_secret(ref: SecretRef) -> None:
     Raises:
         SecretUnreadable: the secret is not bound to this project and host.
     """
-    if is_bound(ref):
+    if is_secret_bound(ref):
         return
     try:
         with transaction.atomic():

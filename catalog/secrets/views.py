@@ -7,13 +7,17 @@ from django.urls import reverse
 
 from catalog.access.account_authority import require_superuser
 from catalog.models import Project
-from catalog.secrets.actions import MANAGE_BINDINGS_ACTION, create_binding, revoke_binding
+from catalog.secrets.actions import (
+    MANAGE_BINDINGS_ACTION,
+    create_secret_binding,
+    revoke_secret_binding,
+)
 from catalog.secrets.models import SecretBinding, SecretSource
 from catalog.views.page import Page, PageAction
 from catalog.views.pagination import paginate
 
 
-class BindingForm(forms.Form):
+class SecretBindingForm(forms.Form):
     """A new binding."""
 
     name = forms.CharField(label="File name", max_length=100)
@@ -33,7 +37,7 @@ class BindingForm(forms.Form):
     )
 
 
-class BindingsPage(Page):
+class SecretBindingsPage(Page):
     """``/secrets/``."""
 
     template_name = "catalog/secrets/bindings.html"
@@ -47,24 +51,24 @@ class BindingsPage(Page):
         return {
             "bindings": paginate(bindings, self.request, descending=True),
             "name": name,
-            "form": BindingForm(initial={"name": name}),
+            "form": SecretBindingForm(initial={"name": name}),
         }
 
     def get_success_url(self) -> str:
         return reverse("secrets:bindings")
 
 
-class CreateBinding(PageAction, BindingsPage):
+class CreateSecretBinding(PageAction, SecretBindingsPage):
     """``/secrets/bind/``."""
 
-    form_class = BindingForm
+    form_class = SecretBindingForm
 
     def perform_action(self, fields: dict[str, Any]) -> str:
-        return f"Bound {create_binding(**fields, by=self.caller)}."
+        return f"Bound {create_secret_binding(**fields, by=self.caller)}."
 
 
-class RevokeBinding(PageAction, BindingsPage):
+class RevokeSecretBinding(PageAction, SecretBindingsPage):
     """``/secrets/<pk>/revoke/``."""
 
     def perform_action(self, fields: dict[str, Any]) -> str:
-        return f"Revoked {revoke_binding(self.kwargs['pk'], by=self.caller)}."
+        return f"Revoked {revoke_secret_binding(self.kwargs['pk'], by=self.caller)}."

@@ -18,7 +18,7 @@ from catalog.templatetags.status_styles import StatusStyle, get_status_style
 
 register = template.Library()
 
-SPRITE: Final = "vendor/tabler-icons/sprite.svg"
+ICON_SPRITE_PATH: Final = "vendor/tabler-icons/sprite.svg"
 SHORT_DIGEST_LENGTH: Final = 12
 AVATAR_HUES: Final = 6
 _CHANGE_REQUEST_NUMBER: Final = re.compile(r"\bCR-([0-9]{1,9})\b")
@@ -35,7 +35,7 @@ def icon(name: str, css_class: str = "") -> SafeString:
     return format_html(
         '<svg class="gh-icon {}" aria-hidden="true" focusable="false"><use href="{}#{}"></use></svg>',
         css_class,
-        static(SPRITE),
+        static(ICON_SPRITE_PATH),
         name,
     )
 

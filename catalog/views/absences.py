@@ -22,7 +22,7 @@ from catalog.views.projects import ProjectPage
 
 
 @dataclass(frozen=True)
-class RoleCover:
+class RoleCoverage:
     """One role of an absent user, the other users who have it, and its delegate."""
 
     membership: Membership
@@ -31,16 +31,16 @@ class RoleCover:
 
 
 @dataclass(frozen=True)
-class AbsenceCover:
+class AbsenceCoverage:
     """An absence and the roles that it affects."""
 
     absence: Absence
-    roles: list[RoleCover]
+    roles: list[RoleCoverage]
 
 
-def build_absence_cover(
+def build_absence_coverage(
     absences: Iterable[Absence], memberships: Iterable[Membership]
-) -> list[AbsenceCover]:
+) -> list[AbsenceCoverage]:
     """Return each absence with the cover for its roles. ``memberships`` are all those of the projects."""
     by_person: Mapping[int, list[Membership]] = defaultdict(list)
     names_by_role: Mapping[tuple[int, int], dict[str, None]] = defaultdict(dict)
@@ -54,10 +54,10 @@ def build_absence_cover(
             if person and person.pk not in absent_ids:
                 names_by_role[membership.project_id, membership.role_id][person.display_name] = None
     return [
-        AbsenceCover(
+        AbsenceCoverage(
             absence,
             [
-                RoleCover(
+                RoleCoverage(
                     own_membership,
                     list(names_by_role[own_membership.project_id, own_membership.role_id]),
                     next(
@@ -94,7 +94,7 @@ class MyAbsencesPage(Page):
         own_absences = Absence.objects.current_or_upcoming().filter(person=self.caller)
         is_member = Q(memberships__user=self.caller, memberships__ended_at=None)
         projects = Project.objects.filter(is_member)
-        covers = build_absence_cover(
+        covers = build_absence_coverage(
             own_absences.prefetch_related("deputies__person"),
             get_active_memberships(projects) if own_absences else (),
         )
@@ -129,7 +129,7 @@ class ProjectAbsencesPage(ProjectPage):
     template_name = "catalog/project_absences.html"
     tab = "catalog:project-members"
 
-    def get_absences(self) -> list[AbsenceCover]:
+    def get_absences(self) -> list[AbsenceCoverage]:
         roles = list(get_active_memberships([self.project]))
         member_ids = {role.user_id for role in roles if role.user_id}
         member_ids |= {
@@ -140,7 +140,7 @@ class ProjectAbsencesPage(ProjectPage):
             .filter(person__in=member_ids)
             .select_related("person")
         )
-        return build_absence_cover(absences.prefetch_related("deputies__person"), roles)
+        return build_absence_coverage(absences.prefetch_related("deputies__person"), roles)
 
     def get_context(self) -> dict[str, Any]:
         """List the absences, with the delegate form for users who manage members."""
@@ -153,7 +153,9 @@ class ProjectAbsencesPage(ProjectPage):
             else None,
         }
 
-    def build_delegate_form(self, covers: Iterable[AbsenceCover], data: Any = None) -> DelegateForm:
+    def build_delegate_form(
+        self, covers: Iterable[AbsenceCoverage], data: Any = None
+    ) -> DelegateForm:
         """Return the form for the roles that have no delegate yet."""
         return DelegateForm(
             data,

@@ -5,16 +5,16 @@ from typing import Final
 
 from django import forms
 
-from audit.errors import NotRecordable
+from audit.errors import InvalidAuditEvent
 from catalog.errors import Conflict, DomainError, InvalidInput, InvalidState, NotFound, Unavailable
 
-ACTION_ERRORS: Final = (DomainError, NotRecordable)
+ACTION_ERRORS: Final = (DomainError, InvalidAuditEvent)
 """The errors that a page catches around an action. Any other exception is a bug and returns 500."""
 
 _STATUS_BY_ERROR: Final[tuple[tuple[type[Exception], HTTPStatus], ...]] = (
     # Invalid input returns 422, which htmx swaps into the page.
     (InvalidInput, HTTPStatus.UNPROCESSABLE_ENTITY),
-    (NotRecordable, HTTPStatus.UNPROCESSABLE_ENTITY),
+    (InvalidAuditEvent, HTTPStatus.UNPROCESSABLE_ENTITY),
     (NotFound, HTTPStatus.NOT_FOUND),
     (Conflict, HTTPStatus.CONFLICT),
     (InvalidState, HTTPStatus.CONFLICT),
@@ -22,7 +22,7 @@ _STATUS_BY_ERROR: Final[tuple[tuple[type[Exception], HTTPStatus], ...]] = (
 )
 
 
-def get_error_status(error: DomainError | NotRecordable) -> HTTPStatus:
+def get_error_status(error: DomainError | InvalidAuditEvent) -> HTTPStatus:
     """Return the HTTP status for the error. Errors that are not listed count as permission errors."""
     statuses = (
         status for error_class, status in _STATUS_BY_ERROR if isinstance(error, error_class)
@@ -30,7 +30,7 @@ def get_error_status(error: DomainError | NotRecordable) -> HTTPStatus:
     return next(statuses, HTTPStatus.FORBIDDEN)
 
 
-def add_errors_to_form(form: forms.Form, error: DomainError | NotRecordable) -> HTTPStatus:
+def add_errors_to_form(form: forms.Form, error: DomainError | InvalidAuditEvent) -> HTTPStatus:
     """Add the error's messages to the matching form fields or as non-field errors, and return its status."""
     field_errors = error.fields if isinstance(error, DomainError) else {}
     form_errors = {name: messages for name, messages in field_errors.items() if name in form.fields}

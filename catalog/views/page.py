@@ -13,7 +13,7 @@ from django.shortcuts import redirect, render
 from django.views import View
 from django.views.defaults import permission_denied
 
-from audit.errors import NotRecordable
+from audit.errors import InvalidAuditEvent
 from catalog.errors import DomainError, InvalidState, NotFound, NotPermitted
 from catalog.models import User
 from catalog.protection.errors import ApprovalRequired
@@ -109,7 +109,7 @@ class PageAction(Page):
         return redirect(self.get_success_url())
 
     def render_error(
-        self, error: DomainError | NotRecordable, form: forms.Form | None
+        self, error: DomainError | InvalidAuditEvent, form: forms.Form | None
     ) -> HttpResponse:
         """Render the page with the error on the form's fields or in a banner."""
         if form is None:

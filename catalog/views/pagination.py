@@ -8,29 +8,29 @@ from django import forms
 from django.db.models import Model, QuerySet
 from django.http import HttpRequest, QueryDict
 
-Row = TypeVar("Row", bound=Model)
+RowT = TypeVar("RowT", bound=Model)
 
 PAGE_SIZE = 50
 
 
 @dataclass(frozen=True)
-class KeysetPage(Generic[Row]):
+class KeysetPage(Generic[RowT]):
     """One page of rows and the URLs of the adjacent pages, which are empty at either end."""
 
-    rows: list[Row]
+    rows: list[RowT]
     before_url: str = ""
     after_url: str = ""
 
 
 def paginate(
-    queryset: QuerySet[Row],
+    queryset: QuerySet[RowT],
     request: HttpRequest,
     *,
     key: str = "pk",
     descending: bool = False,
     size: int = PAGE_SIZE,
-    load_rows: Callable[["QuerySet[Row]"], list[Any]] = list,
-) -> KeysetPage[Row]:
+    load_rows: Callable[["QuerySet[RowT]"], list[Any]] = list,
+) -> KeysetPage[RowT]:
     """Return the page selected by ``?after=`` or ``?before=``. Runs one query.
 
     ``key`` must be a unique column. An invalid cursor returns the first page. ``load_rows`` can

@@ -29,7 +29,7 @@ from catalog.views.pagination import paginate
 from catalog.views.users import UserPage, build_user_breadcrumbs, build_user_tabs
 
 MAX_LISTED_HOLDS = 100
-MAX_LISTED_PRUNINGS = 10
+MAX_LISTED_PRUNING_RUNS = 10
 
 
 def build_privacy_breadcrumbs() -> list[tuple[str, str]]:
@@ -54,7 +54,7 @@ class PrivacyPage(Page):
             "erasures": paginate(_get_erasures(), self.request, descending=True),
             "holds": holds.order_by("lifted_at", "-pk")[:MAX_LISTED_HOLDS],
             "classes": get_retention_classes(),
-            "prunings": Pruning.objects.all()[:MAX_LISTED_PRUNINGS],
+            "prunings": Pruning.objects.all()[:MAX_LISTED_PRUNING_RUNS],
             "hold_form": LegalHoldForm(),
             "may_manage": has_global_permission(self.caller, GlobalPermission.MANAGE_PRIVACY),
         }
@@ -74,7 +74,7 @@ class PlaceLegalHold(PageAction, PrivacyPage):
         )
 
 
-class ReleaseHold(PageAction, PrivacyPage):
+class ReleaseLegalHold(PageAction, PrivacyPage):
     """``/people/-/privacy/holds/<pk>/lift/``."""
 
     def perform_action(self, fields: dict[str, Any]) -> str:
@@ -182,7 +182,7 @@ class WithdrawErasure(PageAction, ErasurePage):
         return "Erasure withdrawn. No data was erased."
 
 
-class DownloadReceipt(PageAction, ErasurePage):
+class DownloadErasureReceipt(PageAction, ErasurePage):
     """``/people/-/privacy/erasures/<pk>/receipt/``: a POST, because the download is audited."""
 
     def perform_action(self, fields: dict[str, Any]) -> HttpResponse:

@@ -73,7 +73,7 @@ class ProjectsPage(Page):
         }
 
 
-class NewProject(FormPage):
+class NewProjectPage(FormPage):
     """``/new-project/``."""
 
     template_name = "catalog/project_form.html"
@@ -148,7 +148,7 @@ class ProjectPage(Page):
             require_permission(permission, self.caller, self.project)
 
 
-class ProjectSettings(FormPage, ProjectPage):
+class ProjectSettingsPage(FormPage, ProjectPage):
     """``/projects/<slug>/settings/``."""
 
     template_name = "catalog/project_settings.html"
@@ -177,7 +177,7 @@ class ProjectSettings(FormPage, ProjectPage):
         return reverse("portal:project", args=[self.project.slug])
 
 
-class NewEnvironment(FormPage, ProjectPage):
+class NewEnvironmentPage(FormPage, ProjectPage):
     """``/projects/<slug>/new-environment/``."""
 
     template_name = "catalog/project_form.html"
@@ -236,7 +236,7 @@ class BaseEnvironmentPage(ProjectPage):
         return {**super().get_context(), "environment": self.environment}
 
 
-class EnvironmentSettings(FormPage, BaseEnvironmentPage):
+class EnvironmentSettingsPage(FormPage, BaseEnvironmentPage):
     """``/projects/<slug>/environments/<name>/settings/``."""
 
     template_name = "catalog/environment_settings.html"
@@ -267,7 +267,7 @@ class EnvironmentSettings(FormPage, BaseEnvironmentPage):
         return self.environment_url
 
 
-class SetProtection(PageAction, BaseEnvironmentPage):
+class SetEnvironmentProtection(PageAction, BaseEnvironmentPage):
     """``/projects/<slug>/environments/<name>/protection/``."""
 
     form_class = ProtectionForm
@@ -279,7 +279,7 @@ class SetProtection(PageAction, BaseEnvironmentPage):
 
     def render_page(self, status: int = HTTPStatus.OK, **overrides: Any) -> HttpResponse:
         """Show an error on the settings page."""
-        settings_page = EnvironmentSettings()
+        settings_page = EnvironmentSettingsPage()
         settings_page.setup(self.request, **self.kwargs)
         return settings_page.render_page(status, form=settings_page.get_form())
 

@@ -115,7 +115,7 @@ class UserPage(Page):
         }
 
 
-class AccountByPseudonym(Page):
+class AccountByPseudonymRedirect(Page):
     """``/people/-/known-as/<pseudonym>/``: resolves a pseudonym from an audit event."""
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:

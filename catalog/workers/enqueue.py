@@ -23,7 +23,7 @@ REEVALUATE_PROJECT_TASK = "releases.reevaluate_project"
 
 BROKER_TIMEOUT_SECONDS: Final = 1.5
 """Connect and read timeout for the broker. Workers use longer timeouts."""
-TIMER_TTL: Final = timedelta(minutes=1)
+SCHEDULED_TASK_TTL: Final = timedelta(minutes=1)
 """A scheduled task that is later than this is discarded, because a sweep has processed its row by then."""
 
 log = structlog.get_logger(__name__)
@@ -55,7 +55,7 @@ def enqueue_task(task: str, key: int, *, expires: int | None = None) -> None:
 
 def enqueue_task_at(task: str, key: int, at: datetime) -> None:
     """Like :func:`enqueue_task`, but the task starts no earlier than ``at``. Waiting occupies no worker."""
-    transaction.on_commit(partial(_send, task, key, at + TIMER_TTL, at), robust=True)
+    transaction.on_commit(partial(_send, task, key, at + SCHEDULED_TASK_TTL, at), robust=True)
 
 
 def _send(task: str, key: int, expires: int | datetime | None, eta: datetime | None = None) -> None:

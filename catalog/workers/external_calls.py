@@ -19,16 +19,16 @@ from django.core.cache import cache
 from django.db import close_old_connections, connections
 from django.utils import timezone
 
-from audit.recording.origin import Origin, use_origin
+from audit.recording.origin import RequestOrigin, use_request_origin
 from catalog.workers.enqueue import enqueue_task_at
 
-FOREGROUND_SECONDS: Final = 0.5
+FOREGROUND_WAIT_SECONDS: Final = 0.5
 MAX_BACKGROUND_JOBS: Final = 8
 """Per worker process. Each holds a database connection; further jobs occupy the process."""
 MAX_BACKGROUND_JOBS_PER_ENDPOINT: Final = 2
 """Per worker process. Further tasks for that endpoint are postponed."""
-POSTPONE_SECONDS: Final = 1
-SHUTDOWN_SECONDS: Final = 5
+POSTPONE_DELAY_SECONDS: Final = 1
+SHUTDOWN_TIMEOUT_SECONDS: Final = 5
 
 log = structlog.get_logger(__name__)
 
@@ -55,10 +55,10 @@ def run_external_call(endpoint: str, job: Callable[[int], object], key: int) -> 
         key: the task's only argument.
     """
     request = current_task.request
-    origin = Origin("worker", request_id=request.id or "")
+    origin = RequestOrigin("worker", request_id=request.id or "")
 
     def run() -> None:
-        with use_origin(origin):
+        with use_request_origin(origin):
             job(key)
 
     _jobs.running = {
@@ -78,7 +78,7 @@ def _run_in_thread(run: Callable[[], None], endpoint: str) -> None:
     thread.submit(close_old_connections)
     future = thread.submit(copy_context().run, run)
     _jobs.running[future] = endpoint
-    if wait([future], FOREGROUND_SECONDS).done:
+    if wait([future], FOREGROUND_WAIT_SECONDS).done:
         future.result()
         return
     future.add_done_callback(_log_failure)
@@ -89,8 +89,8 @@ def _run_in_thread(run: Callable[[], None], endpoint: str) -> None:
 
 def _postpone(task: str, key: int) -> None:
     # Sweeps send the same task again and again. Only one copy keeps a timer.
-    if cache.add(f"postponed:{task}:{key}", 1, POSTPONE_SECONDS):
-        enqueue_task_at(task, key, timezone.now() + timedelta(seconds=POSTPONE_SECONDS))
+    if cache.add(f"postponed:{task}:{key}", 1, POSTPONE_DELAY_SECONDS):
+        enqueue_task_at(task, key, timezone.now() + timedelta(seconds=POSTPONE_DELAY_SECONDS))
 
 
 def _log_failure(future: Future[None]) -> None:
@@ -101,4 +101,4 @@ def _log_failure(future: Future[None]) -> None:
 @worker_process_shutdown.connect
 def wait_for_background_jobs(**_: Any) -> None:
     """Give running jobs time to release their leases before the process exits."""
-    wait(_jobs.running, SHUTDOWN_SECONDS)
+    wait(_jobs.running, SHUTDOWN_TIMEOUT_SECONDS)

@@ -4,10 +4,12 @@ from typing import Any
 
 from django.db import OperationalError, connection
 
-from common.db.prepared import Parameters, run_prepared
+from common.db.prepared_statements import QueryParameters, run_prepared_statement
 
 
-def fetch_rows(sql: str, parameters: Parameters, *, binary: bool = False) -> list[tuple[Any, ...]]:
+def fetch_rows(
+    sql: str, parameters: QueryParameters, *, binary: bool = False
+) -> list[tuple[Any, ...]]:
     """Run a read-only query on the current connection and return all rows.
 
     Reconnects once if the connection was lost, which avoids Django's extra health check query.
@@ -16,7 +18,7 @@ def fetch_rows(sql: str, parameters: Parameters, *, binary: bool = False) -> lis
         django.db.DatabaseError: the query failed.
     """
     try:
-        return run_prepared(sql, parameters, binary=binary)
+        return run_prepared_statement(sql, parameters, binary=binary)
     except OperationalError:
         if (
             connection.in_atomic_block
@@ -25,7 +27,7 @@ def fetch_rows(sql: str, parameters: Parameters, *, binary: bool = False) -> lis
         ):
             raise
         connection.close()
-        return run_prepared(sql, parameters, binary=binary)
+        return run_prepared_statement(sql, parameters, binary=binary)
 
 
 def _is_connection_lost() -> bool:

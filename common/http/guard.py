@@ -31,7 +31,7 @@ MAX_RESPONSE_BYTES = 64 * 1024
 _NO_COMPRESSION_HEADERS: Final = {"Accept-Encoding": "identity"}
 """A compressed body can expand to a thousand times its size."""
 _DEFAULT_PORTS: Final = {"http": 80, "https": 443}
-Address = ipaddress.IPv4Address | ipaddress.IPv6Address
+IpAddress = ipaddress.IPv4Address | ipaddress.IPv6Address
 _IPV4_EMBEDDING_NETWORKS: Final = tuple(
     map(ipaddress.ip_network, ("64:ff9b::/96", "::ffff:0:0:0/96", "::/96"))
 )
@@ -54,7 +54,7 @@ _METADATA_ADDRESSES = frozenset(
 """Cloud metadata services outside the link-local range."""
 
 
-class OutgoingError(Exception):
+class OutboundRequestError(Exception):
     """An outgoing request failed. ``message`` explains why."""
 
     def __init__(self, message: str) -> None:
@@ -62,20 +62,20 @@ class OutgoingError(Exception):
         self.message = message
 
 
-class OutgoingUnavailable(OutgoingError):
+class OutboundHostUnavailable(OutboundRequestError):
     """The server did not respond. Retrying may help."""
 
 
-class OutgoingConnectFailed(OutgoingUnavailable):
+class OutboundConnectError(OutboundHostUnavailable):
     """The connection failed, so nothing was sent."""
 
 
-class OutgoingBlocked(OutgoingError):
+class OutboundRequestBlocked(OutboundRequestError):
     """The URL is not allowed. Retrying does not help."""
 
 
 @dataclass(frozen=True)
-class OutgoingResponse:
+class OutboundResponse:
     """The response to an outgoing request."""
 
     status: int
@@ -121,20 +121,20 @@ def check_url(url: str) -> str:
         parts = urlsplit(url)
         host, port = parts.hostname or "", parts.port
     except ValueError:
-        raise OutgoingBlocked("Enter a valid URL, such as https://host/path.") from None
+        raise OutboundRequestBlocked("Enter a valid URL, such as https://host/path.") from None
     if parts.username or parts.password or parts.fragment or not host or port == 0:
-        raise OutgoingBlocked(
+        raise OutboundRequestBlocked(
             "Enter a URL of the form https://host/path, without a username, password or fragment."
         )
     if parts.scheme != "https" and not (parts.scheme == "http" and is_allowed_host(host)):
-        raise OutgoingBlocked(
+        raise OutboundRequestBlocked(
             f"The URL must use HTTPS. To use HTTP for {host}, an operator must add it to "
             "OUTGOING_ALLOWED_HOSTS."
         )
     return host
 
 
-def post(url: str, body: bytes, headers: Mapping[str, str]) -> OutgoingResponse:
+def post(url: str, body: bytes, headers: Mapping[str, str]) -> OutboundResponse:
     """Send a POST request and return the response, regardless of its status.
 
     Raises:
@@ -152,7 +152,7 @@ def send(
     *,
     ca_file: str = "",
     max_bytes: int = MAX_RESPONSE_BYTES,
-) -> OutgoingResponse:
+) -> OutboundResponse:
     """Send a request and return the response, regardless of its status.
 
     Args:
@@ -191,11 +191,11 @@ def send(
             header_deadline.cancel()
             response_headers = dict(response.headers)
             content, is_complete = _read_body(response, max_bytes, deadline)
-            return OutgoingResponse(response.status_code, content, response_headers, is_complete)
+            return OutboundResponse(response.status_code, content, response_headers, is_complete)
     except (httpx.ConnectError, httpx.ConnectTimeout) as error:
-        raise OutgoingConnectFailed(_format_connection_error(endpoint, error)) from error
+        raise OutboundConnectError(_format_connection_error(endpoint, error)) from error
     except httpx.HTTPError as error:
-        raise OutgoingUnavailable(_format_connection_error(endpoint, error)) from error
+        raise OutboundHostUnavailable(_format_connection_error(endpoint, error)) from error
 
 
 class _HeaderDeadline(threading.Timer):
@@ -246,7 +246,9 @@ def _get_ssl_context(ca_file: str) -> ssl.SSLContext:
     try:
         return ssl.create_default_context(cafile=ca_file)
     except OSError as error:  # includes SSLError
-        raise OutgoingUnavailable(f"Cannot load certificates from {ca_file}: {error}.") from error
+        raise OutboundHostUnavailable(
+            f"Cannot load certificates from {ca_file}: {error}."
+        ) from error
 
 
 def _host_header(endpoint: _Endpoint) -> str:
@@ -275,7 +277,7 @@ def resolve_host(host: str, port: int) -> list[str]:
     try:
         results = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
     except (OSError, UnicodeError) as error:
-        raise OutgoingConnectFailed(f"Cannot resolve the host {host}.") from error
+        raise OutboundConnectError(f"Cannot resolve the host {host}.") from error
     addresses = [str(result[4][0]) for result in results]
     reject_metadata_addresses(host, addresses)
     if not is_allowed_host(host):
@@ -292,7 +294,7 @@ def reject_metadata_addresses(host: str, addresses: list[str]) -> None:
     for address in addresses:
         ip = _unwrap_ipv4(ipaddress.ip_address(address.partition("%")[0]))
         if ip.is_link_local or ip in _METADATA_ADDRESSES:
-            raise OutgoingBlocked(
+            raise OutboundRequestBlocked(
                 f"{host} resolves to {address}, a link-local or cloud metadata address. Gatehouse "
                 "never connects to such addresses."
             )
@@ -303,13 +305,13 @@ def _reject_private_addresses(host: str, addresses: list[str]) -> None:
     for address in addresses:
         ip = ipaddress.ip_address(address.partition("%")[0])
         if not _is_public(ip) or not _is_public(_unwrap_ipv4(ip)):
-            raise OutgoingBlocked(
+            raise OutboundRequestBlocked(
                 f"{host} resolves to {address}, which is not a public address. To allow it, an "
                 "operator must add the host to OUTGOING_ALLOWED_HOSTS."
             )
 
 
-def _is_public(address: Address) -> bool:
+def _is_public(address: IpAddress) -> bool:
     """Return whether the address is publicly routable. Reserved addresses are not."""
     is_special = (
         address.is_multicast
@@ -319,11 +321,11 @@ def _is_public(address: Address) -> bool:
     return address.is_global and not is_special and not getattr(address, "is_site_local", False)
 
 
-def _embeds_ipv4(address: Address) -> bool:
+def _embeds_ipv4(address: IpAddress) -> bool:
     return any(address in network for network in _IPV4_EMBEDDING_NETWORKS)
 
 
-def _unwrap_ipv4(address: Address) -> Address:
+def _unwrap_ipv4(address: IpAddress) -> IpAddress:
     """Return the IPv4 address embedded in an IPv6 address, or the address itself."""
     if isinstance(address, ipaddress.IPv4Address):
         return address

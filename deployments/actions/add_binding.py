@@ -14,7 +14,7 @@ from deployments.audit_events import DeploymentEvent
 from deployments.clients.cluster import WorkloadKind
 from deployments.clients.serving import ServingMode
 from deployments.errors import InvalidTarget
-from deployments.executors.kubernetes.workloads import WORKLOADS, BoundWorkload
+from deployments.executors.kubernetes.workloads import WORKLOADS, WorkloadBindingType
 from deployments.lifecycle.queue import enqueue_environment_reevaluation
 from deployments.models import Target, WorkloadBinding
 from deployments.protection.targets import describe_binding, describe_target, review_target_change
@@ -88,7 +88,7 @@ def add_binding(
 
 
 def _build_binding(
-    target: Target, artifact: Artifact, kind: BoundWorkload, spec: BindingSpec
+    target: Target, artifact: Artifact, kind: WorkloadBindingType, spec: BindingSpec
 ) -> WorkloadBinding:
     """Build an unsaved binding from the fields that apply to its workload kind."""
     binding = WorkloadBinding(
@@ -105,7 +105,9 @@ def _build_binding(
     return binding
 
 
-def _check_artifact(artifact: Artifact, environment: Environment, kind: BoundWorkload) -> None:
+def _check_artifact(
+    artifact: Artifact, environment: Environment, kind: WorkloadBindingType
+) -> None:
     if artifact.project_id != environment.project_id:
         raise InvalidTarget.for_field("artifact", "The artifact does not belong to this project.")
     if artifact.kind != kind.artifact_kind:
@@ -115,7 +117,7 @@ def _check_artifact(artifact: Artifact, environment: Environment, kind: BoundWor
         )
 
 
-def _validate_binding(binding: WorkloadBinding, kind: BoundWorkload, target: Target) -> None:
+def _validate_binding(binding: WorkloadBinding, kind: WorkloadBindingType, target: Target) -> None:
     kind.check(binding, target)
     check_fields(binding, "workload", *(["replicas"] if binding.replicas is not None else []))
     _check_unique_name(binding, target)

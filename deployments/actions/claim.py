@@ -12,20 +12,20 @@ from common.leases import generate_holder_name
 from deployments.audit_events import DeploymentEvent
 from deployments.executors.registry import get_executor
 from deployments.executors.work import Work, deployment_lease, get_lease_expiry
-from deployments.lifecycle.pipeline_runs import end_unreported_run, is_deployed_manually
+from deployments.lifecycle.pipeline_runs import end_unreported_pipeline_run, is_deployed_manually
 from deployments.lifecycle.queue import enqueue_deployment, enqueue_next_deployment
 from deployments.models import Deployment, DeploymentState, DeploymentStep, Target
 from releases.actions.reevaluate import recheck_before_start
 from releases.calendar.advisory_lock import lock_calendar_shared
 from releases.changes.locking import lock_change_request
 from releases.changes.queue import enqueue_reevaluation
-from releases.clearance import Clearance, check_clearance
-from releases.clearance.tracking import store_clearance
+from releases.clearance import PreDeploymentCheckResult, run_pre_deployment_check
+from releases.clearance.tracking import store_pre_deployment_check
 from releases.models import ChangeRequest
 from releases.states import ChangeRequestState
 from releases.workflow import transitions
 
-TIMEOUT_WITHOUT_TARGET = timedelta(minutes=10)
+FALLBACK_DEPLOYMENT_TIMEOUT = timedelta(minutes=10)
 
 
 @transaction.atomic(durable=True)
@@ -34,7 +34,7 @@ def claim_deployment(number: int, *, worker: str) -> Work | None:
 
     A request without clearance stays queued. When a deployment ends, it enqueues the next request.
     """
-    change_request = lock_for_start(number)
+    change_request = lock_for_deployment_start(number)
     if change_request is None:
         return None
     holder = generate_holder_name(worker)
@@ -46,10 +46,12 @@ def claim_deployment(number: int, *, worker: str) -> Work | None:
         return None if get_restore_blocker() else _take_over(unfinished, change_request, holder)
     if change_request.state != ChangeRequestState.QUEUED:
         return None
-    return start_if_cleared(change_request, check_clearance(change_request), holder=holder)
+    return start_deployment_if_allowed(
+        change_request, run_pre_deployment_check(change_request), holder=holder
+    )
 
 
-def lock_for_start(number: int) -> ChangeRequest | None:
+def lock_for_deployment_start(number: int) -> ChangeRequest | None:
     """Lock the calendar, the environment and the request, so that a clearance holds until the commit."""
     lock_calendar_shared()
     environment = (
@@ -59,17 +61,17 @@ def lock_for_start(number: int) -> ChangeRequest | None:
     )
     if environment is None:
         return None
-    end_unreported_run(environment.pk)
+    end_unreported_pipeline_run(environment.pk)
     return lock_change_request(number)
 
 
-def start_if_cleared(
-    change_request: ChangeRequest, clearance: Clearance, *, holder: str = ""
+def start_deployment_if_allowed(
+    change_request: ChangeRequest, clearance: PreDeploymentCheckResult, *, holder: str = ""
 ) -> Work | None:
     """Start the deployment of a queued request, or update its state and enqueue the request ahead of it.
 
     Args:
-        change_request: from ``lock_for_start``.
+        change_request: from ``lock_for_deployment_start``.
         clearance: checked after the request was locked.
         holder: the worker that takes the lease. Without one, any worker continues the deployment.
     """
@@ -84,7 +86,7 @@ def start_if_cleared(
         return None
     work = _start_deployment(change_request, holder)
     if is_deployed_manually(change_request):
-        store_clearance(change_request, clearance)
+        store_pre_deployment_check(change_request, clearance)
     if not holder:
         enqueue_deployment(change_request.number)
     return work
@@ -100,7 +102,7 @@ def _enqueue_blocking_request(number: int) -> None:
 
 def _start_deployment(change_request: ChangeRequest, holder: str) -> Work:
     target = Target.objects.filter(environment_id=change_request.environment_id).first()
-    timeout = get_executor(target).allowed(target) if target else TIMEOUT_WITHOUT_TARGET
+    timeout = get_executor(target).allowed(target) if target else FALLBACK_DEPLOYMENT_TIMEOUT
     deployment = Deployment.objects.create(
         change_request=change_request,
         environment=change_request.environment,

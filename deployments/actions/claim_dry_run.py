@@ -10,7 +10,7 @@ from releases.changes.locking import lock_change_request
 from releases.models import ChangeRequest
 from releases.states import OPEN_STATES
 
-DRY_RUN_LEASE = timedelta(minutes=2)
+DRY_RUN_LEASE_DURATION = timedelta(minutes=2)
 """Longer than any dry run takes. After this time, another worker retries."""
 
 
@@ -21,5 +21,7 @@ def claim_dry_run(number: int) -> ChangeRequest | None:
     due, now = change_request.dry_run_due_at, timezone.now()
     if change_request.state not in OPEN_STATES or due is None or due > now:
         return None
-    Lease(change_request, DRY_RUN_LEASE, expiry_field="dry_run_due_at", holder_field=None).acquire()
+    Lease(
+        change_request, DRY_RUN_LEASE_DURATION, expiry_field="dry_run_due_at", holder_field=None
+    ).acquire()
     return change_request

@@ -19,7 +19,7 @@ from models_registry.models import AliasOrderState
 from releases.audit_events import ReleaseEvent
 from releases.changes.locking import lock_change_request
 from releases.changes.reevaluation import mark_for_evaluation
-from releases.states import Transition
+from releases.states import ChangeRequestTransition
 from releases.workflow.transitions import apply_transition
 
 _UNKNOWN_OUTCOME_MESSAGE = "The outcome is unknown because the database was restored from a backup."
@@ -77,7 +77,11 @@ def _withdraw(number: int, *, by: User) -> None:
     change_request = lock_change_request(number)
     private = {"comment": _SUPERSEDED_MESSAGE}
     apply_transition(
-        change_request, Transition.WITHDRAW, ReleaseEvent.WITHDRAWN, by=by, private=private
+        change_request,
+        ChangeRequestTransition.WITHDRAW,
+        ReleaseEvent.WITHDRAWN,
+        by=by,
+        private=private,
     )
 
 

@@ -8,9 +8,9 @@ from catalog.errors import NotPermitted
 from catalog.models import User
 from catalog.models.user import UserKind
 from catalog.secrets.binding import bind_secret
-from catalog.secrets.reference import find_owner
+from catalog.secrets.reference import find_secret_owner
 from deployments.audit_events import DeploymentEvent
-from deployments.executors.secrets import credentials_ref
+from deployments.executors.secrets import get_credentials_secret_ref
 from deployments.models import Cluster
 
 
@@ -36,9 +36,11 @@ def create_cluster(name: str, *, server: str = "", credentials: str = "", by: Us
     with reject_duplicates("name", f"A cluster named {name!r} already exists."):
         cluster.save(force_insert=True)
     if credentials:
-        owner = find_owner(credentials)
+        owner = find_secret_owner(credentials)
         bind_secret(
-            credentials_ref(cluster, owner.pk if owner else None), field="credentials", by=by
+            get_credentials_secret_ref(cluster, owner.pk if owner else None),
+            field="credentials",
+            by=by,
         )
     record(DeploymentEvent.CLUSTER_CREATED, subject=cluster, by=by, server=cluster.server)
     return cluster

@@ -8,7 +8,7 @@ from deployments.models import Deployment, StepState, StepType
 
 
 @transaction.atomic(durable=True)
-def end_as_failed(work: Work, *, refusals: list[str]) -> None:
+def finish_deployment_as_failed(work: Work, *, refusals: list[str]) -> None:
     """End the deployment as failed, with the reason stored when the rollback started.
 
     Args:
@@ -25,7 +25,7 @@ def end_as_failed(work: Work, *, refusals: list[str]) -> None:
 
 
 @transaction.atomic(durable=True)
-def end_as_errored(work: Work, *, why: str) -> None:
+def finish_deployment_as_errored(work: Work, *, why: str) -> None:
     """End a deployment whose outcome is unknown.
 
     Raises:

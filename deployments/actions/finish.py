@@ -8,7 +8,7 @@ from deployments.models import Deployment
 
 
 @transaction.atomic(durable=True)
-def end_as_succeeded(work: Work, *, what: str) -> None:
+def finish_deployment_as_succeeded(work: Work, *, what: str) -> None:
     """End the deployment as succeeded.
 
     Raises:

@@ -4,7 +4,7 @@ from django.db import transaction
 from django.utils import timezone
 
 from catalog.models import Environment, Tier
-from deployments.findings.kinds.no_longer_passes import KIND
+from deployments.findings.kinds.gate_regression import KIND
 from deployments.findings.transitions import close_finding, open_finding, reopen_finding
 from deployments.live_state.gate_recheck import find_failing_gates
 from deployments.models import Deployment

@@ -8,7 +8,7 @@ from django.utils import timezone
 from catalog.models import get_system_user
 from common.leases import Lease
 from common.retries import backoff
-from deployments.actions.claim_dry_run import DRY_RUN_LEASE
+from deployments.actions.claim_dry_run import DRY_RUN_LEASE_DURATION
 from deployments.executors.work import sanitize_message
 from releases.changes.locking import lock_change_request
 from releases.evaluation.target_dry_run import DryRunResult
@@ -49,7 +49,7 @@ def record_dry_run(claimed: ChangeRequest, *, result: DryRunResult, sentence: st
             "at": now.isoformat(),
         }
     change_request.dry_run = {**stored, "tries": attempts}
-    lease = Lease(claimed, DRY_RUN_LEASE, expiry_field="dry_run_due_at", holder_field=None)
+    lease = Lease(claimed, DRY_RUN_LEASE_DURATION, expiry_field="dry_run_due_at", holder_field=None)
     change_request.dry_run_due_at = _next_run_at(now, result, attempts)
     if not lease.release(change_request.dry_run_due_at, dry_run=change_request.dry_run):
         return

@@ -9,11 +9,11 @@ from catalog.db.locking import lock_row
 from catalog.models import Environment, get_system_user
 from deployments.audit_events import DeploymentEvent
 from deployments.executors.work import sanitize_message
-from deployments.findings.pending import PendingProblems
+from deployments.findings.pending import ProblemGracePeriodTracker
 from deployments.findings.sync import sync_findings
 from deployments.models import Snapshot, Target
 from deployments.observation.cache import ObservationResult
-from deployments.observation.location import watched_location
+from deployments.observation.location import get_watched_location
 from deployments.observation.objects import ObservedImage
 
 MAX_LISTED_CHANGES = 3
@@ -22,7 +22,7 @@ MAX_LISTED_CHANGES = 3
 
 @transaction.atomic(durable=True)
 def record_live_state(
-    target: Target, sighting: ObservationResult, waiting: PendingProblems | None = None
+    target: Target, sighting: ObservationResult, waiting: ProblemGracePeriodTracker | None = None
 ) -> Snapshot | None:
     """Take a snapshot if the live state changed, and open or resolve findings.
 
@@ -34,11 +34,13 @@ def record_live_state(
     """
     environment = lock_row(target.environment)
     current = Target.objects.filter(pk=target.pk).first()
-    if environment.retired_at or watched_location(current) != watched_location(target):
+    if environment.retired_at or get_watched_location(current) != get_watched_location(target):
         return None  # observed before the target changed
     snapshot = _take_snapshot(environment, sighting)
     if sighting.observation is not None:
-        sync_findings(environment, target, sighting.observation, waiting or PendingProblems())
+        sync_findings(
+            environment, target, sighting.observation, waiting or ProblemGracePeriodTracker()
+        )
     return snapshot
 
 

@@ -10,7 +10,7 @@ from catalog.models import Environment, get_system_user
 from deployments.audit_events import DeploymentEvent
 from deployments.models import Snapshot
 
-GAP_REASON = "The watcher was not running."
+OBSERVATION_GAP_MESSAGE = "The watcher was not running."
 
 
 @transaction.atomic(durable=True)
@@ -32,14 +32,14 @@ def record_observation_gap(since: datetime) -> int:
             seen_at=max(since, previous.seen_at),
             images=previous.images,
             is_known=False,
-            why_not=GAP_REASON,
+            why_not=OBSERVATION_GAP_MESSAGE,
         )
         record(
             DeploymentEvent.LIVE_STATE_UNKNOWN,
             subject=environment,
             by=get_system_user(),
             outcome="error",
-            why=GAP_REASON,
+            why=OBSERVATION_GAP_MESSAGE,
             snapshot=snapshot.pk,
         )
     return len(observed)

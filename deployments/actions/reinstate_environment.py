@@ -8,7 +8,7 @@ from catalog.db.locking import lock_row
 from catalog.errors import InvalidState
 from catalog.grants import sync_grants
 from catalog.models import Environment, User
-from catalog.permissions import Permission, check_in_use, require_permission
+from catalog.permissions import Permission, check_not_archived_or_retired, require_permission
 
 
 @transaction.atomic(durable=True)
@@ -22,7 +22,7 @@ def reinstate_environment(environment: Environment, *, by: User) -> Environment:
     project = lock_row(environment.project)
     environment = lock_row(environment)
     require_permission(Permission.MANAGE_PROJECT, by, project)
-    check_in_use(project)
+    check_not_archived_or_retired(project)
     if environment.retired_at is None:
         raise InvalidState(f"{environment} is not retired.")
     environment.retired_at = None

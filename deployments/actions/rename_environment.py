@@ -12,7 +12,7 @@ from catalog.models import Environment, Membership, User
 from catalog.permissions import Permission, require_permission
 from catalog.protection.review import require_second_approver, reviewed_action
 from catalog.protection.rules import (
-    authorize_leaving_rule_scope,
+    authorize_rule_scope_change,
     describe_rules_no_longer_applied,
     get_review_permission,
 )
@@ -67,7 +67,7 @@ def _review_rename(
     """Gaining or releasing a name changes which environment another one's policy requires first."""
     escaped, affected = [], []
     for other in environment.project.environments.all():
-        rules = authorize_leaving_rule_scope(find_prerequisite_rules(other, moved_names), [], by=by)
+        rules = authorize_rule_scope_change(find_prerequisite_rules(other, moved_names), [], by=by)
         escaped += rules
         if other.protected and (rules or other == environment):
             affected.append(other)

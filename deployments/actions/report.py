@@ -7,7 +7,7 @@ from django.db import transaction
 from catalog.models import get_system_user
 from deployments.audit_events import DeploymentEvent
 from deployments.errors import InvalidCallbackToken, NotAwaitingResult
-from deployments.executors.callback import callback_token, hash_token
+from deployments.executors.callback import build_callback_token, hash_token
 from deployments.lifecycle.results import record_result, validate_result
 from deployments.models import Deployment
 
@@ -54,5 +54,5 @@ def report_result(deployment_id: int, token: str, *, result: str, comment: str =
 def _token_matches(deployment: Deployment, token: str) -> bool:
     """Return whether the token belongs to the deployment, even if it was already used."""
     digest = hash_token(token)
-    expected = hash_token(callback_token(deployment))
+    expected = hash_token(build_callback_token(deployment))
     return hmac.compare_digest(digest, deployment.callback_digest or expected)

@@ -17,9 +17,9 @@ from deployments.executors.registry import get_executors, target_fields
 from deployments.executors.secrets import bind_target_secrets
 from deployments.lifecycle.queue import enqueue_environment_reevaluation
 from deployments.models import Target
-from deployments.observation.location import watched_location
+from deployments.observation.location import get_watched_location
 from deployments.protection.targets import describe_target, review_target_change
-from deployments.status.observation import TARGET_CHANGED, end_observation
+from deployments.status.observation import TARGET_CHANGED_MESSAGE, end_observation
 from deployments.targets.change_lock import require_no_deployment_in_progress
 from deployments.targets.connection_test import queue_connection_test
 
@@ -62,7 +62,7 @@ def set_target(environment: Environment, spec: TargetSpec, *, by: User) -> Targe
     before = describe_target(target)
     target = target or Target(revision=0)
     target.environment = environment
-    previous_location = watched_location(target)
+    previous_location = get_watched_location(target)
     _apply_spec(target, executor, spec)
     _validate_target(target, executor)
     bind_target_secrets(target, by=by)
@@ -78,8 +78,8 @@ def set_target(environment: Environment, spec: TargetSpec, *, by: User) -> Targe
         what=executor.in_words(target),
         revision=target.revision,
     )
-    if previous_location != watched_location(target):
-        end_observation(environment, reason=TARGET_CHANGED)
+    if previous_location != get_watched_location(target):
+        end_observation(environment, reason=TARGET_CHANGED_MESSAGE)
     queue_connection_test(target)
     enqueue_environment_reevaluation(environment.pk)
     return target

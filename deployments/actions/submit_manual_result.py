@@ -14,7 +14,7 @@ from deployments.lifecycle.pipeline_runs import is_deployed_manually
 from deployments.lifecycle.queue import enqueue_deployment
 from deployments.lifecycle.results import record_result, validate_result
 from deployments.models import Deployment, DeploymentState, DeploymentStep, StepState, StepType
-from deployments.states import Result
+from deployments.states import ReportedDeploymentResult
 from releases.approvals.duties.involvement import require_independent_verifier
 
 
@@ -97,7 +97,7 @@ def _record_verification(
 ) -> None:
     """Store the result on the step and resume the deployment, which continues or rolls back."""
     outcome, cleaned_comment = validate_result(result, comment)
-    if outcome == Result.SUCCEEDED:
+    if outcome == ReportedDeploymentResult.SUCCEEDED:
         require_independent_verifier(deployment.change_request, by)
     step.record = {**step.record, MANUAL_RESULT_KEY: str(outcome)}
     step.save(update_fields=["record"])
@@ -108,7 +108,7 @@ def _record_verification(
         DeploymentEvent.VERIFICATION_REPORTED,
         subject=deployment,
         by=by,
-        outcome="success" if outcome == Result.SUCCEEDED else "failure",
+        outcome="success" if outcome == ReportedDeploymentResult.SUCCEEDED else "failure",
         private={"comment": cleaned_comment},
         check=get_check_title(step.record[CHECK_KEY]),
         result=str(outcome),

@@ -26,7 +26,7 @@ def suspend_deployment(work: Work, at: datetime) -> None:
 
 
 @transaction.atomic(durable=True)
-def resume_now(environment_id: int) -> bool:
+def resume_deployment_now(environment_id: int) -> bool:
     """Resume the environment's suspended deployment before its timer; return whether there was one."""
     suspended = Deployment.objects.suspended().filter(environment=environment_id)
     deployment = suspended.select_for_update(no_key=True, skip_locked=True).first()

@@ -7,7 +7,7 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictSerializer
 from catalog.models import TokenScope as Scope
@@ -37,7 +37,7 @@ class ClusterFilter(filters.FilterSet):
         fields = ["name"]
 
 
-class ClustersView(Endpoint):
+class ClustersView(BaseApiView):
     """``clusters/``."""
 
     queryset = Cluster.objects.none()
@@ -66,7 +66,7 @@ class ClustersView(Endpoint):
         return Response(ClusterSerializer(cluster).data, status=201)
 
 
-class ClusterView(Endpoint):
+class ClusterView(BaseApiView):
     """``clusters/{name}/``."""
 
     @api_operation("clusters", "Get a cluster", name="clusters_read", response=ClusterSerializer)

@@ -6,10 +6,10 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import Endpoint
+from catalog.api.endpoint import BaseApiView
 from catalog.api.openapi import api_operation, query_parameter
 from catalog.api.strict import StrictCharField, StrictSerializer
-from deployments.lineage.dataset_usage import API_LIMIT, get_dataset_usage
+from deployments.lineage.dataset_usage import MAX_API_RESULTS, get_dataset_usage
 from deployments.lineage.dataset_versions import MAX_QUERY_LENGTH, find_dataset_versions
 from releases.states import ChangeRequestState
 
@@ -101,7 +101,7 @@ class NamedStatesSerializer(serializers.Serializer[Any]):
     states = NamedStateSerializer(many=True)
 
 
-class DatasetVersionsView(Endpoint):
+class DatasetVersionsView(BaseApiView):
     """``data/states/``."""
 
     @api_operation(
@@ -116,14 +116,14 @@ class DatasetVersionsView(Endpoint):
     def get(self, request: Request) -> Response:
         """Returns every digest recorded for the dataset in the projects you can view."""
         name = _validate_query(NameSerializer, request)["name"]
-        result = find_dataset_versions(name, reader=self.caller, limit=API_LIMIT)
+        result = find_dataset_versions(name, reader=self.caller, limit=MAX_API_RESULTS)
         states = [
             {"name": state.name, "digest": state.digest, "named": count} for state, count in result
         ]
         return Response({"states": NamedStateSerializer(states, many=True).data})
 
 
-class DatasetUsageView(Endpoint):
+class DatasetUsageView(BaseApiView):
     """``data/uses/``."""
 
     @api_operation(
@@ -136,7 +136,7 @@ class DatasetUsageView(Endpoint):
     def get(self, request: Request) -> Response:
         """Covers the projects you can view. Deployed and pending versions are never truncated."""
         digest = _validate_query(DigestSerializer, request)["digest"]
-        result = get_dataset_usage(digest, reader=self.caller, limit=API_LIMIT)
+        result = get_dataset_usage(digest, reader=self.caller, limit=MAX_API_RESULTS)
         return Response(UsesSerializer(result).data)
 
 

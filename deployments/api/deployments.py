@@ -8,7 +8,7 @@ from rest_framework.permissions import AllowAny
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation
 from catalog.api.strict import (
     StrictCharField,
@@ -21,7 +21,7 @@ from deployments.actions.report import report_result
 from deployments.actions.submit_manual_result import submit_manual_result
 from deployments.lifecycle.results import MAX_COMMENT_LENGTH
 from deployments.models import Deployment, DeploymentState, StepState, StepType
-from deployments.states import Result
+from deployments.states import ReportedDeploymentResult
 
 
 class DeploymentSummarySerializer(serializers.Serializer[Any]):
@@ -65,7 +65,7 @@ class DeploymentSerializer(DeploymentSummarySerializer):
 class AttestationSerializer(StrictSerializer):
     """The reported result of a deployment. A failure requires a comment."""
 
-    result = StrictChoiceField(Result.choices)
+    result = StrictChoiceField(ReportedDeploymentResult.choices)
     comment = StrictCharField(max_length=MAX_COMMENT_LENGTH, required=False, allow_blank=True)
 
 
@@ -98,7 +98,7 @@ class DeploymentFilter(filters.FilterSet):
         return queryset.filter(change_request_id=int(number[:19])) if is_number else queryset.none()
 
 
-class DeploymentsView(Endpoint):
+class DeploymentsView(BaseApiView):
     """``deployments/``."""
 
     queryset = Deployment.objects.none()
@@ -117,7 +117,7 @@ class DeploymentsView(Endpoint):
         return self.list_response(related, DeploymentSummarySerializer)
 
 
-class DeploymentView(Endpoint):
+class DeploymentView(BaseApiView):
     """``deployments/{id}/``."""
 
     @api_operation(
@@ -154,7 +154,7 @@ class ManualResultView(DeploymentView):
         return Response(DeploymentSerializer(self._get_deployment(pk)).data)
 
 
-class ResultCallbackView(Endpoint):
+class ResultCallbackView(BaseApiView):
     """``deployments/{id}/report/``: authenticated by the callback token only."""
 
     authentication_classes = []

@@ -10,7 +10,7 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from catalog.actions.update_environment import update_environment
-from catalog.api.endpoint import Endpoint
+from catalog.api.endpoint import BaseApiView
 from catalog.api.environments import MAX_POSITION_VALUE, EnvironmentSerializer
 from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictChoiceField, StrictIntegerField, StrictSerializer
@@ -23,9 +23,9 @@ from deployments.live_state.deployed_versions import (
     DeployedVersion,
     get_deployed_state,
 )
-from deployments.live_state.quarantined import get_quarantines_by_environment
+from deployments.live_state.quarantined_environments import get_quarantines_by_environment
 from deployments.live_state.rollback import get_active_pin
-from deployments.live_state.verification import Verification
+from deployments.live_state.verification import DigestVerificationStatus
 from deployments.observation.display import LiveState, compare_with_approved, get_live_states
 from releases.api.change_request_serializers import MayBeginSerializer
 from releases.api.locks import LockSerializer
@@ -50,7 +50,7 @@ class ArtifactVerificationSerializer(serializers.Serializer[Any]):
     """How far an approved artifact was deployed and verified."""
 
     artifact = serializers.CharField()
-    status = serializers.ChoiceField(Verification.choices, source="verification.value")
+    status = serializers.ChoiceField(DigestVerificationStatus.choices, source="verification.value")
     reason = serializers.CharField(
         source="verification.reason", help_text="Empty if it was compared by digest."
     )
@@ -141,7 +141,7 @@ class EnvironmentChangesSerializer(StrictSerializer):
     protected = serializers.BooleanField(required=False)
 
 
-class EnvironmentView(Endpoint):
+class EnvironmentView(BaseApiView):
     """``projects/{slug}/environments/{name}/``."""
 
     required_scope = Scope.ADMIN

@@ -8,7 +8,7 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictDateTimeField, StrictSerializer
 from catalog.models import TokenScope as Scope
@@ -77,7 +77,7 @@ class FindingFilter(filters.FilterSet):
 _RELATED_FIELDS = ("project", "environment", "model", "owner")
 
 
-class FindingsView(Endpoint):
+class FindingsView(BaseApiView):
     """``findings/``."""
 
     queryset = Finding.objects.none()
@@ -95,7 +95,7 @@ class FindingsView(Endpoint):
         return self.list_response(rows, FoundSerializer)
 
 
-class FindingEndpoint(Endpoint):
+class FindingEndpoint(BaseApiView):
     """Base class for views that act on one finding."""
 
     required_scope = Scope.CHANGES

@@ -7,18 +7,18 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation
 from catalog.models import ArtifactVersion
 from deployments.lineage.graph import Graph, NodeKind
 from deployments.lineage.queries import (
-    API_LIMITS,
+    API_GRAPH_LIMITS,
     get_environment_lineage,
     get_model_version_lineage,
     get_version_lineage,
 )
 from models_registry.models import ModelVersion
-from report_formats.facts.dataset_versions import ALGORITHMS, STRENGTHS
+from report_formats.facts.dataset_versions import DIGEST_ALGORITHMS, DIGEST_STRENGTHS
 
 
 class NodeSerializer(serializers.Serializer[Any]):
@@ -32,12 +32,12 @@ class NodeSerializer(serializers.Serializer[Any]):
         help_text="The digest of a dataset or version. Empty if there is none."
     )
     strength = serializers.ChoiceField(
-        [(strength, strength) for strength in STRENGTHS],
+        [(strength, strength) for strength in DIGEST_STRENGTHS],
         allow_blank=True,
         help_text="For datasets: how reliably the digest identifies the content.",
     )
     algorithm = serializers.ChoiceField(
-        [(name, algorithm.label) for name, algorithm in ALGORITHMS.items() if name],
+        [(name, algorithm.label) for name, algorithm in DIGEST_ALGORITHMS.items() if name],
         allow_blank=True,
         help_text="For datasets: the digest algorithm.",
     )
@@ -71,7 +71,7 @@ class LineageSerializer(serializers.Serializer[Any]):
     remarks = serializers.ListField(child=serializers.CharField())
 
 
-class VersionLineageView(Endpoint):
+class VersionLineageView(BaseApiView):
     """``artifact-versions/{id}/lineage/``."""
 
     @api_operation(
@@ -85,10 +85,10 @@ class VersionLineageView(Endpoint):
         visible = ArtifactVersion.objects.visible_to(self.caller)
         versions = visible.filter(pk=pk).select_related("artifact__project")
         version = get_or_not_found(versions, f"no artifact version {pk}")
-        return _graph_response(get_version_lineage(version, limits=API_LIMITS))
+        return _graph_response(get_version_lineage(version, limits=API_GRAPH_LIMITS))
 
 
-class ModelVersionLineageView(Endpoint):
+class ModelVersionLineageView(BaseApiView):
     """``model-versions/{id}/lineage/``."""
 
     @api_operation(
@@ -104,10 +104,10 @@ class ModelVersionLineageView(Endpoint):
             "model__registry__project", "model__artifact", "artifact_version"
         )
         record = get_or_not_found(related, f"no model version {pk}")
-        return _graph_response(get_model_version_lineage(record, limits=API_LIMITS))
+        return _graph_response(get_model_version_lineage(record, limits=API_GRAPH_LIMITS))
 
 
-class EnvironmentLineageView(Endpoint):
+class EnvironmentLineageView(BaseApiView):
     """``projects/{slug}/environments/{name}/lineage/``."""
 
     @api_operation(
@@ -119,7 +119,7 @@ class EnvironmentLineageView(Endpoint):
     def get(self, request: Request, slug: str, name: str) -> Response:
         """Includes every deployed version with its release and its inputs."""
         environment = self.get_environment(slug, name)
-        graph = get_environment_lineage(environment, limits=API_LIMITS)
+        graph = get_environment_lineage(environment, limits=API_GRAPH_LIMITS)
         return _graph_response(graph)
 
 

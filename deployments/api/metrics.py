@@ -6,7 +6,7 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import Endpoint
+from catalog.api.endpoint import BaseApiView
 from catalog.api.openapi import api_operation
 from catalog.errors import NotFound
 from deployments.metrics.series import get_deployed_periods, get_metric_series
@@ -47,7 +47,7 @@ class MeasuredSerializer(serializers.Serializer[Any]):
     metrics = CourseSerializer(many=True)
 
 
-class MetricHistoryView(Endpoint):
+class MetricHistoryView(BaseApiView):
     """``projects/{slug}/environments/{name}/metrics/{artifact}/``."""
 
     @api_operation(

@@ -3,7 +3,7 @@
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import Endpoint
+from catalog.api.endpoint import BaseApiView
 from catalog.api.environments import EnvironmentSerializer
 from catalog.api.openapi import api_operation
 from catalog.api.projects import ProjectSerializer
@@ -26,7 +26,7 @@ class NothingSerializer(StrictSerializer):
     """An empty request body."""
 
 
-class RetireView(Endpoint):
+class RetireEnvironmentView(BaseApiView):
     """``projects/{slug}/environments/{name}/retire/``."""
 
     required_scope = Scope.ADMIN
@@ -48,7 +48,7 @@ class RetireView(Endpoint):
         return Response(EnvironmentSerializer(updated).data)
 
 
-class ReinstateView(Endpoint):
+class ReinstateEnvironmentView(BaseApiView):
     """``projects/{slug}/environments/{name}/reinstate/``."""
 
     required_scope = Scope.ADMIN
@@ -75,7 +75,7 @@ class RenamingSerializer(StrictSerializer):
     name = StrictCharField(max_length=63)
 
 
-class RenameView(Endpoint):
+class RenameEnvironmentView(BaseApiView):
     """``projects/{slug}/environments/{name}/rename/``."""
 
     required_scope = Scope.ADMIN
@@ -100,7 +100,7 @@ class RenameView(Endpoint):
         return Response(EnvironmentSerializer(updated).data)
 
 
-class ArchiveView(Endpoint):
+class ArchiveProjectView(BaseApiView):
     """``projects/{slug}/archive/``."""
 
     required_scope = Scope.ADMIN
@@ -120,7 +120,7 @@ class ArchiveView(Endpoint):
         return Response(ProjectSerializer(updated).data)
 
 
-class UnarchiveView(Endpoint):
+class UnarchiveProjectView(BaseApiView):
     """``projects/{slug}/unarchive/``."""
 
     required_scope = Scope.ADMIN

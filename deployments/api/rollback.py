@@ -3,7 +3,7 @@
 from django.http import HttpResponse
 from rest_framework.request import Request
 
-from catalog.api.endpoint import Endpoint
+from catalog.api.endpoint import BaseApiView
 from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictSerializer
 from catalog.errors import InvalidInput
@@ -28,7 +28,7 @@ class LetGoSerializer(StrictSerializer):
     reason = StrictCharField(max_length=MAX_REASON_LENGTH)
 
 
-class RollbackView(Endpoint):
+class RollbackView(BaseApiView):
     """``projects/{slug}/environments/{name}/rollback/``."""
 
     required_scope = Scope.CHANGES
@@ -63,7 +63,7 @@ class RollbackView(Endpoint):
         )
 
 
-class UnpinView(Endpoint):
+class UnpinView(BaseApiView):
     """``projects/{slug}/environments/{name}/unpin/``."""
 
     required_scope = Scope.CHANGES

@@ -7,7 +7,7 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import Endpoint
+from catalog.api.endpoint import BaseApiView
 from catalog.api.openapi import api_operation, query_parameter
 from catalog.api.strict import StrictDateTimeField, StrictSerializer
 from deployments.api.environments import SeenImageSerializer
@@ -38,7 +38,7 @@ class _QuerySerializer(StrictSerializer):
     at = StrictDateTimeField()
 
 
-class SnapshotsView(Endpoint):
+class SnapshotsView(BaseApiView):
     """``projects/{slug}/environments/{name}/snapshots/``."""
 
     queryset = Snapshot.objects.none()

@@ -6,7 +6,7 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import Endpoint
+from catalog.api.endpoint import BaseApiView
 from catalog.api.openapi import api_operation
 from catalog.api.strict import (
     StrictCharField,
@@ -50,13 +50,13 @@ class BindingSerializer(serializers.Serializer[Any]):
     canary_hold_seconds = serializers.IntegerField()
 
 
-Fields = dict[str, serializers.Field[Any, Any, Any, Any]]
+SerializerFields = dict[str, serializers.Field[Any, Any, Any, Any]]
 
 
 class TargetSerializer(serializers.Serializer[Any]):
     """An environment's deployment target. `revision` is part of the approval statement."""
 
-    def get_fields(self) -> Fields:
+    def get_fields(self) -> SerializerFields:
         """Return the common fields and the fields of every executor."""
         return {
             "environment": serializers.CharField(source="environment.name"),
@@ -71,7 +71,7 @@ class TargetSerializer(serializers.Serializer[Any]):
 class WantedTargetSerializer(StrictSerializer):
     """The settings of a deployment target: a cluster and namespace, a webhook, or manual deployment."""
 
-    def get_fields(self) -> Fields:
+    def get_fields(self) -> SerializerFields:
         """Return the common fields and the fields of every executor."""
         return {
             "executor": StrictChoiceField(get_executor_choices()),
@@ -123,7 +123,7 @@ class NewBindingSerializer(StrictSerializer):
     canary_hold_seconds = StrictIntegerField(min_value=0, max_value=MAX_INT32, required=False)
 
 
-class TargetView(Endpoint):
+class TargetView(BaseApiView):
     """``projects/{slug}/environments/{name}/target/``."""
 
     required_scope = Scope.ADMIN
@@ -157,7 +157,7 @@ class TargetView(Endpoint):
         return Response(_serialize_target(environment))
 
 
-class BindingsView(Endpoint):
+class BindingsView(BaseApiView):
     """``projects/{slug}/environments/{name}/target/bindings/``."""
 
     required_scope = Scope.ADMIN
@@ -180,7 +180,7 @@ class BindingsView(Endpoint):
         return Response(BindingSerializer(binding).data, status=201)
 
 
-class BindingView(Endpoint):
+class BindingView(BaseApiView):
     """``projects/{slug}/environments/{name}/target/bindings/{id}/``."""
 
     required_scope = Scope.ADMIN

@@ -24,37 +24,37 @@ from deployments.api.lineage import (
 )
 from deployments.api.metrics import MetricHistoryView
 from deployments.api.retirement import (
-    ArchiveView,
-    ReinstateView,
-    RenameView,
-    RetireView,
-    UnarchiveView,
+    ArchiveProjectView,
+    ReinstateEnvironmentView,
+    RenameEnvironmentView,
+    RetireEnvironmentView,
+    UnarchiveProjectView,
 )
 from deployments.api.rollback import RollbackView, UnpinView
 from deployments.api.snapshots import SnapshotsView
 from deployments.api.targets import BindingsView, BindingView, TargetView
 
-ENVIRONMENT = "projects/<slug:slug>/environments/<slug:name>/"
+ENVIRONMENT_PATH = "projects/<slug:slug>/environments/<slug:name>/"
 
 urlpatterns: list[URLPattern | URLResolver] = [
-    path(ENVIRONMENT, EnvironmentView.as_view()),
-    path(f"{ENVIRONMENT}retire/", RetireView.as_view()),
-    path(f"{ENVIRONMENT}rename/", RenameView.as_view()),
-    path(f"{ENVIRONMENT}reinstate/", ReinstateView.as_view()),
-    path("projects/<slug:slug>/archive/", ArchiveView.as_view()),
-    path("projects/<slug:slug>/unarchive/", UnarchiveView.as_view()),
-    path(f"{ENVIRONMENT}rollback/", RollbackView.as_view()),
-    path(f"{ENVIRONMENT}unpin/", UnpinView.as_view()),
-    path(f"{ENVIRONMENT}snapshots/", SnapshotsView.as_view()),
-    path(f"{ENVIRONMENT}metrics/<path:artifact>/", MetricHistoryView.as_view()),
-    path(f"{ENVIRONMENT}lineage/", EnvironmentLineageView.as_view()),
+    path(ENVIRONMENT_PATH, EnvironmentView.as_view()),
+    path(f"{ENVIRONMENT_PATH}retire/", RetireEnvironmentView.as_view()),
+    path(f"{ENVIRONMENT_PATH}rename/", RenameEnvironmentView.as_view()),
+    path(f"{ENVIRONMENT_PATH}reinstate/", ReinstateEnvironmentView.as_view()),
+    path("projects/<slug:slug>/archive/", ArchiveProjectView.as_view()),
+    path("projects/<slug:slug>/unarchive/", UnarchiveProjectView.as_view()),
+    path(f"{ENVIRONMENT_PATH}rollback/", RollbackView.as_view()),
+    path(f"{ENVIRONMENT_PATH}unpin/", UnpinView.as_view()),
+    path(f"{ENVIRONMENT_PATH}snapshots/", SnapshotsView.as_view()),
+    path(f"{ENVIRONMENT_PATH}metrics/<path:artifact>/", MetricHistoryView.as_view()),
+    path(f"{ENVIRONMENT_PATH}lineage/", EnvironmentLineageView.as_view()),
     path("artifact-versions/<int:pk>/lineage/", VersionLineageView.as_view()),
     path("model-versions/<int:pk>/lineage/", ModelVersionLineageView.as_view()),
     path("data/states/", DatasetVersionsView.as_view()),
     path("data/uses/", DatasetUsageView.as_view()),
-    path(f"{ENVIRONMENT}target/", TargetView.as_view()),
-    path(f"{ENVIRONMENT}target/bindings/", BindingsView.as_view()),
-    path(f"{ENVIRONMENT}target/bindings/<int:pk>/", BindingView.as_view()),
+    path(f"{ENVIRONMENT_PATH}target/", TargetView.as_view()),
+    path(f"{ENVIRONMENT_PATH}target/bindings/", BindingsView.as_view()),
+    path(f"{ENVIRONMENT_PATH}target/bindings/<int:pk>/", BindingView.as_view()),
     path("findings/", FindingsView.as_view()),
     path("findings/<int:pk>/accept/", AcceptFindingView.as_view()),
     path("findings/<int:pk>/restore/", RevertDriftView.as_view()),

@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from catalog.models import Environment
 
-CheckConfig = Mapping[str, Any]
+PostDeployCheckConfig = Mapping[str, Any]
 """A check's settings: ``{"kind", "name"?, "minutes", …}``.
 
 No floats, because the approval statement has them.
@@ -38,7 +38,7 @@ MANUAL_RESULT_KEY: Final = "word"
 """The key of a manual verification's result in the record: ``succeeded`` or ``failed``."""
 
 
-class CheckKind(ABC):
+class PostDeployCheckKind(ABC):
     """A kind of post-deploy check.
 
     Attributes:
@@ -55,10 +55,12 @@ class CheckKind(ABC):
     optional_fields: Mapping[str, str] = {}
     is_manual: bool = False
 
-    def validate(self, config: CheckConfig) -> str:
+    def validate(self, config: PostDeployCheckConfig) -> str:
         """Return a validation error for settings that have all required fields, or an empty string."""
         return ""
 
     @abstractmethod
-    def probe(self, config: CheckConfig, environment: Environment, since: datetime) -> ProbeResult:
+    def probe(
+        self, config: PostDeployCheckConfig, environment: Environment, since: datetime
+    ) -> ProbeResult:
         """Probe once. Errors of the probed system are returned as a result, never raised."""

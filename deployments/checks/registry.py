@@ -6,7 +6,12 @@ from typing import Any, Final
 
 from common.plugins import load_modules
 from deployments.checks import kinds
-from deployments.checks.base import CHECK_KEY, MANUAL_RESULT_KEY, CheckConfig, CheckKind
+from deployments.checks.base import (
+    CHECK_KEY,
+    MANUAL_RESULT_KEY,
+    PostDeployCheckConfig,
+    PostDeployCheckKind,
+)
 
 MAX_CHECK_MINUTES: Final = 120
 MAX_CHECKS: Final = 10
@@ -14,7 +19,7 @@ _COMMON_FIELDS: Final = frozenset({"kind", "name", "minutes"})
 
 
 @cache
-def get_check_kinds() -> dict[str, CheckKind]:
+def get_check_kinds() -> dict[str, PostDeployCheckKind]:
     loaded = [module.KIND for module in load_modules(kinds)]
     return {kind.name: kind for kind in sorted(loaded, key=lambda kind: kind.name)}
 
@@ -48,7 +53,9 @@ def _validate_check(config: Any) -> Iterator[str]:
     yield from _validate_values(kind, config, is_complete=not missing)
 
 
-def _validate_values(kind: CheckKind, config: CheckConfig, *, is_complete: bool) -> Iterator[str]:
+def _validate_values(
+    kind: PostDeployCheckKind, config: PostDeployCheckConfig, *, is_complete: bool
+) -> Iterator[str]:
     minutes = config.get("minutes", 0)
     if type(minutes) is not int or not 0 <= minutes <= MAX_CHECK_MINUTES:
         yield f"minutes must be an integer from 0 to {MAX_CHECK_MINUTES}."
@@ -59,7 +66,7 @@ def _validate_values(kind: CheckKind, config: CheckConfig, *, is_complete: bool)
         yield error
 
 
-def get_check_title(config: CheckConfig) -> str:
+def get_check_title(config: PostDeployCheckConfig) -> str:
     """Return the check's display name."""
     return str(config.get("name") or get_check_kinds()[config["kind"]].title)
 

@@ -6,7 +6,7 @@ from typing import Any, Final
 
 from deployments.clients.cluster import WorkloadKind
 
-Object = dict[str, Any]
+KubernetesObject = dict[str, Any]
 _TEMPLATE: Final = ("spec", "template")
 
 
@@ -29,7 +29,7 @@ API_RESOURCES: Final[Mapping[WorkloadKind, ApiResource]] = {
 }
 
 
-def get_pod_template(kind: WorkloadKind, body: Object) -> Object:
+def get_pod_template(kind: WorkloadKind, body: KubernetesObject) -> KubernetesObject:
     """Return a workload's pod template, or an empty dict."""
     node = body
     for step in API_RESOURCES[kind].template:
@@ -37,7 +37,7 @@ def get_pod_template(kind: WorkloadKind, body: Object) -> Object:
     return node
 
 
-def ensure_pod_template(kind: WorkloadKind, body: Object) -> Object:
+def ensure_pod_template(kind: WorkloadKind, body: KubernetesObject) -> KubernetesObject:
     """Return a workload's pod template for writing, creating missing parent fields."""
     node = body
     for step in API_RESOURCES[kind].template:

@@ -15,21 +15,23 @@ from urllib3.exceptions import HTTPError
 
 from deployments.clients import cluster_objects, manifests, responses
 from deployments.clients.cluster import FIELD_MANAGER, ClusterRejected, ClusterUnavailable, Workload
-from deployments.clients.connection import CONNECT_SECONDS, READ_SECONDS
+from deployments.clients.connection import CONNECT_TIMEOUT_SECONDS, READ_TIMEOUT_SECONDS
 from deployments.clients.workload_kinds import WORKLOAD_BEHAVIORS
 
-Object = dict[str, Any]
+KubernetesObject = dict[str, Any]
 
 APPLY_CONTENT_TYPE = "application/apply-patch+yaml"
-JSON = "application/json"
+JSON_CONTENT_TYPE = "application/json"
 PAGE_SIZE = 500
 """Objects per page of a list."""
 
 
-class ApiServer:
+class KubernetesApiClient:
     """Base class with the HTTP operations that the cluster clients share."""
 
-    def __init__(self, api: client.ApiClient, *, read_seconds: float = READ_SECONDS) -> None:
+    def __init__(
+        self, api: client.ApiClient, *, read_seconds: float = READ_TIMEOUT_SECONDS
+    ) -> None:
         self._api = api
         self._read_seconds = read_seconds
         self._host: str = api.configuration.host
@@ -38,12 +40,12 @@ class ApiServer:
     def __repr__(self) -> str:
         return f"KubernetesCluster({self._host!r})"
 
-    def _get_object(self, workload: Workload) -> Object:
+    def _get_object(self, workload: Workload) -> KubernetesObject:
         return self._request("GET", manifests.get_workload_path(workload), about=str(workload))
 
     def _apply(
-        self, workload: Workload, body: Object, *, dry_run: bool, force: bool
-    ) -> tuple[Object, tuple[str, ...]]:
+        self, workload: Workload, body: KubernetesObject, *, dry_run: bool, force: bool
+    ) -> tuple[KubernetesObject, tuple[str, ...]]:
         """Apply the manifest, and return the resulting object and the server's warnings."""
         query = [("fieldManager", FIELD_MANAGER), ("force", "true" if force else "false")]
         if dry_run:
@@ -59,7 +61,9 @@ class ApiServer:
         )
         return applied, responses.parse_warnings(warnings)
 
-    def _list_pods(self, live: Object, workload: Workload) -> tuple[list[Object], list[Object]]:
+    def _list_pods(
+        self, live: KubernetesObject, workload: Workload
+    ) -> tuple[list[KubernetesObject], list[KubernetesObject]]:
         """Return all of a workload's pods, and the pods of its current revision."""
         kind = WORKLOAD_BEHAVIORS.get(workload.kind)
         if kind is not None and not kind.runs_always:
@@ -67,21 +71,23 @@ class ApiServer:
         selector = [("labelSelector", cluster_objects.format_label_selector(live))]
         namespace_path = f"namespaces/{workload.namespace}"
         if kind is not None and not kind.has_replica_sets:
-            owned_pods = cluster_objects.owned_by(
+            owned_pods = cluster_objects.filter_owned_by(
                 self._list(f"/api/v1/{namespace_path}/pods", selector), [live]
             )
             return owned_pods, [pod for pod in owned_pods if kind.is_new and kind.is_new(pod, live)]
         replica_sets = list(self._list(f"/apis/apps/v1/{namespace_path}/replicasets", selector))
-        owned = cluster_objects.owned_by(replica_sets, [live])
-        pods = cluster_objects.owned_by(
+        owned = cluster_objects.filter_owned_by(replica_sets, [live])
+        pods = cluster_objects.filter_owned_by(
             self._list(f"/api/v1/{namespace_path}/pods", selector), owned
         )
         if kind is not None and kind.is_new is not None:
             return pods, [pod for pod in pods if kind.is_new(pod, live)]
         current = cluster_objects.find_current_replica_set(live, owned)
-        return pods, cluster_objects.owned_by(pods, [current] if current else [])
+        return pods, cluster_objects.filter_owned_by(pods, [current] if current else [])
 
-    def _list(self, path: str, query: list[tuple[str, str]] | None = None) -> Iterator[Object]:
+    def _list(
+        self, path: str, query: list[tuple[str, str]] | None = None
+    ) -> Iterator[KubernetesObject]:
         """Yield the items of every page.
 
         An expired continue token raises an error; the list is not restarted.
@@ -97,7 +103,7 @@ class ApiServer:
             if not continue_token:
                 return
 
-    def _request(self, method: str, path: str, *, about: str, **options: Any) -> Object:
+    def _request(self, method: str, path: str, *, about: str, **options: Any) -> KubernetesObject:
         return self._request_with_warnings(method, path, about=about, **options)[0]
 
     def _request_with_warnings(
@@ -107,9 +113,9 @@ class ApiServer:
         *,
         about: str,
         query: list[tuple[str, str]] | None = None,
-        body: Object | None = None,
-        content_type: str = JSON,
-    ) -> tuple[Object, str]:
+        body: KubernetesObject | None = None,
+        content_type: str = JSON_CONTENT_TYPE,
+    ) -> tuple[KubernetesObject, str]:
         """Send a request, and return the parsed body and its ``Warning`` headers."""
         try:
             response = self._send(method, path, query=query, body=body, content_type=content_type)
@@ -127,7 +133,7 @@ class ApiServer:
             raise responses.build_status_error(self._host, response.status, text, about)
         return self._parse_json(text), response.getheader("warning") or ""
 
-    def _parse_json(self, text: str) -> Object:
+    def _parse_json(self, text: str) -> KubernetesObject:
         try:
             payload = json.loads(text)
         except ValueError as error:
@@ -145,11 +151,11 @@ class ApiServer:
         path: str,
         *,
         query: list[tuple[str, str]] | None = None,
-        body: Object | None = None,
-        content_type: str = JSON,
+        body: KubernetesObject | None = None,
+        content_type: str = JSON_CONTENT_TYPE,
         read_seconds: float | None = None,
     ) -> Any:
-        headers = {"Accept": JSON}
+        headers = {"Accept": JSON_CONTENT_TYPE}
         if body is not None:
             headers["Content-Type"] = content_type
         request = self._api.param_serialize(
@@ -160,7 +166,7 @@ class ApiServer:
             body=body,
             auth_settings=["BearerToken"],
         )
-        timeout = (CONNECT_SECONDS, read_seconds or self._read_seconds)
+        timeout = (CONNECT_TIMEOUT_SECONDS, read_seconds or self._read_seconds)
         return self._api.call_api(*request, _request_timeout=timeout)
 
     def _record_server_time(self, date: str | None) -> None:

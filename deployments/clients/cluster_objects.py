@@ -14,7 +14,7 @@ from deployments.clients.cluster import (
     WorkloadState,
 )
 
-Object = dict[str, Any]
+KubernetesObject = dict[str, Any]
 FieldOwner = tuple[str, datetime | None]
 """A field manager's name and the time of its last write."""
 
@@ -23,7 +23,7 @@ _HASH = "pod-template-hash"
 _CONTAINERS = {"initContainers": "initContainerStatuses", "containers": "containerStatuses"}
 
 
-def parse_workload_state(workload: Workload, live: Object) -> WorkloadState:
+def parse_workload_state(workload: Workload, live: KubernetesObject) -> WorkloadState:
     metadata, spec, status = live["metadata"], live["spec"], live.get("status") or {}
     pod = get_pod_template(workload.kind, live)["spec"]
     return WorkloadState(
@@ -44,7 +44,7 @@ def parse_workload_state(workload: Workload, live: Object) -> WorkloadState:
     )
 
 
-def format_label_selector(live: Object) -> str:
+def format_label_selector(live: KubernetesObject) -> str:
     """Format a workload's ``spec.selector`` as a label selector string."""
     selector = live["spec"]["selector"]
     terms = [f"{name}={value}" for name, value in (selector.get("matchLabels") or {}).items()]
@@ -60,7 +60,9 @@ def format_label_selector(live: Object) -> str:
     return ",".join(terms)
 
 
-def owned_by(objects: Iterable[Object], owners: Iterable[Object]) -> list[Object]:
+def filter_owned_by(
+    objects: Iterable[KubernetesObject], owners: Iterable[KubernetesObject]
+) -> list[KubernetesObject]:
     """Return the objects whose controller is one of ``owners``."""
     uids = {owner["metadata"]["uid"] for owner in owners}
     return [
@@ -73,7 +75,9 @@ def owned_by(objects: Iterable[Object], owners: Iterable[Object]) -> list[Object
     ]
 
 
-def find_current_replica_set(live: Object, replica_sets: list[Object]) -> Object | None:
+def find_current_replica_set(
+    live: KubernetesObject, replica_sets: list[KubernetesObject]
+) -> KubernetesObject | None:
     """Return the ReplicaSet for a Deployment's current template, using the controller's rule."""
     template = _normalize_template(live["spec"]["template"])
     matching = [
@@ -86,7 +90,7 @@ def find_current_replica_set(live: Object, replica_sets: list[Object]) -> Object
     )
 
 
-def _normalize_template(template: Object) -> Object:
+def _normalize_template(template: KubernetesObject) -> KubernetesObject:
     metadata = dict(template.get("metadata") or {})
     metadata.pop("creationTimestamp", None)
     labels = {k: v for k, v in (metadata.get("labels") or {}).items() if k != _HASH}
@@ -94,7 +98,7 @@ def _normalize_template(template: Object) -> Object:
 
 
 def parse_running_digests(
-    workload: Workload, pods: Iterable[Object], new_pods: Iterable[Object]
+    workload: Workload, pods: Iterable[KubernetesObject], new_pods: Iterable[KubernetesObject]
 ) -> RunningDigests:
     """Return the containers of all pods that have not terminated."""
     new = {pod["metadata"]["uid"] for pod in new_pods}
@@ -107,12 +111,12 @@ def parse_running_digests(
     return RunningDigests(workload, tuple(containers))
 
 
-def parse_containers(pod: Object) -> Iterable[RunningContainer]:
+def parse_containers(pod: KubernetesObject) -> Iterable[RunningContainer]:
     """Return the containers of a pod, init containers first."""
     return _containers(pod, is_new=True)
 
 
-def _containers(pod: Object, *, is_new: bool) -> Iterable[RunningContainer]:
+def _containers(pod: KubernetesObject, *, is_new: bool) -> Iterable[RunningContainer]:
     status = pod.get("status") or {}
     for kind, status_key in _CONTAINERS.items():
         reported = {entry["name"]: entry for entry in status.get(status_key) or []}
@@ -139,14 +143,14 @@ def _containers(pod: Object, *, is_new: bool) -> Iterable[RunningContainer]:
             )
 
 
-def _image_set_at(pod: Object, kind: str, container: str) -> datetime | None:
+def _image_set_at(pod: KubernetesObject, kind: str, container: str) -> datetime | None:
     """Return when the container's image was last set in the pod, according to ``managedFields``."""
     owners = get_field_owners(pod, "f:spec", f"f:{kind}", _container_key(container), "f:image")
     return max((at for _, at in owners if at is not None), default=None)
 
 
-def image_owners(
-    workload_kind: str, workload: Object, kind: str, container: str
+def get_image_field_owners(
+    workload_kind: str, workload: KubernetesObject, kind: str, container: str
 ) -> list[FieldOwner]:
     """Return the field managers that own a container's image in a workload's template."""
     path = [f"f:{step}" for step in API_RESOURCES[WorkloadKind(workload_kind)].template]
@@ -159,7 +163,7 @@ def _container_key(container: str) -> str:
     return f'k:{{"name":"{container}"}}'
 
 
-def get_field_owners(live: Object, *steps: str) -> list[FieldOwner]:
+def get_field_owners(live: KubernetesObject, *steps: str) -> list[FieldOwner]:
     """Return the field managers that own a field, each with the time of its last write."""
     return [
         (str(entry.get("manager") or ""), parse_timestamp(entry.get("time")))
@@ -168,13 +172,13 @@ def get_field_owners(live: Object, *steps: str) -> list[FieldOwner]:
     ]
 
 
-def is_atomic_field(live: Object, *steps: str) -> bool:
+def is_atomic_field(live: KubernetesObject, *steps: str) -> bool:
     """Return whether the field is owned as one atomic value."""
     child_path = (*steps, "f:")
     return bool(get_field_owners(live, *child_path))
 
 
-def _owns(fields: Object, steps: tuple[str, ...]) -> bool:
+def _owns(fields: KubernetesObject, steps: tuple[str, ...]) -> bool:
     """Return whether the field set contains the field, or an atomic value that includes it."""
     for step in steps:
         if step not in fields:
@@ -194,7 +198,7 @@ def parse_image_digest(image_id: str) -> str | None:
     return match[1] if match else None
 
 
-def get_pod_security_level(namespace: Object) -> str:
+def get_pod_security_level(namespace: KubernetesObject) -> str:
     """Return the Pod Security level that a namespace's labels enforce, as ``level:version``."""
     labels = namespace["metadata"].get("labels") or {}
     level = labels.get("pod-security.kubernetes.io/enforce")
@@ -206,7 +210,7 @@ def parse_timestamp(value: Any) -> datetime | None:
     return datetime.fromisoformat(value) if value else None
 
 
-def get_condition(live: Mapping[str, Any], kind: str) -> Object:
+def get_condition(live: Mapping[str, Any], kind: str) -> KubernetesObject:
     """Return the object's condition of this type, or an empty dict."""
     conditions = (live.get("status") or {}).get("conditions") or []
     return next((condition for condition in conditions if condition["type"] == kind), {})

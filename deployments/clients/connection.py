@@ -11,8 +11,8 @@ from kubernetes import client, config
 
 from deployments.clients.cluster import ClusterRejected
 
-CONNECT_SECONDS = 3.0
-READ_SECONDS = 10.0
+CONNECT_TIMEOUT_SECONDS = 3.0
+READ_TIMEOUT_SECONDS = 10.0
 """The read timeout. The official client has none by default."""
 POOL_SIZE = 8
 """The connection pool size per process and cluster."""
@@ -34,7 +34,7 @@ class ClusterConnection:
     """Reloaded when it changes, so that token rotation needs no restart."""
     ca_file: Path | None = None
     """The CA bundle for the server's certificate. Defaults to the system's."""
-    read_seconds: float = READ_SECONDS
+    read_seconds: float = READ_TIMEOUT_SECONDS
 
     @classmethod
     def from_credentials(cls, server: str, credentials: Path | None) -> "ClusterConnection":

@@ -15,7 +15,7 @@ from deployments.clients.cluster import (
 )
 from deployments.clients.serving import Predictor, ServingMode, ServingSpec, ServingState
 
-Object = dict[str, Any]
+KubernetesObject = dict[str, Any]
 
 MODE_ANNOTATION = "serving.kserve.io/deploymentMode"
 STOP_ANNOTATION = "serving.kserve.io/stop"
@@ -35,7 +35,7 @@ _LEGACY_MODES = {"RawDeployment": ServingMode.STANDARD, "Serverless": ServingMod
 # Building manifests
 
 
-def build_manifest(workload: Workload, serving: ServingSpec) -> Object:
+def build_manifest(workload: Workload, serving: ServingSpec) -> KubernetesObject:
     """Build the complete manifest. Server-side apply releases every field that is omitted."""
     annotations = {MODE_ANNOTATION: str(serving.mode)}
     if serving.stopped:
@@ -53,7 +53,7 @@ def build_manifest(workload: Workload, serving: ServingSpec) -> Object:
     }
 
 
-def _build_spec(serving: ServingSpec) -> Object:
+def _build_spec(serving: ServingSpec) -> KubernetesObject:
     challenger = serving.challenger
     if challenger is None:
         return {"predictor": _build_predictor(serving.predictor)}
@@ -89,8 +89,8 @@ def _replica_count(predictor: Predictor) -> int:
     return max(1 if predictor.replicas is None else predictor.replicas, 1)
 
 
-def _build_predictor(predictor: Predictor) -> Object:
-    model: Object = {
+def _build_predictor(predictor: Predictor) -> KubernetesObject:
+    model: KubernetesObject = {
         "modelFormat": {"name": predictor.model_format},
         "storageUri": predictor.storage_uri,
     }
@@ -98,7 +98,7 @@ def _build_predictor(predictor: Predictor) -> Object:
         model["runtime"] = predictor.runtime
     elif predictor.model_format in _V2_ONLY_FORMATS:
         model["protocolVersion"] = "v2"
-    body: Object = {"annotations": dict(predictor.annotations), "model": model}
+    body: KubernetesObject = {"annotations": dict(predictor.annotations), "model": model}
     if predictor.name:
         body["name"] = predictor.name
     if predictor.replicas is not None:
@@ -109,7 +109,7 @@ def _build_predictor(predictor: Predictor) -> Object:
 # Parsing objects
 
 
-def parse_serving_state(workload: Workload, live: Object) -> ServingState:
+def parse_serving_state(workload: Workload, live: KubernetesObject) -> ServingState:
     """Parse the service's desired state."""
     metadata, spec = live["metadata"], live.get("spec") or {}
     annotations = metadata.get("annotations") or {}
@@ -129,7 +129,9 @@ def parse_serving_state(workload: Workload, live: Object) -> ServingState:
     )
 
 
-def _without_canaries(stable: Predictor, canaries: list[Object], live: Object) -> Predictor:
+def _without_canaries(
+    stable: Predictor, canaries: list[KubernetesObject], live: KubernetesObject
+) -> Predictor:
     """Return the predictor with its replica count excluding canaries, and its maximum."""
     maximum = (live["spec"]["predictor"]).get("maxReplicas") or 0
     if stable.replicas is None:
@@ -143,7 +145,7 @@ def _without_canaries(stable: Predictor, canaries: list[Object], live: Object) -
     )
 
 
-def _is_scaled_externally(live: Object) -> bool:
+def _is_scaled_externally(live: KubernetesObject) -> bool:
     """Return whether another field manager owns the replica count."""
     for entry in live["metadata"].get("managedFields") or []:
         fields = (entry.get("fieldsV1") or {}).get("f:spec") or {}
@@ -154,7 +156,7 @@ def _is_scaled_externally(live: Object) -> bool:
     return False
 
 
-def get_serving_mode(live: Object) -> ServingMode:
+def get_serving_mode(live: KubernetesObject) -> ServingMode:
     """Return the deployment mode, by its current or legacy name. The cluster's default is in the status."""
     mode = (live["metadata"].get("annotations") or {}).get(MODE_ANNOTATION)
     mode = mode or (live.get("status") or {}).get("deploymentMode")
@@ -163,7 +165,7 @@ def get_serving_mode(live: Object) -> ServingMode:
     return ServingMode(mode) if mode in list(ServingMode) else ServingMode.STANDARD
 
 
-def parse_predictor(body: Object) -> Predictor:
+def parse_predictor(body: KubernetesObject) -> Predictor:
     model = body.get("model") or {}
     return Predictor(
         storage_uri=model.get("storageUri") or "",
@@ -181,18 +183,18 @@ def get_deployment_name(service: str, predictor: Predictor) -> str:
     return f"{service}{middle}-predictor"
 
 
-def latest_revision(live: Object) -> str:
+def get_latest_revision(live: KubernetesObject) -> str:
     """Return the current predictor's Knative revision, or an empty string."""
     return str(get_predictor_status(live).get("latestCreatedRevision") or "")
 
 
-def get_predictor_status(live: Object) -> Object:
+def get_predictor_status(live: KubernetesObject) -> KubernetesObject:
     components = (live.get("status") or {}).get("components") or {}
-    status: Object = components.get("predictor") or {}
+    status: KubernetesObject = components.get("predictor") or {}
     return status
 
 
-def describe_other_traffic(live: Object) -> tuple[str, ...]:
+def describe_other_traffic(live: KubernetesObject) -> tuple[str, ...]:
     """Describe the canaries and other revisions that receive traffic."""
     canaries = [
         (
@@ -201,7 +203,7 @@ def describe_other_traffic(live: Object) -> tuple[str, ...]:
         )
         for canary in (live.get("spec") or {}).get("canary") or []
     ]
-    latest = latest_revision(live)
+    latest = get_latest_revision(live)
     revisions = [
         f"{target.get('percent', 0)}% of traffic goes to revision {target.get('revisionName', '')}"
         for target in get_predictor_status(live).get("traffic") or []
@@ -210,16 +212,16 @@ def describe_other_traffic(live: Object) -> tuple[str, ...]:
     return (*canaries, *revisions)
 
 
-def get_revision_traffic(live: Object) -> int | None:
+def get_revision_traffic(live: KubernetesObject) -> int | None:
     """Return the latest revision's traffic percentage, or None until Knative reports it."""
-    latest = latest_revision(live)
+    latest = get_latest_revision(live)
     shares = get_predictor_status(live).get("traffic") or []
     return next(
         (share.get("percent", 0) for share in shares if share.get("revisionName") == latest), None
     )
 
 
-def get_route_traffic(route: Object, name: str) -> int | None:
+def get_route_traffic(route: KubernetesObject, name: str) -> int | None:
     """Return the traffic percentage that an HTTPRoute sends to a Service, or None until it is accepted.
 
     ``canaryStatuses`` only repeats the spec. KServe 0.20.0 creates canaries but sends them no
@@ -237,7 +239,7 @@ def get_route_traffic(route: Object, name: str) -> int | None:
     return min(percentages, default=0)
 
 
-def _is_route_accepted(route: Object) -> bool:
+def _is_route_accepted(route: KubernetesObject) -> bool:
     """Return whether a gateway has accepted the route's current generation."""
     parents = (route.get("status") or {}).get("parents") or []
     conditions = [condition for parent in parents for condition in parent.get("conditions") or []]

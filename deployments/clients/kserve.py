@@ -5,7 +5,7 @@ from datetime import timedelta
 from typing import Any
 
 from deployments.clients import cluster_objects, inference, model_rollouts, rollouts
-from deployments.clients.api_server import ApiServer
+from deployments.clients.api_server import KubernetesApiClient
 from deployments.clients.cluster import (
     DEFAULT_GRACE_PERIOD,
     RolloutStatus,
@@ -22,10 +22,10 @@ from deployments.clients.serving import (
     ServingState,
 )
 
-Object = dict[str, Any]
+KubernetesObject = dict[str, Any]
 
 
-class KServeClient(ApiServer):
+class KServeClient(KubernetesApiClient):
     """Implements the model operations of :class:`deployments.clients.serving.ServingCluster`."""
 
     def serving(self, workload: Workload) -> ServingState:
@@ -90,7 +90,7 @@ class KServeClient(ApiServer):
         ]
         return ServingBackends(workload, tuple(pods), inference.describe_other_traffic(live))
 
-    def _get_route(self, workload: Workload) -> Object | None:
+    def _get_route(self, workload: Workload) -> KubernetesObject | None:
         """Return the service's HTTPRoute, or None if KServe uses an Ingress."""
         resource_path = f"namespaces/{workload.namespace}/httproutes/{workload.name}"
         path = f"/apis/gateway.networking.k8s.io/v1/{resource_path}"
@@ -99,13 +99,15 @@ class KServeClient(ApiServer):
         except WorkloadMissing:
             return None
 
-    def _get_controller_errors(self, live: Object, workload: Workload) -> tuple[str, ...]:
+    def _get_controller_errors(self, live: KubernetesObject, workload: Workload) -> tuple[str, ...]:
         selector = f"type=Warning,involvedObject.uid={live['metadata']['uid']}"
         path = f"/api/v1/namespaces/{workload.namespace}/events"
         events = self._list(path, [("fieldSelector", selector)])
-        return model_rollouts.get_controller_errors(events, model_rollouts.applied_at(live))
+        return model_rollouts.get_controller_errors(
+            events, model_rollouts.get_last_apply_time(live)
+        )
 
-    def _serving_pods(self, child: Object, workload: Workload) -> Iterator[ServingPod]:
+    def _serving_pods(self, child: KubernetesObject, workload: Workload) -> Iterator[ServingPod]:
         all_pods, new = self._list_pods(child, workload)
         current_uids = {pod["metadata"]["uid"] for pod in new}
         for pod in all_pods:
@@ -121,19 +123,19 @@ class KServeClient(ApiServer):
                 terminating="deletionTimestamp" in pod["metadata"],
             )
 
-    def _list_deployments(self, workload: Workload) -> list[Object]:
+    def _list_deployments(self, workload: Workload) -> list[KubernetesObject]:
         """List the Deployments of every predictor, canary and revision of a service."""
         path = f"/apis/apps/v1/namespaces/{workload.namespace}/deployments"
         selector = [("labelSelector", f"{inference.SERVICE_LABEL}={workload.name}")]
         return list(self._list(path, selector))
 
     def _find_deployment(
-        self, live: Object, workload: Workload, predictor: Predictor
-    ) -> Object | None:
+        self, live: KubernetesObject, workload: Workload, predictor: Predictor
+    ) -> KubernetesObject | None:
         """Return a predictor's Deployment, or None until KServe has created it."""
         children = self._list_deployments(workload)
         if inference.get_serving_mode(live) is ServingMode.KNATIVE:
-            revision = inference.latest_revision(live)
+            revision = inference.get_latest_revision(live)
             matching = (
                 deployment
                 for deployment in children

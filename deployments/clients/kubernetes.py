@@ -30,10 +30,10 @@ from deployments.clients.cluster import (
 from deployments.clients.connection import ClusterConnection, open_client
 from deployments.clients.kserve import KServeClient
 from deployments.clients.serving import ServingCluster
-from deployments.clients.watching import WatchClient
+from deployments.clients.watch_client import WatchClient
 from deployments.clients.workload_kinds import WORKLOAD_BEHAVIORS, with_stuck_pods
 
-Object = dict[str, Any]
+KubernetesObject = dict[str, Any]
 _connect_lock = threading.Lock()
 
 
@@ -196,7 +196,9 @@ class KubernetesCluster(KServeClient, WatchClient):
         ]
         return sorted(states, key=lambda state: state.workload)
 
-    def _warnings(self, workload: Workload, live: Object, pods: list[Object]) -> tuple[str, ...]:
+    def _warnings(
+        self, workload: Workload, live: KubernetesObject, pods: list[KubernetesObject]
+    ) -> tuple[str, ...]:
         path = f"/api/v1/namespaces/{workload.namespace}/events"
         events = self._list(path, [("fieldSelector", "type=Warning")])
         return rollouts.get_warning_events(events, [live, *pods])

@@ -17,7 +17,7 @@ from deployments.clients.cluster import (
     WorkloadMissing,
 )
 
-Object = dict[str, Any]
+KubernetesObject = dict[str, Any]
 
 _BY_DIGEST = re.compile(r".+@sha256:[0-9a-f]{64}")
 _CONTAINERS = ("containers", "initContainers")
@@ -34,10 +34,10 @@ def get_collection_path(kind: WorkloadKind, namespace: str) -> str:
 
 def build_manifest(
     workload: Workload,
-    live: Object | None,
+    live: KubernetesObject | None,
     images: Mapping[str, str],
     template: Mapping[str, Any] | None,
-) -> Object:
+) -> KubernetesObject:
     """Build the manifest that sets the workload's images.
 
     An apply releases every owned field that it omits, so the manifest starts from the fields
@@ -47,7 +47,7 @@ def build_manifest(
     owned = {} if live is None else extract_owned_fields(live)
     is_ours = live is None or "selector" in (owned.get("spec") or {})
     if template is not None and is_ours and workload.kind is WorkloadKind.DEPLOYMENT:
-        body: Object = {"spec": _complete_template(workload, template)}
+        body: KubernetesObject = {"spec": _complete_template(workload, template)}
         _set_images(body["spec"]["template"]["spec"], images)
     elif live is None:
         raise WorkloadMissing(
@@ -73,11 +73,11 @@ def build_manifest(
     return body
 
 
-def _resource_version(live: Object) -> str:
+def _resource_version(live: KubernetesObject) -> str:
     return str(live["metadata"]["resourceVersion"])
 
 
-def has_atomic_containers(kind: WorkloadKind, live: Object) -> bool:
+def has_atomic_containers(kind: WorkloadKind, live: KubernetesObject) -> bool:
     """Return whether applying one container replaces the whole container list.
 
     This happens when a CRD defines no list key, as in Argo Rollouts before 1.9. Managers then own
@@ -88,7 +88,11 @@ def has_atomic_containers(kind: WorkloadKind, live: Object) -> bool:
 
 
 def set_security_contexts(
-    body: Object, images: Mapping[str, str], security: Mapping[str, Any], *, keep: bool = False
+    body: KubernetesObject,
+    images: Mapping[str, str],
+    security: Mapping[str, Any],
+    *,
+    keep: bool = False,
 ) -> None:
     """Set the security contexts of the containers whose images are applied.
 
@@ -103,7 +107,9 @@ def set_security_contexts(
                 container["securityContext"] = copy.deepcopy(security[container["name"]])
 
 
-def get_restorable_security_contexts(kind: WorkloadKind, live: Object) -> Object:
+def get_restorable_security_contexts(
+    kind: WorkloadKind, live: KubernetesObject
+) -> KubernetesObject:
     """Return the security contexts to restore in a rollback, by container.
 
     These are the ones Gatehouse owns, or all of them if the container list is atomic.
@@ -117,7 +123,7 @@ def get_restorable_security_contexts(kind: WorkloadKind, live: Object) -> Object
     }
 
 
-def _containers_of(body: Object) -> Iterator[Object]:
+def _containers_of(body: KubernetesObject) -> Iterator[KubernetesObject]:
     spec = body.get("spec") or {}
     outer = (spec.get("jobTemplate") or {}).get("spec") or spec
     pod = (outer.get("template") or {}).get("spec") or {}
@@ -125,7 +131,7 @@ def _containers_of(body: Object) -> Iterator[Object]:
         yield from pod.get(kind) or []
 
 
-def set_annotations(body: Object, annotations: Mapping[str, str] | None) -> None:
+def set_annotations(body: KubernetesObject, annotations: Mapping[str, str] | None) -> None:
     """Set the annotations that Gatehouse owns. ``None`` keeps the current ones."""
     if annotations is not None:
         body["metadata"]["annotations"] = dict(annotations)
@@ -143,9 +149,9 @@ def check_images(workload: Workload, images: Mapping[str, str]) -> None:
             )
 
 
-def _complete_template(workload: Workload, template: Mapping[str, Any]) -> Object:
+def _complete_template(workload: Workload, template: Mapping[str, Any]) -> KubernetesObject:
     """Add the default selector and matching labels to a template."""
-    spec: Object = copy.deepcopy(dict(template))
+    spec: KubernetesObject = copy.deepcopy(dict(template))
     fallback = {"matchLabels": {"app.kubernetes.io/name": workload.name}}
     selector = spec.setdefault("selector", fallback)
     pod = spec.setdefault("template", {})
@@ -156,7 +162,7 @@ def _complete_template(workload: Workload, template: Mapping[str, Any]) -> Objec
     return spec
 
 
-def _set_images(pod: Object, images: Mapping[str, str]) -> None:
+def _set_images(pod: KubernetesObject, images: Mapping[str, str]) -> None:
     for container, image in images.items():
         kinds = [kind for kind in _CONTAINERS if _has_container(pod.get(kind), container)]
         _get_or_add_container(pod.setdefault(kinds[0] if kinds else "containers", []), container)[
@@ -165,7 +171,7 @@ def _set_images(pod: Object, images: Mapping[str, str]) -> None:
 
 
 def _set_existing_images(
-    workload: Workload, owned: Object, live: Object, images: Mapping[str, str]
+    workload: Workload, owned: KubernetesObject, live: KubernetesObject, images: Mapping[str, str]
 ) -> None:
     """Set the images of existing containers.
 
@@ -185,7 +191,7 @@ def _has_container(containers: Any, name: str) -> bool:
     return any(container["name"] == name for container in containers or [])
 
 
-def _get_or_add_container(containers: list[Object], name: str) -> Object:
+def _get_or_add_container(containers: list[KubernetesObject], name: str) -> KubernetesObject:
     for container in containers:
         if container["name"] == name:
             return container
@@ -193,7 +199,7 @@ def _get_or_add_container(containers: list[Object], name: str) -> Object:
     return containers[-1]
 
 
-def extract_owned_fields(live: Object) -> Object:
+def extract_owned_fields(live: KubernetesObject) -> KubernetesObject:
     """Extract the fields that Gatehouse owns from a live object.
 
     Uses ``metadata.managedFields``, like client-go's ``ExtractDeployment``.
@@ -201,12 +207,12 @@ def extract_owned_fields(live: Object) -> Object:
     for entry in live["metadata"].get("managedFields") or []:
         ours = entry.get("manager") == FIELD_MANAGER and entry.get("operation") == "Apply"
         if ours and not entry.get("subresource"):
-            extracted: Object = _extract(live, entry.get("fieldsV1") or {})
+            extracted: KubernetesObject = _extract(live, entry.get("fieldsV1") or {})
             return extracted
     return {}
 
 
-def _extract(value: Any, fields: Object) -> Any:
+def _extract(value: Any, fields: KubernetesObject) -> Any:
     steps = {name: inner for name, inner in fields.items() if name != "."}
     if not steps:
         return copy.deepcopy(value)

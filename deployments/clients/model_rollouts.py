@@ -22,9 +22,9 @@ from deployments.clients.cluster import (
 from deployments.clients.cluster_objects import get_condition, parse_timestamp
 from deployments.clients.serving import Predictor, ServingMode
 
-Object = dict[str, Any]
+KubernetesObject = dict[str, Any]
 
-LOADED = "UpToDate"
+MODEL_LOADED_STATE = "UpToDate"
 _FAILED_TRANSITIONS = frozenset({"BlockedByFailedLoad", "InvalidSpec"})
 
 
@@ -32,8 +32,8 @@ _FAILED_TRANSITIONS = frozenset({"BlockedByFailedLoad", "InvalidSpec"})
 class ModelRolloutSnapshot:
     """The cluster state read in one poll of a predictor's rollout."""
 
-    live: Object
-    child: Object | None
+    live: KubernetesObject
+    child: KubernetesObject | None
     """The predictor's Deployment, or None until KServe has created it."""
     predictor: Predictor
     is_challenger: bool
@@ -53,7 +53,7 @@ def evaluate_model_rollout(snapshot: ModelRolloutSnapshot) -> RolloutStatus:
     rollout = replace(deployment_status, phase=RolloutPhase.PROGRESSING)
     failure = _get_load_failure(snapshot)
     if failure:
-        deadline = applied_at(snapshot.live) + snapshot.grace_period
+        deadline = get_last_apply_time(snapshot.live) + snapshot.grace_period
         phase = RolloutPhase.FAILED if snapshot.at >= deadline else RolloutPhase.PROGRESSING
         return replace(rollout, phase=phase, reason=failure, problems=snapshot.problems)
     if snapshot.child is None or not has_predictor_template(snapshot.child, snapshot.predictor):
@@ -76,7 +76,7 @@ def evaluate_model_rollout(snapshot: ModelRolloutSnapshot) -> RolloutStatus:
 def _not_started_status(rollout: RolloutStatus, snapshot: ModelRolloutSnapshot) -> RolloutStatus:
     if not snapshot.controller_errors:
         return replace(rollout, reason="Waiting for KServe to start rolling out the new model.")
-    is_late = snapshot.at >= applied_at(snapshot.live) + snapshot.grace_period
+    is_late = snapshot.at >= get_last_apply_time(snapshot.live) + snapshot.grace_period
     phase = RolloutPhase.FAILED if is_late else RolloutPhase.PROGRESSING
     return replace(
         rollout,
@@ -85,7 +85,7 @@ def _not_started_status(rollout: RolloutStatus, snapshot: ModelRolloutSnapshot) 
     )
 
 
-def get_controller_errors(events: Iterable[Object], since: datetime) -> tuple[str, ...]:
+def get_controller_errors(events: Iterable[KubernetesObject], since: datetime) -> tuple[str, ...]:
     """Return the controller's error messages, newest first.
 
     The status does not report a canary that cannot be created or an unsupported URI, but each
@@ -104,7 +104,7 @@ def get_controller_errors(events: Iterable[Object], since: datetime) -> tuple[st
 _EMPTY_STATUS = RolloutStatus(phase=RolloutPhase.PROGRESSING, reason="")
 
 
-def has_predictor_template(child: Object, predictor: Predictor) -> bool:
+def has_predictor_template(child: KubernetesObject, predictor: Predictor) -> bool:
     """Return whether the Deployment's pod template has this predictor's model and annotations."""
     template = child["spec"]["template"].get("metadata") or {}
     annotations = template.get("annotations") or {}
@@ -134,7 +134,7 @@ def _get_load_failure(snapshot: ModelRolloutSnapshot) -> str:
     return f"{summary} ({message})." if message else f"{summary}."
 
 
-def _canary_status(live: Object, name: str) -> Object:
+def _canary_status(live: KubernetesObject, name: str) -> KubernetesObject:
     statuses = (live.get("status") or {}).get("canaryStatuses") or []
     return next((status for status in statuses if status.get("name") == name), {})
 
@@ -145,9 +145,9 @@ def _is_canary(snapshot: ModelRolloutSnapshot) -> bool:
     )
 
 
-def _model_status(snapshot: ModelRolloutSnapshot) -> Object:
+def _model_status(snapshot: ModelRolloutSnapshot) -> KubernetesObject:
     """Return the model status. For a canary it is empty, because the status describes the stable model."""
-    model_status: Object = (snapshot.live.get("status") or {}).get("modelStatus") or {}
+    model_status: KubernetesObject = (snapshot.live.get("status") or {}).get("modelStatus") or {}
     return {} if _is_canary(snapshot) else model_status
 
 
@@ -157,7 +157,7 @@ def _get_pending_reason(snapshot: ModelRolloutSnapshot) -> str:
         is_ready = _canary_status(snapshot.live, snapshot.predictor.name).get("ready")
         return "" if is_ready else "The canary is not ready yet."
     transition = _model_status(snapshot).get("transitionStatus")
-    if transition != LOADED:
+    if transition != MODEL_LOADED_STATE:
         return f"KServe is loading the model ({transition or 'no status yet'})."
     if inference.get_serving_mode(snapshot.live) is ServingMode.KNATIVE:
         component = inference.get_predictor_status(snapshot.live)
@@ -170,7 +170,7 @@ def _get_pending_reason(snapshot: ModelRolloutSnapshot) -> str:
     return ""
 
 
-def applied_at(live: Object) -> datetime:
+def get_last_apply_time(live: KubernetesObject) -> datetime:
     """Return the time of Gatehouse's last effective apply, by the cluster's clock."""
     times = [
         parse_timestamp(entry.get("time"))

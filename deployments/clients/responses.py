@@ -22,7 +22,7 @@ from deployments.clients.cluster import (
     WorkloadMissing,
 )
 
-Object = dict[str, Any]
+KubernetesObject = dict[str, Any]
 
 _WARNING = re.compile(r'299 \S+ "((?:[^"\\]|\\.)*)"')
 """Matches one ``Warning`` header (RFC 7234, section 5.5)."""
@@ -71,7 +71,7 @@ def build_status_error(host: str, status: int, body: str, resource: str) -> Clus
     return ClusterRejected(f"The cluster rejected {resource}: {message}", status=status)
 
 
-def _not_found_error(resource: str, payload: Object, message: str) -> ClusterRejected:
+def _not_found_error(resource: str, payload: KubernetesObject, message: str) -> ClusterRejected:
     details, status = payload.get("details") or {}, HTTPStatus.NOT_FOUND
     if details.get("kind") == "namespaces":
         return ClusterRejected(
@@ -87,7 +87,7 @@ def parse_warnings(headers: str) -> tuple[str, ...]:
     return tuple(re.sub(r"\\(.)", r"\1", warning) for warning in _WARNING.findall(headers))
 
 
-def _is_retryable(status: int, payload: Object) -> bool:
+def _is_retryable(status: int, payload: KubernetesObject) -> bool:
     if status == HTTPStatus.CONFLICT:
         # A concurrent write can be retried; AlreadyExists cannot.
         return payload.get("reason") == "Conflict"
@@ -96,7 +96,7 @@ def _is_retryable(status: int, payload: Object) -> bool:
     return status in _RETRYABLE_STATUSES
 
 
-def _parse_status(body: str) -> Object:
+def _parse_status(body: str) -> KubernetesObject:
     try:
         payload = json.loads(body)
     except ValueError:
@@ -104,7 +104,7 @@ def _parse_status(body: str) -> Object:
     return payload if isinstance(payload, dict) else {}
 
 
-def _parse_conflicts(payload: Object) -> tuple[FieldConflict, ...]:
+def _parse_conflicts(payload: KubernetesObject) -> tuple[FieldConflict, ...]:
     causes = (payload.get("details") or {}).get("causes") or []
     conflicts = []
     for cause in causes:

@@ -8,7 +8,7 @@ from typing import Any
 from deployments.clients.cluster import PodProblem, RolloutPhase, RolloutStatus
 from deployments.clients.cluster_objects import get_condition, parse_timestamp
 
-Object = dict[str, Any]
+KubernetesObject = dict[str, Any]
 
 PERMANENT_WAITING_REASONS = frozenset({"InvalidImageName", "ErrImageNeverPull"})
 """Waiting reasons that never resolve on their own."""
@@ -29,7 +29,7 @@ _CONTAINERS = ("initContainerStatuses", "containerStatuses")
 _MAX_WARNINGS = 5
 
 
-def get_deployment_status(live: Object) -> RolloutStatus:
+def get_deployment_status(live: KubernetesObject) -> RolloutStatus:
     metadata, spec, status = live["metadata"], live["spec"], live.get("status") or {}
     rollout = RolloutStatus(
         phase=RolloutPhase.PROGRESSING,
@@ -66,7 +66,7 @@ def _get_pending_reason(rollout: RolloutStatus, *, paused: bool) -> str:
 
 def require_stable_pods(
     rollout: RolloutStatus,
-    pods: Iterable[Object],
+    pods: Iterable[KubernetesObject],
     *,
     steady: timedelta,
     patience: timedelta,
@@ -97,7 +97,7 @@ def require_stable_pods(
     return rollout
 
 
-def _ready_since(pod: Object) -> datetime | None:
+def _ready_since(pod: KubernetesObject) -> datetime | None:
     """Return when the pod became ready with its current containers, or None if it is not ready."""
     ready = get_condition(pod, "Ready")
     if ready.get("status") != "True":
@@ -110,7 +110,7 @@ def _ready_since(pod: Object) -> datetime | None:
     return max((time for time in times if time is not None), default=None)
 
 
-def _previous_run_time(pod: Object) -> timedelta:
+def _previous_run_time(pod: KubernetesObject) -> timedelta:
     """Return the longest previous run time among the pod's restarted containers."""
     ended = [
         (state.get("lastState") or {}).get("terminated") or {}
@@ -126,7 +126,7 @@ def _previous_run_time(pod: Object) -> timedelta:
 
 def evaluate_pod_problems(
     rollout: RolloutStatus,
-    live: Object,
+    live: KubernetesObject,
     problems: tuple[PodProblem, ...],
     *,
     at: datetime,
@@ -153,7 +153,7 @@ def evaluate_pod_problems(
 
 
 def _evaluate_replica_failure(
-    rollout: RolloutStatus, failure: Object, at: datetime, patience: timedelta
+    rollout: RolloutStatus, failure: KubernetesObject, at: datetime, patience: timedelta
 ) -> RolloutStatus:
     """Evaluate a rollout whose pods the cluster rejects.
 
@@ -176,7 +176,7 @@ def _is_fatal(problem: PodProblem, at: datetime, patience: timedelta) -> bool:
     return problem.reason in START_FAILURE_REASONS and is_late
 
 
-def get_pod_problems(pods: Iterable[Object]) -> tuple[PodProblem, ...]:
+def get_pod_problems(pods: Iterable[KubernetesObject]) -> tuple[PodProblem, ...]:
     """Return the problems of the pods' containers, most severe first."""
     problems = [
         problem
@@ -187,7 +187,7 @@ def get_pod_problems(pods: Iterable[Object]) -> tuple[PodProblem, ...]:
     return tuple(sorted(problems, key=lambda problem: problem.reason not in START_FAILURE_REASONS))
 
 
-def _pod_problems(pod: Object) -> Iterable[PodProblem]:
+def _pod_problems(pod: KubernetesObject) -> Iterable[PodProblem]:
     name, since = pod["metadata"]["name"], parse_timestamp(pod["metadata"].get("creationTimestamp"))
     scheduled = get_condition(pod, "PodScheduled")
     if scheduled.get("status") == "False":
@@ -200,7 +200,7 @@ def _pod_problems(pod: Object) -> Iterable[PodProblem]:
                 yield replace(problem, since=since)
 
 
-def _container_problem(pod: str, container: Object) -> PodProblem | None:
+def _container_problem(pod: str, container: KubernetesObject) -> PodProblem | None:
     state = container.get("state") or {}
     waiting = state.get("waiting") or {}
     ended = state.get("terminated") or (container.get("lastState") or {}).get("terminated") or {}
@@ -229,7 +229,9 @@ def format_pod_problem(problem: PodProblem) -> str:
     return message + "."
 
 
-def get_warning_events(events: Iterable[Object], objects: Iterable[Object]) -> tuple[str, ...]:
+def get_warning_events(
+    events: Iterable[KubernetesObject], objects: Iterable[KubernetesObject]
+) -> tuple[str, ...]:
     """Return the latest distinct warning events for the objects, newest first."""
     uids = {obj["metadata"]["uid"] for obj in objects}
     own_events = [event for event in events if event["involvedObject"].get("uid") in uids]
@@ -238,7 +240,7 @@ def get_warning_events(events: Iterable[Object], objects: Iterable[Object]) -> t
     return tuple(dict.fromkeys(messages))[:_MAX_WARNINGS]
 
 
-def _event_time(event: Object) -> str:
+def _event_time(event: KubernetesObject) -> str:
     series = event.get("series") or {}
     timestamps = (
         series.get("lastObservedTime"),

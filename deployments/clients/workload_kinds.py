@@ -13,12 +13,12 @@ from deployments.clients import rollouts
 from deployments.clients.cluster import RolloutPhase, RolloutStatus, StuckPod, WorkloadKind
 from deployments.clients.cluster_objects import get_condition
 
-Object = dict[str, Any]
+KubernetesObject = dict[str, Any]
 
-POD_REVISION: Final = "controller-revision-hash"
-POD_GENERATION: Final = "pod-template-generation"
-TEMPLATE_GENERATION: Final = "deprecated.daemonset.template.generation"
-ROLLOUT_HASH: Final = "rollouts-pod-template-hash"
+POD_REVISION_LABEL: Final = "controller-revision-hash"
+POD_GENERATION_LABEL: Final = "pod-template-generation"
+TEMPLATE_GENERATION_ANNOTATION: Final = "deprecated.daemonset.template.generation"
+ROLLOUT_HASH_LABEL: Final = "rollouts-pod-template-hash"
 
 
 @dataclass(frozen=True)
@@ -32,13 +32,13 @@ class WorkloadBehavior:
         runs_always: whether the workload has pods at all times.
     """
 
-    status: Callable[[Object], RolloutStatus]
-    is_new: Callable[[Object, Object], bool] | None = None
+    status: Callable[[KubernetesObject], RolloutStatus]
+    is_new: Callable[[KubernetesObject, KubernetesObject], bool] | None = None
     has_replica_sets: bool = False
     runs_always: bool = True
 
 
-def _initial_status(live: Object, **counts: Any) -> RolloutStatus:
+def _initial_status(live: KubernetesObject, **counts: Any) -> RolloutStatus:
     metadata, status = live["metadata"], live.get("status") or {}
     return RolloutStatus(
         phase=RolloutPhase.PROGRESSING,
@@ -58,7 +58,7 @@ def _finalize_status(rollout: RolloutStatus, pending_reason: str) -> RolloutStat
     return replace(rollout, phase=RolloutPhase.DONE, reason=reason)
 
 
-def get_stateful_set_status(live: Object) -> RolloutStatus:
+def get_stateful_set_status(live: KubernetesObject) -> RolloutStatus:
     """Return a StatefulSet's rollout status. Pods are replaced one at a time, in reverse order."""
     spec, status = live["spec"], live.get("status") or {}
     rollout = _initial_status(
@@ -90,7 +90,9 @@ def get_stateful_set_status(live: Object) -> RolloutStatus:
     return _finalize_status(rollout, pending_reason)
 
 
-def with_stuck_pods(rollout: RolloutStatus, live: Object, pods: list[Object]) -> RolloutStatus:
+def with_stuck_pods(
+    rollout: RolloutStatus, live: KubernetesObject, pods: list[KubernetesObject]
+) -> RolloutStatus:
     """Add the outdated pods that block a StatefulSet's rolling update because they are not ready.
 
     The controller waits for them to become ready before it replaces any pod:
@@ -120,7 +122,7 @@ def with_stuck_pods(rollout: RolloutStatus, live: Object, pods: list[Object]) ->
     return replace(rollout, reason=reason, stuck_pods=stuck)
 
 
-def get_daemon_set_status(live: Object) -> RolloutStatus:
+def get_daemon_set_status(live: KubernetesObject) -> RolloutStatus:
     status = live.get("status") or {}
     rollout = _initial_status(
         live,
@@ -139,7 +141,7 @@ def get_daemon_set_status(live: Object) -> RolloutStatus:
     return _finalize_status(rollout, pending_reason)
 
 
-def get_cron_job_status(live: Object) -> RolloutStatus:
+def get_cron_job_status(live: KubernetesObject) -> RolloutStatus:
     """Return a completed status, because a CronJob has no rollout."""
     rollout = _initial_status(live)
     reason = "The next run will use the new image."
@@ -149,7 +151,7 @@ def get_cron_job_status(live: Object) -> RolloutStatus:
 _ARGO_PHASES: Final = {"Healthy": RolloutPhase.DONE, "Degraded": RolloutPhase.FAILED}
 
 
-def get_argo_rollout_status(live: Object) -> RolloutStatus:
+def get_argo_rollout_status(live: KubernetesObject) -> RolloutStatus:
     """Return the status that Argo's controller reports. A paused Rollout waits to be promoted in Argo."""
     spec, status = live["spec"], live.get("status") or {}
     rollout = _initial_status(
@@ -177,21 +179,23 @@ def get_argo_rollout_status(live: Object) -> RolloutStatus:
     )
 
 
-def _label(pod: Object, name: str) -> str:
+def _label(pod: KubernetesObject, name: str) -> str:
     return str((pod["metadata"].get("labels") or {}).get(name, ""))
 
 
-def _has_update_revision(pod: Object, live: Object) -> bool:
-    return _label(pod, POD_REVISION) == (live.get("status") or {}).get("updateRevision")
+def _has_update_revision(pod: KubernetesObject, live: KubernetesObject) -> bool:
+    return _label(pod, POD_REVISION_LABEL) == (live.get("status") or {}).get("updateRevision")
 
 
-def _has_current_generation(pod: Object, live: Object) -> bool:
+def _has_current_generation(pod: KubernetesObject, live: KubernetesObject) -> bool:
     annotations = live["metadata"].get("annotations") or {}
-    return _label(pod, POD_GENERATION) == str(annotations.get(TEMPLATE_GENERATION, ""))
+    return _label(pod, POD_GENERATION_LABEL) == str(
+        annotations.get(TEMPLATE_GENERATION_ANNOTATION, "")
+    )
 
 
-def _has_current_pod_hash(pod: Object, live: Object) -> bool:
-    return _label(pod, ROLLOUT_HASH) == (live.get("status") or {}).get("currentPodHash")
+def _has_current_pod_hash(pod: KubernetesObject, live: KubernetesObject) -> bool:
+    return _label(pod, ROLLOUT_HASH_LABEL) == (live.get("status") or {}).get("currentPodHash")
 
 
 WORKLOAD_BEHAVIORS: Final[Mapping[WorkloadKind, WorkloadBehavior]] = {

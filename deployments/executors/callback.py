@@ -7,7 +7,7 @@ from django.utils.crypto import salted_hmac
 from deployments.models import Deployment
 
 
-def callback_token(deployment: Deployment) -> str:
+def build_callback_token(deployment: Deployment) -> str:
     """Return the deployment's callback token. It stays the same when the webhook is retried."""
     return salted_hmac(
         "gatehouse.deployments.callback", str(deployment.pk), algorithm="sha256"

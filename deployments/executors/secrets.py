@@ -3,18 +3,18 @@
 from collections.abc import Iterable
 
 from catalog.models import User
-from catalog.secrets.binding import bind_secret, filter_bound
+from catalog.secrets.binding import bind_secret, filter_with_bound_secret
 from catalog.secrets.models import SecretSource
 from catalog.secrets.reference import SecretRef
 from deployments.models import Cluster, Target
 
 
-def signing_ref(target: Target) -> SecretRef:
+def get_signing_secret_ref(target: Target) -> SecretRef:
     """Return the key that signs a webhook target's calls. The key itself is never sent."""
     return SecretRef(SecretSource.WEBHOOKS, target.webhook_secret, target.environment.project_id)
 
 
-def credentials_ref(cluster: Cluster, project_id: int | None) -> SecretRef:
+def get_credentials_secret_ref(cluster: Cluster, project_id: int | None) -> SecretRef:
     return SecretRef(SecretSource.KUBERNETES, cluster.credentials, project_id, cluster.server)
 
 
@@ -24,18 +24,18 @@ def bind_target_secrets(target: Target, *, by: User) -> None:
     Raises:
         InvalidInput: it may not.
     """
-    bind_secret(signing_ref(target), field="webhook_secret", by=by)
+    bind_secret(get_signing_secret_ref(target), field="webhook_secret", by=by)
     if target.cluster is not None:
-        ref = credentials_ref(target.cluster, target.environment.project_id)
+        ref = get_credentials_secret_ref(target.cluster, target.environment.project_id)
         bind_secret(ref, field="cluster", by=by)
 
 
 def filter_by_credentials(targets: Iterable[Target]) -> list[Target]:
     """Return the targets whose project may use their cluster's credentials, in at most one query."""
     refs = {
-        target: credentials_ref(target.cluster, target.environment.project_id)
+        target: get_credentials_secret_ref(target.cluster, target.environment.project_id)
         for target in targets
         if target.cluster is not None
     }
-    bound = filter_bound([ref for ref in refs.values() if ref.name])
+    bound = filter_with_bound_secret([ref for ref in refs.values() if ref.name])
     return [target for target, ref in refs.items() if not ref.name or ref in bound]

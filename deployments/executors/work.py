@@ -28,9 +28,9 @@ from deployments.models import (
     Target,
 )
 from releases.calendar.environment_calendar import load_request_calendar
-from releases.clearance import check_clearance
+from releases.clearance import run_pre_deployment_check
 from releases.models import ChangeRequest
-from releases.quarantine.lookup import active_quarantines, find_release_quarantines
+from releases.quarantine.lookup import find_release_quarantines, get_active_quarantines
 from releases.states import ChangeRequestState
 from releases.workflow import transitions
 
@@ -189,7 +189,7 @@ class Work:
         if not self.is_resumed:
             return
         self.confirm()
-        if reasons := check_clearance(self.change_request).reasons:
+        if reasons := run_pre_deployment_check(self.change_request).reasons:
             raise DeploymentBlocked(
                 f"The deployment was delayed and is no longer cleared. {' '.join(reasons)} "
                 "Submit a new change request."
@@ -203,7 +203,7 @@ class Work:
         """
         if self.deployment.reason or time.monotonic() - self._checked_at < max_age:
             return  # already rolling back, or checked recently
-        quarantines = active_quarantines(
+        quarantines = get_active_quarantines(
             find_release_quarantines(self.change_request.release, self._versions)
         )
         if quarantines:

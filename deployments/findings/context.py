@@ -7,8 +7,8 @@ from functools import cached_property
 from catalog.models import Environment, Tier
 from deployments.live_state.deployed_versions import DeployedVersion
 from deployments.models import WorkloadBinding
-from deployments.observation.cache import Observation
-from deployments.observation.objects import ObservedImage, ObservedWorkload, SpecifiedImage
+from deployments.observation.cache import NamespaceObservation
+from deployments.observation.objects import ObservedImage, ObservedWorkload, WorkloadSpecImage
 
 ContainerKey = tuple[str, str, str]
 """The workload kind, workload name and container."""
@@ -23,7 +23,7 @@ class BindingState:
     """The last deployed version, or None before the first deployment."""
     images: Sequence[ObservedImage]
     """The images that its pods run, usually one."""
-    specified: SpecifiedImage | None
+    specified: WorkloadSpecImage | None
     """The image in the workload's spec, or None if the workload or container does not exist."""
     workload: ObservedWorkload | None
     pod_error: str
@@ -55,7 +55,7 @@ class DetectionContext:
     environment: Environment
     bindings: Sequence[WorkloadBinding]
     approved: Mapping[str, DeployedVersion]
-    observation: Observation
+    observation: NamespaceObservation
     bound_by_other_targets: frozenset[ContainerKey] = frozenset()
     sidecars: tuple[str, ...] = ()
 

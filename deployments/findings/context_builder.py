@@ -5,11 +5,11 @@ from deployments.executors.kubernetes.target_fields import SIDECARS_FIELD
 from deployments.findings.context import DetectionContext
 from deployments.live_state.deployed_versions import get_deployed_state
 from deployments.models import Target, WorkloadBinding
-from deployments.observation.cache import Observation
+from deployments.observation.cache import NamespaceObservation
 
 
 def build_detection_context(
-    environment: Environment, target: Target, observation: Observation
+    environment: Environment, target: Target, observation: NamespaceObservation
 ) -> DetectionContext:
     """Return the detection context for an environment. Runs three queries."""
     bindings = WorkloadBinding.objects.filter(target=target).select_related("artifact")

@@ -12,7 +12,7 @@ Detection = tuple[FindingKind, DetectedProblem]
 
 
 @dataclass
-class PendingProblems:
+class ProblemGracePeriodTracker:
     """Held in the watcher's memory for each target, so a new watcher restarts the grace periods.
 
     Attributes:

@@ -11,11 +11,11 @@ from catalog.models.user import UserKind
 from deployments.findings.base import DetectedProblem, FindingKind
 from deployments.findings.context import DetectionContext
 from deployments.findings.context_builder import build_detection_context
-from deployments.findings.pending import PendingProblems
+from deployments.findings.pending import ProblemGracePeriodTracker
 from deployments.findings.registry import detect_problems, get_finding_kinds
 from deployments.findings.transitions import close_finding, open_finding, reopen_finding
 from deployments.models import Deployment, Target
-from deployments.observation.cache import Observation
+from deployments.observation.cache import NamespaceObservation
 from models_registry.models import Finding
 from releases.models import ChangeRequest
 
@@ -24,7 +24,10 @@ MAX_FINDINGS_PER_SYNC: Final = 100
 
 
 def sync_findings(
-    environment: Environment, target: Target, observation: Observation, pending: PendingProblems
+    environment: Environment,
+    target: Target,
+    observation: NamespaceObservation,
+    pending: ProblemGracePeriodTracker,
 ) -> None:
     """Update the environment's findings to match an observation.
 
@@ -65,7 +68,9 @@ def sync_findings(
     _schedule_acceptance_expiry(pending, rows)
 
 
-def _schedule_acceptance_expiry(pending: PendingProblems, rows: "QuerySet[Finding]") -> None:
+def _schedule_acceptance_expiry(
+    pending: ProblemGracePeriodTracker, rows: "QuerySet[Finding]"
+) -> None:
     ends = rows.filter(~Q(accepted_until=None)).order_by("accepted_until")
     first: datetime | None = ends.values_list("accepted_until", flat=True).first()
     times = [time for time in (pending.next_check_at, first) if time is not None]

@@ -6,7 +6,7 @@ from django.utils import timezone
 from catalog.models import User
 from deployments.executors.registry import get_executor
 from deployments.lifecycle import transitions
-from deployments.lifecycle.queue import find_unreported
+from deployments.lifecycle.queue import find_unreported_pipeline_runs
 from deployments.models import Deployment, Target
 from releases.models import ChangeRequest
 
@@ -17,7 +17,7 @@ def is_deployed_manually(change_request: ChangeRequest) -> bool:
     return target is not None and get_executor(target).is_attested
 
 
-def assign_to_run(change_request: ChangeRequest, account: User | None) -> None:
+def assign_to_pipeline_run(change_request: ChangeRequest, account: User | None) -> None:
     """Record on a locked, started request that a run used its approval and is expected to report."""
     if not is_deployed_manually(change_request):
         return
@@ -29,8 +29,8 @@ def assign_to_run(change_request: ChangeRequest, account: User | None) -> None:
     )
 
 
-def unassign_run(change_request: ChangeRequest) -> None:
-    """Undo ``assign_to_run``: the CI system did not accept the clearance."""
+def unassign_pipeline_run(change_request: ChangeRequest) -> None:
+    """Undo ``assign_to_pipeline_run``: the CI system did not accept the clearance."""
     if change_request.run_cleared_at is None or change_request.is_final:
         return
     change_request.run_cleared_at = change_request.run_account = None
@@ -38,12 +38,12 @@ def unassign_run(change_request: ChangeRequest) -> None:
     change_request.save(update_fields=["run_cleared_at", "run_account", "check_again_at"])
 
 
-def end_unreported_run(environment_id: int) -> None:
+def end_unreported_pipeline_run(environment_id: int) -> None:
     """End a deployment whose run has not reported in time as errored, if another request is queued.
 
     While nothing is queued, a slow run or a person can still report the result.
     """
-    overdue = find_unreported().filter(environment=environment_id)
+    overdue = find_unreported_pipeline_runs().filter(environment=environment_id)
     queue = ChangeRequest.objects.queued().filter(environment=environment_id)
     pk = overdue.values_list("pk", flat=True).first()
     if pk is None or not queue.exists():

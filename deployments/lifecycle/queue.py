@@ -48,7 +48,7 @@ def enqueue_next_deployment(environment_id: int) -> None:
         enqueue_deployment(number)
 
 
-def find_unreported() -> QuerySet[Deployment]:
+def find_unreported_pipeline_runs() -> QuerySet[Deployment]:
     """Return the deployments whose pipeline run may no longer hold the queue."""
     cutoff = timezone.now() - timedelta(seconds=settings.GATE_RUN_TIMEOUT_SECONDS)
     return Deployment.objects.unfinished().filter(change_request__run_cleared_at__lte=cutoff)
@@ -71,7 +71,7 @@ def find_unclaimed_requests() -> Iterator[int]:
 def _busy_environments() -> QuerySet[Deployment, Any]:
     """Return a subquery for the environments in which the queue has to wait."""
     unfinished = Deployment.objects.unfinished()
-    return unfinished.exclude(pk__in=find_unreported()).values("environment_id")
+    return unfinished.exclude(pk__in=find_unreported_pipeline_runs()).values("environment_id")
 
 
 def get_models_to_deploy(number: int) -> QuerySet[ModelVersion]:
@@ -86,7 +86,7 @@ def get_models_to_deploy(number: int) -> QuerySet[ModelVersion]:
     ).order_by("pk")
 
 
-def due_dry_runs() -> list[int]:
+def find_due_dry_runs() -> list[int]:
     """Return the numbers of change requests whose dry run is due."""
     due = ChangeRequest.objects.filter(state__in=OPEN_STATES, dry_run_due_at__lte=timezone.now())
     return list(

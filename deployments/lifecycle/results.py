@@ -9,28 +9,30 @@ from catalog.errors import InvalidInput
 from catalog.models import User
 from deployments.lifecycle import transitions
 from deployments.models import Deployment, StepState, StepType
-from deployments.states import Result
+from deployments.states import ReportedDeploymentResult
 
 MAX_COMMENT_LENGTH = 2000
 
 
-def validate_result(result: object, comment: object) -> tuple[Result, str]:
+def validate_result(result: object, comment: object) -> tuple[ReportedDeploymentResult, str]:
     """Return the validated result and comment.
 
     Raises:
         InvalidInput: the result is unknown, the comment is too long, or a failure has no comment.
     """
-    if result not in Result.values:
-        raise InvalidInput.for_field("result", f"Use one of {', '.join(Result.values)}.")
+    if result not in ReportedDeploymentResult.values:
+        raise InvalidInput.for_field(
+            "result", f"Use one of {', '.join(ReportedDeploymentResult.values)}."
+        )
     cleaned_comment = check_text("comment", comment, max_length=MAX_COMMENT_LENGTH).strip()
-    if result == Result.FAILED and not cleaned_comment:
+    if result == ReportedDeploymentResult.FAILED and not cleaned_comment:
         raise InvalidInput.for_field("comment", "Enter the reason for the failure.")
-    return Result(str(result)), cleaned_comment
+    return ReportedDeploymentResult(str(result)), cleaned_comment
 
 
 def record_result(
     deployment: Deployment,
-    result: Result,
+    result: ReportedDeploymentResult,
     comment: str,
     *,
     event: EventName,
@@ -44,7 +46,7 @@ def record_result(
             to it.
         reporter: the reporter's role without a name, such as "The executor".
     """
-    succeeded = result == Result.SUCCEEDED
+    succeeded = result == ReportedDeploymentResult.SUCCEEDED
     record(
         event,
         subject=deployment,

@@ -3,7 +3,7 @@
 from django.db.models import Exists, OuterRef
 
 from catalog.models import Environment, Tier, get_system_user
-from catalog.protection.switch import apply_required_protection
+from catalog.protection.required_protection import apply_required_protection
 from releases.models import PolicyActivation
 
 

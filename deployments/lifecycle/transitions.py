@@ -17,7 +17,7 @@ from deployments.findings.kinds.rollback_unavailable import KIND as NOT_TAKEN_BA
 from deployments.findings.transitions import close_finding
 from deployments.lifecycle.queue import enqueue_auto_rollback, enqueue_next_deployment
 from deployments.lifecycle.setup_protection import protect_after_setup
-from deployments.live_state.deployed_versions import deployments_in_effect
+from deployments.live_state.deployed_versions import get_effective_deployments
 from deployments.models import (
     OPEN_STEPS,
     Deployment,
@@ -30,13 +30,13 @@ from deployments.models import (
 from models_registry.models import Finding
 from models_registry.sync.aliases import queue_alias_updates
 from releases.changes.reevaluation import mark_for_evaluation
-from releases.policy.baselines.effective import evaluated_policy
+from releases.policy.baselines.effective import get_evaluated_policy
 from releases.states import ChangeRequestState
 from releases.workflow import transitions
 
 ROLLBACK_TIMEOUT = timedelta(minutes=5)
 """The minimum time allowed for a rollback, however close the deployment is to its deadline."""
-UNBOUND_RETENTION_DEPLOYMENTS = 20
+MAX_DEPLOYMENTS_TO_KEEP_UNBOUND_ARTIFACT = 20
 """The number of deployments after which an unbound artifact is no longer listed as deployed."""
 
 
@@ -70,9 +70,9 @@ def _mark_replaced(deployment: Deployment) -> None:
     succeeded = Deployment.objects.filter(
         environment=environment_id, state=DeploymentState.SUCCEEDED
     )
-    newest = list(succeeded.values_list("pk", flat=True)[:UNBOUND_RETENTION_DEPLOYMENTS])
-    since = newest[-1] if len(newest) == UNBOUND_RETENTION_DEPLOYMENTS else 0
-    in_effect = deployments_in_effect(environment_id, bound=bound, since=since)
+    newest = list(succeeded.values_list("pk", flat=True)[:MAX_DEPLOYMENTS_TO_KEEP_UNBOUND_ARTIFACT])
+    since = newest[-1] if len(newest) == MAX_DEPLOYMENTS_TO_KEEP_UNBOUND_ARTIFACT else 0
+    in_effect = get_effective_deployments(environment_id, bound=bound, since=since)
     earlier = Deployment.objects.filter(
         environment=environment_id, replaced_by=None, pk__lt=deployment.pk
     )
@@ -166,7 +166,7 @@ def close_open_steps(deployment: Deployment, why: str) -> None:
 
 def _queue_auto_rollback(deployment: Deployment) -> None:
     """Queue an automatic rollback request if verification failed and the policy enables it."""
-    evaluated = evaluated_policy(deployment.change_request)
+    evaluated = get_evaluated_policy(deployment.change_request)
     if deployment.by_freeze or evaluated is None:
         return
     policy = evaluated.for_change_kind(deployment.change_request.kind)

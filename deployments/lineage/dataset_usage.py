@@ -15,30 +15,30 @@ from django.urls import reverse
 from catalog.models import ArtifactKind, ArtifactVersion, Environment, User
 from deployments.lineage.dataset_versions import (
     DatasetVersion,
+    build_model_version_digest_filter,
+    build_report_digest_filter,
     find_derived_versions,
     get_all_digest_forms,
     get_digest_forms,
-    model_version_digest_filter,
-    report_digest_filter,
 )
 from deployments.lineage.reports import get_release_data_reports
 from deployments.live_state.deployed_versions import get_deployed_states
 from models_registry.models import ModelVersion
 from releases.changes.list_rows import get_change_request_url
 from releases.model_review.comparison.champion import load_champions
-from releases.model_review.comparison.version_data import VersionData, load_version_data
+from releases.model_review.comparison.version_data import ModelVersionData, load_version_data
 from releases.models import ChangeRequest, Evidence, ReleaseItem
 from releases.states import FINAL_STATES, ChangeRequestState
 from report_formats.facts.dataset_versions import (
-    ALGORITHMS,
+    DIGEST_ALGORITHMS,
     NONE,
     STRONG,
     WEAK,
     detect_digest_algorithm,
 )
 
-PAGE_LIMIT: Final = 50
-API_LIMIT: Final = 500
+MAX_PAGE_RESULTS: Final = 50
+MAX_API_RESULTS: Final = 500
 _MAX_NAMES: Final = 5
 _UNSUCCESSFUL_STATES: Final = (ChangeRequestState.FAILED, ChangeRequestState.ERRORED)
 
@@ -66,7 +66,7 @@ class AffectedVersion:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class DeployedUse:
+class DeployedDatasetUsage:
     """An affected version that is currently deployed to an environment."""
 
     use: AffectedVersion
@@ -104,7 +104,7 @@ class DatasetUsage:
     digest: str
     names: Sequence[str]
     states: Sequence[DatasetVersion]
-    serving: Sequence[DeployedUse]
+    serving: Sequence[DeployedDatasetUsage]
     coming: Sequence[PendingChange]
     versions: Sequence[AffectedVersion]
     remarks: Sequence[str]
@@ -175,8 +175,10 @@ def get_dataset_usage(digest: str, *, reader: User, limit: int) -> DatasetUsage:
 def _find_references(states: Sequence[DatasetVersion], reader: User) -> _References:
     """Find the versions that reference the dataset versions. Runs five queries."""
     digests = get_all_digest_forms(states)
-    records = ModelVersion.objects.visible_to(reader).filter(model_version_digest_filter(digests))
-    reports = Evidence.objects.visible_to(reader).filter(report_digest_filter(digests))
+    records = ModelVersion.objects.visible_to(reader).filter(
+        build_model_version_digest_filter(digests)
+    )
+    reports = Evidence.objects.visible_to(reader).filter(build_report_digest_filter(digests))
     direct = ArtifactVersion.objects.visible_to(reader).filter(
         artifact__kind=ArtifactKind.DATASET, digest__in=digests
     )
@@ -275,7 +277,7 @@ def _select_versions(
 
 
 def _build_affected_version(
-    known: VersionData, states: Sequence[DatasetVersion], references: _References
+    known: ModelVersionData, states: Sequence[DatasetVersion], references: _References
 ) -> AffectedVersion | None:
     """Return the version's usage, or None if its latest reports no longer reference the dataset."""
     version = known.version
@@ -296,7 +298,7 @@ def _build_affected_version(
     )
 
 
-def _describe_links(known: VersionData, states: Sequence[DatasetVersion]) -> Iterator[str]:
+def _describe_links(known: ModelVersionData, states: Sequence[DatasetVersion]) -> Iterator[str]:
     matching = {spelling: state for state in states for spelling in get_digest_forms(state.digest)}
     for dataset in known.datasets:
         for pin in dataset.pins:
@@ -306,7 +308,7 @@ def _describe_links(known: VersionData, states: Sequence[DatasetVersion]) -> Ite
                 yield f"{dataset.name}{origin} ({pin.reported_by})"
 
 
-def _names(known: Iterable[VersionData], state: DatasetVersion) -> list[str]:
+def _names(known: Iterable[ModelVersionData], state: DatasetVersion) -> list[str]:
     matching = get_digest_forms(state.digest)
     references = (
         dataset.name
@@ -346,12 +348,12 @@ def _describe_weak_references(
 
 def _build_deployed_uses(
     places: Iterable[_DeployedVersion], uses: dict[int, AffectedVersion]
-) -> Iterator[DeployedUse]:
+) -> Iterator[DeployedDatasetUsage]:
     for place in places:
         use = uses.get(place.version)
         if use is not None and use.is_in(place.release):
             environment = place.environment
-            yield DeployedUse(
+            yield DeployedDatasetUsage(
                 use=use,
                 environment=environment.name,
                 environment_url=reverse(
@@ -384,12 +386,12 @@ def _build_pending_changes(
 
 def _remarks(states: Sequence[DatasetVersion], reader: User, *, found_any: bool) -> Iterator[str]:
     unfinished = ModelVersion.objects.visible_to(reader).filter(
-        model_version_digest_filter(get_all_digest_forms(states)), artifact_version=None
+        build_model_version_digest_filter(get_all_digest_forms(states)), artifact_version=None
     )
     if count := unfinished.count():
         subject = "1 model version" if count == 1 else f"{count} model versions"
         yield f"Also referenced by {subject} whose import is incomplete, so no release is affected yet."
-    known = ALGORITHMS[detect_digest_algorithm(states[0].digest)]
+    known = DIGEST_ALGORITHMS[detect_digest_algorithm(states[0].digest)]
     if found_any and known.strength != STRONG:
         yield (
             f"The digest is {known.label}, {known.guarantee}. Different content can have the "

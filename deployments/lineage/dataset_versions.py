@@ -17,14 +17,14 @@ from django.urls import reverse
 from catalog.models import User
 from models_registry.models import ModelVersion
 from releases.models import DATA_KINDS, Evidence
-from report_formats.facts.dataset_versions import ALGORITHMS, detect_digest_algorithm
+from report_formats.facts.dataset_versions import DIGEST_ALGORITHMS, detect_digest_algorithm
 
 MAX_QUERY_LENGTH: Final = 400
 """The maximum length of a digest or name in a search."""
 MAX_DATASET_VERSIONS: Final = 100
 MAX_LOCK_FILES: Final = 100
 """The number of lock files read per round, newest first."""
-MAX_ROUNDS: Final = 4
+MAX_DERIVATION_DEPTH: Final = 4
 """The maximum chain of lock files followed: raw data, features, a second pipeline's features, and so on."""
 _MIN_DIGEST_LENGTH: Final = 8
 _HEXADECIMAL: Final = re.compile(r"[0-9a-fA-F]+(\.dir)?")
@@ -47,7 +47,7 @@ class DatasetVersion:
     @property
     def words(self) -> str:
         """The display name of the digest algorithm."""
-        return ALGORITHMS[detect_digest_algorithm(self.digest)].label
+        return DIGEST_ALGORITHMS[detect_digest_algorithm(self.digest)].label
 
     @property
     def is_plain(self) -> bool:
@@ -68,7 +68,7 @@ def get_dataset_url(digest: str) -> str:
 def is_digest(text: str) -> bool:
     """Return whether the text looks like a digest. Some names do too, such as 20261101."""
     prefix, separator, value = text.partition(":")
-    if separator and prefix in ALGORITHMS and value:
+    if separator and prefix in DIGEST_ALGORITHMS and value:
         return True
     return len(text) >= _MIN_DIGEST_LENGTH and _HEXADECIMAL.fullmatch(text) is not None
 
@@ -91,7 +91,7 @@ def find_derived_versions(digest: str, *, reader: User, remarks: list[str]) -> l
     """Return the dataset version with this digest, and the derived versions that the reader can view."""
     versions = {digest: DatasetVersion(name="", digest=digest)}
     newest = [versions[digest]]
-    for _ in range(MAX_ROUNDS):
+    for _ in range(MAX_DERIVATION_DEPTH):
         locks = _find_lock_files(get_all_digest_forms(newest), reader)
         if len(locks) > MAX_LOCK_FILES:
             remarks.append(
@@ -114,14 +114,14 @@ def find_derived_versions(digest: str, *, reader: User, remarks: list[str]) -> l
     return list(versions.values())[:MAX_DATASET_VERSIONS]
 
 
-def model_version_digest_filter(digests: Collection[str]) -> Q:
+def build_model_version_digest_filter(digests: Collection[str]) -> Q:
     """Return a filter for model versions whose run references one of the digests."""
     return _any(
         Q(datasets__contains=[{key: digest}]) for digest in digests for key in ("digest", "said")
     )
 
 
-def report_digest_filter(digests: Collection[str]) -> Q:
+def build_report_digest_filter(digests: Collection[str]) -> Q:
     """Return a filter for lock files and reports that reference one of the digests."""
     references_digest = _any(
         Q(facts__contains={"datasets": [{"digest": digest}]}) for digest in digests
@@ -154,7 +154,9 @@ def _iter_references(name: str, reader: User, limit: int) -> Iterator[Mapping[st
 
 
 def _find_lock_files(digests: Collection[str], reader: User) -> list[Mapping[str, Any]]:
-    visible = Evidence.objects.visible_to(reader).filter(report_digest_filter(digests), kind="dvc")
+    visible = Evidence.objects.visible_to(reader).filter(
+        build_report_digest_filter(digests), kind="dvc"
+    )
     return list(visible.order_by("-pk").values_list("facts", flat=True)[: MAX_LOCK_FILES + 1])
 
 

@@ -128,7 +128,7 @@ class Node:
     strength: str = ""
     """The strength of a dataset's digest: strong, weak or none."""
     algorithm: str = ""
-    """The algorithm of a dataset's digest, a key of ``report_formats.facts.dataset_versions.ALGORITHMS``."""
+    """The algorithm of a dataset's digest, a key of ``report_formats.facts.dataset_versions.DIGEST_ALGORITHMS``."""
     state: str = ""
     at: datetime | None = None
     url: str = ""
@@ -173,7 +173,7 @@ def build_graph(lineage: LineageData) -> Graph:
     )
 
 
-def dataset_id(dataset: Dataset) -> str:
+def build_dataset_node_id(dataset: Dataset) -> str:
     """Return a dataset's node ID. Identical versions of a dataset share one node."""
     key = f"{dataset.name}\0{dataset.context}\0{dataset.strongest.digest}"
     return f"dataset:{hashlib.sha256(key.encode()).hexdigest()[:16]}"
@@ -219,7 +219,7 @@ def _nodes(lineage: LineageData) -> Iterator[Node]:
 def _dataset(dataset: Dataset, urls: Mapping[str, str]) -> Node:
     parts = [dataset.details, dataset.context]
     return Node(
-        id=dataset_id(dataset),
+        id=build_dataset_node_id(dataset),
         kind=NodeKind.DATASET,
         name=dataset.name,
         detail=", ".join(part for part in parts if part),
@@ -254,12 +254,12 @@ def _data_edges(
     datasets: Sequence[Dataset], stages: Sequence[PipelineStage], end: str
 ) -> Iterator[Edge]:
     """Yield the edges between datasets, following the pipeline stages, and from datasets to ``end``."""
-    by_path = {dataset.path: dataset_id(dataset) for dataset in datasets if dataset.path}
+    by_path = {dataset.path: build_dataset_node_id(dataset) for dataset in datasets if dataset.path}
     derived_paths = {
         dataset.path for dataset in datasets if dataset.path and dataset.role == DERIVED_ROLE
     }
     for dataset in datasets:
-        node_id = dataset_id(dataset)
+        node_id = build_dataset_node_id(dataset)
         read_by = [stage for stage in stages if dataset.path and dataset.path in stage.reads]
         outputs = {path for stage in read_by for path in stage.makes & derived_paths} - {
             dataset.path
@@ -273,7 +273,7 @@ def _levels(lineage: LineageData, edges: Sequence[Edge]) -> dict[str, int]:
     """Return each node's column: datasets by derivation depth, then one column per node kind."""
     lists = [version.datasets for version in lineage.versions]
     lists += [release.datasets for release in lineage.releases]
-    data = {dataset_id(dataset): 0 for datasets in lists for dataset in datasets}
+    data = {build_dataset_node_id(dataset): 0 for datasets in lists for dataset in datasets}
     inner = [edge for edge in edges if edge.source in data and edge.target in data]
     for _ in range(MAX_DATASET_LEVELS - 1):
         for edge in inner:

@@ -12,12 +12,12 @@ from itertools import pairwise
 from typing import Final
 
 from deployments.lineage.graph import Edge, Graph, Node, NodeKind
-from report_formats.facts.dataset_versions import ALGORITHMS, NONE, STRONG, WEAK
+from report_formats.facts.dataset_versions import DIGEST_ALGORITHMS, NONE, STRONG, WEAK
 
-NODE_ROWS: Final = 2
+GRID_ROWS_PER_NODE: Final = 2
 MAX_ROWS: Final = 60
 """The number of rows that the stylesheet defines (.gh-row-1 …)."""
-ROW_REMS: Final = 2.9
+ROW_HEIGHT_REM: Final = 2.9
 """The row height. Must match the stylesheet (--gh-lineage-row)."""
 _WIDTH: Final = 1000
 _ROW_HEIGHT: Final = 100
@@ -73,7 +73,7 @@ class PositionedNode:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Column:
+class GraphColumn:
     """The nodes of one level."""
 
     title: str
@@ -81,7 +81,7 @@ class Column:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Curve:
+class EdgeCurve:
     """An edge, as the ``d`` attribute of an SVG path."""
 
     d: str
@@ -92,8 +92,8 @@ class Curve:
 class GraphLayout:
     """The context for ``deployments/lineage/graph.html``."""
 
-    columns: Sequence[Column]
-    curves: Sequence[Curve]
+    columns: Sequence[GraphColumn]
+    curves: Sequence[EdgeCurve]
     rows: int
     remarks: Sequence[str]
 
@@ -105,7 +105,7 @@ class GraphLayout:
     @property
     def height(self) -> str:
         """The CSS height of the SVG, equal to the height of the grid."""
-        return f"{self.rows * ROW_REMS:.2f}rem"
+        return f"{self.rows * ROW_HEIGHT_REM:.2f}rem"
 
     @property
     def count(self) -> int:
@@ -125,7 +125,7 @@ def layout_graph(graph: Graph) -> GraphLayout:
     sources = _sources(graph)
     return GraphLayout(
         columns=[
-            Column(
+            GraphColumn(
                 title=_title(level, column, nodes),
                 nodes=[
                     _position_node(nodes[slot], rows[slot] + 1, sources.get(slot, []))
@@ -136,7 +136,7 @@ def layout_graph(graph: Graph) -> GraphLayout:
             for level, column in enumerate(columns)
         ],
         curves=[
-            Curve(
+            EdgeCurve(
                 d=_path(chain, rows, nodes, len(columns)),
                 is_live=nodes[str(chain[0])].is_live and nodes[str(chain[-1])].is_live,
             )
@@ -211,13 +211,13 @@ def _assign_rows(columns: Sequence[Sequence[_Slot]]) -> tuple[dict[_Slot, int], 
     for column, column_height in zip(columns, heights, strict=True):
         row = max((height - column_height) // 2, 0)
         for slot in column:
-            rows[slot] = min(row, MAX_ROWS - NODE_ROWS)
+            rows[slot] = min(row, MAX_ROWS - GRID_ROWS_PER_NODE)
             row += _height(slot)
     return rows, height
 
 
 def _height(slot: _Slot) -> int:
-    return NODE_ROWS if isinstance(slot, str) else 1
+    return GRID_ROWS_PER_NODE if isinstance(slot, str) else 1
 
 
 def _path(
@@ -282,4 +282,4 @@ def _badge(node: Node) -> Badge | None:
     if node.kind != NodeKind.DATASET:
         return None
     tone, icon = _STRENGTHS[node.strength]
-    return Badge(label=ALGORITHMS[node.algorithm].label, tone=tone, icon=icon)
+    return Badge(label=DIGEST_ALGORITHMS[node.algorithm].label, tone=tone, icon=icon)

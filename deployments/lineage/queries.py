@@ -26,7 +26,7 @@ from models_registry.models import ModelVersion
 from releases.changes.list_rows import get_change_request_url
 from releases.model_review.comparison.champion import load_champions
 from releases.model_review.comparison.datasets import collect_datasets
-from releases.model_review.comparison.version_data import VersionData, load_version_data
+from releases.model_review.comparison.version_data import ModelVersionData, load_version_data
 from releases.models import Evidence, Release
 
 
@@ -40,8 +40,8 @@ class GraphLimits:
     deployments: int
 
 
-PAGE_LIMITS: Final = GraphLimits(datasets=14, releases=8, versions=10, deployments=12)
-API_LIMITS: Final = GraphLimits(datasets=500, releases=100, versions=300, deployments=300)
+PAGE_GRAPH_LIMITS: Final = GraphLimits(datasets=14, releases=8, versions=10, deployments=12)
+API_GRAPH_LIMITS: Final = GraphLimits(datasets=500, releases=100, versions=300, deployments=300)
 _SHORT_ID_LENGTH: Final = 10
 
 
@@ -270,7 +270,10 @@ def _build_version_infos(
 
 
 def _build_version_info(
-    version: ArtifactVersion, details: VersionData | None, limits: GraphLimits, remarks: list[str]
+    version: ArtifactVersion,
+    details: ModelVersionData | None,
+    limits: GraphLimits,
+    remarks: list[str],
 ) -> VersionInfo:
     model_version = details.record if details else None
     datasets = details.datasets if details else ()

@@ -4,14 +4,14 @@ from django.urls import reverse
 
 from catalog.models import User
 from deployments.lineage.graph import Graph, NodeKind
-from deployments.lineage.queries import PAGE_LIMITS, get_model_version_lineage
-from models_registry.display.sections import Section
+from deployments.lineage.queries import PAGE_GRAPH_LIMITS, get_model_version_lineage
+from models_registry.display.sections import ModelVersionSection
 from models_registry.models import ModelVersion
 
 
-def lineage_section(version: ModelVersion, _caller: User) -> Section:
+def lineage_section(version: ModelVersion, _caller: User) -> ModelVersionSection:
     """Return the version's datasets, runs, releases and current deployments, with a link to the graph."""
-    graph = get_model_version_lineage(version, limits=PAGE_LIMITS)
+    graph = get_model_version_lineage(version, limits=PAGE_GRAPH_LIMITS)
     context = {
         "url": reverse("deployments:model-version-lineage", args=[version.pk]),
         "data": graph.nodes_of_kind(NodeKind.DATASET),
@@ -19,7 +19,7 @@ def lineage_section(version: ModelVersion, _caller: User) -> Section:
         "releases": graph.nodes_of_kind(NodeKind.RELEASE),
         "places": _serving(graph),
     }
-    return Section("deployments/lineage/section.html", context)
+    return ModelVersionSection("deployments/lineage/section.html", context)
 
 
 def _serving(graph: Graph) -> list[object]:

@@ -13,7 +13,7 @@ from typing import Final, NamedTuple
 
 from catalog.models import ArtifactKind, Environment
 from common.db.raw_sql import fetch_rows
-from deployments.live_state.verification import MODEL_VERIFICATION_SQL, Verification
+from deployments.live_state.verification import MODEL_VERIFICATION_SQL, DigestVerificationStatus
 
 LEFT_UNKNOWN_STATE_SQL: Final = """(bad.state IN ('failed', 'errored') AND EXISTS (
     SELECT FROM deployments_deploymentstep s
@@ -113,7 +113,7 @@ class _Item(NamedTuple):
     barred: list[str]
     """The version's digest and the release's digest, if they are quarantined."""
     if_compared: str
-    """The ``Verification`` that a comparison of its workload amounts to."""
+    """The ``DigestVerificationStatus`` that a comparison of its workload amounts to."""
     uri: str
 
     @property
@@ -152,13 +152,13 @@ class DeployedVersion:
     Images are compared by digest, and models by URI and annotation. See ``verification`` for what
     that proves.
     """
-    verification: Verification
+    verification: DigestVerificationStatus
     """What pages and the API may claim."""
     uri: str
 
 
 @dataclass(frozen=True, kw_only=True)
-class UnknownState:
+class UnknownDeploymentState:
     """A change request whose rollback failed or whose outcome is unknown."""
 
     number: int
@@ -186,7 +186,7 @@ class DeployedState:
     verified: bool = False
     """Whether the running pods' digests were compared at deployment time."""
     runs: tuple[DeployedVersion, ...] = ()
-    doubts: tuple[UnknownState, ...] = ()
+    doubts: tuple[UnknownDeploymentState, ...] = ()
     """Newest first. Covers only artifacts that have not been deployed successfully since."""
     barred: frozenset[str] = frozenset()
     """The quarantined digests among the deployed versions and the release."""
@@ -198,20 +198,24 @@ class DeployedState:
     @property
     def applied(self) -> list[DeployedVersion]:
         """The approved artifacts that were deployed."""
-        return [run for run in self.runs if run.verification != Verification.NOT_APPLIED]
+        return [
+            run for run in self.runs if run.verification != DigestVerificationStatus.NOT_APPLIED
+        ]
 
     @property
     def not_applied(self) -> list[DeployedVersion]:
         """The artifacts of the latest release that the target had no binding for."""
-        return [run for run in self.runs if run.verification == Verification.NOT_APPLIED]
+        return [
+            run for run in self.runs if run.verification == DigestVerificationStatus.NOT_APPLIED
+        ]
 
     @property
     def all_compared(self) -> bool:
         """Whether every approved artifact was deployed and compared by digest."""
-        return {run.verification for run in self.runs} == {Verification.COMPARED}
+        return {run.verification for run in self.runs} == {DigestVerificationStatus.COMPARED}
 
 
-EMPTY_STATE: Final = DeployedState()
+EMPTY_DEPLOYED_STATE: Final = DeployedState()
 
 
 def get_deployed_states(
@@ -221,13 +225,14 @@ def get_deployed_states(
     environment_list = list(environments)
     states = _load_states([environment.pk for environment in environment_list])
     return [
-        (environment, states.get(environment.pk, EMPTY_STATE)) for environment in environment_list
+        (environment, states.get(environment.pk, EMPTY_DEPLOYED_STATE))
+        for environment in environment_list
     ]
 
 
 def get_deployed_state(environment_id: int, *, before: int | None = None) -> DeployedState:
     """Return an environment's deployed state, optionally as of before a deployment. Runs one query."""
-    return _load_states([environment_id], before).get(environment_id, EMPTY_STATE)
+    return _load_states([environment_id], before).get(environment_id, EMPTY_DEPLOYED_STATE)
 
 
 def get_latest_releases(environments: Iterable[int]) -> dict[int, tuple[str, int]]:
@@ -236,7 +241,9 @@ def get_latest_releases(environments: Iterable[int]) -> dict[int, tuple[str, int
     return {environment: (release or "", findings) for environment, release, findings in rows}
 
 
-def deployments_in_effect(environment_id: int, *, bound: Collection[str], since: int) -> set[int]:
+def get_effective_deployments(
+    environment_id: int, *, bound: Collection[str], since: int
+) -> set[int]:
     """Return the IDs of the deployments that determine the environment's current state.
 
     Args:
@@ -311,7 +318,7 @@ def _quarantined_digests(items: Sequence[_Item]) -> set[str]:
     return {digest for item in items for digest in item.barred}
 
 
-def _find_unknown_states(items: Sequence[_Item]) -> tuple[UnknownState, ...]:
+def _find_unknown_states(items: Sequence[_Item]) -> tuple[UnknownDeploymentState, ...]:
     """Return the deployments that left an artifact in an unknown state that has not been resolved since."""
     seen: set[str] = set()
     unknown_artifacts: dict[int, list[str]] = {}
@@ -324,13 +331,13 @@ def _find_unknown_states(items: Sequence[_Item]) -> tuple[UnknownState, ...]:
             unknown_artifacts.setdefault(item.number, []).append(item.artifact)
             seen.add(item.artifact)
     return tuple(
-        UnknownState(number=number, artifacts=tuple(artifacts))
+        UnknownDeploymentState(number=number, artifacts=tuple(artifacts))
         for number, artifacts in unknown_artifacts.items()
     )
 
 
 def _latest_versions(
-    items: Sequence[_Item], unknown_states: Sequence[UnknownState]
+    items: Sequence[_Item], unknown_states: Sequence[UnknownDeploymentState]
 ) -> Iterator[DeployedVersion]:
     seen: set[str] = set()
     unknown_artifacts = {artifact for unknown in unknown_states for artifact in unknown.artifacts}
@@ -354,7 +361,11 @@ def _latest_versions(
         )
 
 
-def _verification(item: _Item, *, is_compared: bool) -> Verification:
+def _verification(item: _Item, *, is_compared: bool) -> DigestVerificationStatus:
     if item.was_skipped:
-        return Verification.NOT_APPLIED
-    return Verification(item.if_compared) if is_compared else Verification.NOT_COMPARED
+        return DigestVerificationStatus.NOT_APPLIED
+    return (
+        DigestVerificationStatus(item.if_compared)
+        if is_compared
+        else DigestVerificationStatus.NOT_COMPARED
+    )

@@ -15,16 +15,16 @@ from functools import partial
 from catalog.models import Environment
 from deployments.live_state.deployed_versions import get_deployed_state
 from models_registry.models import Finding
-from releases.approvals.duties.involvement import recorded_involvement
-from releases.contents.authorship import Authors
+from releases.approvals.duties.involvement import get_recorded_involvement
+from releases.contents.authorship import ReleaseAuthors
 from releases.evaluation.gate_results import evaluate_gates, evaluate_gates_in_past
 from releases.evaluation.waivers import apply_waivers
 from releases.models import ChangeRequest
-from releases.policy.baselines.effective import evaluated_policy
+from releases.policy.baselines.effective import get_evaluated_policy
 from releases.states import GateVerdict
 
 _NUMBER = re.compile(r"\d+(?:\.\d+)?")
-_NO_AUTHORS = Authors({}, ())
+_NO_AUTHORS = ReleaseAuthors({}, ())
 
 
 @dataclass(frozen=True)
@@ -81,14 +81,14 @@ def find_failing_gates(environment: Environment, at: datetime) -> Iterator[Faili
 def _recheck_request(
     request: ChangeRequest, versions: set[int], at: datetime
 ) -> Iterator[FailingGate]:
-    policy = evaluated_policy(request)
+    policy = get_evaluated_policy(request)
     if policy is None:
         return
     gates = [gate for gate in policy.gates if gate.evidence and not gate.compare]
     rows = request.release.items.filter(artifact_version__in=versions)
     items = list(rows.select_related("artifact_version__artifact").order_by("id"))
     policy = replace(policy, gates=tuple(gates))
-    involvement = recorded_involvement(request)
+    involvement = get_recorded_involvement(request)
     results = evaluate_gates(request, policy, items, _NO_AUTHORS, at, involvement)
     past = partial(evaluate_gates_in_past, request, policy, items)
     previous_outcomes = {

@@ -5,7 +5,7 @@ from typing import Final
 from django.db.models import TextChoices
 
 
-class Verification(TextChoices):
+class DigestVerificationStatus(TextChoices):
     """The values double as badge names in ``catalog.templatetags.status_styles``."""
 
     COMPARED = "compared", "Compared by digest"
@@ -17,7 +17,7 @@ class Verification(TextChoices):
     @property
     def is_verified(self) -> bool:
         """Whether the deployed content is known to be the approved content."""
-        return self in {Verification.COMPARED, Verification.PINNED}
+        return self in {DigestVerificationStatus.COMPARED, DigestVerificationStatus.PINNED}
 
     @property
     def reason(self) -> str:
@@ -26,26 +26,26 @@ class Verification(TextChoices):
 
 
 _REASONS: Final = {
-    Verification.PINNED: "The model is loaded from a fixed commit. Its files were not hashed.",
-    Verification.UNVERIFIED_DIGEST: (
+    DigestVerificationStatus.PINNED: "The model is loaded from a fixed commit. Its files were not hashed.",
+    DigestVerificationStatus.UNVERIFIED_DIGEST: (
         "The model's files were not compared with its digest, and the files at its URI can "
         "change. Import it from a model registry with readable files, or pin the URI."
     ),
-    Verification.NOT_COMPARED: "The deployed content was not compared with the approved digest.",
-    Verification.NOT_APPLIED: "The target had no binding for this artifact, so it was not deployed.",
+    DigestVerificationStatus.NOT_COMPARED: "The deployed content was not compared with the approved digest.",
+    DigestVerificationStatus.NOT_APPLIED: "The target had no binding for this artifact, so it was not deployed.",
 }
 
 # A model server reports no digest: the one on its pods is Gatehouse's own annotation. It proves something
 # only if the files were read at deployment time or the address cannot change. hf://owner/model:revision
 # accepts a branch, tag or commit (kserve_storage.py in kserve/kserve), and only a commit is immutable.
 MODEL_VERIFICATION_SQL: Final = f"""CASE
-    WHEN a.kind <> 'model' OR v.uri ~ ('^oci.+@' || v.digest || '$') THEN '{Verification.COMPARED.value}'
+    WHEN a.kind <> 'model' OR v.uri ~ ('^oci.+@' || v.digest || '$') THEN '{DigestVerificationStatus.COMPARED.value}'
     WHEN EXISTS (
         SELECT FROM models_registry_modelversion m
         WHERE m.artifact_version_id = v.id AND m.digest_basis = 'files' AND m.mismatch = ''
             AND m.confirmed_at >= d.started_at - interval '1 hour'
-    ) THEN '{Verification.COMPARED.value}'
-    WHEN v.uri ~ '^hf://[^:]+:[0-9a-f]{{40}}$' THEN '{Verification.PINNED.value}'
-    ELSE '{Verification.UNVERIFIED_DIGEST.value}'
+    ) THEN '{DigestVerificationStatus.COMPARED.value}'
+    WHEN v.uri ~ '^hf://[^:]+:[0-9a-f]{{40}}$' THEN '{DigestVerificationStatus.PINNED.value}'
+    ELSE '{DigestVerificationStatus.UNVERIFIED_DIGEST.value}'
 END"""
 """The verification of version ``v`` of artifact ``a`` if deployment ``d`` compared its workload."""

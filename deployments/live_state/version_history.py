@@ -12,7 +12,7 @@ from catalog.models import Artifact, ArtifactVersion
 from common.db.from_json import build_instance
 from common.db.raw_sql import fetch_rows
 from deployments.live_state.deployed_versions import LEFT_UNKNOWN_STATE_SQL
-from releases.contents.deployed_versions import DeployedVersion, LiveSpan
+from releases.contents.deployed_versions import DeployedTimeSpan, DeployedVersion
 
 MAX_UNKNOWN_OUTCOMES: Final = 5
 """The limit per artifact on deployments with an unknown outcome since the last success, newest first."""
@@ -111,14 +111,16 @@ def present_in(
 
 def spans_in(
     environments: Collection[int], versions: Collection[ArtifactVersion]
-) -> list[LiveSpan]:
+) -> list[DeployedTimeSpan]:
     """Return the periods in which these versions' digests were deployed, oldest first. Runs one query.
 
     A deployment with an unknown outcome ends a period.
     """
     params = {"environments": list(environments), "versions": [version.pk for version in versions]}
     return [
-        LiveSpan(environment_id=environment_id, artifact_id=artifact, began=began, ended=ended)
+        DeployedTimeSpan(
+            environment_id=environment_id, artifact_id=artifact, began=began, ended=ended
+        )
         for environment_id, artifact, began, ended in fetch_rows(_PERIODS_SQL, params)
     ]
 

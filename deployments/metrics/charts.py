@@ -6,10 +6,10 @@ from datetime import datetime
 from itertools import groupby
 from typing import Final
 
-from deployments.metrics.series import DeployedPeriod, MetricSeries, Point
+from deployments.metrics.series import DeployedPeriod, MetricPoint, MetricSeries
 
-WIDTH: Final = 1000
-HEIGHT: Final = 120
+CHART_WIDTH: Final = 1000
+CHART_HEIGHT: Final = 120
 _PADDING: Final = 8
 MAX_CHARTS: Final = 12
 """The number of charts per page. The metrics that vary most come first."""
@@ -24,7 +24,7 @@ class DeploymentMarker:
 
 
 @dataclass(frozen=True)
-class Chart:
+class MetricChart:
     """The chart of one metric."""
 
     name: str
@@ -38,7 +38,7 @@ class Chart:
 
 def build_charts(
     all_series: Sequence[MetricSeries], periods: Sequence[DeployedPeriod], now: datetime
-) -> list[Chart]:
+) -> list[MetricChart]:
     """Return the charts, ordered by each metric's relative variation."""
     ranked = sorted(
         all_series, key=lambda series: (-_relative_variation(series.points), series.name)
@@ -46,24 +46,26 @@ def build_charts(
     return [_chart(series, periods, now) for series in ranked[:MAX_CHARTS]]
 
 
-def _relative_variation(points: Sequence[Point]) -> float:
+def _relative_variation(points: Sequence[MetricPoint]) -> float:
     values = [point.value for point in points]
     largest = max(abs(value) for value in values) or 1.0
     return (max(values) - min(values)) / largest
 
 
-def _chart(series: MetricSeries, periods: Sequence[DeployedPeriod], now: datetime) -> Chart:
+def _chart(series: MetricSeries, periods: Sequence[DeployedPeriod], now: datetime) -> MetricChart:
     values = [point.value for point in series.points]
     low, high = min(values), max(values)
     begin = periods[0].at
     seconds = (now - begin).total_seconds() or 1.0
 
     def x(at: datetime) -> float:
-        return round(_PADDING + (at - begin).total_seconds() / seconds * (WIDTH - 2 * _PADDING), 1)
+        return round(
+            _PADDING + (at - begin).total_seconds() / seconds * (CHART_WIDTH - 2 * _PADDING), 1
+        )
 
     def y(value: float) -> float:
         part = (value - low) / (high - low) if high > low else 0.5
-        return round(HEIGHT - _PADDING - part * (HEIGHT - 2 * _PADDING), 1)
+        return round(CHART_HEIGHT - _PADDING - part * (CHART_HEIGHT - 2 * _PADDING), 1)
 
     lines = []
     for version, version_points in groupby(series.points, key=lambda point: point.version):
@@ -72,7 +74,7 @@ def _chart(series: MetricSeries, periods: Sequence[DeployedPeriod], now: datetim
         points.append((_period_end(version, points[-1][0], periods) or now, points[-1][1]))
         lines.append(" ".join(f"{x(at)},{y(value)}" for at, value in points))
     span = f"{low:g} to {high:g}" if high > low else ""
-    return Chart(
+    return MetricChart(
         name=series.name,
         newest=_format_latest(series.points[-1], periods[-1]),
         span=span,
@@ -82,7 +84,7 @@ def _chart(series: MetricSeries, periods: Sequence[DeployedPeriod], now: datetim
     )
 
 
-def _format_latest(point: Point, period: DeployedPeriod) -> str:
+def _format_latest(point: MetricPoint, period: DeployedPeriod) -> str:
     """Format the last value, naming its version if another one has been deployed since."""
     is_now = point.version == period.version
     return f"{point.value:g} now" if is_now else f"last value {point.value:g}, from {point.version}"

@@ -15,7 +15,7 @@ from deployments.models import Deployment, DeploymentState
 from releases.models import Evidence
 from report_formats.discovery import get_evidence_kind
 
-MAX_PERIODS: Final = 50
+MAX_DEPLOYED_PERIODS: Final = 50
 MAX_REPORTS: Final = 2000
 """Only the newest reports are read."""
 
@@ -32,7 +32,7 @@ class DeployedPeriod:
     until: datetime | None = None
 
 
-class Point(NamedTuple):
+class MetricPoint(NamedTuple):
     """A metric value."""
 
     at: datetime
@@ -45,7 +45,7 @@ class MetricSeries:
     """The time series of one metric."""
 
     name: str
-    points: Sequence[Point]
+    points: Sequence[MetricPoint]
 
 
 def get_deployed_periods(environment: Environment, artifact: str) -> list[DeployedPeriod]:
@@ -63,7 +63,7 @@ def get_deployed_periods(environment: Environment, artifact: str) -> list[Deploy
             "change_request__release__items__artifact_version_id",
             "change_request__release__version",
             "change_request_id",
-        )[:MAX_PERIODS]
+        )[:MAX_DEPLOYED_PERIODS]
     )
     periods: list[DeployedPeriod] = []
     until = None
@@ -90,11 +90,11 @@ def get_metric_series(
     for version, at, facts in reversed(newest):
         if facts.get("environment", environment.name) in environment.names:
             reports[version].append((at, dict(_numeric_metrics(facts))))
-    points: dict[str, list[Point]] = defaultdict(list)
+    points: dict[str, list[MetricPoint]] = defaultdict(list)
     for period in periods:
         for at, values in _values_during(period, reports[period.version_id]):
             for name, value in values.items():
-                points[name].append(Point(at, value, period.version))
+                points[name].append(MetricPoint(at, value, period.version))
     return [MetricSeries(name, metric_points) for name, metric_points in sorted(points.items())]
 
 

@@ -5,12 +5,12 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 
-from deployments.clients.watching import POD
+from deployments.clients.watch_client import POD_KIND
 from deployments.observation.objects import ObservedImage, ObservedPod, ObservedWorkload
 
 
 @dataclass(frozen=True)
-class Observation:
+class NamespaceObservation:
     """A namespace's live state at one time. Equal observations mean that nothing relevant changed."""
 
     images: tuple[ObservedImage, ...] = ()
@@ -25,7 +25,7 @@ class Observation:
 class ObservationResult:
     """An observation, or the reason why there is none."""
 
-    observation: Observation | None
+    observation: NamespaceObservation | None
     error: str = ""
 
 
@@ -37,7 +37,7 @@ class NamespaceCache:
         self._on_change = on_change
         self._objects: dict[str, dict[str, ObservedPod | ObservedWorkload]] = {}
         self._errors: dict[str, str] = {}
-        self._kinds = frozenset(kinds) | {POD}
+        self._kinds = frozenset(kinds) | {POD_KIND}
         self.workload_events = 0
         """Counts watch events for workloads. Each one may be progress of a rollout."""
 
@@ -54,9 +54,9 @@ class NamespaceCache:
             previous = objects.pop(name, None) if obj is None else objects.get(name)
             if obj is not None:
                 objects[name] = obj
-            if kind != POD:
+            if kind != POD_KIND:
                 self.workload_events += 1
-        if previous != obj or kind != POD:
+        if previous != obj or kind != POD_KIND:
             self._on_change()
 
     def mark_unknown(self, kind: str, reason: str) -> None:
@@ -71,10 +71,10 @@ class NamespaceCache:
                 return ObservationResult(None, next(iter(self._errors.values())))
             if self._kinds - self._objects.keys():
                 return None
-            pods = [obj for obj in self._objects[POD].values() if isinstance(obj, ObservedPod)]
+            pods = [obj for obj in self._objects[POD_KIND].values() if isinstance(obj, ObservedPod)]
             workloads = [
                 obj
-                for kind in sorted(self._kinds - {POD})
+                for kind in sorted(self._kinds - {POD_KIND})
                 for obj in self._objects[kind].values()
                 if isinstance(obj, ObservedWorkload)
             ]
@@ -83,7 +83,7 @@ class NamespaceCache:
 
 def _build_observation(
     pods: Iterable[ObservedPod], workloads: Iterable[ObservedWorkload]
-) -> Observation:
+) -> NamespaceObservation:
     images: set[ObservedImage] = set()
     pod_errors: dict[tuple[str, str], list[str]] = defaultdict(list)
     for pod in pods:
@@ -92,7 +92,7 @@ def _build_observation(
         images.update(pod.images)
         if pod.error:
             pod_errors[pod.owner].append(pod.error)
-    return Observation(
+    return NamespaceObservation(
         images=tuple(sorted(images)),
         workloads=tuple(sorted(workloads, key=lambda obj: (obj.kind, obj.name))),
         pod_errors={owner: min(messages) for owner, messages in sorted(pod_errors.items())},

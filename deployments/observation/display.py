@@ -10,11 +10,11 @@ from django.utils import timezone
 
 from deployments.live_state.deployed_versions import DeployedState, DeployedVersion
 from deployments.models import Snapshot, Watcher
-from deployments.observation.location import NOT_WATCHED, watched_location
+from deployments.observation.location import NOT_WATCHED_MESSAGE, get_watched_location
 from deployments.observation.objects import ObservedImage
 
-NOT_OBSERVED_YET: Final = "The environment has not been observed yet."
-NO_WATCHER: Final = "The watcher is not running."
+NOT_OBSERVED_YET_MESSAGE: Final = "The environment has not been observed yet."
+NO_WATCHER_MESSAGE: Final = "The watcher is not running."
 
 
 @dataclass(frozen=True)
@@ -24,7 +24,7 @@ class LiveState:
     at: datetime | None = None
     images: tuple[ObservedImage, ...] = ()
     is_known: bool = False
-    why_not: str = NOT_OBSERVED_YET
+    why_not: str = NOT_OBSERVED_YET_MESSAGE
 
 
 def get_live_states(environments: Iterable[int]) -> dict[int, LiveState]:
@@ -42,10 +42,10 @@ def get_live_states(environments: Iterable[int]) -> dict[int, LiveState]:
 
 
 def live_state_from_snapshot(snapshot: Snapshot, *, is_watched: bool = True) -> LiveState:
-    reason = snapshot.why_not if not snapshot.is_known else "" if is_watched else NO_WATCHER
+    reason = snapshot.why_not if not snapshot.is_known else "" if is_watched else NO_WATCHER_MESSAGE
     environment = snapshot.environment
-    if environment.retired_at or watched_location(getattr(environment, "target", None)) is None:
-        reason = NOT_WATCHED
+    if environment.retired_at or get_watched_location(getattr(environment, "target", None)) is None:
+        reason = NOT_WATCHED_MESSAGE
     return LiveState(
         at=snapshot.seen_at,
         images=tuple(ObservedImage(**image) for image in snapshot.images),

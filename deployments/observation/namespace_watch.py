@@ -9,15 +9,15 @@ from typing import Any, Final
 
 from common.retries import backoff
 from deployments.clients.cluster import ClusterError, WorkloadMissing
-from deployments.clients.watching import POD, WatchedCluster, WatchExpired
+from deployments.clients.watch_client import POD_KIND, WatchableCluster, WatchExpired
 from deployments.observation.cache import NamespaceCache
 from deployments.observation.objects import ObservedPod, ObservedWorkload, parse_pod, parse_workload
 
-Object = dict[str, Any]
+KubernetesObject = dict[str, Any]
 
-WATCH_SECONDS: Final = 20.0
+WATCH_TIMEOUT_SECONDS: Final = 20.0
 """The duration of one watch request. A watch that does not end reveals a hung API server."""
-RESYNC_SECONDS: Final = 600.0
+RESYNC_INTERVAL_SECONDS: Final = 600.0
 """The interval between full relists."""
 INITIAL_RETRY_SECONDS: Final = 0.5
 MAX_RETRY_SECONDS: Final = 30.0
@@ -29,8 +29,8 @@ log = logging.getLogger("gatehouse.watcher")
 class WatchIntervals:
     """Watch, resync and retry intervals in seconds."""
 
-    watch: float = WATCH_SECONDS
-    resync: float = RESYNC_SECONDS
+    watch: float = WATCH_TIMEOUT_SECONDS
+    resync: float = RESYNC_INTERVAL_SECONDS
     initial_retry: float = INITIAL_RETRY_SECONDS
     max_retry: float = MAX_RETRY_SECONDS
 
@@ -46,7 +46,7 @@ class NamespaceWatch:
         on_change: called when the cache changes.
     """
 
-    connect: Callable[[], WatchedCluster]
+    connect: Callable[[], WatchableCluster]
     namespace: str
     kinds: Iterable[str]
     on_change: Callable[[], None]
@@ -60,7 +60,7 @@ class NamespaceWatch:
         self.cache = NamespaceCache(self.kinds, self.on_change)
 
     def start(self) -> None:
-        for kind in (POD, *sorted(self.kinds)):
+        for kind in (POD_KIND, *sorted(self.kinds)):
             name = f"watch-{self.namespace}-{kind}"
             threading.Thread(target=self._watch_kind, args=[kind], name=name, daemon=True).start()
 
@@ -114,6 +114,6 @@ class NamespaceWatch:
                     return
 
 
-def _parse_object(kind: str, live: Object) -> tuple[str, ObservedPod | ObservedWorkload]:
+def _parse_object(kind: str, live: KubernetesObject) -> tuple[str, ObservedPod | ObservedWorkload]:
     name = str(live["metadata"]["name"])
-    return name, parse_pod(live) if kind == POD else parse_workload(kind, live)
+    return name, parse_pod(live) if kind == POD_KIND else parse_workload(kind, live)

@@ -12,7 +12,7 @@ from deployments.clients.cluster import FIELD_MANAGER, WorkloadKind
 from deployments.clients.serving import ANNOTATION_MODEL_DIGEST
 from deployments.clients.workload_kinds import WORKLOAD_BEHAVIORS
 
-Object = dict[str, Any]
+KubernetesObject = dict[str, Any]
 
 _OWNER_KIND_BY_HASH_LABEL: Final = {
     "pod-template-hash": "Deployment",
@@ -64,7 +64,7 @@ class ObservedPod:
 
 
 @dataclass(frozen=True, slots=True, order=True)
-class SpecifiedImage:
+class WorkloadSpecImage:
     """An image in a workload's spec, and the field manager that set it."""
 
     workload_kind: str
@@ -84,7 +84,7 @@ class ObservedWorkload:
 
     kind: str
     name: str
-    specified: tuple[SpecifiedImage, ...]
+    specified: tuple[WorkloadSpecImage, ...]
     is_degraded: bool
     """Whether fewer pods are ready than desired."""
     is_stopped: bool
@@ -99,7 +99,7 @@ def format_location(kind: str, workload: str, container: str = "") -> str:
 # Pods
 
 
-def parse_pod(live: Object) -> ObservedPod:
+def parse_pod(live: KubernetesObject) -> ObservedPod:
     metadata = live["metadata"]
     phase = (live.get("status") or {}).get("phase")
     ended = phase in {"Succeeded", "Failed"}
@@ -113,7 +113,7 @@ def parse_pod(live: Object) -> ObservedPod:
     )
 
 
-def _images(live: Object) -> Iterator[ObservedImage]:
+def _images(live: KubernetesObject) -> Iterator[ObservedImage]:
     kind, name = get_pod_owner(live)
     annotations = inference.get_annotations(live)
     if kind == WorkloadKind.INFERENCE_SERVICE and inference.SOURCE_URI_ANNOTATION in annotations:
@@ -130,7 +130,7 @@ def _images(live: Object) -> Iterator[ObservedImage]:
             )
 
 
-def get_pod_owner(pod: Object) -> tuple[str, str]:
+def get_pod_owner(pod: KubernetesObject) -> tuple[str, str]:
     """Return the kind and name of a pod's workload, without looking up intermediate owners."""
     metadata = pod["metadata"]
     labels = metadata.get("labels") or {}
@@ -157,7 +157,7 @@ def get_pod_owner(pod: Object) -> tuple[str, str]:
 # Workloads
 
 
-def parse_workload(kind: str, live: Object) -> ObservedWorkload:
+def parse_workload(kind: str, live: KubernetesObject) -> ObservedWorkload:
     """Summarize a workload object's spec and readiness."""
     if kind == WorkloadKind.INFERENCE_SERVICE:
         return _parse_inference_service(kind, live)
@@ -177,25 +177,25 @@ def parse_workload(kind: str, live: Object) -> ObservedWorkload:
     )
 
 
-def _specified_images(kind: str, name: str, live: Object) -> Iterator[SpecifiedImage]:
+def _specified_images(kind: str, name: str, live: KubernetesObject) -> Iterator[WorkloadSpecImage]:
     pod = get_pod_template(WorkloadKind(kind), live).get("spec") or {}
     for part in ("initContainers", "containers"):
         for container in pod.get(part) or []:
             image = container.get("image") or ""
-            owners = cluster_objects.image_owners(kind, live, part, container["name"])
+            owners = cluster_objects.get_image_field_owners(kind, live, part, container["name"])
             by, at = _last_foreign_writer(owners)
             digest = image.rpartition("@")[2] if "@" in image else ""
-            yield SpecifiedImage(kind, name, container["name"], image, digest, by, at)
+            yield WorkloadSpecImage(kind, name, container["name"], image, digest, by, at)
 
 
-def _parse_inference_service(kind: str, live: Object) -> ObservedWorkload:
+def _parse_inference_service(kind: str, live: KubernetesObject) -> ObservedWorkload:
     name, spec = live["metadata"]["name"], live.get("spec") or {}
     predictor = inference.parse_predictor(spec.get("predictor") or {})
     model = ("f:spec", "f:predictor", "f:model", "f:storageUri")
     by, at = _last_foreign_writer(cluster_objects.get_field_owners(live, *model))
     is_stopped = inference.get_annotations(live).get(inference.STOP_ANNOTATION) == "true"
     ready = cluster_objects.get_condition(live, "Ready").get("status") == "True"
-    specified = SpecifiedImage(kind, name, "", predictor.storage_uri, predictor.digest, by, at)
+    specified = WorkloadSpecImage(kind, name, "", predictor.storage_uri, predictor.digest, by, at)
     return ObservedWorkload(kind, name, (specified,), is_degraded=not ready, is_stopped=is_stopped)
 
 

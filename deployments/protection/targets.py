@@ -8,7 +8,7 @@ from django.db.models import Model
 from catalog.models import User
 from catalog.protection.review import require_second_approver
 from catalog.protection.rules import (
-    authorize_leaving_rule_scope,
+    authorize_rule_scope_change,
     describe_rules_no_longer_applied,
     get_review_permission,
 )
@@ -66,7 +66,7 @@ def review_target_change(
         rule
         for neighbor in neighbors
         if _workloads(neighbor) & _workloads(target)
-        for rule in authorize_leaving_rule_scope(
+        for rule in authorize_rule_scope_change(
             find_rules(neighbor.environment), find_rules(environment), by=by
         )
     ]

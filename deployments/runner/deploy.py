@@ -16,8 +16,8 @@ from django.db import DatabaseError, InterfaceError
 
 from common.leases import LeaseLost
 from deployments.actions.claim import claim_deployment
-from deployments.actions.fail import end_as_errored, end_as_failed
-from deployments.actions.finish import end_as_succeeded
+from deployments.actions.fail import finish_deployment_as_errored, finish_deployment_as_failed
+from deployments.actions.finish import finish_deployment_as_succeeded
 from deployments.actions.record_transient_error import record_transient_error
 from deployments.actions.release_lease import release_lease
 from deployments.actions.start_rollback import start_rollback
@@ -84,7 +84,7 @@ def _run_attempt(work: Work) -> datetime | None:
         suspend_deployment(work, suspended.resume_at)
         return suspended.resume_at
     except OutcomeUnknown as unknown:
-        end_as_errored(work, why=str(unknown))
+        finish_deployment_as_errored(work, why=str(unknown))
     except TransientError as error:
         record_transient_error(work, why=error.sentence)
     return None
@@ -103,7 +103,7 @@ def _advance(work: Work) -> None:
         return
     match outcome:
         case Done(summary):
-            end_as_succeeded(work, what=summary)
+            finish_deployment_as_succeeded(work, what=summary)
         case Later(at):
             raise DeploymentSuspended(at)
         case Waits():
@@ -115,7 +115,7 @@ def _roll_back(work: Work) -> None:
         rollback_errors = get_executor(work.target).put_back(work) if work.steps else []
     except PermanentError as error:
         rollback_errors = [error.sentence]
-    end_as_failed(work, refusals=rollback_errors)
+    finish_deployment_as_failed(work, refusals=rollback_errors)
 
 
 def _get_target(work: Work) -> Target:

@@ -10,13 +10,13 @@ from deployments.lifecycle.queue import get_models_to_deploy
 from deployments.models import DeploymentStep, StepState, Target
 
 
-def target_endpoint(condition: Q) -> str:
+def get_target_endpoint(condition: Q) -> str:
     """Return the endpoint of the matching target; empty if there is none."""
     target = Target.objects.filter(condition).first()
     return get_executor(target).endpoint(target) if target else ""
 
 
-def deployment_endpoint(number: int) -> str:
+def get_deployment_endpoint(number: int) -> str:
     """Return the endpoint of a change request's next turn: a model registry, a check's host or the target."""
     running = DeploymentStep.objects.filter(
         deployment__change_request=number, state=StepState.RUNNING
@@ -28,4 +28,4 @@ def deployment_endpoint(number: int) -> str:
             return f"registry:{registry}"
     elif address := record.get(CHECK_KEY, {}).get("address"):
         return str(urlsplit(address).netloc)
-    return target_endpoint(Q(environment__change_requests=number))
+    return get_target_endpoint(Q(environment__change_requests=number))

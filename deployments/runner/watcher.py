@@ -17,26 +17,26 @@ from django.db import DatabaseError, close_old_connections, transaction
 from django.db.models import Exists, OuterRef, Subquery
 from django.utils import timezone
 
-from audit.recording.origin import Origin, use_origin
+from audit.recording.origin import RequestOrigin, use_request_origin
 from common.leases import Lease
 from deployments.actions.record_live_state import record_live_state
 from deployments.actions.record_observation_gap import record_observation_gap
-from deployments.actions.suspend import resume_now
-from deployments.clients.watching import WatchedCluster
+from deployments.actions.suspend import resume_deployment_now
+from deployments.clients.watch_client import WatchableCluster
 from deployments.executors.kubernetes.clusters import connect_cluster
 from deployments.executors.registry import get_executor
 from deployments.executors.secrets import filter_by_credentials
-from deployments.findings.pending import PendingProblems
+from deployments.findings.pending import ProblemGracePeriodTracker
 from deployments.models import Deployment, Target, Watcher
 from deployments.observation.cache import ObservationResult
 from deployments.observation.namespace_watch import NamespaceWatch, WatchIntervals
 
-POLL_SECONDS: Final = 1.0
+POLL_INTERVAL_SECONDS: Final = 1.0
 """Seconds between checks for added, changed or removed targets. Cluster events wake the loop immediately."""
-BATCH_SECONDS: Final = 0.1
+BATCH_WINDOW_SECONDS: Final = 0.1
 """The minimum seconds between iterations. The first change is written at once, and later ones are batched."""
-LEASE: Final = timedelta(seconds=30)
-RENEW_AFTER: Final = timedelta(seconds=10)
+LEADER_LEASE_DURATION: Final = timedelta(seconds=30)
+LEASE_RENEWAL_INTERVAL: Final = timedelta(seconds=10)
 
 log = logging.getLogger("gatehouse.watcher")
 
@@ -64,7 +64,7 @@ class WatchedTarget:
     """The environment's latest deployments. When they change, the same observation is evaluated again."""
     watch: NamespaceWatch
     last_recorded: ObservationResult | None = None
-    pending: PendingProblems = field(default_factory=PendingProblems)
+    pending: ProblemGracePeriodTracker = field(default_factory=ProblemGracePeriodTracker)
     handled_events: int = 0
 
     def resume_deployment(self) -> None:
@@ -75,7 +75,7 @@ class WatchedTarget:
         events = self.watch.cache.workload_events
         *_, is_busy = self.deployment_state
         if events != self.handled_events and (
-            not is_busy or resume_now(self.target.environment_id)
+            not is_busy or resume_deployment_now(self.target.environment_id)
         ):
             self.handled_events = events
 
@@ -103,7 +103,7 @@ class WatcherProcess:
 
     def run(self) -> None:
         """Run the main loop."""
-        with use_origin(Origin("worker")):
+        with use_request_origin(RequestOrigin("worker")):
             while not self.stopping.is_set():
                 self.woken.clear()
                 try:
@@ -113,8 +113,8 @@ class WatcherProcess:
                     log.warning("Database error: %s", str(error).strip())
                 except Exception:  # one target must not stop the watcher for all others
                     log.exception("Watcher iteration failed")
-                self.stopping.wait(BATCH_SECONDS)
-                self.woken.wait(POLL_SECONDS)
+                self.stopping.wait(BATCH_WINDOW_SECONDS)
+                self.woken.wait(POLL_INTERVAL_SECONDS)
         self.stop_watches()
 
     def stop(self) -> None:
@@ -178,7 +178,7 @@ class WatcherProcess:
         return watch
 
 
-def _client_factory(target: Target) -> Callable[[], WatchedCluster]:
+def _client_factory(target: Target) -> Callable[[], WatchableCluster]:
     return lambda: connect_cluster(target)
 
 
@@ -189,7 +189,7 @@ def acquire_leadership(name: str) -> bool:
     if leader is not None and leader.lease_until > now:
         if leader.holder != name:
             return False
-        if leader.lease_until - now > LEASE - RENEW_AFTER:
+        if leader.lease_until - now > LEADER_LEASE_DURATION - LEASE_RENEWAL_INTERVAL:
             return True
     with transaction.atomic():
         Watcher.objects.bulk_create([Watcher(pk=1, lease_until=now)], ignore_conflicts=True)
@@ -197,7 +197,7 @@ def acquire_leadership(name: str) -> bool:
         if leader.holder != name and leader.lease_until > now:
             return False
         gap_start = leader.lease_until if leader.holder not in {"", name} else None
-        Lease(leader, LEASE, holder_field="holder").acquire(name)
+        Lease(leader, LEADER_LEASE_DURATION, holder_field="holder").acquire(name)
     if gap_start is not None:
         record_observation_gap(gap_start)
     return True

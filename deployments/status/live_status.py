@@ -12,7 +12,7 @@ from catalog.models import Environment
 from deployments.executors.registry import get_executor
 from deployments.findings.display import SEVERITY_ORDER
 from deployments.models import Snapshot, Target, Watcher
-from deployments.observation.display import NO_WATCHER, NOT_OBSERVED_YET
+from deployments.observation.display import NO_WATCHER_MESSAGE, NOT_OBSERVED_YET_MESSAGE
 from models_registry.models import Finding
 
 _ARTIFACT_FINDINGS: Final = Finding.objects.unsettled().filter(
@@ -54,6 +54,8 @@ def get_live_status(environment: Environment) -> LiveStatus | None:
     if target is None or not get_executor(target).binds_workloads:
         return None
     status = vars(environment)["sight"]
-    newest = status["newest"] or {"is_known": False, "why_not": NOT_OBSERVED_YET}
+    newest = status["newest"] or {"is_known": False, "why_not": NOT_OBSERVED_YET_MESSAGE}
     reason = newest["why_not"] if not newest["is_known"] else ""
-    return LiveStatus(reason or ("" if status["is_watched"] else NO_WATCHER), status["astray"])
+    return LiveStatus(
+        reason or ("" if status["is_watched"] else NO_WATCHER_MESSAGE), status["astray"]
+    )

@@ -10,7 +10,7 @@ from deployments.findings.transitions import close_finding
 from deployments.models import Snapshot
 from models_registry.models import Finding
 
-TARGET_CHANGED: Final = "The deployment target was changed after the last observation."
+TARGET_CHANGED_MESSAGE: Final = "The deployment target was changed after the last observation."
 
 
 def end_observation(environment: Environment, *, reason: str) -> None:

@@ -11,7 +11,7 @@ from deployments.executors.port import Document
 from deployments.executors.registry import get_executor, get_executor_by_kind
 from deployments.models import Target
 
-NO_EXECUTOR: Final = "none"
+NO_TARGET_EXECUTOR_KIND: Final = "none"
 """The executor value in the statement of an environment without a target."""
 
 
@@ -28,7 +28,7 @@ def get_statement_target(environment: Environment) -> Document:
         .first()
     )
     if target is None:
-        return {"executor": NO_EXECUTOR, "revision": 0}
+        return {"executor": NO_TARGET_EXECUTOR_KIND, "revision": 0}
     return {
         "executor": target.executor,
         "revision": target.revision,
@@ -38,6 +38,6 @@ def get_statement_target(environment: Environment) -> Document:
 
 
 def describe_signed_target(signed: Mapping[str, Any]) -> str:
-    if signed["executor"] == NO_EXECUTOR:
+    if signed["executor"] == NO_TARGET_EXECUTOR_KIND:
         return "no deployment target"
     return get_executor_by_kind(signed["executor"]).signed_in_words(signed)

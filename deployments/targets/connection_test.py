@@ -11,7 +11,7 @@ from celery.exceptions import SoftTimeLimitExceeded
 from django.utils import timezone
 
 from catalog.workers import enqueue
-from deployments.checks.base import CheckConfig, ProbeOutcome, ProbeResult
+from deployments.checks.base import PostDeployCheckConfig, ProbeOutcome, ProbeResult
 from deployments.checks.registry import get_check_kinds, get_check_title
 from deployments.executors.kubernetes.target_fields import CHECKS_FIELD
 from deployments.executors.port import PermanentError, TransientError
@@ -58,7 +58,7 @@ def _probe_checks(target: Target) -> list[dict[str, str]]:
     return results
 
 
-def _probe(target: Target, config: CheckConfig) -> ProbeResult:
+def _probe(target: Target, config: PostDeployCheckConfig) -> ProbeResult:
     try:
         return get_check_kinds()[config["kind"]].probe(config, target.environment, timezone.now())
     except SoftTimeLimitExceeded:

@@ -7,7 +7,10 @@ from django import template
 
 from catalog.models import Environment, Project, User
 from deployments.live_state.deployed_versions import get_latest_releases
-from deployments.live_state.quarantined import QuarantinedEnvironment, find_quarantined_environments
+from deployments.live_state.quarantined_environments import (
+    QuarantinedEnvironment,
+    find_quarantined_environments,
+)
 
 register = template.Library()
 

@@ -20,7 +20,7 @@ from deployments.executors.registry import get_executor
 from deployments.findings.display import FindingRow, get_unresolved_findings
 from deployments.forms import ReasonForm
 from deployments.live_state.deployed_versions import DeployedState, get_deployed_state
-from deployments.live_state.quarantined import get_quarantines_by_environment
+from deployments.live_state.quarantined_environments import get_quarantines_by_environment
 from deployments.live_state.rollback import find_rollback_release, roll_back
 from deployments.models import Deployment, DeploymentState, Target, TargetTest
 from deployments.observation.display import compare_with_approved, get_live_states
@@ -43,7 +43,7 @@ from releases.policy.baselines.scope import build_baselines_annotation, filter_a
 from releases.quarantine.lookup import is_quarantined_expression
 from releases.states import ACTIVE_STATES
 
-MAX_DEPLOYMENTS = 15
+MAX_DEPLOYMENTS_SHOWN = 15
 MAX_OPEN_REQUESTS = 20
 
 _BADGES = {
@@ -253,7 +253,7 @@ class EnvironmentPage(BaseEnvironmentPage):
     def _get_recent_deployments(self) -> "QuerySet[Deployment]":
         attempts = self.environment.deployments.select_related("change_request__release")
         quarantined = is_quarantined_expression("change_request__release__")
-        return attempts.annotate(is_quarantined=quarantined).order_by("-id")[:MAX_DEPLOYMENTS]
+        return attempts.annotate(is_quarantined=quarantined).order_by("-id")[:MAX_DEPLOYMENTS_SHOWN]
 
     def _get_redeploy_url(self, state: DeployedState, waiting: Sequence[ChangeRequest]) -> str:
         """Return the URL to redeploy the latest release, if the state is unknown and no request is open."""
@@ -282,7 +282,7 @@ class EnvironmentPage(BaseEnvironmentPage):
         }
 
 
-class RollBack(PageAction, EnvironmentPage):
+class RollBackEnvironment(PageAction, EnvironmentPage):
     """``/projects/<slug>/environments/<name>/rollback/``: roll back to the previous release."""
 
     form_name = "back_form"
@@ -299,7 +299,7 @@ class RollBack(PageAction, EnvironmentPage):
         return self.environment_url
 
 
-class Unpin(PageAction, EnvironmentPage):
+class UnpinEnvironment(PageAction, EnvironmentPage):
     """``/projects/<slug>/environments/<name>/unpin/``."""
 
     form_name = "unpin_form"

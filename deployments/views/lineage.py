@@ -14,7 +14,7 @@ from deployments.lineage.dataset_versions import find_dataset_versions, get_data
 from deployments.lineage.graph import Graph
 from deployments.lineage.layout import layout_graph
 from deployments.lineage.queries import (
-    PAGE_LIMITS,
+    PAGE_GRAPH_LIMITS,
     get_environment_lineage,
     get_model_version_lineage,
     get_version_lineage,
@@ -38,7 +38,7 @@ class VersionLineage(Page):
             version.artifact.project,
             str(version),
             page,
-            get_version_lineage(version, limits=PAGE_LIMITS),
+            get_version_lineage(version, limits=PAGE_GRAPH_LIMITS),
             is_compared=version.artifact.kind == ArtifactKind.MODEL,
             data_url=(
                 get_dataset_url(version.digest)
@@ -85,7 +85,7 @@ class ModelVersionLineage(VersionLineage):
             model_version.model.registry.project,
             str(model_version),
             reverse("models_registry:version", args=[model_version.pk]),
-            get_model_version_lineage(model_version, limits=PAGE_LIMITS),
+            get_model_version_lineage(model_version, limits=PAGE_GRAPH_LIMITS),
             is_compared=model_version.artifact_version_id is not None,
         )
 
@@ -96,7 +96,7 @@ class EnvironmentLineage(BaseEnvironmentPage):
     template_name = "deployments/lineage/environment.html"
 
     def get_context(self) -> dict[str, Any]:
-        graph = get_environment_lineage(self.environment, limits=PAGE_LIMITS)
+        graph = get_environment_lineage(self.environment, limits=PAGE_GRAPH_LIMITS)
         return {**super().get_context(), "picture": layout_graph(graph)}
 
 
@@ -112,7 +112,7 @@ class DatasetPage(Page):
         versions = []
         if query and ":" not in query:  # a name may look like a digest, such as 20261101
             versions = find_dataset_versions(
-                query, reader=self.caller, limit=dataset_usage.API_LIMIT
+                query, reader=self.caller, limit=dataset_usage.MAX_API_RESULTS
             )
         is_digest_query = bool(query) and not versions
         return {
@@ -120,7 +120,7 @@ class DatasetPage(Page):
             "asked": query,
             "named": versions,
             "uses": dataset_usage.get_dataset_usage(
-                query, reader=self.caller, limit=dataset_usage.PAGE_LIMIT
+                query, reader=self.caller, limit=dataset_usage.MAX_PAGE_RESULTS
             )
             if is_digest_query
             else None,

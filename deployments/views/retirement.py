@@ -7,7 +7,7 @@ from django.shortcuts import redirect
 
 from catalog.forms.projects import ArchiveReasonForm, RenameForm
 from catalog.views.page import PageAction
-from catalog.views.projects import EnvironmentSettings, ProjectSettings
+from catalog.views.projects import EnvironmentSettingsPage, ProjectSettingsPage
 from deployments.actions.archive_project import archive_project
 from deployments.actions.reinstate_environment import reinstate_environment
 from deployments.actions.rename_environment import rename_environment
@@ -15,7 +15,7 @@ from deployments.actions.retire_environment import retire_environment
 from deployments.actions.unarchive_project import unarchive_project
 
 
-class RetireEnvironment(EnvironmentSettings):
+class RetireEnvironment(EnvironmentSettingsPage):
     """``/projects/<slug>/environments/<name>/retire/``."""
 
     form_name = "closing_form"
@@ -25,7 +25,7 @@ class RetireEnvironment(EnvironmentSettings):
         return ArchiveReasonForm(data)
 
     def get_context(self) -> dict[str, Any]:
-        return {**super().get_context(), "form": EnvironmentSettings.get_form(self)}
+        return {**super().get_context(), "form": EnvironmentSettingsPage.get_form(self)}
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
         """Redirect to the settings page."""
@@ -61,7 +61,7 @@ class RenameEnvironment(RetireEnvironment):
         return f"The environment was renamed to {self.environment.name}."
 
 
-class ArchiveProject(ProjectSettings):
+class ArchiveProject(ProjectSettingsPage):
     """``/projects/<slug>/archive/``."""
 
     form_name = "closing_form"
@@ -71,7 +71,7 @@ class ArchiveProject(ProjectSettings):
         return ArchiveReasonForm(data)
 
     def get_context(self) -> dict[str, Any]:
-        return {**super().get_context(), "form": ProjectSettings.get_form(self)}
+        return {**super().get_context(), "form": ProjectSettingsPage.get_form(self)}
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
         """Redirect to the settings page."""

@@ -13,7 +13,7 @@ from deployments.actions.remove_binding import remove_binding
 from deployments.actions.request_connection_test import request_connection_test
 from deployments.actions.set_target import TargetSpec, set_target
 from deployments.executors.registry import get_executor, target_fields
-from deployments.forms import BindingForm, TargetForm
+from deployments.forms import DeploymentTargetForm, WorkloadBindingForm
 from deployments.models import Target
 from deployments.views.environments import EnvironmentPage
 
@@ -43,23 +43,23 @@ class TestConnection(PageAction, EnvironmentPage):
         return self.environment_url
 
 
-class SetTarget(FormPage, BaseEnvironmentPage):
+class DeploymentTargetFormPage(FormPage, BaseEnvironmentPage):
     """``/projects/<slug>/environments/<name>/target/``."""
 
     template_name = "catalog/project_form.html"
-    form_class = TargetForm
+    form_class = DeploymentTargetForm
 
-    def get_form(self, data: Any = None) -> TargetForm:
+    def get_form(self, data: Any = None) -> DeploymentTargetForm:
         target = Target.objects.filter(environment=self.environment).first()
         if target is None:
-            return TargetForm(data)
+            return DeploymentTargetForm(data)
         current = {name: field.of(target) for name, field in target_fields().items()}
         is_default = target.timeout_seconds == get_executor(target).usual_seconds
         common = {
             "executor": target.executor,
             "timeout_seconds": None if is_default else target.timeout_seconds,
         }
-        return TargetForm(data, initial=current | common)
+        return DeploymentTargetForm(data, initial=current | common)
 
     def get_context(self) -> dict[str, Any]:
         self.require_permission(Permission.MANAGE_PROJECT)
@@ -88,18 +88,20 @@ class SetTarget(FormPage, BaseEnvironmentPage):
         return self.environment_url
 
 
-class AddBinding(FormPage, BaseEnvironmentPage):
+class AddWorkloadBindingPage(FormPage, BaseEnvironmentPage):
     """``/projects/<slug>/environments/<name>/bindings/``."""
 
     template_name = "catalog/project_form.html"
-    form_class = BindingForm
+    form_class = WorkloadBindingForm
 
-    def get_form(self, data: Any = None) -> BindingForm:
+    def get_form(self, data: Any = None) -> WorkloadBindingForm:
         """Offer the project's images and models, and prefill the form from the query string."""
         initial = {
-            name: value for name in BindingForm.base_fields if (value := self.request.GET.get(name))
+            name: value
+            for name in WorkloadBindingForm.base_fields
+            if (value := self.request.GET.get(name))
         }
-        return BindingForm(data, artifacts=self._artifacts(), initial=initial)
+        return WorkloadBindingForm(data, artifacts=self._artifacts(), initial=initial)
 
     def _artifacts(self) -> "QuerySet[Artifact]":
         kinds = (ArtifactKind.IMAGE, ArtifactKind.MODEL)
@@ -133,7 +135,7 @@ class AddBinding(FormPage, BaseEnvironmentPage):
         return self.environment_url
 
 
-class RemoveBinding(PageAction, EnvironmentPage):
+class RemoveWorkloadBinding(PageAction, EnvironmentPage):
     """``/projects/<slug>/environments/<name>/bindings/<id>/remove/``."""
 
     def perform_action(self, fields: dict[str, Any]) -> str:

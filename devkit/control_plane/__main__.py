@@ -19,7 +19,7 @@ from devkit.control_plane import binaries, custom_resources
 from devkit.control_plane.node import SimulatedNode
 from devkit.control_plane.server import ControlPlane
 from devkit.control_plane.startup import StartupError
-from devkit.sandbox_cluster.cluster import Timings
+from devkit.sandbox_cluster.cluster import SimulationTimings
 
 EXIT_NOT_INSTALLED = os.EX_UNAVAILABLE
 """Exit status when the Kubernetes binaries are not installed."""
@@ -48,7 +48,7 @@ def _serve(plane: ControlPlane, options: argparse.Namespace) -> int:
         plane.port = options.port
     with plane.running(), plane.client() as client:
         custom_resources.install_crds(client)
-        node = SimulatedNode(client, Timings(start=options.start_delay))
+        node = SimulatedNode(client, SimulationTimings(start=options.start_delay))
         node.start()
         signal.signal(signal.SIGHUP, lambda *_: plane.restart_api_server())
         try:

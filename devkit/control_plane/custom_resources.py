@@ -12,7 +12,7 @@ from devkit.control_plane.startup import wait_until
 from devkit.sandbox_cluster import crds
 from devkit.sandbox_cluster.resources import RESOURCES, Resource
 
-Object = dict[str, Any]
+KubernetesObject = dict[str, Any]
 
 
 def install_crds(client: httpx.Client) -> None:
@@ -30,7 +30,7 @@ def _get_custom_resources() -> Iterator[Resource]:
     return (resource for resource in RESOURCES if crds.load_published_schema(resource.plural))
 
 
-def _build_crd(resource: Resource) -> Object:
+def _build_crd(resource: Resource) -> KubernetesObject:
     names = {"plural": resource.plural, "singular": resource.kind.lower(), "kind": resource.kind}
     schema = {"type": "object", **crds.load_published_schema(resource.plural)}
     return {

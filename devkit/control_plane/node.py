@@ -18,13 +18,13 @@ from typing import Any, Final
 import httpx
 
 from devkit.control_plane.startup import wait_until
-from devkit.sandbox_cluster.cluster import Cluster, Timings
+from devkit.sandbox_cluster.cluster import Cluster, SimulationTimings
 from devkit.sandbox_cluster.controllers import events, pods
 from devkit.sandbox_cluster.controllers.containers import PodEvent
 from devkit.sandbox_cluster.resources import POD
 from devkit.sandbox_cluster.store import now
 
-Object = dict[str, Any]
+KubernetesObject = dict[str, Any]
 NODE_NAME: Final = "played-node"
 _POD_IP: Final = "10.0.0.1"
 _RETRY_SECONDS: Final = 0.5
@@ -37,7 +37,7 @@ log = logging.getLogger(__name__)
 class TrackedPod:
     """A pod on this node and the time of its next sync."""
 
-    pod: Object
+    pod: KubernetesObject
     due: float | None
     attempts: dict[str, int] = field(default_factory=dict)
 
@@ -50,12 +50,12 @@ class TrackedPod:
 class SimulatedNode:
     """The control plane's only node."""
 
-    def __init__(self, client: httpx.Client, pace: Timings) -> None:
+    def __init__(self, client: httpx.Client, pace: SimulationTimings) -> None:
         """Create the node. ``client`` must have cluster administrator permissions."""
         self._client = client
         self._cluster = Cluster(timings=pace)
         self._pods: dict[str, TrackedPod] = {}
-        self._watch_events: queue.SimpleQueue[Object] = queue.SimpleQueue()
+        self._watch_events: queue.SimpleQueue[KubernetesObject] = queue.SimpleQueue()
         self._stopped = threading.Event()
 
     def start(self) -> None:
@@ -91,7 +91,7 @@ class SimulatedNode:
             except httpx.HTTPError:
                 time.sleep(_RETRY_SECONDS)
 
-    def _watch_pods(self) -> Iterator[Object]:
+    def _watch_pods(self) -> Iterator[KubernetesObject]:
         """Yield a watch event for each existing pod and each later change, until the watch ends."""
         query = {"watch": "true", "fieldSelector": f"spec.nodeName={NODE_NAME}"}
         with self._client.stream("GET", "/api/v1/pods", params=query, timeout=600) as response:
@@ -119,7 +119,7 @@ class SimulatedNode:
         due = [tracked.due for tracked in self._pods.values() if tracked.due is not None]
         return max(0.0, min([1.0, *(due_at - time.monotonic() for due_at in due)]))
 
-    def _handle_watch_event(self, event: Object) -> None:
+    def _handle_watch_event(self, event: KubernetesObject) -> None:
         pod, pace = event["object"], self._cluster.timings
         uid = pod["metadata"]["uid"]
         if event["type"] == "DELETED":
@@ -149,7 +149,7 @@ class SimulatedNode:
         tracked.due = None if report.wait is None else self._time_after(report.wait)
         self._report_status(tracked, report.status)
 
-    def _report_status(self, tracked: TrackedPod, status: Object) -> None:
+    def _report_status(self, tracked: TrackedPod, status: KubernetesObject) -> None:
         metadata = {"uid": tracked.pod["metadata"]["uid"]}
         response = self._send(
             "PATCH", f"{_pod_path(tracked.pod)}/status", {"metadata": metadata, "status": status}
@@ -159,13 +159,13 @@ class SimulatedNode:
         else:
             self._pods.pop(metadata["uid"], None)
 
-    def _remove(self, pod: Object) -> None:
+    def _remove(self, pod: KubernetesObject) -> None:
         preconditions = {"uid": pod["metadata"]["uid"]}
         self._send(
             "DELETE", _pod_path(pod), {"gracePeriodSeconds": 0, "preconditions": preconditions}
         )
 
-    def _post_event(self, pod: Object, event: PodEvent) -> None:
+    def _post_event(self, pod: KubernetesObject, event: PodEvent) -> None:
         body = events.build_event(
             POD, pod, event.reason, event.message, source="kubelet", warning=event.warning
         )
@@ -173,7 +173,7 @@ class SimulatedNode:
         body["metadata"]["name"] += f".{time.monotonic_ns():x}"
         self._send("POST", f"/api/v1/namespaces/{body['metadata']['namespace']}/events", body)
 
-    def _send(self, method: str, path: str, body: Object) -> Object:
+    def _send(self, method: str, path: str, body: KubernetesObject) -> KubernetesObject:
         """Send a write request, retrying while the API server is unavailable."""
         content_type = "application/merge-patch+json" if method == "PATCH" else "application/json"
         while not self._stopped.is_set():
@@ -189,7 +189,7 @@ class SimulatedNode:
                 time.sleep(_RETRY_SECONDS)
                 continue
             if response.is_success:
-                payload: Object = response.json()
+                payload: KubernetesObject = response.json()
                 return payload
             if not response.is_server_error:
                 log.debug("%s %s: %s", method, path, response.text)
@@ -198,5 +198,5 @@ class SimulatedNode:
         return {}
 
 
-def _pod_path(pod: Object) -> str:
+def _pod_path(pod: KubernetesObject) -> str:
     return f"/api/v1/namespaces/{pod['metadata']['namespace']}/pods/{pod['metadata']['name']}"

@@ -6,7 +6,7 @@ from typing import Final
 
 from django.utils import timezone
 
-from assurance.access.actions.decide import DecisionInput, decide_access
+from assurance.access.actions.decide import AccessDecisionInput, record_access_decisions
 from assurance.access.actions.open_review import open_access_review
 from assurance.access.actions.sign import sign_access_review
 from assurance.access.models import AccessReview
@@ -37,21 +37,21 @@ def complete_first_review(project: Project, users: Mapping[str, User]) -> Access
     review = open_access_review(project, owner=owner, by=admin)
     grants = get_review_progress(review).access.rights
     other_decisions = {
-        grant.key: DecisionInput("revoke", REVOCATION_REASON)
+        grant.key: AccessDecisionInput("revoke", REVOCATION_REASON)
         if grant.account == users["mei"]
-        else DecisionInput("keep")
+        else AccessDecisionInput("keep")
         for grant in grants
         if grant.account != owner
     }
-    decide_access(review, other_decisions, by=owner)
+    record_access_decisions(review, other_decisions, by=owner)
     owner_decisions = {
-        grant.key: DecisionInput(
+        grant.key: AccessDecisionInput(
             "keep", "Operates the platform. Approves only operational changes."
         )
         for grant in grants
         if grant.account == owner
     }
-    decide_access(review, owner_decisions, by=admin)
+    record_access_decisions(review, owner_decisions, by=admin)
     comment = "Reviewed with the team leads. Next time, check users who can both approve and assign roles."
     return sign_access_review(
         review, digest=get_review_progress(review).digest, comment=comment, by=owner
@@ -70,9 +70,9 @@ def open_next_review(project: Project, users: Mapping[str, User]) -> AccessRevie
     review = open_access_review(project, owner=owner, due_at=due_at, by=users["admin"])
     grants = get_review_progress(review).access.rights
     decisions = {
-        grant.key: DecisionInput("keep")
+        grant.key: AccessDecisionInput("keep")
         for grant in grants
         if grant.account.username in {"audrey", "sofia", "ines"}
     }
-    decide_access(review, decisions, by=owner)
+    record_access_decisions(review, decisions, by=owner)
     return review

@@ -5,7 +5,7 @@ from datetime import timedelta
 from django.utils import timezone
 
 from catalog.models import Project, Tier, User
-from releases.actions.create_period import create_period
+from releases.actions.create_period import create_calendar_period
 from releases.models import PeriodKind
 
 
@@ -13,7 +13,7 @@ def schedule_restrictions(payments: Project, credit: Project, *, by: User) -> No
     """Schedule a freeze for payments and a daily change window for credit scoring."""
     now = timezone.now().replace(minute=0, second=0)
     freeze_start = now + timedelta(days=6)
-    create_period(
+    create_calendar_period(
         PeriodKind.FREEZE,
         name="Ledger audit",
         reason="Finance is auditing the ledger. No changes are allowed during the audit.",
@@ -24,7 +24,7 @@ def schedule_restrictions(payments: Project, credit: Project, *, by: User) -> No
         allows=["rollback", "emergency"],
         by=by,
     )
-    create_period(
+    create_calendar_period(
         PeriodKind.WINDOW,
         name="Outside the nightly batch",
         reason="The nightly batch scores all open applications and takes four hours.",

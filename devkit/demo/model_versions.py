@@ -12,13 +12,13 @@ from typing import Any, Final
 from django.utils import timezone
 
 from catalog.models import ArtifactVersion, Project, User, get_system_user
-from devkit.demo.users import DOMAIN
+from devkit.demo.users import EMAIL_DOMAIN
 from models_registry.actions.change_registry import change_registry
-from models_registry.actions.complete_version import complete_version
+from models_registry.actions.complete_version_import import complete_version_import
 from models_registry.actions.create_registry import RegistrySpec, create_registry
 from models_registry.actions.import_models import import_registered_models
 from models_registry.actions.import_versions import import_versions
-from models_registry.actions.lease import claim_sync, release_sync
+from models_registry.actions.lease import claim_sync_lease, release_sync_lease
 from models_registry.clients.base import RemoteModel, RemoteRun, RemoteVersion
 from models_registry.clients.naming import RETRAINING_TAG
 from models_registry.models import ModelVersion, Registry, RetrainingRequest
@@ -41,7 +41,7 @@ _GROUPS: Final = (
 
 
 @dataclass(frozen=True)
-class Training:
+class DemoTrainingRun:
     """The inputs and results of training one model version.
 
     Attributes:
@@ -67,10 +67,10 @@ _BASE_PARAMETERS: Final = {
     "algorithm": "gradient boosting", "learning_rate": "0.05", "max_depth": "4", "n_estimators": "400",
     "min_samples_leaf": "40", "subsample": "0.8", "seed": "20261", "features": "38",
 }  # fmt: skip
-TRAININGS: Final = {
+DEMO_TRAINING_RUNS: Final = {
     training.number: training
     for training in (
-        Training(
+        DemoTrainingRun(
             7, 0.781, 0.142,
             rates=(0.412, 0.468, 0.374, 0.463, 0.441, 0.447, 0.440),
             separation=(0.776, 0.784, 0.752, 0.788, 0.779, 0.790, 0.775),
@@ -78,7 +78,7 @@ TRAININGS: Final = {
             loans="2019-2025",
             metrics={"log_loss": 0.447, "calibration_error": 0.031, "latency_ms": 11.0},
         ),
-        Training(
+        DemoTrainingRun(
             8, 0.803, 0.137,
             rates=(0.429, 0.461, 0.391, 0.459, 0.437, 0.452, 0.441),
             separation=(0.801, 0.805, 0.769, 0.811, 0.798, 0.794, 0.808),
@@ -86,7 +86,7 @@ TRAININGS: Final = {
             loans="2019-2026-06",
             metrics={"log_loss": 0.431, "calibration_error": 0.024, "latency_ms": 13.5},
         ),
-        Training(
+        DemoTrainingRun(
             9, 0.806, 0.131,
             rates=(0.433, 0.458, 0.398, 0.456, 0.438, 0.450, 0.443),
             separation=(0.803, 0.808, 0.771, 0.813, 0.801, 0.797, 0.811),
@@ -96,7 +96,7 @@ TRAININGS: Final = {
             is_dirty=True,
             metrics={"log_loss": 0.424, "calibration_error": 0.011, "latency_ms": 13.6},
         ),
-        Training(
+        DemoTrainingRun(
             10, 0.802, 0.138,
             rates=(0.424, 0.466, 0.378, 0.465, 0.446, 0.456, 0.443),
             separation=(0.799, 0.804, 0.766, 0.810, 0.797, 0.796, 0.806),
@@ -105,7 +105,7 @@ TRAININGS: Final = {
             weak=True,
             metrics={"log_loss": 0.436, "calibration_error": 0.027, "latency_ms": 9.2},
         ),
-        Training(
+        DemoTrainingRun(
             11, 0.797, 0.139,
             rates=(0.401, 0.472, 0.332, 0.471, 0.455, 0.461, 0.437),
             separation=(0.793, 0.800, 0.741, 0.812, 0.797, 0.801, 0.795),
@@ -133,7 +133,7 @@ def create_demo_registry(project: Project, *, by: User) -> Registry:
         MODEL_NAME, created_at=timezone.now(), description="Scores consumer loan applications."
     )
     import_registered_models(registry, [remote], holder=_HOLDER, by=get_system_user())
-    release_sync(registry, holder=_HOLDER)
+    release_sync_lease(registry, holder=_HOLDER)
     return registry
 
 
@@ -145,12 +145,12 @@ def deactivate_demo_registry(registry: Registry, *, by: User) -> None:
 
 def import_model_version(
     registry: Registry,
-    training: Training,
+    training: DemoTrainingRun,
     author: User,
     retraining_request: RetrainingRequest | None = None,
 ) -> ArtifactVersion:
     """Import a model version with its run and return the resulting artifact version."""
-    email = f"{author.username}@{DOMAIN}"
+    email = f"{author.username}@{EMAIL_DOMAIN}"
     run = _build_run(
         training, email, {RETRAINING_TAG: retraining_request.own_id} if retraining_request else {}
     )
@@ -166,9 +166,9 @@ def import_model_version(
     _claim(registry)
     system_user = get_system_user()
     import_versions(registry, [remote], {run.run_id: run}, holder=_HOLDER, by=system_user)
-    release_sync(registry, holder=_HOLDER)
+    release_sync_lease(registry, holder=_HOLDER)
     model_version = ModelVersion.objects.get(model__registry=registry, number=training.number)
-    artifact_version = complete_version(
+    artifact_version = complete_version_import(
         model_version, _build_files(training, remote.source), by=system_user
     ).artifact_version
     if artifact_version is None:
@@ -176,7 +176,7 @@ def import_model_version(
     return artifact_version
 
 
-def build_fairness_report(training: Training) -> bytes:
+def build_fairness_report(training: DemoTrainingRun) -> bytes:
     """Return a fairness report with per-group metrics."""
     slices = [
         {
@@ -199,11 +199,11 @@ def build_fairness_report(training: Training) -> bytes:
 
 
 def _claim(registry: Registry) -> None:
-    if claim_sync(registry.pk, holder=_HOLDER) is None:
+    if claim_sync_lease(registry.pk, holder=_HOLDER) is None:
         raise RuntimeError("Cannot load the demo: another worker is syncing the model registry.")
 
 
-def _build_run(training: Training, email: str, extra_tags: Mapping[str, str]) -> RemoteRun:
+def _build_run(training: DemoTrainingRun, email: str, extra_tags: Mapping[str, str]) -> RemoteRun:
     seed = hashlib.sha256(f"{MODEL_NAME} {training.number}".encode()).hexdigest()
     tags = {
         "mlflow.source.git.commit": seed[:40],
@@ -253,7 +253,7 @@ def _digest(text: str) -> str:
     return f"sha256:{hashlib.sha256(text.encode()).hexdigest()}"
 
 
-def _build_files(training: Training, uri: str) -> FileScan:
+def _build_files(training: DemoTrainingRun, uri: str) -> FileScan:
     files = [
         {
             "path": path,

@@ -10,7 +10,7 @@ from catalog.actions.register_artifact_version import register_artifact_version
 from catalog.models import ArtifactKind, ArtifactVersion, Environment, Project, User
 from deployments.runner.dry_run import dry_run
 from devkit.demo.commits import build_commits
-from devkit.demo.users import DOMAIN
+from devkit.demo.users import EMAIL_DOMAIN
 from devkit.foreground import deploy_and_wait
 from models_registry.actions.confirm_version import finish_version_check
 from models_registry.models import ModelVersion
@@ -22,14 +22,14 @@ from releases.actions.submit import submit
 from releases.models import ChangeRequest, Release
 from releases.states import ChangeRequestState
 
-REGISTRY = "registry.demo.example"
+IMAGE_REGISTRY = "registry.demo.example"
 GIT_URL = "https://git.demo.example"
 CI_URL = "https://ci.demo.example"
 _FILE_NAMES = {"junit": "junit.xml", "dvc": "dvc.lock"}
 
 
 @dataclass(frozen=True)
-class Pipeline:
+class DemoCiPipeline:
     """A project's simulated CI pipeline."""
 
     project: Project
@@ -52,11 +52,11 @@ class Pipeline:
             kind=kind,
             version=version,
             digest=f"sha256:{seed}",
-            uri=f"{REGISTRY}/{self.project.slug}/{name}",
+            uri=f"{IMAGE_REGISTRY}/{self.project.slug}/{name}",
             repository=f"{GIT_URL}/{self.project.slug}/{artifact}",
             commit=seed[:40],
             authors=[
-                {"name": author.full_name, "email": f"{author.username}@{DOMAIN}"}
+                {"name": author.full_name, "email": f"{author.username}@{EMAIL_DOMAIN}"}
                 for author in authors
             ],
             commits=build_commits(artifact, version, seed[:40]),

@@ -13,7 +13,7 @@ from catalog.actions.grant_membership import grant_membership
 from catalog.actions.place_legal_hold import place_legal_hold
 from catalog.actions.request_erasure import request_erasure
 from catalog.models import IdentityKind, Project, Role, User
-from devkit.demo.users import DOMAIN
+from devkit.demo.users import EMAIL_DOMAIN
 from releases.models import ChangeRequest
 
 FORMER_USERS: Final = (
@@ -30,7 +30,7 @@ def create_former_users(project: Project, users: dict[str, User]) -> None:
         user = create_user(
             username=username,
             full_name=full_name,
-            email=f"{username}@{DOMAIN}",
+            email=f"{username}@{EMAIL_DOMAIN}",
             job_title=job_title,
             by=admin,
         )
@@ -45,7 +45,7 @@ def deactivate_former_users(users: Mapping[str, User]) -> None:
         deactivate_user(users[username], by=users["admin"])
 
 
-def hold_change_request(request: ChangeRequest, users: Mapping[str, User]) -> None:
+def place_demo_legal_hold(request: ChangeRequest, users: Mapping[str, User]) -> None:
     """Place a legal hold on a change request."""
     place_legal_hold(
         kind=HoldKind.CHANGE_REQUEST,

@@ -23,13 +23,13 @@ from devkit.demo.access_reviews import (
 from devkit.demo.calendar import schedule_restrictions
 from devkit.demo.clock import RealClock
 from devkit.demo.model_cards import create_provisional_card, create_reviewed_card
-from devkit.demo.pipeline import Pipeline, approve_as, deploy, reject_as
+from devkit.demo.pipeline import DemoCiPipeline, approve_as, deploy, reject_as
 from devkit.demo.policies import publish_policies
 from devkit.demo.privacy import (
     confirm_and_erase,
     create_former_users,
     deactivate_former_users,
-    hold_change_request,
+    place_demo_legal_hold,
     request_user_erasure,
 )
 from devkit.demo.projects import (
@@ -49,7 +49,7 @@ from releases.states import ChangeRequestState
 
 
 @dataclass
-class Scenario:
+class DemoScenario:
     """The demo's users, projects and steps. Each step runs at a time in the past."""
 
     clock: RealClock
@@ -64,8 +64,8 @@ class Scenario:
     cluster: Cluster = field(init=False)
     payments: DemoProject = field(init=False)
     credit: DemoProject = field(init=False)
-    payments_ci: Pipeline = field(init=False)
-    credit_ci: Pipeline = field(init=False)
+    payments_ci: DemoCiPipeline = field(init=False)
+    credit_ci: DemoCiPipeline = field(init=False)
     registry: Registry = field(init=False)
 
     def get_steps(self) -> Iterator[tuple[str, timedelta, Callable[[], None]]]:
@@ -147,9 +147,9 @@ class Scenario:
                 policy = published[f"{prefix}{environment.name}"]
                 activate_policy(environment, policy, by=self.users["rashid"])
 
-    def _create_pipeline(self, demo_project: DemoProject, username: str) -> Pipeline:
+    def _create_pipeline(self, demo_project: DemoProject, username: str) -> DemoCiPipeline:
         account = create_ci_account(demo_project.project, username, self.users)
-        return Pipeline(demo_project.project, account)
+        return DemoCiPipeline(demo_project.project, account)
 
     def _build_payments(
         self, version: str, *authors: str, coverage: float = 86.4, fault: str = "", **options: int
@@ -243,7 +243,7 @@ class Scenario:
             "The quarter-end close runs until Friday. Please resubmit next week.",
         )
         self.clock.advance(days=1)
-        hold_change_request(request, self.users)
+        place_demo_legal_hold(request, self.users)
 
     def resubmit_request(self) -> None:
         """Submit and deploy a new request for the rejected release."""
@@ -268,7 +268,7 @@ class Scenario:
         self.credit_ci.upload_reports(
             api, {"junit": reports.build_junit("credit-api.unit"), "sarif": reports.build_sarif()}
         )
-        training = model_versions.TRAININGS[model]
+        training = model_versions.DEMO_TRAINING_RUNS[model]
         model_version = model_versions.import_model_version(
             self.registry, training, self.users[trainer], retraining_request
         )
@@ -469,7 +469,7 @@ class Scenario:
         reevaluate(request.number, by=get_system_user())
 
 
-def run_scenario(scenario: Scenario, progress: Callable[[str], None]) -> None:
+def run_scenario(scenario: DemoScenario, progress: Callable[[str], None]) -> None:
     """Run all steps in chronological order, each at its backdated time."""
     for title, ago, step in sorted(scenario.get_steps(), key=lambda entry: entry[1], reverse=True):
         if title:

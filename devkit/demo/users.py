@@ -10,7 +10,7 @@ from catalog.actions.set_global_permissions import set_global_permissions
 from catalog.models import IdentityKind, Project, Role, User, get_system_user
 
 PASSWORD = "gatehouse-demo"  # noqa: S105 -- printed at start; the demo listens on loopback only
-DOMAIN = "demo.example"
+EMAIL_DOMAIN = "demo.example"
 
 
 @dataclass(frozen=True)
@@ -61,7 +61,7 @@ def create_admin() -> User:
     return create_user(
         username="admin",
         full_name="Ada Nilsson",
-        email=f"admin@{DOMAIN}",
+        email=f"admin@{EMAIL_DOMAIN}",
         job_title="Administrator",
         password=PASSWORD,
         is_superuser=True,
@@ -76,7 +76,7 @@ def create_users(admin: User) -> dict[str, User]:
         user = create_user(
             username=demo_user.username,
             full_name=demo_user.full_name,
-            email=f"{demo_user.username}@{DOMAIN}",
+            email=f"{demo_user.username}@{EMAIL_DOMAIN}",
             job_title=demo_user.job_title,
             password=PASSWORD,
             by=admin,

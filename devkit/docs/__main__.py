@@ -14,13 +14,15 @@ def main() -> int:
     check = parser.parse_args().check
     os.environ["DJANGO_SETTINGS_MODULE"] = "portal.settings.test"  # needs no running services
     django.setup()
-    from devkit.docs.pages import DOCS, outdated_pages  # noqa: PLC0415 -- imports models
+    from devkit.docs.pages import DOCS_DIR, find_outdated_pages  # noqa: PLC0415 -- imports models
 
-    outdated = outdated_pages(DOCS)
+    outdated = find_outdated_pages(DOCS_DIR)
     for path, text in outdated.items():
         if not check:
             path.write_text(text, encoding="utf-8")
-        sys.stdout.write(f"{'Outdated' if check else 'Updated'}: {path.relative_to(DOCS.parent)}\n")
+        sys.stdout.write(
+            f"{'Outdated' if check else 'Updated'}: {path.relative_to(DOCS_DIR.parent)}\n"
+        )
     return 1 if check and outdated else 0
 
 

@@ -7,10 +7,10 @@ from pathlib import Path
 from typing import Final
 
 from devkit.docs import tables
-from devkit.docs.settings import CHECKOUT, render_settings
+from devkit.docs.settings import CHECKOUT_DIR, render_settings
 
-DOCS: Final = CHECKOUT / "docs"
-BLOCK: Final = re.compile(
+DOCS_DIR: Final = CHECKOUT_DIR / "docs"
+GENERATED_BLOCK_PATTERN: Final = re.compile(
     r"^<!-- generated: (\S+) -->$.*?^<!-- end generated -->$", re.DOTALL | re.MULTILINE
 )
 RENDERERS: Final[dict[str, Callable[[], str]]] = {
@@ -27,12 +27,12 @@ RENDERERS: Final[dict[str, Callable[[], str]]] = {
 }
 
 
-def outdated_pages(root: Path) -> dict[Path, str]:
+def find_outdated_pages(root: Path) -> dict[Path, str]:
     """Return the new text of each page whose generated blocks differ from the code."""
     outdated = {}
     for path in sorted(root.rglob("*.md")):
         text = path.read_text(encoding="utf-8")
-        if (updated := BLOCK.sub(_render_block, text)) != text:
+        if (updated := GENERATED_BLOCK_PATTERN.sub(_render_block, text)) != text:
             outdated[path] = updated
     return outdated
 

@@ -7,11 +7,15 @@ from typing import Final
 
 from devkit.docs.markdown import format_table
 
-CHECKOUT: Final = Path(__file__).resolve().parents[2]
+CHECKOUT_DIR: Final = Path(__file__).resolve().parents[2]
 DESCRIPTIONS: Final = Path(__file__).with_name("settings.toml")
 # In order of precedence: the first file that reads a variable defines its default.
 SOURCES: Final = ("portal/settings/production.py", "portal/settings/base.py")
-DEMO_ONLY: Final = {"MLFLOW_TRACKING_URI", "SANDBOX_CLUSTER_URL", "SANDBOX_CLUSTER_CREDENTIALS"}
+DEMO_ONLY_SETTINGS: Final = {
+    "MLFLOW_TRACKING_URI",
+    "SANDBOX_CLUSTER_URL",
+    "SANDBOX_CLUSTER_CREDENTIALS",
+}
 
 
 def render_settings() -> str:
@@ -23,7 +27,7 @@ def render_settings() -> str:
     sections = tomllib.loads(DESCRIPTIONS.read_text(encoding="utf-8"))
     defaults = read_defaults() | sections.pop("defaults")
     described = {name for section in sections.values() for name in section}
-    if mismatch := (set(defaults) - DEMO_ONLY) ^ described:
+    if mismatch := (set(defaults) - DEMO_ONLY_SETTINGS) ^ described:
         raise LookupError(f"Add or remove {', '.join(sorted(mismatch))} in {DESCRIPTIONS}.")
     return "\n\n".join(
         f"## {title}\n\n"
@@ -39,7 +43,7 @@ def read_defaults() -> dict[str, str]:
     """Return the formatted default of each variable that an ``env_*()`` call reads."""
     defaults: dict[str, str] = {}
     for source in SOURCES:
-        for node in ast.walk(ast.parse((CHECKOUT / source).read_text(encoding="utf-8"))):
+        for node in ast.walk(ast.parse((CHECKOUT_DIR / source).read_text(encoding="utf-8"))):
             match node:
                 case ast.Call(ast.Name(reader), [ast.Constant(str(name)), *_], keywords) if (
                     reader.startswith("env_")

@@ -5,7 +5,7 @@ import os
 import sys
 
 from devkit.launcher import instance
-from devkit.launcher.environment import current_layout
+from devkit.launcher.environment import get_current_layout
 from devkit.launcher.errors import StartupError
 from devkit.launcher.launcher import print_status, reset, run
 from devkit.launcher.serve_postgres import serve_postgres
@@ -42,7 +42,7 @@ def main(program: str = "python -m devkit.launcher") -> int:
     """Run the command. On failure, print the error and return exit status 1."""
     os.umask(0o077)
     arguments = _parse_arguments(program)
-    layout = current_layout()
+    layout = get_current_layout()
     try:
         match arguments.command:
             case "run":

@@ -22,7 +22,7 @@ def _missing_binary_error(server: str, variable: str) -> StartupError:
     )
 
 
-def postgres_binary(name: str) -> Path:
+def find_postgres_binary(name: str) -> Path:
     """Return the path of ``postgres`` or ``initdb``.
 
     Raises:
@@ -34,7 +34,7 @@ def postgres_binary(name: str) -> Path:
     return path
 
 
-def valkey_binary() -> Path:
+def find_valkey_binary() -> Path:
     """Return the path of ``valkey-server``.
 
     Raises:

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 
 from devkit.launcher import preparation
 from devkit.launcher.errors import StartupError
-from devkit.launcher.layout import ROOT, Layout
+from devkit.launcher.layout import ROOT, InstallationPaths
 from devkit.launcher.mlflow import MlflowServer
 from devkit.launcher.processes import SUPERVISED_VARIABLE
 
@@ -23,7 +23,7 @@ class DemoModelSetup:
     """Background task that sets up the demo models."""
 
     server: MlflowServer
-    layout: Layout
+    layout: InstallationPaths
     environment: Mapping[str, str]
     report: Callable[[str], None]
 

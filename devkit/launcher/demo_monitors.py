@@ -8,14 +8,14 @@ from dataclasses import dataclass
 
 from devkit.launcher import preparation
 from devkit.launcher.errors import StartupError
-from devkit.launcher.monitors import Monitors
+from devkit.launcher.monitors import MonitoringStack
 
 
 @dataclass(frozen=True)
 class DemoMonitorSetup:
     """Background task that sets up demo monitoring."""
 
-    monitors: Monitors
+    monitors: MonitoringStack
     gatehouse_url: str
     cluster_url: str
     environment: Mapping[str, str]

@@ -10,10 +10,10 @@ from pathlib import Path
 import psutil
 
 from devkit.launcher.errors import StartupError
-from devkit.launcher.layout import Layout, format_command
+from devkit.launcher.layout import InstallationPaths, format_command
 
 
-def find_running_launcher(layout: Layout) -> tuple[int, int] | None:
+def find_running_launcher(layout: InstallationPaths) -> tuple[int, int] | None:
     """Return the PID and port of the running launcher, or None."""
     try:
         with layout.lock.open("r+") as lock:
@@ -34,7 +34,7 @@ def _read_lock_file(lock: Path) -> tuple[int, int]:
 
 
 @contextmanager
-def lock_installation(layout: Layout, port: int) -> Iterator[None]:
+def lock_installation(layout: InstallationPaths, port: int) -> Iterator[None]:
     """Hold the installation's launcher lock for the duration of the block.
 
     Raises:
@@ -56,7 +56,7 @@ def lock_installation(layout: Layout, port: int) -> Iterator[None]:
         yield
 
 
-def stop_launcher(layout: Layout, seconds: float = 60) -> bool:
+def stop_launcher(layout: InstallationPaths, seconds: float = 60) -> bool:
     """Stop the running launcher and wait for it to exit. Return whether one was running."""
     running = find_running_launcher(layout)
     if running is None or not running[0]:

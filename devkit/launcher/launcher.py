@@ -22,10 +22,10 @@ from audit.sequencer.start_checks import halt_if_behind
 from devkit.launcher import ports, preparation, processes, programs
 from devkit.launcher.demo_models import DemoModelSetup
 from devkit.launcher.demo_monitors import DemoMonitorSetup
-from devkit.launcher.environment import DATABASE, Installation, embedded_postgres
+from devkit.launcher.environment import DATABASE_NAME, Installation, embedded_postgres
 from devkit.launcher.errors import StartupError
 from devkit.launcher.instance import lock_installation, stop_launcher
-from devkit.launcher.layout import ROOT, Layout, format_command
+from devkit.launcher.layout import ROOT, InstallationPaths, format_command
 from devkit.launcher.logs import LogFollower
 from devkit.launcher.postgres import PostgresServer
 from devkit.launcher.supervision import Supervisor
@@ -51,7 +51,7 @@ def _raise_stopped(number: int, _frame: FrameType | None) -> None:
     raise StopRequested(signal.Signals(number).name)
 
 
-def run(layout: Layout, port: int, *, demo: bool | None = None) -> None:
+def run(layout: InstallationPaths, port: int, *, demo: bool | None = None) -> None:
     """Run Gatehouse until it is stopped.
 
     ``demo`` controls whether a new database gets demo data. By default, only the embedded database
@@ -72,7 +72,7 @@ def run(layout: Layout, port: int, *, demo: bool | None = None) -> None:
         print_status("stopped.")
 
 
-def reset(layout: Layout) -> None:
+def reset(layout: InstallationPaths) -> None:
     """Stop Gatehouse and delete its data, secrets and logs."""
     stop_launcher(layout)
     postgres = embedded_postgres(layout)
@@ -84,7 +84,7 @@ def reset(layout: Layout) -> None:
             shutil.rmtree(path) if path.is_dir() else path.unlink()
 
 
-def _stop_leftovers(layout: Layout) -> None:
+def _stop_leftovers(layout: InstallationPaths) -> None:
     """Terminate the processes left behind by a killed run."""
     leftovers = processes.find_leftovers(layout, embedded_postgres(layout))
     if leftovers:
@@ -108,7 +108,7 @@ def _require_free_port(port: int) -> None:
 class Launcher:
     """Starts, monitors and stops the processes of one run."""
 
-    def __init__(self, layout: Layout, port: int, *, demo: bool | None) -> None:
+    def __init__(self, layout: InstallationPaths, port: int, *, demo: bool | None) -> None:
         """Choose secrets, ports and URLs, and save them for `manage.py`."""
         self.layout = layout
         self.installation = Installation(layout, os.environ, port)
@@ -211,8 +211,8 @@ class Launcher:
     def _prepare_database(self, postgres: PostgresServer) -> None:
         if self.layout.demo_pending.exists():
             print_status("the demo was only partially loaded; recreating the database …")
-            postgres.drop(DATABASE)
-        if postgres.prepare(DATABASE):
+            postgres.drop(DATABASE_NAME)
+        if postgres.prepare(DATABASE_NAME):
             self.installation.reset_state()
             if self.demo:
                 self.layout.demo_pending.touch()
@@ -226,7 +226,7 @@ class Launcher:
 
     def _migrate(self) -> None:
         # An external database may have changed since the last run, so always migrate it.
-        database_id = DATABASE if self.installation.postgres else f"seen at {time.time()}"
+        database_id = DATABASE_NAME if self.installation.postgres else f"seen at {time.time()}"
         self._run_once(
             self.layout.migrated,
             preparation.compute_digest(preparation.list_schema_files(), database_id),

@@ -48,7 +48,7 @@ def create_private_directory(path: Path) -> Path:
     return path
 
 
-def socket_directory(home: Path) -> Path:
+def get_socket_directory(home: Path) -> Path:
     """Return a socket directory in ``home``, or a temporary one if that path would be too long."""
     if len(os.fsencode(f"{home / 'run'}{_SOCKET_NAME}")) <= MAX_SOCKET_PATH_BYTES:
         return home / "run"
@@ -57,7 +57,7 @@ def socket_directory(home: Path) -> Path:
 
 
 @dataclass(frozen=True)
-class Layout:
+class InstallationPaths:
     """The paths of one installation's files under ``home``."""
 
     home: Path = field(default_factory=_default_home)
@@ -85,7 +85,7 @@ class Layout:
     @property
     def sockets(self) -> Path:
         """The directory for the supervisor's socket, and PostgreSQL's unless it runs as `nobody`."""
-        return socket_directory(self.home)
+        return get_socket_directory(self.home)
 
     @property
     def valkey(self) -> Path:

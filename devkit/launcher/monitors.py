@@ -13,9 +13,9 @@ from typing import Any, Final
 
 from devkit.launcher.layout import ROOT, create_private_directory
 
-RULES: Final = ROOT / "docker" / "prometheus" / "gatehouse.rules.yml"
+ALERT_RULES_FILE: Final = ROOT / "docker" / "prometheus" / "gatehouse.rules.yml"
 """The alerting rules recommended for every installation."""
-DEMO_RULES: Final = ROOT / "devkit" / "demo" / "services.rules.yml"
+DEMO_ALERT_RULES_FILE: Final = ROOT / "devkit" / "demo" / "services.rules.yml"
 ALERT_SOURCE_NAME: Final = "alertmanager"
 """The name of the demo's alert source."""
 _ALERTMANAGERS: Final = ("prometheus-alertmanager", "alertmanager")
@@ -30,7 +30,7 @@ def find_monitor_binaries() -> tuple[str, str] | None:
 
 
 @dataclass(frozen=True)
-class Monitors:
+class MonitoringStack:
     """Prometheus and Alertmanager, listening on loopback and storing their files in ``home``."""
 
     prometheus: str
@@ -38,7 +38,7 @@ class Monitors:
     home: Path
     prometheus_port: int
     alertmanager_port: int
-    rules: Sequence[Path] = (RULES, DEMO_RULES)
+    rules: Sequence[Path] = (ALERT_RULES_FILE, DEMO_ALERT_RULES_FILE)
     interval: str = "5s"
     """The scrape and rule evaluation interval."""
 

@@ -13,7 +13,7 @@ import psutil
 import psycopg
 from psycopg import sql
 
-from devkit.launcher.binaries import postgres_binary
+from devkit.launcher.binaries import find_postgres_binary
 from devkit.launcher.errors import StartupError
 from devkit.launcher.layout import format_command
 from devkit.launcher.unprivileged import PostgresIdentity, postgres_identity
@@ -84,7 +84,7 @@ class PostgresServer:
     def _check_data_version(self) -> None:
         data_version = (self.data / "PG_VERSION").read_text().strip()
         result = subprocess.run(
-            [str(postgres_binary("postgres")), "--version"],
+            [str(find_postgres_binary("postgres")), "--version"],
             capture_output=True, text=True, check=True,
         )  # fmt: skip
         server_version = result.stdout.split()[-1].split(".")[0]

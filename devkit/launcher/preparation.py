@@ -10,9 +10,9 @@ from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
 
 from devkit.launcher.errors import StartupError
-from devkit.launcher.layout import ROOT, Layout
+from devkit.launcher.layout import ROOT, InstallationPaths
 
-MANAGE = [sys.executable, "-m", "portal.manage"]
+MANAGE_COMMAND = [sys.executable, "-m", "portal.manage"]
 DEMO_ACCOUNT = "ci-payments"
 _DEMO_LOAD_SETTINGS = {"CARRY_OUT_STEADY_SECONDS": "0", "CARRY_OUT_PATIENCE_SECONDS": "2"}
 """The demo's deployments are backdated, so there is no need to wait for their pods to stabilize."""
@@ -75,7 +75,7 @@ def run_management_command(
         StartupError: the command failed.
     """
     result = subprocess.run(
-        [*MANAGE, *arguments],
+        [*MANAGE_COMMAND, *arguments],
         env={**environment, "GATEHOUSE_DB_ROLE": role},
         cwd=ROOT,
         stdin=subprocess.DEVNULL,
@@ -96,14 +96,14 @@ def has_command(name: str) -> bool:
     )
 
 
-def load_demo(layout: Layout, environment: Mapping[str, str]) -> None:
+def load_demo(layout: InstallationPaths, environment: Mapping[str, str]) -> None:
     """Load the demo, showing its progress and saving its sign-in instructions.
 
     Raises:
         StartupError: loading failed. The next start tries again.
     """
     result = subprocess.run(
-        [*MANAGE, "load_demo"],
+        [*MANAGE_COMMAND, "load_demo"],
         env={**_DEMO_LOAD_SETTINGS, **environment},
         cwd=ROOT,
         stdin=subprocess.DEVNULL,
@@ -116,13 +116,13 @@ def load_demo(layout: Layout, environment: Mapping[str, str]) -> None:
     layout.demo_loaded.write_text(result.stdout, encoding="utf-8")
 
 
-def get_demo_token(layout: Layout, environment: Mapping[str, str]) -> str | None:
+def get_demo_token(layout: InstallationPaths, environment: Mapping[str, str]) -> str | None:
     """Return the demo API token, which is issued once and saved to a file (mode 0600)."""
     path = layout.demo_token
     if path.is_file():
         return path.read_text(encoding="utf-8").strip()
     result = subprocess.run(
-        [*MANAGE, "issue_token", DEMO_ACCOUNT],
+        [*MANAGE_COMMAND, "issue_token", DEMO_ACCOUNT],
         env=dict(environment),
         cwd=ROOT,
         stdin=subprocess.DEVNULL,

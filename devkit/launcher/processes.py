@@ -7,7 +7,7 @@ from collections.abc import Iterable
 
 import psutil
 
-from devkit.launcher.layout import Layout
+from devkit.launcher.layout import InstallationPaths
 from devkit.launcher.postgres import PostgresServer
 
 SUPERVISED_VARIABLE = "GATEHOUSE_SUPERVISED"
@@ -23,7 +23,9 @@ def _is_marked(process: psutil.Process, home: str) -> bool:
         return False
 
 
-def find_leftovers(layout: Layout, postgres: PostgresServer | None) -> list[psutil.Process]:
+def find_leftovers(
+    layout: InstallationPaths, postgres: PostgresServer | None
+) -> list[psutil.Process]:
     """Return the running processes from an earlier run of this installation."""
     matches = [
         process for process in psutil.process_iter() if _is_marked(process, str(layout.home))

@@ -4,8 +4,8 @@ import os
 import sys
 
 from devkit.launcher.environment import Installation
-from devkit.launcher.preparation import MANAGE
-from devkit.launcher.supervision import Program
+from devkit.launcher.preparation import MANAGE_COMMAND
+from devkit.launcher.supervision import SupervisedProgram
 
 STAGE_DATABASES, STAGE_CLUSTER, STAGE_APPLICATION, STAGE_BACKGROUND, STAGE_DEMO = 1, 2, 3, 4, 5
 """Startup stages. Processes stop in the reverse order."""
@@ -13,54 +13,62 @@ STAGE_DATABASES, STAGE_CLUSTER, STAGE_APPLICATION, STAGE_BACKGROUND, STAGE_DEMO 
 QUEUES = "default,carry_out"
 
 
-def get_service_programs(installation: Installation) -> list[Program]:
+def get_service_programs(installation: Installation) -> list[SupervisedProgram]:
     """Return the embedded servers that all other processes depend on."""
     programs = []
     if installation.postgres:
         command = [sys.executable, "-m", "devkit.launcher", "serve-postgres"]
         programs.append(
-            Program("postgres", command, stage=STAGE_DATABASES, stop_signal="INT", stop_seconds=20)
+            SupervisedProgram(
+                "postgres", command, stage=STAGE_DATABASES, stop_signal="INT", stop_seconds=20
+            )
         )
     if installation.valkey:
-        programs.append(Program("valkey", installation.valkey.command(), stage=STAGE_DATABASES))
+        programs.append(
+            SupervisedProgram("valkey", installation.valkey.command(), stage=STAGE_DATABASES)
+        )
     return programs
 
 
-def _get_witness_programs(installation: Installation) -> list[Program]:
+def _get_witness_programs(installation: Installation) -> list[SupervisedProgram]:
     """Return the checkpoint courier and, unless an external witness is configured, the local witness."""
-    courier = [*MANAGE, "courier"]
-    programs = [Program("courier", courier, stage=STAGE_BACKGROUND)]
+    courier = [*MANAGE_COMMAND, "courier"]
+    programs = [SupervisedProgram("courier", courier, stage=STAGE_BACKGROUND)]
     port = installation.variables.get("WITNESS_PORT")
     if port:
         home = installation.layout.witness
         command = [sys.executable, "-m", "audit.witness", "--listen", f"127.0.0.1:{port}"]
         command += ["--quiet", "--state", str(home / "state"), "--key", str(home / "key")]
         command += ["--policy", str(home / "policy")]
-        programs.append(Program("witness", command, stage=STAGE_APPLICATION))
+        programs.append(SupervisedProgram("witness", command, stage=STAGE_APPLICATION))
     return programs
 
 
-def _get_mlflow_programs(installation: Installation) -> list[Program]:
+def _get_mlflow_programs(installation: Installation) -> list[SupervisedProgram]:
     """Return the MLflow server if it is installed. It starts slowly, so startup does not wait for it."""
     server = installation.mlflow
     if server is None:
         return []
     environment = server.environment()
-    return [Program("mlflow", server.command(), stage=STAGE_BACKGROUND, environment=environment)]
+    return [
+        SupervisedProgram(
+            "mlflow", server.command(), stage=STAGE_BACKGROUND, environment=environment
+        )
+    ]
 
 
-def _get_monitor_programs(installation: Installation) -> list[Program]:
+def _get_monitor_programs(installation: Installation) -> list[SupervisedProgram]:
     """Return Prometheus and Alertmanager if they are installed."""
     monitors = installation.monitors
     if monitors is None:
         return []
     return [
-        Program("alertmanager", monitors.alertmanager_command(), stage=STAGE_DEMO),
-        Program("prometheus", monitors.prometheus_command(), stage=STAGE_DEMO),
+        SupervisedProgram("alertmanager", monitors.alertmanager_command(), stage=STAGE_DEMO),
+        SupervisedProgram("prometheus", monitors.prometheus_command(), stage=STAGE_DEMO),
     ]
 
 
-def get_application_programs(installation: Installation) -> list[Program]:
+def get_application_programs(installation: Installation) -> list[SupervisedProgram]:
     """Return the Gatehouse processes and the sandbox cluster."""
     python = [sys.executable, "-m"]
     # In a container, root may be the only user.
@@ -83,10 +91,10 @@ def get_application_programs(installation: Installation) -> list[Program]:
     listen += ["--log-level", "warning"]
     scale = ["--worker-class", "gthread", "--workers", "2", "--threads", threads, "--preload"]
     return [
-        Program(
+        SupervisedProgram(
             "cluster", [*python, "devkit.sandbox_cluster", *cluster_options], stage=STAGE_CLUSTER
         ),
-        Program(
+        SupervisedProgram(
             "worker",
             [*celery, "worker", "--queues", QUEUES, "--concurrency", "4", "--loglevel", "WARNING"],
             stage=STAGE_APPLICATION,
@@ -94,13 +102,13 @@ def get_application_programs(installation: Installation) -> list[Program]:
             stop_signal="QUIT",
             stop_seconds=15,
         ),
-        Program("sequencer", [*python, "audit.sequencer"], stage=STAGE_APPLICATION),
-        Program("signer", [*python, "audit.signer"], stage=STAGE_APPLICATION),
+        SupervisedProgram("sequencer", [*python, "audit.sequencer"], stage=STAGE_APPLICATION),
+        SupervisedProgram("signer", [*python, "audit.signer"], stage=STAGE_APPLICATION),
         *_get_witness_programs(installation),
-        Program("streamer", [*MANAGE, "streamer"], stage=STAGE_BACKGROUND),
-        Program("notifier", [*MANAGE, "notifier"], stage=STAGE_BACKGROUND),
-        Program("watcher", [*MANAGE, "watcher"], stage=STAGE_BACKGROUND),
-        Program(
+        SupervisedProgram("streamer", [*MANAGE_COMMAND, "streamer"], stage=STAGE_BACKGROUND),
+        SupervisedProgram("notifier", [*MANAGE_COMMAND, "notifier"], stage=STAGE_BACKGROUND),
+        SupervisedProgram("watcher", [*MANAGE_COMMAND, "watcher"], stage=STAGE_BACKGROUND),
+        SupervisedProgram(
             "web",
             [*python, "gunicorn", "portal.wsgi", *scale, *listen],
             stage=STAGE_APPLICATION,
@@ -109,7 +117,7 @@ def get_application_programs(installation: Installation) -> list[Program]:
         *_get_mlflow_programs(installation),
         *_get_monitor_programs(installation),
         # Start beat last. Nothing depends on it, and the others need the CPU during startup.
-        Program(
+        SupervisedProgram(
             "beat", [*celery, "beat", "--schedule", schedule, "--pidfile="], stage=STAGE_BACKGROUND
         ),
     ]

@@ -7,12 +7,12 @@ from typing import NoReturn
 
 from devkit.launcher.environment import embedded_postgres
 from devkit.launcher.errors import StartupError
-from devkit.launcher.layout import Layout
+from devkit.launcher.layout import InstallationPaths
 
 _LOCK_TIMEOUT_SECONDS = 20.0
 
 
-def _lock_data(layout: Layout) -> None:
+def _lock_data(layout: InstallationPaths) -> None:
     """Acquire a lock that all server processes inherit and hold until the last one exits.
 
     PostgreSQL's own check of postmaster.pid cannot see into another user namespace, and two servers
@@ -37,7 +37,7 @@ def _lock_data(layout: Layout) -> None:
             return
 
 
-def serve_postgres(layout: Layout) -> NoReturn:
+def serve_postgres(layout: InstallationPaths) -> NoReturn:
     """Replace this process with the server.
 
     Raises:

@@ -16,7 +16,7 @@ from xmlrpc.client import Fault, ServerProxy
 from supervisor.xmlrpc import SupervisorTransport
 
 from devkit.launcher.errors import StartupError
-from devkit.launcher.layout import ROOT, Layout
+from devkit.launcher.layout import ROOT, InstallationPaths
 from devkit.launcher.processes import SUPERVISED_VARIABLE
 
 _START_SECONDS = 20.0
@@ -26,7 +26,7 @@ _ACTIVE_STATES = {STATE_STARTING, STATE_RUNNING, STATE_STOPPING}
 
 
 @dataclass(frozen=True)
-class Program:
+class SupervisedProgram:
     """A supervised process."""
 
     name: str
@@ -66,7 +66,7 @@ class Program:
 class Supervisor:
     """Controls a supervisord child process."""
 
-    def __init__(self, layout: Layout, programs: list[Program]) -> None:
+    def __init__(self, layout: InstallationPaths, programs: list[SupervisedProgram]) -> None:
         """Write the supervisord configuration for ``programs``."""
         self.layout = layout
         self.programs = programs
@@ -176,7 +176,7 @@ class Supervisor:
             self._process.kill()
             self._process.wait()
 
-    def _stop_together(self, programs: list[Program]) -> None:
+    def _stop_together(self, programs: list[SupervisedProgram]) -> None:
         rpc = self._rpc()
         for program in programs:
             with contextlib.suppress(Fault):  # the program is not running

@@ -20,9 +20,9 @@ from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
 
-from devkit.launcher.binaries import postgres_binary
+from devkit.launcher.binaries import find_postgres_binary
 from devkit.launcher.errors import StartupError
-from devkit.launcher.layout import socket_directory
+from devkit.launcher.layout import get_socket_directory
 
 NOBODY_UID = 65534
 _NAMESPACE_PREFIX = (
@@ -54,7 +54,7 @@ class PostgresIdentity:
 
     def command(self, program: str) -> list[str]:
         """Return the command line that starts a PostgreSQL program as this user."""
-        path = postgres_binary(program)
+        path = find_postgres_binary(program)
         if self.is_nobody:
             package = path.parents[2]
             path = _copy_programs(package) / path.relative_to(package.parent)
@@ -66,7 +66,7 @@ class PostgresIdentity:
 
     def socket_directory(self, home: Path) -> Path:
         """Return the socket directory for the installation at ``home``."""
-        return _get_shared_home(home) / "run" if self.is_nobody else socket_directory(home)
+        return _get_shared_home(home) / "run" if self.is_nobody else get_socket_directory(home)
 
     def create(self, directory: Path) -> None:
         """Create ``directory`` so that only the PostgreSQL user can access it.
@@ -96,7 +96,7 @@ def _copy_programs(package: Path) -> Path:
     Raises:
         StartupError: the directory exists and belongs to another user.
     """
-    build = hashlib.sha256(postgres_binary("postgres").read_bytes()).hexdigest()[:12]
+    build = hashlib.sha256(find_postgres_binary("postgres").read_bytes()).hexdigest()[:12]
     copy = _SHARED_DIRECTORY / f"gatehouse-postgres-{build}"
     if not copy.exists():
         with tempfile.TemporaryDirectory(dir=_SHARED_DIRECTORY) as temporary:

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import redis
 
-from devkit.launcher.binaries import valkey_binary
+from devkit.launcher.binaries import find_valkey_binary
 from devkit.launcher.errors import StartupError
 
 BROKER_DB, CACHE_DB = 0, 1
@@ -52,7 +52,7 @@ class ValkeyServer:
 
     def command(self) -> list[str]:
         """Return the command line that starts the server."""
-        return [os.fspath(valkey_binary()), os.fspath(self.configuration)]
+        return [os.fspath(find_valkey_binary()), os.fspath(self.configuration)]
 
     def url(self, number: int) -> str:
         """Return the URL of database ``number``."""

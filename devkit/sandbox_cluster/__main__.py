@@ -6,7 +6,7 @@ import signal
 import sys
 from pathlib import Path
 
-from devkit.sandbox_cluster.cluster import Timings
+from devkit.sandbox_cluster.cluster import SimulationTimings
 from devkit.sandbox_cluster.server import Server, Settings
 from devkit.sandbox_cluster.snapshot import InvalidSnapshotError
 
@@ -24,7 +24,7 @@ def main(arguments: list[str] | None = None) -> int:
                 token=token,
                 certificate=options.certificate,
                 key=options.key,
-                timings=Timings(start=options.start_delay),
+                timings=SimulationTimings(start=options.start_delay),
             )
         )
     except (OSError, InvalidSnapshotError) as error:

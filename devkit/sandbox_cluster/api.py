@@ -16,7 +16,7 @@ from devkit.sandbox_cluster.cluster import Cluster
 from devkit.sandbox_cluster.errors import StatusError
 from devkit.sandbox_cluster.middleware import SandboxMiddleware
 from devkit.sandbox_cluster.requests import (
-    Target,
+    RequestTarget,
     read_body,
     read_json,
     read_options,
@@ -28,7 +28,7 @@ from devkit.sandbox_cluster.snapshot import Snapshot
 from devkit.sandbox_cluster.traffic import TrafficMetrics
 from devkit.sandbox_cluster.watch import Watch
 
-Object = dict[str, Any]
+KubernetesObject = dict[str, Any]
 logger = logging.getLogger(__name__)
 
 VERSION = {
@@ -51,7 +51,9 @@ class ResourceApi:
     def __init__(self, cluster: Cluster, snapshot: Snapshot) -> None:
         self._store = cluster.store
         self._snapshot = snapshot
-        self._verbs: dict[tuple[str, bool], Callable[[Request, Target], Awaitable[Response]]] = {
+        self._verbs: dict[
+            tuple[str, bool], Callable[[Request, RequestTarget], Awaitable[Response]]
+        ] = {
             ("GET", False): self._list,
             ("GET", True): self._get,
             ("POST", False): self._create,
@@ -68,21 +70,21 @@ class ResourceApi:
             raise errors.method_not_allowed()
         return await verb(request, target)
 
-    async def _get(self, request: Request, target: Target) -> Response:
+    async def _get(self, request: Request, target: RequestTarget) -> Response:
         if request.query_params.get("watch") in {"true", "1"}:
             return self._watch(request, target)
         return JSONResponse(self._store.get(target.resource, target.namespace, target.name))
 
-    async def _list(self, request: Request, target: Target) -> Response:
+    async def _list(self, request: Request, target: RequestTarget) -> Response:
         if request.query_params.get("watch") in {"true", "1"}:
             return self._watch(request, target)
         return JSONResponse(listing.list_objects(self._store, target, request.query_params))
 
-    def _watch(self, request: Request, target: Target) -> Response:
+    def _watch(self, request: Request, target: RequestTarget) -> Response:
         watch = Watch(self._store, target, request.query_params)
         return StreamingResponse(watch.lines(), media_type="application/json")
 
-    async def _create(self, request: Request, target: Target) -> Response:
+    async def _create(self, request: Request, target: RequestTarget) -> Response:
         options = read_options(request.query_params, _user_agent(request))
         if target.resource.namespaced and not target.namespace:
             raise errors.method_not_allowed()
@@ -92,7 +94,7 @@ class ResourceApi:
             created, HTTPStatus.CREATED, self._warning_headers(target, created)
         )
 
-    async def _replace(self, request: Request, target: Target) -> Response:
+    async def _replace(self, request: Request, target: RequestTarget) -> Response:
         options = read_options(request.query_params, _user_agent(request))
         body = read_body(target, await request.body())
         replaced = verbs.replace(self._store, target, body, options)
@@ -100,7 +102,7 @@ class ResourceApi:
             replaced, headers=self._warning_headers(target, replaced)
         )
 
-    async def _patch(self, request: Request, target: Target) -> Response:
+    async def _patch(self, request: Request, target: RequestTarget) -> Response:
         content_type = request.headers.get("content-type", "").partition(";")[0].strip()
         if content_type not in PATCH_CONTENT_TYPES:
             raise errors.unsupported_media_type(content_type, list(PATCH_CONTENT_TYPES))
@@ -116,7 +118,7 @@ class ResourceApi:
         status = HTTPStatus.CREATED if is_new else HTTPStatus.OK
         return await self._save_and_respond(patched, status, self._warning_headers(target, patched))
 
-    def _warning_headers(self, target: Target, body: Object) -> dict[str, str]:
+    def _warning_headers(self, target: RequestTarget, body: KubernetesObject) -> dict[str, str]:
         """Build a Warning header for pods that will be rejected (see ``NewWarningHeader``)."""
         if target.resource not in WORKLOAD_RESOURCES or target.subresource:
             return {}
@@ -125,21 +127,26 @@ class ResourceApi:
         quoted = text.replace("\\", "\\\\").replace('"', '\\"')
         return {"Warning": f'299 - "{quoted}"'} if text else {}
 
-    async def _delete(self, request: Request, target: Target) -> Response:
+    async def _delete(self, request: Request, target: RequestTarget) -> Response:
         options = await _delete_options(request)
         return await self._save_and_respond(deletion.delete(self._store, target, options))
 
-    async def _delete_many(self, request: Request, target: Target) -> Response:
+    async def _delete_many(self, request: Request, target: RequestTarget) -> Response:
         options = await _delete_options(request)
         object_list = listing.list_objects(self._store, target, request.query_params)
         for item in object_list["items"]:
             metadata = item["metadata"]
-            item_target = Target(target.resource, metadata.get("namespace", ""), metadata["name"])
+            item_target = RequestTarget(
+                target.resource, metadata.get("namespace", ""), metadata["name"]
+            )
             deletion.delete(self._store, item_target, options)
         return await self._save_and_respond(object_list)
 
     async def _save_and_respond(
-        self, body: Object, status: int = HTTPStatus.OK, headers: dict[str, str] | None = None
+        self,
+        body: KubernetesObject,
+        status: int = HTTPStatus.OK,
+        headers: dict[str, str] | None = None,
     ) -> Response:
         """Save the state to disk and then return the response."""
         await self._snapshot.save()
@@ -150,7 +157,7 @@ def _user_agent(request: Request) -> str:
     return request.headers.get("user-agent", "")
 
 
-async def _delete_options(request: Request) -> Object:
+async def _delete_options(request: Request) -> KubernetesObject:
     raw = await request.body()
     return deletion.parse_delete_options(request.query_params, read_json(raw) if raw else None)
 

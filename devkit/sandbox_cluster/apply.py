@@ -10,11 +10,11 @@ from dataclasses import dataclass
 from typing import Any
 
 from devkit.sandbox_cluster import errors, fieldsets, schema
-from devkit.sandbox_cluster.fieldsets import FlatFields, Path, flatten
+from devkit.sandbox_cluster.fieldsets import FieldPath, FlatFields, flatten
 from devkit.sandbox_cluster.managed_fields import APPLY, FieldManager, ManagedFields
 from devkit.sandbox_cluster.objects import clone
 
-Object = dict[str, Any]
+KubernetesObject = dict[str, Any]
 
 
 @dataclass(frozen=True)
@@ -28,7 +28,9 @@ class ApplyOptions:
     subresource: str = ""
 
 
-def apply(live: Object | None, body: Object, options: ApplyOptions) -> Object:
+def apply(
+    live: KubernetesObject | None, body: KubernetesObject, options: ApplyOptions
+) -> KubernetesObject:
     """Return the object with ``body`` applied. Raise 409 if another manager owns a changed field."""
     manager = FieldManager(APPLY, options.manager, options.subresource)
     api_version, custom = options.api_version, options.custom
@@ -43,7 +45,7 @@ def apply(live: Object | None, body: Object, options: ApplyOptions) -> Object:
 
     managers = ManagedFields.from_object(live)
     old = flatten(live, custom=custom)
-    merged: Object = _merge(live, body, (), custom)
+    merged: KubernetesObject = _merge(live, body, (), custom)
     new = flatten(merged, custom=custom)
     conflicts = _find_conflicts(managers, manager, old, new)
     if conflicts and not options.force:
@@ -70,7 +72,7 @@ def apply(live: Object | None, body: Object, options: ApplyOptions) -> Object:
     return merged
 
 
-def _is_key(path: Path) -> bool:
+def _is_key(path: FieldPath) -> bool:
     """Return whether the path points to a key field of a list item."""
     if len(path) < 2:  # noqa: PLR2004 -- an item and its field
         return False
@@ -78,13 +80,13 @@ def _is_key(path: Path) -> bool:
     return kind == "k" and name in dict(keys)
 
 
-def _has_path_under(paths: frozenset[Path], path: Path) -> bool:
+def _has_path_under(paths: frozenset[FieldPath], path: FieldPath) -> bool:
     return any(candidate[: len(path)] == path for candidate in paths)
 
 
 def _find_conflicts(
     managers: ManagedFields, manager: FieldManager, old: FlatFields, new: FlatFields
-) -> dict[FieldManager, frozenset[Path]]:
+) -> dict[FieldManager, frozenset[FieldPath]]:
     changed = frozenset(path for path in new if path not in old or old[path] != new[path])
     overlaps = {
         other: owned & changed for other, owned in managers.owned.items() if other != manager
@@ -93,11 +95,11 @@ def _find_conflicts(
 
 
 def _build_conflict_error(
-    conflicts: dict[FieldManager, frozenset[Path]], api_version: str
+    conflicts: dict[FieldManager, frozenset[FieldPath]], api_version: str
 ) -> errors.StatusError:
     manager_names = {manager: manager.describe(api_version) for manager in conflicts}
     causes = [
-        errors.Cause(
+        errors.StatusCause(
             "FieldManagerConflict",
             f"conflict with {manager_names[manager]}",
             fieldsets.format_path(path),
@@ -153,7 +155,7 @@ def _merge_lists(live: list[Any], body: list[Any], names: tuple[str, ...], custo
     return [*merged, *clone(list(applied_items.values()))]
 
 
-def _remove(body: Object, path: Path) -> None:
+def _remove(body: KubernetesObject, path: FieldPath) -> None:
     """Remove the value at ``path`` and any maps that become empty."""
     parents: list[tuple[Any, Any]] = []
     node: Any = body
@@ -171,7 +173,7 @@ def _remove(body: Object, path: Path) -> None:
         del parent[position]
 
 
-def _resolve_step(node: Any, step: fieldsets.Step) -> Any:
+def _resolve_step(node: Any, step: fieldsets.FieldPathSegment) -> Any:
     """Return the key or index that a path step refers to, or ``None`` if it does not exist."""
     kind, value = step
     if kind == "f":

@@ -5,11 +5,11 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 
 from devkit.sandbox_cluster.faults import FaultRegistry
-from devkit.sandbox_cluster.store import Store
+from devkit.sandbox_cluster.store import ObjectStore
 
 
 @dataclass(frozen=True)
-class Timings:
+class SimulationTimings:
     """Simulated delays, in seconds."""
 
     start: float = 0.3
@@ -28,9 +28,9 @@ class Timings:
 class Cluster:
     """State shared by the API, the controllers and the node."""
 
-    store: Store = field(default_factory=Store)
+    store: ObjectStore = field(default_factory=ObjectStore)
     faults: FaultRegistry = field(default_factory=FaultRegistry)
-    timings: Timings = field(default_factory=Timings)
+    timings: SimulationTimings = field(default_factory=SimulationTimings)
     clock: Callable[[], float] = time.monotonic
     paused: bool = False
     """Whether the controllers and the node are paused. The API keeps serving requests."""

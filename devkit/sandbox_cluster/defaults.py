@@ -14,12 +14,12 @@ from devkit.sandbox_cluster.resources import (
     Resource,
 )
 
-Object = dict[str, Any]
+KubernetesObject = dict[str, Any]
 TEMPLATE_GENERATION = "deprecated.daemonset.template.generation"
 """The annotation that counts a DaemonSet's template changes. Its pods carry the value as a label."""
 
 
-def apply_defaults(resource: Resource, body: Object) -> None:
+def apply_defaults(resource: Resource, body: KubernetesObject) -> None:
     """Set an object's default values in place."""
     if resource == NAMESPACE:
         body.setdefault("spec", {}).setdefault("finalizers", ["kubernetes"])
@@ -44,7 +44,7 @@ def apply_defaults(resource: Resource, body: Object) -> None:
         _fill_template(spec.setdefault("jobTemplate", {}).setdefault("spec", {}))
 
 
-def _fill_deployment(spec: Object) -> None:
+def _fill_deployment(spec: KubernetesObject) -> None:
     spec.setdefault("replicas", 1)
     spec.setdefault("revisionHistoryLimit", 10)
     spec.setdefault("progressDeadlineSeconds", 600)
@@ -56,7 +56,7 @@ def _fill_deployment(spec: Object) -> None:
     _fill_template(spec)
 
 
-def _fill_stateful_set(spec: Object) -> None:
+def _fill_stateful_set(spec: KubernetesObject) -> None:
     spec.setdefault("replicas", 1)
     spec.setdefault("podManagementPolicy", "OrderedReady")
     spec.setdefault("revisionHistoryLimit", 10)
@@ -66,7 +66,7 @@ def _fill_stateful_set(spec: Object) -> None:
     _fill_template(spec)
 
 
-def _fill_daemon_set(body: Object) -> None:
+def _fill_daemon_set(body: KubernetesObject) -> None:
     spec = body.setdefault("spec", {})
     spec.setdefault("revisionHistoryLimit", 10)
     strategy = spec.setdefault("updateStrategy", {})
@@ -78,13 +78,13 @@ def _fill_daemon_set(body: Object) -> None:
     body["metadata"].setdefault("annotations", {}).setdefault(TEMPLATE_GENERATION, "1")
 
 
-def _fill_template(spec: Object) -> None:
+def _fill_template(spec: KubernetesObject) -> None:
     template = spec.setdefault("template", {})
     template.setdefault("metadata", {}).setdefault("creationTimestamp", None)
     _fill_pod_spec(template.setdefault("spec", {}))
 
 
-def _fill_pod_spec(spec: Object) -> None:
+def _fill_pod_spec(spec: KubernetesObject) -> None:
     spec.setdefault("restartPolicy", "Always")
     spec.setdefault("terminationGracePeriodSeconds", 30)
     spec.setdefault("dnsPolicy", "ClusterFirst")
@@ -95,7 +95,7 @@ def _fill_pod_spec(spec: Object) -> None:
             _fill_container(container)
 
 
-def _fill_container(container: Object) -> None:
+def _fill_container(container: KubernetesObject) -> None:
     container.setdefault("terminationMessagePath", "/dev/termination-log")
     container.setdefault("terminationMessagePolicy", "File")
     container.setdefault("imagePullPolicy", _pull_policy(container.get("image")))

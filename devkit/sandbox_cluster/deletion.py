@@ -5,19 +5,26 @@ from http import HTTPStatus
 from typing import Any
 
 from devkit.sandbox_cluster import errors, verbs, writes
-from devkit.sandbox_cluster.controllers.garbage_collector import FOREGROUND, ORPHAN
-from devkit.sandbox_cluster.requests import Target
+from devkit.sandbox_cluster.controllers.garbage_collector import (
+    FOREGROUND_FINALIZER,
+    ORPHAN_FINALIZER,
+)
+from devkit.sandbox_cluster.requests import RequestTarget
 from devkit.sandbox_cluster.resources import NAMESPACE, POD
-from devkit.sandbox_cluster.store import Store
+from devkit.sandbox_cluster.store import ObjectStore
 
-Object = dict[str, Any]
+KubernetesObject = dict[str, Any]
 
-PROPAGATION_POLICIES = {"Background": None, "Foreground": FOREGROUND, "Orphan": ORPHAN}
+PROPAGATION_POLICIES = {
+    "Background": None,
+    "Foreground": FOREGROUND_FINALIZER,
+    "Orphan": ORPHAN_FINALIZER,
+}
 
 
-def parse_delete_options(query: Mapping[str, str], body: Any) -> Object:
+def parse_delete_options(query: Mapping[str, str], body: Any) -> KubernetesObject:
     """Read ``DeleteOptions`` from the body. Query parameters take precedence."""
-    options: Object = dict(body) if isinstance(body, dict) else {}
+    options: KubernetesObject = dict(body) if isinstance(body, dict) else {}
     for name in ("propagationPolicy", "gracePeriodSeconds", "dryRun"):
         if name in query:
             options[name] = query[name]
@@ -32,7 +39,9 @@ def parse_delete_options(query: Mapping[str, str], body: Any) -> Object:
     return options
 
 
-def delete(store: Store, target: Target, options: Object) -> Object:
+def delete(
+    store: ObjectStore, target: RequestTarget, options: KubernetesObject
+) -> KubernetesObject:
     """Delete an object. Return the object if it is still terminating, or else a ``Status``."""
     resource = target.resource
     live = store.get(resource, target.namespace, target.name)
@@ -52,7 +61,9 @@ def delete(store: Store, target: Target, options: Object) -> Object:
     return _success_status(target, live)
 
 
-def _delete_pod(store: Store, target: Target, live: Object, options: Object) -> Object:
+def _delete_pod(
+    store: ObjectStore, target: RequestTarget, live: KubernetesObject, options: KubernetesObject
+) -> KubernetesObject:
     grace_period = options.get("gracePeriodSeconds")
     if grace_period is None:
         grace_period = (live.get("spec") or {}).get("terminationGracePeriodSeconds", 30)
@@ -62,13 +73,17 @@ def _delete_pod(store: Store, target: Target, live: Object, options: Object) -> 
     return writes.mark_for_deletion(store, POD, live, grace=grace)
 
 
-def _delete_with_finalizer(store: Store, target: Target, live: Object, finalizer: str) -> Object:
+def _delete_with_finalizer(
+    store: ObjectStore, target: RequestTarget, live: KubernetesObject, finalizer: str
+) -> KubernetesObject:
     finalizers = live["metadata"].get("finalizers") or []
     metadata = {**live["metadata"], "finalizers": [*finalizers, finalizer]}
     return writes.mark_for_deletion(store, target.resource, {**live, "metadata": metadata})
 
 
-def _check_preconditions(target: Target, live: Object, preconditions: Object) -> None:
+def _check_preconditions(
+    target: RequestTarget, live: KubernetesObject, preconditions: KubernetesObject
+) -> None:
     for name, label in (("uid", "UID"), ("resourceVersion", "ResourceVersion")):
         if preconditions.get(name) and preconditions[name] != live["metadata"][name]:
             raise errors.delete_precondition_failed(
@@ -76,8 +91,8 @@ def _check_preconditions(target: Target, live: Object, preconditions: Object) ->
             )
 
 
-def _success_status(target: Target, deleted: Object) -> Object:
-    details: Object = {
+def _success_status(target: RequestTarget, deleted: KubernetesObject) -> KubernetesObject:
+    details: KubernetesObject = {
         "name": target.name,
         "kind": target.resource.plural,
         "uid": deleted["metadata"]["uid"],

@@ -6,18 +6,18 @@ from typing import Any
 
 from devkit.sandbox_cluster.resources import Resource
 
-Object = dict[str, Any]
+KubernetesObject = dict[str, Any]
 
 
 @dataclass(frozen=True)
-class Cause:
+class StatusCause:
     """One validation error: its reason, message and field."""
 
     reason: str
     message: str
     field: str
 
-    def as_json(self) -> Object:
+    def as_json(self) -> KubernetesObject:
         return {"reason": self.reason, "message": self.message, "field": self.field}
 
 
@@ -28,10 +28,10 @@ class StatusError(Exception):
     code: int
     reason: str
     message: str
-    details: Object = field(default_factory=dict)
+    details: KubernetesObject = field(default_factory=dict)
 
-    def as_json(self) -> Object:
-        status: Object = {
+    def as_json(self) -> KubernetesObject:
+        status: KubernetesObject = {
             "kind": "Status",
             "apiVersion": "v1",
             "metadata": {},
@@ -45,8 +45,8 @@ class StatusError(Exception):
         return status
 
 
-def _details(resource: Resource, name: str) -> Object:
-    details: Object = {"name": name, "kind": resource.plural}
+def _details(resource: Resource, name: str) -> KubernetesObject:
+    details: KubernetesObject = {"name": name, "kind": resource.plural}
     if resource.group:
         details["group"] = resource.group
     return details
@@ -113,7 +113,7 @@ def delete_precondition_failed(
     )
 
 
-def apply_conflict(message: str, causes: list[Cause]) -> StatusError:
+def apply_conflict(message: str, causes: list[StatusCause]) -> StatusError:
     return StatusError(
         HTTPStatus.CONFLICT,
         "Conflict",
@@ -122,11 +122,11 @@ def apply_conflict(message: str, causes: list[Cause]) -> StatusError:
     )
 
 
-def invalid(resource: Resource, name: str, causes: list[Cause]) -> StatusError:
+def invalid(resource: Resource, name: str, causes: list[StatusCause]) -> StatusError:
     """Return a 422 error that lists every invalid field: ``Deployment.apps "x" is invalid: …``."""
     messages = [f"{cause.field}: {cause.message}" for cause in causes]
     summary = messages[0] if len(messages) == 1 else "[" + ", ".join(messages) + "]"
-    details: Object = {"name": name, "kind": resource.kind}
+    details: KubernetesObject = {"name": name, "kind": resource.kind}
     if resource.group:
         details["group"] = resource.group
     details["causes"] = [cause.as_json() for cause in causes]

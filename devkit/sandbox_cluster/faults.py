@@ -13,10 +13,10 @@ from typing import Any
 from devkit.sandbox_cluster.errors import bad_request
 from devkit.sandbox_cluster.images import Image
 
-MODEL_KINDS = ("model_load",)
-ROUTE_KINDS = ("no_routes", "unsplit_routes")
+MODEL_FAULT_KINDS = ("model_load",)
+ROUTE_FAULT_KINDS = ("no_routes", "unsplit_routes")
 """Faults that simulate a KServe configuration or version. See ``controllers/inference_routes.py``."""
-IMAGE_KINDS = (
+IMAGE_FAULT_KINDS = (
     "image_pull",
     "crash_loop",
     "short_lived",
@@ -25,8 +25,8 @@ IMAGE_KINDS = (
     "other_name",
     "failing_requests",
 )
-API_KINDS = ("hang", "error", "close", "slow")
-ALL_KINDS = (*IMAGE_KINDS, *MODEL_KINDS, *ROUTE_KINDS, *API_KINDS)
+API_FAULT_KINDS = ("hang", "error", "close", "slow")
+ALL_FAULT_KINDS = (*IMAGE_FAULT_KINDS, *MODEL_FAULT_KINDS, *ROUTE_FAULT_KINDS, *API_FAULT_KINDS)
 
 FAULTS_BY_PREFIX = {
     "broken-image": "image_pull",
@@ -69,7 +69,7 @@ class Fault:
     ends_at: float | None = None
 
     def matches_image(self, image: Image) -> bool:
-        if self.kind not in IMAGE_KINDS:
+        if self.kind not in IMAGE_FAULT_KINDS:
             return False
         if self.digest:
             return self.digest == image.digest
@@ -80,10 +80,10 @@ class Fault:
         }
 
     def matches_model(self, address: str) -> bool:
-        return self.kind in MODEL_KINDS and self.address in address
+        return self.kind in MODEL_FAULT_KINDS and self.address in address
 
     def matches_request(self, method: str, path: str) -> bool:
-        if self.kind not in API_KINDS:
+        if self.kind not in API_FAULT_KINDS:
             return False
         return self.method.upper() in {"", method} and self.path in path
 
@@ -164,16 +164,16 @@ class FaultRegistry:
 
 def _parse_fault(body: Any) -> Fault:
     _check_fields(body)
-    if body["kind"] in IMAGE_KINDS and not (body.get("repository") or body.get("digest")):
+    if body["kind"] in IMAGE_FAULT_KINDS and not (body.get("repository") or body.get("digest")):
         raise bad_request("an image fault needs a repository or a digest")
-    if body["kind"] in MODEL_KINDS and not body.get("address"):
+    if body["kind"] in MODEL_FAULT_KINDS and not body.get("address"):
         raise bad_request("a model fault needs an address")
     return Fault(**body)
 
 
 def _check_fields(body: Any) -> None:
-    if not isinstance(body, dict) or body.get("kind") not in ALL_KINDS:
-        raise bad_request(f"kind must be one of {', '.join(ALL_KINDS)}")
+    if not isinstance(body, dict) or body.get("kind") not in ALL_FAULT_KINDS:
+        raise bad_request(f"kind must be one of {', '.join(ALL_FAULT_KINDS)}")
     unknown = set(body) - {"kind", *_STRING_FIELDS, *_NUMBER_FIELDS}
     if unknown:
         raise bad_request(f"unknown fields: {', '.join(sorted(unknown))}")

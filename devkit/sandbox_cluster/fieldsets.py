@@ -10,10 +10,10 @@ from typing import Any
 
 from devkit.sandbox_cluster import schema
 
-Object = dict[str, Any]
-Step = tuple[str, Any]
-Path = tuple[Step, ...]
-FlatFields = dict[Path, Any]
+KubernetesObject = dict[str, Any]
+FieldPathSegment = tuple[str, Any]
+FieldPath = tuple[FieldPathSegment, ...]
+FlatFields = dict[FieldPath, Any]
 
 ITEM = object()
 """Placeholder value for a list-map item. The item's fields have their own paths."""
@@ -34,7 +34,7 @@ _SERVER_OWNED = frozenset(
 )
 
 
-def flatten(body: Object, *, custom: bool) -> FlatFields:
+def flatten(body: KubernetesObject, *, custom: bool) -> FlatFields:
     """Return an object's ownable paths and their values.
 
     Fields that the server sets, such as the name, UID and resource version, have no owner and are
@@ -55,7 +55,7 @@ def flatten(body: Object, *, custom: bool) -> FlatFields:
 
 def _flatten(
     value: Any,
-    path: Path,
+    path: FieldPath,
     names: tuple[str, ...],
     flat: FlatFields,
     custom: bool,  # noqa: FBT001 -- recursion
@@ -71,7 +71,7 @@ def _flatten(
 
 def _flatten_list(
     value: list[Any],
-    path: Path,
+    path: FieldPath,
     names: tuple[str, ...],
     flat: FlatFields,
     custom: bool,  # noqa: FBT001 -- recursion
@@ -90,9 +90,9 @@ def _flatten_list(
                 _flatten(inner, (*child_path, ("f", name)), (*names, name), flat, custom)
 
 
-def encode(paths: Iterable[Path]) -> Object:
+def encode(paths: Iterable[FieldPath]) -> KubernetesObject:
     """Encode a set of paths as ``fieldsV1``."""
-    root: Object = {}
+    root: KubernetesObject = {}
     for path in sorted(paths, key=_sort_key):
         node = root
         for step in path:
@@ -101,7 +101,7 @@ def encode(paths: Iterable[Path]) -> Object:
     return _without_leaf_dots(root)
 
 
-def _without_leaf_dots(node: Object) -> Object:
+def _without_leaf_dots(node: KubernetesObject) -> KubernetesObject:
     """Replace each leaf, ``{".": {}}``, with ``{}``."""
     return {
         name: {} if set(inner) == {"."} else _without_leaf_dots(inner)
@@ -109,14 +109,14 @@ def _without_leaf_dots(node: Object) -> Object:
     }
 
 
-def decode(fields: Object) -> frozenset[Path]:
+def decode(fields: KubernetesObject) -> frozenset[FieldPath]:
     """Decode ``fieldsV1`` into a set of paths."""
-    paths: set[Path] = set()
+    paths: set[FieldPath] = set()
     _decode(fields, (), paths)
     return frozenset(paths)
 
 
-def _decode(node: Object, path: Path, paths: set[Path]) -> None:
+def _decode(node: KubernetesObject, path: FieldPath, paths: set[FieldPath]) -> None:
     for name, inner in node.items():
         if name == ".":
             paths.add(path)
@@ -128,7 +128,7 @@ def _decode(node: Object, path: Path, paths: set[Path]) -> None:
             paths.add(child_path)
 
 
-def _encode_step(step: Step) -> str:
+def _encode_step(step: FieldPathSegment) -> str:
     kind, value = step
     if kind == "f":
         return f"f:{value}"
@@ -137,7 +137,7 @@ def _encode_step(step: Step) -> str:
     return "v:" + json.dumps(value)
 
 
-def _decode_step(text: str) -> Step:
+def _decode_step(text: str) -> FieldPathSegment:
     kind, _, value = text.partition(":")
     if kind == "f":
         return ("f", value)
@@ -146,20 +146,20 @@ def _decode_step(text: str) -> Step:
     return ("v", json.loads(value))
 
 
-def _sort_key(path: Path) -> list[tuple[str, str]]:
+def _sort_key(path: FieldPath) -> list[tuple[str, str]]:
     return [(kind, value if kind == "f" else json.dumps(value)) for kind, value in path]
 
 
-def sort_paths(paths: Iterable[Path]) -> list[Path]:
+def sort_paths(paths: Iterable[FieldPath]) -> list[FieldPath]:
     return sorted(paths, key=_sort_key)
 
 
-def format_path(path: Path) -> str:
+def format_path(path: FieldPath) -> str:
     """Format a path as conflict messages do: ``.spec.containers[name="api"].image``."""
     return "".join(_format_step(step) for step in path)
 
 
-def _format_step(step: Step) -> str:
+def _format_step(step: FieldPathSegment) -> str:
     kind, value = step
     if kind == "f":
         return f".{value}"

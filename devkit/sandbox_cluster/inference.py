@@ -12,7 +12,7 @@ from typing import Any
 
 from devkit.sandbox_cluster import errors
 
-Object = dict[str, Any]
+KubernetesObject = dict[str, Any]
 
 MODE_ANNOTATION = "serving.kserve.io/deploymentMode"
 STOP_ANNOTATION = "serving.kserve.io/stop"
@@ -57,36 +57,36 @@ RUNTIMES = (
 """The runtimes in KServe's order of preference."""
 
 
-def get_mode(body: Object) -> str:
+def get_mode(body: KubernetesObject) -> str:
     """Return the service's deployment mode, translating legacy names."""
     mode = str((body["metadata"].get("annotations") or {}).get(MODE_ANNOTATION) or STANDARD)
     return _LEGACY_MODES.get(mode, mode)
 
 
-def is_stopped(body: Object) -> bool:
+def is_stopped(body: KubernetesObject) -> bool:
     return (body["metadata"].get("annotations") or {}).get(STOP_ANNOTATION) == "true"
 
 
-def get_model(predictor: Object) -> Object:
+def get_model(predictor: KubernetesObject) -> KubernetesObject:
     model = predictor.get("model")
     return model if isinstance(model, dict) else {}
 
 
-def get_predictor(body: Object) -> Object:
+def get_predictor(body: KubernetesObject) -> KubernetesObject:
     predictor = (body.get("spec") or {}).get("predictor")
     return predictor if isinstance(predictor, dict) else {}
 
 
-def get_canaries(body: Object) -> list[Object]:
+def get_canaries(body: KubernetesObject) -> list[KubernetesObject]:
     canaries = (body.get("spec") or {}).get("canary")
     return canaries if isinstance(canaries, list) else []
 
 
-def get_storage_uri(predictor: Object) -> str:
+def get_storage_uri(predictor: KubernetesObject) -> str:
     return str(get_model(predictor).get("storageUri") or "")
 
 
-def check(body: Object, before: Object | None) -> None:
+def check(body: KubernetesObject, before: KubernetesObject | None) -> None:
     """Validate a service and raise the same 403 error as KServe's validating webhook."""
     error = (before and _validate_update(body, before)) or _validate_spec(body)
     if error:
@@ -96,7 +96,7 @@ def check(body: Object, before: Object | None) -> None:
         )
 
 
-def _validate_update(body: Object, before: Object) -> str:
+def _validate_update(body: KubernetesObject, before: KubernetesObject) -> str:
     previous_mode = (before.get("status") or {}).get("deploymentMode")
     if previous_mode and get_mode(body) != previous_mode:
         return (
@@ -109,7 +109,7 @@ def _validate_update(body: Object, before: Object) -> str:
     return ""
 
 
-def _validate_spec(body: Object) -> str:
+def _validate_spec(body: KubernetesObject) -> str:
     name, predictor = body["metadata"]["name"], get_predictor(body)
     if not re.fullmatch(_NAME_PATTERN, name):
         return (
@@ -125,12 +125,12 @@ def _validate_spec(body: Object) -> str:
     return next(_validate_canaries(body), "") if get_canaries(body) else ""
 
 
-def _min_replicas(predictor: Object) -> int:
+def _min_replicas(predictor: KubernetesObject) -> int:
     replicas: int | None = predictor.get("minReplicas")
     return 1 if replicas is None else replicas
 
 
-def _validate_canaries(body: Object) -> Iterator[str]:
+def _validate_canaries(body: KubernetesObject) -> Iterator[str]:
     if get_mode(body) != STANDARD:
         yield "canary is only supported in Standard deployment mode"
     stable, names = get_predictor(body), set[str]()
@@ -149,7 +149,7 @@ def _validate_canaries(body: Object) -> Iterator[str]:
         yield f"sum of canary trafficPercent values ({total}) must be <= 100"
 
 
-def _validate_canary(canary: Object, stable: Object) -> Iterator[str]:
+def _validate_canary(canary: KubernetesObject, stable: KubernetesObject) -> Iterator[str]:
     predictor = canary["predictor"]
     for field in _AUTOSCALING_FIELDS:
         if predictor.get(field):
@@ -178,7 +178,7 @@ SUPPORTED_SCHEMES = ("gs://", "s3://", "pvc://", "file://", "https://", "http://
             "oci://", "oci+native://", "oci+fetch://", "hf://")  # fmt: skip
 
 
-def select_runtime(predictor: Object) -> str:
+def select_runtime(predictor: KubernetesObject) -> str:
     """Return the name of the runtime for a predictor, or raise ``InvalidPredictorError``."""
     storage_uri = get_storage_uri(predictor)
     if re.search(r"\w+?://", storage_uri) and not storage_uri.startswith(SUPPORTED_SCHEMES):
@@ -197,7 +197,7 @@ def select_runtime(predictor: Object) -> str:
     )
 
 
-def _check_named_runtime(model: Object, model_format: str) -> str:
+def _check_named_runtime(model: KubernetesObject, model_format: str) -> str:
     name, protocol = str(model["runtime"]), model.get("protocolVersion")
     runtime = next((runtime for runtime in RUNTIMES if runtime.name == name), None)
     if runtime is None:
@@ -217,7 +217,7 @@ def _check_named_runtime(model: Object, model_format: str) -> str:
     return name
 
 
-def _auto_select_runtime(model: Object, model_format: str) -> str:
+def _auto_select_runtime(model: KubernetesObject, model_format: str) -> str:
     """Select a runtime automatically. The protocol defaults to v1, as in ``ModelSpec.GetProtocol``."""
     protocol = model.get("protocolVersion") or ("v2" if model_format == "triton" else "v1")
     for runtime in RUNTIMES:

@@ -7,19 +7,21 @@ from typing import Any
 
 from devkit.sandbox_cluster import errors, selectors
 from devkit.sandbox_cluster.errors import StatusError
-from devkit.sandbox_cluster.requests import Target
+from devkit.sandbox_cluster.requests import RequestTarget
 from devkit.sandbox_cluster.resources import Resource
-from devkit.sandbox_cluster.store import Store
+from devkit.sandbox_cluster.store import ObjectStore
 
-Object = dict[str, Any]
+KubernetesObject = dict[str, Any]
 
 
-def build_filter(target: Target, query: Mapping[str, str]) -> Callable[[Object], bool]:
+def build_filter(
+    target: RequestTarget, query: Mapping[str, str]
+) -> Callable[[KubernetesObject], bool]:
     """Return a predicate that combines a request's namespace, name and selectors."""
     labels = selectors.parse_label_selector(query.get("labelSelector", ""))
     fields = selectors.parse_field_selector(query.get("fieldSelector", ""), target.resource)
 
-    def matches(body: Object) -> bool:
+    def matches(body: KubernetesObject) -> bool:
         metadata = body["metadata"]
         if target.namespace and metadata.get("namespace") != target.namespace:
             return False
@@ -30,7 +32,9 @@ def build_filter(target: Target, query: Mapping[str, str]) -> Callable[[Object],
     return matches
 
 
-def list_objects(store: Store, target: Target, query: Mapping[str, str]) -> Object:
+def list_objects(
+    store: ObjectStore, target: RequestTarget, query: Mapping[str, str]
+) -> KubernetesObject:
     """Return a list or one page of it. All pages use the revision of the first page."""
     matches = build_filter(target, query)
     revision, after = _starting_point(store, query)
@@ -39,7 +43,7 @@ def list_objects(store: Store, target: Target, query: Mapping[str, str]) -> Obje
     else:
         objects = store.all_at(target.resource, target.namespace, revision)
     items = [body for body in objects if _object_key(body) > after and matches(body)]
-    metadata: Object = {"resourceVersion": str(revision)}
+    metadata: KubernetesObject = {"resourceVersion": str(revision)}
     limit = _parse_int(query, "limit")
     if limit and len(items) > limit:
         rest, items = items[limit:], items[:limit]
@@ -54,18 +58,18 @@ def list_objects(store: Store, target: Target, query: Mapping[str, str]) -> Obje
     }
 
 
-def _object_key(body: Object) -> tuple[str, str]:
+def _object_key(body: KubernetesObject) -> tuple[str, str]:
     return (body["metadata"].get("namespace", ""), body["metadata"]["name"])
 
 
-def _format_item(resource: Resource, body: Object) -> Object:
+def _format_item(resource: Resource, body: KubernetesObject) -> KubernetesObject:
     """Return a list item. Built-in resources omit their kind, while custom resources keep it."""
     if resource.custom:
         return body
     return {name: value for name, value in body.items() if name not in {"kind", "apiVersion"}}
 
 
-def _starting_point(store: Store, query: Mapping[str, str]) -> tuple[int, tuple[str, str]]:
+def _starting_point(store: ObjectStore, query: Mapping[str, str]) -> tuple[int, tuple[str, str]]:
     token = query.get("continue", "")
     if token:
         if query.get("resourceVersion"):
@@ -80,7 +84,7 @@ def _starting_point(store: Store, query: Mapping[str, str]) -> tuple[int, tuple[
     return store.revision, ("", "")
 
 
-def read_revision(store: Store, query: Mapping[str, str]) -> int:
+def read_revision(store: ObjectStore, query: Mapping[str, str]) -> int:
     """Parse ``resourceVersion``, where 0 means any. Raise 504 if it is in the future."""
     revision = _parse_int(query, "resourceVersion")
     if revision > store.revision:

@@ -4,10 +4,10 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from devkit.sandbox_cluster import fieldsets
-from devkit.sandbox_cluster.fieldsets import Path
+from devkit.sandbox_cluster.fieldsets import FieldPath
 from devkit.sandbox_cluster.store import now
 
-Object = dict[str, Any]
+KubernetesObject = dict[str, Any]
 APPLY = "Apply"
 UPDATE = "Update"
 
@@ -34,11 +34,11 @@ class FieldManager:
 class ManagedFields:
     """The field managers of one object and the paths that each owns."""
 
-    owned: dict[FieldManager, frozenset[Path]] = field(default_factory=dict)
+    owned: dict[FieldManager, frozenset[FieldPath]] = field(default_factory=dict)
     times: dict[FieldManager, str] = field(default_factory=dict)
 
     @classmethod
-    def from_object(cls, body: Object) -> "ManagedFields":
+    def from_object(cls, body: KubernetesObject) -> "ManagedFields":
         managers = cls()
         for entry in body["metadata"].get("managedFields") or []:
             if not entry:
@@ -50,7 +50,7 @@ class ManagedFields:
             managers.times[manager] = entry.get("time", now())
         return managers
 
-    def set(self, manager: FieldManager, paths: frozenset[Path]) -> None:
+    def set(self, manager: FieldManager, paths: frozenset[FieldPath]) -> None:
         self.owned[manager] = paths
         self.times.setdefault(manager, now())
 
@@ -62,18 +62,18 @@ class ManagedFields:
         """
         self.times[manager] = now()
 
-    def take_from_others(self, manager: FieldManager, paths: frozenset[Path]) -> None:
+    def take_from_others(self, manager: FieldManager, paths: frozenset[FieldPath]) -> None:
         for other, owned in self.owned.items():
             if other != manager and owned & paths:
                 self.set(other, owned - paths)
 
-    def remove_paths(self, paths: frozenset[Path]) -> None:
+    def remove_paths(self, paths: frozenset[FieldPath]) -> None:
         """Remove fields that no longer exist from all managers."""
         for manager, owned in self.owned.items():
             if owned & paths:
                 self.set(manager, owned - paths)
 
-    def is_owned_by_others(self, manager: FieldManager, path: Path) -> bool:
+    def is_owned_by_others(self, manager: FieldManager, path: FieldPath) -> bool:
         """Return whether another manager owns ``path`` or any path under it."""
         length = len(path)
         return any(
@@ -82,7 +82,7 @@ class ManagedFields:
             if other != manager
         )
 
-    def write(self, body: Object, api_version: str) -> None:
+    def write(self, body: KubernetesObject, api_version: str) -> None:
         """Write the entries to the object, with Apply before Update and then by time and name."""
         body["metadata"]["managedFields"] = [
             _build_entry(manager, self.owned[manager], api_version, self.times[manager])
@@ -94,9 +94,9 @@ class ManagedFields:
 
 
 def _build_entry(
-    manager: FieldManager, paths: frozenset[Path], api_version: str, time: str
-) -> Object:
-    entry: Object = {
+    manager: FieldManager, paths: frozenset[FieldPath], api_version: str, time: str
+) -> KubernetesObject:
+    entry: KubernetesObject = {
         "manager": manager.name,
         "operation": manager.operation,
         "apiVersion": api_version,
@@ -110,7 +110,12 @@ def _build_entry(
 
 
 def update_ownership(
-    before: Object | None, after: Object, manager: FieldManager, api_version: str, *, custom: bool
+    before: KubernetesObject | None,
+    after: KubernetesObject,
+    manager: FieldManager,
+    api_version: str,
+    *,
+    custom: bool,
 ) -> None:
     """Give ``manager`` the fields that a create, update or patch changed.
 
@@ -132,6 +137,6 @@ def update_ownership(
     managers.write(after, api_version)
 
 
-def _ownership_source(before: Object, after: Object) -> Object:
+def _ownership_source(before: KubernetesObject, after: KubernetesObject) -> KubernetesObject:
     """Return the object whose managedFields to start from. An update may edit or clear the list."""
     return after if "managedFields" in after["metadata"] else before

@@ -6,7 +6,7 @@ from devkit.sandbox_cluster import schema
 from devkit.sandbox_cluster.errors import bad_request
 from devkit.sandbox_cluster.objects import clone
 
-Object = dict[str, Any]
+KubernetesObject = dict[str, Any]
 
 _DIRECTIVE = "$patch"
 _DELETE_FROM_LIST = "$deleteFromPrimitiveList/"
@@ -41,7 +41,7 @@ def apply_strategic_patch(live: Any, patch: Any) -> Any:
     return merged
 
 
-def _strategic_field(merged: Object, name: str, value: Any) -> None:
+def _strategic_field(merged: KubernetesObject, name: str, value: Any) -> None:
     if name.startswith(_DELETE_FROM_LIST):
         field = name.removeprefix(_DELETE_FROM_LIST)
         merged[field] = [element for element in merged.get(field) or [] if element not in value]
@@ -69,7 +69,7 @@ def _strategic_list(live: list[Any], patch: list[Any], name: str) -> list[Any]:
     return merged
 
 
-def _merge_item(merged: list[Any], item: Object, key: str) -> None:
+def _merge_item(merged: list[Any], item: KubernetesObject, key: str) -> None:
     index = next((i for i, element in enumerate(merged) if element.get(key) == item[key]), None)
     if item.get(_DIRECTIVE) == "delete":
         if index is not None:

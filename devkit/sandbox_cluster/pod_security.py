@@ -7,26 +7,26 @@ the ``enforce`` level. Only the checks on a container's security context are imp
 from collections.abc import Callable, Iterator
 from typing import Any
 
-Object = dict[str, Any]
+KubernetesObject = dict[str, Any]
 ENFORCE, WARN = "pod-security.kubernetes.io/enforce", "pod-security.kubernetes.io/warn"
 _LEVELS = ("privileged", "baseline", "restricted")
 
 
-def get_rejection_reason(namespace: Object, pod_spec: Object) -> str:
+def get_rejection_reason(namespace: KubernetesObject, pod_spec: KubernetesObject) -> str:
     """Return the reason why the namespace rejects the pod, or "" if it is allowed."""
     labels = namespace["metadata"].get("labels") or {}
     violations = _format_violations(labels.get(ENFORCE, "privileged"), pod_spec)
     return f"violates PodSecurity {violations}" if violations else ""
 
 
-def get_warning(namespace: Object, pod_spec: Object) -> str:
+def get_warning(namespace: KubernetesObject, pod_spec: KubernetesObject) -> str:
     """Return the warning for a client that writes this pod spec, or "" if there is none."""
     labels = namespace["metadata"].get("labels") or {}
     violations = _format_violations(labels.get(WARN) or labels.get(ENFORCE, "privileged"), pod_spec)
     return f"would violate PodSecurity {violations}" if violations else ""
 
 
-def _format_violations(level: str, pod_spec: Object) -> str:
+def _format_violations(level: str, pod_spec: KubernetesObject) -> str:
     strictness = _LEVELS.index(level)
     violations = [
         f"{rule} ({'pod or ' if applies_to_pod else ''}{_format_containers(names)} {requirement})"
@@ -38,7 +38,7 @@ def _format_violations(level: str, pod_spec: Object) -> str:
 
 
 def _violating_containers(
-    pod_spec: Object, is_violated: Callable[[Object, Object], bool]
+    pod_spec: KubernetesObject, is_violated: Callable[[KubernetesObject, KubernetesObject], bool]
 ) -> Iterator[str]:
     pod_context = pod_spec.get("securityContext") or {}
     for kind in ("initContainers", "containers"):
@@ -52,12 +52,14 @@ def _format_containers(names: list[str]) -> str:
     return f"containers {quoted}" if len(names) > 1 else f"container {quoted}"
 
 
-def _lacks_seccomp_profile(context: Object, pod_context: Object) -> bool:
+def _lacks_seccomp_profile(context: KubernetesObject, pod_context: KubernetesObject) -> bool:
     profile = context.get("seccompProfile") or pod_context.get("seccompProfile") or {}
     return profile.get("type") not in {"RuntimeDefault", "Localhost"}
 
 
-_RULES: tuple[tuple[str, str, str, Callable[[Object, Object], bool], bool], ...] = (
+_RULES: tuple[
+    tuple[str, str, str, Callable[[KubernetesObject, KubernetesObject], bool], bool], ...
+] = (
     (
         "baseline",
         "privileged",

@@ -6,11 +6,11 @@ from collections.abc import Iterator
 from typing import Any
 
 from devkit.sandbox_cluster import crds, schema
-from devkit.sandbox_cluster.errors import Cause, StatusError, bad_request
+from devkit.sandbox_cluster.errors import StatusCause, StatusError, bad_request
 from devkit.sandbox_cluster.objects import clone
 from devkit.sandbox_cluster.resources import WORKLOAD_RESOURCES, Resource
 
-Object = dict[str, Any]
+KubernetesObject = dict[str, Any]
 
 _GO_TYPE_NAMES = {str: "string", int: "int32", bool: "bool", dict: "map", list: "slice"}
 _JSON_TYPE_NAMES = {
@@ -99,7 +99,7 @@ def _expected_types(resource: Resource) -> dict[str, type | tuple[type, ...]]:
     return types
 
 
-def check_types(resource: Resource, body: Object) -> None:
+def check_types(resource: Resource, body: KubernetesObject) -> None:
     """Raise 400 for a value of the wrong JSON type, as decoding into the Go type would."""
     types = _expected_types(resource)
     _check_items(resource, body)
@@ -115,7 +115,7 @@ def check_types(resource: Resource, body: Object) -> None:
         )
 
 
-def _check_items(resource: Resource, body: Object) -> None:
+def _check_items(resource: Resource, body: KubernetesObject) -> None:
     """Reject list-map items that are not objects or whose keys are not scalars."""
     for names, value in _walk_lists(body, ()):
         kind, keys = schema.list_kind(names, custom=resource.custom)
@@ -158,7 +158,7 @@ def _walk(value: Any, path: str) -> Iterator[tuple[str, Any]]:
             yield from _walk(inner, path)
 
 
-def check_typed_patch(resource: Resource, body: Object) -> None:
+def check_typed_patch(resource: Resource, body: KubernetesObject) -> None:
     """Reject an apply with duplicate list-map keys or undeclared fields.
 
     The real server returns 500 for these errors.
@@ -194,7 +194,7 @@ def _walk_lists(value: Any, names: tuple[str, ...]) -> Iterator[tuple[tuple[str,
             yield from _walk_lists(inner, names)
 
 
-def _typed_patch_error(resource: Resource, body: Object, detail: str) -> StatusError:
+def _typed_patch_error(resource: Resource, body: KubernetesObject, detail: str) -> StatusError:
     metadata = body["metadata"]
     object_name = f"{metadata.get('namespace', '')}/{metadata['name']}"
     return StatusError(
@@ -205,11 +205,13 @@ def _typed_patch_error(resource: Resource, body: Object, detail: str) -> StatusE
     )
 
 
-def check_pod_spec(spec: Object, field_path: str) -> list[Cause]:
-    causes: list[Cause] = []
+def check_pod_spec(spec: KubernetesObject, field_path: str) -> list[StatusCause]:
+    causes: list[StatusCause] = []
     containers = spec.get("containers") or []
     if not containers:
-        causes.append(Cause("FieldValueRequired", "Required value", f"{field_path}.containers"))
+        causes.append(
+            StatusCause("FieldValueRequired", "Required value", f"{field_path}.containers")
+        )
     seen: set[str] = set()
     for kind in ("initContainers", "containers"):
         for index, container in enumerate(spec.get(kind) or []):
@@ -217,11 +219,13 @@ def check_pod_spec(spec: Object, field_path: str) -> list[Cause]:
     return causes
 
 
-def _check_container(container: Object, field_path: str, seen: set[str]) -> list[Cause]:
+def _check_container(
+    container: KubernetesObject, field_path: str, seen: set[str]
+) -> list[StatusCause]:
     causes = []
     name = container.get("name") or ""
     if not name:
-        causes.append(Cause("FieldValueRequired", "Required value", f"{field_path}.name"))
+        causes.append(StatusCause("FieldValueRequired", "Required value", f"{field_path}.name"))
     elif not re.fullmatch(_NAME_PATTERN, name):
         rule = "a lowercase RFC 1123 label must consist of lower case alphanumeric characters or"
         message = (
@@ -229,28 +233,28 @@ def _check_container(container: Object, field_path: str, seen: set[str]) -> list
             "character (e.g. 'my-name',  or '123-abc', regex used for validation is "
             f"'{_NAME_PATTERN}')"
         )
-        causes.append(Cause("FieldValueInvalid", message, f"{field_path}.name"))
+        causes.append(StatusCause("FieldValueInvalid", message, f"{field_path}.name"))
     elif name in seen:
         causes.append(
-            Cause("FieldValueDuplicate", f'Duplicate value: "{name}"', f"{field_path}.name")
+            StatusCause("FieldValueDuplicate", f'Duplicate value: "{name}"', f"{field_path}.name")
         )
     seen.add(name)
     image = container.get("image") or ""
     if not image:
-        causes.append(Cause("FieldValueRequired", "Required value", f"{field_path}.image"))
+        causes.append(StatusCause("FieldValueRequired", "Required value", f"{field_path}.image"))
     elif image != image.strip():
         message = f'Invalid value: "{image}": must not have leading or trailing whitespace'
-        causes.append(Cause("FieldValueInvalid", message, f"{field_path}.image"))
+        causes.append(StatusCause("FieldValueInvalid", message, f"{field_path}.image"))
     for index, port in enumerate(container.get("ports") or []):
         number = port.get("containerPort")
         if number is None or not 0 < number < 65_536:  # noqa: PLR2004 -- the range of TCP ports
             message = f"Invalid value: {number or 0}: must be between 1 and 65535, inclusive"
             field = f"{field_path}.ports[{index}].containerPort"
-            causes.append(Cause("FieldValueInvalid", message, field))
+            causes.append(StatusCause("FieldValueInvalid", message, field))
     return causes
 
 
-def get_immutable_spec(pod: Object) -> Object:
+def get_immutable_spec(pod: KubernetesObject) -> KubernetesObject:
     spec = clone(pod.get("spec") or {})
     for name in ("activeDeadlineSeconds", "tolerations", "terminationGracePeriodSeconds"):
         spec.pop(name, None)

@@ -6,14 +6,14 @@ from dataclasses import dataclass
 from typing import Any
 
 from devkit.sandbox_cluster import errors, resources
-from devkit.sandbox_cluster.errors import Cause, StatusError
+from devkit.sandbox_cluster.errors import StatusCause, StatusError
 from devkit.sandbox_cluster.resources import NAMESPACE, Resource
 
-Object = dict[str, Any]
+KubernetesObject = dict[str, Any]
 
 
 @dataclass(frozen=True)
-class Target:
+class RequestTarget:
     """The resource, and optionally the namespace, object and subresource, that a path refers to."""
 
     resource: Resource
@@ -22,7 +22,7 @@ class Target:
     subresource: str = ""
 
 
-def read_path(path: str) -> Target:
+def read_path(path: str) -> RequestTarget:
     """Parse a path such as ``/apis/apps/v1/namespaces/shop/deployments/api/status``, or raise 404."""
     parts = [part for part in path.split("/") if part]
     if parts[:1] == ["api"]:
@@ -41,7 +41,7 @@ def read_path(path: str) -> Target:
     return _resolve_target(group, version, namespace, rest)
 
 
-def _resolve_target(group: str, version: str, namespace: str, rest: list[str]) -> Target:
+def _resolve_target(group: str, version: str, namespace: str, rest: list[str]) -> RequestTarget:
     resource = resources.find(group, version, rest[0])
     if resource is None or len(rest) > 3:  # noqa: PLR2004 -- kind, name, subresource
         raise errors.no_such_path()
@@ -52,7 +52,7 @@ def _resolve_target(group: str, version: str, namespace: str, rest: list[str]) -
         raise errors.no_such_path()
     if name and resource.namespaced and not namespace:
         raise errors.no_such_path()
-    return Target(resource, namespace, name, subresource)
+    return RequestTarget(resource, namespace, name, subresource)
 
 
 @dataclass(frozen=True)
@@ -89,7 +89,7 @@ def read_options(query: Mapping[str, str], user_agent: str, *, apply: bool = Fal
 
 def _bad_option(field: str, reason: str, message: str) -> StatusError:
     kind = Resource("meta.k8s.io", "v1", "PatchOptions", "patchoptions")
-    return errors.invalid(kind, "", [Cause(reason, message, field)])
+    return errors.invalid(kind, "", [StatusCause(reason, message, field)])
 
 
 def read_json(raw: bytes) -> Any:
@@ -101,7 +101,7 @@ def read_json(raw: bytes) -> Any:
         ) from error
 
 
-def read_body(target: Target, raw: bytes, *, apply: bool = False) -> Object:
+def read_body(target: RequestTarget, raw: bytes, *, apply: bool = False) -> KubernetesObject:
     """Parse a request body, whose kind, name and namespace must match the path.
 
     A built-in resource may omit its kind, except in an apply.
@@ -129,7 +129,7 @@ def read_body(target: Target, raw: bytes, *, apply: bool = False) -> Object:
     return body
 
 
-def set_identity_from_path(target: Target, body: Object) -> None:
+def set_identity_from_path(target: RequestTarget, body: KubernetesObject) -> None:
     """Set the body's name and namespace from the path, or raise 400 if they differ."""
     metadata = body.setdefault("metadata", {})
     if not isinstance(metadata, dict):

@@ -7,8 +7,8 @@ from typing import Any
 from devkit.sandbox_cluster.errors import bad_request
 from devkit.sandbox_cluster.resources import Resource
 
-Object = dict[str, Any]
-Predicate = Callable[[Object], bool]
+KubernetesObject = dict[str, Any]
+Predicate = Callable[[KubernetesObject], bool]
 
 _SET = re.compile(r"^(?P<key>[^\s=!,()]+)\s+(?P<op>in|notin)\s*\((?P<values>[^()]*)\)$")
 _EQUAL = re.compile(r"^(?P<key>[^\s=!,()]+)\s*(?P<op>==|=|!=)\s*(?P<value>[^\s=!,()]*)$")
@@ -19,7 +19,7 @@ def parse_label_selector(selector: str) -> Predicate:
     """Parse a label selector such as ``a=b,c!=d,e in (f,g),h,!i``. Raise 400 if it is invalid."""
     terms = [_label_term(term) for term in _split(selector)]
 
-    def matches(body: Object) -> bool:
+    def matches(body: KubernetesObject) -> bool:
         labels = body["metadata"].get("labels") or {}
         return all(term(labels) for term in terms)
 
@@ -70,7 +70,7 @@ def _field_term(term: str, resource: Resource) -> Predicate:
     return lambda body: field_value(body, path) == value
 
 
-def field_value(body: Object, path: str) -> str:
+def field_value(body: KubernetesObject, path: str) -> str:
     """Return the field at a dotted path, or "" if it is missing."""
     value: Any = body
     for name in path.split("."):
@@ -78,12 +78,12 @@ def field_value(body: Object, path: str) -> str:
     return "" if value is None else str(value)
 
 
-def parse_workload_selector(selector: Object) -> Predicate:
+def parse_workload_selector(selector: KubernetesObject) -> Predicate:
     """Return a predicate for a workload's ``spec.selector``: ``matchLabels`` and ``matchExpressions``."""
     match_labels = selector.get("matchLabels") or {}
     terms = [_expression(expression) for expression in selector.get("matchExpressions") or []]
 
-    def matches(body: Object) -> bool:
+    def matches(body: KubernetesObject) -> bool:
         labels = body["metadata"].get("labels") or {}
         labels_match = all(labels.get(key) == value for key, value in match_labels.items())
         return labels_match and all(term(labels) for term in terms)
@@ -94,7 +94,7 @@ def parse_workload_selector(selector: Object) -> Predicate:
 OPERATORS = ("In", "NotIn", "Exists", "DoesNotExist")
 
 
-def _expression(expression: Object) -> Callable[[dict[str, str]], bool]:
+def _expression(expression: KubernetesObject) -> Callable[[dict[str, str]], bool]:
     key, values = expression["key"], expression.get("values") or []
     tests: dict[str, Callable[[dict[str, str]], bool]] = {
         "In": lambda labels: key in labels and labels[key] in values,

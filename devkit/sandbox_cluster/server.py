@@ -13,7 +13,7 @@ from typing import Any
 import uvicorn
 
 from devkit.sandbox_cluster import api, writes
-from devkit.sandbox_cluster.cluster import Cluster, Timings
+from devkit.sandbox_cluster.cluster import Cluster, SimulationTimings
 from devkit.sandbox_cluster.controllers.loop import ControllerManager
 from devkit.sandbox_cluster.resources import NAMESPACE
 from devkit.sandbox_cluster.snapshot import Snapshot
@@ -34,7 +34,7 @@ class Settings:
     token: str = field(default="", repr=False)
     certificate: Path | None = None
     key: Path | None = None
-    timings: Timings = field(default_factory=Timings)
+    timings: SimulationTimings = field(default_factory=SimulationTimings)
 
 
 class _UvicornServer(uvicorn.Server):

@@ -10,7 +10,7 @@ import os
 from pathlib import Path
 from typing import Any
 
-from devkit.sandbox_cluster.store import Store
+from devkit.sandbox_cluster.store import ObjectStore
 
 FORMAT_VERSION = 1
 
@@ -22,7 +22,7 @@ class InvalidSnapshotError(Exception):
 class Snapshot:
     """Keeps a file in sync with a store. Does nothing if there is no path."""
 
-    def __init__(self, store: Store, path: Path | None) -> None:
+    def __init__(self, store: ObjectStore, path: Path | None) -> None:
         self._store = store
         self._path = path
         self._saved = 0

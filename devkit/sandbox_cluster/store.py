@@ -17,26 +17,26 @@ from devkit.sandbox_cluster import errors
 from devkit.sandbox_cluster.objects import clone
 from devkit.sandbox_cluster.resources import Resource
 
-Object = dict[str, Any]
-Key = tuple[str, str]
+KubernetesObject = dict[str, Any]
+ObjectKey = tuple[str, str]
 """Namespace (empty for cluster-scoped resources) and name."""
-Location = tuple[str, Key]
+ObjectLocation = tuple[str, ObjectKey]
 """Resource key and object key."""
 
-MAX_HISTORY = 5_000
+MAX_HISTORY_ENTRIES = 5_000
 """Number of changes kept for watches. A real cluster compacts its history after five minutes."""
 
 
 @dataclass(frozen=True)
-class Change:
+class StoreChange:
     """An ``ADDED``, ``MODIFIED`` or ``DELETED`` change, with the object before and after it."""
 
     revision: int
     type: str
     resource: str
-    key: Key
-    object: Object
-    before: Object | None
+    key: ObjectKey
+    object: KubernetesObject
+    before: KubernetesObject | None
 
 
 def now() -> str:
@@ -44,47 +44,47 @@ def now() -> str:
     return datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
 
 
-def owner_uids(body: Object) -> list[str]:
+def owner_uids(body: KubernetesObject) -> list[str]:
     return [reference["uid"] for reference in body["metadata"].get("ownerReferences") or []]
 
 
-class Store:
+class ObjectStore:
     """The cluster's objects and their change history."""
 
-    def __init__(self, *, history: int = MAX_HISTORY) -> None:
+    def __init__(self, *, history: int = MAX_HISTORY_ENTRIES) -> None:
         self.revision = 1
         self.compacted = 1
         """A watch that starts before this revision fails with 410."""
-        self.objects: dict[str, dict[Key, Object]] = {}
-        self.changes: deque[Change] = deque()
+        self.objects: dict[str, dict[ObjectKey, KubernetesObject]] = {}
+        self.changes: deque[StoreChange] = deque()
         self._history = history
-        self._locations: dict[str, Location] = {}
-        self._dependents: dict[str, dict[Location, None]] = {}
+        self._locations: dict[str, ObjectLocation] = {}
+        self._dependents: dict[str, dict[ObjectLocation, None]] = {}
         self._listeners: set[asyncio.Event] = set()
 
     # Reading
 
-    def find(self, resource: Resource, namespace: str, name: str) -> Object | None:
+    def find(self, resource: Resource, namespace: str, name: str) -> KubernetesObject | None:
         return self.objects.get(resource.key, {}).get((namespace, name))
 
-    def get(self, resource: Resource, namespace: str, name: str) -> Object:
+    def get(self, resource: Resource, namespace: str, name: str) -> KubernetesObject:
         body = self.find(resource, namespace, name)
         if body is None:
             raise errors.not_found(resource, name)
         return body
 
-    def all(self, resource: Resource, namespace: str = "") -> list[Object]:
+    def all(self, resource: Resource, namespace: str = "") -> list[KubernetesObject]:
         """Return a resource's objects in key order, from all namespaces if none is given."""
         by_key = self.objects.get(resource.key, {})
         return [by_key[key] for key in sorted(by_key) if namespace in {"", key[0]}]
 
-    def owned_by(self, resource: Resource, owner: Object) -> list[Object]:
+    def owned_by(self, resource: Resource, owner: KubernetesObject) -> list[KubernetesObject]:
         """Return a resource's objects that ``owner`` owns, in key order."""
         by_key = self.objects.get(resource.key, {})
         locations = self._dependents.get(owner["metadata"]["uid"], {})
         return [by_key[key] for kind, key in sorted(locations) if kind == resource.key]
 
-    def by_uids(self, resource: Resource, uids: Iterable[str]) -> list[Object]:
+    def by_uids(self, resource: Resource, uids: Iterable[str]) -> list[KubernetesObject]:
         """Return a resource's objects that have one of the given UIDs, in key order."""
         locations = filter(None, map(self._locations.get, uids))
         keys = sorted(key for kind, key in locations if kind == resource.key)
@@ -93,7 +93,7 @@ class Store:
     def has(self, uid: str) -> bool:
         return uid in self._locations
 
-    def owners(self, body: Object) -> list[Object]:
+    def owners(self, body: KubernetesObject) -> list[KubernetesObject]:
         locations = filter(None, map(self._locations.get, owner_uids(body)))
         return [self.objects[kind][key] for kind, key in locations]
 
@@ -110,17 +110,17 @@ class Store:
             for key, body in by_key.items():
                 self._add_to_index(kind, key, body)
 
-    def _add_to_index(self, kind: str, key: Key, body: Object) -> None:
+    def _add_to_index(self, kind: str, key: ObjectKey, body: KubernetesObject) -> None:
         self._locations[body["metadata"]["uid"]] = (kind, key)
         for uid in owner_uids(body):
             self._dependents.setdefault(uid, {})[kind, key] = None
 
-    def _remove_from_index(self, kind: str, key: Key, body: Object) -> None:
+    def _remove_from_index(self, kind: str, key: ObjectKey, body: KubernetesObject) -> None:
         self._locations.pop(body["metadata"]["uid"], None)
         for uid in owner_uids(body):
             self._dependents.get(uid, {}).pop((kind, key), None)
 
-    def all_at(self, resource: Resource, namespace: str, revision: int) -> list[Object]:
+    def all_at(self, resource: Resource, namespace: str, revision: int) -> list[KubernetesObject]:
         """Return a resource's objects as of ``revision`` by undoing later changes.
 
         Raise 410 if that revision has been compacted.
@@ -142,7 +142,7 @@ class Store:
                 by_key[change.key] = change.before
         return [by_key[key] for key in sorted(by_key) if namespace in {"", key[0]}]
 
-    def since(self, revision: int) -> list[Change]:
+    def since(self, revision: int) -> list[StoreChange]:
         """Return the changes after ``revision``. Raise 410 if that revision has been compacted."""
         if revision < self.compacted:
             raise errors.expired(f"too old resource version: {revision} ({self.compacted})")
@@ -155,7 +155,7 @@ class Store:
 
     # Writing
 
-    def create(self, resource: Resource, body: Object) -> Object:
+    def create(self, resource: Resource, body: KubernetesObject) -> KubernetesObject:
         created = clone(body)
         metadata = created["metadata"]
         key = (metadata.get("namespace", ""), metadata["name"])
@@ -166,7 +166,7 @@ class Store:
         self._put("ADDED", resource, key, created, None)
         return created
 
-    def update(self, resource: Resource, body: Object) -> Object:
+    def update(self, resource: Resource, body: KubernetesObject) -> KubernetesObject:
         """Replace an object. A write that changes nothing creates no revision."""
         metadata = body["metadata"]
         key = (metadata.get("namespace", ""), metadata["name"])
@@ -177,7 +177,7 @@ class Store:
         self._put("MODIFIED", resource, key, updated, before)
         return updated
 
-    def remove(self, resource: Resource, namespace: str, name: str) -> Object:
+    def remove(self, resource: Resource, namespace: str, name: str) -> KubernetesObject:
         before = self.get(resource, namespace, name)
         del self.objects[resource.key][namespace, name]
         deleted = clone(before)
@@ -185,13 +185,23 @@ class Store:
         return deleted
 
     def _put(
-        self, kind: str, resource: Resource, key: Key, body: Object, before: Object | None
+        self,
+        kind: str,
+        resource: Resource,
+        key: ObjectKey,
+        body: KubernetesObject,
+        before: KubernetesObject | None,
     ) -> None:
         self.objects[resource.key][key] = body
         self._record(kind, resource, key, body, before)
 
     def _record(
-        self, kind: str, resource: Resource, key: Key, body: Object, before: Object | None
+        self,
+        kind: str,
+        resource: Resource,
+        key: ObjectKey,
+        body: KubernetesObject,
+        before: KubernetesObject | None,
     ) -> None:
         self.revision += 1
         if before is not None:
@@ -199,7 +209,7 @@ class Store:
         if kind != "DELETED":
             self._add_to_index(resource.key, key, body)
         body["metadata"]["resourceVersion"] = str(self.revision)
-        self.changes.append(Change(self.revision, kind, resource.key, key, body, before))
+        self.changes.append(StoreChange(self.revision, kind, resource.key, key, body, before))
         while len(self.changes) > self._history:
             self.compacted = self.changes.popleft().revision
         self.wake()
@@ -226,11 +236,11 @@ class Store:
             self._listeners.discard(listener)
 
 
-def _is_unchanged(before: Object, after: Object) -> bool:
+def _is_unchanged(before: KubernetesObject, after: KubernetesObject) -> bool:
     return _without_revision(before) == _without_revision(after)
 
 
-def _without_revision(body: Object) -> Object:
+def _without_revision(body: KubernetesObject) -> KubernetesObject:
     metadata = {k: v for k, v in body["metadata"].items() if k != "resourceVersion"}
     metadata["managedFields"] = [
         {k: v for k, v in entry.items() if k != "time"}

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import Any
 
 from devkit.sandbox_cluster import crds, errors, inference, pod_validation, selectors
-from devkit.sandbox_cluster.errors import Cause
+from devkit.sandbox_cluster.errors import StatusCause
 from devkit.sandbox_cluster.resources import (
     CRON_JOB,
     DEPLOYMENT,
@@ -18,7 +18,7 @@ from devkit.sandbox_cluster.resources import (
     Resource,
 )
 
-Object = dict[str, Any]
+KubernetesObject = dict[str, Any]
 
 DNS_LABEL_PATTERN = r"[a-z0-9]([-a-z0-9]*[a-z0-9])?"
 DNS_SUBDOMAIN_PATTERN = rf"{DNS_LABEL_PATTERN}(\.{DNS_LABEL_PATTERN})*"
@@ -48,16 +48,20 @@ _CRON_FIELDS = 5
 MAX_ANNOTATION_BYTES = 256 * 1024
 
 
-def required_value(field: str, detail: str = "") -> Cause:
-    return Cause("FieldValueRequired", "Required value" + (f": {detail}" if detail else ""), field)
+def required_value(field: str, detail: str = "") -> StatusCause:
+    return StatusCause(
+        "FieldValueRequired", "Required value" + (f": {detail}" if detail else ""), field
+    )
 
 
-def invalid_value(field: str, value: Any, rule: str) -> Cause:
+def invalid_value(field: str, value: Any, rule: str) -> StatusCause:
     formatted = json.dumps(value, separators=(",", ":"))
-    return Cause("FieldValueInvalid", f"Invalid value: {formatted}: {rule}", field)
+    return StatusCause("FieldValueInvalid", f"Invalid value: {formatted}: {rule}", field)
 
 
-def check(resource: Resource, body: Object, before: Object | None = None) -> None:
+def check(
+    resource: Resource, body: KubernetesObject, before: KubernetesObject | None = None
+) -> None:
     """Validate an object. Raise 400 for a wrong type, or 422 with all other violations."""
     pod_validation.check_types(resource, body)
     causes = [*_check_metadata(resource, body["metadata"])]
@@ -76,7 +80,7 @@ def check(resource: Resource, body: Object, before: Object | None = None) -> Non
         inference.check(body, before)
 
 
-def _check_metadata(resource: Resource, metadata: Object) -> list[Cause]:
+def _check_metadata(resource: Resource, metadata: KubernetesObject) -> list[StatusCause]:
     causes = []
     name = metadata["name"]
     if resource == NAMESPACE and not _matches(DNS_LABEL_PATTERN, name, 63):
@@ -101,7 +105,7 @@ def _check_metadata(resource: Resource, metadata: Object) -> list[Cause]:
         > MAX_ANNOTATION_BYTES
     ):
         causes.append(
-            Cause(
+            StatusCause(
                 "FieldValueTooLong",
                 f"Too long: may not be more than {MAX_ANNOTATION_BYTES} bytes",
                 "metadata.annotations",
@@ -121,7 +125,7 @@ def _is_key(key: str) -> bool:
     return _matches(_QUALIFIED, name, 63)
 
 
-def _check_labels(labels: Object, field: str) -> list[Cause]:
+def _check_labels(labels: KubernetesObject, field: str) -> list[StatusCause]:
     causes = [invalid_value(field, key, _KEY_RULE) for key in labels if not _is_key(key)]
     causes += [
         invalid_value(field, value, _VALUE_RULE)
@@ -131,7 +135,7 @@ def _check_labels(labels: Object, field: str) -> list[Cause]:
     return causes
 
 
-def _check_workload(spec: Object) -> list[Cause]:
+def _check_workload(spec: KubernetesObject) -> list[StatusCause]:
     causes = []
     if spec.get("replicas", 0) < 0:
         rule = "must be greater than or equal to 0"
@@ -152,7 +156,7 @@ def _check_workload(spec: Object) -> list[Cause]:
     return causes
 
 
-def _check_expressions(selector: Object) -> list[Cause]:
+def _check_expressions(selector: KubernetesObject) -> list[StatusCause]:
     causes = []
     for index, expression in enumerate(selector.get("matchExpressions") or []):
         field_path = f"spec.selector.matchExpressions[{index}]"
@@ -164,20 +168,20 @@ def _check_expressions(selector: Object) -> list[Cause]:
     return causes
 
 
-def _check_strategy(spec: Object) -> list[Cause]:
-    strategy: Object = spec["strategy"]
+def _check_strategy(spec: KubernetesObject) -> list[StatusCause]:
+    strategy: KubernetesObject = spec["strategy"]
     if strategy["type"] not in {"Recreate", "RollingUpdate"}:
         formatted = json.dumps(
             {"Type": strategy["type"], "RollingUpdate": None}, separators=(",", ":")
         )
         message = f'Unsupported value: {formatted}: supported values: "Recreate", "RollingUpdate"'
-        return [Cause("FieldValueNotSupported", message, "spec.strategy")]
+        return [StatusCause("FieldValueNotSupported", message, "spec.strategy")]
     rolling = strategy.get("rollingUpdate") or {}
     if strategy["type"] == "Recreate":
         if not rolling:
             return []
         rule = "Forbidden: may not be specified when strategy `type` is 'Recreate'"
-        return [Cause("FieldValueForbidden", rule, "spec.strategy.rollingUpdate")]
+        return [StatusCause("FieldValueForbidden", rule, "spec.strategy.rollingUpdate")]
     causes = [
         invalid_value(f"spec.strategy.rollingUpdate.{name}", rolling[name], rule)
         for name in ("maxUnavailable", "maxSurge")
@@ -201,7 +205,7 @@ def _check_int_or_percent(amount: int | str) -> str:
     )
 
 
-def _check_cron_job(spec: Object) -> list[Cause]:
+def _check_cron_job(spec: KubernetesObject) -> list[StatusCause]:
     pod = spec["jobTemplate"]["spec"]["template"]["spec"]
     field_path = "spec.jobTemplate.spec.template.spec"
     causes = pod_validation.check_pod_spec(pod, field_path)
@@ -218,7 +222,9 @@ def _check_cron_job(spec: Object) -> list[Cause]:
     return causes
 
 
-def _check_immutable(resource: Resource, before: Object, body: Object) -> list[Cause]:
+def _check_immutable(
+    resource: Resource, before: KubernetesObject, body: KubernetesObject
+) -> list[StatusCause]:
     """Reject changes to immutable fields: a workload's selector and most of a pod's spec."""
     if resource in WORKLOAD_RESOURCES - {ROLLOUT}:
         old, new = before["spec"].get("selector"), body["spec"].get("selector")
@@ -234,11 +240,11 @@ def _check_immutable(resource: Resource, before: Object, body: Object) -> list[C
             "tolerations),`spec.terminationGracePeriodSeconds` (allow it to be set to 1 if it "
             "was previously negative)"
         )
-        return [Cause("FieldValueForbidden", rule, "spec")]
+        return [StatusCause("FieldValueForbidden", rule, "spec")]
     return []
 
 
-_SPEC_VALIDATORS: dict[Resource, Callable[[Object], list[Cause]]] = {
+_SPEC_VALIDATORS: dict[Resource, Callable[[KubernetesObject], list[StatusCause]]] = {
     DEPLOYMENT: _check_strategy,
     CRON_JOB: _check_cron_job,
     POD: lambda spec: pod_validation.check_pod_spec(spec, "spec"),

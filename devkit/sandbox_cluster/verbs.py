@@ -14,18 +14,20 @@ from devkit.sandbox_cluster import (
 from devkit.sandbox_cluster.controllers import garbage_collector
 from devkit.sandbox_cluster.controllers.replica_sets import random_suffix
 from devkit.sandbox_cluster.managed_fields import UPDATE, FieldManager, update_ownership
-from devkit.sandbox_cluster.requests import Target, WriteOptions, set_identity_from_path
+from devkit.sandbox_cluster.requests import RequestTarget, WriteOptions, set_identity_from_path
 from devkit.sandbox_cluster.resources import NAMESPACE, POD
-from devkit.sandbox_cluster.store import Store, now
+from devkit.sandbox_cluster.store import ObjectStore, now
 
-Object = dict[str, Any]
+KubernetesObject = dict[str, Any]
 
 MERGE_PATCH = "application/merge-patch+json"
 STRATEGIC_PATCH = "application/strategic-merge-patch+json"
 APPLY_PATCH = "application/apply-patch+yaml"
 
 
-def create(store: Store, target: Target, body: Object, options: WriteOptions) -> Object:
+def create(
+    store: ObjectStore, target: RequestTarget, body: KubernetesObject, options: WriteOptions
+) -> KubernetesObject:
     body = apply.without_nulls(body)
     resource, metadata = target.resource, body["metadata"]
     if metadata.get("resourceVersion"):
@@ -46,7 +48,9 @@ def create(store: Store, target: Target, body: Object, options: WriteOptions) ->
     return _store_new(store, target, created, options)
 
 
-def _store_new(store: Store, target: Target, created: Object, options: WriteOptions) -> Object:
+def _store_new(
+    store: ObjectStore, target: RequestTarget, created: KubernetesObject, options: WriteOptions
+) -> KubernetesObject:
     """Validate and store a new object. A dry run returns the object without storing it."""
     _check_admission(store, target, created)
     validation.check(target.resource, created)
@@ -54,14 +58,14 @@ def _store_new(store: Store, target: Target, created: Object, options: WriteOpti
     if store.find(target.resource, metadata.get("namespace", ""), metadata["name"]) is not None:
         raise errors.already_exists(target.resource, metadata["name"])
     if options.dry_run:
-        scratch = Store()
+        scratch = ObjectStore()
         preview = scratch.create(target.resource, created)
         del preview["metadata"]["resourceVersion"]
         return preview
     return store.create(target.resource, created)
 
 
-def _check_admission(store: Store, target: Target, created: Object) -> None:
+def _check_admission(store: ObjectStore, target: RequestTarget, created: KubernetesObject) -> None:
     if not target.resource.namespaced:
         return
     name = created["metadata"]["name"]
@@ -80,7 +84,9 @@ def _check_admission(store: Store, target: Target, created: Object) -> None:
         raise errors.forbidden(f'pods "{name}" is forbidden: {rejection}')
 
 
-def replace(store: Store, target: Target, body: Object, options: WriteOptions) -> Object:
+def replace(
+    store: ObjectStore, target: RequestTarget, body: KubernetesObject, options: WriteOptions
+) -> KubernetesObject:
     live = store.get(target.resource, target.namespace, target.name)
     if target.resource.custom and not body["metadata"].get("resourceVersion"):
         cause = validation.invalid_value(
@@ -91,8 +97,12 @@ def replace(store: Store, target: Target, body: Object, options: WriteOptions) -
 
 
 def patch(
-    store: Store, target: Target, content_type: str, body: Object, options: WriteOptions
-) -> tuple[Object, bool]:
+    store: ObjectStore,
+    target: RequestTarget,
+    content_type: str,
+    body: KubernetesObject,
+    options: WriteOptions,
+) -> tuple[KubernetesObject, bool]:
     """Patch or apply an object. Return the object and whether it was created."""
     if content_type == APPLY_PATCH:
         return _apply(store, target, body, options)
@@ -110,8 +120,8 @@ def patch(
 
 
 def _apply(
-    store: Store, target: Target, body: Object, options: WriteOptions
-) -> tuple[Object, bool]:
+    store: ObjectStore, target: RequestTarget, body: KubernetesObject, options: WriteOptions
+) -> tuple[KubernetesObject, bool]:
     resource = target.resource
     if body["metadata"].get("managedFields"):
         raise errors.bad_request("metadata.managedFields must be nil")
@@ -142,7 +152,7 @@ def _apply(
     return _store_update(store, target, changed, options), False
 
 
-def _writable_fields(body: Object, target: Target) -> Object:
+def _writable_fields(body: KubernetesObject, target: RequestTarget) -> KubernetesObject:
     """Return the fields that this target accepts: only the status, or everything except the status."""
     if target.subresource:
         allowed = ("apiVersion", "kind", "metadata", "status")
@@ -152,7 +162,9 @@ def _writable_fields(body: Object, target: Target) -> Object:
     return body
 
 
-def _check_preconditions(target: Target, live: Object, metadata: Object) -> None:
+def _check_preconditions(
+    target: RequestTarget, live: KubernetesObject, metadata: KubernetesObject
+) -> None:
     expected_version = metadata.get("resourceVersion")
     if expected_version and expected_version != live["metadata"]["resourceVersion"]:
         raise errors.version_conflict(target.resource, target.name)
@@ -164,8 +176,12 @@ def _check_preconditions(target: Target, live: Object, metadata: Object) -> None
 
 
 def _write(
-    store: Store, target: Target, live: Object, desired: Object, options: WriteOptions
-) -> Object:
+    store: ObjectStore,
+    target: RequestTarget,
+    live: KubernetesObject,
+    desired: KubernetesObject,
+    options: WriteOptions,
+) -> KubernetesObject:
     """Copy the writable fields from ``desired``, then validate and store the result."""
     resource = target.resource
     desired = apply.without_nulls(desired)
@@ -188,13 +204,15 @@ def _write(
     return _store_update(store, target, after, options)
 
 
-def _store_update(store: Store, target: Target, after: Object, options: WriteOptions) -> Object:
+def _store_update(
+    store: ObjectStore, target: RequestTarget, after: KubernetesObject, options: WriteOptions
+) -> KubernetesObject:
     if options.dry_run:
         return after
     return garbage_collector.save_or_finalize(store, target.resource, after)
 
 
-def delete_namespace(store: Store, live: Object) -> Object:
+def delete_namespace(store: ObjectStore, live: KubernetesObject) -> KubernetesObject:
     """Mark a namespace as terminating. A controller empties and then removes it."""
     if "deletionTimestamp" in live["metadata"]:
         return live

@@ -9,25 +9,25 @@ from typing import Any
 
 from devkit.sandbox_cluster import listing
 from devkit.sandbox_cluster.errors import StatusError
-from devkit.sandbox_cluster.requests import Target
-from devkit.sandbox_cluster.store import Change, Store
+from devkit.sandbox_cluster.requests import RequestTarget
+from devkit.sandbox_cluster.store import ObjectStore, StoreChange
 
-Object = dict[str, Any]
+KubernetesObject = dict[str, Any]
 
 MIN_WATCH_SECONDS, MAX_WATCH_SECONDS = 1_800, 3_600
 """Duration range of a watch without ``timeoutSeconds``."""
 BOOKMARK_INTERVAL_SECONDS = 60.0
-BOOKMARK_BEFORE_END = 2.0
-INITIAL_EVENTS_END = "k8s.io/initial-events-end"
+FINAL_BOOKMARK_LEAD_SECONDS = 2.0
+INITIAL_EVENTS_END_ANNOTATION = "k8s.io/initial-events-end"
 
 
 class Watch:
     """One watch request, with its starting revision, filter and timeout."""
 
-    def __init__(self, store: Store, target: Target, query: Mapping[str, str]) -> None:
+    def __init__(self, store: ObjectStore, target: RequestTarget, query: Mapping[str, str]) -> None:
         self._store = store
         self._target = target
-        self._matches: Callable[[Object], bool] = listing.build_filter(target, query)
+        self._matches: Callable[[KubernetesObject], bool] = listing.build_filter(target, query)
         self._bookmarks = query.get("allowWatchBookmarks", "") in {"true", "1", "True"}
         resource_version = query.get("resourceVersion", "")
         self._initial_end = query.get("sendInitialEvents", "") in {"true", "True"}
@@ -76,7 +76,7 @@ class Watch:
             lines.append(self._bookmark(initial=True))
         return lines
 
-    def _to_event(self, change: Change) -> bytes | None:
+    def _to_event(self, change: StoreChange) -> bytes | None:
         """Convert a change to a watch event. An object can start or stop matching the filter."""
         if change.resource != self._target.resource.key:
             return None
@@ -92,15 +92,18 @@ class Watch:
         if not self._bookmarks:
             return float("inf")
         regular = time.monotonic() + BOOKMARK_INTERVAL_SECONDS
-        last = ends_at - min(BOOKMARK_BEFORE_END, self._seconds / 2)
+        last = ends_at - min(FINAL_BOOKMARK_LEAD_SECONDS, self._seconds / 2)
         if not first and last <= time.monotonic():
             return float("inf")
         return min(regular, last)
 
     def _bookmark(self, *, initial: bool = False) -> bytes:
-        metadata: Object = {"resourceVersion": str(self._revision), "creationTimestamp": None}
+        metadata: KubernetesObject = {
+            "resourceVersion": str(self._revision),
+            "creationTimestamp": None,
+        }
         if initial:
-            metadata["annotations"] = {INITIAL_EVENTS_END: "true"}
+            metadata["annotations"] = {INITIAL_EVENTS_END_ANNOTATION: "true"}
         resource = self._target.resource
         body = {"kind": resource.kind, "apiVersion": resource.api_version, "metadata": metadata}
         return _encode_event("BOOKMARK", body)
@@ -114,7 +117,7 @@ async def _wait(changed: asyncio.Event, seconds: float) -> None:
         pass
 
 
-def _encode_event(kind: str, body: Object) -> bytes:
+def _encode_event(kind: str, body: KubernetesObject) -> bytes:
     return json.dumps({"type": kind, "object": body}).encode() + b"\n"
 
 

@@ -6,15 +6,17 @@ from devkit.sandbox_cluster import defaults
 from devkit.sandbox_cluster.managed_fields import UPDATE, FieldManager, update_ownership
 from devkit.sandbox_cluster.objects import clone
 from devkit.sandbox_cluster.resources import DAEMON_SET, DEPLOYMENT, EVENT, NAMESPACE, Resource
-from devkit.sandbox_cluster.store import Store, now
+from devkit.sandbox_cluster.store import ObjectStore, now
 
-Object = dict[str, Any]
+KubernetesObject = dict[str, Any]
 
 CONTROLLER_MANAGER = "kube-controller-manager"
 KUBELET_MANAGER = "kubelet"
 
 
-def create(store: Store, resource: Resource, body: Object, manager_name: str) -> Object:
+def create(
+    store: ObjectStore, resource: Resource, body: KubernetesObject, manager_name: str
+) -> KubernetesObject:
     """Create an object whose fields are all owned by ``manager_name``."""
     created = prepare_new(resource, body)
     update_ownership(
@@ -27,7 +29,7 @@ def create(store: Store, resource: Resource, body: Object, manager_name: str) ->
     return store.create(resource, created)
 
 
-def prepare_new(resource: Resource, body: Object) -> Object:
+def prepare_new(resource: Resource, body: KubernetesObject) -> KubernetesObject:
     """Return a copy of a new object with the server-set fields filled in."""
     created = clone(body)
     created["apiVersion"], created["kind"] = resource.api_version, resource.kind
@@ -38,8 +40,12 @@ def prepare_new(resource: Resource, body: Object) -> Object:
 
 
 def update(
-    store: Store, resource: Resource, before: Object, after: Object, manager_name: str
-) -> Object:
+    store: ObjectStore,
+    resource: Resource,
+    before: KubernetesObject,
+    after: KubernetesObject,
+    manager_name: str,
+) -> KubernetesObject:
     """Replace an object as ``manager_name``, incrementing its generation if the spec changed."""
     after = prepare_update(resource, before, after)
     manager = FieldManager(UPDATE, manager_name)
@@ -47,7 +53,9 @@ def update(
     return store.update(resource, after)
 
 
-def prepare_update(resource: Resource, before: Object, after: Object) -> Object:
+def prepare_update(
+    resource: Resource, before: KubernetesObject, after: KubernetesObject
+) -> KubernetesObject:
     """Return a copy of an updated object with the server-set fields carried over."""
     changed = clone(after)
     old, new = before["metadata"], changed["metadata"]
@@ -72,7 +80,7 @@ def prepare_update(resource: Resource, before: Object, after: Object) -> Object:
     return changed
 
 
-def _generation_fields(resource: Resource, body: Object) -> tuple[Any, ...]:
+def _generation_fields(resource: Resource, body: KubernetesObject) -> tuple[Any, ...]:
     """Return the fields whose changes increment the generation.
 
     For a Deployment, they include its annotations
@@ -83,13 +91,13 @@ def _generation_fields(resource: Resource, body: Object) -> tuple[Any, ...]:
 
 
 def update_subresource(
-    store: Store,
+    store: ObjectStore,
     resource: Resource,
-    before: Object,
-    after: Object,
+    before: KubernetesObject,
+    after: KubernetesObject,
     manager_name: str,
     subresource: str,
-) -> Object:
+) -> KubernetesObject:
     """Replace an object through a subresource, without incrementing its generation."""
     manager = FieldManager(UPDATE, manager_name, subresource)
     update_ownership(before, after, manager, resource.api_version, custom=resource.custom)
@@ -97,12 +105,12 @@ def update_subresource(
 
 
 def update_status(
-    store: Store,
+    store: ObjectStore,
     resource: Resource,
-    before: Object,
-    status: Object,
+    before: KubernetesObject,
+    status: KubernetesObject,
     manager_name: str = CONTROLLER_MANAGER,
-) -> Object:
+) -> KubernetesObject:
     """Replace only an object's status."""
     after = {**before, "metadata": dict(before["metadata"]), "status": clone(status)}
     if before.get("status") == status:
@@ -110,7 +118,7 @@ def update_status(
     return update_subresource(store, resource, before, after, manager_name, "status")
 
 
-def build_owner_reference(body: Object, resource: Resource) -> Object:
+def build_owner_reference(body: KubernetesObject, resource: Resource) -> KubernetesObject:
     """Return a controller owner reference to ``body``."""
     return {
         "apiVersion": resource.api_version,
@@ -123,8 +131,8 @@ def build_owner_reference(body: Object, resource: Resource) -> Object:
 
 
 def mark_for_deletion(
-    store: Store, resource: Resource, body: Object, *, grace: int | None = None
-) -> Object:
+    store: ObjectStore, resource: Resource, body: KubernetesObject, *, grace: int | None = None
+) -> KubernetesObject:
     """Mark an object as terminating. The node or the finalizer's controller removes it later."""
     if "deletionTimestamp" in body["metadata"]:
         return body

@@ -4,8 +4,8 @@ from typing import Final
 
 from catalog.workers import enqueue
 
-REACT_TASK: Final = "signals.react"
+REACT_TO_ALERT_TASK: Final = "signals.react"
 
 
 def enqueue_reaction(alert_id: int) -> None:
-    enqueue.enqueue_task(REACT_TASK, alert_id)
+    enqueue.enqueue_task(REACT_TO_ALERT_TASK, alert_id)

@@ -14,7 +14,7 @@ from typing import Final
 
 from django.db import DatabaseError, close_old_connections, connection
 
-from audit.recording.origin import Origin, use_origin
+from audit.recording.origin import RequestOrigin, use_request_origin
 from catalog.workers.heartbeats import HEARTBEAT_TTL_SECONDS, send_heartbeat
 from integrations.background.jobs import NotifierJob, get_notifier_jobs
 
@@ -88,5 +88,5 @@ class Notifier:
             connection.close()
 
     def _run_job(self, job: NotifierJob, pk: int) -> None:
-        with use_origin(Origin("worker")):
+        with use_request_origin(RequestOrigin("worker")):
             job.run(pk, worker=self._name)

@@ -7,8 +7,8 @@ from django.utils import timezone
 
 from audit.recording.record import record
 from catalog.models import get_system_user
-from deployments.actions.claim import lock_for_start, start_if_cleared
-from deployments.lifecycle.pipeline_runs import assign_to_run, unassign_run
+from deployments.actions.claim import lock_for_deployment_start, start_deployment_if_allowed
+from deployments.lifecycle.pipeline_runs import assign_to_pipeline_run, unassign_pipeline_run
 from deployments.lifecycle.queue import get_models_to_deploy
 from integrations.ci_gates.audit_events import GateEvent
 from integrations.ci_gates.matching import GateMatch, match_gate_request
@@ -19,7 +19,7 @@ from models_registry.workers.pre_deployment_check import MAX_RESULT_AGE
 from releases.actions.reevaluate import reevaluate
 from releases.changes.list_rows import get_change_request_url
 from releases.changes.locking import lock_change_request
-from releases.clearance import check_clearance
+from releases.clearance import run_pre_deployment_check
 from releases.models import ChangeRequest
 from releases.states import APPROVED_STATES, OPEN_STATES, STARTED_STATES, ChangeRequestState
 
@@ -41,7 +41,11 @@ def evaluate_due_requests(gate_request: GateRequest) -> None:
 def decide_gate_request(gate_request: GateRequest) -> GateMatch:
     """Decide in the caller's transaction. Approving starts the deployment and claims the approval."""
     match = match_gate_request(gate_request)
-    request = lock_for_start(match.request.pk) if match.request and match.needs_clearance else None
+    request = (
+        lock_for_deployment_start(match.request.pk)
+        if match.request and match.needs_clearance
+        else None
+    )
     if request is not None:
         gate_request.change_request = request
         match = match_gate_request(
@@ -60,18 +64,18 @@ def decide_gate_request(gate_request: GateRequest) -> GateMatch:
 
 
 def _apply_clearance(gate_request: GateRequest, request: ChangeRequest) -> GateMatch:
-    clearance = check_clearance(request, is_retry=gate_request.has_claimed)
+    clearance = run_pre_deployment_check(request, is_retry=gate_request.has_claimed)
     if request.state == ChangeRequestState.QUEUED:
         unverified = get_models_to_deploy(request.pk).exclude(
             confirmed_at__gt=timezone.now() - MAX_RESULT_AGE
         )
         if clearance.granted and unverified.exists():
             return GateMatch(f"{request.label}: A worker is verifying its models.", request)
-        start_if_cleared(request, clearance)
+        start_deployment_if_allowed(request, clearance)
         if (
             clearance.granted and request.state not in STARTED_STATES
         ):  # superseded instead of started
-            clearance = check_clearance(request)
+            clearance = run_pre_deployment_check(request)
     if not clearance.granted:
         text = " ".join(clearance.reasons)
         if clearance.blocked_by:
@@ -84,7 +88,7 @@ def _apply_clearance(gate_request: GateRequest, request: ChangeRequest) -> GateM
         return GateMatch(f"{request.label}: {text}", request)
     if not gate_request.has_claimed:
         gate_request.has_claimed = True
-        assign_to_run(request, gate_request.asked_by)
+        assign_to_pipeline_run(request, gate_request.asked_by)
     return GateMatch(f"{request.label} is approved and cleared to deploy.", request, approved=True)
 
 
@@ -96,7 +100,7 @@ def release_approval(gate_request: GateRequest) -> None:
     gate_request.save(update_fields=["has_claimed"])
     request = lock_change_request(gate_request.change_request_id)
     if not GateRequest.objects.filter(change_request=request, has_claimed=True).exists():
-        unassign_run(request)
+        unassign_pipeline_run(request)
 
 
 def record_gate_decision(request: GateRequest, match: GateMatch, text: str) -> None:

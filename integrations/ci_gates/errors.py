@@ -9,5 +9,5 @@ class WebhookRejected(NotPermitted):
     code = "call_refused"
 
 
-class UnknownGate(NotFound):
+class UnknownCiGate(NotFound):
     """No CI system is connected at this URL."""

@@ -6,12 +6,12 @@ from integrations.ci_gates.models import GateConnection
 from integrations.outbound.client import load_secret
 
 
-def verification_ref(connection: GateConnection) -> SecretRef:
+def get_verification_secret_ref(connection: GateConnection) -> SecretRef:
     """Return the key that verifies the CI system's calls."""
     return SecretRef(SecretSource.GATES, connection.secret, connection.project_id)
 
 
-def credentials_ref(connection: GateConnection) -> SecretRef:
+def get_credentials_secret_ref(connection: GateConnection) -> SecretRef:
     """Return the token or private key for the CI system's API."""
     return SecretRef(
         SecretSource.NOTIFICATIONS, connection.credentials, connection.project_id, connection.url
@@ -24,4 +24,4 @@ def load_credentials(connection: GateConnection) -> str:
     Raises:
         TransientError: the secret is missing, or not bound to this project and host.
     """
-    return load_secret(credentials_ref(connection))
+    return load_secret(get_credentials_secret_ref(connection))

@@ -7,7 +7,7 @@ from catalog.secrets.store import read_secret
 from common.http.webhook_signing import SecretUnreadable
 from integrations.ci_gates.errors import WebhookRejected
 from integrations.ci_gates.models import GateConnection
-from integrations.ci_gates.secrets import verification_ref
+from integrations.ci_gates.secrets import get_verification_secret_ref
 
 
 def compute_signature(connection: GateConnection, body: bytes, algorithm: str) -> str:
@@ -17,7 +17,7 @@ def compute_signature(connection: GateConnection, body: bytes, algorithm: str) -
         WebhookRejected: the secret cannot be read.
     """
     try:
-        secret = read_secret(verification_ref(connection))
+        secret = read_secret(get_verification_secret_ref(connection))
     except SecretUnreadable as error:
         raise WebhookRejected(
             "Gatehouse cannot read the webhook secret of this connection."

@@ -5,10 +5,10 @@ from typing import Any
 
 from django import forms
 
-from integrations.ci_identity.issuers.base import Issuer
+from integrations.ci_identity.issuers.base import OidcIssuerType
 
 
-class TrustForm(forms.Form):
+class OidcTrustForm(forms.Form):
     """The IDs of a repository, and optional claims that jobs must also match."""
 
     issuer = forms.CharField(
@@ -26,7 +26,7 @@ class TrustForm(forms.Form):
         help_text="The issuer's JWKS. Leave empty unless Gatehouse cannot reach the issuer.",
     )
 
-    def __init__(self, kind: Issuer, data: Any = None) -> None:
+    def __init__(self, kind: OidcIssuerType, data: Any = None) -> None:
         super().__init__(data)
         self.kind = kind
         self.fields["issuer"].initial = kind.default_url

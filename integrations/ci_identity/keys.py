@@ -21,21 +21,21 @@ from common.http import guard
 
 log = structlog.get_logger(__name__)
 
-FRESH_SECONDS: Final = 600.0
+KEY_CACHE_TTL_SECONDS: Final = 600.0
 MIN_REFETCH_SECONDS: Final = 60.0
 """Limits refetching, so that tokens with unknown key IDs cannot each trigger a request."""
-STALE_SECONDS: Final = 24 * 3600.0
+MAX_STALE_KEY_AGE_SECONDS: Final = 24 * 3600.0
 """How long cached keys remain valid while the issuer is unavailable."""
 MAX_KEYS: Final = 50
 
-Keys = Mapping[str, jwt.PyJWK]
+IssuerKeys = Mapping[str, jwt.PyJWK]
 
 
 @dataclass
 class CachedKeys:
     """An issuer's keys, with the times of the last successful fetch and the last attempt."""
 
-    keys: Keys = field(default_factory=dict)
+    keys: IssuerKeys = field(default_factory=dict)
     fetched_at: float = -math.inf
     attempted_at: float = -math.inf
     lock: threading.Lock = field(default_factory=threading.Lock)
@@ -44,7 +44,7 @@ class CachedKeys:
 _key_cache: defaultdict[str, CachedKeys] = defaultdict(CachedKeys)
 
 
-def get_issuer_keys(issuer: str, key_id: str) -> Keys:
+def get_issuer_keys(issuer: str, key_id: str) -> IssuerKeys:
     """Return the issuer's keys, refetching them if they are stale or lack the key ID.
 
     Raises:
@@ -53,10 +53,10 @@ def get_issuer_keys(issuer: str, key_id: str) -> Keys:
     cached = _key_cache[issuer]
     with cached.lock:  # per issuer, so that an outage delays only that issuer's jobs
         now = time.monotonic()
-        is_fresh = key_id in cached.keys and now - cached.fetched_at < FRESH_SECONDS
+        is_fresh = key_id in cached.keys and now - cached.fetched_at < KEY_CACHE_TTL_SECONDS
         if not is_fresh and now - cached.attempted_at >= MIN_REFETCH_SECONDS:
             _try_refresh(issuer, cached, now)
-        if now - cached.fetched_at > STALE_SECONDS:
+        if now - cached.fetched_at > MAX_STALE_KEY_AGE_SECONDS:
             raise Unavailable(f"Cannot fetch the signing keys of {issuer}. Try again in a minute.")
         return cached.keys
 
@@ -81,7 +81,7 @@ def refresh_issuer_keys(issuer: str) -> None:
         cached.fetched_at = cached.attempted_at = time.monotonic()
 
 
-def fetch_issuer_keys(issuer: str) -> Keys:
+def fetch_issuer_keys(issuer: str) -> IssuerKeys:
     """Fetch the issuer's keys through OIDC discovery.
 
     Raises:
@@ -101,7 +101,7 @@ def fetch_issuer_keys(issuer: str) -> Keys:
 def _fetch_json(url: str) -> dict[str, Any]:
     try:
         response = guard.send("GET", url, b"", {"Accept": "application/json"})
-    except guard.OutgoingError as error:
+    except guard.OutboundRequestError as error:
         log.warning("ci_identity.keys_not_fetched", url=url, why=error.message)
         raise Unavailable(f"Cannot fetch the issuer's keys: {error.message}") from error
     if response.status != 200:  # noqa: PLR2004 -- of HTTP
@@ -113,7 +113,7 @@ def _fetch_json(url: str) -> dict[str, Any]:
     return document if isinstance(document, dict) else {}
 
 
-def parse_jwks(document: Mapping[str, Any]) -> Keys:
+def parse_jwks(document: Mapping[str, Any]) -> IssuerKeys:
     """Return the asymmetric signing keys of a JWKS by key ID, skipping all others."""
     keys: dict[str, jwt.PyJWK] = {}
     entries = document.get("keys")

@@ -6,10 +6,12 @@ from integrations.ci_identity.views import trusts as views
 
 app_name = "ci-identity"
 
-TRUSTS = "service-accounts/<username:username>/trusts/"
+OIDC_TRUSTS_PATH = "service-accounts/<username:username>/trusts/"
 
 urlpatterns: list[URLPattern | URLResolver] = [
-    path(TRUSTS, views.TrustsPage.as_view(), name="trusts"),
-    path(f"{TRUSTS}<int:pk>/end/", views.RevokeTrustAction.as_view(), name="end-trust"),
-    path(f"{TRUSTS}<slug:kind>/", views.TrustsPage.as_view(), name="trusts-of"),
+    path(OIDC_TRUSTS_PATH, views.OidcTrustsPage.as_view(), name="trusts"),
+    path(
+        f"{OIDC_TRUSTS_PATH}<int:pk>/end/", views.RevokeOidcTrustAction.as_view(), name="end-trust"
+    ),
+    path(f"{OIDC_TRUSTS_PATH}<slug:kind>/", views.OidcTrustsPage.as_view(), name="trusts-of"),
 ]

@@ -17,7 +17,7 @@ from jwt.types import Options
 from integrations.ci_identity.errors import IdentityNotTrusted, InvalidIdentityToken
 from integrations.ci_identity.issuers.base import Claims
 from integrations.ci_identity.issuers.registry import get_issuer_types
-from integrations.ci_identity.keys import Keys, get_issuer_keys, parse_jwks
+from integrations.ci_identity.keys import IssuerKeys, get_issuer_keys, parse_jwks
 from integrations.ci_identity.models import Trust
 
 MAX_TOKEN_LENGTH: Final = 16 * 1024
@@ -108,7 +108,9 @@ def _find_candidate_trusts(unverified: Claims) -> list[Trust]:
     return [row for row in rows if {"kind": row.kind, "identity": row.identity} in identities]
 
 
-def _group_by_keys(trusts: Sequence[Trust], key_id: str) -> Iterator[tuple[Keys, list[Trust]]]:
+def _group_by_keys(
+    trusts: Sequence[Trust], key_id: str
+) -> Iterator[tuple[IssuerKeys, list[Trust]]]:
     """Yield key sets with the trusts they apply to. Stored keys apply only to their own trust."""
     for kind in sorted({trust.kind for trust in trusts if trust.keys is None}):
         same_kind = [trust for trust in trusts if trust.kind == kind and trust.keys is None]

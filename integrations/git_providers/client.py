@@ -10,7 +10,7 @@ from urllib.parse import urlencode, urljoin, urlsplit
 
 import orjson
 
-from common.http.guard import OutgoingError, OutgoingResponse, send
+from common.http.guard import OutboundRequestError, OutboundResponse, send
 from common.rate_limits import get_rate_limit_delay
 from integrations.outbound.client import IntegrationError, TransientError
 
@@ -63,16 +63,16 @@ class RepositoryClient:
             self.has_moved = True
         raise TransientError(f"{self.provider_title} returned too many redirects.")
 
-    def _send(self, url: str) -> OutgoingResponse:
+    def _send(self, url: str) -> OutboundResponse:
         default_headers = {"accept": "application/json", "user-agent": "Gatehouse"}
         try:
             return send(
                 "GET", url, b"", {**default_headers, **self.headers}, max_bytes=MAX_RESPONSE_BYTES
             )
-        except OutgoingError as error:
+        except OutboundRequestError as error:
             raise TransientError(error.message) from error
 
-    def _resolve_redirect(self, url: str, response: OutgoingResponse) -> str:
+    def _resolve_redirect(self, url: str, response: OutboundResponse) -> str:
         """Return the redirect target. It must be on the same host, so that the token cannot leak."""
         source, target = urlsplit(url), urlsplit(urljoin(url, response.headers.get("location", "")))
         if target.hostname != source.hostname:
@@ -82,7 +82,7 @@ class RepositoryClient:
             )
         return target._replace(scheme=source.scheme, netloc=source.netloc).geturl()
 
-    def _parse_response(self, response: OutgoingResponse) -> Any:
+    def _parse_response(self, response: OutboundResponse) -> Any:
         if response.status in _NOT_FOUND_STATUSES:
             raise ResourceNotFound(f"{self.provider_title} returned HTTP {response.status}.")
         wait = get_rate_limit_delay(

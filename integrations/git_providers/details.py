@@ -10,14 +10,14 @@ from catalog.models import ArtifactVersion
 from integrations.git_providers.commit_ranges import ArtifactCommitRange, get_commit_ranges
 from integrations.git_providers.models import Comparison, Repository
 from integrations.git_providers.registry import get_git_providers
-from releases.contents.commits import Commit, Commits, Reference
+from releases.contents.commits import Commit, Reference, ReleaseCommits
 
 
 def add_provider_details(
-    reported: Commits,
+    reported: ReleaseCommits,
     versions: Iterable[tuple[ArtifactVersion, int | None]],
     repositories: Sequence[Repository],
-) -> Commits:
+) -> ReleaseCommits:
     """Merge provider comparisons into the commits that the pipeline reported. Runs two queries.
 
     A comparison lists exactly the new commits, so it takes precedence over the pipeline's
@@ -58,7 +58,7 @@ def _load_comparisons(
 
 
 def _apply_comparison(
-    commits: Commits, artifact: str, repository: Repository, comparison: Comparison
+    commits: ReleaseCommits, artifact: str, repository: Repository, comparison: Comparison
 ) -> None:
     if comparison.missing:
         _append_unique(commits.notes, comparison.missing)

@@ -6,7 +6,7 @@ from integrations.git_providers.models import Repository
 from integrations.git_providers.registry import get_git_providers
 
 
-def token_ref(repository: Repository) -> SecretRef:
+def get_token_secret_ref(repository: Repository) -> SecretRef:
     """Return the token for the provider's API, whose host may differ from the repository's."""
     api_url = get_git_providers()[repository.forge].get_api_url(repository.address)
     return SecretRef(SecretSource.NOTIFICATIONS, repository.secret, repository.project_id, api_url)

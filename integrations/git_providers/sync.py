@@ -12,7 +12,7 @@ from integrations.git_providers.commit_ranges import get_commit_ranges
 from integrations.git_providers.comparison import compare_commits
 from integrations.git_providers.models import Comparison, Repository
 from integrations.git_providers.registry import get_git_providers
-from integrations.git_providers.secrets import token_ref
+from integrations.git_providers.secrets import get_token_secret_ref
 from integrations.outbound.client import TransientError, load_secret
 from releases.contents.included_versions import NON_CUMULATIVE_KINDS
 from releases.models import ChangeRequest, ReleaseItem
@@ -43,7 +43,7 @@ def build_repository_client(repository: Repository) -> RepositoryClient:
         TransientError: the token cannot be read.
     """
     provider = get_git_providers()[repository.forge]
-    token = load_secret(token_ref(repository)) if repository.secret else ""
+    token = load_secret(get_token_secret_ref(repository)) if repository.secret else ""
     if not token.isascii() or not token.isprintable():
         raise TransientError(
             f"The secret {repository.secret} is not a valid token. It must be one line of ASCII."

@@ -8,7 +8,7 @@ from integrations.notifications.message import EventContext
 from integrations.notifications.models import Subscription
 
 
-class Audience:
+class NotificationAudience:
     """The current project access of some subscriptions' owners, loaded in at most one query."""
 
     def __init__(

@@ -16,7 +16,7 @@ from django.utils import timezone
 from audit.models import Event, Leaf, Tree
 from audit.parts import get_facts_section
 from catalog.models import User, UserKind
-from integrations.notifications.audience import Audience
+from integrations.notifications.audience import NotificationAudience
 from integrations.notifications.event_contexts import load_event_contexts
 from integrations.notifications.kind import NotificationType
 from integrations.notifications.message import EventContext
@@ -80,7 +80,7 @@ def queue_deliveries(contexts: Collection[EventContext]) -> None:
     project_subscriptions = _get_project_subscriptions(
         {context.event.project for context, *_ in notifications}
     )
-    audience = Audience([*personal.values(), *project_subscriptions], contexts)
+    audience = NotificationAudience([*personal.values(), *project_subscriptions], contexts)
     deliveries: list[Delivery] = []
     for context, kind, user_ids in notifications:
         personal_targets = [

@@ -19,7 +19,7 @@ from audit.models import Event
 from catalog.models import get_system_user
 from common.leases import Lease, LeaseLost, generate_holder_name
 from common.retries import backoff, jitter
-from integrations.notifications.audience import Audience
+from integrations.notifications.audience import NotificationAudience
 from integrations.notifications.channel import Channel
 from integrations.notifications.channels.email import MailServerUnavailable
 from integrations.notifications.event_contexts import load_event_contexts
@@ -37,8 +37,8 @@ MAX_MESSAGES_PER_LEASE: Final = 200
 MAX_DIGEST_SIZE: Final = 200
 """The most deliveries in one digest."""
 MAX_SEPARATE_MESSAGES: Final = 5
-"""Up to this many messages per ``RATE_WINDOW`` are sent separately; more form a digest."""
-RATE_WINDOW: Final = timedelta(minutes=10)
+"""Up to this many messages per ``RATE_LIMIT_WINDOW`` are sent separately; more form a digest."""
+RATE_LIMIT_WINDOW: Final = timedelta(minutes=10)
 RETRY_DELAYS: Final = (
     timedelta(seconds=5),
     timedelta(minutes=5),
@@ -56,7 +56,7 @@ MAX_BACKOFF_SECONDS: Final = 300.0
 """The longest backoff for an unresponsive destination."""
 OUTAGE_THRESHOLD: Final = 3
 """After this many consecutive failures, a success triggers an immediate retry of the queue."""
-TEST_KIND: Final = "test"
+TEST_MESSAGE_KIND: Final = "test"
 
 log = structlog.get_logger(__name__)
 
@@ -170,7 +170,7 @@ class SubscriptionSender:
         """Return one delivery, a digest of all, or none while the rate limit applies."""
         if self._subscription.pace != Frequency.IMMEDIATE:
             return self._group(candidates)
-        recent = self._get_send_times(timezone.now() - RATE_WINDOW)
+        recent = self._get_send_times(timezone.now() - RATE_LIMIT_WINDOW)
         if len(recent) + len(candidates) <= MAX_SEPARATE_MESSAGES:
             return self._group(candidates[:1])
         if len(recent) < MAX_SEPARATE_MESSAGES:
@@ -179,9 +179,9 @@ class SubscriptionSender:
         later = (
             self._get_queued()
             .filter(due_at__lte=timezone.now())
-            .exclude(kind__in=[*urgent, TEST_KIND])
+            .exclude(kind__in=[*urgent, TEST_MESSAGE_KIND])
         )
-        later.update(due_at=min(recent) + RATE_WINDOW)
+        later.update(due_at=min(recent) + RATE_LIMIT_WINDOW)
         return []
 
     def _group(self, deliveries: list[Delivery]) -> list[Delivery]:
@@ -210,10 +210,10 @@ class SubscriptionSender:
             pk__in=[delivery.event_id for delivery in deliveries if delivery.event_id]
         )
         contexts = {context.event.pk: context for context in load_event_contexts(events)}
-        audience = Audience([self._subscription], contexts.values())
+        audience = NotificationAudience([self._subscription], contexts.values())
         messages = []
         for delivery in deliveries:
-            if delivery.kind == TEST_KIND:
+            if delivery.kind == TEST_MESSAGE_KIND:
                 messages.append(build_test_message(delivery))
                 continue
             context, kind = (
@@ -320,7 +320,7 @@ class SubscriptionSender:
 def build_test_message(delivery: Delivery) -> Message:
     return Message(
         id=delivery.message_id,
-        kind=TEST_KIND,
+        kind=TEST_MESSAGE_KIND,
         title="Test message from Gatehouse",
         text="Notifications to this destination are working.",
         url=build_absolute_url("/"),
@@ -332,7 +332,7 @@ def build_test_message(delivery: Delivery) -> Message:
 
 def _is_urgent(delivery: Delivery) -> bool:
     kind = get_notification_types().get(delivery.kind)
-    return delivery.kind == TEST_KIND or (kind is not None and kind.is_urgent)
+    return delivery.kind == TEST_MESSAGE_KIND or (kind is not None and kind.is_urgent)
 
 
 def _dispatch(

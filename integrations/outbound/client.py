@@ -12,7 +12,7 @@ import orjson
 
 from catalog.secrets.reference import SecretRef
 from catalog.secrets.store import read_secret
-from common.http.guard import OutgoingBlocked, OutgoingError, OutgoingResponse, send
+from common.http.guard import OutboundRequestBlocked, OutboundRequestError, OutboundResponse, send
 from common.http.webhook_signing import SecretUnreadable
 
 MAX_RETRY_AFTER_SECONDS: Final = 6 * 3600.0
@@ -55,7 +55,7 @@ def send_request(
     final: Collection[int] = (HTTPStatus.BAD_REQUEST, HTTPStatus.REQUEST_ENTITY_TOO_LARGE),
     gone: Collection[int] = (HTTPStatus.GONE,),
     hidden: Collection[str] = (),
-) -> OutgoingResponse:
+) -> OutboundResponse:
     """Send a request through the outbound guard and return the successful response.
 
     Args:
@@ -82,10 +82,10 @@ def send_request(
             {**default_headers, **(headers or {})},
             max_bytes=_MAX_RESPONSE_BYTES,
         )
-    except OutgoingBlocked as error:
+    except OutboundRequestBlocked as error:
         # Transient, because the operator may allow the host later.
         raise TransientError(error.message) from error
-    except OutgoingError as error:
+    except OutboundRequestError as error:
         raise TransientError(error.message) from error
     if HTTPStatus.OK <= response.status < HTTPStatus.MULTIPLE_CHOICES:
         return response
@@ -97,7 +97,7 @@ def send_request(
     raise TransientError(message, wait=response.retry_after_seconds)
 
 
-def parse_json_response(response: OutgoingResponse) -> Any:
+def parse_json_response(response: OutboundResponse) -> Any:
     """Return the JSON body of a successful response.
 
     Raises:
@@ -111,7 +111,7 @@ def parse_json_response(response: OutgoingResponse) -> Any:
         ) from error
 
 
-def _format_http_error(response: OutgoingResponse, hidden: Collection[str]) -> str:
+def _format_http_error(response: OutboundResponse, hidden: Collection[str]) -> str:
     if HTTPStatus.MULTIPLE_CHOICES <= response.status < HTTPStatus.BAD_REQUEST:
         return (
             f"The server responded with a redirect (HTTP {response.status}). Gatehouse does not "

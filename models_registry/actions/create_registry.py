@@ -12,7 +12,7 @@ from catalog.db.validation import check_fields, reject_duplicates
 from catalog.models import Project, User
 from catalog.permissions import Permission, require_permission
 from catalog.secrets.binding import bind_secret
-from common.http.guard import OutgoingBlocked, check_url, reject_metadata_addresses
+from common.http.guard import OutboundRequestBlocked, check_url, reject_metadata_addresses
 from models_registry.audit_events import ModelEvent
 from models_registry.clients.naming import split_patterns
 from models_registry.clients.secrets import get_registry_secret_refs
@@ -107,14 +107,14 @@ def _validate_url(url: str) -> None:
     try:
         host = check_url(url)
         reject_metadata_ip(host)
-    except OutgoingBlocked as error:
+    except OutboundRequestBlocked as error:
         raise InvalidRegistry.for_field("tracking_url", error.message) from error
     if urlsplit(url).query:
         raise InvalidRegistry.for_field("tracking_url", "Enter the URL without a query string.")
 
 
 def reject_metadata_ip(host: str) -> None:
-    """Raise ``OutgoingBlocked`` if the host is the IP address of a cloud metadata service."""
+    """Raise ``OutboundRequestBlocked`` if the host is the IP address of a cloud metadata service."""
     try:
         ipaddress.ip_address(host)
     except ValueError:

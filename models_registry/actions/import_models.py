@@ -12,7 +12,7 @@ from models_registry.audit_events import ModelEvent
 from models_registry.clients.base import RemoteModel
 from models_registry.clients.naming import build_artifact_name
 from models_registry.models import FindingKind, ModelVersion, RegisteredModel, Registry
-from models_registry.sync.aliases import find_environment_by_alias, get_last_alias_order
+from models_registry.sync.aliases import find_environment_by_alias, get_last_alias_update
 from models_registry.sync.findings import open_model_finding
 from models_registry.sync.leases import lock_leased_sync
 
@@ -52,7 +52,9 @@ def rename_model(model: RegisteredModel, seen: RemoteModel, *, holder: str, by: 
 
 
 @transaction.atomic(durable=True)
-def swap_names(one: RegisteredModel, other: RegisteredModel, *, holder: str, by: User) -> None:
+def swap_model_names(
+    one: RegisteredModel, other: RegisteredModel, *, holder: str, by: User
+) -> None:
     """Swap the names of two models, as was done in MLflow. Both keep their identity."""
     lock_leased_sync(one.registry, holder)
     first, second = one.name, other.name
@@ -146,7 +148,7 @@ def _check_alias_change(
     model: RegisteredModel, alias: str, old_version: int | None, now: int | None, *, by: User
 ) -> None:
     """Open a finding unless Gatehouse requested the alias change."""
-    last_order = get_last_alias_order(model, alias)
+    last_order = get_last_alias_update(model, alias)
     if last_order is not None and last_order.version.number == now:
         return
     if old_version is None:

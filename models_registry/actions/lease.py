@@ -20,7 +20,7 @@ MAX_BACKOFF_SECONDS = 900
 
 
 @transaction.atomic(durable=True)
-def claim_sync(registry_id: int, *, holder: str) -> Registry | None:
+def claim_sync_lease(registry_id: int, *, holder: str) -> Registry | None:
     """Lease a registry, or return None if it is disabled or already leased.
 
     The returned registry carries the previous sync state. The stored page digests are cleared until
@@ -52,7 +52,7 @@ def report_sync_progress(
 
 
 @transaction.atomic(durable=True)
-def release_sync(registry: Registry, *, holder: str) -> None:
+def release_sync_lease(registry: Registry, *, holder: str) -> None:
     """Release the lease after syncing individual models. The next full sync parses every page."""
     sync_lease(lock_leased_sync(registry, holder)).release(phase=SyncPhase.IDLE)
 

@@ -11,7 +11,7 @@ DELIVERY_RETENTION = timedelta(days=1)
 
 
 @transaction.atomic(durable=True)
-def purge_deliveries() -> int:
+def purge_webhook_deliveries() -> int:
     """Delete old deliveries and return the count. The timestamp check still rejects their replays."""
     old = WebhookDelivery.objects.filter(received_at__lt=timezone.now() - DELIVERY_RETENTION)
     return old.delete()[0]

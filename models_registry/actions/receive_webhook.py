@@ -11,7 +11,7 @@ from models_registry.clients.secrets import load_registry_secret
 from models_registry.errors import UnknownWebhook, WebhookRejected
 from models_registry.models import Hint, Registry, WebhookDelivery
 from models_registry.sync.queue import enqueue_hint_sync
-from models_registry.sync.webhooks import Delivery, verify_delivery
+from models_registry.sync.webhooks import MlflowWebhookEvent, verify_delivery
 
 
 def receive_mlflow_webhook(key: UUID, headers: Mapping[str, str], body: bytes) -> str:
@@ -37,7 +37,7 @@ def receive_mlflow_webhook(key: UUID, headers: Mapping[str, str], body: bytes) -
 
 
 @transaction.atomic(durable=True)
-def _store_delivery(registry: Registry, delivery: Delivery) -> str:
+def _store_delivery(registry: Registry, delivery: MlflowWebhookEvent) -> str:
     _, is_new = WebhookDelivery.objects.get_or_create(
         registry=registry,
         delivery_id=delivery.id,

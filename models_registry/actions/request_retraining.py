@@ -15,8 +15,8 @@ from models_registry.audit_events import RetrainingEvent
 from models_registry.errors import (
     CooldownActive,
     InvalidRetrainingState,
-    NoTrigger,
     RetrainingAlreadyRequested,
+    RetrainingTriggerMissing,
 )
 from models_registry.models import (
     Origin,
@@ -124,12 +124,12 @@ def _get_active_trigger(model: RegisteredModel) -> RetrainingTrigger:
         raise InvalidRetrainingState(f"Cannot retrain {model} because it was deleted in MLflow.")
     trigger = RetrainingTrigger.objects.get_for_model(model)
     if trigger is None:
-        raise NoTrigger(
+        raise RetrainingTriggerMissing(
             f"{model} has no retraining trigger. Ask a project administrator to configure a "
             "pipeline, workflow, job or webhook."
         )
     if not trigger.is_active:
-        raise NoTrigger(
+        raise RetrainingTriggerMissing(
             f"The retraining trigger for {model} is disabled. Ask a project administrator to enable it."
         )
     return trigger

@@ -13,14 +13,14 @@ from catalog.db.validation import check_fields, format_field_changes, reject_dup
 from catalog.models import Project, User
 from catalog.permissions import Permission, require_permission
 from catalog.secrets.binding import bind_secret
-from common.http.guard import OutgoingBlocked, check_url
+from common.http.guard import OutboundRequestBlocked, check_url
 from models_registry.actions.create_registry import reject_metadata_ip
 from models_registry.audit_events import RetrainingEvent
 from models_registry.clients.secrets import get_trigger_secret_ref
 from models_registry.errors import InvalidTrigger
 from models_registry.models import RegisteredModel, RetrainingTrigger, TriggerKind
 
-FIELDS: Final = (
+TRIGGER_FIELDS: Final = (
     "kind", "address", "ref", "secret", "parameters", "cooldown_seconds", "timeout_seconds", "is_active",
 )  # fmt: skip
 MAX_PARAMETERS: Final = 20
@@ -98,7 +98,9 @@ def create_trigger(
 
 
 @transaction.atomic(durable=True)
-def change_trigger(trigger: RetrainingTrigger, spec: TriggerSpec, *, by: User) -> RetrainingTrigger:
+def update_retraining_trigger(
+    trigger: RetrainingTrigger, spec: TriggerSpec, *, by: User
+) -> RetrainingTrigger:
     """Update a trigger. Open requests continue with the new settings.
 
     Raises:
@@ -108,7 +110,7 @@ def change_trigger(trigger: RetrainingTrigger, spec: TriggerSpec, *, by: User) -
     project = lock_row(trigger.project)
     require_permission(Permission.MANAGE_PROJECT, by, project)
     trigger = lock_row(trigger)
-    before = {name: getattr(trigger, name) for name in FIELDS}
+    before = {name: getattr(trigger, name) for name in TRIGGER_FIELDS}
     _apply_spec(trigger, spec)
     _validate_trigger(trigger)
     changed = {
@@ -120,7 +122,7 @@ def change_trigger(trigger: RetrainingTrigger, spec: TriggerSpec, *, by: User) -
         return trigger
     if changed.keys() & {"kind", "address", "secret"}:
         bind_secret(get_trigger_secret_ref(trigger), field="secret", by=by)
-    trigger.save(update_fields=FIELDS)
+    trigger.save(update_fields=TRIGGER_FIELDS)
     record(
         RetrainingEvent.TRIGGER_CHANGED,
         subject=trigger,
@@ -135,7 +137,7 @@ def change_trigger(trigger: RetrainingTrigger, spec: TriggerSpec, *, by: User) -
 
 
 def _apply_spec(trigger: RetrainingTrigger, spec: TriggerSpec) -> None:
-    for name in FIELDS:
+    for name in TRIGGER_FIELDS:
         setattr(trigger, name, getattr(spec, name))
     if trigger.kind != TriggerKind.WEBHOOK:
         trigger.address = trigger.address.rstrip("/")
@@ -164,7 +166,7 @@ def _validate_url(trigger: RetrainingTrigger) -> None:
     """Validate the URL without a DNS lookup. Workers check the resolved address on every call."""
     try:
         reject_metadata_ip(check_url(trigger.address))
-    except OutgoingBlocked as error:
+    except OutboundRequestBlocked as error:
         raise InvalidTrigger.for_field("address", error.message) from error
     parts = urlsplit(trigger.address)
     pattern, example = _URL_FORMATS.get(TriggerKind(trigger.kind), (None, ""))

@@ -7,12 +7,12 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictSerializer
 from catalog.models import TokenScope as Scope
-from models_registry.actions.choose_alias import choose_alias
 from models_registry.actions.resolve_finding import MAX_COMMENT_LENGTH, resolve_model_finding
+from models_registry.actions.set_environment_alias import set_environment_alias
 from models_registry.models import Finding, FindingKind, FindingState
 from models_registry.sync.aliases import get_environment_alias
 
@@ -62,7 +62,7 @@ class FindingFilter(filters.FilterSet):
     environment = filters.CharFilter("environment__name", "now_or_formerly")
 
 
-class FindingsView(Endpoint):
+class FindingsView(BaseApiView):
     """``projects/{slug}/model-findings/``."""
 
     queryset = Finding.objects.none()
@@ -81,7 +81,7 @@ class FindingsView(Endpoint):
         return self.list_response(related, FindingSerializer)
 
 
-class ResolveFindingView(Endpoint):
+class ResolveFindingView(BaseApiView):
     """``model-findings/{id}/settle/``."""
 
     required_scope = Scope.ADMIN
@@ -104,7 +104,7 @@ class ResolveFindingView(Endpoint):
         return Response(FindingSerializer(resolved).data)
 
 
-class ModelAliasView(Endpoint):
+class ModelAliasView(BaseApiView):
     """``projects/{slug}/environments/{name}/model-alias/``."""
 
     required_scope = Scope.ADMIN
@@ -133,7 +133,7 @@ class ModelAliasView(Endpoint):
     def put(self, request: Request, slug: str, name: str) -> Response:
         """Requires ``manage_project``. Aliases already set in MLflow are unchanged."""
         environment = self.get_environment(slug, name)
-        chosen = choose_alias(
+        chosen = set_environment_alias(
             environment, **self.validate_body(WantedAliasSerializer), by=self.caller
         )
         return Response({"environment": environment.name, "alias": chosen.alias})

@@ -8,7 +8,7 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation
 from models_registry.models import (
     DigestBasis,
@@ -161,7 +161,7 @@ class ModelVersionFilter(filters.FilterSet):
     commit = filters.CharFilter("git_commit")
 
 
-class ModelsView(Endpoint):
+class ModelsView(BaseApiView):
     """``projects/{slug}/models/``."""
 
     queryset = RegisteredModel.objects.none()
@@ -176,7 +176,7 @@ class ModelsView(Endpoint):
         return self.list_response(_annotate_models(rows), ModelSerializer)
 
 
-class ModelView(Endpoint):
+class ModelView(BaseApiView):
     """``models/{id}/``."""
 
     @api_operation("models", "Get a model", name="models_read", response=OneModelSerializer)
@@ -188,7 +188,7 @@ class ModelView(Endpoint):
         )
 
 
-class ModelVersionsView(Endpoint):
+class ModelVersionsView(BaseApiView):
     """``models/{id}/versions/``."""
 
     queryset = ModelVersion.objects.none()
@@ -209,7 +209,7 @@ class ModelVersionsView(Endpoint):
         return self.list_response(rows, ModelVersionSummarySerializer)
 
 
-class ModelVersionView(Endpoint):
+class ModelVersionView(BaseApiView):
     """``model-versions/{id}/``."""
 
     @api_operation(

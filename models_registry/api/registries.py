@@ -8,7 +8,7 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictSerializer
 from catalog.models import TokenScope as Scope
@@ -85,7 +85,7 @@ class RegistryFilter(filters.FilterSet):
         fields = ["name", "is_active"]
 
 
-class RegistriesView(Endpoint):
+class RegistriesView(BaseApiView):
     """``projects/{slug}/model-registries/``."""
 
     queryset = Registry.objects.none()
@@ -121,7 +121,7 @@ class RegistriesView(Endpoint):
         return Response(RegistrySerializer(registry).data, status=201)
 
 
-class RegistryView(Endpoint):
+class RegistryView(BaseApiView):
     """``model-registries/{id}/``."""
 
     required_scope = Scope.ADMIN

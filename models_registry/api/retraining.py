@@ -7,7 +7,7 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation
 from catalog.api.strict import (
     StrictCharField,
@@ -18,11 +18,11 @@ from catalog.api.strict import (
 from catalog.models import TokenScope as Scope
 from models_registry.actions.request_retraining import request_retraining
 from models_registry.actions.set_trigger import (
-    FIELDS,
     MAX_PARAMETER_LENGTH,
+    TRIGGER_FIELDS,
     TriggerSpec,
-    change_trigger,
     create_trigger,
+    update_retraining_trigger,
 )
 from models_registry.actions.verify_retraining_start import verify_retraining_start
 from models_registry.actions.withdraw_retraining import withdraw_retraining
@@ -157,7 +157,7 @@ class RetrainingFilter(filters.FilterSet):
     model = filters.CharFilter("model__name")
 
 
-class TriggersView(Endpoint):
+class TriggersView(BaseApiView):
     """``projects/{slug}/retraining-triggers/``."""
 
     queryset = RetrainingTrigger.objects.none()
@@ -203,7 +203,7 @@ class TriggersView(Endpoint):
         return model
 
 
-class TriggerView(Endpoint):
+class TriggerView(BaseApiView):
     """``retraining-triggers/{id}/``."""
 
     required_scope = Scope.ADMIN
@@ -229,9 +229,9 @@ class TriggerView(Endpoint):
     def patch(self, request: Request, pk: int) -> Response:
         """Requires ``manage_project``. ``is_active: false`` disables the trigger. Open requests continue."""
         trigger = self._visible(pk)
-        current = {name: getattr(trigger, name) for name in FIELDS}
+        current = {name: getattr(trigger, name) for name in TRIGGER_FIELDS}
         changes = self.validate_body(TriggerChangeSerializer, partial=True)
-        change_trigger(trigger, TriggerSpec(**{**current, **changes}), by=self.caller)
+        update_retraining_trigger(trigger, TriggerSpec(**{**current, **changes}), by=self.caller)
         return Response(TriggerSerializer(self._visible(pk)).data)
 
     def _visible(self, pk: int) -> RetrainingTrigger:
@@ -239,7 +239,7 @@ class TriggerView(Endpoint):
         return get_or_not_found(rows.filter(pk=pk), f"no retraining trigger {pk}")
 
 
-class RetrainingsView(Endpoint):
+class RetrainingsView(BaseApiView):
     """``projects/{slug}/retraining-requests/``."""
 
     queryset = RetrainingRequest.objects.none()
@@ -257,7 +257,7 @@ class RetrainingsView(Endpoint):
         return self.list_response(with_relations(rows), RetrainingSerializer)
 
 
-class ModelRetrainingsView(Endpoint):
+class ModelRetrainingsView(BaseApiView):
     """``models/{id}/retraining-requests/``."""
 
     required_scope = Scope.ARTIFACTS
@@ -285,7 +285,7 @@ class ModelRetrainingsView(Endpoint):
         return Response(RetrainingSerializer(retraining).data, status=201)
 
 
-class RetrainingView(Endpoint):
+class RetrainingView(BaseApiView):
     """``retraining-requests/{id}/``."""
 
     @api_operation(

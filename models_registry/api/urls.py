@@ -21,22 +21,22 @@ from models_registry.api.retraining import (
 )
 from models_registry.api.webhooks import WebhookView
 
-PROJECT = "projects/<slug:slug>/"
+PROJECT_PATH = "projects/<slug:slug>/"
 
 urlpatterns: list[URLPattern | URLResolver] = [
-    path(f"{PROJECT}model-registries/", RegistriesView.as_view()),
+    path(f"{PROJECT_PATH}model-registries/", RegistriesView.as_view()),
     path("model-registries/<int:pk>/", RegistryView.as_view()),
     path("model-registries/<int:pk>/sync/", SyncNowView.as_view()),
-    path(f"{PROJECT}models/", ModelsView.as_view()),
+    path(f"{PROJECT_PATH}models/", ModelsView.as_view()),
     path("models/<int:pk>/", ModelView.as_view()),
     path("models/<int:pk>/versions/", ModelVersionsView.as_view()),
     path("model-versions/<int:pk>/", ModelVersionView.as_view()),
-    path(f"{PROJECT}model-findings/", FindingsView.as_view()),
+    path(f"{PROJECT_PATH}model-findings/", FindingsView.as_view()),
     path("model-findings/<int:pk>/settle/", ResolveFindingView.as_view()),
-    path(f"{PROJECT}environments/<slug:name>/model-alias/", ModelAliasView.as_view()),
-    path(f"{PROJECT}retraining-triggers/", TriggersView.as_view()),
+    path(f"{PROJECT_PATH}environments/<slug:name>/model-alias/", ModelAliasView.as_view()),
+    path(f"{PROJECT_PATH}retraining-triggers/", TriggersView.as_view()),
     path("retraining-triggers/<int:pk>/", TriggerView.as_view()),
-    path(f"{PROJECT}retraining-requests/", RetrainingsView.as_view()),
+    path(f"{PROJECT_PATH}retraining-requests/", RetrainingsView.as_view()),
     path("models/<int:pk>/retraining-requests/", ModelRetrainingsView.as_view()),
     path("retraining-requests/<int:pk>/", RetrainingView.as_view()),
     path("retraining-requests/<int:pk>/withdraw/", WithdrawView.as_view()),

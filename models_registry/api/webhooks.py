@@ -8,7 +8,7 @@ from rest_framework.permissions import AllowAny
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import Endpoint
+from catalog.api.endpoint import BaseApiView
 from catalog.api.openapi import api_operation
 from models_registry.actions.receive_webhook import receive_mlflow_webhook
 from models_registry.errors import WebhookRejected
@@ -30,7 +30,7 @@ class TakenSerializer(serializers.Serializer[Any]):
     detail = serializers.CharField()
 
 
-class WebhookView(Endpoint):
+class WebhookView(BaseApiView):
     """``mlflow-webhooks/{key}/``: authenticated by the signature instead of an account."""
 
     authentication_classes = []

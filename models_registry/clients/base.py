@@ -26,7 +26,7 @@ class RegistryRejected(RegistryError):
     """A permanent failure, such as wrong credentials, a blocked address or an unsupported endpoint."""
 
 
-class NotVisible(RegistryRejected):
+class RegistryObjectNotVisible(RegistryRejected):
     """An object is missing or hidden from the account. MLflow does not distinguish the two."""
 
 

@@ -13,7 +13,7 @@ from typing import Any, Final
 from urllib.parse import urlsplit
 
 from models_registry.clients.base import (
-    NotVisible,
+    RegistryObjectNotVisible,
     RegistryRejected,
     RegistryServerError,
     RemoteFile,
@@ -35,8 +35,8 @@ _HOSTED_ARTIFACTS_PATH: Final = "/api/2.0/mlflow-artifacts/artifacts"
 _DOWNLOAD_PATH: Final = "/model-versions/get-artifact"
 _HOSTED_SCHEME: Final = "mlflow-artifacts"
 
-Row = dict[str, Any]
-ListFolder = Callable[[str], list[Row]]
+FileListingRow = dict[str, Any]
+FolderLister = Callable[[str], list[FileListingRow]]
 """Lists a folder of the version (empty for the root). Returned paths are relative to the root."""
 
 
@@ -53,13 +53,13 @@ def list_version_files(transport: Transport, version: VersionLocation) -> list[R
             limit.
         RegistryServerError: MLflow cannot reach the artifact store.
     """
-    errors: list[NotVisible | RegistryServerError] = []
+    errors: list[RegistryObjectNotVisible | RegistryServerError] = []
     for open_listing in _get_lister_factories(version):
         try:
             return _walk(open_listing(transport, version))
         except _OutsideRoot:
             continue
-        except (NotVisible, RegistryServerError) as error:
+        except (RegistryObjectNotVisible, RegistryServerError) as error:
             errors.append(error)
     if errors:
         raise errors[0]
@@ -80,7 +80,7 @@ class _OutsideRoot(Exception):
 
 def _get_lister_factories(
     version: VersionLocation,
-) -> Iterator[Callable[[Transport, VersionLocation], ListFolder]]:
+) -> Iterator[Callable[[Transport, VersionLocation], FolderLister]]:
     if is_hosted_by_mlflow(version.uri):
         yield _build_hosted_lister
     if is_safe_id(version.model_id):
@@ -89,10 +89,10 @@ def _get_lister_factories(
         yield _build_run_lister
 
 
-def _build_hosted_lister(transport: Transport, version: VersionLocation) -> ListFolder:
+def _build_hosted_lister(transport: Transport, version: VersionLocation) -> FolderLister:
     root = urlsplit(version.uri).path.strip("/")
 
-    def list_folder(folder: str) -> list[Row]:
+    def list_folder(folder: str) -> list[FileListingRow]:
         raw = transport.get(_HOSTED_ARTIFACTS_PATH, {"path": _join_path(root, folder)})
         rows = get_object_list(
             parse_json_object(b"{}" if raw is None else raw, "mlflow-artifacts"), "files"
@@ -102,12 +102,12 @@ def _build_hosted_lister(transport: Transport, version: VersionLocation) -> List
     return list_folder
 
 
-def _build_logged_model_lister(transport: Transport, version: VersionLocation) -> ListFolder:
+def _build_logged_model_lister(transport: Transport, version: VersionLocation) -> FolderLister:
     call = f"logged-models/{version.model_id}/artifacts/directories"
     return _build_lister(_ArtifactRoot(transport, call, {}, "artifact_directory_path"), version.uri)
 
 
-def _build_run_lister(transport: Transport, version: VersionLocation) -> ListFolder:
+def _build_run_lister(transport: Transport, version: VersionLocation) -> FolderLister:
     return _build_lister(
         _ArtifactRoot(transport, "artifacts/list", {"run_id": version.run_id}, "path"), version.uri
     )
@@ -123,7 +123,7 @@ class _ArtifactRoot:
     folder: str
     """Name of the query parameter that selects a folder."""
 
-    def fetch_listing(self, path: str) -> Row:
+    def fetch_listing(self, path: str) -> FileListingRow:
         """Return MLflow's listing of a folder."""
         params = {**self.params, **({self.folder: path} if path else {})}
         raw = self.transport.get(f"{_API}/{self.call}", params)
@@ -132,7 +132,7 @@ class _ArtifactRoot:
         return parse_json_object(raw, self.call)
 
 
-def _build_lister(artifact_root: _ArtifactRoot, uri: str) -> ListFolder:
+def _build_lister(artifact_root: _ArtifactRoot, uri: str) -> FolderLister:
     """Return a function that lists the version's files under an artifact root.
 
     Raises:
@@ -143,7 +143,7 @@ def _build_lister(artifact_root: _ArtifactRoot, uri: str) -> ListFolder:
         raise _OutsideRoot
     prefix = uri.removeprefix(root).strip("/")
 
-    def list_folder(folder: str) -> list[Row]:
+    def list_folder(folder: str) -> list[FileListingRow]:
         rows = get_object_list(artifact_root.fetch_listing(_join_path(prefix, folder)), "files")
         return [
             {**row, "path": _get_relative_path(to_text(row.get("path")), prefix)} for row in rows
@@ -152,7 +152,7 @@ def _build_lister(artifact_root: _ArtifactRoot, uri: str) -> ListFolder:
     return list_folder
 
 
-def _walk(list_folder: ListFolder) -> list[RemoteFile]:
+def _walk(list_folder: FolderLister) -> list[RemoteFile]:
     files: list[RemoteFile] = []
     folders, entry_count = [("", 0)], 0
     while folders:

@@ -9,7 +9,7 @@ from typing import Any, Final
 from django.conf import settings
 
 from models_registry.clients.base import (
-    NotVisible,
+    RegistryObjectNotVisible,
     RegistryRejected,
     RegistryUnavailable,
     RemoteFile,
@@ -213,7 +213,7 @@ class MlflowRegistry:
     def _get_run(self, run_id: str) -> RemoteRun | None:
         try:
             document = self._get_object("runs/get", {"run_id": run_id})
-        except NotVisible:
+        except RegistryObjectNotVisible:
             return None
         return parse_run(_require_object(document, "run")) if document is not None else None
 

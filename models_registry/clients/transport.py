@@ -21,10 +21,10 @@ from mlflow.exceptions import MlflowException
 from mlflow.utils import request_utils
 from mlflow.utils.rest_utils import MlflowHostCreds, http_request
 
-from common.http.guard import OutgoingBlocked, OutgoingUnavailable
+from common.http.guard import OutboundHostUnavailable, OutboundRequestBlocked
 from models_registry.clients.base import (
-    NotVisible,
     RegistryError,
+    RegistryObjectNotVisible,
     RegistryRejected,
     RegistryServerError,
     RegistryUnavailable,
@@ -32,9 +32,9 @@ from models_registry.clients.base import (
 from models_registry.clients.guard import guard_session
 from models_registry.clients.mlflow_json import parse_json_object
 
-CONNECT_SECONDS: Final = 5.0
-READ_SECONDS: Final = 60.0
-FILE_SECONDS: Final = 240.0
+CONNECT_TIMEOUT_SECONDS: Final = 5.0
+READ_TIMEOUT_SECONDS: Final = 60.0
+FILE_DOWNLOAD_TIMEOUT_SECONDS: Final = 240.0
 """Timeout for a file's first byte. Must be shorter than the version lease (MODELS_LEASE_SECONDS)."""
 RESPONSE_TIMEOUT_SECONDS: Final = 180.0
 """Timeout for a whole response. A page of 10,000 versions takes seconds, or longer under load."""
@@ -92,16 +92,16 @@ class Transport:
             RegistryRejected: The file is missing or access is denied.
             RegistryUnavailable: The request timed out or was interrupted.
         """
-        response = self._call("GET", path, FILE_SECONDS, params=dict(parameters))
+        response = self._call("GET", path, FILE_DOWNLOAD_TIMEOUT_SECONDS, params=dict(parameters))
         with response:
             if response.status_code != HTTPStatus.OK:
                 body = _read_body(response, path)
                 if _check_response(response.status_code, body, path) is None:
-                    raise NotVisible("The file does not exist in MLflow.")
+                    raise RegistryObjectNotVisible("The file does not exist in MLflow.")
             yield from _iter_chunks(response, path)
 
     def _fetch_body(self, method: str, path: str, **options: Any) -> bytes | None:
-        with self._call(method, path, READ_SECONDS, **options) as response:
+        with self._call(method, path, READ_TIMEOUT_SECONDS, **options) as response:
             body = _read_body(response, path)
         return _check_response(response.status_code, body, path)
 
@@ -112,7 +112,7 @@ class Transport:
                 self._credentials(),
                 path,
                 method,
-                timeout=(CONNECT_SECONDS, seconds),
+                timeout=(CONNECT_TIMEOUT_SECONDS, seconds),
                 allow_redirects=False,
                 stream=True,
                 **_NO_RETRY_OPTIONS,
@@ -191,7 +191,7 @@ def _get_error_class(status: int) -> type[RegistryError]:
     if status >= HTTPStatus.INTERNAL_SERVER_ERROR:
         return RegistryServerError
     # For a list endpoint this rejects the whole request. Otherwise it applies to one object.
-    return NotVisible if status in _NOT_VISIBLE_STATUSES else RegistryRejected
+    return RegistryObjectNotVisible if status in _NOT_VISIBLE_STATUSES else RegistryRejected
 
 
 def _get_error_code(body: bytes, endpoint: str) -> str:
@@ -220,9 +220,9 @@ def _convert_sdk_error(error: MlflowException, host: str) -> RegistryUnavailable
     """Convert an SDK exception by its cause. The SDK wraps all errors, including the SSRF guard's."""
     cause: BaseException | None = error
     while cause is not None:
-        if isinstance(cause, OutgoingBlocked):
+        if isinstance(cause, OutboundRequestBlocked):
             return RegistryRejected(cause.message)
-        if isinstance(cause, OutgoingUnavailable):
+        if isinstance(cause, OutboundHostUnavailable):
             return RegistryUnavailable(cause.message)
         if isinstance(cause, requests.Timeout):
             return RegistryUnavailable(f"The request to MLflow at {host} timed out.")

@@ -16,7 +16,7 @@ from models_registry.models import ModelVersion
 
 
 @dataclass(frozen=True)
-class Section:
+class ModelVersionSection:
     """A section of the model version page.
 
     Attributes:
@@ -28,11 +28,13 @@ class Section:
     context: Mapping[str, Any]
 
 
-Source = Callable[[ModelVersion, User], Section | None]
+SectionProvider = Callable[[ModelVersion, User], ModelVersionSection | None]
 
 
-def get_version_sections(version: ModelVersion, caller: User) -> list[Section]:
+def get_version_sections(version: ModelVersion, caller: User) -> list[ModelVersionSection]:
     """Return the version's sections in the configured order."""
-    sources = [cast("Source", import_string(path)) for path in settings.MODEL_VERSION_SECTIONS]
+    sources = [
+        cast("SectionProvider", import_string(path)) for path in settings.MODEL_VERSION_SECTIONS
+    ]
     sections = [source(version, caller) for source in sources]
     return [section for section in sections if section is not None]

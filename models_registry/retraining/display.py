@@ -7,7 +7,7 @@ from typing import Final
 from catalog.access.project_permissions import ProjectPermissions
 from catalog.models import User
 from catalog.permissions import Permission
-from models_registry.display.sections import Section
+from models_registry.display.sections import ModelVersionSection
 from models_registry.models import (
     ModelVersion,
     RegisteredModel,
@@ -141,7 +141,7 @@ def get_retraining_steps(row: RetrainingRequest) -> list[ProgressStep]:
     return [ProgressStep(name, step_state) for name, step_state in zip(names, states, strict=True)]
 
 
-def get_retraining_section(version: ModelVersion, _caller: User) -> Section | None:
+def get_retraining_section(version: ModelVersion, _caller: User) -> ModelVersionSection | None:
     """Return the version page section for the request that produced the version. Runs one query."""
     row = (
         RetrainingRequest.objects.filter(version=version)
@@ -150,4 +150,6 @@ def get_retraining_section(version: ModelVersion, _caller: User) -> Section | No
     )
     if row is None:
         return None
-    return Section("models_registry/retraining/version_section.html", {"retraining": row})
+    return ModelVersionSection(
+        "models_registry/retraining/version_section.html", {"retraining": row}
+    )

@@ -5,7 +5,7 @@ from functools import partial
 from django.urls import reverse
 
 from audit.recording.record import record
-from catalog.accounts.in_progress import Initiator, WorkItem, build_initiator_filter
+from catalog.accounts.in_progress import UnfinishedWorkItem, WorkInitiator, build_initiator_filter
 from catalog.models import User
 from models_registry.audit_events import RetrainingEvent
 from models_registry.models import RetrainingRequest
@@ -13,7 +13,7 @@ from models_registry.retraining.rules import apply_retraining_transition, lock_r
 from models_registry.states import RetrainingTransition
 
 
-def list_open_retraining(cause: Initiator) -> list[WorkItem]:
+def list_open_retraining(cause: WorkInitiator) -> list[UnfinishedWorkItem]:
     """Return the open requests that the account or token created. Runs one query."""
     rows = (
         RetrainingRequest.objects.open()
@@ -24,7 +24,7 @@ def list_open_retraining(cause: Initiator) -> list[WorkItem]:
         .order_by("pk")
     )
     return [
-        WorkItem(
+        UnfinishedWorkItem(
             name=row.label,
             what=f"Training of {row.model.name}: {row.get_state_display().lower()}.",
             url=reverse("models_registry:retraining", args=[row.pk]),

@@ -6,7 +6,12 @@ from django.utils import timezone
 from catalog.db.validation import check_text
 from catalog.errors import InvalidInput
 from catalog.models import Project, User
-from catalog.permissions import Permission, check_in_use, has_permission, require_permission
+from catalog.permissions import (
+    Permission,
+    check_not_archived_or_retired,
+    has_permission,
+    require_permission,
+)
 from common.leases import LeaseLost
 from models_registry.errors import InvalidRetrainingState
 from models_registry.models import RetrainingRequest
@@ -17,7 +22,7 @@ MAX_TEXT_LENGTH = 2000
 
 def require_retraining_permission(user: User, project: Project) -> None:
     """Require ``register_artifact`` or ``manage_project`` in a project that is not archived."""
-    check_in_use(project)
+    check_not_archived_or_retired(project)
     if not has_permission(user, Permission.MANAGE_PROJECT, project):
         require_permission(Permission.REGISTER_ARTIFACT, user, project)
 

@@ -14,9 +14,9 @@ from models_registry.models import (
     RegisteredModel,
 )
 from models_registry.models.alias import ALIAS_PATTERN
-from models_registry.sync.queue import enqueue_alias_orders
+from models_registry.sync.queue import enqueue_alias_updates
 
-CHAMPION = "champion"
+CHAMPION_ALIAS = "champion"
 
 
 def get_environment_alias(environment: Environment) -> str:
@@ -31,7 +31,7 @@ def get_environment_alias(environment: Environment) -> str:
     if environment.tier == Tier.PRODUCTION:
         others = Environment.objects.filter(project_id=environment.project_id, tier=Tier.PRODUCTION)
         if not others.exclude(pk=environment.pk).exists():
-            return CHAMPION
+            return CHAMPION_ALIAS
     name = environment.names[0]
     return name if ALIAS_PATTERN.match(name) and not _is_reserved(name, environment) else ""
 
@@ -39,7 +39,7 @@ def get_environment_alias(environment: Environment) -> str:
 def _is_reserved(alias: str, environment: Environment) -> bool:
     """Return whether another protected environment uses this alias."""
     uses_alias = Q(model_alias__alias=alias)
-    if alias == CHAMPION:
+    if alias == CHAMPION_ALIAS:
         uses_alias |= Q(tier=Tier.PRODUCTION, model_alias=None)
     others = Environment.objects.filter(project_id=environment.project_id).exclude(
         pk=environment.pk
@@ -60,7 +60,7 @@ def find_environment_by_alias(model: RegisteredModel, alias: str) -> Environment
     )
 
 
-def get_last_alias_order(model: RegisteredModel, alias: str) -> AliasOrder | None:
+def get_last_alias_update(model: RegisteredModel, alias: str) -> AliasOrder | None:
     """Return the latest order for the alias that reached MLflow or may have."""
     orders = AliasOrder.objects.possibly_applied().filter(model=model, alias=alias)
     return orders.order_by("-pk").first()
@@ -112,7 +112,7 @@ def retry_rejected_aliases(digest: str) -> None:
     refused.update(try_at=timezone.now())
 
 
-def supersede_alias_order(order: AliasOrder, alias: str) -> None:
+def supersede_alias_update(order: AliasOrder, alias: str) -> None:
     """Supersede an order whose environment changed its alias, and reissue it with the new alias.
 
     The caller must have locked the order.
@@ -169,7 +169,7 @@ def _create_order(
         environment=environment.name,
         change_request=f"CR-{change_request}",
     )
-    enqueue_alias_orders(version.model.registry_id)
+    enqueue_alias_updates(version.model.registry_id)
 
 
 def _reopen_order(order: AliasOrder) -> bool:

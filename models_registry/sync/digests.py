@@ -23,7 +23,7 @@ from models_registry.clients.base import (
 )
 from models_registry.models import ModelVersion
 
-MLMODEL: Final = "MLmodel"
+MLMODEL_FILE_NAME: Final = "MLmodel"
 MAX_MLMODEL_BYTES: Final = 1024 * 1024
 """A larger MLmodel file is hashed but not parsed."""
 MAX_SAFE_INTEGER: Final = 2**53 - 1
@@ -169,11 +169,11 @@ def _scan_files(
             size += len(block)
             if size > limit:
                 return _scan_mlmodel_only(client, version, too_large)
-            if file.path == MLMODEL and length <= MAX_MLMODEL_BYTES:
+            if file.path == MLMODEL_FILE_NAME and length <= MAX_MLMODEL_BYTES:
                 mlmodel_bytes += block
             on_progress()
         scan.files.append({"path": file.path, "size": length, "sha256": digest.hexdigest()})
-        if file.path == MLMODEL:
+        if file.path == MLMODEL_FILE_NAME:
             scan.description = _parse_mlmodel(mlmodel_bytes, scan.remarks)
     scan.sentence = f"The digest covers the model's {len(scan.files)} files ({size} bytes)."
     return scan
@@ -183,7 +183,7 @@ def _scan_mlmodel_only(client: ModelRegistry, version: VersionLocation, message:
     """Read only the MLmodel file, which has a fixed path and identifies the model format."""
     scan, mlmodel_bytes = FileScan(version.uri, message), b""
     try:
-        for block in client.read(version, MLMODEL):
+        for block in client.read(version, MLMODEL_FILE_NAME):
             mlmodel_bytes += block
             if len(mlmodel_bytes) > MAX_MLMODEL_BYTES:
                 return scan

@@ -2,36 +2,36 @@
 
 from catalog.workers import enqueue
 
-CONFIRM = "models_registry.confirm"
-SYNC = "models_registry.sync"
-SYNC_HINTED_MODELS = "models_registry.look_at_hints"
-READ_FILES = "models_registry.read_files"
-PROCESS_RETRAINING = "models_registry.see_to_retraining"
-SET_ALIASES = "models_registry.set_aliases"
+CHECK_VERSION_TASK = "models_registry.confirm"
+SYNC_REGISTRY_TASK = "models_registry.sync"
+SYNC_HINTED_MODELS_TASK = "models_registry.look_at_hints"
+READ_FILES_TASK = "models_registry.read_files"
+PROCESS_RETRAINING_TASK = "models_registry.see_to_retraining"
+SET_ALIASES_TASK = "models_registry.set_aliases"
 
 MESSAGE_TTL_SECONDS = 60
 """Older messages are redundant, because the sweep has enqueued the task again."""
 
 
 def enqueue_registry_sync(registry_id: int) -> None:
-    enqueue.enqueue_task(SYNC, registry_id, expires=MESSAGE_TTL_SECONDS)
+    enqueue.enqueue_task(SYNC_REGISTRY_TASK, registry_id, expires=MESSAGE_TTL_SECONDS)
 
 
 def enqueue_hint_sync(registry_id: int) -> None:
-    enqueue.enqueue_task(SYNC_HINTED_MODELS, registry_id, expires=MESSAGE_TTL_SECONDS)
+    enqueue.enqueue_task(SYNC_HINTED_MODELS_TASK, registry_id, expires=MESSAGE_TTL_SECONDS)
 
 
 def enqueue_version_check(version_id: int) -> None:
-    enqueue.enqueue_task(CONFIRM, version_id, expires=MESSAGE_TTL_SECONDS)
+    enqueue.enqueue_task(CHECK_VERSION_TASK, version_id, expires=MESSAGE_TTL_SECONDS)
 
 
 def enqueue_file_scan(registry_id: int) -> None:
-    enqueue.enqueue_task(READ_FILES, registry_id, expires=MESSAGE_TTL_SECONDS)
+    enqueue.enqueue_task(READ_FILES_TASK, registry_id, expires=MESSAGE_TTL_SECONDS)
 
 
-def enqueue_alias_orders(registry_id: int) -> None:
-    enqueue.enqueue_task(SET_ALIASES, registry_id, expires=MESSAGE_TTL_SECONDS)
+def enqueue_alias_updates(registry_id: int) -> None:
+    enqueue.enqueue_task(SET_ALIASES_TASK, registry_id, expires=MESSAGE_TTL_SECONDS)
 
 
 def enqueue_retraining(request_id: int) -> None:
-    enqueue.enqueue_task(PROCESS_RETRAINING, request_id, expires=MESSAGE_TTL_SECONDS)
+    enqueue.enqueue_task(PROCESS_RETRAINING_TASK, request_id, expires=MESSAGE_TTL_SECONDS)

@@ -24,14 +24,14 @@ MAX_BODY_BYTES: Final = 256 * 1024
 MAX_ID_LENGTH: Final = 100
 MAX_TIMESTAMP_LENGTH: Final = 15
 MAX_NAME_LENGTH: Final = 500
-ENTITIES: Final = frozenset(
+WEBHOOK_ENTITY_TYPES: Final = frozenset(
     {"registered_model", "model_version", "model_version_tag", "model_version_alias"}
 )
 _TEST_MODEL_NAME: Final = "example_model"
 
 
 @dataclass(frozen=True)
-class Delivery:
+class MlflowWebhookEvent:
     """A webhook delivery with a valid signature."""
 
     id: str
@@ -41,7 +41,7 @@ class Delivery:
     """The model to sync. Empty for test deliveries and other entities."""
 
 
-def verify_delivery(headers: Mapping[str, str], body: bytes, secret: str) -> Delivery:
+def verify_delivery(headers: Mapping[str, str], body: bytes, secret: str) -> MlflowWebhookEvent:
     """Verify and parse a delivery.
 
     Args:
@@ -91,7 +91,7 @@ def _check_timestamp(timestamp: str) -> None:
         )
 
 
-def _parse_delivery(delivery_id: str, body: bytes) -> Delivery:
+def _parse_delivery(delivery_id: str, body: bytes) -> MlflowWebhookEvent:
     try:
         document: Any = orjson.loads(body)
     except orjson.JSONDecodeError as error:
@@ -102,10 +102,12 @@ def _parse_delivery(delivery_id: str, body: bytes) -> Delivery:
     payload = document["data"]
     name = payload.get("name")
     is_model_event = (
-        entity in ENTITIES and isinstance(name, str) and 0 < len(name) <= MAX_NAME_LENGTH
+        entity in WEBHOOK_ENTITY_TYPES
+        and isinstance(name, str)
+        and 0 < len(name) <= MAX_NAME_LENGTH
     )
     model = name if is_model_event and "\x00" not in name and not _is_test(payload) else ""
-    return Delivery(delivery_id, entity, action, model)
+    return MlflowWebhookEvent(delivery_id, entity, action, model)
 
 
 def _is_test(payload: Mapping[str, Any]) -> bool:

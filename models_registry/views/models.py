@@ -22,7 +22,7 @@ from models_registry.sync.aliases import describe_pending_aliases
 
 PAGE_SIZE: Final = 25
 MAX_FINDINGS: Final = 30
-Crumbs = list[tuple[str, str]]
+Breadcrumbs = list[tuple[str, str]]
 
 
 class ModelsPage(ProjectPage):
@@ -167,7 +167,7 @@ def get_display_findings(findings: "QuerySet[Finding]") -> list[Finding]:
     return list(related.order_by("state", "-pk")[:MAX_FINDINGS])
 
 
-def get_model_breadcrumbs(model: RegisteredModel) -> Crumbs:
+def get_model_breadcrumbs(model: RegisteredModel) -> Breadcrumbs:
     """Return the breadcrumbs up to and including the model's page."""
     project = model.registry.project
     return [

@@ -21,7 +21,7 @@ from models_registry.models import Finding, ModelVersion, Registry, Sync, SyncPh
 from models_registry.sync.webhooks import build_webhook_url
 from models_registry.views.models import get_display_findings
 
-STOP_POLLING = 286
+HTMX_STOP_POLLING = 286
 """HTTP status code that tells htmx to stop polling."""
 _TONES = {
     SyncResult.NEVER: ("neutral", "circle-dashed"),
@@ -31,7 +31,7 @@ _TONES = {
 }
 
 
-class NewRegistry(FormPage, ProjectPage):
+class NewRegistryPage(FormPage, ProjectPage):
     """``/projects/<slug>/new-model-registry/``."""
 
     template_name = "catalog/project_form.html"
@@ -95,11 +95,11 @@ class SyncStatusFragment(RegistryPage):
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
         context = get_sync_context(self.registry)
-        status = HTTPStatus.OK if context["is_busy"] else STOP_POLLING
+        status = HTTPStatus.OK if context["is_busy"] else HTMX_STOP_POLLING
         return render(request, "models_registry/sync_status.html", context, status=status)
 
 
-class SyncNow(PageAction, RegistryPage):
+class SyncRegistryNow(PageAction, RegistryPage):
     """``/model-registries/<id>/sync/``."""
 
     def perform_action(self, fields: dict[str, Any]) -> str:
@@ -110,7 +110,7 @@ class SyncNow(PageAction, RegistryPage):
         return reverse("models_registry:registry", args=[self.registry.pk])
 
 
-class EditRegistry(FormPage, RegistryPage):
+class EditRegistryPage(FormPage, RegistryPage):
     """``/model-registries/<id>/edit/``."""
 
     template_name = "catalog/project_form.html"

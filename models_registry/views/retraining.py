@@ -15,20 +15,25 @@ from catalog.views.page import FormPage, Page, PageAction
 from catalog.views.projects import Breadcrumbs, ProjectPage
 from models_registry.actions.request_retraining import request_retraining
 from models_registry.actions.set_trigger import (
-    FIELDS,
+    TRIGGER_FIELDS,
     TriggerSpec,
-    change_trigger,
     create_trigger,
+    update_retraining_trigger,
 )
 from models_registry.actions.verify_retraining_start import verify_retraining_start
 from models_registry.actions.withdraw_retraining import withdraw_retraining
-from models_registry.forms import RetrainingRequestForm, TriggerForm, VerifyStartForm, WithdrawForm
+from models_registry.forms import (
+    RetrainingRequestForm,
+    TriggerForm,
+    VerifyRetrainingStartForm,
+    WithdrawForm,
+)
 from models_registry.models import RegisteredModel, RetrainingRequest, RetrainingTrigger
 from models_registry.retraining.display import get_retraining_badge, get_retraining_steps
 from models_registry.states import RetrainingState
 from models_registry.views.models import ModelPage, get_model_breadcrumbs
 
-STOP_POLLING: Final = 286
+HTMX_STOP_POLLING: Final = 286
 """HTTP status code that tells htmx to stop polling."""
 
 
@@ -81,7 +86,7 @@ class RetrainingPage(Page):
             "may_withdraw": row.is_open and (is_own or may_manage),
             "may_clear": row.state == RetrainingState.UNCLEAR and may_ask,
             "withdraw_form": WithdrawForm(),
-            "clear_form": VerifyStartForm(),
+            "clear_form": VerifyRetrainingStartForm(),
             "crumbs": get_model_breadcrumbs(row.model),
         }
 
@@ -107,7 +112,7 @@ class RetrainingStatusFragment(RetrainingPage):
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
         context = self.get_status_context()
-        status = HTTPStatus.OK if context["is_waiting"] else STOP_POLLING
+        status = HTTPStatus.OK if context["is_waiting"] else HTMX_STOP_POLLING
         return render(request, "models_registry/retraining/status.html", context, status=status)
 
 
@@ -125,7 +130,7 @@ class WithdrawRetraining(PageAction, RetrainingPage):
 class VerifyRetrainingStartPage(PageAction, RetrainingPage):
     """``/retraining-requests/<id>/clear/``."""
 
-    form_class = VerifyStartForm
+    form_class = VerifyRetrainingStartForm
     form_name = "clear_form"
 
     def perform_action(self, fields: dict[str, Any]) -> str:
@@ -184,11 +189,11 @@ class TriggerPage(FormPage, ProjectPage):
         return ""
 
     def perform_action(self, fields: dict[str, Any]) -> str:
-        spec = TriggerSpec(**{name: fields[name] for name in FIELDS})
+        spec = TriggerSpec(**{name: fields[name] for name in TRIGGER_FIELDS})
         if self.trigger is None:
             create_trigger(self.project, self.model, spec, by=self.caller)
         else:
-            change_trigger(self.trigger, spec, by=self.caller)
+            update_retraining_trigger(self.trigger, spec, by=self.caller)
         return "Retraining trigger saved." if self.model else "Default retraining trigger saved."
 
     def get_success_url(self) -> str:

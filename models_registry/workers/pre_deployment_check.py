@@ -19,7 +19,7 @@ from models_registry.models import DigestBasis, ModelVersion
 from models_registry.models.version import UNREADABLE_FILES
 from models_registry.sync.digests import compute_files_digest, read_files
 from models_registry.sync.identity import describe_version_mismatch, get_current_model_name
-from models_registry.workers.registry_sync import RENEW_SECONDS, connect
+from models_registry.workers.registry_sync import LEASE_RENEWAL_SECONDS, connect
 
 MAX_RESULT_AGE: Final = timedelta(minutes=1)
 """A result newer than this is reused."""
@@ -83,7 +83,7 @@ def _build_lease_renewer(version: ModelVersion) -> Callable[[], None]:
 
     def renew() -> None:
         nonlocal renewed
-        if time.monotonic() - renewed > RENEW_SECONDS:
+        if time.monotonic() - renewed > LEASE_RENEWAL_SECONDS:
             renewed = time.monotonic()
             renew_version_check(version)
 

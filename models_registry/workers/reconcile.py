@@ -14,14 +14,18 @@ from functools import partial
 from typing import Final, TypeVar
 
 from catalog.models import User
-from models_registry.actions.import_models import import_registered_models, rename_model, swap_names
+from models_registry.actions.import_models import (
+    import_registered_models,
+    rename_model,
+    swap_model_names,
+)
 from models_registry.actions.import_versions import import_versions
 from models_registry.actions.lease import report_sync_progress
 from models_registry.actions.record_deletions import mark_model_deleted, mark_versions_deleted
 from models_registry.actions.update_versions import update_versions
 from models_registry.clients.base import (
     ModelRegistry,
-    NotVisible,
+    RegistryObjectNotVisible,
     RemoteModel,
     RemoteVersion,
     VersionPage,
@@ -143,7 +147,7 @@ class RegistryReconciler:
         """Return a model if it is visible. MLflow does not confirm deletions to restricted accounts."""
         try:
             return self.client.model(name)
-        except NotVisible:
+        except RegistryObjectNotVisible:
             return None
 
     # ── models ──────────────────────────────────────────────────────────────────────────────────
@@ -189,7 +193,7 @@ class RegistryReconciler:
                     rename_model(row, remote_model, holder=self.holder, by=self.by)
                 else:
                     name_holder.registry = self.registry
-                    swap_names(row, name_holder, holder=self.holder, by=self.by)
+                    swap_model_names(row, name_holder, holder=self.holder, by=self.by)
                     known[name_holder.name] = name_holder
                 known[row.name] = row
                 return
@@ -354,7 +358,7 @@ class RegistryReconciler:
         """Confirm a deletion by lookup. Hidden objects are kept and listed in the summary."""
         try:
             return fetch() is None
-        except NotVisible as error:
+        except RegistryObjectNotVisible as error:
             self.hidden[label] = error.sentence
             return False
 

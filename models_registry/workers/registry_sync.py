@@ -13,16 +13,16 @@ from django.utils.module_loading import import_string
 
 from catalog.models import Bar, User, get_system_user
 from common.leases import LeaseLost, generate_holder_name
-from models_registry.actions import apply_alias_order, lease
-from models_registry.actions.complete_version import (
+from models_registry.actions import apply_alias_update, lease
+from models_registry.actions.complete_version_import import (
     NO_LOGGED_METRICS,
     LoggedMetrics,
-    claim_version,
-    complete_version,
-    postpone_version,
+    claim_version_import,
+    complete_version_import,
+    postpone_version_import,
     renew_import_lease,
 )
-from models_registry.actions.pop_hints import pop_hints
+from models_registry.actions.pop_sync_hints import pop_sync_hints
 from models_registry.clients.base import (
     ModelRegistry,
     RegistryRejected,
@@ -38,8 +38,8 @@ from models_registry.sync.identity import describe_version_mismatch, get_current
 from models_registry.sync.queue import enqueue_file_scan, enqueue_hint_sync
 from models_registry.workers.reconcile import ProgressCallback, RegistryReconciler, ignore_progress
 
-RENEW_SECONDS = 30
-BATCH_SECONDS = 2.0
+LEASE_RENEWAL_SECONDS = 30
+BATCH_TIME_LIMIT_SECONDS = 2.0
 """How long a worker reads files before yielding to other tasks."""
 SCAN_LOCK_SECONDS = 60
 """Expiry of the file scan's cache lock, in case its worker crashes."""
@@ -81,7 +81,7 @@ def sync(
         tell: Receives progress updates.
     """
     holder, by = build_lease_holder(), get_system_user()
-    registry = lease.claim_sync(registry_id, holder=holder)
+    registry = lease.claim_sync_lease(registry_id, holder=holder)
     if registry is None:
         return False
     try:
@@ -103,7 +103,7 @@ def _run_full_sync(
     previous_pages = [] if every_answer else last_sync.pages.get("versions", [])
 
     def look_at_hints() -> None:
-        for name in pop_hints(registry, holder=holder):
+        for name in pop_sync_hints(registry, holder=holder):
             RegistryReconciler(registry, client, holder, by).sync_model(name)
 
     run = RegistryReconciler(registry, client, holder, by, between=look_at_hints, tell=tell)
@@ -119,18 +119,18 @@ def _run_full_sync(
     )
 
 
-def process_hints(registry_id: int) -> bool:
+def process_sync_hints(registry_id: int) -> bool:
     """Sync the models that webhooks reported, and return whether this worker had the lease."""
     holder, by = build_lease_holder(), get_system_user()
-    registry = lease.claim_sync(registry_id, holder=holder)
+    registry = lease.claim_sync_lease(registry_id, holder=holder)
     if registry is None:
         return False
     try:
         client = connect(registry)
-        while names := pop_hints(registry, holder=holder):
+        while names := pop_sync_hints(registry, holder=holder):
             for name in names:
                 RegistryReconciler(registry, client, holder, by).sync_model(name)
-        lease.release_sync(registry, holder=holder)
+        lease.release_sync_lease(registry, holder=holder)
     except RegistryUnavailable as error:
         _record_failure(registry, error.sentence, SyncResult.ERRORED, holder, by)
     except RegistryRejected as error:
@@ -169,16 +169,16 @@ def read_file_batch(registry_id: int) -> None:
     lock_key = f"models_registry.reading_files.{registry_id}"
     if not cache.add(lock_key, 1, timeout=SCAN_LOCK_SECONDS):
         return
-    ends_at = time.monotonic() + BATCH_SECONDS
+    ends_at = time.monotonic() + BATCH_TIME_LIMIT_SECONDS
     try:
-        read_waiting_files(registry_id, ends_at=ends_at)
+        scan_pending_version_files(registry_id, ends_at=ends_at)
     finally:
         cache.delete(lock_key)
     if time.monotonic() >= ends_at:
         enqueue_file_scan(registry_id)
 
 
-def read_waiting_files(
+def scan_pending_version_files(
     registry_id: int, *, ends_at: float = math.inf, tell: Callable[[], None] = lambda: None
 ) -> int:
     """Complete pending version imports and return the count.
@@ -188,15 +188,15 @@ def read_waiting_files(
         tell: Called after each version.
     """
     completed, client = 0, None
-    while time.monotonic() < ends_at and (version := claim_version(registry_id)):
+    while time.monotonic() < ends_at and (version := claim_version_import(registry_id)):
         try:
             client = client or connect(version.model.registry)
             completed += _finish_import(client, version)
         except RegistryUnavailable as error:
-            postpone_version(version, error.sentence)
+            postpone_version_import(version, error.sentence)
             return completed
         except RegistryRejected as error:
-            postpone_version(version, error.sentence)
+            postpone_version_import(version, error.sentence)
         except LeaseLost:
             continue
         tell()
@@ -206,12 +206,12 @@ def read_waiting_files(
 def _finish_import(client: ModelRegistry, version: ModelVersion) -> int:
     run = _refetch_run(client, version)
     if reason := _get_wait_reason(version, run):
-        postpone_version(version, reason, seconds=10)
+        postpone_version_import(version, reason, seconds=10)
         return 0
     scan = _scan_files(client, version)
     if scan is None:
         return 0
-    complete_version(
+    complete_version_import(
         version, scan, run, logged=_fetch_logged_metrics(client, version), by=get_system_user()
     )
     return 1
@@ -238,7 +238,7 @@ def _scan_files(client: ModelRegistry, version: ModelVersion) -> FileScan | None
         is_exhausted = failed_before and version.intake_tries >= MAX_STORE_ATTEMPTS
         if is_exhausted and not client.keeps(location.uri):
             return build_unreadable_scan(client, location, error.sentence)
-        postpone_version(version, f"{_STORE_ERROR_PREFIX} {error.sentence}")
+        postpone_version_import(version, f"{_STORE_ERROR_PREFIX} {error.sentence}")
         return None
 
 
@@ -275,27 +275,29 @@ def _build_lease_renewer(version: ModelVersion) -> Callable[[], None]:
 
     def renew() -> None:
         nonlocal renewed
-        if time.monotonic() - renewed > RENEW_SECONDS:
+        if time.monotonic() - renewed > LEASE_RENEWAL_SECONDS:
             renewed = time.monotonic()
             renew_import_lease(version)
 
     return renew
 
 
-def set_waiting_aliases(registry_id: int) -> int:
+def apply_pending_alias_updates(registry_id: int) -> int:
     """Apply the pending alias updates in MLflow and return the count."""
     done, client = 0, None
-    while order := apply_alias_order.claim_order(registry_id):
+    while order := apply_alias_update.claim_alias_update(registry_id):
         try:
             client = client or connect(order.model.registry)
             _set_alias(client, order)
         except RegistryUnavailable as error:
-            apply_alias_order.postpone_order(order, error.sentence)
+            apply_alias_update.postpone_alias_update(order, error.sentence)
             return done
         except RegistryRejected as error:
-            apply_alias_order.mark_order_rejected(order, error.sentence, by=get_system_user())
+            apply_alias_update.mark_alias_update_rejected(
+                order, error.sentence, by=get_system_user()
+            )
         else:
-            apply_alias_order.finish_order(order, by=get_system_user())
+            apply_alias_update.finish_alias_update(order, by=get_system_user())
             done += 1
     return done
 

@@ -16,17 +16,17 @@ from models_registry.clients.secrets import get_trigger_secret_ref
 from models_registry.clients.triggers.base import (
     RunLookup,
     RunRef,
-    ToolOutcomeUnknown,
-    ToolRejected,
-    ToolUnavailable,
     TrainingJob,
+    TrainingToolOutcomeUnknown,
+    TrainingToolRejected,
+    TrainingToolUnavailable,
     Trigger,
 )
-from models_registry.clients.triggers.registry import TOOLS
+from models_registry.clients.triggers.registry import TRAINING_TOOLS
 from models_registry.models import RetrainingRequest
 from models_registry.workers.registry_sync import build_lease_holder
 
-Answer = TypeVar("Answer")
+ResultT = TypeVar("ResultT")
 
 
 def process_retraining_request(request_id: int) -> bool:
@@ -36,7 +36,7 @@ def process_retraining_request(request_id: int) -> bool:
     if request is None:
         return False
     try:
-        _run_next_step(request, TOOLS[request.trigger.kind], holder)
+        _run_next_step(request, TRAINING_TOOLS[request.trigger.kind], holder)
     except LeaseLost:
         return False
     return True
@@ -45,7 +45,7 @@ def process_retraining_request(request_id: int) -> bool:
 def _run_next_step(request: RetrainingRequest, tool: Trigger, holder: str) -> None:
     try:
         job = build_training_job(request)
-    except ToolRejected as error:
+    except TrainingToolRejected as error:
         # Nothing was sent in this attempt, but an earlier attempt may still need to be looked up.
         steps.record_failed_attempt(request, error.sentence, holder=holder)
         return
@@ -67,7 +67,7 @@ def build_training_job(request: RetrainingRequest) -> TrainingJob:
     try:
         secret = read_secret(get_trigger_secret_ref(trigger))
     except SecretUnreadable as error:
-        raise ToolRejected(str(error)) from error
+        raise TrainingToolRejected(str(error)) from error
     return TrainingJob(
         own_id=request.own_id,
         model=request.model.name,
@@ -93,13 +93,13 @@ def _start_run(
     try:
         _check_not_stalled(recorded_at)
         run_ref = _call_tool(tool, lambda: tool.begin(job))
-    except ToolRejected as error:
+    except TrainingToolRejected as error:
         steps.fail_retraining(request, error.sentence, is_unsent=is_first, holder=holder)
-    except ToolUnavailable as error:
+    except TrainingToolUnavailable as error:
         steps.record_failed_attempt(
             request, error.sentence, wait=error.wait, is_unsent=is_first, holder=holder
         )
-    except ToolOutcomeUnknown as error:
+    except TrainingToolOutcomeUnknown as error:
         steps.record_failed_attempt(request, error.sentence, wait=error.wait, holder=holder)
     else:
         steps.record_run_started(request, run_ref, looks=tool.supports_polling, holder=holder)
@@ -146,9 +146,9 @@ def _look_up_run(
     since = request.called_at or request.requested_at
     try:
         return _call_tool(tool, lambda: tool.find(job, since))
-    except ToolRejected as error:
+    except TrainingToolRejected as error:
         return RunLookup(doubt=error.sentence)
-    except (ToolUnavailable, ToolOutcomeUnknown) as error:
+    except (TrainingToolUnavailable, TrainingToolOutcomeUnknown) as error:
         steps.record_failed_attempt(request, error.sentence, wait=error.wait, holder=holder)
         return None
 
@@ -165,15 +165,17 @@ def _poll_run(request: RetrainingRequest, tool: Trigger, job: TrainingJob, holde
             steps.postpone_retraining(request, message, until=until, holder=holder)
             return
         status = _call_tool(tool, lambda: tool.get_status(job, run_ref))
-    except (ToolRejected, ToolUnavailable, ToolOutcomeUnknown) as error:
+    except (TrainingToolRejected, TrainingToolUnavailable, TrainingToolOutcomeUnknown) as error:
         steps.record_failed_attempt(request, error.sentence, wait=error.wait, holder=holder)
         return
     steps.record_run_status(request, status, looks=tool.supports_polling, holder=holder)
 
 
-def _call_tool(tool: Trigger, call: Callable[[], Answer]) -> Answer:
-    """Call the tool, converting errors from a malformed response to ``ToolOutcomeUnknown``."""
+def _call_tool(tool: Trigger, call: Callable[[], ResultT]) -> ResultT:
+    """Call the tool, converting errors from a malformed response to ``TrainingToolOutcomeUnknown``."""
     try:
         return call()
     except (AttributeError, KeyError, TypeError, ValueError) as error:
-        raise ToolOutcomeUnknown(f"{tool.name} returned JSON in an unexpected format.") from error
+        raise TrainingToolOutcomeUnknown(
+            f"{tool.name} returned JSON in an unexpected format."
+        ) from error

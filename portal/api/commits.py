@@ -7,7 +7,7 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import Endpoint
+from catalog.api.endpoint import BaseApiView
 from catalog.api.openapi import api_operation
 from catalog.errors import NotFound
 from portal.change_requests.detail import ChangeRequestDetail
@@ -53,7 +53,7 @@ class CommitsSerializer(serializers.Serializer[Any]):
     )
 
 
-class ChangeRequestCommitsView(Endpoint):
+class ChangeRequestCommitsView(BaseApiView):
     """``change-requests/{number}/commits/``."""
 
     @api_operation(

@@ -3,7 +3,7 @@
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import Endpoint
+from catalog.api.endpoint import BaseApiView
 from catalog.api.openapi import api_operation
 from catalog.errors import NotFound
 from portal.change_requests.comparisons import compare_with_champions
@@ -11,7 +11,7 @@ from portal.change_requests.detail import ChangeRequestDetail
 from releases.api.comparisons import ComparisonSerializer, serialize_comparison
 
 
-class ChangeRequestComparisonsView(Endpoint):
+class ChangeRequestComparisonsView(BaseApiView):
     """``change-requests/{number}/comparisons/``."""
 
     pagination_class = None  # Bounded by the number of models in the release.

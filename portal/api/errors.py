@@ -17,7 +17,7 @@ from django.http import Http404, HttpResponse
 from rest_framework import exceptions as drf
 from rest_framework.response import Response
 
-from audit.errors import NotRecordable
+from audit.errors import InvalidAuditEvent
 from audit.status.restore_detection import RestoredFromBackup
 from catalog import errors as catalog
 from catalog.protection.errors import ApprovalRequired
@@ -133,7 +133,7 @@ def exception_handler(error: Exception, _context: Mapping[str, Any]) -> Response
             status, error.code, error.message, fields=error.fields, extra=error.extra
         )
         return Response(problem, status=status, content_type=CONTENT_TYPE)
-    if isinstance(error, NotRecordable):
+    if isinstance(error, InvalidAuditEvent):
         problem = build_problem(HTTPStatus.BAD_REQUEST, error.code, error.message)
         return Response(problem, status=HTTPStatus.BAD_REQUEST, content_type=CONTENT_TYPE)
     if isinstance(error, drf.APIException):

@@ -16,9 +16,9 @@ from rest_framework.exceptions import APIException
 
 from catalog.api.authentication import TokenAuthentication
 from catalog.models import User
-from portal.api import errors, spool, stored_responses
+from portal.api import body_buffering, errors, idempotency_store
 
-HEADER: Final = "Idempotency-Key"
+IDEMPOTENCY_KEY_HEADER: Final = "Idempotency-Key"
 KEY_PATTERN: Final = re.compile(r"[\x21-\x7e]{1,255}")
 INFRASTRUCTURE_ERRORS: Final = (OperationalError, InterfaceError, OSError)
 
@@ -31,13 +31,13 @@ class IdempotencyMiddleware:
 
     def __call__(self, request: HttpRequest) -> HttpResponse:
         """Process the request, or replay its stored response."""
-        key = request.headers.get(HEADER)
+        key = request.headers.get(IDEMPOTENCY_KEY_HEADER)
         if key is None or request.method != "POST" or not request.path.startswith("/api/"):
             return self.get_response(request)
         if not KEY_PATTERN.fullmatch(key):
-            message = f"{HEADER} must be 1 to 255 visible ASCII characters."
+            message = f"{IDEMPOTENCY_KEY_HEADER} must be 1 to 255 visible ASCII characters."
             return errors.build_problem_response(
-                400, "invalid", message, fields={HEADER: [message]}
+                400, "invalid", message, fields={IDEMPOTENCY_KEY_HEADER: [message]}
             )
         try:
             account = authenticate_request(request)
@@ -50,26 +50,26 @@ class IdempotencyMiddleware:
             return errors.render_problem(problem)
 
     def _process_once(self, request: HttpRequest, key: str, account: User) -> HttpResponse:
-        with spool.buffer_and_hash_body(request) as digest:
-            call = stored_responses.IdempotentRequest(
+        with body_buffering.buffer_and_hash_body(request) as digest:
+            call = idempotency_store.IdempotentRequest(
                 account.pk, key, request.get_full_path()[:2000], digest
             )
             return run_in_one_transaction(lambda: self._process_or_replay(request, call))
 
     def _process_or_replay(
-        self, request: HttpRequest, call: stored_responses.IdempotentRequest
+        self, request: HttpRequest, call: idempotency_store.IdempotentRequest
     ) -> HttpResponse:
-        if not stored_responses.try_lock(call):
+        if not idempotency_store.try_lock_idempotency_key(call):
             return _build_in_progress_response()
-        if row := stored_responses.find_response(call):
+        if row := idempotency_store.find_idempotent_response(call):
             return (
-                stored_responses.replay_response(row)
-                if stored_responses.matches_request(row, call)
+                idempotency_store.replay_idempotent_response(row)
+                if idempotency_store.matches_request(row, call)
                 else _build_reused_key_response()
             )
         response = self.get_response(request)
         if response.status_code < HTTPStatus.BAD_REQUEST and not response.streaming:
-            stored_responses.store_response(call, response)
+            idempotency_store.save_idempotent_response(call, response)
         return response
 
 
@@ -122,7 +122,8 @@ def _build_reused_key_response() -> HttpResponse:
     return errors.build_problem_response(
         HTTPStatus.UNPROCESSABLE_ENTITY,
         "idempotency_key_reused",
-        f"This {HEADER} was already used with a different path or body. Use a new key for each new request.",
+        f"This {IDEMPOTENCY_KEY_HEADER} was already used with a different path or body. Use a "
+        "new key for each new request.",
     )
 
 

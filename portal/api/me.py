@@ -6,7 +6,7 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import Endpoint
+from catalog.api.endpoint import BaseApiView
 from catalog.api.openapi import api_operation
 from catalog.models import ApiToken
 from catalog.permissions import GlobalPermission
@@ -31,7 +31,7 @@ class Me(serializers.Serializer[Any]):
     token = TokenInUse(allow_null=True)
 
 
-class MeView(Endpoint):
+class MeView(BaseApiView):
     """``GET /api/v1/me/``."""
 
     @api_operation("me", "Get the current account and token", name="me", response=Me)

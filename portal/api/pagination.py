@@ -17,8 +17,8 @@ from rest_framework.utils.urls import replace_query_param
 if TYPE_CHECKING:
     from rest_framework.views import APIView  # Avoids a circular import through the settings.
 
-DEFAULT_SIZE: Final = 50
-MAX_SIZE: Final = 200
+DEFAULT_PAGE_SIZE: Final = 50
+MAX_PAGE_SIZE: Final = 200
 
 _CURSOR_PATTERN: Final = re.compile(r"([ab])([0-9]{1,19})")
 _SIZE_PATTERN: Final = re.compile(r"[0-9]{1,4}")
@@ -101,8 +101,8 @@ class CursorPagination(BasePagination):
                 "name": "page_size",
                 "in": "query",
                 "required": False,
-                "description": f"The number of results per page (default: {DEFAULT_SIZE}).",
-                "schema": {"type": "integer", "minimum": 1, "maximum": MAX_SIZE},
+                "description": f"The number of results per page (default: {DEFAULT_PAGE_SIZE}).",
+                "schema": {"type": "integer", "minimum": 1, "maximum": MAX_PAGE_SIZE},
             },
         ]
 
@@ -122,10 +122,10 @@ def _get_key(row: Any) -> int:
 
 def _parse_page_size(value: str | None) -> int:
     if value is None:
-        return DEFAULT_SIZE
+        return DEFAULT_PAGE_SIZE
     match = _SIZE_PATTERN.fullmatch(value)
-    if match is None or not 1 <= int(value) <= MAX_SIZE:
-        raise ValidationError({"page_size": [f"Enter an integer from 1 to {MAX_SIZE}."]})
+    if match is None or not 1 <= int(value) <= MAX_PAGE_SIZE:
+        raise ValidationError({"page_size": [f"Enter an integer from 1 to {MAX_PAGE_SIZE}."]})
     return int(value)
 
 

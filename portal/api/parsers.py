@@ -15,7 +15,7 @@ from rest_framework.parsers import BaseParser
 from catalog.api.body_limits import RequestTooLarge
 from portal.api.renderers import OrjsonRenderer
 
-MAX_BYTES: Final = 2 * 1024 * 1024
+MAX_JSON_BODY_BYTES: Final = 2 * 1024 * 1024
 MAX_DEPTH: Final = 50
 MAX_DIGITS: Final = 25
 """Enough for 64-bit integers. Converting a million digits would take seconds."""
@@ -39,10 +39,10 @@ class StrictJSONParser(BaseParser):
             ParseError: The body is not strict JSON. The message gives the reason and position.
             TooLarge: The body is larger than 2 MB.
         """
-        return parse_strict_json(read_limited(stream, limit=MAX_BYTES))
+        return parse_strict_json(read_body_with_limit(stream, limit=MAX_JSON_BODY_BYTES))
 
 
-def read_limited(stream: IO[bytes], *, limit: int) -> bytes:
+def read_body_with_limit(stream: IO[bytes], *, limit: int) -> bytes:
     """Read the body, raising ``RequestTooLarge`` if it exceeds the limit."""
     raw = stream.read(limit + 1)
     if len(raw) > limit:

@@ -5,7 +5,7 @@ from django.utils import timezone
 from deployments.models import DeploymentState
 from portal.change_requests.detail import ChangeRequestDetail
 from releases.model_review.comparison.champion import load_champions
-from releases.model_review.comparison.comparison import Comparison, compare_versions
+from releases.model_review.comparison.comparison import ModelVersionComparison, compare_versions
 from releases.model_review.comparison.pages import is_comparable
 from releases.model_review.comparison.panel import ComparisonPanel, build_comparison_panel
 from releases.model_review.comparison.version_data import load_version_data
@@ -18,7 +18,7 @@ def build_comparison_panels(detail: ChangeRequestDetail) -> list[ComparisonPanel
     ]
 
 
-def compare_with_champions(detail: ChangeRequestDetail) -> list[Comparison]:
+def compare_with_champions(detail: ChangeRequestDetail) -> list[ModelVersionComparison]:
     """Return one comparison per model. Runs three queries, or none if there are no models.
 
     For a deployed request, the champion is the version that served before it.

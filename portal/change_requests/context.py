@@ -43,8 +43,8 @@ from releases.states import (
     STARTED_STATES,
     TRANSITIONS,
     ChangeRequestState,
+    ChangeRequestTransition,
     GateVerdict,
-    Transition,
 )
 
 FAST_POLL_TRIGGER: Final = "every 1s"
@@ -172,7 +172,7 @@ def _get_new_label(detail: ChangeRequestDetail) -> str:
 
 def _can_withdraw(detail: ChangeRequestDetail) -> bool:
     request = detail.change_request
-    if (ChangeRequestState(request.state), Transition.WITHDRAW) not in TRANSITIONS:
+    if (ChangeRequestState(request.state), ChangeRequestTransition.WITHDRAW) not in TRANSITIONS:
         return False
     is_requester = request.requested_by_id == detail.viewer.pk
     return is_requester or detail.permissions.has(Permission.DEPLOY, request.environment_id)

@@ -17,7 +17,7 @@ from portal.change_requests.detail import ChangeRequestDetail
 from portal.change_requests.gates_and_approvals import ApprovalRow, build_approval_row
 from releases.changes.list_rows import get_approvable_rules
 from releases.changes.list_rows import join_with_and as listed_in_words
-from releases.evaluation.approval_progress import ALREADY_REPRESENTED
+from releases.evaluation.approval_progress import SHARED_DELEGATE_APPROVAL_MESSAGE
 from releases.forms.changes import DecisionForm, RejectForm
 from releases.models import ApprovalDecision, ChangeRequest, Statement
 from releases.states import (
@@ -25,7 +25,7 @@ from releases.states import (
     FINAL_STATES,
     TRANSITIONS,
     ChangeRequestState,
-    Transition,
+    ChangeRequestTransition,
 )
 
 _State = ChangeRequestState
@@ -146,7 +146,7 @@ def _can_reject(detail: ChangeRequestDetail) -> bool:
     """Return whether the viewer can reject. Approvers can also reject their own changes."""
     request = detail.change_request
     return (
-        (ChangeRequestState(request.state), Transition.REJECT) in TRANSITIONS
+        (ChangeRequestState(request.state), ChangeRequestTransition.REJECT) in TRANSITIONS
         and request.statement is not None
         and detail.viewer.is_person
         and _is_listed_in_rules(detail)
@@ -179,7 +179,7 @@ def _explain_cannot_approve(detail: ChangeRequestDetail) -> tuple[str, str]:
             "Your approval stays valid unless the approval statement changes.",
         )
     if reason := _get_exclusion_reason(detail):
-        if reason == ALREADY_REPRESENTED:
+        if reason == SHARED_DELEGATE_APPROVAL_MESSAGE:
             return "Another approver is required", f"You {reason}."
         return (
             "You cannot approve this request",

@@ -10,15 +10,19 @@ from catalog.access.project_permissions import ProjectPermissions
 from catalog.display.timeline import get_recent_events
 from catalog.models import Environment, User
 from deployments.checks.registry import awaits_manual_verification
-from deployments.live_state.deployed_versions import DeployedState, UnknownState, get_deployed_state
+from deployments.live_state.deployed_versions import (
+    DeployedState,
+    UnknownDeploymentState,
+    get_deployed_state,
+)
 from deployments.models import Deployment, DeploymentState, DeploymentStep, StepState
 from integrations.git_providers.details import add_provider_details
 from portal.change_requests.query import ChangeRequestData, load_change_request_data
-from releases.contents.commits import Commits, commits_between
+from releases.contents.commits import ReleaseCommits, get_commits_between
 from releases.contents.included_versions import NON_CUMULATIVE_KINDS
-from releases.evidence.current_reports import merged_reports
+from releases.evidence.current_reports import get_merged_reports
 from releases.models import Approval, ChangeRequest, GateResult, ReleaseItem
-from releases.policy.baselines.effective import evaluated_policy
+from releases.policy.baselines.effective import get_evaluated_policy
 from releases.policy.document import Policy
 from releases.states import ACTIVE_STATES
 from report_formats.discovery import get_scanner_kinds
@@ -54,7 +58,7 @@ class ChangeRequestDetail:
         return self.data.items
 
     @cached_property
-    def commits(self) -> Commits:
+    def commits(self) -> ReleaseCommits:
         """The commits between the deployed versions and the release.
 
         Runs one query, and two more if a Git provider is connected.
@@ -67,7 +71,7 @@ class ChangeRequestDetail:
             for item in self.items
             if item.artifact_version.artifact.kind not in NON_CUMULATIVE_KINDS
         ]
-        commits = commits_between(version_pairs)
+        commits = get_commits_between(version_pairs)
         return (
             add_provider_details(commits, version_pairs, self.data.repositories)
             if self.data.repositories
@@ -124,7 +128,7 @@ class ChangeRequestDetail:
         return get_deployed_state(self.change_request.environment_id, before=before)
 
     @property
-    def unknown_states(self) -> list[UnknownState]:
+    def unknown_states(self) -> list[UnknownDeploymentState]:
         """The reasons why the live state is unknown, except this request's own deployment."""
         if self.change_request.deployed_at:
             return []
@@ -151,7 +155,7 @@ class ChangeRequestDetail:
     @cached_property
     def policy(self) -> Policy | None:
         """The policy that the change request was last evaluated against."""
-        return evaluated_policy(self.change_request)
+        return get_evaluated_policy(self.change_request)
 
     @cached_property
     def reports(self) -> Mapping[tuple[int, str], Parsed]:
@@ -168,7 +172,7 @@ class ChangeRequestDetail:
         }
         kinds = {"metrics", *(kind.kind for kind in get_scanner_kinds())}
         vex_kinds = {gate.excused_by for gate in self.policy.gates} if self.policy else set()
-        return merged_reports(ids, kinds.union(filter(None, vex_kinds)))
+        return get_merged_reports(ids, kinds.union(filter(None, vex_kinds)))
 
     @cached_property
     def rules(self) -> list[dict[str, Any]]:

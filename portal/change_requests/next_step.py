@@ -17,7 +17,7 @@ from portal.change_requests.blockers import BlockerLink, get_blocker_links
 from portal.change_requests.decision import can_submit_result
 from portal.change_requests.detail import ChangeRequestDetail
 from releases.changes.list_rows import describe_needed_approval, get_change_request_url
-from releases.clearance.queue_order import find_blocker
+from releases.clearance.queue_order import find_request_ahead_in_queue
 from releases.evaluation.target_dry_run import DryRunResult
 from releases.models import ChangeKind
 from releases.states import ChangeRequestState
@@ -113,7 +113,7 @@ def _describe_scheduled(detail: ChangeRequestDetail) -> NextStep:
 
 def _describe_queued(detail: ChangeRequestDetail) -> NextStep:
     environment_name = detail.change_request.environment.name
-    if blocker := find_blocker(detail.change_request, at=timezone.now()):
+    if blocker := find_request_ahead_in_queue(detail.change_request, at=timezone.now()):
         text = f"{environment_name} runs one deployment at a time. Rollbacks and emergency changes go first."
         if is_deployed_manually(detail.change_request):
             text += f" If CR-{blocker} has started and will not finish, report it as failed on its page."

@@ -41,7 +41,7 @@ _STEP_STATUSES: Final = {
 
 
 @dataclass(frozen=True, kw_only=True)
-class Phase:
+class ProgressPhase:
     """A phase in ``components/phases.html``."""
 
     name: str
@@ -59,12 +59,12 @@ class StepRow:
     seconds: int | None = None
 
 
-def build_phases(detail: ChangeRequestDetail) -> tuple[Phase, ...]:
+def build_phases(detail: ChangeRequestDetail) -> tuple[ProgressPhase, ...]:
     state = ChangeRequestState(detail.change_request.state)
     current_index = _get_phase_index(detail, state)
     captions = _get_phase_details(detail)
     return tuple(
-        Phase(
+        ProgressPhase(
             name=name,
             state=_get_phase_status(position, current_index, state),
             detail=captions[position],

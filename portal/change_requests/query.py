@@ -12,7 +12,7 @@ from catalog.access.project_permissions import (
     parse_permissions,
 )
 from catalog.models import Artifact, ArtifactVersion, Environment, Project, Role, User
-from catalog.models.visibility import project_is_visible_sql, visibility_parameters
+from catalog.models.visibility import build_project_is_visible_sql, get_visibility_parameters
 from common.db.from_json import build_instance
 from common.db.raw_sql import fetch_rows
 from deployments.models import Deployment, DeploymentStep
@@ -44,7 +44,7 @@ _DETAIL_SQL: Final = (
     .format(
         account=_ACCOUNT_SQL,
         permissions=PROJECT_PERMISSIONS_SQL,
-        visible=project_is_visible_sql("cr.project_id"),
+        visible=build_project_is_visible_sql("cr.project_id"),
     )
 )
 _IN_PROGRESS_STATES: Final = [str(state) for state in ACTIVE_STATES]
@@ -100,7 +100,7 @@ class ChangeRequestData:
 def load_change_request_data(number: int, user: User) -> ChangeRequestData | None:
     """Load a change request, or return None if it is not visible to the user."""
     params = {"number": number, "under_way": _IN_PROGRESS_STATES}
-    rows = fetch_rows(_DETAIL_SQL, visibility_parameters(user) | params)
+    rows = fetch_rows(_DETAIL_SQL, get_visibility_parameters(user) | params)
     return _build_data(orjson.loads(rows[0][0]), user) if rows else None
 
 

@@ -13,7 +13,7 @@ from urllib.parse import quote
 
 from catalog.zones import format_local_time
 from portal.change_requests.detail import ChangeRequestDetail
-from releases.approvals.duties.manual_evidence import IGNORED_VEX
+from releases.approvals.duties.manual_evidence import IGNORED_VEX_MESSAGE
 from releases.evaluation.gate_results import build_gate_item
 from releases.gates.gate import Gate
 from releases.gates.vex import find_suppressing_statement
@@ -151,7 +151,7 @@ def _find_suppressions(
         for statement in as_list(vex_report.facts["excuses"])
     ]
     messages = (result.detail for result in detail.gates if result.item_id == item.pk)
-    if not statements or any(IGNORED_VEX in message for message in messages):
+    if not statements or any(IGNORED_VEX_MESSAGE in message for message in messages):
         return {}
     subject, findings = build_gate_item(item), map(as_mapping, as_list(report.facts["findings"]))
     suppressions = (

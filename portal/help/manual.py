@@ -17,7 +17,7 @@ from django.utils.safestring import SafeString, mark_safe
 from markdown_it import MarkdownIt
 from markdown_it.token import Token
 
-ROOT: Final = Path(__file__).with_name("manual")
+MANUAL_DIR: Final = Path(__file__).with_name("manual")
 INDEX: Final = "README"
 MAX_RESULTS: Final = 30
 _EXCERPT_LENGTH: Final = 240
@@ -32,7 +32,7 @@ _TABLE: Final = (
 
 
 @dataclass(frozen=True)
-class Section:
+class ManualSection:
     """A heading and its plain text, up to the next heading. The unit of search."""
 
     page: str
@@ -60,7 +60,7 @@ class ManualPage:
     name: str
     title: str
     html: SafeString
-    sections: Sequence[Section]
+    sections: Sequence[ManualSection]
 
     @property
     def url(self) -> str:
@@ -73,13 +73,13 @@ def page_url(name: str) -> str:
 
 @cache
 def load_pages() -> dict[str, ManualPage]:
-    return {page.name: page for page in map(_render_page, sorted(ROOT.rglob("*.md")))}
+    return {page.name: page for page in map(_render_page, sorted(MANUAL_DIR.rglob("*.md")))}
 
 
 @cache
 def list_images() -> dict[str, Path]:
     """Return the manual's images by file name, without ``.png``."""
-    return {file.stem: file for file in (ROOT / "images").glob("*.png")}
+    return {file.stem: file for file in (MANUAL_DIR / "images").glob("*.png")}
 
 
 @cache
@@ -87,13 +87,13 @@ def load_navigation() -> dict[str, list[ManualPage]]:
     """Return the pages that the index lists in its tables, grouped by the index's headings."""
     pages = load_pages()
     navigation = {}
-    for chapter in (ROOT / f"{INDEX}.md").read_text(encoding="utf-8").split("\n## ")[1:]:
+    for chapter in (MANUAL_DIR / f"{INDEX}.md").read_text(encoding="utf-8").split("\n## ")[1:]:
         title = chapter.partition("\n")[0]
         navigation[title] = [pages[name] for name in _INDEX_ROW.findall(chapter)]
     return navigation
 
 
-def search(query: str) -> list[Section]:
+def search(query: str) -> list[ManualSection]:
     """Return the sections that contain all words.
 
     Title matches rank first, then the glossary. Architecture decision records rank last.
@@ -114,7 +114,7 @@ def search(query: str) -> list[Section]:
     return [_skip_to_match(section, words) for _, section in matches[:MAX_RESULTS]]
 
 
-def _skip_to_match(section: Section, words: Sequence[str]) -> Section:
+def _skip_to_match(section: ManualSection, words: Sequence[str]) -> ManualSection:
     text = section.text.casefold()
     offset = min((text.index(word) for word in words if word in text), default=0)
     if offset <= _MAX_MATCH_OFFSET:
@@ -123,7 +123,7 @@ def _skip_to_match(section: Section, words: Sequence[str]) -> Section:
 
 
 def _render_page(file: Path) -> ManualPage:
-    name = file.relative_to(ROOT).with_suffix("").as_posix()
+    name = file.relative_to(MANUAL_DIR).with_suffix("").as_posix()
     markdown = MarkdownIt("commonmark", {"html": False}).enable("table")
     tokens = markdown.parse(_COMMENT_LINE.sub("", file.read_text(encoding="utf-8")))
     parts = list(_split_at_headings(tokens))
@@ -131,7 +131,7 @@ def _render_page(file: Path) -> ManualPage:
     sections = []
     for heading, anchor, body in parts:
         text = unescape(strip_tags(markdown.renderer.render(body, markdown.options, {})))
-        sections.append(Section(name, title, heading, anchor, " ".join(text.split())))
+        sections.append(ManualSection(name, title, heading, anchor, " ".join(text.split())))
     for token in tokens:
         _rewrite_links(token.children or (), name)
     # The first three tokens are the title, which the template shows.
@@ -178,6 +178,6 @@ def _resolve_link(href: str, page: str) -> str | None:
     if target.scheme or target.path.startswith("/") or not target.path:
         return href
     path = posixpath.normpath(posixpath.join(posixpath.dirname(page), target.path))
-    if path.startswith("..") or not path.endswith(".md") or not (ROOT / path).is_file():
+    if path.startswith("..") or not path.endswith(".md") or not (MANUAL_DIR / path).is_file():
         return None
     return page_url(path.removesuffix(".md")) + (f"#{target.fragment}" if target.fragment else "")

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from catalog.models import User
-from catalog.models.visibility import visibility_parameters
+from catalog.models.visibility import get_visibility_parameters
 from common.db.raw_sql import fetch_rows
 from portal.inbox.registry import get_inbox_sections
 from portal.inbox.section import OWN_REQUESTS_CTE, REQUEST_ROW_TEMPLATE, InboxSection
@@ -128,7 +128,7 @@ def _lists_change_requests(section: InboxSection) -> bool:
 
 
 def _get_query_parameters(user: User, page: int) -> dict[str, Any]:
-    params: dict[str, Any] = {**visibility_parameters(user), "page": page}
+    params: dict[str, Any] = {**get_visibility_parameters(user), "page": page}
     for section in get_inbox_sections():
         params |= section.get_parameters()
     return params

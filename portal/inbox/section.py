@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from catalog.models import User
-from catalog.models.visibility import project_is_visible_sql
+from catalog.models.visibility import build_project_is_visible_sql
 from releases.changes.list_rows import RequestSummary
 
 REQUEST_ROW_TEMPLATE: Final = "components/request_row.html"
@@ -26,7 +26,7 @@ would scan all users' approvals.
 """
 
 
-def can_deploy_sql(environment: str) -> str:
+def build_can_deploy_sql(environment: str) -> str:
     """Return an SQL condition: the user can deploy to the environment in the given column."""
     return f"""(%(sees_everything)s OR EXISTS (
         SELECT FROM catalog_environmentuserobjectpermission held
@@ -86,4 +86,4 @@ class InboxSection(ABC):
     @property
     def from_clause(self) -> str:
         """The ``FROM`` clause, restricted to projects that the user can see."""
-        return f"FROM {self.source} AND {project_is_visible_sql('cr.project_id')}"
+        return f"FROM {self.source} AND {build_project_is_visible_sql('cr.project_id')}"

@@ -15,11 +15,11 @@ from django.contrib.sessions import middleware as session_middleware
 from django.http import HttpRequest, HttpResponse
 from django.template import loader
 
-from audit.recording.origin import Origin, use_origin
+from audit.recording.origin import RequestOrigin, use_request_origin
 from catalog.api.body_limits import drain_request_body
 from portal.api import errors
 from portal.api.idempotency import authenticate_request
-from portal.api.parsers import MAX_BYTES
+from portal.api.parsers import MAX_JSON_BODY_BYTES
 from report_formats.parsing.bounded_read import format_byte_size
 
 _MULTIPART_OVERHEAD_BYTES: Final = 1024 * 1024
@@ -153,7 +153,7 @@ def _build_too_large_response(request: HttpRequest, length: int) -> HttpResponse
 
 def _get_max_body_bytes() -> int:
     """Return the largest body size that any endpoint accepts, in bytes."""
-    return max(int(settings.EVIDENCE_MAX_BYTES), MAX_BYTES) + _MULTIPART_OVERHEAD_BYTES
+    return max(int(settings.EVIDENCE_MAX_BYTES), MAX_JSON_BODY_BYTES) + _MULTIPART_OVERHEAD_BYTES
 
 
 class OriginMiddleware:
@@ -165,6 +165,6 @@ class OriginMiddleware:
     def __call__(self, request: HttpRequest) -> HttpResponse:
         request_id = structlog.contextvars.get_contextvars().get("request_id", "")
         channel = "api" if request.path.startswith("/api/") else "page"
-        origin = Origin(channel, str(request_id), request.META.get("REMOTE_ADDR", ""))
-        with use_origin(origin):
+        origin = RequestOrigin(channel, str(request_id), request.META.get("REMOTE_ADDR", ""))
+        with use_request_origin(origin):
             return self.get_response(request)

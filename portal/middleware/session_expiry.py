@@ -8,7 +8,7 @@ from urllib.parse import urlsplit
 from django.http import HttpRequest, HttpResponse, HttpResponseRedirect
 from django.urls import reverse
 
-UNSENT_PARAMETER: Final = "unsent"
+UNSENT_FORM_QUERY_PARAMETER: Final = "unsent"
 """A query parameter that tells the sign-in page that a submitted form was not saved."""
 
 
@@ -26,7 +26,7 @@ class SessionExpiryMiddleware:
             # Otherwise htmx would swap the sign-in page into the current page.
             return HttpResponse("Your session has expired.", status=HTTPStatus.UNAUTHORIZED)
         if request.method == "POST":
-            response["Location"] = f"{response['Location']}&{UNSENT_PARAMETER}=1"
+            response["Location"] = f"{response['Location']}&{UNSENT_FORM_QUERY_PARAMETER}=1"
         return response
 
 

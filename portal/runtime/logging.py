@@ -14,7 +14,7 @@ _SECRET_VALUES = re.compile(
     r"gh_[A-Za-z0-9_-]{20,}|whsec_[A-Za-z0-9+/=_-]{8,}|PRIVATE\+KEY\+\S+|Bearer\s+\S+"
     r"|://[^/\s:@]*:[^/\s@]+@|[?&](?i:password|secret|token|api_?key)=[^&\s'\"]+"
 )
-REMOVED = "[removed]"
+REDACTED_PLACEHOLDER = "[removed]"
 
 
 def remove_secrets(
@@ -23,9 +23,9 @@ def remove_secrets(
     """Redact values with a secret-like key, and text that matches a known secret format."""
     for key, value in event.items():
         if _SECRET_NAMES.search(key):
-            event[key] = REMOVED
+            event[key] = REDACTED_PLACEHOLDER
         elif isinstance(value, str):
-            event[key] = _SECRET_VALUES.sub(REMOVED, value)
+            event[key] = _SECRET_VALUES.sub(REDACTED_PLACEHOLDER, value)
     return event
 
 

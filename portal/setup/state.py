@@ -17,7 +17,7 @@ from catalog.models import (
 )
 from deployments.models import Target
 from releases.models import PolicyActivation
-from releases.policy.baselines.effective import effective_policies
+from releases.policy.baselines.effective import get_effective_policies
 from releases.policy.document import ApprovalRule, Policy
 from releases.policy.document.descriptions import get_required_reports
 
@@ -56,7 +56,7 @@ class SetupState:
     @cached_property
     def combined_policies(self) -> dict[int, Policy]:
         """Each environment's policy combined with the baselines, by environment id."""
-        combined = effective_policies(self.environments)
+        combined = get_effective_policies(self.environments)
         return {pk: effective.policy for pk, effective in combined.items() if effective.policy}
 
     @cached_property

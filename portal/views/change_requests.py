@@ -10,7 +10,7 @@ from django.http import Http404, HttpRequest, HttpResponse
 from django.shortcuts import redirect, render
 from django.urls import reverse
 
-from audit.errors import NotRecordable
+from audit.errors import InvalidAuditEvent
 from catalog.errors import Conflict, DomainError, InvalidInput, InvalidState
 from catalog.models import Role, User, get_system_user
 from catalog.views.action_errors import ACTION_ERRORS, add_errors_to_form, get_error_status
@@ -65,7 +65,7 @@ class ChangeRequestPage(Page):
         return reverse("portal:change-request", args=[self.number])
 
 
-class LiveChangeRequest(ChangeRequestPage):
+class ChangeRequestLiveFragment(ChangeRequestPage):
     """``/change-requests/CR-12/live/``: the htmx polling endpoint."""
 
     template_name = "portal/change_request/poll_response.html"
@@ -152,7 +152,7 @@ class DecisionView(PageAction, ChangeRequestPage):
         ).exists()
 
 
-class Approve(DecisionView):
+class ApproveChangeRequest(DecisionView):
     """``/change-requests/CR-12/approve/``."""
 
     decision = ApprovalDecision.APPROVED
@@ -172,7 +172,7 @@ class Approve(DecisionView):
         )
 
 
-class Reject(DecisionView):
+class RejectChangeRequest(DecisionView):
     """``/change-requests/CR-12/reject/``."""
 
     decision = ApprovalDecision.REJECTED
@@ -190,7 +190,7 @@ class Reject(DecisionView):
         return f"You rejected {change_request.label}. It can be copied to a new request."
 
 
-class Withdraw(PageAction, ChangeRequestPage):
+class WithdrawChangeRequest(PageAction, ChangeRequestPage):
     """``/change-requests/CR-12/withdraw/``."""
 
     form_class: ClassVar[type[forms.Form] | None] = WithdrawForm
@@ -254,7 +254,7 @@ class OverrideCalendar(PageAction, ChangeRequestPage):
         return f"Restrictions overridden for {overridden.label}. Its approvers can see your reason."
 
     def render_error(
-        self, error: DomainError | NotRecordable, form: forms.Form | None
+        self, error: DomainError | InvalidAuditEvent, form: forms.Form | None
     ) -> HttpResponse:
         """Keep the reason, and bind the form to the restrictions that the page shows now."""
         data = self.request.POST.copy()
@@ -264,7 +264,7 @@ class OverrideCalendar(PageAction, ChangeRequestPage):
         return super().render_error(error, form)
 
 
-class ReportResult(PageAction, ChangeRequestPage):
+class ReportDeploymentResult(PageAction, ChangeRequestPage):
     """``/change-requests/CR-12/attest/``: report the result of a manual deployment or check."""
 
     form_class: ClassVar[type[forms.Form] | None] = ReportResultForm

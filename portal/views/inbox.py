@@ -14,7 +14,7 @@ from catalog.permissions import GlobalPermission, has_global_permission
 from catalog.views.page import Page
 from portal.inbox.query import Inbox, load_inbox
 from portal.inbox.quick_links import get_quick_links
-from releases.model_review.cards.owner_notices import CardNotice, get_card_notices
+from releases.model_review.cards.owner_notices import ModelCardNotice, get_card_notices
 
 MAX_PAGE_DIGITS: Final = 4
 
@@ -63,13 +63,13 @@ def _parse_page(value: str) -> int:
     return max(0, int(value) - 1) if value.isdecimal() and len(value) <= MAX_PAGE_DIGITS else 0
 
 
-def _compute_version(inbox: Inbox, cards: Sequence[CardNotice]) -> str:
+def _compute_version(inbox: Inbox, cards: Sequence[ModelCardNotice]) -> str:
     """Return a fingerprint that changes whenever the inbox content changes."""
     content = [(section.section.name, section.rows) for section in inbox.sections]
     return f"{crc32(repr((content, inbox.has_more, cards)).encode()):08x}"
 
 
-class LiveInbox(InboxPage):
+class InboxLiveFragment(InboxPage):
     """``/inbox/``: the htmx polling endpoint."""
 
     template_name = "portal/inbox_live.html"

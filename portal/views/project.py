@@ -15,9 +15,9 @@ from catalog.permissions import Permission
 from catalog.views.projects import ProjectPage
 from deployments.executors.registry import get_executor
 from deployments.live_state.deployed_versions import DeployedState, get_deployed_states
-from deployments.live_state.quarantined import get_quarantines_by_environment
+from deployments.live_state.quarantined_environments import get_quarantines_by_environment
 from deployments.models import Target
-from deployments.observation.location import NOT_WATCHED
+from deployments.observation.location import NOT_WATCHED_MESSAGE
 from deployments.status.live_status import LiveStatus, get_live_status, with_live_status
 from portal.change_requests.next_step import get_next_environment, is_newer_release
 from releases.blockers import StartBlocker
@@ -33,8 +33,8 @@ from releases.models import ChangeKind, ChangeRequest, Release
 from releases.quarantine.lookup import QuarantineMatch
 from releases.states import ACTIVE_STATES, ChangeRequestState
 
-MAX_RECENT: Final = 6
-MAX_IN_PROGRESS: Final = 100
+MAX_RECENT_REQUESTS: Final = 6
+MAX_IN_PROGRESS_REQUESTS: Final = 100
 MAX_REQUESTS_PER_CARD: Final = 3
 """The limit for each environment card."""
 
@@ -42,9 +42,9 @@ MAX_REQUESTS_PER_CARD: Final = 3
 def _load_requests(project: Project) -> list[ChangeRequest]:
     """Return the latest requests, those in progress, and emergency changes awaiting review."""
     newest = ChangeRequest.objects.filter(project=project).order_by("-number").values("pk")
-    ids = newest[:MAX_RECENT].union(
-        newest.filter(state__in=ACTIVE_STATES)[:MAX_IN_PROGRESS],
-        newest.filter(review__isnull=False, review__reviewed_at=None)[:MAX_RECENT],
+    ids = newest[:MAX_RECENT_REQUESTS].union(
+        newest.filter(state__in=ACTIVE_STATES)[:MAX_IN_PROGRESS_REQUESTS],
+        newest.filter(review__isnull=False, review__reviewed_at=None)[:MAX_RECENT_REQUESTS],
         all=True,
     )
     requests = ChangeRequest.objects.filter(pk__in=ids).order_by("-number")
@@ -123,7 +123,7 @@ class OverviewPage(ProjectPage):
             "emergencies": _build_emergency_notices(requests),
             "recent": [
                 build_request_row(request, ask=summarize_blockers(request), with_risk=False)
-                for request in requests[:MAX_RECENT]
+                for request in requests[:MAX_RECENT_REQUESTS]
             ],
             "releases": [
                 {
@@ -131,7 +131,7 @@ class OverviewPage(ProjectPage):
                     "by": release.sealed_by.display_name,
                     "kind": get_avatar_kind(release.sealed_by),
                 }
-                for release in releases.order_by("-id")[:MAX_RECENT]
+                for release in releases.order_by("-id")[:MAX_RECENT_REQUESTS]
             ],
             "may_audit": self.permissions.has(Permission.VIEW_AUDIT),
             "may_manage": self.permissions.has(Permission.MANAGE_PROJECT),
@@ -291,7 +291,7 @@ def build_artifact_rows(state: DeployedState) -> list[dict[str, Any]]:
 
 def apply_live_state(card: EnvironmentCard, observation: LiveStatus | None) -> EnvironmentCard:
     """Update the card with the observed live state, which overrides the deployment record."""
-    observation = observation or LiveStatus(NOT_WATCHED, ())
+    observation = observation or LiveStatus(NOT_WATCHED_MESSAGE, ())
     drifted = set() if observation.why_not else {drift["artifact"] for drift in observation.astray}
     for run in card.artifacts:
         run["is_approved"] = (

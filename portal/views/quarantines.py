@@ -12,12 +12,12 @@ from catalog.models import Bar, Project
 from catalog.permissions import GlobalPermission, Permission, has_global_permission, has_permission
 from catalog.views.page import Page, PageAction
 from catalog.views.pagination import paginate
-from deployments.live_state.quarantined import find_quarantined_environments
+from deployments.live_state.quarantined_environments import find_quarantined_environments
 from releases.actions.remove_quarantine import remove_quarantine
 from releases.changes.list_rows import LIST_RELATED_FIELDS, build_request_row, summarize_blockers
 from releases.forms.quarantines import RemoveQuarantineForm
 from releases.models import ChangeRequest
-from releases.quarantine.lookup import requests_containing_digest
+from releases.quarantine.lookup import find_requests_containing_digest
 from releases.states import OPEN_STATES
 
 PAGE_SIZE = 25
@@ -63,7 +63,7 @@ class QuarantineDetailPage(Page):
             else visible_projects.filter(pk=quarantine.project_id)
         )
         blocked = ChangeRequest.objects.filter(
-            requests_containing_digest(quarantine.digest), project__in=projects
+            find_requests_containing_digest(quarantine.digest), project__in=projects
         )
         return {
             "bar": quarantine,

@@ -68,7 +68,7 @@ class SetupPage(ProjectPage):
         return reverse("portal:set-up", args=[self.project.slug])
 
 
-class SubmitStep(PageAction, SetupPage):
+class SubmitSetupStep(PageAction, SetupPage):
     """``/projects/<slug>/set-up/<step>/``."""
 
     @cached_property

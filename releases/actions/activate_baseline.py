@@ -8,14 +8,14 @@ from django.utils import timezone
 from audit.recording.record import record
 from catalog.models import Project, User
 from catalog.permissions import GlobalPermission, require_global_permission
+from catalog.protection.required_protection import apply_required_protection
 from catalog.protection.review import require_second_approver, reviewed_action
-from catalog.protection.switch import apply_required_protection
 from releases.audit_events import ReleaseEvent
 from releases.changes.reevaluation import mark_for_evaluation
 from releases.errors import InvalidPolicy
 from releases.models import BaselinePolicy, Policy, PolicyVersion
-from releases.policy.baselines.proposal import build_proposal, describe_state
-from releases.protection.policy_strength import is_at_least_as_strict
+from releases.policy.baselines.proposal import build_baseline_proposal, describe_baseline_state
+from releases.protection.policy_strictness import is_at_least_as_strict
 
 
 @reviewed_action("activate_baseline")
@@ -42,7 +42,7 @@ def activate_baseline(
     require_global_permission(GlobalPermission.EDIT_POLICIES, by)
     if policy_version.state != PolicyVersion.State.PUBLISHED:
         raise InvalidPolicy.for_field("version", f"{policy_version} is a draft. Publish it first.")
-    proposal = build_proposal(
+    proposal = build_baseline_proposal(
         policy_version,
         tiers=tiers,
         risk_tiers=risk_tiers,
@@ -53,7 +53,7 @@ def activate_baseline(
     current, baseline = proposal.current, proposal.proposed
     affected = baseline.selector.environments()
     if current is not None:
-        if describe_state(current) == describe_state(baseline):
+        if describe_baseline_state(current) == describe_baseline_state(baseline):
             return current
         _review_if_weaker(current, baseline)
         BaselinePolicy.objects.filter(pk=current.pk).update(ended_at=timezone.now())
@@ -89,8 +89,8 @@ def _review_if_weaker(current: BaselinePolicy, new: BaselinePolicy) -> None:
         weakened = weakened.exclude(pk__in=new.selector.environments())
     require_second_approver(
         summary=f"Change the baseline policy {current.policy_version.policy.name}",
-        before=describe_state(current),
-        after=describe_state(new),
+        before=describe_baseline_state(current),
+        after=describe_baseline_state(new),
         permission=GlobalPermission.EDIT_POLICIES,
         environments=weakened,
     )

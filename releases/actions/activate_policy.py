@@ -15,7 +15,7 @@ from releases.gates.tokens import tokenize_expression
 from releases.models import PolicyActivation, PolicyVersion
 from releases.policy.document import Policy
 from releases.policy.summary import summarize_for_review
-from releases.protection.policy_strength import is_at_least_as_strict
+from releases.protection.policy_strictness import is_at_least_as_strict
 
 
 @reviewed_action("activate_policy")

@@ -15,7 +15,7 @@ from catalog.permissions import Permission, require_permission
 from releases.evidence.custom_kinds import get_upload_kind
 from releases.evidence.multi_file import ReportFile, bundle_report_files, parse_report_files
 from releases.evidence.recording import get_versions_with_same_digest, record_evidence
-from releases.evidence.replacement import SINGLE_UPLOAD, Upload, backfill_report_identity
+from releases.evidence.replacement import SINGLE_UPLOAD, UploadMetadata, backfill_report_identity
 from releases.evidence.storage import hash_stream, store_evidence_file
 from releases.evidence.subject_check import check_report_subject
 from releases.evidence.unpacking import UnpackedReports, unpack_reports
@@ -26,7 +26,7 @@ from report_formats.errors import EvidenceRefused
 from report_formats.parsing.bounded_read import format_byte_size
 from report_formats.port import Parsed
 
-MAX_FILE_NAME = 255
+MAX_FILE_NAME_LENGTH = 255
 _MAX_STEM_LENGTH: Final = 200
 
 
@@ -39,7 +39,7 @@ def add_evidence(  # noqa: PLR0913 -- the fields of an upload
     others: Sequence[ReportFile] = (),
     name: str = "",
     valid_until: datetime | None = None,
-    upload: Upload = SINGLE_UPLOAD,
+    upload: UploadMetadata = SINGLE_UPLOAD,
     by: User,
 ) -> Evidence:
     """Store a report and the facts parsed from it.
@@ -79,7 +79,7 @@ def add_evidence(  # noqa: PLR0913 -- the fields of an upload
         kind=evidence_kind.kind,
         name=name,
         named_by=ReportNameSource.SENDER if name else "",
-        file_name=file_name[-MAX_FILE_NAME:].replace("\x00", ""),
+        file_name=file_name[-MAX_FILE_NAME_LENGTH:].replace("\x00", ""),
         parser_version=evidence_kind.version,
         signatures=[signer.as_facts() for signer in opened.signers],
         valid_until=valid_until,
@@ -99,7 +99,9 @@ def add_evidence(  # noqa: PLR0913 -- the fields of an upload
 
 
 @transaction.atomic(durable=True)
-def _save_evidence(evidence: Evidence, parsed: Parsed, upload: Upload, *, by: User) -> Evidence:
+def _save_evidence(
+    evidence: Evidence, parsed: Parsed, upload: UploadMetadata, *, by: User
+) -> Evidence:
     subject = evidence.about
     # Uploads to any label of a digest are serialized by locking its first label.
     lock_row(

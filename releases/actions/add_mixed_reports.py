@@ -7,7 +7,7 @@ from typing import Final, TypeAlias
 
 from django.conf import settings
 
-from audit.errors import NotRecordable
+from audit.errors import InvalidAuditEvent
 from catalog.errors import DomainError
 from catalog.models import ArtifactVersion, Project, User
 from catalog.permissions import Permission, require_permission
@@ -65,7 +65,7 @@ def add_mixed_reports(
             evidence = add_evidence(
                 about, kind=kind, stream=first.stream, file_name=first.name, others=others, by=by
             )
-        except (DomainError, NotRecordable) as error:
+        except (DomainError, InvalidAuditEvent) as error:
             rejected[error.message] += [first.name, *(other.name for other in others)]
         else:
             results.append(UploadResult([first.name, *(other.name for other in others)], evidence))

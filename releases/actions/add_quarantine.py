@@ -16,7 +16,7 @@ from releases.audit_events import ReleaseEvent
 from releases.changes.reevaluation import mark_for_evaluation
 from releases.errors import AlreadyQuarantined
 from releases.models import Release
-from releases.quarantine.lookup import requests_containing_digest
+from releases.quarantine.lookup import find_requests_containing_digest
 
 
 @transaction.atomic(durable=True)
@@ -70,7 +70,7 @@ def add_quarantine(
         everywhere=everywhere,
         where=" in every project" if everywhere else "",
     )
-    mark_for_evaluation(requests_containing_digest(quarantine.digest))
+    mark_for_evaluation(find_requests_containing_digest(quarantine.digest))
     return quarantine
 
 

@@ -10,8 +10,11 @@ from catalog.permissions import Permission, require_permission
 from releases.audit_events import ReleaseEvent
 from releases.changes.locking import lock_change_request
 from releases.errors import AlreadyDecided, IllegalTransition, NotAnApprover, SelfApproval
-from releases.evaluation.approval_progress import ALREADY_REPRESENTED, find_represented_users
-from releases.evaluation.evaluator import Evaluation, evaluate
+from releases.evaluation.approval_progress import (
+    SHARED_DELEGATE_APPROVAL_MESSAGE,
+    find_users_covered_by_delegation,
+)
+from releases.evaluation.evaluator import ChangeRequestEvaluation, evaluate
 from releases.models import Approval, ApprovalDecision, ChangeRequest, Statement
 from releases.states import ChangeRequestState
 from releases.workflow.apply_evaluation import apply_evaluation
@@ -54,9 +57,9 @@ def _approve(number: int, *, statement_digest: str, comment: str, by: User) -> C
     evaluation = evaluate(change_request, at=timezone.now())
     check_can_approve(change_request, evaluation, by=by)
     _check_not_already_approved(change_request, by=by)
-    if by.pk in find_represented_users(evaluation):
+    if by.pk in find_users_covered_by_delegation(evaluation):
         raise AlreadyDecided(
-            f"You {ALREADY_REPRESENTED}. {change_request.label} needs another approver."
+            f"You {SHARED_DELEGATE_APPROVAL_MESSAGE}. {change_request.label} needs another approver."
         )
     check_statement_is_current(change_request, statement_digest, evaluation)
     statement = _get_pending_statement(change_request)
@@ -88,7 +91,9 @@ def _approve(number: int, *, statement_digest: str, comment: str, by: User) -> C
     return change_request
 
 
-def check_can_approve(change_request: ChangeRequest, evaluation: Evaluation, *, by: User) -> None:
+def check_can_approve(
+    change_request: ChangeRequest, evaluation: ChangeRequestEvaluation, *, by: User
+) -> None:
     """Reject a user who matches no approval rule or is involved in the change."""
     if not by.is_person:
         raise NotAnApprover("Service accounts cannot approve change requests.")

@@ -22,7 +22,7 @@ from releases.models import Period
 
 
 @transaction.atomic(durable=True)
-def create_period(kind: str, *, by: User, **fields: Any) -> Period:
+def create_calendar_period(kind: str, *, by: User, **fields: Any) -> Period:
     """Create the freeze or change window and re-evaluate the affected change requests.
 
     Args:
@@ -37,10 +37,10 @@ def create_period(kind: str, *, by: User, **fields: Any) -> Period:
         InvalidInput: a field is invalid.
     """
     lock_calendar_exclusive()
-    return insert_period(kind, fields, by=by)
+    return insert_calendar_period(kind, fields, by=by)
 
 
-def insert_period(kind: str, fields: Mapping[str, Any], *, by: User) -> Period:
+def insert_calendar_period(kind: str, fields: Mapping[str, Any], *, by: User) -> Period:
     """Create it inside the caller's transaction, which must hold the calendar write lock."""
     require_calendar_permission([project.pk for project in fields.get("projects", ())], by)
     period = Period(kind=kind, created_by=by)

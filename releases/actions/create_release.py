@@ -14,7 +14,7 @@ from releases.audit_events import ReleaseEvent
 from releases.errors import InvalidRelease
 from releases.models import Release, ReleaseItem
 
-MAX_ITEMS = 100
+MAX_RELEASE_ITEMS = 100
 
 
 @transaction.atomic(durable=True)
@@ -89,9 +89,10 @@ def get_release_versions(project: Project, ids: Sequence[int]) -> list[ArtifactV
         raise InvalidRelease.for_field(
             "artifact_versions", "A release needs at least one artifact version."
         )
-    if len(ids) > MAX_ITEMS:
+    if len(ids) > MAX_RELEASE_ITEMS:
         raise InvalidRelease.for_field(
-            "artifact_versions", f"A release can contain at most {MAX_ITEMS} artifact versions."
+            "artifact_versions",
+            f"A release can contain at most {MAX_RELEASE_ITEMS} artifact versions.",
         )
     queryset = (
         ArtifactVersion.objects.filter(pk__in=ids, artifact__project=project)

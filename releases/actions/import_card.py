@@ -11,7 +11,7 @@ from catalog.errors import InvalidInput
 from catalog.models import ArtifactVersion, RiskTier, User
 from catalog.permissions import Permission, require_permission
 from common.canonical import Json
-from releases.actions.add_evidence import MAX_FILE_NAME
+from releases.actions.add_evidence import MAX_FILE_NAME_LENGTH
 from releases.actions.save_card import get_model_card
 from releases.evidence.recording import record_evidence
 from releases.evidence.storage import hash_stream, store_evidence_file
@@ -25,11 +25,11 @@ from releases.model_review.cards.fields import CARD_FIELDS_BY_NAME
 from releases.model_review.cards.import_result import ParsedCard
 from releases.model_review.cards.read_card import MAX_CARD_BYTES, VERSION, read_card
 from releases.model_review.cards.revisions import (
-    CardDraft,
+    ModelCardDraft,
     can_own_card,
-    check_draft,
     get_current_revision,
-    write_revision,
+    validate_card_draft,
+    write_card_revision,
 )
 from releases.models import CardRevision, CardSource, Evidence, ModelCard
 from report_formats.errors import EvidenceRefused
@@ -92,7 +92,7 @@ def import_model_card(
         project=version.artifact.project,
         artifact_version=version,
         kind=KIND,
-        file_name=file_name[-MAX_FILE_NAME:].replace("\x00", ""),
+        file_name=file_name[-MAX_FILE_NAME_LENGTH:].replace("\x00", ""),
         sha256=sha256,
         size=size,
         parser_version=VERSION,
@@ -113,7 +113,7 @@ def _save_import(
     card = get_model_card(version)
     merged = _merge_document(card, version, found, replace=replace)
     _check_has_changes(merged, found)
-    draft = CardDraft(
+    draft = ModelCardDraft(
         content=clean_content(merged.content),
         owner=merged.owner,
         risk_tier=merged.risk_tier,
@@ -122,9 +122,9 @@ def _save_import(
         taken=merged.report,
         left_out=[{"path": skipped.path, "why": skipped.why} for skipped in found.skipped],
     )
-    check_draft(draft, version)
+    validate_card_draft(draft, version)
     record_evidence(evidence, _build_report(found, merged), by=by)
-    return write_revision(card, version, draft, by=by)
+    return write_card_revision(card, version, draft, by=by)
 
 
 def _merge_document(

@@ -14,7 +14,7 @@ from django.utils import timezone
 from audit.recording.record import record
 from catalog.db.validation import collect_field_errors, raise_if_errors
 from catalog.models import User
-from releases.actions.create_period import insert_period
+from releases.actions.create_period import insert_calendar_period
 from releases.actions.update_period import apply_period_edit
 from releases.audit_events import ReleaseEvent
 from releases.calendar.advisory_lock import lock_calendar_exclusive
@@ -65,7 +65,7 @@ def import_freezes(content: bytes, *, zone: str, by: User, **scope: Any) -> Impo
                 ).append(period)
             elif freeze:
                 fields = {**freeze, **for_new, "import_uid": event.uid}
-                result.created.append(insert_period(PeriodKind.FREEZE, fields, by=by))
+                result.created.append(insert_calendar_period(PeriodKind.FREEZE, fields, by=by))
             elif period:
                 result.removed.append(_remove_freeze(period, by=by))
     return result

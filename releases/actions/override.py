@@ -10,13 +10,17 @@ from catalog.db.validation import check_reason
 from catalog.errors import NotPermitted
 from catalog.models import User
 from catalog.permissions import Permission, require_permission
-from releases.approvals.duties.involvement import recorded_involvement
+from releases.approvals.duties.involvement import get_recorded_involvement
 from releases.audit_events import ReleaseEvent
 from releases.blockers.calendar import find_calendar_blockers
-from releases.calendar.environment_calendar import LOCK, ActiveRestriction, load_request_calendar
+from releases.calendar.environment_calendar import (
+    LOCK_ENTRY_KIND,
+    ActiveRestriction,
+    load_request_calendar,
+)
 from releases.calendar.permissions import get_calendar_access
 from releases.changes.locking import lock_change_request
-from releases.clearance.tracking import refresh_clearance
+from releases.clearance.tracking import refresh_pre_deployment_check
 from releases.errors import NothingToOverride, SelfApproval, StaleStatement
 from releases.models import ChangeRequest, Override, PeriodKind
 from releases.states import REEVALUATED_STATES
@@ -88,7 +92,7 @@ def override_restrictions(
     if change_request.state in REEVALUATED_STATES:
         apply_evaluation(change_request, by=by, why="a restriction was overridden")
     else:
-        refresh_clearance(change_request)
+        refresh_pre_deployment_check(change_request)
     return change_request
 
 
@@ -97,7 +101,7 @@ def get_self_override_error(change_request: ChangeRequest, user: User) -> str:
     environment = change_request.environment
     if not environment.protected:
         return ""
-    reason = recorded_involvement(change_request).reason(user.pk, timezone.now())
+    reason = get_recorded_involvement(change_request).reason(user.pk, timezone.now())
     return reason and (
         f"{environment.name} is protected, so you cannot override a restriction for your own "
         f"change: you {reason}. Ask someone else who manages the calendar."
@@ -105,7 +109,7 @@ def get_self_override_error(change_request: ChangeRequest, user: User) -> str:
 
 
 def _describe_restriction(restriction: ActiveRestriction) -> str:
-    if restriction.kind == LOCK:
+    if restriction.kind == LOCK_ENTRY_KIND:
         return "the environment lock"
     if restriction.kind == PeriodKind.WINDOW:
         return "the closed change windows"

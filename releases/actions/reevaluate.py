@@ -9,12 +9,17 @@ from django.utils import timezone
 from catalog.models import User
 from releases.audit_events import ReleaseEvent
 from releases.changes.locking import lock_change_request
-from releases.clearance.tracking import refresh_clearance
-from releases.evaluation.evaluator import Evaluation
+from releases.clearance.tracking import refresh_pre_deployment_check
+from releases.evaluation.evaluator import ChangeRequestEvaluation
 from releases.history.superseding import find_superseding_request
 from releases.models import ChangeKind, ChangeRequest
-from releases.policy.baselines.effective import effective_policy
-from releases.states import OPEN_STATES, REEVALUATED_STATES, ChangeRequestState, Transition
+from releases.policy.baselines.effective import get_effective_policy
+from releases.states import (
+    OPEN_STATES,
+    REEVALUATED_STATES,
+    ChangeRequestState,
+    ChangeRequestTransition,
+)
 from releases.workflow.apply_evaluation import apply_evaluation
 from releases.workflow.transitions import apply_transition
 
@@ -27,11 +32,13 @@ def reevaluate(number: int, *, why: str = "one of its inputs changed", by: User)
     """
     change_request = lock_change_request(number)
     if change_request.state not in OPEN_STATES:
-        refresh_clearance(change_request)
+        refresh_pre_deployment_check(change_request)
         return change_request
     now = timezone.now()
     if change_request.expires_at and change_request.expires_at <= now:
-        apply_transition(change_request, Transition.EXPIRE, ReleaseEvent.EXPIRED, by=by)
+        apply_transition(
+            change_request, ChangeRequestTransition.EXPIRE, ReleaseEvent.EXPIRED, by=by
+        )
         return change_request
     if _expire_if_start_missed(change_request, now, by=by) or _supersede_if_obsolete(
         change_request, by=by
@@ -47,13 +54,13 @@ def _expire_if_start_missed(change_request: ChangeRequest, now: datetime, *, by:
     planned = change_request.held_until
     if change_request.state != ChangeRequestState.SCHEDULED or planned is None or planned >= now:
         return False
-    policy = effective_policy(change_request.environment).policy
+    policy = get_effective_policy(change_request.environment).policy
     hours = policy.missed_start_hours if policy else None
     if hours is None or now - planned <= timedelta(hours=hours):
         return False
     apply_transition(
         change_request,
-        Transition.EXPIRE,
+        ChangeRequestTransition.EXPIRE,
         ReleaseEvent.START_MISSED,
         by=by,
         planned=f"{planned:%Y-%m-%d %H:%M} UTC",
@@ -68,14 +75,18 @@ def _supersede_if_obsolete(change_request: ChangeRequest, *, by: User) -> bool:
     if newer is None:
         return False
     apply_transition(
-        change_request, Transition.SUPERSEDE, ReleaseEvent.SUPERSEDED, by=by, by_request=newer
+        change_request,
+        ChangeRequestTransition.SUPERSEDE,
+        ReleaseEvent.SUPERSEDED,
+        by=by,
+        by_request=newer,
     )
     return True
 
 
 def recheck_before_start(
-    change_request: ChangeRequest, evaluation: Evaluation | None = None, *, by: User
-) -> Evaluation | None:
+    change_request: ChangeRequest, evaluation: ChangeRequestEvaluation | None = None, *, by: User
+) -> ChangeRequestEvaluation | None:
     """Run the pre-deployment check on a queued, locked change request.
 
     Returns None if the request is still approved for the current statement and may start. Otherwise
@@ -94,7 +105,7 @@ def recheck_before_start(
         return None
     apply_transition(
         change_request,
-        Transition.SUPERSEDE,
+        ChangeRequestTransition.SUPERSEDE,
         ReleaseEvent.SUPERSEDED,
         by=by,
         by_request=f"CR-{newer}",
@@ -102,7 +113,7 @@ def recheck_before_start(
     return evaluation
 
 
-def _allows_superseding(evaluation: Evaluation) -> bool:
+def _allows_superseding(evaluation: ChangeRequestEvaluation) -> bool:
     return evaluation.policy is not None and evaluation.policy.newer_supersedes
 
 

@@ -9,9 +9,9 @@ from catalog.permissions import Permission, require_permission
 from releases.audit_events import ReleaseEvent
 from releases.changes.locking import lock_change_request
 from releases.errors import IllegalTransition, NotAnApprover
-from releases.evaluation.evaluator import Evaluation, evaluate
+from releases.evaluation.evaluator import ChangeRequestEvaluation, evaluate
 from releases.models import Approval, ApprovalDecision, ChangeRequest
-from releases.states import Transition
+from releases.states import ChangeRequestTransition
 from releases.workflow.decisions import (
     check_statement_is_current,
     clean_comment,
@@ -43,7 +43,7 @@ def _reject(number: int, *, statement_digest: str, comment: str, by: User) -> Ch
     comment = clean_comment(comment)
     if not comment:
         raise InvalidInput.for_field("comment", "Enter a reason for the rejection.")
-    change_request.next_state(Transition.REJECT)
+    change_request.next_state(ChangeRequestTransition.REJECT)
     evaluation = evaluate(change_request, at=timezone.now())
     _check_can_reject(evaluation, by=by)
     check_statement_is_current(change_request, statement_digest, evaluation)
@@ -66,7 +66,7 @@ def _reject(number: int, *, statement_digest: str, comment: str, by: User) -> Ch
     )
     apply_transition(
         change_request,
-        Transition.REJECT,
+        ChangeRequestTransition.REJECT,
         ReleaseEvent.REJECTED,
         by=by,
         private={"comment": comment},
@@ -77,7 +77,7 @@ def _reject(number: int, *, statement_digest: str, comment: str, by: User) -> Ch
     return change_request
 
 
-def _check_can_reject(evaluation: Evaluation, *, by: User) -> None:
+def _check_can_reject(evaluation: ChangeRequestEvaluation, *, by: User) -> None:
     """Any user named by an approval rule may reject, even their own change."""
     holders = evaluation.approvers.holders.values() if evaluation.approvers else ()
     if not by.is_person or not any(by.pk in user_ids for user_ids in holders):

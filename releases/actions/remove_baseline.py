@@ -11,7 +11,7 @@ from catalog.protection.review import require_second_approver, reviewed_action
 from releases.audit_events import ReleaseEvent
 from releases.changes.reevaluation import mark_for_evaluation
 from releases.models import BaselinePolicy, Policy
-from releases.policy.baselines.proposal import describe_state
+from releases.policy.baselines.proposal import describe_baseline_state
 
 
 @reviewed_action("remove_baseline")
@@ -31,7 +31,7 @@ def remove_baseline(policy: Policy, *, by: User) -> None:
     environments = baseline.selector.environments()
     require_second_approver(
         summary=f"Remove the baseline policy {policy.name}",
-        before=describe_state(baseline),
+        before=describe_baseline_state(baseline),
         after={},
         permission=GlobalPermission.EDIT_POLICIES,
         environments=environments.in_use(),

@@ -19,7 +19,9 @@ from releases.models import Period
 
 
 @transaction.atomic(durable=True)
-def remove_period(period: Period, *, reason: str, together: bool = False, by: User) -> Period:
+def remove_calendar_period(
+    period: Period, *, reason: str, together: bool = False, by: User
+) -> Period:
     """Remove the freeze or change window, including all future occurrences.
 
     Args:

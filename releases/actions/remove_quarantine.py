@@ -17,7 +17,7 @@ from models_registry.sync.aliases import retry_rejected_aliases
 from releases.audit_events import ReleaseEvent
 from releases.changes.reevaluation import mark_for_evaluation
 from releases.errors import QuarantineAlreadyRemoved
-from releases.quarantine.lookup import requests_containing_digest
+from releases.quarantine.lookup import find_requests_containing_digest
 
 
 @transaction.atomic(durable=True)
@@ -47,6 +47,6 @@ def remove_quarantine(bar: Bar, *, reason: str, by: User) -> Bar:
         private={"reason": clean_reason},
         digest=bar.digest,
     )
-    mark_for_evaluation(requests_containing_digest(bar.digest))
+    mark_for_evaluation(find_requests_containing_digest(bar.digest))
     retry_rejected_aliases(bar.digest)
     return bar

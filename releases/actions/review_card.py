@@ -14,11 +14,11 @@ from catalog.errors import InvalidInput, InvalidState, NotPermitted
 from catalog.models import User
 from catalog.permissions import Permission, require_permission
 from releases.actions.save_card import get_model_card
-from releases.approvals.duties.involvement import model_involvement
+from releases.approvals.duties.involvement import get_model_involvement
 from releases.audit_events import ReleaseEvent
 from releases.changes.reevaluation import mark_for_evaluation
 from releases.errors import CardChanged, SelfReview
-from releases.evidence.recording import requests_with_version
+from releases.evidence.recording import find_requests_with_version
 from releases.model_review.cards.review_schedule import (
     get_default_review_date,
     get_review_interval_months,
@@ -101,7 +101,7 @@ def review_model_card(
         next_review=f"{due:%-d %B %Y}",
         next_review_at=format_utc(due),
     )
-    mark_for_evaluation(requests_with_version(version.pk))
+    mark_for_evaluation(find_requests_with_version(version.pk))
     return review
 
 
@@ -116,7 +116,7 @@ def get_reviewer_conflict(card: ModelCard, account: User) -> str:
     authors = set(revisions.values_list("saved_by", flat=True))
     if account.pk in authors:
         return "You edited this card, so another user must review it."
-    involvement = model_involvement(card.artifact_version).including(authors, "wrote this card")
+    involvement = get_model_involvement(card.artifact_version).including(authors, "wrote this card")
     reason = involvement.reason(account.pk, timezone.now())
     return f"You {reason}, so another user must review the card." if reason else ""
 

@@ -9,7 +9,7 @@ from catalog.db.validation import check_text
 from catalog.errors import InvalidInput, InvalidState
 from catalog.models import User
 from catalog.permissions import Permission, require_permission
-from releases.approvals.emergency_reviews import review_involvement
+from releases.approvals.emergency_reviews import get_review_involvement
 from releases.audit_events import ReleaseEvent
 from releases.changes.locking import lock_change_request
 from releases.changes.reevaluation import mark_for_evaluation
@@ -43,7 +43,9 @@ def review_emergency(number: int, *, outcome: str, notes: str, by: User) -> Revi
         )
     if review.reviewed_at is not None:
         raise InvalidState(f"{change_request.label} has already been reviewed.")
-    review_involvement(change_request).require_uninvolved(by, "You cannot review your own change")
+    get_review_involvement(change_request).require_uninvolved(
+        by, "You cannot review your own change"
+    )
     review.change_request = change_request
     review.outcome, review.notes = outcome, clean_notes
     review.reviewed_by, review.reviewed_at = by, timezone.now()

@@ -9,7 +9,7 @@ from catalog.db.validation import check_reason
 from catalog.errors import InvalidState
 from catalog.models import User
 from catalog.permissions import Permission, require_permission
-from releases.actions.waive import requests_affected_by_waiver
+from releases.actions.waive import find_requests_affected_by_waiver
 from releases.audit_events import ReleaseEvent
 from releases.changes.reevaluation import mark_for_evaluation
 from releases.models import Waiver
@@ -39,5 +39,5 @@ def revoke_waiver(waiver: Waiver, *, reason: str, by: User) -> Waiver:
         waiver=waiver.pk,
         gate=waiver.gate,
     )
-    mark_for_evaluation(requests_affected_by_waiver(waiver))
+    mark_for_evaluation(find_requests_affected_by_waiver(waiver))
     return waiver

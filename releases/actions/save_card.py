@@ -11,11 +11,11 @@ from catalog.permissions import Permission, require_permission
 from releases.errors import CardChanged
 from releases.model_review.cards.content import clean_content
 from releases.model_review.cards.revisions import (
-    CardDraft,
-    check_draft,
+    ModelCardDraft,
     get_current_revision,
     is_unchanged,
-    write_revision,
+    validate_card_draft,
+    write_card_revision,
 )
 from releases.models import CardRevision, CardSource, ModelCard
 
@@ -48,16 +48,16 @@ def save_model_card(
     version = lock_row(version)
     version.artifact = artifact
     require_permission(Permission.EDIT_MODEL_CARD, by, project)
-    draft = CardDraft(
+    draft = ModelCardDraft(
         content=clean_content(content), owner=owner, risk_tier=risk_tier, note=note, source=source
     )
-    check_draft(draft, version)
+    validate_card_draft(draft, version)
     card = get_model_card(version)
     check_revision_is_current(card, expected)
     current = get_current_revision(card)
     if current is not None and is_unchanged(current, draft):
         return current
-    return write_revision(card, version, draft, by=by)
+    return write_card_revision(card, version, draft, by=by)
 
 
 def get_model_card(version: ArtifactVersion) -> ModelCard | None:

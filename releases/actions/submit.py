@@ -15,15 +15,15 @@ from releases.audit_events import ReleaseEvent
 from releases.calendar.environment_calendar import load_environment_calendar
 from releases.history import check_rollback
 from releases.models import ChangeKind, ChangeRequest, Release
-from releases.policy.baselines.effective import effective_policy
+from releases.policy.baselines.effective import get_effective_policy
 from releases.policy.document import Policy
 from releases.quarantine.lookup import check_not_quarantined
 from releases.states import ACTIVE_STATES, ChangeRequestState
 from releases.workflow.apply_evaluation import apply_evaluation
 
 MAX_START_DELAY = timedelta(days=90)
-DEFAULT_TTL = timedelta(days=14)
-NEXT_WINDOW = "next_window"
+DEFAULT_CHANGE_REQUEST_TTL = timedelta(days=14)
+NEXT_CHANGE_WINDOW = "next_window"
 
 
 @transaction.atomic(durable=True)
@@ -71,10 +71,10 @@ def open_change_request(
         .get(pk=environment.pk)
     )
     require_permission(Permission.SUBMIT_CHANGE, by, locked)
-    if when == NEXT_WINDOW:
+    if when == NEXT_CHANGE_WINDOW:
         fields["not_before"] = _get_next_window_start(locked, fields.get("not_before"))
     change_request = _build_change_request(release, locked, fields)
-    policy = effective_policy(locked).policy
+    policy = get_effective_policy(locked).policy
     _validate_request(change_request, policy)
     _check_no_duplicate(release, locked, takes_back)
     check_not_quarantined(release)
@@ -174,4 +174,4 @@ def _check_no_duplicate(
 
 def _get_request_ttl(policy: Policy | None) -> timedelta:
     hours = policy.request_ttl_hours if policy else None
-    return timedelta(hours=hours) if hours else DEFAULT_TTL
+    return timedelta(hours=hours) if hours else DEFAULT_CHANGE_REQUEST_TTL

@@ -22,7 +22,7 @@ from releases.models import Period
 
 
 @transaction.atomic(durable=True)
-def update_period(period: Period, *, by: User, **fields: Any) -> Period:
+def update_calendar_period(period: Period, *, by: User, **fields: Any) -> Period:
     """Update the given fields, which are the same as for ``create_period``.
 
     Raises:

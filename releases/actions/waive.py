@@ -16,11 +16,11 @@ from releases.audit_events import ReleaseEvent
 from releases.changes.locking import lock_change_request
 from releases.changes.reevaluation import mark_for_evaluation
 from releases.errors import SelfApproval
-from releases.evaluation.evaluator import Evaluation, evaluate
+from releases.evaluation.evaluator import ChangeRequestEvaluation, evaluate
 from releases.evaluation.gate_results import GateFinding
-from releases.evaluation.waivers import NEVER_WAIVED, build_scope
+from releases.evaluation.waivers import NON_WAIVABLE_GATES, build_waiver_scope
 from releases.models import ChangeRequest, Waiver
-from releases.policy.baselines.scope import require_permission_over_gate
+from releases.policy.baselines.scope import require_baseline_gate_permission
 from releases.states import REEVALUATED_STATES, GateVerdict
 from releases.workflow.apply_evaluation import apply_evaluation
 from releases.workflow.decisions import check_statement_is_current
@@ -79,7 +79,7 @@ def waive_gate(
     evaluation = evaluate(change_request, at=now)
     findings = _get_blocking_findings(evaluation, gate, artifact_version)
     finding = findings[0]
-    require_permission_over_gate(gate, by)
+    require_baseline_gate_permission(gate, by)
     _check_not_involved(evaluation, findings, by)
     if statement_digest:
         check_statement_is_current(change_request, statement_digest, evaluation)
@@ -90,7 +90,7 @@ def waive_gate(
         gate=gate,
         outcome=finding.waived_outcome or finding.outcome.outcome,
         found=" ".join(result.outcome.message for result in findings),
-        scope=build_scope(findings),
+        scope=build_waiver_scope(findings),
         reason=clean_reason,
         compensating_control=control.strip(),
         waived_by=by,
@@ -110,11 +110,11 @@ def waive_gate(
     )
     apply_evaluation(change_request, by=by, why=f"the gate {gate} was waived")
     if artifact_version is not None:
-        mark_for_evaluation(requests_affected_by_waiver(waiver) & ~Q(pk=change_request.pk))
+        mark_for_evaluation(find_requests_affected_by_waiver(waiver) & ~Q(pk=change_request.pk))
     return waiver
 
 
-def requests_affected_by_waiver(waiver: Waiver) -> Q:
+def find_requests_affected_by_waiver(waiver: Waiver) -> Q:
     """Return a filter for the change requests that the waiver can affect."""
     if waiver.artifact_version is None:
         return Q(pk=waiver.change_request_id)
@@ -129,15 +129,15 @@ def get_waivable_gates(change_request: ChangeRequest) -> dict[str, str]:
     messages: dict[str, str] = {}
     for result in change_request.gate_results.all():
         blocks = not GateVerdict(result.outcome).is_passing or result.outcome == GateVerdict.WAIVED
-        if blocks and result.name not in NEVER_WAIVED:
+        if blocks and result.name not in NON_WAIVABLE_GATES:
             messages[result.name] = f"{messages.get(result.name, '')} {result.detail}".strip()
     return messages
 
 
 def _get_blocking_findings(
-    evaluation: Evaluation, gate: str, version: int | None
+    evaluation: ChangeRequestEvaluation, gate: str, version: int | None
 ) -> list[GateFinding]:
-    if gate in NEVER_WAIVED:
+    if gate in NON_WAIVABLE_GATES:
         raise InvalidInput.for_field(
             "gate",
             "This gate cannot be waived: separation of duties cannot be enforced while an author "
@@ -164,7 +164,9 @@ def _get_blocking_findings(
     )
 
 
-def _check_not_involved(evaluation: Evaluation, findings: list[GateFinding], by: User) -> None:
+def _check_not_involved(
+    evaluation: ChangeRequestEvaluation, findings: list[GateFinding], by: User
+) -> None:
     if any(by.pk in finding.uploaders for finding in findings):
         raise SelfApproval(
             "You cannot waive this gate because you uploaded a report that it reads. Ask another user."

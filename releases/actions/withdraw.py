@@ -7,7 +7,7 @@ from catalog.permissions import Permission, require_permission
 from releases.audit_events import ReleaseEvent
 from releases.changes.locking import lock_change_request
 from releases.models import ChangeRequest
-from releases.states import Transition
+from releases.states import ChangeRequestTransition
 from releases.workflow.decisions import clean_comment
 from releases.workflow.transitions import apply_transition
 
@@ -26,7 +26,7 @@ def withdraw(number: int, *, comment: str = "", by: User) -> ChangeRequest:
     comment = clean_comment(comment)
     apply_transition(
         change_request,
-        Transition.WITHDRAW,
+        ChangeRequestTransition.WITHDRAW,
         ReleaseEvent.WITHDRAWN,
         by=by,
         private={"comment": comment},

@@ -6,7 +6,7 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation
 from catalog.api.strict import (
     StrictCharField,
@@ -23,7 +23,7 @@ from releases.actions.activate_baseline import activate_baseline
 from releases.actions.remove_baseline import remove_baseline
 from releases.api.policies import find_version
 from releases.models import BaselinePolicy
-from releases.policy.baselines.proposal import build_proposal
+from releases.policy.baselines.proposal import build_baseline_proposal
 from releases.policy.baselines.scope import BaselineVisibility
 from releases.simulation.baseline_replay import replay_baseline
 
@@ -106,7 +106,7 @@ class BaselineReplaySerializer(serializers.Serializer[Any]):
     results = ReplayedEnvironmentSerializer(many=True)
 
 
-class BaselinesView(Endpoint):
+class BaselinesView(BaseApiView):
     """``baseline-policies/``."""
 
     queryset = BaselinePolicy.objects.none()
@@ -144,7 +144,7 @@ class BaselinesView(Endpoint):
         return Response(BaselineSerializer(visible).data, status=201)
 
 
-class BaselineView(Endpoint):
+class BaselineView(BaseApiView):
     """``baseline-policies/{name}/``, by the name of the policy."""
 
     @api_operation(
@@ -176,7 +176,7 @@ class BaselineView(Endpoint):
         return visibility.annotate(get_or_not_found(rows, f"no baseline policy {name}"))
 
 
-class BaselineReplayView(Endpoint):
+class BaselineReplayView(BaseApiView):
     """``baseline-policies/{name}/replay/``."""
 
     @api_operation(
@@ -191,7 +191,7 @@ class BaselineReplayView(Endpoint):
         """Requires ``edit_policies``. Accepts drafts and changes nothing."""
         require_global_permission(GlobalPermission.EDIT_POLICIES, self.caller)
         params = _resolve_projects(self.validate_body(BaselineSettingsSerializer), self.caller)
-        proposal = build_proposal(
+        proposal = build_baseline_proposal(
             find_version(name, params.pop("version")), **params, by=self.caller
         )
         report = replay_baseline(proposal.proposed, by=self.caller)

@@ -12,17 +12,17 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import Endpoint
+from catalog.api.endpoint import BaseApiView
 from catalog.api.openapi import api_operation, query_parameter
 from catalog.api.strict import StrictDateTimeField
 from catalog.models import TokenScope as Scope
 from releases.api.locks import LockSerializer
 from releases.calendar.agenda import AgendaFilter, load_agenda
-from releases.calendar.ical_export import CONTENT_TYPE, export_ical
+from releases.calendar.ical_export import ICAL_CONTENT_TYPE, export_ical
 from releases.models import PeriodKind
 from releases.states import ChangeRequestState
 
-MAX_RANGE: Final = timedelta(days=100)
+MAX_CALENDAR_RANGE: Final = timedelta(days=100)
 """The longest time range of one response."""
 MAX_CHANGES_PER_DAY: Final = 500
 """The most changes per day in one response."""
@@ -79,7 +79,7 @@ class CalendarSerializer(serializers.Serializer[Any]):
     )
 
 
-class CalendarView(Endpoint):
+class CalendarView(BaseApiView):
     """``calendar/``."""
 
     @api_operation(
@@ -92,7 +92,8 @@ class CalendarView(Endpoint):
             query_parameter(
                 "to",
                 datetime,
-                f"The end of the range, at most {MAX_RANGE.days} days after the start. Defaults to 31 days.",
+                f"The end of the range, at most {MAX_CALENDAR_RANGE.days} days after the "
+                "start. Defaults to 31 days.",
             ),
             query_parameter("project", str, "Limit the results to the project with this slug."),
         ],
@@ -114,7 +115,7 @@ class CalendarView(Endpoint):
         return Response(CalendarSerializer(agenda).data)
 
 
-class CalendarFileView(Endpoint):
+class CalendarFileView(BaseApiView):
     """``calendar.ics``."""
 
     @extend_schema(
@@ -126,7 +127,7 @@ class CalendarFileView(Endpoint):
     )
     def get(self, request: Request) -> HttpResponse:
         """To subscribe from a calendar app, create a personal feed URL on the Calendar page."""
-        return HttpResponse(export_ical(self.caller), content_type=CONTENT_TYPE)
+        return HttpResponse(export_ical(self.caller), content_type=ICAL_CONTENT_TYPE)
 
 
 def _parse_time_range(params: Mapping[str, str]) -> tuple[datetime, datetime]:
@@ -144,8 +145,8 @@ def _parse_time_range(params: Mapping[str, str]) -> tuple[datetime, datetime]:
                 raise serializers.ValidationError({name: error.detail}) from error
     since = timestamps.get("from") or timezone.now()
     until = timestamps.get("to") or since + timedelta(days=31)
-    if not timedelta() < until - since <= MAX_RANGE:
+    if not timedelta() < until - since <= MAX_CALENDAR_RANGE:
         raise serializers.ValidationError(
-            {"to": [f"Must be after `from` and at most {MAX_RANGE.days} days later."]}
+            {"to": [f"Must be after `from` and at most {MAX_CALENDAR_RANGE.days} days later."]}
         )
     return since, until

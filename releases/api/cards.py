@@ -12,7 +12,7 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation
 from catalog.api.strict import (
     StrictCharField,
@@ -178,7 +178,7 @@ class ModelCardFilter(filters.FilterSet):
         return rows.overdue() if value else rows.filter(next_review_at__gt=timezone.now())
 
 
-class ModelCardsView(Endpoint):
+class ModelCardsView(BaseApiView):
     """``model-cards/``."""
 
     queryset = ModelCard.objects.none()
@@ -199,7 +199,7 @@ class ModelCardsView(Endpoint):
         return self.list_response(rows, CardSummarySerializer)
 
 
-class _CardEndpoint(Endpoint):
+class _CardEndpoint(BaseApiView):
     """Base class for the card endpoints under ``artifact-versions/{id}/``."""
 
     required_scope = Scope.ARTIFACTS
@@ -276,7 +276,7 @@ class ModelCardView(_CardEndpoint):
 class CardImportView(_CardEndpoint):
     """``artifact-versions/{id}/card/import/``."""
 
-    parser_classes = [*Endpoint.parser_classes, ReportParser]
+    parser_classes = [*BaseApiView.parser_classes, ReportParser]
 
     @api_operation(
         "model cards",

@@ -12,13 +12,13 @@ from django_filters import rest_framework as filters
 from catalog.api.json_list import UTC_TIMESTAMP_SQL, JsonListQuery, PageFetcher, clean_filters
 from catalog.models import Project, User
 from catalog.models.project import environment_name_matches_sql
-from catalog.models.visibility import visibility_parameters, visible_project_ids_sql
+from catalog.models.visibility import build_visible_project_ids_sql, get_visibility_parameters
 from releases.models import ChangeKind, ChangeRequest
 from releases.states import ChangeRequestState
 
 
 class ChangeRequestFilter(filters.FilterSet):
-    """Declares and validates the filters. ``LISTING`` implements them in SQL."""
+    """Declares and validates the filters. ``CHANGE_REQUEST_LIST_QUERY`` implements them in SQL."""
 
     project = filters.CharFilter("project__slug")
     environment = filters.CharFilter("environment__name", "now_or_formerly")
@@ -36,7 +36,7 @@ class ChangeRequestFilter(filters.FilterSet):
         return queryset.filter(pk__in=waiting) if value else queryset.exclude(pk__in=waiting)
 
 
-LISTING: Final = JsonListQuery(
+CHANGE_REQUEST_LIST_QUERY: Final = JsonListQuery(
     key="cr.number",
     source="releases_changerequest cr",
     document=f"""json_build_object(
@@ -97,15 +97,15 @@ def build_change_request_query(
     """
     parameters: dict[str, Any] = {
         **clean_filters(_get_filter_form()(params)),
-        **visibility_parameters(caller),
+        **get_visibility_parameters(caller),
     }
     conditions = _build_state_conditions(parameters.pop("state", []))
     if project is not None:
         parameters["of"] = project.pk
     elif not parameters["sees_everything"]:
         # For a list, it is faster to look up the visible projects first.
-        conditions.append(f"cr.project_id = ANY(ARRAY({visible_project_ids_sql()}))")
-    return LISTING.build_fetcher(conditions, parameters)
+        conditions.append(f"cr.project_id = ANY(ARRAY({build_visible_project_ids_sql()}))")
+    return CHANGE_REQUEST_LIST_QUERY.build_fetcher(conditions, parameters)
 
 
 def _build_state_conditions(states: Iterable[str]) -> list[str]:

@@ -9,9 +9,9 @@ from django.db.models import DateTimeField
 
 from catalog.errors import NotFound
 from catalog.models import User
-from catalog.models.visibility import project_is_visible_sql, visibility_parameters
+from catalog.models.visibility import build_project_is_visible_sql, get_visibility_parameters
 from common.db.raw_sql import fetch_rows
-from releases.clearance.queue_order import BLOCKER
+from releases.clearance.queue_order import BLOCKING_REQUEST_SQL
 from releases.models import ChangeRequest
 
 _TIMESTAMP_COLUMNS: Final = {
@@ -49,9 +49,9 @@ SELECT cr.state, cr.blocking, cr.rules, cr.held_by,
         WHERE d.change_request_id = cr.number ORDER BY d.id DESC LIMIT 1
     ) END,
     CASE WHEN cr.state IN ('queued', 'deploying') THEN cr.check_again_at END,
-    CASE WHEN cr.state = 'queued' THEN {BLOCKER} END
+    CASE WHEN cr.state = 'queued' THEN {BLOCKING_REQUEST_SQL} END
 FROM releases_changerequest cr
-WHERE cr.number = %(number)s AND {project_is_visible_sql("cr.project_id")}
+WHERE cr.number = %(number)s AND {build_project_is_visible_sql("cr.project_id")}
 """  # noqa: S608 -- composed of constants
 
 
@@ -90,8 +90,8 @@ def fetch_request_status(number: int, *, caller: User) -> RequestStatusRow:
 def _build_detail_query(field_names: tuple[str, ...]) -> str:
     """Build the query for a change request, including the given requester fields."""
     return _DETAIL_SQL.format(
-        visible=project_is_visible_sql("cr.project_id"),
-        blocker=BLOCKER,
+        visible=build_project_is_visible_sql("cr.project_id"),
+        blocker=BLOCKING_REQUEST_SQL,
         asked=", ".join(f"'{name}', {_build_column_sql(name)}" for name in field_names),
         **{name: _UTC_FORMAT_SQL.format(column) for name, column in _TIMESTAMP_COLUMNS.items()},
     )
@@ -104,7 +104,7 @@ def _build_column_sql(name: str) -> str:
 
 
 def _fetch_row(sql: str, number: int, caller: User) -> tuple[Any, ...]:
-    rows = fetch_rows(sql, visibility_parameters(caller) | {"number": number})
+    rows = fetch_rows(sql, get_visibility_parameters(caller) | {"number": number})
     if not rows:
         raise NotFound(
             f"Change request CR-{number} does not exist, or you do not have permission to view it."

@@ -7,7 +7,7 @@ from rest_framework import serializers
 
 from catalog.api.model_fields import build_request_fields, build_response_fields
 from catalog.api.strict import MAX_ID, StrictCharField, StrictChoiceField, StrictSerializer
-from releases.actions.submit import NEXT_WINDOW
+from releases.actions.submit import NEXT_CHANGE_WINDOW
 from releases.evaluation.target_dry_run import DryRunResult
 from releases.models import ChangeKind, ChangeRequest, CommentKind, ReviewOutcome
 from releases.models.change_request import ApprovalDecision
@@ -36,7 +36,7 @@ class NewChangeRequestSerializer(StrictSerializer):
     release = ReleaseReferenceField()
     environment = StrictCharField(max_length=63)
     when = StrictChoiceField(
-        [NEXT_WINDOW],
+        [NEXT_CHANGE_WINDOW],
         required=False,
         help_text="Start when the next change window opens. Use instead of `not_before`.",
     )

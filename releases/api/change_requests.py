@@ -9,7 +9,7 @@ from rest_framework.exceptions import ValidationError
 from rest_framework.request import Request
 
 from catalog.api.authentication import recheck_token
-from catalog.api.endpoint import Endpoint
+from catalog.api.endpoint import BaseApiView
 from catalog.api.openapi import api_operation, query_parameter
 from catalog.errors import InvalidInput, NotFound
 from catalog.models import Project
@@ -41,7 +41,7 @@ _SECONDS_PATTERN: Final = re.compile(r"[0-9]{1,4}(\.[0-9]{1,3})?")
 _ID_PATTERN: Final = re.compile(r"[0-9]{1,18}")
 
 
-class ChangeRequestEndpoint(Endpoint):
+class ChangeRequestEndpoint(BaseApiView):
     """Base class for change request endpoints."""
 
     queryset = ChangeRequest.objects.none()

@@ -9,16 +9,20 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation, query_parameter
 from catalog.errors import InvalidInput
 from catalog.models import ArtifactVersion
 from releases.gates.checks import ReproducibilityCheck
-from releases.gates.measurements import Measurement
-from releases.gates.reproducibility import run_checklist
-from releases.model_review.comparison.comparison import Comparison, MetricChange, MetricLine
+from releases.gates.measurements import MetricMeasurement
+from releases.gates.reproducibility import run_reproducibility_checks
+from releases.model_review.comparison.comparison import (
+    MetricChange,
+    MetricComparisonRow,
+    ModelVersionComparison,
+)
 from releases.model_review.comparison.pages import compare_in_environment, is_comparable
-from releases.model_review.comparison.version_data import VersionData
+from releases.model_review.comparison.version_data import ModelVersionData
 
 _CHANGE_TYPES = ["added", "changed", "removed", "unchanged"]
 
@@ -122,7 +126,7 @@ class ComparisonSerializer(serializers.Serializer[Any]):
     reproducibility = CheckSerializer(many=True)
 
 
-def serialize_comparison(comparison: Comparison, environment: str) -> dict[str, Any]:
+def serialize_comparison(comparison: ModelVersionComparison, environment: str) -> dict[str, Any]:
     serving, challenger = comparison.serving, comparison.challenger
     champion = serving and {
         **_serialize_version(serving.version),
@@ -145,7 +149,7 @@ def serialize_comparison(comparison: Comparison, environment: str) -> dict[str, 
     return dict(ComparisonSerializer(document).data)
 
 
-class VersionComparisonView(Endpoint):
+class VersionComparisonView(BaseApiView):
     """``artifact-versions/{id}/comparison/``."""
 
     @api_operation(
@@ -197,7 +201,7 @@ def _serialize_version(version: ArtifactVersion) -> dict[str, Any]:
     }
 
 
-def _serialize_metric(line: MetricLine) -> dict[str, Any]:
+def _serialize_metric(line: MetricComparisonRow) -> dict[str, Any]:
     return {
         "metric": line.metric,
         "slice": line.slice,
@@ -211,7 +215,7 @@ def _serialize_metric(line: MetricLine) -> dict[str, Any]:
     }
 
 
-def _serialize_measure(measure: Measurement | None) -> dict[str, Any] | None:
+def _serialize_measure(measure: MetricMeasurement | None) -> dict[str, Any] | None:
     if measure is None:
         return None
     return {
@@ -223,10 +227,13 @@ def _serialize_measure(measure: Measurement | None) -> dict[str, Any] | None:
     }
 
 
-def _serialize_checklist(details: VersionData) -> list[dict[str, Any]]:
+def _serialize_checklist(details: ModelVersionData) -> list[dict[str, Any]]:
     if details.record is None:
         return []
-    return [asdict(check) for check in run_checklist(details.provenance, ReproducibilityCheck())]
+    return [
+        asdict(check)
+        for check in run_reproducibility_checks(details.provenance, ReproducibilityCheck())
+    ]
 
 
 def _to_float(value: Decimal | None) -> float | None:

@@ -7,7 +7,7 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import Endpoint
+from catalog.api.endpoint import BaseApiView
 from catalog.api.openapi import api_operation
 from catalog.api.strict import MAX_ID, StrictCharField, StrictSerializer
 from catalog.errors import InvalidInput
@@ -55,7 +55,7 @@ class DryRunOutcomeSerializer(serializers.Serializer[Any]):
     may_begin = MayBeginSerializer(help_text="When the deployment could start after approval.")
 
 
-class DryRunView(Endpoint):
+class DryRunView(BaseApiView):
     """``projects/{slug}/check/``."""
 
     required_scope = Scope.READ

@@ -10,7 +10,7 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictDateTimeField, StrictSerializer
 from catalog.models import ArtifactVersion
@@ -18,16 +18,16 @@ from catalog.models import TokenScope as Scope
 from releases.actions.add_evidence import add_evidence
 from releases.api.uploads import ReportParser, get_uploaded_files
 from releases.evidence.attachments import open_report
-from releases.evidence.replacement import MAX_CURRENT_REPORTS, Upload
+from releases.evidence.replacement import MAX_CURRENT_REPORTS, UploadMetadata
 from releases.models import Evidence, Release
 from releases.models.evidence import MAX_PATH_LENGTH, MAX_REPORT_NAME_LENGTH, EvidenceQuerySet
 from report_formats.errors import EvidenceRefused
 from report_formats.outcomes import EvidenceOutcome
 
-HASH_LIST = r"^[0-9a-f]{64}(\s+[0-9a-f]{64})*$"
+HASH_LIST_PATTERN = r"^[0-9a-f]{64}(\s+[0-9a-f]{64})*$"
 
 
-@extend_schema_field({"type": "string", "pattern": HASH_LIST, "example": "0" * 64})
+@extend_schema_field({"type": "string", "pattern": HASH_LIST_PATTERN, "example": "0" * 64})
 class HashListField(serializers.RegexField):
     """SHA-256 hashes, separated by spaces."""
 
@@ -139,7 +139,7 @@ class NewEvidenceSerializer(StrictSerializer):
     document = serializers.JSONField(required=False)
     valid_until = StrictDateTimeField(required=False, allow_null=True)
     sent_with = HashListField(
-        HASH_LIST,
+        HASH_LIST_PATTERN,
         required=False,
         error_messages={"invalid": "Send SHA-256 hashes in lowercase hex, separated by spaces."},
         help_text="SHA-256 of every file of the same job, separated by spaces. These are never replaced.",
@@ -183,12 +183,12 @@ class EvidenceFilter(filters.FilterSet):
         fields = ["kind", "name", "sha256"]
 
 
-class EvidenceEndpoint(Endpoint):
+class EvidenceEndpoint(BaseApiView):
     """Base class for endpoints that list and upload evidence."""
 
     queryset = Evidence.objects.none()
     filterset_class = EvidenceFilter
-    parser_classes = [*Endpoint.parser_classes, ReportParser]
+    parser_classes = [*BaseApiView.parser_classes, ReportParser]
     required_scope = Scope.ARTIFACTS
 
     def list_evidence(self, rows: EvidenceQuerySet) -> Response:
@@ -201,7 +201,7 @@ class EvidenceEndpoint(Endpoint):
         fields = self.validate_body(NewEvidenceSerializer)
         first, *others = get_uploaded_files(fields)
         is_cli = self.request.headers.get("User-Agent") == _CLI_USER_AGENT
-        upload = Upload(
+        upload = UploadMetadata(
             path=fields.get("path", ""),
             sent_with=frozenset(fields.get("sent_with", "").split()),
             from_old_client=is_cli and "sent_with" not in fields,
@@ -299,7 +299,7 @@ class ReleaseEvidenceView(EvidenceEndpoint):
         return get_or_not_found(visible.filter(pk=pk), f"no release {pk}")
 
 
-class EvidenceView(Endpoint):
+class EvidenceView(BaseApiView):
     """``evidence/{id}/``."""
 
     @api_operation("evidence", "Get a report", name="evidence_read", response=EvidenceSerializer)
@@ -313,7 +313,7 @@ class EvidenceView(Endpoint):
         )
 
 
-class RawEvidenceView(Endpoint):
+class RawEvidenceView(BaseApiView):
     """``evidence/{id}/raw/``."""
 
     @extend_schema(

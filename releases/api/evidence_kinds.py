@@ -6,7 +6,7 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import Endpoint
+from catalog.api.endpoint import BaseApiView
 from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictSerializer
 from catalog.models import TokenScope as Scope
@@ -40,7 +40,7 @@ class NewKindSerializer(StrictSerializer):
     )
 
 
-class EvidenceKindsView(Endpoint):
+class EvidenceKindsView(BaseApiView):
     """``evidence-kinds/``."""
 
     queryset = CustomKind.objects.none()

@@ -6,7 +6,7 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import Endpoint
+from catalog.api.endpoint import BaseApiView
 from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictDateTimeField, StrictSerializer
 from catalog.models import TokenScope as Scope
@@ -38,7 +38,7 @@ class UnlockSerializer(StrictSerializer):
     reason = StrictCharField(max_length=2000, required=False, allow_blank=True)
 
 
-class LockView(Endpoint):
+class LockView(BaseApiView):
     """``projects/{slug}/environments/{name}/lock/``."""
 
     required_scope = Scope.CHANGES
@@ -60,7 +60,7 @@ class LockView(Endpoint):
         return Response(LockSerializer(lock).data)
 
 
-class UnlockView(Endpoint):
+class UnlockView(BaseApiView):
     """``projects/{slug}/environments/{name}/unlock/``."""
 
     required_scope = Scope.CHANGES

@@ -7,7 +7,7 @@ from drf_spectacular.utils import extend_schema_serializer
 from rest_framework import serializers
 from rest_framework.response import Response
 
-from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.strict import (
     StrictCharField,
     StrictChoiceField,
@@ -17,9 +17,9 @@ from catalog.api.strict import (
 from catalog.errors import InvalidInput
 from catalog.models import Project, Tier
 from catalog.models import TokenScope as Scope
-from releases.actions.create_period import create_period
-from releases.actions.remove_period import remove_period
-from releases.actions.update_period import update_period
+from releases.actions.create_period import create_calendar_period
+from releases.actions.remove_period import remove_calendar_period
+from releases.actions.update_period import update_calendar_period
 from releases.models import Period, PeriodKind
 
 
@@ -80,7 +80,7 @@ class PeriodFilter(filters.FilterSet):
     standing = filters.BooleanFilter("lifted_at", lookup_expr="isnull")
 
 
-class PeriodEndpoint(Endpoint):
+class PeriodEndpoint(BaseApiView):
     """Base class for freeze and change window endpoints."""
 
     queryset = Period.objects.none()
@@ -105,17 +105,17 @@ class PeriodEndpoint(Endpoint):
     def handle_create(self) -> Response:
         fields = self._resolve_projects(self.validate_body(self.request_serializer))
         return self.respond_with_period(
-            create_period(self.kind, **fields, by=self.caller), status=201
+            create_calendar_period(self.kind, **fields, by=self.caller), status=201
         )
 
     def handle_update(self, pk: int) -> Response:
         period = self.get_period(pk)
         fields = self._resolve_projects(self.validate_body(self.request_serializer, partial=True))
-        return self.respond_with_period(update_period(period, **fields, by=self.caller))
+        return self.respond_with_period(update_calendar_period(period, **fields, by=self.caller))
 
     def handle_remove(self, pk: int) -> Response:
         return self.respond_with_period(
-            remove_period(
+            remove_calendar_period(
                 self.get_period(pk), **self.validate_body(RemovePeriodSerializer), by=self.caller
             )
         )

@@ -9,7 +9,7 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictIntegerField, StrictSerializer
 from catalog.errors import InvalidInput, NotFound
@@ -89,7 +89,7 @@ class PolicyVersionFilter(filters.FilterSet):
         fields = ["state", "digest"]
 
 
-class PoliciesView(Endpoint):
+class PoliciesView(BaseApiView):
     """``policies/``."""
 
     queryset = Policy.objects.none()
@@ -118,7 +118,7 @@ class PoliciesView(Endpoint):
         return Response(PolicySerializer(policy).data, status=201)
 
 
-class PolicyView(Endpoint):
+class PolicyView(BaseApiView):
     """``policies/{name}/``."""
 
     @api_operation("policies", "Get a policy", name="policies_read", response=PolicySerializer)
@@ -127,7 +127,7 @@ class PolicyView(Endpoint):
         return Response(PolicySerializer(_get_policy(name)).data)
 
 
-class PolicyVersionsView(Endpoint):
+class PolicyVersionsView(BaseApiView):
     """``policies/{name}/versions/``."""
 
     queryset = PolicyVersion.objects.none()
@@ -166,7 +166,7 @@ class PolicyVersionsView(Endpoint):
         return Response(PolicyVersionSerializer(version).data, status=201)
 
 
-class PolicyVersionView(Endpoint):
+class PolicyVersionView(BaseApiView):
     """``policies/{name}/versions/{number}/``."""
 
     @api_operation(
@@ -180,7 +180,7 @@ class PolicyVersionView(Endpoint):
         return Response(PolicyVersionSerializer(_get_version(name, number)).data)
 
 
-class PublishPolicyView(Endpoint):
+class PublishPolicyView(BaseApiView):
     """``policies/{name}/versions/{number}/publish/``."""
 
     required_scope = Scope.ADMIN
@@ -198,7 +198,7 @@ class PublishPolicyView(Endpoint):
         return Response(PolicyVersionSerializer(version).data)
 
 
-class EnvironmentPolicyView(Endpoint):
+class EnvironmentPolicyView(BaseApiView):
     """``projects/{slug}/environments/{name}/policy/``."""
 
     required_scope = Scope.ADMIN

@@ -8,7 +8,7 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictSerializer
 from catalog.models import ArtifactVersion, Bar, QuarantineKind
@@ -69,7 +69,7 @@ class QuarantineFilter(filters.FilterSet):
     standing = filters.BooleanFilter("lifted_at", lookup_expr="isnull")
 
 
-class QuarantinesView(Endpoint):
+class QuarantinesView(BaseApiView):
     """``bars/``."""
 
     queryset = Bar.objects.none()
@@ -86,7 +86,7 @@ class QuarantinesView(Endpoint):
         return self.list_response(_get_visible_quarantines(self), QuarantineSerializer)
 
 
-class QuarantineView(Endpoint):
+class QuarantineView(BaseApiView):
     """``bars/{id}/``."""
 
     @api_operation("bars", "Get a quarantine", name="bars_read", response=QuarantineSerializer)
@@ -101,7 +101,7 @@ class QuarantineView(Endpoint):
         )
 
 
-class RemoveQuarantineView(Endpoint):
+class RemoveQuarantineView(BaseApiView):
     """``bars/{id}/lift/``."""
 
     required_scope = Scope.RELEASES
@@ -125,7 +125,7 @@ class RemoveQuarantineView(Endpoint):
         return Response(_serialize(self, removed))
 
 
-class QuarantineReleaseView(Endpoint):
+class QuarantineReleaseView(BaseApiView):
     """``releases/{id}/bar/``."""
 
     required_scope = Scope.RELEASES
@@ -152,7 +152,7 @@ class QuarantineReleaseView(Endpoint):
         return Response(_serialize(self, quarantine), status=201)
 
 
-class QuarantineVersionView(Endpoint):
+class QuarantineVersionView(BaseApiView):
     """``artifact-versions/{id}/bar/``."""
 
     required_scope = Scope.RELEASES
@@ -178,9 +178,9 @@ class QuarantineVersionView(Endpoint):
         return Response(_serialize(self, quarantine), status=201)
 
 
-def _serialize(view: Endpoint, row: Bar) -> Any:
+def _serialize(view: BaseApiView, row: Bar) -> Any:
     return QuarantineSerializer(_get_visible_quarantines(view).get(pk=row.pk)).data
 
 
-def _get_visible_quarantines(view: Endpoint) -> Any:
+def _get_visible_quarantines(view: BaseApiView) -> Any:
     return Bar.objects.redacted_for(view.caller).select_related("project", "barred_by", "lifted_by")

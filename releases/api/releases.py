@@ -7,11 +7,11 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictIntegerField, StrictSerializer
 from catalog.models import TokenScope as Scope
-from releases.actions.create_release import MAX_ITEMS, create_release
+from releases.actions.create_release import MAX_RELEASE_ITEMS, create_release
 from releases.models import Release, ReleaseItem
 from releases.quarantine.lookup import is_quarantined_expression
 
@@ -60,7 +60,9 @@ class NewReleaseSerializer(StrictSerializer):
     """A release to create from the IDs of the project's artifact versions, at most one per artifact."""
 
     version = StrictCharField(max_length=128)
-    artifact_versions = serializers.ListField(child=StrictIntegerField(), max_length=MAX_ITEMS)
+    artifact_versions = serializers.ListField(
+        child=StrictIntegerField(), max_length=MAX_RELEASE_ITEMS
+    )
     notes = StrictCharField(max_length=20000, required=False, allow_blank=True)
 
 
@@ -70,7 +72,7 @@ class ReleaseFilter(filters.FilterSet):
         fields = ["version", "content_digest"]
 
 
-class ReleasesView(Endpoint):
+class ReleasesView(BaseApiView):
     """``projects/{slug}/releases/``."""
 
     queryset = Release.objects.none()
@@ -115,7 +117,7 @@ class ReleasesView(Endpoint):
         return Response(_serialize_release(release.pk), status=201 if release.is_new else 200)
 
 
-class ReleaseView(Endpoint):
+class ReleaseView(BaseApiView):
     """``releases/{id}/``."""
 
     @api_operation("releases", "Get a release", name="releases_read", response=ReleaseSerializer)

@@ -6,7 +6,7 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictSerializer
 from catalog.models import TokenScope as Scope
@@ -64,7 +64,7 @@ class NewSignerSerializer(StrictSerializer):
     )
 
 
-class SignersView(Endpoint):
+class SignersView(BaseApiView):
     """``projects/{slug}/trusted-signers/``."""
 
     queryset = TrustedSigner.objects.none()
@@ -99,7 +99,7 @@ class SignersView(Endpoint):
         return Response(SignerSerializer(signer).data, status=201)
 
 
-class SignerView(Endpoint):
+class SignerView(BaseApiView):
     """``projects/{slug}/trusted-signers/{id}/``."""
 
     @api_operation(

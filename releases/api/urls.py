@@ -60,15 +60,15 @@ from releases.api.waivers import ChangeRequestWaiversView, RevokeWaiverView, Wai
 
 register_converter(ChangeRequestConverter, "api_number")
 
-CHANGE_REQUEST = "change-requests/<api_number:number>/"
-POLICY = "policies/<slug:name>/"
-CARD = "artifact-versions/<int:pk>/card"
+CHANGE_REQUEST_PATH = "change-requests/<api_number:number>/"
+POLICY_PATH = "policies/<slug:name>/"
+MODEL_CARD_PATH = "artifact-versions/<int:pk>/card"
 
 urlpatterns: list[URLPattern | URLResolver] = [
     # The most frequently requested routes come first.
     path("change-requests/", ChangeRequestsView.as_view()),
-    path(CHANGE_REQUEST, ChangeRequestView.as_view()),
-    path(f"{CHANGE_REQUEST}verdict/", VerdictView.as_view()),
+    path(CHANGE_REQUEST_PATH, ChangeRequestView.as_view()),
+    path(f"{CHANGE_REQUEST_PATH}verdict/", VerdictView.as_view()),
     path("bars/", QuarantinesView.as_view()),
     path("bars/<int:pk>/", QuarantineView.as_view()),
     path("bars/<int:pk>/lift/", RemoveQuarantineView.as_view()),
@@ -87,12 +87,12 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path("releases/<int:pk>/bar/", QuarantineReleaseView.as_view()),
     path("artifact-versions/<int:pk>/evidence/", VersionEvidenceView.as_view()),
     path("model-cards/", ModelCardsView.as_view()),
-    path(f"{CARD}/", ModelCardView.as_view()),
-    path(f"{CARD}/import/", CardImportView.as_view()),
-    path(f"{CARD}/reviews/", CardReviewsView.as_view()),
-    path(f"{CARD}/revisions/", CardRevisionsView.as_view()),
-    path(f"{CARD}.cdx.json", CardCycloneDXView.as_view()),
-    path(f"{CARD}.md", CardReadmeView.as_view()),
+    path(f"{MODEL_CARD_PATH}/", ModelCardView.as_view()),
+    path(f"{MODEL_CARD_PATH}/import/", CardImportView.as_view()),
+    path(f"{MODEL_CARD_PATH}/reviews/", CardReviewsView.as_view()),
+    path(f"{MODEL_CARD_PATH}/revisions/", CardRevisionsView.as_view()),
+    path(f"{MODEL_CARD_PATH}.cdx.json", CardCycloneDXView.as_view()),
+    path(f"{MODEL_CARD_PATH}.md", CardReadmeView.as_view()),
     path("artifact-versions/<int:pk>/comparison/", VersionComparisonView.as_view()),
     path("projects/<slug:slug>/trusted-signers/", SignersView.as_view()),
     path("projects/<slug:slug>/trusted-signers/<int:pk>/", SignerView.as_view()),
@@ -103,14 +103,14 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path("projects/<slug:slug>/releases/", ReleasesView.as_view()),
     path("releases/<int:pk>/", ReleaseView.as_view()),
     path("projects/<slug:slug>/change-requests/", ProjectChangeRequestsView.as_view()),
-    path(f"{CHANGE_REQUEST}approve/", ApproveView.as_view()),
-    path(f"{CHANGE_REQUEST}reject/", RejectView.as_view()),
-    path(f"{CHANGE_REQUEST}override/", OverrideView.as_view()),
-    path(f"{CHANGE_REQUEST}withdraw/", WithdrawView.as_view()),
-    path(f"{CHANGE_REQUEST}comments/", CommentsView.as_view()),
+    path(f"{CHANGE_REQUEST_PATH}approve/", ApproveView.as_view()),
+    path(f"{CHANGE_REQUEST_PATH}reject/", RejectView.as_view()),
+    path(f"{CHANGE_REQUEST_PATH}override/", OverrideView.as_view()),
+    path(f"{CHANGE_REQUEST_PATH}withdraw/", WithdrawView.as_view()),
+    path(f"{CHANGE_REQUEST_PATH}comments/", CommentsView.as_view()),
     path("projects/<slug:slug>/check/", DryRunView.as_view()),
-    path(f"{CHANGE_REQUEST}review/", ReviewView.as_view()),
-    path(f"{CHANGE_REQUEST}waivers/", ChangeRequestWaiversView.as_view()),
+    path(f"{CHANGE_REQUEST_PATH}review/", ReviewView.as_view()),
+    path(f"{CHANGE_REQUEST_PATH}waivers/", ChangeRequestWaiversView.as_view()),
     path("waivers/", WaiversView.as_view()),
     path("waivers/<int:pk>/", WaiverView.as_view()),
     path("waivers/<int:pk>/end/", RevokeWaiverView.as_view()),
@@ -118,9 +118,9 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path("baseline-policies/<slug:name>/", BaselineView.as_view()),
     path("baseline-policies/<slug:name>/replay/", BaselineReplayView.as_view()),
     path("policies/", PoliciesView.as_view()),
-    path(POLICY, PolicyView.as_view()),
-    path(f"{POLICY}versions/", PolicyVersionsView.as_view()),
-    path(f"{POLICY}versions/<int:number>/", PolicyVersionView.as_view()),
-    path(f"{POLICY}versions/<int:number>/publish/", PublishPolicyView.as_view()),
+    path(POLICY_PATH, PolicyView.as_view()),
+    path(f"{POLICY_PATH}versions/", PolicyVersionsView.as_view()),
+    path(f"{POLICY_PATH}versions/<int:number>/", PolicyVersionView.as_view()),
+    path(f"{POLICY_PATH}versions/<int:number>/publish/", PublishPolicyView.as_view()),
     path("projects/<slug:slug>/environments/<slug:name>/policy/", EnvironmentPolicyView.as_view()),
 ]

@@ -13,7 +13,7 @@ from django.utils import timezone
 
 from catalog.models import User
 from releases.api.change_request_queries import RequestStatusRow, fetch_request_status
-from releases.clearance.queue_order import describe_blocker
+from releases.clearance.queue_order import describe_request_ahead_in_queue
 from releases.states import FINAL_STATES, ChangeRequestState
 
 MAX_WAIT_SECONDS: Final = 25.0
@@ -23,7 +23,7 @@ POLL_INTERVAL_SECONDS: Final = 0.5
 """The interval between database checks during long polling."""
 
 _State = ChangeRequestState
-DECISIONS: Final[dict[ChangeRequestState, str]] = {
+DECISION_BY_STATE: Final[dict[ChangeRequestState, str]] = {
     _State.SUBMITTED: "pending",
     _State.CHECKING: "pending",
     _State.AWAITING_APPROVAL: "pending",
@@ -56,7 +56,7 @@ class Verdict:
         self.done = state in FINAL_STATES
         self.body = orjson.dumps(
             {
-                "decision": DECISIONS[state],
+                "decision": DECISION_BY_STATE[state],
                 "done": self.done,
                 "may_deploy": _may_deploy(status),
                 "blocked_by": status.blocked_by,
@@ -139,7 +139,7 @@ def _iter_reasons(state: ChangeRequestState, status: RequestStatusRow) -> Iterat
         case _State.SCHEDULED | _State.DEPLOYING if _decode_json(status.held_by):
             yield from _decode_json(status.held_by)
         case _State.QUEUED if status.blocked_by:
-            yield describe_blocker(status.blocked_by)
+            yield describe_request_ahead_in_queue(status.blocked_by)
         case _State.REJECTED if status.rejection:
             name, comment = status.rejection
             yield f"Rejected by {name}: {comment}"

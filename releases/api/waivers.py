@@ -9,7 +9,7 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictSerializer
 from catalog.models import TokenScope as Scope
@@ -90,7 +90,7 @@ class WaiverFilter(filters.FilterSet):
         return waivers.filter(**active) if value else waivers.exclude(**active)
 
 
-class WaiversView(Endpoint):
+class WaiversView(BaseApiView):
     """``waivers/``."""
 
     queryset = Waiver.objects.none()
@@ -104,7 +104,7 @@ class WaiversView(Endpoint):
         return self.list_response(_get_visible_waivers(self), WaiverSerializer)
 
 
-class WaiverView(Endpoint):
+class WaiverView(BaseApiView):
     """``waivers/{id}/``."""
 
     @api_operation("waivers", "Get a waiver", name="waivers_read", response=WaiverSerializer)
@@ -114,7 +114,7 @@ class WaiverView(Endpoint):
         return Response(WaiverSerializer(waiver).data)
 
 
-class RevokeWaiverView(Endpoint):
+class RevokeWaiverView(BaseApiView):
     """``waivers/{id}/end/``."""
 
     required_scope = Scope.APPROVE
@@ -161,6 +161,6 @@ class ChangeRequestWaiversView(ChangeRequestEndpoint):
         )
 
 
-def _get_visible_waivers(view: Endpoint) -> QuerySet[Waiver]:
+def _get_visible_waivers(view: BaseApiView) -> QuerySet[Waiver]:
     waivers = Waiver.objects.visible_to(view.caller)
     return waivers.select_related("environment__project", "waived_by", "ended_by")

@@ -24,17 +24,17 @@ from catalog.models import (
 )
 from catalog.permissions import Permission
 from releases.approvals.duties.delegations import Delegations, load_delegations
-from releases.approvals.duties.involvement import Involvement
+from releases.approvals.duties.involvement import ChangeInvolvement
 from releases.models import Approval
 from releases.policy.document import ApprovalRule
-from releases.policy.quorum import Rule
+from releases.policy.quorum import QuorumRule
 
 AbsenceSpan: TypeAlias = tuple[datetime, datetime]
 """The start and end of an absence."""
 
 
 @dataclass(frozen=True)
-class Approvers:
+class EligibleApprovers:
     """The users who count for each approval rule.
 
     Attributes:
@@ -62,10 +62,10 @@ class Approvers:
         spans = self.away.get(person, ())
         return next((ends for starts, ends in spans if starts <= at < ends), None)
 
-    def quorum_rules(self, rules: Sequence[ApprovalRule]) -> list[Rule[int]]:
+    def quorum_rules(self, rules: Sequence[ApprovalRule]) -> list[QuorumRule[int]]:
         """Return the rules with their eligible users, as input for the quorum solver."""
         return [
-            Rule(rule.name, rule.required, self.eligible(rule.name), self.count_once)
+            QuorumRule(rule.name, rule.required, self.eligible(rule.name), self.count_once)
             for rule in rules
         ]
 
@@ -73,10 +73,10 @@ class Approvers:
 def find_approvers(
     environment: Environment,
     rules: Sequence[ApprovalRule],
-    involvement: Involvement,
+    involvement: ChangeInvolvement,
     approvals: Sequence[Approval],
     at: datetime,
-) -> Approvers:
+) -> EligibleApprovers:
     """Return who may approve the change now; a constant number of queries.
 
     Args:
@@ -109,7 +109,7 @@ def find_approvers(
         if approval.person_id in represents and approval.person.is_active
     }
     teams = _get_team_members({slug for rule in rules for slug in rule.teams})
-    return Approvers(
+    return EligibleApprovers(
         people=people,
         holders={
             rule.name: _find_matching_users(rule, people, roles, teams, represents)
@@ -128,9 +128,9 @@ def find_approvers(
     )
 
 
-def find_rule_members(environment: Environment, rules: Sequence[ApprovalRule]) -> Approvers:
+def find_rule_members(environment: Environment, rules: Sequence[ApprovalRule]) -> EligibleApprovers:
     """Return the users who match the rules in the environment, independently of any change."""
-    no_involvement = Involvement(delegations=load_delegations(environment.project_id))
+    no_involvement = ChangeInvolvement(delegations=load_delegations(environment.project_id))
     return find_approvers(environment, rules, no_involvement, (), timezone.now())
 
 

@@ -9,16 +9,16 @@ from audit.models import Event
 from audit.recording.data_subjects import personal_name
 from audit.recording.record import record
 from catalog.models import Absence, EnvironmentUserObjectPermission, User, UserKind
-from releases.approvals.duties.involvement import Involvement, recorded_involvement
+from releases.approvals.duties.involvement import ChangeInvolvement, get_recorded_involvement
 from releases.audit_events import ReleaseEvent
 from releases.models import ChangeKind, ChangeRequest, Review
-from releases.policy.baselines.effective import evaluated_policy
+from releases.policy.baselines.effective import get_evaluated_policy
 
 MANUAL_DEPLOYMENT_EVENT = "deployments.attested"
 """The event of the deployments app that records who deployed a change manually."""
 
 
-def open_review(change_request: ChangeRequest, *, by: User) -> None:
+def open_emergency_review(change_request: ChangeRequest, *, by: User) -> None:
     """Open the review when an emergency change ends, whatever its result. Other kinds need none."""
     if change_request.kind != ChangeKind.EMERGENCY:
         return
@@ -37,13 +37,13 @@ def open_review(change_request: ChangeRequest, *, by: User) -> None:
     )
 
 
-def review_involvement(change_request: ChangeRequest) -> Involvement:
+def get_review_involvement(change_request: ChangeRequest) -> ChangeInvolvement:
     """Return who may not review the change: everyone involved, and anyone who deployed it manually."""
     attestations = Event.objects.filter(
         stream=change_request.audit_stream, type=MANUAL_DEPLOYMENT_EVENT
     )
     operators = User.objects.filter(pseudonym__in=attestations.values("actor"))
-    return recorded_involvement(change_request).including(
+    return get_recorded_involvement(change_request).including(
         operators.values_list("pk", flat=True), "were involved in this change"
     )
 
@@ -61,7 +61,7 @@ def _choose_reviewer(change_request: ChangeRequest) -> User | None:
         change_request.approvals.filter(voided_at=None).values_list("person", flat=True)
     )
     approvers = User.objects.filter(pk__in=grants.values("user"))
-    involvement, now = review_involvement(change_request), timezone.now()
+    involvement, now = get_review_involvement(change_request), timezone.now()
     owed = Count("reviews_owed", filter=Q(reviews_owed__reviewed_at=None))
     away = Exists(
         Absence.objects.current_or_upcoming().filter(
@@ -78,5 +78,5 @@ def _choose_reviewer(change_request: ChangeRequest) -> User | None:
 
 
 def _get_review_hours(change_request: ChangeRequest) -> int:
-    policy = evaluated_policy(change_request)
+    policy = get_evaluated_policy(change_request)
     return policy.emergency.review_within_hours if policy else 72

@@ -38,7 +38,7 @@ _FIELD_LABELS = {
 }
 
 
-def build_statement(
+def build_approval_statement(
     change_request: ChangeRequest,
     policies: EffectivePolicy,
     gates: Sequence[Mapping[str, Any]],

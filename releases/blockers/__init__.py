@@ -14,20 +14,20 @@ from typing import Final
 from django.conf import settings
 
 from common.db.raw_sql import fetch_rows
-from releases.blockers.after_restore import AFTER_RESTORE
+from releases.blockers.after_restore import DATABASE_RESTORE_BLOCKER
 from releases.blockers.base import BlockerSource, StartBlocker
-from releases.blockers.overdue_review import OVERDUE_REVIEW
-from releases.blockers.pinned import PINNED
-from releases.blockers.scheduled_time import SCHEDULED_TIME
-from releases.blockers.unavailable_registry import UNAVAILABLE_REGISTRY
+from releases.blockers.overdue_review import OVERDUE_REVIEW_BLOCKER
+from releases.blockers.pinned_environment import PINNED_ENVIRONMENT_BLOCKER
+from releases.blockers.scheduled_time import SCHEDULED_TIME_BLOCKER
+from releases.blockers.unavailable_registry import UNAVAILABLE_REGISTRY_BLOCKER
 from releases.models import ChangeRequest
 
 BLOCKER_SOURCES: Final[tuple[BlockerSource, ...]] = (
-    SCHEDULED_TIME,
-    AFTER_RESTORE,
-    UNAVAILABLE_REGISTRY,
-    OVERDUE_REVIEW,
-    PINNED,
+    SCHEDULED_TIME_BLOCKER,
+    DATABASE_RESTORE_BLOCKER,
+    UNAVAILABLE_REGISTRY_BLOCKER,
+    OVERDUE_REVIEW_BLOCKER,
+    PINNED_ENVIRONMENT_BLOCKER,
 )
 
 

@@ -13,4 +13,6 @@ def _build_blockers(sentences: Sequence[str]) -> Iterator[StartBlocker]:
         yield StartBlocker(name="after_a_restore", message=sentence)
 
 
-AFTER_RESTORE: Final = BlockerSource(sql=RESTORE_BLOCKER_SQL, build_blockers=_build_blockers)
+DATABASE_RESTORE_BLOCKER: Final = BlockerSource(
+    sql=RESTORE_BLOCKER_SQL, build_blockers=_build_blockers
+)

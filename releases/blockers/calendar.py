@@ -4,7 +4,11 @@ from collections.abc import Iterator
 from datetime import datetime
 
 from releases.blockers.base import StartBlocker
-from releases.calendar.environment_calendar import LOCK, ActiveRestriction, EnvironmentCalendar
+from releases.calendar.environment_calendar import (
+    LOCK_ENTRY_KIND,
+    ActiveRestriction,
+    EnvironmentCalendar,
+)
 from releases.models import PeriodKind
 
 
@@ -31,7 +35,7 @@ def describe_restriction(restriction: ActiveRestriction, environment_name: str) 
     """Describe a restriction. Times use the format that catalog.zones.localize_timestamps localizes."""
     until = f"{restriction.until:%Y-%m-%d %H:%M} UTC" if restriction.until else ""
     entry = restriction.entry
-    if restriction.kind == LOCK:
+    if restriction.kind == LOCK_ENTRY_KIND:
         end = f" until {until}" if until else " until it is unlocked"
         return f"{environment_name} is locked{end}: {entry.reason}"
     if restriction.kind == PeriodKind.WINDOW:
@@ -48,4 +52,8 @@ def describe_restriction(restriction: ActiveRestriction, environment_name: str) 
     return f"The freeze {entry.name} blocks {environment_name}{end}: {entry.reason}"
 
 
-_BLOCKER_NAMES = {PeriodKind.FREEZE: "freeze", PeriodKind.WINDOW: "closed_window", LOCK: "lock"}
+_BLOCKER_NAMES = {
+    PeriodKind.FREEZE: "freeze",
+    PeriodKind.WINDOW: "closed_window",
+    LOCK_ENTRY_KIND: "lock",
+}

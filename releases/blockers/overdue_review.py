@@ -26,4 +26,4 @@ def _build_blockers(review_ids: Sequence[int]) -> Iterator[StartBlocker]:
         )
 
 
-OVERDUE_REVIEW: Final = BlockerSource(sql=_SQL, build_blockers=_build_blockers)
+OVERDUE_REVIEW_BLOCKER: Final = BlockerSource(sql=_SQL, build_blockers=_build_blockers)

@@ -16,7 +16,7 @@ def _build_blockers(times: Sequence[datetime]) -> Iterator[StartBlocker]:
         )
 
 
-SCHEDULED_TIME: Final = BlockerSource(
+SCHEDULED_TIME_BLOCKER: Final = BlockerSource(
     sql="SELECT %(not_before)s::timestamptz WHERE %(not_before)s::timestamptz > %(at)s",
     build_blockers=_build_blockers,
 )

@@ -15,7 +15,7 @@ from releases.models import ChangeRequest
 
 
 @dataclass(frozen=True)
-class StartCheck:
+class DeploymentStartCheck:
     """The blockers of a change request's start at one point in time."""
 
     holds: tuple[StartBlocker, ...]
@@ -58,10 +58,10 @@ class StartCheck:
         return min((time for time in times if time is not None), default=None)
 
 
-def check_start(change_request: ChangeRequest, *, at: datetime) -> StartCheck:
+def check_deployment_start(change_request: ChangeRequest, *, at: datetime) -> DeploymentStartCheck:
     """Collect everything that blocks the start. Read-only."""
     calendar = load_request_calendar(change_request, at=at)
-    return StartCheck(
+    return DeploymentStartCheck(
         (*find_start_blockers(change_request, at), *find_calendar_blockers(calendar, at)),
         calendar,
         at,

@@ -32,6 +32,6 @@ def _build_blockers(version_ids: Sequence[int]) -> Iterator[StartBlocker]:
         )
 
 
-UNAVAILABLE_REGISTRY: Final = BlockerSource(
+UNAVAILABLE_REGISTRY_BLOCKER: Final = BlockerSource(
     sql=_SQL, build_blockers=_build_blockers, settings=("MODELS_BELIEVED_SECONDS",)
 )

@@ -11,11 +11,11 @@ from django.db.models import Q, QuerySet
 from django.utils import timezone
 
 from catalog.models import Project, User
-from catalog.models.visibility import project_is_visible_sql, visibility_parameters
+from catalog.models.visibility import build_project_is_visible_sql, get_visibility_parameters
 from common.db.raw_sql import fetch_rows
 from releases.changes.list_rows import get_change_request_url
 from releases.models import Lock, Period
-from releases.recurrence.rules import Span, get_series
+from releases.recurrence.rules import TimeSpan, get_series
 from releases.states import APPROVED_STATES, OPEN_STATES, ChangeRequestState
 
 MAX_OCCURRENCES_PER_PERIOD: Final = 400
@@ -48,7 +48,7 @@ WITH dated AS (
     JOIN releases_changerequest cr ON cr.number = dated.number
     JOIN catalog_project p ON p.id = cr.project_id
     JOIN catalog_environment e ON e.id = cr.environment_id
-    WHERE {project_is_visible_sql("cr.project_id")}
+    WHERE {build_project_is_visible_sql("cr.project_id")}
         AND (%(tier)s = '' OR e.tier = %(tier)s)
         AND (%(projects)s::bigint[] IS NULL OR cr.project_id = ANY(%(projects)s))
 ), counted AS (
@@ -89,7 +89,7 @@ class PeriodOccurrence(NamedTuple):
     """One occurrence of a freeze or change window."""
 
     period: Period
-    span: Span
+    span: TimeSpan
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -113,7 +113,7 @@ class AgendaFilter:
 
 
 @dataclass(frozen=True)
-class Agenda:
+class CalendarAgenda:
     """The calendar entries in a time range, in chronological order."""
 
     since: datetime
@@ -133,7 +133,7 @@ def load_agenda(
     agenda_filter: AgendaFilter,
     zone: str,
     max_per_day: int,
-) -> Agenda:
+) -> CalendarAgenda:
     """Return the entries that the user can view, in at most five queries.
 
     Args:
@@ -145,7 +145,7 @@ def load_agenda(
     occurrences = [
         PeriodOccurrence(row, span) for row in rows for span in get_occurrences(row, since, until)
     ]
-    return Agenda(
+    return CalendarAgenda(
         since,
         until,
         [row for row in rows if not row.lifted_at and (not row.over_at or row.over_at > now)],
@@ -168,18 +168,18 @@ def _get_periods(
     return list(rows.select_related(None).order_by("starts_at", "pk"))
 
 
-def get_occurrences(period: Period, since: datetime, until: datetime) -> list[Span]:
+def get_occurrences(period: Period, since: datetime, until: datetime) -> list[TimeSpan]:
     """Return the occurrences that overlap the range. A removed period ends at its removal."""
     ends = period.ends_at
     if period.recurrence and ends is not None:
         rule = get_series(period.recurrence, period.time_zone, period.starts_at, ends)
         spans = rule.between(since, until)[:MAX_OCCURRENCES_PER_PERIOD]
     else:
-        spans = [Span(period.starts_at, ends)]
+        spans = [TimeSpan(period.starts_at, ends)]
     removed_at = period.lifted_at
     if removed_at is not None:
         spans = [
-            Span(span.starts, min(span.ends, removed_at) if span.ends else removed_at)
+            TimeSpan(span.starts, min(span.ends, removed_at) if span.ends else removed_at)
             for span in spans
             if span.starts < removed_at
         ]
@@ -209,7 +209,7 @@ def _get_changes(
     max_per_day: int,
 ) -> list[CalendarChange]:  # fmt: skip
     params: dict[str, Any] = {
-        **visibility_parameters(user),
+        **get_visibility_parameters(user),
         "since": since,
         "until": until,
         "projects": projects,

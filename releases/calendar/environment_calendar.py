@@ -19,9 +19,9 @@ from typing import Final, NamedTuple
 from catalog.models import Environment
 from common.db.raw_sql import fetch_rows
 from releases.models import ChangeKind, ChangeRequest, InProgressAction, PeriodKind
-from releases.recurrence.rules import Span, get_series
+from releases.recurrence.rules import TimeSpan, get_series
 
-LOCK: Final = "lock"
+LOCK_ENTRY_KIND: Final = "lock"
 """The kind of a lock restriction. The other kinds are the values of ``PeriodKind``."""
 
 _KINDS_REQUIRING_WINDOW: Final = frozenset({ChangeKind.PROMOTION})
@@ -95,28 +95,28 @@ class CalendarEntry(NamedTuple):
     """Equal for change windows that are alternatives: the same projects, and the same level within them."""
     environment: int = 0
 
-    def at(self, timestamp: datetime) -> Span | None:
+    def at(self, timestamp: datetime) -> TimeSpan | None:
         """Return the occurrence that contains the timestamp."""
         if self.recurrence and self.ends_at:
             return get_series(self.recurrence, self.time_zone, self.starts_at, self.ends_at).at(
                 timestamp
             )
         if self.starts_at <= timestamp and (self.ends_at is None or timestamp < self.ends_at):
-            return Span(self.starts_at, self.ends_at)
+            return TimeSpan(self.starts_at, self.ends_at)
         return None
 
-    def after(self, timestamp: datetime) -> Span | None:
+    def after(self, timestamp: datetime) -> TimeSpan | None:
         """Return the first occurrence that starts after the timestamp."""
         if self.recurrence and self.ends_at:
             rule = get_series(self.recurrence, self.time_zone, self.starts_at, self.ends_at)
             return rule.after(timestamp)
-        return Span(self.starts_at, self.ends_at) if self.starts_at > timestamp else None
+        return TimeSpan(self.starts_at, self.ends_at) if self.starts_at > timestamp else None
 
-    def since(self, timestamp: datetime) -> Iterator[Span]:
+    def since(self, timestamp: datetime) -> Iterator[TimeSpan]:
         """Yield the occurrences from the timestamp onward, in order."""
         span = self.at(timestamp)
         if span:
-            yield Span(timestamp, span.ends)
+            yield TimeSpan(timestamp, span.ends)
         span = self.after(span.starts if span else timestamp)
         while span:
             yield span
@@ -197,7 +197,7 @@ class EnvironmentCalendar:
 
     def get_upcoming_freezes(
         self, at: datetime, until: datetime
-    ) -> list[tuple[CalendarEntry, Span]]:
+    ) -> list[tuple[CalendarEntry, TimeSpan]]:
         """Return the freezes that start before ``until``, earliest first."""
         freezes = [
             (entry, span)
@@ -209,7 +209,7 @@ class EnvironmentCalendar:
     @property
     def lock(self) -> CalendarEntry | None:
         """The environment's lock, if any."""
-        return next((entry for entry in self.entries if entry.kind == LOCK), None)
+        return next((entry for entry in self.entries if entry.kind == LOCK_ENTRY_KIND), None)
 
     @cached_property
     def windows(self) -> list[CalendarEntry]:
@@ -244,7 +244,7 @@ class EnvironmentCalendar:
     def _needs_window(self) -> bool:
         return self.kind in _KINDS_REQUIRING_WINDOW and bool(self.windows)
 
-    def _iter_blocked_spans(self, since: datetime) -> Iterator[Span]:
+    def _iter_blocked_spans(self, since: datetime) -> Iterator[TimeSpan]:
         """Yield the spans of freezes and locks from ``since`` onward, in order, excluding overrides."""
         entries = (
             (entry, self._override_ends.get((entry.kind, entry.pk), since))
@@ -254,7 +254,7 @@ class EnvironmentCalendar:
         spans = [entry.since(max(since, until)) for entry, until in entries if until]
         return merge(*spans, key=_BY_START)
 
-    def _iter_closed_spans(self, since: datetime) -> Iterator[Iterator[Span]]:
+    def _iter_closed_spans(self, since: datetime) -> Iterator[Iterator[TimeSpan]]:
         """Yield for each scope the times at which its windows are closed and not overridden."""
         for pk, windows in self.window_scopes.items() if self._needs_window else ():
             until = self._overridden_until(PeriodKind.WINDOW, pk, since)
@@ -283,13 +283,13 @@ def _find_next_start(windows: Iterable[CalendarEntry], after: datetime) -> datet
     return min((span.starts for span in upcoming if span), default=None)
 
 
-def _iter_gaps(windows: Iterable[CalendarEntry], since: datetime) -> Iterator[Span]:
+def _iter_gaps(windows: Iterable[CalendarEntry], since: datetime) -> Iterator[TimeSpan]:
     """Yield the times between the windows, in order; an empty span where two windows touch or overlap."""
     closes = since
     for span in merge(*(window.since(since) for window in windows), key=_BY_START):
-        yield Span(closes, max(closes, span.starts))
+        yield TimeSpan(closes, max(closes, span.starts))
         closes = max(closes, span.ends or _END_OF_TIME)
-    yield Span(closes, None)
+    yield TimeSpan(closes, None)
 
 
 def load_environment_calendar(environment: Environment, *, at: datetime) -> EnvironmentCalendar:

@@ -14,7 +14,7 @@ from releases.models import Lock, Period
 from releases.recurrence.rules import truncate_rule
 from releases.states import ChangeRequestState
 
-CONTENT_TYPE: Final = "text/calendar; charset=utf-8"
+ICAL_CONTENT_TYPE: Final = "text/calendar; charset=utf-8"
 
 _PAST_RANGE, _FUTURE_RANGE = timedelta(days=30), timedelta(days=180)
 _MAX_CHANGES_PER_DAY: Final = 100

@@ -23,7 +23,7 @@ from icalendar.timezone.windows_to_olson import WINDOWS_TO_OLSON
 from catalog.errors import InvalidInput
 from catalog.zones import find_zone, get_selectable_zones
 from releases.recurrence.rules import (
-    Span,
+    TimeSpan,
     get_series_end,
     normalize_rule,
     parse_rule_parts,
@@ -351,7 +351,7 @@ def _validate_event(event: Any) -> None:
         )
 
 
-def _get_first_occurrence(event: Any, resolver: _TimeZoneResolver) -> Span:
+def _get_first_occurrence(event: Any, resolver: _TimeZoneResolver) -> TimeSpan:
     start = event["dtstart"]
     starts = resolver.to_utc(start)
     # Add days in local time, because a day has 23 or 25 hours when daylight saving time changes.
@@ -364,7 +364,7 @@ def _get_first_occurrence(event: Any, resolver: _TimeZoneResolver) -> Span:
         ends = (local + timedelta(days=days)).astimezone(UTC) + rest
     if ends == starts and not isinstance(start.dt, datetime):
         ends = (local + timedelta(days=1)).astimezone(UTC)
-    return Span(starts, ends)
+    return TimeSpan(starts, ends)
 
 
 def _get_excluded_dates(event: Any) -> list[Any]:

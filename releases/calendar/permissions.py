@@ -14,7 +14,11 @@ from catalog.permissions import (
     has_global_permission,
     is_administrator,
 )
-from releases.calendar.environment_calendar import LOCK, ActiveRestriction, EnvironmentCalendar
+from releases.calendar.environment_calendar import (
+    LOCK_ENTRY_KIND,
+    ActiveRestriction,
+    EnvironmentCalendar,
+)
 from releases.models import Period
 
 
@@ -59,7 +63,9 @@ class CalendarAccess:
 
         Locks are not checked.
         """
-        period_ids = {restriction.pk for restriction in restrictions if restriction.kind != LOCK}
+        period_ids = {
+            restriction.pk for restriction in restrictions if restriction.kind != LOCK_ENTRY_KIND
+        }
         for pk in period_ids & calendar.window_scopes.keys():
             period_ids |= {window.pk for window in calendar.window_scopes[pk]}
         for period in Period.objects.filter(pk__in=period_ids).order_by("pk"):

@@ -6,15 +6,18 @@ from dataclasses import dataclass
 from django.utils import timezone
 
 from releases.changes.list_rows import join_with_and
-from releases.clearance.queue_order import describe_blocker, find_blocker
-from releases.evaluation.evaluator import Evaluation, evaluate
+from releases.clearance.queue_order import (
+    describe_request_ahead_in_queue,
+    find_request_ahead_in_queue,
+)
+from releases.evaluation.evaluator import ChangeRequestEvaluation, evaluate
 from releases.history.superseding import find_superseding_request
 from releases.models import ChangeRequest
 from releases.states import FINAL_STATES, OPEN_STATES, STARTED_STATES, ChangeRequestState
 
 
 @dataclass(frozen=True)
-class Clearance:
+class PreDeploymentCheckResult:
     """The result of one check.
 
     Attributes:
@@ -27,7 +30,7 @@ class Clearance:
     reasons: tuple[str, ...]
     blocked_by: int | None = None
     is_final: bool = False
-    evaluation: Evaluation | None = None
+    evaluation: ChangeRequestEvaluation | None = None
 
     @property
     def granted(self) -> bool:
@@ -35,11 +38,13 @@ class Clearance:
         return not self.reasons
 
 
-def check_clearance(change_request: ChangeRequest, *, is_retry: bool = False) -> Clearance:
+def run_pre_deployment_check(
+    change_request: ChangeRequest, *, is_retry: bool = False
+) -> PreDeploymentCheckResult:
     """Evaluate gates, quarantine, approvals, calendar, lock, pin and queue position at this moment.
 
     This only reads, and trusts no stored result. To act on it, lock the request first
-    (``deployments.actions.claim.lock_for_start``).
+    (``deployments.actions.claim.lock_for_deployment_start``).
 
     Args:
         is_retry: the run that deployed this request is repeating a job. That is allowed while the
@@ -49,11 +54,13 @@ def check_clearance(change_request: ChangeRequest, *, is_retry: bool = False) ->
     now = timezone.now()
     if state in FINAL_STATES and not (is_retry and _is_current(change_request)):
         ended = f"{label} is {state.label.lower()}. Submit a new change request."
-        return Clearance((ended,), is_final=True)
+        return PreDeploymentCheckResult((ended,), is_final=True)
     if state in OPEN_STATES and change_request.expires_at and change_request.expires_at <= now:
-        return Clearance((f"{label} has expired. Submit a new change request.",), is_final=True)
+        return PreDeploymentCheckResult(
+            (f"{label} has expired. Submit a new change request.",), is_final=True
+        )
     if state in OPEN_STATES and (newer := find_superseding_request(change_request)):
-        return Clearance((f"{label} is superseded by {newer}.",), is_final=True)
+        return PreDeploymentCheckResult((f"{label} is superseded by {newer}.",), is_final=True)
 
     evaluation = evaluate(change_request, at=now)
     reasons = [*evaluation.blocking, *evaluation.start.reasons]
@@ -62,15 +69,15 @@ def check_clearance(change_request: ChangeRequest, *, is_retry: bool = False) ->
             f"The approvals of {label} are no longer valid, and it cannot be approved again because its "
             "deployment has started. Mark the deployment as failed and submit a new change request."
         )
-        return Clearance((*reasons, lost), is_final=True, evaluation=evaluation)
+        return PreDeploymentCheckResult((*reasons, lost), is_final=True, evaluation=evaluation)
     if state in OPEN_STATES:
         reasons += _describe_missing_approvals(evaluation)
         if not reasons and state != ChangeRequestState.QUEUED:
             reasons.append(f"{label} is being evaluated.")
-    blocker = find_blocker(change_request, at=now)
+    blocker = find_request_ahead_in_queue(change_request, at=now)
     if blocker is not None:
-        reasons.append(describe_blocker(blocker))
-    return Clearance(tuple(reasons), blocked_by=blocker, evaluation=evaluation)
+        reasons.append(describe_request_ahead_in_queue(blocker))
+    return PreDeploymentCheckResult(tuple(reasons), blocked_by=blocker, evaluation=evaluation)
 
 
 def _is_current(change_request: ChangeRequest) -> bool:
@@ -78,7 +85,7 @@ def _is_current(change_request: ChangeRequest) -> bool:
     return change_request.pk in current.values_list("pk", flat=True)
 
 
-def _describe_missing_approvals(evaluation: Evaluation) -> Iterator[str]:
+def _describe_missing_approvals(evaluation: ChangeRequestEvaluation) -> Iterator[str]:
     if not evaluation.quorum.met and not evaluation.blocking:
         missing = [rule.name for rule in evaluation.quorum.rules if rule.missing]
         yield f"Approvals are missing for {join_with_and(missing)}."

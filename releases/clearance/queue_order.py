@@ -10,7 +10,7 @@ from releases.models.change_request import QUEUE_RANK
 _OWN_RANK: Final = QUEUE_RANK.format(kind="cr.kind")
 _OTHER_RANK: Final = QUEUE_RANK.format(kind="other.kind")
 
-BLOCKER: Final = f"""(
+BLOCKING_REQUEST_SQL: Final = f"""(
     SELECT other.number FROM releases_changerequest other
     WHERE other.environment_id = cr.environment_id AND other.number <> cr.number
         AND other.state IN ('queued', 'deploying', 'verifying')
@@ -25,7 +25,7 @@ MAX_EVALUATION_DELAY: Final = timedelta(minutes=1)
 
 # When a freeze ends, several requests join the queue at once. None starts until all have joined.
 _BLOCKER_OR_ABOUT_TO_QUEUE: Final = f"""
-SELECT coalesce({BLOCKER}, (
+SELECT coalesce({BLOCKING_REQUEST_SQL}, (
     SELECT min(other.number) FROM releases_changerequest other
     WHERE cr.state = 'queued' AND other.environment_id = cr.environment_id AND other.state = 'scheduled'
         AND other.check_again_at BETWEEN %(since)s AND %(at)s AND {_OTHER_RANK} <= {_OWN_RANK}
@@ -34,13 +34,13 @@ FROM releases_changerequest cr WHERE cr.number = %(number)s
 """  # noqa: S608 -- composed of constants
 
 
-def find_blocker(change_request: ChangeRequest, *, at: datetime) -> int | None:
+def find_request_ahead_in_queue(change_request: ChangeRequest, *, at: datetime) -> int | None:
     """Return the number of the request that goes first, or None if it is this one's turn."""
     params = {"number": change_request.pk, "since": at - MAX_EVALUATION_DELAY, "at": at}
     rows = fetch_rows(_BLOCKER_OR_ABOUT_TO_QUEUE, params)
     return rows[0][0] if rows else None
 
 
-def describe_blocker(number: int) -> str:
+def describe_request_ahead_in_queue(number: int) -> str:
     """Return the reason shown for a request that waits for its turn."""
     return f"CR-{number} is ahead in this environment's queue."

@@ -12,7 +12,12 @@ from typing import Final, TypeAlias
 import orjson
 from django.db.models.functions import Lower
 
-from catalog.artifacts.authors import BEFORE_START, MLFLOW, normalize_author, parse_noreply_login
+from catalog.artifacts.authors import (
+    BEFORE_STARTING_COMMIT_KEY,
+    MLFLOW,
+    normalize_author,
+    parse_noreply_login,
+)
 from catalog.models import ArtifactKind, ArtifactVersion, Identity, IdentityKind, User
 from common.db.raw_sql import fetch_rows
 from releases.contents.included_versions import INCLUDED_VERSIONS_SQL, NON_CUMULATIVE_KINDS
@@ -45,7 +50,7 @@ _IDENTITY_KINDS: Final = {
 
 
 @dataclass(frozen=True)
-class Authors:
+class ReleaseAuthors:
     """The authors of a release, matched to user accounts.
 
     Attributes:
@@ -64,9 +69,9 @@ class Authors:
     legacy_unknown: tuple[str, ...] = ()
     has_former_authors: bool = False
 
-    def as_legacy(self) -> "Authors":
+    def as_legacy(self) -> "ReleaseAuthors":
         """Return the authors according to the legacy rule."""
-        return Authors(self.known, self.legacy_unknown)
+        return ReleaseAuthors(self.known, self.legacy_unknown)
 
 
 @dataclass(frozen=True)
@@ -109,7 +114,7 @@ def _get_deployed_version_id(step: VersionChange) -> int | None:
 
 def match_authors(
     versions: Iterable[ArtifactVersion], skipped_credits: Sequence[AuthorCredit] = ()
-) -> Authors:
+) -> ReleaseAuthors:
     """Match the authors to accounts by email and login; two queries.
 
     A version that lists no author counts as having an unknown one.
@@ -128,7 +133,7 @@ def match_authors(
     unmatched = [credit for credit in credited if _find_user_id(credit, accounts) is None]
     own = [credit for credit in credited if not credit.is_from_skipped_version]
     exact = [credit for credit in own if _is_exact_match(credit, accounts)]
-    return Authors(
+    return ReleaseAuthors(
         known=known,
         unknown=tuple(
             _describe_unknown_author(credit) for credit in unmatched if not _is_before_start(credit)
@@ -142,7 +147,7 @@ def match_authors(
 
 
 def _is_before_start(credit: AuthorCredit) -> bool:
-    return isinstance(credit.author, Mapping) and BEFORE_START in credit.author
+    return isinstance(credit.author, Mapping) and BEFORE_STARTING_COMMIT_KEY in credit.author
 
 
 def _get_credits(version: ArtifactVersion) -> list[AuthorCredit]:

@@ -72,7 +72,7 @@ class Reference:
 
 
 @dataclass
-class Commits:
+class ReleaseCommits:
     """The commits that a release adds and reverts.
 
     Attributes:
@@ -90,11 +90,11 @@ class Commits:
     notes: list[str] = field(default_factory=list)
 
 
-def commits_between(steps: Iterable[tuple[ArtifactVersion, int | None]]) -> Commits:
+def get_commits_between(steps: Iterable[tuple[ArtifactVersion, int | None]]) -> ReleaseCommits:
     """Return the commits for pairs of (new version, ID of the deployed version); one query."""
     pairs = [(version, deployed_id) for version, deployed_id in steps if version.pk != deployed_id]
     if not pairs:
-        return Commits()
+        return ReleaseCommits()
     ours = [version.pk for version, _ in pairs] + [
         deployed_id for _, deployed_id in pairs if deployed_id
     ]
@@ -105,7 +105,7 @@ def commits_between(steps: Iterable[tuple[ArtifactVersion, int | None]]) -> Comm
     deployed_names = {
         deployed_id: version.artifact.name for version, deployed_id in pairs if deployed_id
     }
-    commits = Commits()
+    commits = ReleaseCommits()
     new: dict[str, Commit] = {}
     taken_back: dict[str, Commit] = {}
     params = {"ours": ours, "theirs": theirs, "furthest": MAX_VERSIONS}

@@ -27,7 +27,7 @@ class DeployedVersion:
 
 
 @dataclass(frozen=True, kw_only=True)
-class LiveSpan:
+class DeployedTimeSpan:
     """When an artifact's digest was live in an environment; open-ended if it still is."""
 
     environment_id: int
@@ -45,7 +45,7 @@ class _DeployedVersionsProvider(Protocol):
 
     def spans_in(
         self, environments: Collection[int], versions: Collection[ArtifactVersion]
-    ) -> list[LiveSpan]: ...
+    ) -> list[DeployedTimeSpan]: ...
 
 
 def _get_provider() -> _DeployedVersionsProvider:
@@ -69,6 +69,6 @@ def present_in(
 
 def spans_in(
     environments: Collection[int], versions: Collection[ArtifactVersion]
-) -> list[LiveSpan]:
+) -> list[DeployedTimeSpan]:
     """Return when the digests of these versions were live, oldest first; one query."""
     return _get_provider().spans_in(environments, versions) if environments and versions else []

@@ -48,7 +48,7 @@ class VersionChange:
         return present in self.replaced and is_newer(present.version, self.to)
 
 
-StatedVersions = list[dict[str, Any]]
+StatementVersions = list[dict[str, Any]]
 """The deployed versions in a statement: ``[{artifact, version, digest}]``, ordered by artifact name."""
 
 
@@ -63,7 +63,7 @@ def build_version_changes(
     return [VersionChange(version, tuple(by_artifact[version.artifact_id])) for version in ordered]
 
 
-def serialize_for_statement(steps: Iterable[VersionChange]) -> StatedVersions:
+def serialize_for_statement(steps: Iterable[VersionChange]) -> StatementVersions:
     """Serialize the deployed versions for the approval statement. First deployments have no entry."""
     return [
         {
@@ -93,7 +93,7 @@ def serialize_for_display(steps: Iterable[VersionChange]) -> list[dict[str, Any]
     ]
 
 
-def is_within_approved_change(stated: StatedVersions, steps: Iterable[VersionChange]) -> bool:
+def is_within_approved_change(stated: StatementVersions, steps: Iterable[VersionChange]) -> bool:
     """Return whether the change is the one that approvers saw, or a smaller one; at most one query."""
     digests = {(deployed["artifact"], deployed["digest"]) for deployed in stated}
     deployed_since = [
@@ -111,7 +111,7 @@ def is_within_approved_change(stated: StatedVersions, steps: Iterable[VersionCha
 
 
 def _load_stated_versions(
-    stated: StatedVersions, artifacts: Iterable[int]
+    stated: StatementVersions, artifacts: Iterable[int]
 ) -> Mapping[int, list[ArtifactVersion]]:
     labels = {(deployed["artifact"], deployed["version"]) for deployed in stated}
     versions = ArtifactVersion.objects.filter(

@@ -3,15 +3,15 @@
 from typing import Any, Final
 
 from catalog.models import User
-from releases.evaluation.evaluator import Evaluation
+from releases.evaluation.evaluator import ChangeRequestEvaluation
 from releases.policy.quorum import find_needed_approvers, get_delegation_partners
 
-ALREADY_REPRESENTED: Final = (
+SHARED_DELEGATE_APPROVAL_MESSAGE: Final = (
     "share one approval with a user who has already approved, because of a delegation"
 )
 
 
-def find_represented_users(evaluation: Evaluation) -> set[int]:
+def find_users_covered_by_delegation(evaluation: ChangeRequestEvaluation) -> set[int]:
     """Return the people whose approval would add nothing to that of their delegate or principal."""
     approvers, policy = evaluation.approvers, evaluation.policy
     if policy is None or approvers is None or not approvers.count_once:
@@ -24,7 +24,7 @@ def find_represented_users(evaluation: Evaluation) -> set[int]:
     return partners - approved - find_needed_approvers(rules, approved)
 
 
-def serialize_rule_progress(evaluation: Evaluation) -> list[dict[str, Any]]:
+def serialize_rule_progress(evaluation: ChangeRequestEvaluation) -> list[dict[str, Any]]:
     """Return ``[{name, title, required, given, missing, eligible, signed_by, excluded}]``.
 
     ``eligible`` are the users who can still approve. ``excluded`` are those who match the rule but
@@ -36,7 +36,9 @@ def serialize_rule_progress(evaluation: Evaluation) -> list[dict[str, Any]]:
     approver_ids = {approval.person_id for approval in evaluation.approvals}
     people = evaluation.approvers.people
     excluded = {
-        **dict.fromkeys(find_represented_users(evaluation), ALREADY_REPRESENTED),
+        **dict.fromkeys(
+            find_users_covered_by_delegation(evaluation), SHARED_DELEGATE_APPROVAL_MESSAGE
+        ),
         **evaluation.approvers.excluded,
     }
     rules = []
@@ -67,7 +69,7 @@ def serialize_rule_progress(evaluation: Evaluation) -> list[dict[str, Any]]:
     return rules
 
 
-def _serialize_absence(evaluation: Evaluation, person: int) -> dict[str, str]:
+def _serialize_absence(evaluation: ChangeRequestEvaluation, person: int) -> dict[str, str]:
     until = evaluation.approvers and evaluation.approvers.away_until(person, evaluation.at)
     return {"away_until": until.isoformat()} if until else {}
 

@@ -14,11 +14,11 @@ from django.utils.module_loading import import_string
 
 from catalog.models import ArtifactVersion, Environment
 from models_registry.sync import identity
-from releases.approvals.duties.involvement import Involvement, find_involvement
-from releases.approvals.eligibility import Approvers, find_approvers
-from releases.approvals.statement import build_statement, compute_statement_digest
-from releases.blockers.start_check import StartCheck, check_start
-from releases.contents.authorship import Authors, find_skipped_version_authors, match_authors
+from releases.approvals.duties.involvement import ChangeInvolvement, find_involvement
+from releases.approvals.eligibility import EligibleApprovers, find_approvers
+from releases.approvals.statement import build_approval_statement, compute_statement_digest
+from releases.blockers.start_check import DeploymentStartCheck, check_deployment_start
+from releases.contents.authorship import ReleaseAuthors, find_skipped_version_authors, match_authors
 from releases.contents.deployed_versions import present_in
 from releases.contents.version_changes import VersionChange, build_version_changes
 from releases.evaluation.gate_results import GateFinding, evaluate_gates, evaluate_gates_in_past
@@ -39,11 +39,20 @@ from releases.models import (
     PolicyVersion,
     ReleaseItem,
 )
-from releases.policy.baselines.effective import effective_policy
+from releases.policy.baselines.effective import get_effective_policy
 from releases.policy.document import Policy
-from releases.policy.quorum import Quorum, check_feasibility, find_needed_approvers, solve_quorum
-from releases.policy.standard_result import StandardResult
-from releases.quarantine.lookup import QuarantineMatch, active_quarantines, find_release_quarantines
+from releases.policy.quorum import (
+    Quorum,
+    check_quorum_feasibility,
+    find_needed_approvers,
+    solve_quorum,
+)
+from releases.policy.standard_change_result import StandardChangeResult
+from releases.quarantine.lookup import (
+    QuarantineMatch,
+    find_release_quarantines,
+    get_active_quarantines,
+)
 
 ASSIGN_ROLE_HINT: Final = (
     "Assign the required role to another user; users cannot approve their own changes."
@@ -53,16 +62,16 @@ MAX_EVALUATION_INTERVAL = timedelta(minutes=5)
 
 
 @dataclass(frozen=True)
-class Evaluation:
+class ChangeRequestEvaluation:
     """The result of one evaluation."""
 
     at: datetime
     policy_version: PolicyVersion | None
     policy: Policy | None
     gates: tuple[GateFinding, ...]
-    authors: Authors
-    involvement: Involvement
-    approvers: Approvers | None
+    authors: ReleaseAuthors
+    involvement: ChangeInvolvement
+    approvers: EligibleApprovers | None
     document: Mapping[str, Any]
     digest: str
     steps: tuple[VersionChange, ...]
@@ -75,9 +84,9 @@ class Evaluation:
     """Quarantines on the release's content, including removed ones."""
     dry_run: DryRun | None
     """The target's dry run, possibly pending; None if it is unsupported or not needed."""
-    standard: StandardResult | None
+    standard: StandardChangeResult | None
     """Whether this is a standard change; None if the policy defines none."""
-    start: StartCheck
+    start: DeploymentStartCheck
     """Whether the deployment may start now, regardless of gates and approvals."""
     next_check_at: datetime
 
@@ -85,7 +94,7 @@ class Evaluation:
     def blocking(self) -> list[str]:
         """One message for each blocker that prevents approval."""
         return [
-            *(match.sentence for match in active_quarantines(self.bars)),
+            *(match.sentence for match in get_active_quarantines(self.bars)),
             *self._non_quarantine_blockers,
         ]
 
@@ -94,7 +103,7 @@ class Evaluation:
         """The blockers as one text for the audit log, without user-entered text."""
         return " ".join(
             [
-                *(f"{match.log_message}." for match in active_quarantines(self.bars)),
+                *(f"{match.log_message}." for match in get_active_quarantines(self.bars)),
                 *self._non_quarantine_blockers,
             ]
         )
@@ -126,7 +135,7 @@ class Evaluation:
         """Whether nothing blocks the request and every approval rule is met."""
         return not self.blocking and self.quorum.met
 
-    def with_approval(self, approval: Approval) -> "Evaluation":
+    def with_approval(self, approval: Approval) -> "ChangeRequestEvaluation":
         """Return a copy with one more approval from an eligible user."""
         return replace(self, approvals=(*self.approvals, approval))
 
@@ -142,7 +151,7 @@ class Evaluation:
 
 def evaluate(
     change_request: ChangeRequest, *, at: datetime, items: list[ReleaseItem] | None = None
-) -> Evaluation:
+) -> ChangeRequestEvaluation:
     """Evaluate the change request against the active policy of its environment.
 
     The number of queries does not depend on the number of gates, items, users or reports.
@@ -150,7 +159,7 @@ def evaluate(
     Args:
         items: the release's items with their versions and artifacts, if already loaded.
     """
-    effective = effective_policy(change_request.environment)
+    effective = get_effective_policy(change_request.environment)
     version = effective.version
     policy = effective.policy.for_change_kind(change_request.kind) if effective.policy else None
     if items is None:
@@ -183,7 +192,7 @@ def evaluate(
         )
     bars = find_release_quarantines(change_request.release, versions)
     gate_inputs = [finding.statement_entry for finding in gates]
-    document = build_statement(
+    document = build_approval_statement(
         change_request,
         effective,
         gate_inputs,
@@ -201,7 +210,7 @@ def evaluate(
         approvals = [approval for approval in unexpired if approval.person_id in eligible]
     target_blockers, supports_dry_run = _check_target(change_request, versions)
     dry_run = get_target_dry_run(change_request, document["target"]) if supports_dry_run else None
-    return Evaluation(
+    return ChangeRequestEvaluation(
         at=at,
         policy_version=version,
         policy=policy,
@@ -229,7 +238,7 @@ def evaluate(
         bars=tuple(bars),
         dry_run=dry_run,
         standard=standard,
-        start=check_start(change_request, at=at),
+        start=check_deployment_start(change_request, at=at),
         next_check_at=_get_next_check_time(gates, at),
     )
 
@@ -247,12 +256,12 @@ def _get_legacy_approvers(change_request: ChangeRequest) -> set[int] | None:
 
 
 def _find_policy_blockers(
-    change_request: ChangeRequest, policy: Policy | None, approvers: Approvers | None
+    change_request: ChangeRequest, policy: Policy | None, approvers: EligibleApprovers | None
 ) -> list[str]:
     if policy is None or approvers is None:
         name = change_request.environment.name
         return [f"{name} has no active policy. Activate a published policy there."]
-    possible = check_feasibility(approvers.quorum_rules(policy.approvals))
+    possible = check_quorum_feasibility(approvers.quorum_rules(policy.approvals))
     if possible:
         return []
     return [f"{possible.message} {ASSIGN_ROLE_HINT}"]

@@ -7,29 +7,29 @@ from typing import Any, Final, NamedTuple
 
 from django.db.models import Q
 
-from releases.approvals.duties.involvement import Involvement
+from releases.approvals.duties.involvement import ChangeInvolvement
 from releases.approvals.duties.manual_evidence import (
-    IGNORED_VEX,
+    IGNORED_VEX_MESSAGE,
     block_manual_evidence,
+    exclude_self_uploaded_vex,
     find_manual_uploaders,
-    without_own_vex,
 )
-from releases.contents.authorship import Authors
-from releases.evaluation.expired_evidence import BEFORE_ANY_EXPIRY, warn_about_expiry
+from releases.contents.authorship import ReleaseAuthors
+from releases.evaluation.expired_evidence import TIME_BEFORE_ANY_EXPIRY, downgrade_expiry_to_warning
 from releases.evaluation.prior_verification import check_prior_verification
 from releases.evidence.current_reports import NO_REPORTS, CurrentReports, load_current_reports
 from releases.gates import Gate as PolicyGate
 from releases.gates import GateContext, GateItem, GateOutcome, GateReport, evaluate_on_reports
 from releases.gates.references import reads_variable
 from releases.gates.vex import describe_suppressed, get_vex_statements, suppress_findings
-from releases.gates.violations import UNLISTED, Violations, fingerprint
-from releases.model_review.cards.card_state import CardStates, load_card_states
+from releases.gates.violations import UNLISTED_FINDINGS_MARKER, Violations, fingerprint
+from releases.model_review.cards.card_state import ModelCardStateMap, load_card_states
 from releases.model_review.comparison.evaluation import (
     ComparisonEvaluator,
     build_comparison_evaluator,
 )
 from releases.models import ChangeKind, ChangeRequest, Evidence, ReleaseItem, Waiver
-from releases.policy.document import Policy, UnknownAuthors
+from releases.policy.document import Policy, UnknownAuthorsAction
 from releases.states import GateVerdict
 
 KNOWN_AUTHORS_GATE: Final = "known authors"
@@ -64,9 +64,9 @@ class GateFinding(NamedTuple):
     def violations(self) -> Violations:
         """What a waiver has to cover."""
         violations = dict(self.outcome.violations)
-        if violations.pop(UNLISTED, None):
+        if violations.pop(UNLISTED_FINDINGS_MARKER, None):
             reports = fingerprint(sorted(row.sha256 for row in self.sources))
-            violations[f"{UNLISTED} (reports {reports})"] = 1
+            violations[f"{UNLISTED_FINDINGS_MARKER} (reports {reports})"] = 1
         return violations
 
     @property
@@ -101,9 +101,9 @@ def evaluate_gates(
     change_request: ChangeRequest,
     policy: Policy,
     items: Sequence[ReleaseItem],
-    authors: Authors,
+    authors: ReleaseAuthors,
     at: datetime,
-    involvement: Involvement | None = None,
+    involvement: ChangeInvolvement | None = None,
 ) -> list[GateFinding]:
     """Return one finding per gate and item, and those about the release as a whole.
 
@@ -120,7 +120,7 @@ def evaluate_gates(
         _build_context(change_request),
         at,
         people=find_manual_uploaders([*rows, *(judges.reports if judges else ())]),
-        involvement=involvement or Involvement(),
+        involvement=involvement or ChangeInvolvement(),
     )
     pairs = [(item, build_gate_item(item)) for item in items]
     findings = [
@@ -129,7 +129,7 @@ def evaluate_gates(
     if change_request.kind == ChangeKind.ROLLBACK and not all(
         result.is_passing for result in findings
     ):
-        judges = build_comparison_evaluator(change_request, policy, items, BEFORE_ANY_EXPIRY)
+        judges = build_comparison_evaluator(change_request, policy, items, TIME_BEFORE_ANY_EXPIRY)
         people = gate_inputs.people | find_manual_uploaders(judges.reports if judges else ())
         gate_inputs = replace(gate_inputs, judges=judges, people=people, ignores_expiry=True)
         ignoring_expiry = [
@@ -138,7 +138,8 @@ def evaluate_gates(
             for finding in _evaluate_on_items(gate, pairs, gate_inputs)
         ]
         findings = [
-            warn_about_expiry(*pair) for pair in zip(findings, ignoring_expiry, strict=True)
+            downgrade_expiry_to_warning(*pair)
+            for pair in zip(findings, ignoring_expiry, strict=True)
         ]
     return [
         *findings,
@@ -201,13 +202,13 @@ class _GateInputs:
 
     reports: Mapping[tuple[int, str], CurrentReports]
     judges: ComparisonEvaluator | None
-    cards: CardStates
+    cards: ModelCardStateMap
     context: GateContext
     at: datetime
     ignores_expiry: bool = False
     people: frozenset[int] = frozenset()
     """IDs of the report uploaders who are users rather than service accounts."""
-    involvement: Involvement = field(default_factory=Involvement)
+    involvement: ChangeInvolvement = field(default_factory=ChangeInvolvement)
 
 
 def _evaluate_on_items(
@@ -267,10 +268,10 @@ def _evaluate_on_item(
         involvement = gate_inputs.involvement.with_uploaders(
             row.added_by_id for row in reports.rows
         )
-        vex = without_own_vex(vex_reports, gate_inputs.people, involvement)
+        vex = exclude_self_uploaded_vex(vex_reports, gate_inputs.people, involvement)
         gate_reports, vex_note = _apply_vex(gate_reports, vex, item_data, gate_inputs.at)
         if vex != vex_reports.gate_inputs:
-            vex_note = f"{vex_note} {IGNORED_VEX}".strip()
+            vex_note = f"{vex_note} {IGNORED_VEX_MESSAGE}".strip()
         ends += [row.valid_until for row in vex_reports.rows]
         inputs += vex_reports.digests
     outcome = evaluate_on_reports(
@@ -278,7 +279,7 @@ def _evaluate_on_item(
         item_data,
         gate_reports,
         gate_inputs.context,
-        BEFORE_ANY_EXPIRY if gate_inputs.ignores_expiry else gate_inputs.at,
+        TIME_BEFORE_ANY_EXPIRY if gate_inputs.ignores_expiry else gate_inputs.at,
         card.gate_input if card else None,
         missing=reports.missing,
     )
@@ -310,7 +311,9 @@ def _apply_vex(
     )
 
 
-def _load_model_cards(policy: Policy, items: Sequence[ReleaseItem], at: datetime) -> CardStates:
+def _load_model_cards(
+    policy: Policy, items: Sequence[ReleaseItem], at: datetime
+) -> ModelCardStateMap:
     """Return the items' model cards if some gate reads them; one query."""
     if not any(_reads_card(gate) for gate in policy.gates):
         return {}
@@ -334,7 +337,7 @@ def _check_prior_verification(
     ]
 
 
-def _check_known_authors(policy: Policy, authors: Authors) -> GateFinding:
+def _check_known_authors(policy: Policy, authors: ReleaseAuthors) -> GateFinding:
     gate = KNOWN_AUTHORS_GATE
     if not authors.unknown:
         since = " since the repository's starting commit" if authors.has_former_authors else ""
@@ -343,7 +346,7 @@ def _check_known_authors(policy: Policy, authors: Authors) -> GateFinding:
         )
         return GateFinding(gate, None, outcome, None)
     unknown = "; ".join(authors.unknown[:5])
-    if policy.unknown_authors is UnknownAuthors.ALLOW:
+    if policy.unknown_authors is UnknownAuthorsAction.ALLOW:
         outcome = GateOutcome(
             GateVerdict.WARN,
             f"Some authors are unknown: {unknown}. The policy allows unknown authors.",

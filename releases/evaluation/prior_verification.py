@@ -11,7 +11,7 @@ from functools import reduce
 from typing import TypeAlias
 
 from catalog.models import ArtifactVersion, Environment
-from releases.contents.deployed_versions import LiveSpan, spans_in
+from releases.contents.deployed_versions import DeployedTimeSpan, spans_in
 from releases.gates import GateOutcome
 from releases.gates.violations import Violations
 from releases.models import ChangeRequest
@@ -93,7 +93,7 @@ class _Soak:
 
 
 def _find_common_spans(
-    spans: Iterable[LiveSpan], versions: Iterable[ArtifactVersion], at: datetime
+    spans: Iterable[DeployedTimeSpan], versions: Iterable[ArtifactVersion], at: datetime
 ) -> list[_TimeSpan]:
     """Return the spans during which all artifacts of the release were live, oldest first."""
     times: dict[int, list[_TimeSpan]] = {version.artifact_id: [] for version in versions}

@@ -13,11 +13,11 @@ from releases.contents.version_order import is_prerelease, parse_semver
 from releases.evaluation.gate_results import GateFinding
 from releases.history import VersionOutcomes
 from releases.models import ChangeKind, ChangeRequest
-from releases.policy.document import StandardChangeRules, VersionJump
-from releases.policy.standard_result import StandardResult
+from releases.policy.document import SemverBump, StandardChangeRules
+from releases.policy.standard_change_result import StandardChangeResult
 from releases.states import ChangeRequestState, GateVerdict
 
-_JUMPS: Final = (VersionJump.MAJOR, VersionJump.MINOR, VersionJump.PATCH)
+_JUMPS: Final = (SemverBump.MAJOR, SemverBump.MINOR, SemverBump.PATCH)
 
 
 def classify_standard_change(
@@ -26,7 +26,7 @@ def classify_standard_change(
     steps: Sequence[VersionChange],
     gates: Sequence[GateFinding],
     history: VersionOutcomes | None = None,
-) -> StandardResult:
+) -> StandardChangeResult:
     """Check whether the change is a standard change.
 
     Args:
@@ -51,7 +51,7 @@ def classify_standard_change(
         against += _check_history(step, change_request, history)
     for step in steps:
         against += _check_labels(standard, step, history)
-    return StandardResult(inputs, tuple(against))
+    return StandardChangeResult(inputs, tuple(against))
 
 
 def _changes_content(step: VersionChange) -> bool:
@@ -141,24 +141,24 @@ def _check_labels(
         yield f"{step.to} relabels the deployed version {deployed[0]} by more than a {limit} step."
 
 
-def _exceeds(jump: VersionJump | None, limit: VersionJump | None) -> bool:
+def _exceeds(jump: SemverBump | None, limit: SemverBump | None) -> bool:
     return limit is not None and (jump is None or _JUMPS.index(jump) < _JUMPS.index(limit))
 
 
-def get_version_jump(step: VersionChange) -> VersionJump | None:
+def get_version_jump(step: VersionChange) -> SemverBump | None:
     """Return the largest jump from a replaced version; None unless all labels are semantic versions."""
     return _largest_jump([present.version.version for present in step.replaced], step.to.version)
 
 
-def _largest_jump(from_labels: Sequence[str], to_label: str) -> VersionJump | None:
+def _largest_jump(from_labels: Sequence[str], to_label: str) -> SemverBump | None:
     to = parse_semver(to_label)
     versions = [version for label in from_labels if (version := parse_semver(label)) is not None]
     if to is None or not versions or len(versions) < len(from_labels):
         return None
     if any(version.major != to.major for version in versions):
-        return VersionJump.MAJOR
+        return SemverBump.MAJOR
     return (
-        VersionJump.MINOR
+        SemverBump.MINOR
         if any(version.minor != to.minor for version in versions)
-        else VersionJump.PATCH
+        else SemverBump.PATCH
     )

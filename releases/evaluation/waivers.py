@@ -13,9 +13,9 @@ from typing import Final, TypeAlias
 
 from django.db.models import Q
 
-from releases.approvals.duties.involvement import Involvement
+from releases.approvals.duties.involvement import ChangeInvolvement
 from releases.evaluation.gate_results import KNOWN_AUTHORS_GATE, GateFinding
-from releases.gates.violations import Violations, find_uncovered
+from releases.gates.violations import Violations, find_unwaived_violations
 from releases.models import ChangeRequest, Waiver
 from releases.states import GateVerdict
 
@@ -23,7 +23,7 @@ PastFindings: TypeAlias = Callable[[datetime], Sequence[GateFinding]]
 
 _MAX_NAMED: Final = 5
 
-NEVER_WAIVED: Final = frozenset({KNOWN_AUTHORS_GATE})
+NON_WAIVABLE_GATES: Final = frozenset({KNOWN_AUTHORS_GATE})
 """Separation of duties depends on this gate. A policy may allow unknown authors instead."""
 
 _REWORDED_PHRASES: Final = {
@@ -50,7 +50,7 @@ _REWORDED_PHRASES: Final = {
 def apply_waivers(
     findings: Sequence[GateFinding],
     change_request: ChangeRequest,
-    involvement: Involvement,
+    involvement: ChangeInvolvement,
     at: datetime,
     past_findings: PastFindings,
 ) -> list[GateFinding]:
@@ -74,7 +74,7 @@ def apply_waivers(
     ]
 
 
-def build_scope(findings: Iterable[GateFinding]) -> dict[str, Violations]:
+def build_waiver_scope(findings: Iterable[GateFinding]) -> dict[str, Violations]:
     """Return ``Waiver.scope`` for a waiver that accepts these findings of one gate."""
     return {_subject(finding): finding.violations for finding in findings}
 
@@ -99,11 +99,13 @@ def _apply_waiver(
     """Apply the longest-lasting waiver that covers the finding, or report what is not covered."""
     version = finding.item.artifact_version_id if finding.item else None
     uncovered = {
-        waiver: find_uncovered(finding.violations, _get_accepted_violations(waiver, finding, past))
+        waiver: find_unwaived_violations(
+            finding.violations, _get_accepted_violations(waiver, finding, past)
+        )
         for waiver in waivers
         if waiver.gate == finding.gate and waiver.artifact_version_id in {None, version}
     }
-    if not uncovered or finding.gate in NEVER_WAIVED:
+    if not uncovered or finding.gate in NON_WAIVABLE_GATES:
         return finding
     waiver = min(uncovered, key=lambda candidate: len(uncovered[candidate]))
     if names := uncovered[waiver]:
@@ -130,7 +132,7 @@ def _get_accepted_violations(
     """Return the violations of this finding's subject that the waiver's author saw."""
     scope = waiver.scope
     if scope is None:  # granted before waivers stored their scope
-        scope = build_scope(
+        scope = build_waiver_scope(
             past_finding
             for past_finding in past(waiver.waived_at)
             if past_finding.gate == waiver.gate

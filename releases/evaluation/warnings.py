@@ -7,10 +7,10 @@ from typing import Final
 
 from releases.contents.deployed_versions import DeployedVersion
 from releases.contents.version_changes import VersionChange
-from releases.evaluation.evaluator import Evaluation
+from releases.evaluation.evaluator import ChangeRequestEvaluation
 from releases.evaluation.target_dry_run import DryRunResult
 from releases.models import InProgressAction
-from releases.policy.quorum import check_feasibility
+from releases.policy.quorum import check_quorum_feasibility
 
 FREEZE_WARNING_PERIOD: Final = timedelta(days=3)
 """How far ahead to warn about an upcoming freeze."""
@@ -18,7 +18,7 @@ ABSENCE_WARNING_PERIOD = timedelta(days=14)
 """How far ahead to warn that absences will leave too few approvers."""
 
 
-def collect_warnings(evaluation: Evaluation, expires_at: datetime | None) -> list[str]:
+def collect_warnings(evaluation: ChangeRequestEvaluation, expires_at: datetime | None) -> list[str]:
     """Return the warnings, most important first.
 
     Args:
@@ -38,7 +38,7 @@ def collect_warnings(evaluation: Evaluation, expires_at: datetime | None) -> lis
     ]
 
 
-def _warn_waived_gates(evaluation: Evaluation) -> Iterator[str]:
+def _warn_waived_gates(evaluation: ChangeRequestEvaluation) -> Iterator[str]:
     """Approvers implicitly accept waived gate failures, so list them."""
     starts_at = evaluation.start.next_opening
     for finding in evaluation.gates:
@@ -54,7 +54,7 @@ def _warn_waived_gates(evaluation: Evaluation) -> Iterator[str]:
             )
 
 
-def _warn_upcoming_freeze(evaluation: Evaluation) -> Iterator[str]:
+def _warn_upcoming_freeze(evaluation: ChangeRequestEvaluation) -> Iterator[str]:
     """Warn about the next freeze and its effect on a deployment in progress."""
     soon = evaluation.at + FREEZE_WARNING_PERIOD
     for freeze, span in evaluation.start.calendar.get_upcoming_freezes(evaluation.at, soon)[:1]:
@@ -67,13 +67,13 @@ def _warn_upcoming_freeze(evaluation: Evaluation) -> Iterator[str]:
         )
 
 
-def _warn_not_standard(evaluation: Evaluation) -> Iterator[str]:
+def _warn_not_standard(evaluation: ChangeRequestEvaluation) -> Iterator[str]:
     """Explain why approval is required although the policy defines standard changes."""
     if evaluation.standard is not None and evaluation.standard.against:
         yield f"This is not a standard change. {' '.join(evaluation.standard.against)}"
 
 
-def _warn_absent_approvers(evaluation: Evaluation) -> Iterator[str]:
+def _warn_absent_approvers(evaluation: ChangeRequestEvaluation) -> Iterator[str]:
     """Warn in advance if absences will leave too few approvers."""
     policy, approvers = evaluation.policy, evaluation.approvers
     if policy is None or approvers is None or evaluation.quorum.met:
@@ -89,7 +89,7 @@ def _warn_absent_approvers(evaluation: Evaluation) -> Iterator[str]:
             replace(rule, eligible=rule.eligible - (absent - approver_ids))
             for rule in approvers.quorum_rules(policy.approvals)
         ]
-        feasibility = check_feasibility(rules)
+        feasibility = check_quorum_feasibility(rules)
         if not feasibility:
             if time == evaluation.at:
                 when, advice = "now", "A user who manages roles can assign a delegate."
@@ -102,7 +102,7 @@ def _warn_absent_approvers(evaluation: Evaluation) -> Iterator[str]:
             return
 
 
-def _warn_downgrades(evaluation: Evaluation) -> Iterator[str]:
+def _warn_downgrades(evaluation: ChangeRequestEvaluation) -> Iterator[str]:
     """Warn about replacing a newer version, or one built later, such as a hotfix of an older line."""
     undone = [(step, deployed) for step in evaluation.steps for deployed in step.undone]
     downgrades = [
@@ -129,7 +129,7 @@ def _describe_version_change(step: VersionChange, present: DeployedVersion) -> s
     return f"{present.version}{note} → {step.to.version}"
 
 
-def _warn_auto_rollback(evaluation: Evaluation) -> Iterator[str]:
+def _warn_auto_rollback(evaluation: ChangeRequestEvaluation) -> Iterator[str]:
     """Announce an automatic rollback."""
     if evaluation.policy is not None and evaluation.policy.rolls_back_automatically:
         yield (
@@ -138,7 +138,7 @@ def _warn_auto_rollback(evaluation: Evaluation) -> Iterator[str]:
         )
 
 
-def _warn_removed_quarantines(evaluation: Evaluation) -> Iterator[str]:
+def _warn_removed_quarantines(evaluation: ChangeRequestEvaluation) -> Iterator[str]:
     for bar in evaluation.bars:
         if lifted := bar.bar.lifted_at:
             yield (
@@ -147,14 +147,16 @@ def _warn_removed_quarantines(evaluation: Evaluation) -> Iterator[str]:
             )
 
 
-def _warn_dry_run_unreachable(evaluation: Evaluation) -> Iterator[str]:
+def _warn_dry_run_unreachable(evaluation: ChangeRequestEvaluation) -> Iterator[str]:
     """Warn that the dry run could not reach the target; rollbacks and emergencies proceed without it."""
     dry_run = evaluation.dry_run
     if dry_run is not None and dry_run.result == DryRunResult.NO_ANSWER:
         yield dry_run.obstacle
 
 
-def _warn_request_expiry(evaluation: Evaluation, expires_at: datetime | None) -> Iterator[str]:
+def _warn_request_expiry(
+    evaluation: ChangeRequestEvaluation, expires_at: datetime | None
+) -> Iterator[str]:
     starts_at = evaluation.start.next_opening
     if starts_at is not None and expires_at is not None and starts_at >= expires_at:
         yield (
@@ -163,7 +165,7 @@ def _warn_request_expiry(evaluation: Evaluation, expires_at: datetime | None) ->
         )
 
 
-def _warn_approval_expiry(evaluation: Evaluation) -> Iterator[str]:
+def _warn_approval_expiry(evaluation: ChangeRequestEvaluation) -> Iterator[str]:
     """Warn if approvals will expire before the earliest start."""
     policy, starts_at = evaluation.policy, evaluation.start.next_opening
     if starts_at is None or policy is None or not policy.approvals or not policy.approval_ttl_hours:

@@ -174,7 +174,7 @@ def merge_reports(rows: Sequence[Evidence]) -> Sequence[Parsed]:
     return get_evidence_kind(rows[0].kind).together(results) if len(results) > 1 else results
 
 
-def merged_reports(
+def get_merged_reports(
     versions: Collection[int], kinds: Collection[str]
 ) -> Mapping[tuple[int, str], Parsed]:
     """Return (artifact version, kind) → its merged reports; one query.

@@ -9,14 +9,14 @@ from catalog.models import ArtifactVersion, User
 from releases.audit_events import ReleaseEvent
 from releases.changes.queue import enqueue_version_recheck
 from releases.changes.reevaluation import mark_for_evaluation
-from releases.evidence.replacement import SINGLE_UPLOAD, Upload, replace_earlier_reports
+from releases.evidence.replacement import SINGLE_UPLOAD, UploadMetadata, replace_earlier_reports
 from releases.models import Evidence, Release, ReleaseItem, ReportNameSource
 from releases.models.evidence import MAX_REPORT_NAME_LENGTH
 from report_formats.port import Parsed
 
 
 def record_evidence(
-    evidence: Evidence, parsed: Parsed, *, by: User, upload: Upload = SINGLE_UPLOAD
+    evidence: Evidence, parsed: Parsed, *, by: User, upload: UploadMetadata = SINGLE_UPLOAD
 ) -> Evidence:
     """Save the evidence in the caller's transaction, which must hold a lock on its subject.
 
@@ -47,7 +47,7 @@ def record_evidence(
         replaces=replaced,
         **signed,
     )
-    mark_for_evaluation(requests_affected_by_evidence(evidence.about))
+    mark_for_evaluation(find_requests_affected_by_evidence(evidence.about))
     if isinstance(evidence.about, ArtifactVersion):
         released = ReleaseItem.objects.filter(
             artifact_version__in=get_versions_with_same_digest(evidence.about)
@@ -64,13 +64,13 @@ def get_versions_with_same_digest(version: ArtifactVersion) -> QuerySet[Artifact
     return ArtifactVersion.objects.filter(artifact=version.artifact_id, digest=version.digest)
 
 
-def requests_with_version(artifact_version_id: int | None) -> Q:
+def find_requests_with_version(artifact_version_id: int | None) -> Q:
     """Return a filter for the change requests whose release contains the version."""
     items = ReleaseItem.objects.filter(artifact_version_id=artifact_version_id)
     return Q(release_id__in=items.values("release_id"))
 
 
-def requests_affected_by_evidence(subject: ArtifactVersion | Release) -> Q:
+def find_requests_affected_by_evidence(subject: ArtifactVersion | Release) -> Q:
     """Return a filter for the change requests that evidence for this subject affects."""
     if isinstance(subject, Release):
         return Q(release=subject)

@@ -31,12 +31,12 @@ from report_formats.port import Parsed
 
 MAX_CURRENT_REPORTS: Final = 1000
 """The limit per kind and subject. Gates read all current reports, and the approval statement lists each."""
-OLD_CLIENT_CALL: Final = timedelta(minutes=5)
+LEGACY_CLIENT_UPLOAD_WINDOW: Final = timedelta(minutes=5)
 """Uploads of a client that does not send ``sent_with`` count as one call for this long."""
 
 
 @dataclass(frozen=True, slots=True)
-class Upload:
+class UploadMetadata:
     """Metadata that the client sends with an upload.
 
     Attributes:
@@ -52,10 +52,12 @@ class Upload:
     replaces: Collection[int] = ()
 
 
-SINGLE_UPLOAD: Final = Upload()
+SINGLE_UPLOAD: Final = UploadMetadata()
 
 
-def replace_earlier_reports(evidence: Evidence, parsed: Parsed, upload: Upload) -> list[Evidence]:
+def replace_earlier_reports(
+    evidence: Evidence, parsed: Parsed, upload: UploadMetadata
+) -> list[Evidence]:
     """Mark the reports that this one replaces and return them; trim those it reruns in part.
 
     Call it inside the transaction that saved the evidence, with its subject locked: of two concurrent
@@ -185,7 +187,7 @@ def _may_withdraw(earlier: Evidence, later: Evidence) -> bool:
     return earlier.added_by.is_person or not later.added_by.is_person
 
 
-def _is_of_same_call(earlier: Evidence, later: Evidence, upload: Upload) -> bool:
+def _is_of_same_call(earlier: Evidence, later: Evidence, upload: UploadMetadata) -> bool:
     if earlier.sha256 == later.sha256:
         return False  # a copy would only count twice
     if upload.from_old_client:
@@ -195,7 +197,7 @@ def _is_of_same_call(earlier: Evidence, later: Evidence, upload: Upload) -> bool
             not are_suites
             and earlier.added_by_id == later.added_by_id
             and earlier.file_name != later.file_name
-            and later.added_at - earlier.added_at < OLD_CLIENT_CALL
+            and later.added_at - earlier.added_at < LEGACY_CLIENT_UPLOAD_WINDOW
         )
     files = [file["sha256"] for file in earlier.files] or [earlier.sha256]
     return all(sha256 in upload.sent_with for sha256 in files)

@@ -13,7 +13,7 @@ _PART: Final = re.compile(r"(?P<check>.*?)[\s:_-]*\b(?P<number>[0-9]{1,4})/(?P<o
 
 
 @dataclass(frozen=True, slots=True)
-class Shard:
+class ReportShard:
     """One of several reports that belong to one run of a check."""
 
     check: str
@@ -21,12 +21,12 @@ class Shard:
     of: int
 
 
-def parse_shard_name(name: str) -> Shard | None:
+def parse_shard_name(name: str) -> ReportShard | None:
     """Parse a shard name; return None for the name of a complete report."""
     match = _PART.fullmatch(name.strip())
     if match is None:
         return None
-    part = Shard(match["check"], int(match["number"]), int(match["of"]))
+    part = ReportShard(match["check"], int(match["number"]), int(match["of"]))
     return part if 1 <= part.number <= part.of else None
 
 

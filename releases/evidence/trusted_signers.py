@@ -17,26 +17,27 @@ An outdated copy is safe: it only lacks authorities and logs that were added sin
 """
 
 
-def get_project_trusts(project: Project) -> list[SignerTrust]:
+def get_project_signer_trusts(project: Project) -> list[SignerTrust]:
     """Return the project's active trusted signers; one query."""
     return [
-        build_trust(signer) for signer in TrustedSigner.objects.active().filter(project=project)
+        build_signer_trust(signer)
+        for signer in TrustedSigner.objects.active().filter(project=project)
     ]
 
 
-def build_trust(signer: TrustedSigner) -> SignerTrust:
+def build_signer_trust(signer: TrustedSigner) -> SignerTrust:
     return SignerTrust(
         signer.name,
         signer.public_key,
         signer.issuer,
         signer.identity,
         signer.repository,
-        {} if signer.public_key else signer.trusted_root or load_public_root(),
+        {} if signer.public_key else signer.trusted_root or load_sigstore_trusted_root(),
     )
 
 
 @cache
-def load_public_root() -> dict[str, Any]:
+def load_sigstore_trusted_root() -> dict[str, Any]:
     """Return the root of Sigstore's public instance."""
     root: dict[str, Any] = json.loads(_PUBLIC_ROOT.read_text("utf-8"))
     return root

@@ -9,7 +9,7 @@ from catalog.models import Project
 from releases.evidence.custom_kinds import get_custom_kinds, get_upload_kind
 from releases.evidence.multi_file import ReportFile
 from releases.evidence.storage import hash_stream
-from releases.evidence.trusted_signers import get_project_trusts
+from releases.evidence.trusted_signers import get_project_signer_trusts
 from report_formats.detection import detect_report_kind
 from report_formats.discovery import get_uploadable_kinds
 from report_formats.errors import EvidenceRefused, EvidenceRejected
@@ -83,7 +83,7 @@ def unpack_reports(
 
 
 def _verify_signers(signed: Sequence[SignedStatement], project: Project) -> list[VerifiedSigner]:
-    trusts = get_project_trusts(project)
+    trusts = get_project_signer_trusts(project)
     try:
         first, *others = [verify_signers(attestation, trusts) for attestation in signed]
     except SignatureVerificationError as error:

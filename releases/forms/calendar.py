@@ -14,7 +14,7 @@ from catalog.models import Project, Tier
 from catalog.zones import get_selectable_zones
 from releases.models import ChangeKind, InProgressAction, Lock, Period, PeriodKind
 
-CUSTOM_RULE: Final = "rule"
+CUSTOM_RECURRENCE_CHOICE: Final = "rule"
 _COPIED_FIELDS: Final = (
     "name", "reason", "starts_at", "ends_at", "tiers", "allows", "under_way", "time_zone",
 )  # fmt: skip
@@ -24,7 +24,7 @@ REPEAT_CHOICES: Final = (
     ("FREQ=WEEKLY;BYDAY=MO,TU,WE,TH,FR", "Monday to Friday"),
     ("FREQ=WEEKLY", "Every week"),
     ("FREQ=MONTHLY", "Every month, on the same date"),
-    (CUSTOM_RULE, "Custom rule"),
+    (CUSTOM_RECURRENCE_CHOICE, "Custom rule"),
 )
 
 
@@ -45,7 +45,7 @@ class CalendarFilter(forms.Form):
         )
 
 
-class PeriodForm(forms.Form):
+class CalendarPeriodForm(forms.Form):
     """Create or edit a freeze or change window."""
 
     def __init__(
@@ -87,14 +87,16 @@ class PeriodForm(forms.Form):
             help_text="The time zone in which the schedule repeats.",
         )
         recurring_values = [value for value, _ in REPEAT_CHOICES if value]
-        show_field_when(self.fields["recurrence"], "repeats", [CUSTOM_RULE], is_needed=True)
+        show_field_when(
+            self.fields["recurrence"], "repeats", [CUSTOM_RECURRENCE_CHOICE], is_needed=True
+        )
         show_field_when(self.fields["time_zone"], "repeats", recurring_values)
 
     def clean(self) -> dict[str, Any]:
         """Merge ``repeats`` into ``recurrence``, which is what the action accepts."""
         fields = dict(super().clean() or {})
         repeats = fields.pop("repeats", "")
-        if repeats != CUSTOM_RULE:  # the custom rule field is hidden in this case
+        if repeats != CUSTOM_RECURRENCE_CHOICE:  # the custom rule field is hidden in this case
             fields["recurrence"] = repeats
         elif not fields.get("recurrence") and "recurrence" not in self.errors:
             self.add_error("recurrence", "Enter a recurrence rule.")
@@ -115,8 +117,8 @@ def get_initial_period_values(
     standard_rules = {value for value, _ in REPEAT_CHOICES}
     values = {name: getattr(period, name) for name in _COPIED_FIELDS}
     rule = period.recurrence
-    repeats = rule if rule in standard_rules else CUSTOM_RULE
-    custom_rule = rule if repeats == CUSTOM_RULE else ""
+    repeats = rule if rule in standard_rules else CUSTOM_RECURRENCE_CHOICE
+    custom_rule = rule if repeats == CUSTOM_RECURRENCE_CHOICE else ""
     return {**values, "projects": period.project_ids, "repeats": repeats, "recurrence": custom_rule}
 
 

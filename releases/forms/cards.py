@@ -135,7 +135,7 @@ class ReviewCardForm(forms.Form):
         return end_of_day(day) - timedelta(minutes=1) if day else None
 
 
-NO_CARD: Final = "none"
+NO_CARD_FILTER_VALUE: Final = "none"
 
 
 class ModelCardFilterForm(forms.Form):
@@ -149,7 +149,7 @@ class ModelCardFilterForm(forms.Form):
             ("unreviewed", "Not reviewed"),
             ("sent-back", "Changes requested"),
             ("incomplete", "Incomplete"),
-            (NO_CARD, "No card yet"),
+            (NO_CARD_FILTER_VALUE, "No card yet"),
         ],
     )
     who = forms.ChoiceField(

@@ -12,7 +12,7 @@ from django.utils import timezone
 from catalog.errors import InvalidInput
 from catalog.models import Environment
 from catalog.zones import format_local_time
-from releases.approvals.eligibility import Approvers, find_rule_members
+from releases.approvals.eligibility import EligibleApprovers, find_rule_members
 from releases.gates import Gate
 from releases.policy.document import ApprovalRule, Policy
 from releases.policy.document.descriptions import (
@@ -21,7 +21,7 @@ from releases.policy.document.descriptions import (
     describe_promotion_requirements,
     describe_time_limits,
 )
-from releases.policy.quorum import Rule, check_feasibility
+from releases.policy.quorum import QuorumRule, check_quorum_feasibility
 
 _LIST_FIELDS: Final = frozenset({"gates", "approvals"})
 """Document fields that are lists of rules. Other fields keep their rules under ``approvals``."""
@@ -106,21 +106,23 @@ def summarize_approval_rules(
             for index, rule in enumerate(rules)
         ]
         if approvers and (
-            warning := check_feasibility(_exclude_absent_users(approvers, rules, now)).message
+            warning := check_quorum_feasibility(
+                _exclude_absent_users(approvers, rules, now)
+            ).message
         ):
             warnings.append(warning)
     return summaries, warnings
 
 
 def _exclude_absent_users(
-    approvers: Approvers, rules: Sequence[ApprovalRule], now: datetime
-) -> list[Rule[int]]:
+    approvers: EligibleApprovers, rules: Sequence[ApprovalRule], now: datetime
+) -> list[QuorumRule[int]]:
     """Return the quorum rules without absent users."""
     away = {person for person in approvers.away if approvers.away_until(person, now)}
     return [replace(rule, eligible=rule.eligible - away) for rule in approvers.quorum_rules(rules)]
 
 
-def times_in(policy: Policy) -> list[str]:
+def describe_draft_time_limits(policy: Policy) -> list[str]:
     """Describe the policy's time limits."""
     hours = policy.emergency.review_within_hours
     return [*describe_time_limits(policy), f"Emergency changes must be reviewed within {hours} h."]
@@ -202,7 +204,7 @@ def _iter_approval_rules(policy: Policy) -> Iterator[tuple[str, Sequence[Approva
     yield "rollback", policy.rollback or ()
 
 
-def _format_approver_names(approvers: Approvers, rule: str, now: datetime) -> list[str]:
+def _format_approver_names(approvers: EligibleApprovers, rule: str, now: datetime) -> list[str]:
     candidates = [
         (approvers.away_until(user_id, now), approvers.people[user_id])
         for user_id in approvers.holders[rule]

@@ -18,7 +18,7 @@ ADD_ROW_BUTTON, REMOVE_ROW_BUTTON = "add_row", "remove_row"
 
 _ROW_KEY_PATTERN: Final = re.compile(r"([a-z_]+)-([0-9]{1,6})")
 
-Rows = list[dict[str, str]]
+TableRows = list[dict[str, str]]
 
 
 class TableWidget(forms.Widget):
@@ -28,7 +28,7 @@ class TableWidget(forms.Widget):
         super().__init__()
         self.columns = field.columns
 
-    def value_from_datadict(self, data: Mapping[str, Any], _files: Any, name: str) -> Rows:
+    def value_from_datadict(self, data: Mapping[str, Any], _files: Any, name: str) -> TableRows:
         """Return the rows in order, including blank ones."""
         indexes = {
             int(match[2])
@@ -59,7 +59,7 @@ class TableField(forms.Field):
 
 
 @dataclass(frozen=True, kw_only=True)
-class Cell:
+class TableCell:
     """One table input. It is a select if it has ``choices``."""
 
     id: str
@@ -81,7 +81,7 @@ class TableRowContext:
 
     number: int
     key: str
-    cells: Sequence[Cell]
+    cells: Sequence[TableCell]
     is_new: bool
 
 
@@ -102,7 +102,7 @@ def build_table_context(field: forms.BoundField, *, new: str = "") -> TableConte
     """
     if not isinstance(field.field, TableField):
         return None
-    rows: Rows = field.value() or [{}]
+    rows: TableRows = field.value() or [{}]
     last = len(rows) if field.name == new else 0
     row_contexts = [
         TableRowContext(
@@ -137,9 +137,9 @@ def apply_row_button(form: forms.Form, data: Mapping[str, Any]) -> dict[str, Any
 
 def _build_cells(
     name: str, field: TableField, row: Mapping[str, str], index: int
-) -> Iterator[Cell]:
+) -> Iterator[TableCell]:
     for column in field.columns:
-        yield Cell(
+        yield TableCell(
             id=f"id_{name}-{index}-{column.name}",
             name=f"{name}-{index}-{column.name}",
             title=column.title,

@@ -8,7 +8,7 @@ compile.
 
 Division by zero is an error. CEL would return infinity or NaN, and every comparison with NaN is
 false, so `!(evidence.failed / evidence.tests > 0.05)` would pass for a report without tests. The
-engine wraps each divisor in `NONZERO`.
+engine wraps each divisor in `NONZERO_FUNCTION_NAME`.
 """
 
 import json
@@ -20,10 +20,10 @@ from typing import Any, Final
 from cel_expr_python import cel
 
 # The variables available to expressions.
-VARIABLES: Final = ("evidence", "item", "release", "environment", "card")
+CEL_VARIABLES: Final = ("evidence", "item", "release", "environment", "card")
 
 # An internal function that policies may not call.
-NONZERO: Final = "gatehouse_nonzero"
+NONZERO_FUNCTION_NAME: Final = "gatehouse_nonzero"
 
 _MIXED_TYPES: Final = (("int", "double"), ("double", "int"))
 _INT: Final = ("int", "int")
@@ -69,7 +69,7 @@ def build_cel_environment() -> Any:
     return cel.NewEnv(
         # YAML is a superset of JSON.
         config=cel.NewEnvConfigFromYaml(json.dumps(config)),
-        variables=dict.fromkeys(VARIABLES, cel.Type.DYN),
+        variables=dict.fromkeys(CEL_VARIABLES, cel.Type.DYN),
         function_impls=_implementations(),
     )
 
@@ -98,7 +98,7 @@ def _nonzero() -> dict[str, Any]:
         {"id": f"nonzero_{kind}", "args": [{"type_name": kind}], "return": {"type_name": kind}}
         for kind in ("int", "double")
     ]
-    return {"name": NONZERO, "overloads": overloads}
+    return {"name": NONZERO_FUNCTION_NAME, "overloads": overloads}
 
 
 def _arithmetic(name: str) -> dict[str, Any]:

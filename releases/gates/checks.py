@@ -52,7 +52,7 @@ class ComparisonCheck:
     no_champion: NoChampionAction = NoChampionAction.BLOCK
 
 
-class CheckName(StrEnum):
+class ReproducibilityCheckName(StrEnum):
     """The items of the reproducibility checklist."""
 
     COMMIT = "commit"
@@ -70,14 +70,14 @@ class DigestStrength(StrEnum):
     STRONG = "strong"
 
 
-ALL_CHECKS: Final = tuple(CheckName)
+ALL_REPRODUCIBILITY_CHECKS: Final = tuple(ReproducibilityCheckName)
 
 
 @dataclass(frozen=True, slots=True)
 class ReproducibilityCheck:
     """The checks that must pass, and the required strength of dataset digests."""
 
-    checks: tuple[CheckName, ...] = ALL_CHECKS
+    checks: tuple[ReproducibilityCheckName, ...] = ALL_REPRODUCIBILITY_CHECKS
     dataset_strength: DigestStrength = DigestStrength.STRONG
 
 
@@ -110,7 +110,7 @@ class SmallSliceAction(StrEnum):
     LEAVE_OUT = "leave_out"
 
 
-FOUR_FIFTHS: Final = Decimal("0.8")
+FOUR_FIFTHS_RULE_RATIO: Final = Decimal("0.8")
 """29 CFR 1607.4 D: a selection rate below four fifths of the highest is taken as adverse impact."""
 
 
@@ -122,7 +122,7 @@ class FairnessCheck:
     """
 
     metric: str = "selection_rate"
-    min_ratio: Decimal | None = FOUR_FIFTHS
+    min_ratio: Decimal | None = FOUR_FIFTHS_RULE_RATIO
     max_difference: Decimal | None = None
     min_n: int = 1
     attributes: tuple[str, ...] = ()

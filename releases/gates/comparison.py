@@ -15,9 +15,9 @@ from releases.gates import messages
 from releases.gates.checks import ComparisonCheck, MetricThreshold, NoChampionAction
 from releases.gates.gate import Gate, GateItem, GateOutcome
 from releases.gates.measurements import (
-    Measurement,
-    Measurements,
     MetricKey,
+    MetricMeasurement,
+    MetricMeasurementSet,
     select_measurement_pairs,
 )
 from releases.states import GateVerdict
@@ -38,10 +38,10 @@ class ComparisonInputs:
         why_not_compared: why relative requirements are skipped although a champion exists.
     """
 
-    challenger: Measurements
+    challenger: MetricMeasurementSet
     environment: str
     champion: GateItem | None = None
-    champion_measures: Measurements = field(default_factory=Measurements)
+    champion_measures: MetricMeasurementSet = field(default_factory=MetricMeasurementSet)
     why_not_compared: str = ""
     kind: str = ""
 
@@ -125,7 +125,7 @@ def _find_metric_keys(threshold: MetricThreshold, inputs: ComparisonInputs) -> l
     if "*" not in threshold.slice and "?" not in threshold.slice:
         return [(threshold.metric, threshold.slice)]
     champion_values = (
-        inputs.champion_measures if _uses_champion(threshold, inputs) else Measurements()
+        inputs.champion_measures if _uses_champion(threshold, inputs) else MetricMeasurementSet()
     )
     all_keys = dict.fromkeys([*inputs.challenger, *champion_values])
     return sorted(
@@ -144,7 +144,7 @@ def _check_metric(
     threshold: MetricThreshold, key: MetricKey, item: GateItem, inputs: ComparisonInputs
 ) -> Iterator[_MetricResult]:
     champion_values = (
-        inputs.champion_measures if _uses_champion(threshold, inputs) else Measurements()
+        inputs.champion_measures if _uses_champion(threshold, inputs) else MetricMeasurementSet()
     )
     for measurement, champion_measurement in select_measurement_pairs(
         inputs.challenger, champion_values, key
@@ -157,8 +157,8 @@ def _check_metric(
 
 def _check_measurement(
     threshold: MetricThreshold,
-    measurement: Measurement,
-    champion_measurement: Measurement | None,
+    measurement: MetricMeasurement,
+    champion_measurement: MetricMeasurement | None,
     item: GateItem,
     inputs: ComparisonInputs,
 ) -> Iterator[_MetricResult]:
@@ -177,8 +177,8 @@ def _check_measurement(
 
 def _compare_with_champion(
     threshold: MetricThreshold,
-    measurement: Measurement,
-    champion_measurement: Measurement | None,
+    measurement: MetricMeasurement,
+    champion_measurement: MetricMeasurement | None,
     champion: GateItem,
     kind: str,
 ) -> Iterator[_MetricResult]:
@@ -226,7 +226,7 @@ def _describe_required_change(amount: str, change: Decimal) -> str:
 
 def _check_bound(
     threshold: MetricThreshold,
-    measurement: Measurement,
+    measurement: MetricMeasurement,
     value: Decimal,
     bound: Decimal,
     against: str,
@@ -272,7 +272,7 @@ def _missing_metric_result(
     )
 
 
-def _invalid_number_result(measure: Measurement, item: GateItem) -> _MetricResult:
+def _invalid_number_result(measure: MetricMeasurement, item: GateItem) -> _MetricResult:
     return _MetricResult(
         GateVerdict.INCONCLUSIVE,
         f"{measure.name} of {item} is {measure.raw_value or 'no number'} in the {measure.source}.",

@@ -17,7 +17,11 @@ from typing import Any, Final
 from cel_expr_python import cel
 
 from common.canonical import Json
-from releases.gates.cel_environment import NONZERO, VARIABLES, build_cel_environment
+from releases.gates.cel_environment import (
+    CEL_VARIABLES,
+    NONZERO_FUNCTION_NAME,
+    build_cel_environment,
+)
 from releases.gates.references import get_referenced_fields
 from releases.gates.tokens import find_operand_end, tokenize_expression
 
@@ -52,7 +56,7 @@ class NonBooleanResult(RuleEvaluationError):
 
 
 @dataclass(frozen=True, slots=True)
-class Rule:
+class CompiledCelRule:
     """A compiled expression.
 
     Attributes:
@@ -84,22 +88,24 @@ class Rule:
 
 
 @lru_cache(maxsize=1024)
-def compile_rule(expression: str) -> Rule:
+def compile_rule(expression: str) -> CompiledCelRule:
     """Compile `expression`; raise RuleCompileError if it is invalid or cannot return a boolean."""
     if len(expression) > MAX_RULE_LENGTH:
         raise RuleCompileError(f"The expression is longer than {MAX_RULE_LENGTH} characters.")
-    if any(token.text == NONZERO for token in tokenize_expression(expression)):
-        raise RuleCompileError(f"{NONZERO} is an internal function and cannot be used in rules.")
+    if any(token.text == NONZERO_FUNCTION_NAME for token in tokenize_expression(expression)):
+        raise RuleCompileError(
+            f"{NONZERO_FUNCTION_NAME} is an internal function and cannot be used in rules."
+        )
     result = _compile(expression).return_type()
     if result not in (cel.Type.BOOL, cel.Type.DYN):
         raise RuleCompileError(
             f"The expression returns {_describe_type(result)}, but a gate requires true or false."
         )
-    fields_by_variable = {name: get_referenced_fields(expression, name) for name in VARIABLES}
+    fields_by_variable = {name: get_referenced_fields(expression, name) for name in CEL_VARIABLES}
     reads = {
         name: members for name, members in fields_by_variable.items() if members is None or members
     }
-    return Rule(expression, _compile(_guard_divisors(expression)), reads)
+    return CompiledCelRule(expression, _compile(_guard_divisors(expression)), reads)
 
 
 @cache
@@ -121,7 +127,7 @@ def _guard_divisors(expression: str) -> str:
     for index, token in enumerate(tokens):
         if token.kind == "sign" and token.text in {"/", "%"}:
             last = tokens[find_operand_end(tokens, index + 1) - 1]
-            insertions += [(token.end, 0, f" {NONZERO}("), (last.end, 1, ")")]
+            insertions += [(token.end, 0, f" {NONZERO_FUNCTION_NAME}("), (last.end, 1, ")")]
     guarded = expression
     for offset, _, text in sorted(insertions, reverse=True):
         guarded = guarded[:offset] + text + guarded[offset:]
@@ -146,7 +152,7 @@ def _build_compile_error(message: str) -> RuleCompileError:
 def _simplify_message(detail: str) -> str:
     if match := re.match(r"undeclared reference to '(.*)'", detail):
         root = match[1].partition(".")[0]
-        return f"unknown variable {root} (available: {', '.join(VARIABLES)})"
+        return f"unknown variable {root} (available: {', '.join(CEL_VARIABLES)})"
     if match := re.match(r"found no matching overload for '(.*)' applied to '\((.*)\)'", detail):
         return f"{match[1].strip('_').replace('_', ' ')} cannot be applied to {match[2]}{_hint(detail)}"
     detail = detail.removeprefix("Syntax error: ")

@@ -8,7 +8,12 @@ from typing import Final
 
 from common.canonical import Json
 from releases.gates import messages
-from releases.gates.engine import Rule, RuleCompileError, RuleEvaluationError, compile_rule
+from releases.gates.engine import (
+    CompiledCelRule,
+    RuleCompileError,
+    RuleEvaluationError,
+    compile_rule,
+)
 from releases.gates.fairness import evaluate_fairness
 from releases.gates.gate import (
     Gate,
@@ -17,12 +22,12 @@ from releases.gates.gate import (
     GateModelCard,
     GateOutcome,
     GateReport,
-    OnInconclusive,
+    InconclusiveReportAction,
 )
 from releases.gates.licenses import evaluate_licenses
 from releases.gates.references import find_references, reads_variable
 from releases.gates.tokens import split_conjuncts
-from releases.gates.violations import UNLISTED, find_violations, merge_violations
+from releases.gates.violations import UNLISTED_FINDINGS_MARKER, find_violations, merge_violations
 from releases.states import GateVerdict
 from report_formats.discovery import get_evidence_kind
 from report_formats.outcomes import EvidenceOutcome
@@ -145,7 +150,7 @@ def check_report_usable(
         return None
     verdict, sentence = problem
     # Nobody has assessed the content of an unusable report, so a waiver applies to this one only.
-    details = {sentence: 1, UNLISTED: 1} if evidence else {}
+    details = {sentence: 1, UNLISTED_FINDINGS_MARKER: 1} if evidence else {}
     return GateOutcome(verdict, sentence, messages.suggest_upload(kind, item), details)
 
 
@@ -175,7 +180,7 @@ def _check_report_outcome(
         verdict, status = GateVerdict.ERROR, "reports an error"
     elif (
         evidence.outcome == EvidenceOutcome.INCONCLUSIVE
-        and gate.on_inconclusive is not OnInconclusive.READ
+        and gate.on_inconclusive is not InconclusiveReportAction.READ
     ):
         verdict, status = GateVerdict.INCONCLUSIVE, "is inconclusive"
     else:
@@ -225,7 +230,7 @@ def _evaluate_expression(gate: Gate, item: GateItem, variables: Mapping[str, Jso
     return GateOutcome(verdict, sentence, messages.suggest_fix(gate, item))
 
 
-def _failed_conditions(rule: Rule, variables: Mapping[str, Json]) -> list[str]:
+def _failed_conditions(rule: CompiledCelRule, variables: Mapping[str, Json]) -> list[str]:
     """Return the parts of the rule that are false, or the whole rule if no single part is."""
     parts = split_conjuncts(rule.expression)
     return [part for part in parts if _is_false(part, variables)] or [rule.expression]

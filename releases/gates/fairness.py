@@ -23,7 +23,7 @@ class GroupRate:
 
 
 @dataclass(frozen=True, slots=True)
-class Disparity:
+class FairnessDisparity:
     """The disparity between the sufficiently large groups of one attribute."""
 
     attribute: str
@@ -50,7 +50,7 @@ class Disparity:
         return _value(self.lowest) / top if top > 0 else None
 
 
-def compute_disparities(facts: Mapping[str, Json], rule: FairnessCheck) -> list[Disparity]:
+def compute_disparities(facts: Mapping[str, Json], rule: FairnessCheck) -> list[FairnessDisparity]:
     """Return the disparity in the rule's metric for each attribute, in report order."""
     slices: Any = facts.get("slices", [])
     names = rule.attributes or tuple(dict.fromkeys(entry["attribute"] for entry in slices))
@@ -100,7 +100,7 @@ def describe_fairness_rule(rule: FairnessCheck) -> str:
 
 def _compute_disparity(
     attribute: str, slices: Sequence[Mapping[str, Any]], rule: FairnessCheck
-) -> Disparity:
+) -> FairnessDisparity:
     groups: list[GroupRate] = []
     small: list[GroupRate] = []
     undefined: list[GroupRate] = []
@@ -115,11 +115,11 @@ def _compute_disparity(
             small.append(rate)
         else:
             (undefined if rate.value is None else groups).append(rate)
-    return Disparity(attribute, tuple(groups), tuple(small), tuple(undefined))
+    return FairnessDisparity(attribute, tuple(groups), tuple(small), tuple(undefined))
 
 
 def _check_disparity(
-    disparity: Disparity, rule: FairnessCheck
+    disparity: FairnessDisparity, rule: FairnessCheck
 ) -> Iterator[tuple[GateVerdict, str]]:
     name = disparity.attribute
     if disparity.small and rule.small_slices is SmallSliceAction.BLOCK:
@@ -143,7 +143,7 @@ def _check_disparity(
     yield _compare(disparity, rule)
 
 
-def _compare(disparity: Disparity, rule: FairnessCheck) -> tuple[GateVerdict, str]:
+def _compare(disparity: FairnessDisparity, rule: FairnessCheck) -> tuple[GateVerdict, str]:
     low, high, ratio = disparity.lowest, disparity.highest, disparity.ratio
     values = (
         f"{disparity.attribute}: {rule.metric} is {format_decimal(_value(low))} for {low.group} and "

@@ -12,14 +12,14 @@ from releases.states import GateVerdict
 from report_formats.outcomes import EvidenceOutcome
 
 
-class OnFail(StrEnum):
+class GateFailureAction(StrEnum):
     """The effect of a failed rule. It never softens `error` or `inconclusive`."""
 
     BLOCK = "block"
     WARN = "warn"
 
 
-class OnInconclusive(StrEnum):
+class InconclusiveReportAction(StrEnum):
     """How to treat an inconclusive report: block, or evaluate its values anyway."""
 
     BLOCK = "block"
@@ -82,7 +82,7 @@ class GateModelCard:
 
 
 @dataclass(frozen=True, slots=True)
-class AppliesTo:
+class GateArtifactSelector:
     """Selects the items that a gate applies to; empty selects all. `artifacts` are shell-style globs."""
 
     kinds: tuple[str, ...] = ()
@@ -108,12 +108,12 @@ class Gate:
     name: str
     expression: str = ""
     title: str = ""
-    applies_to: AppliesTo = AppliesTo()
+    applies_to: GateArtifactSelector = GateArtifactSelector()
     evidence: str | None = None
-    on_fail: OnFail = OnFail.BLOCK
+    on_fail: GateFailureAction = GateFailureAction.BLOCK
     satisfied_by: str | None = None
     max_age_hours: int | None = None
-    on_inconclusive: OnInconclusive = OnInconclusive.BLOCK
+    on_inconclusive: InconclusiveReportAction = InconclusiveReportAction.BLOCK
     compare: ComparisonCheck | None = None
     reproducibility: ReproducibilityCheck | None = None
     fairness: FairnessCheck | None = None
@@ -129,7 +129,7 @@ class Gate:
     @property
     def failure_verdict(self) -> GateVerdict:
         """The verdict when the rule fails."""
-        return GateVerdict.WARN if self.on_fail is OnFail.WARN else GateVerdict.FAIL
+        return GateVerdict.WARN if self.on_fail is GateFailureAction.WARN else GateVerdict.FAIL
 
 
 @dataclass(frozen=True, slots=True)

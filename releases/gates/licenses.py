@@ -5,7 +5,7 @@ from typing import Final
 
 from releases.gates.checks import LicenseCheck, UnknownLicenseAction
 from releases.gates.gate import Gate, GateItem, GateOutcome
-from releases.gates.violations import UNLISTED
+from releases.gates.violations import UNLISTED_FINDINGS_MARKER
 from releases.states import GateVerdict
 from report_formats.facts.licenses import NO_ASSERTION, LicenseVerdict, evaluate_license
 from report_formats.kind import as_list, as_mapping
@@ -58,7 +58,7 @@ def _find_license_problems(
         problem = _describe_problem(expression, status)
         violations = [f"{problem}: {_without_version(name)}" for name in remaining]
         if count != len(packages):
-            violations.append(UNLISTED)
+            violations.append(UNLISTED_FINDINGS_MARKER)
         yield status, f"{problem}: {_format_packages(remaining or packages, count)}.", violations
 
 

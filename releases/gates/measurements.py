@@ -10,7 +10,7 @@ MetricKey: TypeAlias = tuple[str, str]
 
 
 @dataclass(frozen=True, slots=True)
-class Measurement:
+class MetricMeasurement:
     """One value of one metric.
 
     Attributes:
@@ -46,14 +46,14 @@ def float_to_decimal(value: float) -> Decimal:
 
 
 @dataclass(frozen=True)
-class Measurements:
+class MetricMeasurementSet:
     """The measurements of one version; for each key, in order of source priority."""
 
-    by_key: Mapping[MetricKey, Sequence[Measurement]] = field(default_factory=dict)
+    by_key: Mapping[MetricKey, Sequence[MetricMeasurement]] = field(default_factory=dict)
 
     @classmethod
-    def of(cls, measurements: Iterable[Measurement]) -> "Measurements":
-        by_key: dict[MetricKey, list[Measurement]] = {}
+    def of(cls, measurements: Iterable[MetricMeasurement]) -> "MetricMeasurementSet":
+        by_key: dict[MetricKey, list[MetricMeasurement]] = {}
         for measurement in measurements:
             by_key.setdefault(measurement.key, []).append(measurement)
         return cls(by_key)
@@ -61,13 +61,13 @@ class Measurements:
     def __iter__(self) -> Iterator[MetricKey]:
         return iter(self.by_key)
 
-    def get(self, key: MetricKey) -> Sequence[Measurement]:
+    def get(self, key: MetricKey) -> Sequence[MetricMeasurement]:
         return self.by_key.get(key, ())
 
 
 def select_measurement_pair(
-    challenger: Measurements, champion: Measurements, key: MetricKey
-) -> tuple[Measurement | None, Measurement | None]:
+    challenger: MetricMeasurementSet, champion: MetricMeasurementSet, key: MetricKey
+) -> tuple[MetricMeasurement | None, MetricMeasurement | None]:
     """Return the two measurements to compare: from the first source that has both, else the first of each."""
     others = {measurement.source: measurement for measurement in reversed(champion.get(key))}
     for measurement in challenger.get(key):
@@ -77,8 +77,8 @@ def select_measurement_pair(
 
 
 def select_measurement_pairs(
-    challenger: Measurements, champion: Measurements, key: MetricKey
-) -> list[tuple[Measurement | None, Measurement | None]]:
+    challenger: MetricMeasurementSet, champion: MetricMeasurementSet, key: MetricKey
+) -> list[tuple[MetricMeasurement | None, MetricMeasurement | None]]:
     """Return all pairs to compare. If several reports measure the same metric, each one counts."""
     measure, other = select_measurement_pair(challenger, champion, key)
     if measure is None:

@@ -9,7 +9,7 @@ from typing import Final
 from common.canonical import Json
 from releases.gates.engine import NonBooleanResult, RuleEvaluationError
 from releases.gates.gate import Gate, GateItem
-from releases.gates.references import Reference, find_references
+from releases.gates.references import VariableReference, find_references
 from report_formats.discovery import get_evidence_kind
 
 _MAX_VALUE_LENGTH: Final = 80
@@ -24,12 +24,12 @@ _VARIABLE_LABELS: Final = {
 }
 
 
-def report_name(kind: str) -> str:
+def format_report_name(kind: str) -> str:
     return get_evidence_kind(kind).report
 
 
 def describe_missing_report(kind: str, item: GateItem) -> str:
-    return f"No {report_name(kind)} for {item}."
+    return f"No {format_report_name(kind)} for {item}."
 
 
 def describe_missing_card(gate: Gate, item: GateItem) -> tuple[str, str]:
@@ -43,7 +43,7 @@ def describe_missing_card(gate: Gate, item: GateItem) -> tuple[str, str]:
 
 def describe_report(kind: str, item: GateItem, name: str = "") -> str:
     """Return the subject of a message about a report; `name` distinguishes reports of one kind."""
-    return " ".join(filter(None, ("The", report_name(kind), name, f"for {item}")))
+    return " ".join(filter(None, ("The", format_report_name(kind), name, f"for {item}")))
 
 
 def describe_expired_report(kind: str, item: GateItem, at: datetime, name: str = "") -> str:
@@ -62,14 +62,14 @@ def describe_stale_report(
 
 def describe_missing_parts(kind: str, item: GateItem, check: str, numbers: Sequence[int]) -> str:
     """Return the message for a sharded run with missing parts."""
-    subject = f"The {report_name(kind)} {check}".rstrip()
+    subject = f"The {format_report_name(kind)} {check}".rstrip()
     part_numbers = _join_with_and([str(number) for number in numbers[:_MAX_LISTED_PARTS]])
     missing_text = f"part {part_numbers} is" if len(numbers) == 1 else f"parts {part_numbers} are"
     return f"{subject} for {item} is incomplete: {missing_text} missing."
 
 
 def suggest_upload(kind: str, item: GateItem) -> str:
-    return f"Upload a {report_name(kind)} for {item} as evidence of kind {kind}."
+    return f"Upload a {format_report_name(kind)} for {item} as evidence of kind {kind}."
 
 
 def suggest_fix(gate: Gate, item: GateItem) -> str:
@@ -77,7 +77,7 @@ def suggest_fix(gate: Gate, item: GateItem) -> str:
     if gate.satisfied_by:
         return gate.satisfied_by
     if gate.evidence:
-        return f"Upload a {report_name(gate.evidence)} for {item} that satisfies {gate.expression}."
+        return f"Upload a {format_report_name(gate.evidence)} for {item} that satisfies {gate.expression}."
     return f"The item must satisfy {gate.expression}."
 
 
@@ -108,19 +108,19 @@ def describe_evaluation_error(
 
 
 def _describe_missing_value(
-    references: Sequence[Reference], variables: Mapping[str, Json], key: str
+    references: Sequence[VariableReference], variables: Mapping[str, Json], key: str
 ) -> str:
     for reference in references:
         try:
             reference.find(variables)
         except KeyError:
             label = _VARIABLE_LABELS.get(reference.root, "The environment")
-            own_name = str(Reference("evidence", reference.steps))
+            own_name = str(VariableReference("evidence", reference.steps))
             return f"{label} has no value named {own_name}."
     return f"There is no value named {key}."
 
 
-def _describe_value(reference: Reference, variables: Mapping[str, Json]) -> str:
+def _describe_value(reference: VariableReference, variables: Mapping[str, Json]) -> str:
     try:
         return f"{reference.name} is {_format_value(reference.find(variables))}"
     except KeyError:

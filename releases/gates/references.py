@@ -7,15 +7,15 @@ from functools import cached_property, lru_cache
 from typing import Final, TypeAlias
 
 from common.canonical import Json
-from releases.gates.cel_environment import VARIABLES
-from releases.gates.tokens import Token, tokenize_expression
+from releases.gates.cel_environment import CEL_VARIABLES
+from releases.gates.tokens import CelToken, tokenize_expression
 
 PathSegment: TypeAlias = str | int
 _MACROS: Final = frozenset({"all", "exists", "exists_one", "map", "filter"})
 
 
 @dataclass(frozen=True)
-class Reference:
+class VariableReference:
     """A root variable and the path below it."""
 
     root: str
@@ -45,7 +45,7 @@ class Reference:
 
 
 @lru_cache(maxsize=1024)
-def find_references(expression: str) -> tuple[Reference, ...]:
+def find_references(expression: str) -> tuple[VariableReference, ...]:
     """Return the distinct references in `expression`, in order of first use.
 
     Variables shadowed by a macro (`evidence.failures.all(item, …)`) are omitted.
@@ -60,7 +60,7 @@ def find_references(expression: str) -> tuple[Reference, ...]:
         _parse_reference(tokens, index)
         for index, token in enumerate(tokens)
         if token.kind == "name"
-        and token.text in VARIABLES
+        and token.text in CEL_VARIABLES
         and token.text not in shadowed
         and not _is_field(tokens, index)
     )
@@ -89,7 +89,7 @@ def reads_environment_name(expression: str) -> bool:
     return read is None or "name" in read
 
 
-def _is_field(tokens: Sequence[Token], index: int) -> bool:
+def _is_field(tokens: Sequence[CelToken], index: int) -> bool:
     """Distinguish `x.item` from `item` and from the root-scoped `.item`."""
     if index == 0 or tokens[index - 1].text != ".":
         return False
@@ -98,16 +98,16 @@ def _is_field(tokens: Sequence[Token], index: int) -> bool:
     )
 
 
-def _parse_reference(tokens: Sequence[Token], index: int) -> Reference:
+def _parse_reference(tokens: Sequence[CelToken], index: int) -> VariableReference:
     steps: list[PathSegment] = []
     at = index + 1
     while (read := _parse_segment(tokens, at)) is not None:
         step, at = read
         steps.append(step)
-    return Reference(tokens[index].text, tuple(steps))
+    return VariableReference(tokens[index].text, tuple(steps))
 
 
-def _parse_segment(tokens: Sequence[Token], at: int) -> tuple[PathSegment, int] | None:
+def _parse_segment(tokens: Sequence[CelToken], at: int) -> tuple[PathSegment, int] | None:
     texts = [token.text for token in tokens[at : at + 3]]
     if len(texts) > 1 and texts[0] == "." and tokens[at + 1].kind in {"name", "quoted"}:
         # A name before a parenthesis is a function: `item.version.startsWith("1.")`.
@@ -118,7 +118,7 @@ def _parse_segment(tokens: Sequence[Token], at: int) -> tuple[PathSegment, int] 
     return None
 
 
-def _parse_literal(token: Token) -> PathSegment | None:
+def _parse_literal(token: CelToken) -> PathSegment | None:
     if token.kind == "string":
         try:
             value = ast.literal_eval(token.text)

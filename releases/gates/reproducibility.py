@@ -5,7 +5,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
-from releases.gates.checks import CheckName, ReproducibilityCheck
+from releases.gates.checks import ReproducibilityCheck, ReproducibilityCheckName
 from releases.gates.gate import Gate, GateItem, GateOutcome
 from releases.states import GateVerdict
 
@@ -47,10 +47,10 @@ class Provenance:
 
 
 @dataclass(frozen=True, slots=True)
-class Check:
+class ReproducibilityCheckResult:
     """The result of one checklist item: pass, fail or inconclusive, with a message and a fix."""
 
-    name: CheckName
+    name: ReproducibilityCheckName
     title: str
     outcome: GateVerdict
     sentence: str
@@ -60,10 +60,12 @@ class Check:
 _CheckResult = tuple[GateVerdict, str, str]
 
 
-def run_checklist(provenance: Provenance, rule: ReproducibilityCheck) -> list[Check]:
+def run_reproducibility_checks(
+    provenance: Provenance, rule: ReproducibilityCheck
+) -> list[ReproducibilityCheckResult]:
     """Run every required check that applies to the item."""
     return [
-        Check(name, CHECK_TITLES[name], *_CHECKS[name](provenance, rule))
+        ReproducibilityCheckResult(name, CHECK_TITLES[name], *_CHECKS[name](provenance, rule))
         for name in rule.checks
         if provenance.has_record or name in _GENERIC_CHECKS
     ]
@@ -79,7 +81,7 @@ def evaluate_reproducibility(
             f"{item} did not come from a model registry, so it has no training record.",
             gate.satisfied_by or "Register the version in MLflow, from the run that trained it.",
         )
-    checks = run_checklist(provenance, rule)
+    checks = run_reproducibility_checks(provenance, rule)
     not_passed = [check for check in checks if check.outcome != GateVerdict.PASS]
     if not not_passed:
         message = f"{len(checks)} of {len(checks)} checks passed."
@@ -212,20 +214,24 @@ def _check_image(provenance: Provenance, _rule: ReproducibilityCheck) -> _CheckR
     )
 
 
-CHECK_TITLES: Final[Mapping[CheckName, str]] = {
-    CheckName.COMMIT: "Commit recorded",
-    CheckName.CLEAN_TREE: "Working copy clean",
-    CheckName.PARAMETERS: "Parameters recorded",
-    CheckName.DATASET: "Data pinned by digest",
-    CheckName.ENVIRONMENT: "Environment file present",
-    CheckName.IMAGE: "Image pinned by digest",
+CHECK_TITLES: Final[Mapping[ReproducibilityCheckName, str]] = {
+    ReproducibilityCheckName.COMMIT: "Commit recorded",
+    ReproducibilityCheckName.CLEAN_TREE: "Working copy clean",
+    ReproducibilityCheckName.PARAMETERS: "Parameters recorded",
+    ReproducibilityCheckName.DATASET: "Data pinned by digest",
+    ReproducibilityCheckName.ENVIRONMENT: "Environment file present",
+    ReproducibilityCheckName.IMAGE: "Image pinned by digest",
 }
-_CHECKS: Final[Mapping[CheckName, Callable[[Provenance, ReproducibilityCheck], _CheckResult]]] = {
-    CheckName.COMMIT: _check_commit,
-    CheckName.CLEAN_TREE: _check_clean_tree,
-    CheckName.PARAMETERS: _check_parameters,
-    CheckName.DATASET: _check_datasets,
-    CheckName.ENVIRONMENT: _check_environment_file,
-    CheckName.IMAGE: _check_image,
+_CHECKS: Final[
+    Mapping[ReproducibilityCheckName, Callable[[Provenance, ReproducibilityCheck], _CheckResult]]
+] = {
+    ReproducibilityCheckName.COMMIT: _check_commit,
+    ReproducibilityCheckName.CLEAN_TREE: _check_clean_tree,
+    ReproducibilityCheckName.PARAMETERS: _check_parameters,
+    ReproducibilityCheckName.DATASET: _check_datasets,
+    ReproducibilityCheckName.ENVIRONMENT: _check_environment_file,
+    ReproducibilityCheckName.IMAGE: _check_image,
 }
-_GENERIC_CHECKS: Final = frozenset({CheckName.COMMIT, CheckName.IMAGE})
+_GENERIC_CHECKS: Final = frozenset(
+    {ReproducibilityCheckName.COMMIT, ReproducibilityCheckName.IMAGE}
+)

@@ -26,7 +26,7 @@ _CLOSING: Final = frozenset(_OPENING.values())
 
 
 @dataclass(frozen=True, slots=True)
-class Token:
+class CelToken:
     """A token and its position in the expression."""
 
     kind: str
@@ -35,16 +35,16 @@ class Token:
     end: int
 
 
-def tokenize_expression(expression: str) -> tuple[Token, ...]:
+def tokenize_expression(expression: str) -> tuple[CelToken, ...]:
     """Return the tokens of `expression` without whitespace and comments."""
     return tuple(
-        Token(str(match.lastgroup), match.group(), match.start(), match.end())
+        CelToken(str(match.lastgroup), match.group(), match.start(), match.end())
         for match in _TOKEN.finditer(expression)
         if match.lastgroup != "blank"
     )
 
 
-def find_closing_bracket(tokens: Sequence[Token], opening: int) -> int:
+def find_closing_bracket(tokens: Sequence[CelToken], opening: int) -> int:
     depth = 0
     for index in range(opening, len(tokens)):
         if tokens[index].text in _OPENING and tokens[index].kind == "sign":
@@ -59,7 +59,7 @@ def find_closing_bracket(tokens: Sequence[Token], opening: int) -> int:
 def split_conjuncts(expression: str) -> tuple[str, ...]:
     """Split `expression` at top-level `&&`. It stays whole if it has a top-level `||` or `?`."""
     tokens = tokenize_expression(expression)
-    cuts: list[Token] = []
+    cuts: list[CelToken] = []
     index = 0
     while index < len(tokens):
         token = tokens[index]
@@ -76,7 +76,7 @@ def split_conjuncts(expression: str) -> tuple[str, ...]:
     return tuple(expression[a:b].strip() for a, b in zip(starts, ends, strict=True))
 
 
-def find_operand_end(tokens: Sequence[Token], first: int) -> int:
+def find_operand_end(tokens: Sequence[CelToken], first: int) -> int:
     """Return the index after the divisor that begins at `first`: `-a.b[0].c(d)`, `(a - b)`."""
     index = first
     while index < len(tokens) and tokens[index].text in {"-", "!"}:
@@ -87,7 +87,7 @@ def find_operand_end(tokens: Sequence[Token], first: int) -> int:
     return index
 
 
-def _skip_term(tokens: Sequence[Token], index: int) -> int:
+def _skip_term(tokens: Sequence[CelToken], index: int) -> int:
     if index < len(tokens) and tokens[index].text in _OPENING:
         return find_closing_bracket(tokens, index) + 1
     if index < len(tokens) and tokens[index].text == ".":

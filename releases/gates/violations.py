@@ -15,7 +15,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Final, TypeAlias
 
 from common.canonical import Json
-from releases.gates.references import Reference, find_references
+from releases.gates.references import VariableReference, find_references
 from report_formats.discovery import get_evidence_kind
 from report_formats.facts.severity import SEVERITIES
 from report_formats.kind import Kind, ScanFinding, as_list, as_mapping
@@ -23,14 +23,14 @@ from report_formats.port import Facts
 
 Violations: TypeAlias = Mapping[str, float]
 
-UNLISTED: Final = "findings that are not listed individually"
+UNLISTED_FINDINGS_MARKER: Final = "findings that are not listed individually"
 """Marks an incomplete list. A waiver then applies only to the exact reports it was granted for."""
 
 _MAX_ROWS: Final = 50
 """Where the parsers truncate lists of failures."""
 _THRESHOLD: Final = re.compile(r"[\w.\[\]\"'-]+\s*(?:==|<=?|>=?)\s*(?P<bound>-?\d+(?:\.\d+)?)")
 _EXPECTS_NONE: Final = re.compile(r"(?:[=<]=\s*0|<\s*1)(?:\.0)?(?![\d.])")
-_DAYS_TO_REVIEW: Final = Reference("card", ("days_to_review",))
+_DAYS_TO_REVIEW: Final = VariableReference("card", ("days_to_review",))
 
 
 def find_violations(
@@ -48,7 +48,7 @@ def find_violations(
         facts = as_mapping(variables["evidence"])
         names = _name_findings(get_evidence_kind(kind), facts, facts_read)
         if not names and any(map(_EXPECTS_NONE.search, conditions)):
-            names = [UNLISTED]  # a count alone cannot tell one problem from another
+            names = [UNLISTED_FINDINGS_MARKER]  # a count alone cannot tell one problem from another
         violations.update(Counter(names))
     if any(reference.root == "card" for reference in references):
         missing = as_list(as_mapping(variables.get("card")).get("missing"))
@@ -65,7 +65,7 @@ def merge_violations(results: Iterable[Violations]) -> Violations:
     return merged
 
 
-def find_uncovered(current: Violations, accepted: Violations) -> list[str]:
+def find_unwaived_violations(current: Violations, accepted: Violations) -> list[str]:
     """Return the violations that are new or larger than the accepted ones."""
     return [name for name, size in current.items() if name not in accepted or size > accepted[name]]
 
@@ -87,27 +87,27 @@ def _measure(condition: str, variables: Mapping[str, Json]) -> tuple[str, float]
     return f"failed condition {condition} (values {fingerprint(values)})", 1
 
 
-def _get_value(reference: Reference, variables: Mapping[str, Json]) -> Json:
+def _get_value(reference: VariableReference, variables: Mapping[str, Json]) -> Json:
     try:
         return reference.find(variables)
     except KeyError:
         return None
 
 
-def _name_findings(kind: Kind, facts: Facts, read: Sequence[Reference]) -> list[str]:
+def _name_findings(kind: Kind, facts: Facts, read: Sequence[VariableReference]) -> list[str]:
     try:
         if kind.names_flaws:
             return _name_vulnerabilities(kind.flaws(facts), facts, read)
         rows = kind.rows(facts)
     except KeyError:  # facts stored by an older parser
-        return [UNLISTED]
+        return [UNLISTED_FINDINGS_MARKER]
     # A failed test's message varies between runs; for other kinds it identifies the resource.
     names = [row.name if kind.lists_failures else f"{row.name}: {row.message}" for row in rows]
-    return [*names, UNLISTED] if len(rows) >= _MAX_ROWS else names
+    return [*names, UNLISTED_FINDINGS_MARKER] if len(rows) >= _MAX_ROWS else names
 
 
 def _name_vulnerabilities(
-    flaws: Sequence[ScanFinding], facts: Facts, read: Sequence[Reference]
+    flaws: Sequence[ScanFinding], facts: Facts, read: Sequence[VariableReference]
 ) -> list[str]:
     """Return the scanner's findings; only those of the counted severities if the rule counts by severity."""
     counters = {str(reference.steps[-1]) if reference.steps else "" for reference in read}
@@ -119,7 +119,7 @@ def _name_vulnerabilities(
         counters = {"total"}
     names = [f"{flaw.id} in {_without_line(flaw.where)} ({flaw.severity})" for flaw in flaws]
     counted = sum(count for name in counters if isinstance(count := facts.get(name), int))
-    return [*names, UNLISTED] if counts_secrets or counted > len(flaws) else names
+    return [*names, UNLISTED_FINDINGS_MARKER] if counts_secrets or counted > len(flaws) else names
 
 
 def _without_line(location: str) -> str:

@@ -4,13 +4,13 @@ Rollbacks, standard changes and automatic reactions are classified here. Version
 the kind that a requester claims play no part.
 """
 
-from releases.history.outcomes import PastOutcome, VersionOutcomes
+from releases.history.outcomes import PastDeploymentOutcome, VersionOutcomes
 from releases.history.timeline import DeployedChange, DeploymentHistory, check_rollback
 
 __all__ = [
     "DeployedChange",
     "DeploymentHistory",
-    "PastOutcome",
+    "PastDeploymentOutcome",
     "VersionOutcomes",
     "check_rollback",
 ]

@@ -12,7 +12,7 @@ from catalog.models import ArtifactVersion
 from releases.models import ChangeRequest
 from releases.states import ChangeRequestState
 
-ADVERSE_STATES: Final = (
+ADVERSE_OUTCOME_STATES: Final = (
     ChangeRequestState.REJECTED,
     ChangeRequestState.ROLLED_BACK,
     ChangeRequestState.FAILED,
@@ -20,7 +20,7 @@ ADVERSE_STATES: Final = (
 )
 
 
-class PastOutcome(NamedTuple):
+class PastDeploymentOutcome(NamedTuple):
     """The end of one change request that contained the digest."""
 
     number: int
@@ -30,7 +30,7 @@ class PastOutcome(NamedTuple):
     @property
     def is_adverse(self) -> bool:
         """Whether the request was rejected, rolled back or did not deploy successfully."""
-        return self.state in ADVERSE_STATES
+        return self.state in ADVERSE_OUTCOME_STATES
 
 
 class VersionOutcomes:
@@ -40,7 +40,9 @@ class VersionOutcomes:
         self._environment_id = environment_id
         self._digests = {version.digest for version in versions}
 
-    def of(self, version: ArtifactVersion, *, before: datetime | None = None) -> list[PastOutcome]:
+    def of(
+        self, version: ArtifactVersion, *, before: datetime | None = None
+    ) -> list[PastDeploymentOutcome]:
         """Return the outcomes for the version's digest, newest first."""
         outcomes = self._outcomes.get(version.digest, ())
         return [outcome for outcome in outcomes if before is None or outcome.at < before]
@@ -50,16 +52,16 @@ class VersionOutcomes:
         return self._labels.get((version.artifact_id, version.digest), ())
 
     @cached_property
-    def _outcomes(self) -> Mapping[str, Sequence[PastOutcome]]:
+    def _outcomes(self) -> Mapping[str, Sequence[PastDeploymentOutcome]]:
         digest = "release__artifact_versions__digest"
         rows = ChangeRequest.objects.filter(
             environment=self._environment_id,
-            state__in=[ChangeRequestState.DEPLOYED, *ADVERSE_STATES],
+            state__in=[ChangeRequestState.DEPLOYED, *ADVERSE_OUTCOME_STATES],
             **{f"{digest}__in": self._digests},
         ).values_list(digest, "number", "state", Coalesce("deployed_at", "state_since"))
         outcomes = defaultdict(list)
         for key, number, state, at in rows.order_by("-number"):
-            outcomes[key].append(PastOutcome(number, state, at))
+            outcomes[key].append(PastDeploymentOutcome(number, state, at))
         return outcomes
 
     @cached_property

@@ -6,7 +6,7 @@ from django.db import models
 
 from catalog.models import Environment
 from catalog.models.project import RiskTier, Tier
-from releases.models.baseline_selector import Selector
+from releases.models.baseline_selector import EnvironmentSelector
 from releases.models.policy import Policy, PolicyVersion
 
 
@@ -53,9 +53,9 @@ class BaselinePolicy(models.Model):
         return str(self.policy_version)
 
     @property
-    def selector(self) -> Selector:
+    def selector(self) -> EnvironmentSelector:
         """The environments that the baseline applies to."""
-        return Selector.of(self.tiers, self.risk_tiers, self.project_ids)
+        return EnvironmentSelector.of(self.tiers, self.risk_tiers, self.project_ids)
 
     def applies_to(self, environment: Environment) -> bool:
         """Return whether the environment is in scope, using the values on the instance."""

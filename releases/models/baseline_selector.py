@@ -8,7 +8,7 @@ from django.template.defaultfilters import pluralize
 from catalog.models.project import Environment, EnvironmentQuerySet, RiskTier, Tier
 
 
-class Selector(NamedTuple):
+class EnvironmentSelector(NamedTuple):
     """Selects the environments that match all three criteria. An empty criterion matches everything."""
 
     tiers: frozenset[str]
@@ -29,7 +29,7 @@ class Selector(NamedTuple):
             not allowed or value in allowed for allowed, value in zip(self, values, strict=True)
         )
 
-    def includes(self, other: "Selector") -> bool:
+    def includes(self, other: "EnvironmentSelector") -> bool:
         """Return whether this selects every environment, present or future, that `other` selects."""
         return all(
             not ours or (theirs and theirs <= ours)

@@ -10,7 +10,7 @@ from django.db import models
 from django.utils import timezone
 
 from catalog.models import Environment, Project, Tier
-from catalog.models.visibility import sees_all_projects
+from catalog.models.visibility import can_view_all_projects
 from catalog.zones import MAX_ZONE_NAME_LENGTH, check_zone
 from releases.models.change_request import ChangeRequest
 from releases.recurrence.descriptions import describe_recurrence
@@ -38,7 +38,7 @@ class PeriodQuerySet(models.QuerySet["Period"]):
 
     def visible_to(self, user: "User") -> "PeriodQuerySet":
         """Return the periods that apply to a project the user can see."""
-        if sees_all_projects(user):
+        if can_view_all_projects(user):
             return self
         visible = list(Project.objects.visible_to(user).values_list("pk", flat=True))
         return self.filter(models.Q(project_ids=[]) | models.Q(project_ids__overlap=visible))

@@ -19,8 +19,8 @@ from releases.states import (
     TRANSITIONS,
     UNSUCCESSFUL_STATES,
     ChangeRequestState,
+    ChangeRequestTransition,
     GateVerdict,
-    Transition,
 )
 
 if TYPE_CHECKING:
@@ -259,7 +259,7 @@ class ChangeRequest(models.Model):
     def is_final(self) -> bool:
         return self.state in FINAL_STATES
 
-    def next_state(self, transition: Transition) -> ChangeRequestState:
+    def next_state(self, transition: ChangeRequestTransition) -> ChangeRequestState:
         """Return the state that the transition leads to.
 
         Raises:

@@ -33,7 +33,7 @@ _LABELS_SQL: Final = (
 _IDS: Final = ArrayField(models.BigIntegerField())
 
 
-def labels_sql(version_id: str) -> str:
+def build_labels_sql(version_id: str) -> str:
     """Return SQL for the array of the versions that share their reports with the one in this column."""
     return f"{_LABELS_SQL}{version_id})"
 
@@ -65,7 +65,7 @@ class EvidenceQuerySet(models.QuerySet["Evidence"]):
 
     def with_labels(self) -> "EvidenceQuerySet":
         """Annotate ``labels``: the ids of all versions of the artifact that have the report's digest."""
-        template = labels_sql("%(expressions)s")
+        template = build_labels_sql("%(expressions)s")
         labels = models.Func(models.F("artifact_version"), template=template, output_field=_IDS)
         return self.annotate(labels=labels)
 

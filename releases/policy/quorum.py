@@ -19,11 +19,11 @@ from dataclasses import dataclass
 from typing import Generic, TypeAlias, TypeVar
 
 ApproverId = TypeVar("ApproverId", int, str)
-Seat: TypeAlias = tuple[str, int]
+ApprovalSlot: TypeAlias = tuple[str, int]
 
 
 @dataclass(frozen=True, slots=True)
-class Rule(Generic[ApproverId]):
+class QuorumRule(Generic[ApproverId]):
     """`required` different users out of `eligible` must approve.
 
     `count_once` are pairs of users of whom only one counts, across all rules.
@@ -60,7 +60,7 @@ class Quorum(Generic[ApproverId]):
 
 
 @dataclass(frozen=True, slots=True)
-class Feasibility:
+class QuorumFeasibility:
     """Whether any group of users could meet all rules.
 
     If not, `rules` together need `needed` different users, and only `available` are eligible.
@@ -77,7 +77,7 @@ class Feasibility:
 
 
 def solve_quorum(
-    rules: Sequence[Rule[ApproverId]], approvers: AbstractSet[ApproverId]
+    rules: Sequence[QuorumRule[ApproverId]], approvers: AbstractSet[ApproverId]
 ) -> Quorum[ApproverId]:
     """Assign each approver to at most one rule, so that as many approvals as possible count.
 
@@ -89,7 +89,7 @@ def solve_quorum(
     return Quorum(all(not rule.missing for rule in progress), progress, assignment)
 
 
-def check_feasibility(rules: Sequence[Rule[ApproverId]]) -> Feasibility:
+def check_quorum_feasibility(rules: Sequence[QuorumRule[ApproverId]]) -> QuorumFeasibility:
     """Check Hall's condition: whether some group of eligible users can meet all rules.
 
     A rule without eligible users can never be met.
@@ -101,7 +101,7 @@ def check_feasibility(rules: Sequence[Rule[ApproverId]]) -> Feasibility:
         if empty is not None:
             return _build_shortfall(_tight_rules(rules, seated, empty))
     if _pairs(rules) and (available := len(_assign_seats(rules, all_eligible))) < len(seated):
-        return Feasibility(
+        return QuorumFeasibility(
             possible=False,
             rules=tuple(rule.name for rule in rules),
             needed=len(seated),
@@ -111,11 +111,11 @@ def check_feasibility(rules: Sequence[Rule[ApproverId]]) -> Feasibility:
                 f"users count as {available}: a user and their delegate count once."
             ),
         )
-    return Feasibility(possible=True)
+    return QuorumFeasibility(possible=True)
 
 
 def find_needed_approvers(
-    rules: Sequence[Rule[ApproverId]], approvers: AbstractSet[ApproverId]
+    rules: Sequence[QuorumRule[ApproverId]], approvers: AbstractSet[ApproverId]
 ) -> frozenset[ApproverId]:
     """Return the users whose approval, added now, would count toward the quorum."""
     approved = frozenset(approvers)
@@ -135,33 +135,33 @@ def find_needed_approvers(
 
 
 def get_delegation_partners(
-    person: ApproverId, rules: Iterable[Rule[ApproverId]]
+    person: ApproverId, rules: Iterable[QuorumRule[ApproverId]]
 ) -> set[ApproverId]:
     """Return the people with whom this person counts once."""
     return {other for pair in _pairs(rules) if person in pair for other in pair} - {person}
 
 
-def _pairs(rules: Iterable[Rule[ApproverId]]) -> list[tuple[ApproverId, ApproverId]]:
+def _pairs(rules: Iterable[QuorumRule[ApproverId]]) -> list[tuple[ApproverId, ApproverId]]:
     return sorted({pair for rule in rules for pair in rule.count_once})
 
 
-def _all_eligible(rules: Iterable[Rule[ApproverId]]) -> frozenset[ApproverId]:
+def _all_eligible(rules: Iterable[QuorumRule[ApproverId]]) -> frozenset[ApproverId]:
     empty: frozenset[ApproverId] = frozenset()
     return empty.union(*(rule.eligible for rule in rules))
 
 
-def _scarce_first(rules: Sequence[Rule[ApproverId]]) -> list[Rule[ApproverId]]:
+def _scarce_first(rules: Sequence[QuorumRule[ApproverId]]) -> list[QuorumRule[ApproverId]]:
     if len({rule.name for rule in rules}) != len(rules):
         raise ValueError("Two approval rules have the same name.")
     return sorted(rules, key=lambda rule: (len(rule.eligible), rule.name))
 
 
 def _assign_seats(
-    rules: Sequence[Rule[ApproverId]], approvers: AbstractSet[ApproverId]
-) -> dict[ApproverId, Seat]:
+    rules: Sequence[QuorumRule[ApproverId]], approvers: AbstractSet[ApproverId]
+) -> dict[ApproverId, ApprovalSlot]:
     """Return the largest matching without a pair that counts once (branch and bound)."""
     pairs = _pairs(rules)
-    best: dict[ApproverId, Seat] = {}
+    best: dict[ApproverId, ApprovalSlot] = {}
     groups = [frozenset(approvers)]
     while groups:
         group = groups.pop()
@@ -177,11 +177,11 @@ def _assign_seats(
 
 
 def _match(
-    rules: Sequence[Rule[ApproverId]], approvers: AbstractSet[ApproverId]
-) -> dict[ApproverId, Seat]:
+    rules: Sequence[QuorumRule[ApproverId]], approvers: AbstractSet[ApproverId]
+) -> dict[ApproverId, ApprovalSlot]:
     ordered = _scarce_first(rules)
     candidates = {rule.name: sorted(rule.eligible & approvers) for rule in ordered}
-    seated: dict[ApproverId, Seat] = {}
+    seated: dict[ApproverId, ApprovalSlot] = {}
     for rule in ordered:
         for number in range(rule.required):
             if not _fill_seat((rule.name, number), candidates, seated):
@@ -190,10 +190,12 @@ def _match(
 
 
 def _fill_seat(
-    seat: Seat, candidates: Mapping[str, Sequence[ApproverId]], seated: dict[ApproverId, Seat]
+    seat: ApprovalSlot,
+    candidates: Mapping[str, Sequence[ApproverId]],
+    seated: dict[ApproverId, ApprovalSlot],
 ) -> bool:
     """Fill `seat`, moving approvers along the shortest augmenting path if necessary."""
-    moved_from: dict[ApproverId, Seat] = {}
+    moved_from: dict[ApproverId, ApprovalSlot] = {}
     waiting = deque([seat])
     while waiting:
         current = waiting.popleft()
@@ -210,9 +212,9 @@ def _fill_seat(
 
 def _shift_along_path(
     person: ApproverId,
-    seat: Seat,
-    moved_from: Mapping[ApproverId, Seat],
-    seated: dict[ApproverId, Seat],
+    seat: ApprovalSlot,
+    moved_from: Mapping[ApproverId, ApprovalSlot],
+    seated: dict[ApproverId, ApprovalSlot],
 ) -> None:
     occupants = {occupied: occupant for occupant, occupied in seated.items()}
     while True:
@@ -224,7 +226,7 @@ def _shift_along_path(
 
 
 def _get_progress(
-    rule: Rule[ApproverId], seated: Mapping[ApproverId, Seat]
+    rule: QuorumRule[ApproverId], seated: Mapping[ApproverId, ApprovalSlot]
 ) -> RuleProgress[ApproverId]:
     signed_by = tuple(
         sorted(occupant for occupant, (name, _) in seated.items() if name == rule.name)
@@ -233,16 +235,18 @@ def _get_progress(
     return RuleProgress(rule.name, rule.required, given, rule.required - given, signed_by)
 
 
-def _first_empty_seat(rule: Rule[ApproverId], seated: Mapping[ApproverId, Seat]) -> Seat | None:
+def _first_empty_seat(
+    rule: QuorumRule[ApproverId], seated: Mapping[ApproverId, ApprovalSlot]
+) -> ApprovalSlot | None:
     taken = set(seated.values())
     return next((seat for n in range(rule.required) if (seat := (rule.name, n)) not in taken), None)
 
 
 def _tight_rules(
-    rules: Sequence[Rule[ApproverId]],
-    seated: Mapping[ApproverId, Seat],
-    empty: Seat,
-) -> list[Rule[ApproverId]]:
+    rules: Sequence[QuorumRule[ApproverId]],
+    seated: Mapping[ApproverId, ApprovalSlot],
+    empty: ApprovalSlot,
+) -> list[QuorumRule[ApproverId]]:
     """Follow alternating paths from an empty seat: the rules reached compete for too few people."""
     eligible = {rule.name: rule.eligible for rule in rules}
     reached = {empty[0]}
@@ -256,11 +260,11 @@ def _tight_rules(
     return [rule for rule in rules if rule.name in reached]
 
 
-def _build_shortfall(tight: Sequence[Rule[ApproverId]]) -> Feasibility:
+def _build_shortfall(tight: Sequence[QuorumRule[ApproverId]]) -> QuorumFeasibility:
     needed = sum(rule.required for rule in tight)
     available = len(_all_eligible(tight))
     names = tuple(rule.name for rule in tight)
-    return Feasibility(
+    return QuorumFeasibility(
         possible=False,
         rules=names,
         needed=needed,

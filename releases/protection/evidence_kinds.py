@@ -7,14 +7,14 @@ from catalog.models import Environment
 from catalog.permissions import GlobalPermission
 from catalog.protection.review import require_second_approver
 from releases.models import BaselinePolicy
-from releases.policy.baselines.effective import effective_policies
+from releases.policy.baselines.effective import get_effective_policies
 from releases.policy.document import Policy
 
 
 def review_evidence_kind(name: str, before: Mapping[str, Any], after: Mapping[str, Any]) -> None:
     """Require a second person if a gate of a protected environment or of a baseline reads the kind."""
     protected = list(Environment.objects.protected().select_related("project"))
-    policies = effective_policies(protected)
+    policies = get_effective_policies(protected)
     affected = [
         environment
         for environment in protected

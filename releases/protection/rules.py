@@ -13,7 +13,7 @@ from catalog.protection.rules import ScopedRule
 from releases.calendar.environment_calendar import load_environment_calendar
 from releases.gates.references import get_referenced_fields
 from releases.models import Period, PeriodKind
-from releases.policy.baselines.effective import effective_policies
+from releases.policy.baselines.effective import get_effective_policies
 from releases.policy.baselines.scope import get_applicable_baselines
 from releases.policy.document import Policy
 
@@ -27,7 +27,7 @@ def filter_by_approver_group(
     environments: Sequence[Environment], *, role: str = "", team: str = ""
 ) -> list[Environment]:
     """Return the environments with an approval rule that names the role or the team."""
-    policies = effective_policies(environments)
+    policies = get_effective_policies(environments)
     return [
         environment
         for environment in environments

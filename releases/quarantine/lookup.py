@@ -61,7 +61,7 @@ def find_version_quarantines(version: ArtifactVersion) -> list[QuarantineMatch]:
     ]
 
 
-def active_quarantines(bars: Sequence[QuarantineMatch]) -> list[QuarantineMatch]:
+def get_active_quarantines(bars: Sequence[QuarantineMatch]) -> list[QuarantineMatch]:
     """Return the quarantines that have not been removed."""
     return [bar for bar in bars if bar.bar.lifted_at is None]
 
@@ -73,7 +73,7 @@ def check_not_quarantined(release: Release) -> None:
         Barred: names the content and the reason.
     """
     versions = release.artifact_versions.select_related("artifact")
-    active = active_quarantines(find_release_quarantines(release, list(versions)))
+    active = get_active_quarantines(find_release_quarantines(release, list(versions)))
     if active:
         raise Quarantined(
             " ".join(match.sentence for match in active),
@@ -104,7 +104,7 @@ def _has_active_quarantine(digest: OuterRef, project: OuterRef) -> Exists:
     return Exists(Bar.objects.active().filter(in_scope, digest=digest))
 
 
-def requests_containing_digest(digest: str) -> Q:
+def find_requests_containing_digest(digest: str) -> Q:
     """Return a filter for the change requests whose release has or contains the digest."""
     items = ReleaseItem.objects.filter(artifact_version__digest=digest)
     releases = Release.objects.filter(Q(content_digest=digest) | Q(pk__in=items.values("release")))

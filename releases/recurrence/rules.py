@@ -37,7 +37,7 @@ _ONE_MICROSECOND: Final = timedelta(microseconds=1)
 """Added to an exclusive end to make it inclusive."""
 
 
-class Span(NamedTuple):
+class TimeSpan(NamedTuple):
     """A time range with an exclusive end. Open-ended if ``ends`` is None."""
 
     starts: datetime
@@ -54,10 +54,10 @@ class RecurrenceSeries:
         self._length = local_duration if local_duration > timedelta() else ends_at - starts_at
         self._upcoming: Iterator[datetime] = iter(rrulestr(rule, dtstart=first))
         self._starts: list[datetime] = []
-        self._spans: list[Span] = []
+        self._spans: list[TimeSpan] = []
         self._lock = Lock()  # generators are not thread-safe
 
-    def at(self, timestamp: datetime) -> Span | None:
+    def at(self, timestamp: datetime) -> TimeSpan | None:
         """Return the occurrence that contains the timestamp. If several do, the one that ends last."""
         match, ends = None, timestamp
         for number in range(self._count_started(timestamp) - 1, -1, -1):
@@ -68,12 +68,12 @@ class RecurrenceSeries:
                 match, ends = span, span.ends
         return match
 
-    def after(self, timestamp: datetime) -> Span | None:
+    def after(self, timestamp: datetime) -> TimeSpan | None:
         """Return the first occurrence that starts after the timestamp."""
         index = self._count_started(timestamp)
         return self._spans[index] if index < len(self._spans) else None
 
-    def between(self, since: datetime, until: datetime) -> list[Span]:
+    def between(self, since: datetime, until: datetime) -> list[TimeSpan]:
         """Return the occurrences that overlap the range."""
         return [
             span
@@ -81,7 +81,7 @@ class RecurrenceSeries:
             if span.starts < until and span.ends and span.ends > since
         ]
 
-    def last(self) -> Span | None:
+    def last(self) -> TimeSpan | None:
         """Return the last occurrence of a rule that has a COUNT."""
         self._count_started(datetime.max.replace(tzinfo=UTC))
         return self._spans[-1] if self._spans else None
@@ -101,10 +101,10 @@ class RecurrenceSeries:
                 self._spans.append(self._build_span(start))
                 self._starts.append(self._spans[-1].starts)
 
-    def _build_span(self, start: datetime) -> Span:
+    def _build_span(self, start: datetime) -> TimeSpan:
         starts, ends = start.astimezone(UTC), (start + self._length).astimezone(UTC)
         # Start and end can both fall in the hour that daylight saving time skips.
-        return Span(starts, ends if ends > starts else starts + self._length)
+        return TimeSpan(starts, ends if ends > starts else starts + self._length)
 
 
 @lru_cache(maxsize=8192)
@@ -150,8 +150,8 @@ def get_series_end(rule: str, zone: str, starts_at: datetime, ends_at: datetime)
 
 
 def split_series(
-    rule: str, zone: str, first: Span, excluded: Collection[datetime]
-) -> Iterator[tuple[Span, str]]:
+    rule: str, zone: str, first: TimeSpan, excluded: Collection[datetime]
+) -> Iterator[tuple[TimeSpan, str]]:
     """Split a series at excluded dates, yielding the first occurrence and the rule of each run.
 
     Args:
@@ -180,12 +180,14 @@ def split_series(
     )
 
 
-def _get_started_between(occurrences: RecurrenceSeries, since: Span, until: datetime) -> list[Span]:
+def _get_started_between(
+    occurrences: RecurrenceSeries, since: TimeSpan, until: datetime
+) -> list[TimeSpan]:
     spans = occurrences.between(since.starts, until + _ONE_MICROSECOND)
     return [span for span in spans if span.starts >= since.starts]
 
 
-def _build_run_rule(run: Sequence[Span], rule: str) -> str:
+def _build_run_rule(run: Sequence[TimeSpan], rule: str) -> str:
     """Return a rule for exactly these occurrences, or an empty string if there is only one."""
     return truncate_rule(rule, run[-1].starts) if len(run) > 1 else ""
 

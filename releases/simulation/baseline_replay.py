@@ -7,9 +7,13 @@ from django.utils import timezone
 
 from catalog.models import Environment, User
 from releases.models import BaselinePolicy, ChangeRequest
-from releases.policy.baselines.effective import effective_policies
+from releases.policy.baselines.effective import get_effective_policies
 from releases.policy.document import Policy
-from releases.simulation.policy_replay import REPLAY_WINDOW, Replay, replay_effective
+from releases.simulation.policy_replay import (
+    REPLAY_WINDOW,
+    PolicyReplayResult,
+    replay_effective_policy,
+)
 
 MAX_ENVIRONMENTS: Final = 200
 MAX_REQUESTS: Final = 5000
@@ -20,7 +24,7 @@ class EnvironmentReplay(NamedTuple):
     """The replay of one environment."""
 
     environment: Environment
-    replay: Replay
+    replay: PolicyReplayResult
 
 
 @dataclass
@@ -54,7 +58,7 @@ def replay_baseline(proposed: BaselinePolicy, *, by: User) -> BaselineReplay:
     recent = ChangeRequest.objects.filter(requested_at__gte=timezone.now() - REPLAY_WINDOW)
     used = visible.filter(pk__in=recent.values("environment"))
     environments = list(used.select_related("project")[:MAX_ENVIRONMENTS])
-    policies = effective_policies(environments)
+    policies = get_effective_policies(environments)
     version = proposed.policy_version
     candidate = {version.policy.name: Policy.from_document(version.document)}
     for environment in environments:
@@ -63,7 +67,7 @@ def replay_baseline(proposed: BaselinePolicy, *, by: User) -> BaselineReplay:
         current = policies[environment.pk]
         effective = replace(current, baselines={**current.baselines, **candidate})
         report.results.append(
-            EnvironmentReplay(environment, replay_effective(effective, environment))
+            EnvironmentReplay(environment, replay_effective_policy(effective, environment))
         )
     report.skipped = used.count() - len(report.results)
     return report

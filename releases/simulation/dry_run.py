@@ -6,9 +6,9 @@ from datetime import datetime
 from django.utils import timezone
 
 from catalog.models import Environment, User
-from catalog.permissions import check_in_use
+from catalog.permissions import check_not_archived_or_retired
 from releases.actions.create_release import compute_content_digest, get_release_versions
-from releases.evaluation.evaluator import Evaluation, evaluate
+from releases.evaluation.evaluator import ChangeRequestEvaluation, evaluate
 from releases.models import ChangeKind, ChangeRequest, Release, ReleaseItem
 from releases.states import ChangeRequestState
 
@@ -23,7 +23,7 @@ def simulate_change_request(
     kind: str = ChangeKind.PROMOTION,
     not_before: datetime | None = None,
     by: User,
-) -> Evaluation:
+) -> ChangeRequestEvaluation:
     """Evaluate a change request as if ``by`` had submitted it now.
 
     Args:
@@ -34,7 +34,7 @@ def simulate_change_request(
         ReleaseRefused: the versions do not form a valid release.
         WrongMoment: the environment is retired.
     """
-    check_in_use(environment)
+    check_not_archived_or_retired(environment)
     now = timezone.now()
     if isinstance(content, Release):
         release = content

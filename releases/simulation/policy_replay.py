@@ -36,10 +36,14 @@ from releases.models import (
     ReleaseItem,
 )
 from releases.models.evidence import is_about_content
-from releases.policy.baselines.effective import EffectivePolicy, effective_policy, evaluated_policy
-from releases.policy.document import ApprovalRule, Policy, StandardChangeRules, UnknownAuthors
-from releases.policy.quorum import Rule, check_feasibility
-from releases.policy.standard_result import StandardResult
+from releases.policy.baselines.effective import (
+    EffectivePolicy,
+    get_effective_policy,
+    get_evaluated_policy,
+)
+from releases.policy.document import ApprovalRule, Policy, StandardChangeRules, UnknownAuthorsAction
+from releases.policy.quorum import QuorumRule, check_quorum_feasibility
+from releases.policy.standard_change_result import StandardChangeResult
 from releases.states import FINAL_STATES, GateVerdict
 
 REPLAY_WINDOW: Final = timedelta(days=90)
@@ -77,7 +81,7 @@ class RuleUsage:
 
 
 @dataclass
-class Replay:
+class PolicyReplayResult:
     """The result of a replay.
 
     Attributes:
@@ -100,28 +104,28 @@ class Replay:
 
 def replay_policy(
     policy: Policy, environment: Environment, *, since: datetime | None = None
-) -> Replay:
+) -> PolicyReplayResult:
     """Replay the environment's requests (default: the last 90 days) as if this were its own policy.
 
     The active baselines apply as well.
     """
-    effective = replace(effective_policy(environment), own=policy)
-    return replay_effective(effective, environment, since=since)
+    effective = replace(get_effective_policy(environment), own=policy)
+    return replay_effective_policy(effective, environment, since=since)
 
 
-def replay_effective(
+def replay_effective_policy(
     effective: EffectivePolicy, environment: Environment, *, since: datetime | None = None
-) -> Replay:
+) -> PolicyReplayResult:
     """Evaluate the environment's past change requests against these policies; some queries per 500."""
     policy = effective.policy
     if policy is None:
-        return Replay()
+        return PolicyReplayResult()
     start_time = since or timezone.now() - REPLAY_WINDOW
     queryset = ChangeRequest.objects.filter(environment=environment, requested_at__gte=start_time)
     numbers = list(
         queryset.order_by("-number").values_list("number", flat=True)[: MAX_REPLAYED_REQUESTS + 1]
     )
-    replay_result = Replay(has_more=len(numbers) > MAX_REPLAYED_REQUESTS)
+    replay_result = PolicyReplayResult(has_more=len(numbers) > MAX_REPLAYED_REQUESTS)
     replayer = _Replayer(effective, policy, environment)
     for start in range(0, min(len(numbers), MAX_REPLAYED_REQUESTS), BATCH_SIZE):
         batch = numbers[start : start + BATCH_SIZE]
@@ -245,7 +249,9 @@ class _Replayer:
         self._gates_then: dict[tuple[int | None, str], Mapping[str, Any]] = {}
         self._signable: dict[Any, str] = {}
 
-    def judge(self, request: ChangeRequest, past: _History, replay_result: Replay) -> None:
+    def judge(
+        self, request: ChangeRequest, past: _History, replay_result: PolicyReplayResult
+    ) -> None:
         """Evaluate the request and add it to the matching category of the result."""
         results = past.results.get(request.pk, ())
         if not results:
@@ -282,7 +288,7 @@ class _Replayer:
 
     def _classify_standard(
         self, section: StandardChangeRules, request: ChangeRequest, past: _History
-    ) -> StandardResult:
+    ) -> StandardChangeResult:
         """Classify the request against the versions that were live at its last evaluation."""
         request.project = self.environment.project
         steps = []
@@ -297,7 +303,11 @@ class _Replayer:
         return classify_standard_change(section, request, steps, (), past.outcomes)
 
     def _count_approvals(
-        self, request: ChangeRequest, policy: Policy, past: _History, replay_result: Replay
+        self,
+        request: ChangeRequest,
+        policy: Policy,
+        past: _History,
+        replay_result: PolicyReplayResult,
     ) -> None:
         asked_then = {rule["name"] for rule in request.rules}
         for rule in policy.approvals:
@@ -317,10 +327,10 @@ class _Replayer:
         excluded = frozenset(makers & frozenset[int]().union(*holders.values()))
         if (key, excluded) not in self._signable:
             rules = [
-                Rule(rule.name, rule.required, holders[rule.name] - excluded)
+                QuorumRule(rule.name, rule.required, holders[rule.name] - excluded)
                 for rule in policy.approvals
             ]
-            self._signable[key, excluded] = check_feasibility(rules).message
+            self._signable[key, excluded] = check_quorum_feasibility(rules).message
         return self._signable[key, excluded]
 
     def _evaluate_gates(
@@ -368,7 +378,7 @@ class _Replayer:
     ) -> tuple[GateVerdict | None, str]:
         key = (request.policy_version_id, str(request.stated_baselines))  # type: ignore[attr-defined]  # annotated
         if key not in self._gates_then:
-            then = evaluated_policy(request)
+            then = get_evaluated_policy(request)
             self._gates_then[key] = {gate.name: gate for gate in then.gates} if then else {}
         if self._gates_then[key].get(gate.name) == gate:
             for result in results:
@@ -392,7 +402,7 @@ class _Replayer:
         stored = next((result for result in results if result.name == KNOWN_AUTHORS_GATE), None)
         if stored is None or stored.outcome == GateVerdict.PASS:
             return GateVerdict.PASS, ""
-        allowed = self.policy.unknown_authors is UnknownAuthors.ALLOW
+        allowed = self.policy.unknown_authors is UnknownAuthorsAction.ALLOW
         return GateVerdict.WARN if allowed else GateVerdict.FAIL, "An author is unknown."
 
 

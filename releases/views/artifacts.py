@@ -23,7 +23,7 @@ from releases.changes.list_rows import get_avatar_kind
 from releases.evidence.attachments import open_report
 from releases.evidence.display import build_evidence_context, describe_replaced, get_kind_title
 from releases.evidence.multi_file import ReportFile
-from releases.evidence.recording import requests_affected_by_evidence
+from releases.evidence.recording import find_requests_affected_by_evidence
 from releases.forms.changes import (
     ArtifactFilter,
     EvidenceForm,
@@ -188,7 +188,7 @@ class _AddMixedReports(PageAction):
                 for result in results
             ],
             checked_again=ChangeRequest.objects.open()
-            .filter(requests_affected_by_evidence(subject))
+            .filter(find_requests_affected_by_evidence(subject))
             .select_related("environment")
             .order_by("number")
             if any(result.evidence for result in results)

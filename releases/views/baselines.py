@@ -16,7 +16,7 @@ from releases.actions.activate_baseline import activate_baseline
 from releases.actions.remove_baseline import remove_baseline
 from releases.forms.baselines import BaselineForm
 from releases.models import BaselinePolicy, Policy, PolicyVersion
-from releases.policy.baselines.proposal import build_proposal
+from releases.policy.baselines.proposal import build_baseline_proposal
 from releases.policy.baselines.scope import BaselineVisibility
 from releases.simulation.baseline_replay import replay_baseline
 from releases.simulation.policy_replay import REPLAY_WINDOW
@@ -79,7 +79,7 @@ class EditBaseline(PageAction):
                 HTTPStatus.UNPROCESSABLE_ENTITY if form.is_bound else HTTPStatus.OK
             )
         try:
-            proposal = build_proposal(**self._get_action_arguments(), by=self.caller)
+            proposal = build_baseline_proposal(**self._get_action_arguments(), by=self.caller)
         except ACTION_ERRORS as error:
             return self.render_page(add_errors_to_form(form, error))
         report = replay_baseline(proposal.proposed, by=self.caller)

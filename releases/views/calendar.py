@@ -17,8 +17,8 @@ from django.utils.html import format_html
 from catalog.models import Project, Team
 from catalog.views.page import Page
 from releases.calendar.agenda import (
-    Agenda,
     AgendaFilter,
+    CalendarAgenda,
     CalendarChange,
     PeriodOccurrence,
     load_agenda,
@@ -26,7 +26,7 @@ from releases.calendar.agenda import (
 from releases.calendar.permissions import CalendarAccess, get_calendar_access
 from releases.forms.calendar import CalendarFilter
 from releases.models import Lock, Period, PeriodKind
-from releases.recurrence.rules import Span
+from releases.recurrence.rules import TimeSpan
 
 MAX_CHANGES_PER_DAY: Final = {"month": 3, "week": 12, "day": 300}
 """Changes shown per day, by view."""
@@ -36,7 +36,7 @@ MAX_ACTIVE_PERIODS: Final = 50
 _ONE_WEEK: Final = timedelta(days=7)
 
 
-class PeriodOnDay(NamedTuple):
+class CalendarDayEntry(NamedTuple):
     """A freeze or a change window on one day."""
 
     period: Period
@@ -53,7 +53,7 @@ class CalendarDay:
     is_today: bool
     is_outside: bool
     """Whether the day belongs to the previous or next month."""
-    periods: list[PeriodOnDay] = field(default_factory=list)
+    periods: list[CalendarDayEntry] = field(default_factory=list)
     locks: list[Lock] = field(default_factory=list)
     changes: list[CalendarChange] = field(default_factory=list)
     hidden_occurrences: Counter[int] = field(default_factory=Counter)
@@ -73,10 +73,10 @@ class CalendarDay:
                     hours = format_html(
                         "{} and {}", existing.hours, _format_hours(occurrence.span, self.date)
                     )
-                    self.periods[index] = PeriodOnDay(period, hours)
+                    self.periods[index] = CalendarDayEntry(period, hours)
                     return
         if len(self.periods) < MAX_PERIODS_PER_DAY[view]:
-            self.periods.append(PeriodOnDay(period, _format_hours(occurrence.span, self.date)))
+            self.periods.append(CalendarDayEntry(period, _format_hours(occurrence.span, self.date)))
         else:
             self.hidden_occurrences[period.pk] += 1
 
@@ -151,7 +151,7 @@ class CalendarPage(Page):
         return f"{self.request.path}?{urlencode({'view': view, 'on': on.isoformat(), **filters})}"
 
     def _build_days(
-        self, agenda: Agenda, first: date, last: date, view: str, on: date
+        self, agenda: CalendarAgenda, first: date, last: date, view: str, on: date
     ) -> list[CalendarDay]:
         today, zone = timezone.localdate(), timezone.get_current_timezone()
         days = {
@@ -168,7 +168,7 @@ class CalendarPage(Page):
                 days[day].add_occurrence(occurrence, view)
         for lock in agenda.locks:
             ends = min(filter(None, (lock.until, lock.unlocked_at)), default=None)
-            for day in _get_overlapping_days(Span(lock.locked_at, ends), first, last, zone):
+            for day in _get_overlapping_days(TimeSpan(lock.locked_at, ends), first, last, zone):
                 days[day].locks.append(lock)
         for change in agenda.changes:
             days[timezone.localdate(change.moment)].changes.append(change)
@@ -241,7 +241,7 @@ def _freezes_first(occurrence: PeriodOccurrence) -> bool:
     return occurrence.period.kind != PeriodKind.FREEZE
 
 
-def _format_hours(span: Span, day: date) -> str:
+def _format_hours(span: TimeSpan, day: date) -> str:
     """Format the part of the span that falls on the day. Empty for the whole day.
 
     The page shows the time zone once at the top. Screen readers announce it with each time.
@@ -258,7 +258,7 @@ def _format_hours(span: Span, day: date) -> str:
     return format_html('{}<span class="visually-hidden"> {}</span>', hours, zone)
 
 
-def _get_overlapping_days(span: Span, first: date, last: date, zone: tzinfo) -> Iterator[date]:
+def _get_overlapping_days(span: TimeSpan, first: date, last: date, zone: tzinfo) -> Iterator[date]:
     """Yield the days that overlap the span."""
     starts = max(span.starts.astimezone(zone).date(), first)
     if span.ends is None:

@@ -14,7 +14,7 @@ from releases.actions.calendar_feed import (
     revoke_calendar_feed,
 )
 from releases.actions.import_freezes import import_freezes
-from releases.calendar.ical_export import CONTENT_TYPE, export_ical
+from releases.calendar.ical_export import ICAL_CONTENT_TYPE, export_ical
 from releases.calendar.ical_import import MAX_CALENDAR_BYTES
 from releases.calendar.permissions import get_calendar_access
 from releases.forms.calendar import FreezeImportForm
@@ -106,6 +106,6 @@ def serve_calendar_feed(_request: HttpRequest, secret: str) -> HttpResponse:
     user = find_feed_owner(secret)
     if user is None:
         raise Http404("Calendar feed not found.")
-    response = HttpResponse(export_ical(user), content_type=CONTENT_TYPE)
+    response = HttpResponse(export_ical(user), content_type=ICAL_CONTENT_TYPE)
     response["Cache-Control"] = "private, max-age=300"
     return response

@@ -13,7 +13,7 @@ from django.shortcuts import get_object_or_404
 from django.urls import reverse
 from django.utils.functional import cached_property
 
-from audit.errors import NotRecordable
+from audit.errors import InvalidAuditEvent
 from catalog.access.project_permissions import ProjectPermissions, get_project_permissions
 from catalog.errors import DomainError
 from catalog.models import ArtifactKind, ArtifactVersion, ProjectUserObjectPermission
@@ -25,7 +25,7 @@ from releases.actions.review_card import get_reviewer_conflict, review_model_car
 from releases.actions.save_card import save_model_card
 from releases.errors import CardChanged
 from releases.forms.cards import (
-    NO_CARD,
+    NO_CARD_FILTER_VALUE,
     ImportCardForm,
     ModelCardFilterForm,
     ModelCardForm,
@@ -249,7 +249,7 @@ class EditModelCard(_CardFormPage):
         return f"Revision {revision.number} saved."
 
     def render_error(
-        self, error: DomainError | NotRecordable, form: forms.Form | None
+        self, error: DomainError | InvalidAuditEvent, form: forms.Form | None
     ) -> HttpResponse:
         """On an edit conflict, link to the other revision and let the user submit again to overwrite it."""
         if not isinstance(error, CardChanged):
@@ -345,7 +345,7 @@ class ModelCardsPage(Page):
             filter_form.cleaned_data if filter_form.is_bound and filter_form.is_valid() else {}
         )
         condition = Q(card__in=self._filter_cards(filters))
-        if filters.get("state", "") in {"", NO_CARD} and filters.get("who") != "me":
+        if filters.get("state", "") in {"", NO_CARD_FILTER_VALUE} and filters.get("who") != "me":
             condition |= Q(pk__in=self._get_versions_without_card(filters))
         rows = ArtifactVersion.objects.filter(condition)
         rows = rows.select_related("artifact__project", "card__owner")
@@ -366,7 +366,7 @@ class ModelCardsPage(Page):
 
     def _filter_cards(self, filters: dict[str, Any]) -> "QuerySet[ModelCard]":
         rows = ModelCard.objects.visible_to(self.caller)
-        if filters.get("state") == NO_CARD:
+        if filters.get("state") == NO_CARD_FILTER_VALUE:
             return rows.none()
         rows = rows.overdue() if filters.get("state") == "overdue" else rows.requiring_review()
         if filters.get("state") == "unreviewed":

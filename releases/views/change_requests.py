@@ -16,7 +16,7 @@ from catalog.permissions import Permission, require_permission
 from catalog.views.page import FormPage, Page
 from catalog.views.pagination import KeysetPage, paginate
 from catalog.views.projects import ProjectPage
-from releases.actions.submit import NEXT_WINDOW, submit
+from releases.actions.submit import NEXT_CHANGE_WINDOW, submit
 from releases.blockers.calendar import find_calendar_blockers
 from releases.calendar.environment_calendar import load_environment_calendars
 from releases.changes import list_rows
@@ -177,7 +177,7 @@ class NewChangeRequest(FormPage, ProjectPage):
         change_request = submit(
             release,
             environment,
-            when=NEXT_WINDOW if fields["next_window"] else "",
+            when=NEXT_CHANGE_WINDOW if fields["next_window"] else "",
             by=self.caller,
             **{name: fields[name] for name in ChangeRequest.REQUESTER_FIELDS},
         )

@@ -11,13 +11,13 @@ from django.utils.functional import cached_property
 
 from catalog.errors import NotPermitted
 from catalog.views.page import FormPage, Page, PageAction
-from releases.actions.create_period import create_period
-from releases.actions.remove_period import remove_period
-from releases.actions.update_period import update_period
+from releases.actions.create_period import create_calendar_period
+from releases.actions.remove_period import remove_calendar_period
+from releases.actions.update_period import update_calendar_period
 from releases.calendar.agenda import get_occurrences
 from releases.calendar.permissions import CalendarAccess, get_calendar_access
 from releases.changes.list_rows import LIST_RELATED_FIELDS, build_request_row, summarize_blockers
-from releases.forms.calendar import PeriodForm, RemovePeriodForm, get_initial_period_values
+from releases.forms.calendar import CalendarPeriodForm, RemovePeriodForm, get_initial_period_values
 from releases.models import ChangeRequest, Period, PeriodKind
 from releases.states import ChangeRequestState
 from releases.views.calendar import get_requested_date
@@ -26,7 +26,7 @@ MAX_UPCOMING_OCCURRENCES: Final = 5
 MAX_WAITING_REQUESTS: Final = 20
 
 
-class NewPeriod(FormPage):
+class NewCalendarPeriodPage(FormPage):
     """``/calendar/new-freeze/`` and ``/calendar/new-window/``."""
 
     template_name = "catalog/project_form.html"
@@ -39,8 +39,8 @@ class NewPeriod(FormPage):
         access.require_any()
         return access
 
-    def get_form(self, data: Any = None) -> PeriodForm:
-        return PeriodForm(
+    def get_form(self, data: Any = None) -> CalendarPeriodForm:
+        return CalendarPeriodForm(
             data,
             kind=self.kind,
             projects=self.calendar_access.projects,
@@ -68,7 +68,9 @@ class NewPeriod(FormPage):
 
     def perform_action(self, fields: dict[str, Any]) -> str | HttpResponse:
         """Create the period and redirect to it."""
-        return redirect("releases:period", create_period(self.kind, **fields, by=self.caller).pk)
+        return redirect(
+            "releases:period", create_calendar_period(self.kind, **fields, by=self.caller).pk
+        )
 
 
 _FORM_TEXT: Final = {
@@ -89,19 +91,19 @@ _FORM_TEXT: Final = {
 }
 
 
-class NewFreeze(NewPeriod):
+class NewFreezePage(NewCalendarPeriodPage):
     """``/calendar/new-freeze/``."""
 
     kind = PeriodKind.FREEZE
 
 
-class NewWindow(NewPeriod):
+class NewChangeWindowPage(NewCalendarPeriodPage):
     """``/calendar/new-window/``."""
 
     kind = PeriodKind.WINDOW
 
 
-class PeriodPage(Page):
+class CalendarPeriodPage(Page):
     """``/calendar/<id>/``."""
 
     template_name = "releases/calendar/restriction.html"
@@ -148,14 +150,14 @@ class PeriodPage(Page):
         return RemovePeriodForm(data, others=Period.objects.from_same_import(self.period).count())
 
 
-class EditPeriod(FormPage, PeriodPage):
+class EditCalendarPeriodPage(FormPage, CalendarPeriodPage):
     """``/calendar/<id>/edit/``."""
 
     template_name = "catalog/project_form.html"
 
-    def get_form(self, data: Any = None) -> PeriodForm:
+    def get_form(self, data: Any = None) -> CalendarPeriodForm:
         access = get_calendar_access(self.caller)
-        return PeriodForm(
+        return CalendarPeriodForm(
             data, kind=self.period.kind, projects=access.projects, everywhere=access.can_manage_all,
             initial=get_initial_period_values(self.period),
         )  # fmt: skip
@@ -181,11 +183,11 @@ class EditPeriod(FormPage, PeriodPage):
     def perform_action(self, fields: dict[str, Any]) -> str:
         if fields["starts_at"] is None:
             del fields["starts_at"]
-        update_period(self.period, **fields, by=self.caller)
+        update_calendar_period(self.period, **fields, by=self.caller)
         return "Changes saved."
 
 
-class RemovePeriod(PageAction, PeriodPage):
+class RemoveCalendarPeriod(PageAction, CalendarPeriodPage):
     """``/calendar/<id>/lift/``."""
 
     def get_form(self, data: Any = None) -> RemovePeriodForm:
@@ -196,6 +198,6 @@ class RemovePeriod(PageAction, PeriodPage):
         return super().post(request, **kwargs)
 
     def perform_action(self, fields: dict[str, Any]) -> str:
-        remove_period(self.period, **fields, by=self.caller)
+        remove_calendar_period(self.period, **fields, by=self.caller)
         subject = "Imported freezes" if fields.get("together") else self.period.get_kind_display()
         return f"{subject} removed. Waiting changes can now continue."

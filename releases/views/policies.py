@@ -16,7 +16,7 @@ from catalog.models import Environment
 from catalog.permissions import (
     GlobalPermission,
     Permission,
-    check_in_use,
+    check_not_archived_or_retired,
     get_permitted_environment_ids,
     has_global_permission,
     is_administrator,
@@ -205,7 +205,7 @@ class ChoosePolicy(FormPage, BaseEnvironmentPage):
 
     def get_context(self) -> dict[str, Any]:
         """Check the permission before showing the form."""
-        check_in_use(self.environment)
+        check_not_archived_or_retired(self.environment)
         if not self.permissions.has(Permission.ACTIVATE_POLICY, self.environment.pk):
             require_permission(Permission.ACTIVATE_POLICY, self.caller, self.environment)
         return {

@@ -32,10 +32,10 @@ from releases.forms.policies import (
 )
 from releases.forms.policy_draft import (
     APPROVAL_SCOPES,
+    describe_draft_time_limits,
     list_requirements,
     remove_requirement,
     summarize_approval_rules,
-    times_in,
     toggle_require_ci,
 )
 from releases.forms.policy_time_limits import TimeLimitsForm
@@ -162,7 +162,7 @@ class EditPolicyPage(FormPage, PolicyPage):
             "place": preview_form,
             "where": environment,
             "times_form": TimeLimitsForm(form.data if form.is_bound else None, document=document),
-            "times": times_in(policy) if policy else [],
+            "times": describe_draft_time_limits(policy) if policy else [],
             "windows": load_environment_calendar(environment, at=timezone.now()).windows
             if environment
             else [],

@@ -26,8 +26,8 @@ from releases.evidence.display import build_evidence_context
 from releases.forms.changes import EvidenceForm, MixedReportsForm, NewReleaseForm
 from releases.models import ChangeRequest, Release
 from releases.quarantine.lookup import (
-    active_quarantines,
     find_release_quarantines,
+    get_active_quarantines,
     is_quarantined_expression,
 )
 
@@ -113,7 +113,7 @@ class ReleasePage(ProjectPage):
             :MAX_REQUESTS
         ]
         versions = [item.artifact_version for item in _get_items(release)]
-        quarantines = active_quarantines(find_release_quarantines(release, versions))
+        quarantines = get_active_quarantines(find_release_quarantines(release, versions))
         return {
             **super().get_context(),
             "release": release,

@@ -15,7 +15,7 @@ from releases.views.policies import PolicyVersionPage, get_visible_activations
 MAX_CASES_SHOWN = 50
 
 
-class ReplayPage(PolicyVersionPage):
+class PolicyReplayPage(PolicyVersionPage):
     """``/policies/<name>/versions/<number>/replay/?environment=``.
 
     Defaults to an environment where the policy is active.

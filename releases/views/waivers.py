@@ -9,7 +9,7 @@ from django.urls import reverse
 from django.utils.functional import cached_property
 from django.utils.text import Truncator
 
-from audit.errors import NotRecordable
+from audit.errors import InvalidAuditEvent
 from catalog.errors import DomainError
 from catalog.models import get_system_user
 from catalog.permissions import Permission, has_permission, require_permission
@@ -107,7 +107,7 @@ class WaiveGate(FormPage):
         )
 
     def render_error(
-        self, error: DomainError | NotRecordable, form: forms.Form | None
+        self, error: DomainError | InvalidAuditEvent, form: forms.Form | None
     ) -> HttpResponse:
         """Keep the user's input, and show the current gate results if they have changed."""
         if isinstance(error, StaleStatement):

@@ -15,14 +15,14 @@ from audit.recording.record import record
 from catalog.models import User
 from releases.approvals.statement import describe_statement_changes
 from releases.audit_events import ReleaseEvent
-from releases.blockers.start_check import StartCheck
+from releases.blockers.start_check import DeploymentStartCheck
 from releases.changes.queue import enqueue_deployment, enqueue_dry_run
 from releases.contents.version_changes import serialize_for_display
 from releases.evaluation.approval_progress import serialize_rule_progress
-from releases.evaluation.evaluator import Evaluation, evaluate
+from releases.evaluation.evaluator import ChangeRequestEvaluation, evaluate
 from releases.evaluation.warnings import collect_warnings
 from releases.models import Approval, ChangeRequest, GateResult, Statement
-from releases.states import APPROVED_STATES, ChangeRequestState, Transition
+from releases.states import APPROVED_STATES, ChangeRequestState, ChangeRequestTransition
 from releases.workflow.contributors import sync_contributors
 from releases.workflow.transitions import apply_transition
 
@@ -37,8 +37,12 @@ _EVALUATION_FIELDS = [
 
 
 def apply_evaluation(
-    change_request: ChangeRequest, *, by: User, why: str, evaluation: Evaluation | None = None
-) -> Evaluation:
+    change_request: ChangeRequest,
+    *,
+    by: User,
+    why: str,
+    evaluation: ChangeRequestEvaluation | None = None,
+) -> ChangeRequestEvaluation:
     """Evaluate the change request and store the result.
 
     Args:
@@ -55,7 +59,7 @@ def apply_evaluation(
     if not is_current:
         apply_transition(
             change_request,
-            Transition.CHECK,
+            ChangeRequestTransition.CHECK,
             ReleaseEvent.CHECKING,
             by=by,
             why=why,
@@ -80,7 +84,7 @@ def apply_evaluation(
     return evaluation
 
 
-def _is_state_current(change_request: ChangeRequest, evaluation: Evaluation) -> bool:
+def _is_state_current(change_request: ChangeRequest, evaluation: ChangeRequestEvaluation) -> bool:
     """Return whether the current state still matches the evaluation."""
     is_same_statement = bool(
         change_request.statement and change_request.statement.digest == evaluation.digest
@@ -105,7 +109,9 @@ def _has_same_blockers(change_request: ChangeRequest, blockers: Sequence[str]) -
     return bool(blockers) and change_request.blocking == blockers
 
 
-def _describe_statement_changes(change_request: ChangeRequest, evaluation: Evaluation) -> list[str]:
+def _describe_statement_changes(
+    change_request: ChangeRequest, evaluation: ChangeRequestEvaluation
+) -> list[str]:
     before = change_request.statement
     if before is None or before.digest == evaluation.digest:
         return []
@@ -113,7 +119,11 @@ def _describe_statement_changes(change_request: ChangeRequest, evaluation: Evalu
 
 
 def _invalidate_approvals(
-    change_request: ChangeRequest, evaluation: Evaluation, changes: list[str], *, by: User
+    change_request: ChangeRequest,
+    evaluation: ChangeRequestEvaluation,
+    changes: list[str],
+    *,
+    by: User,
 ) -> None:
     """Invalidate approvals that are outdated, expired, or by users who are no longer eligible."""
     valid_ids = {approval.pk for approval in evaluation.approvals}
@@ -145,7 +155,7 @@ def _get_approver_names(invalidated: Sequence[Approval]) -> PersonalText:
     return PersonalText(names, *(approval.person.pseudonym for approval in invalidated))
 
 
-def _store_evaluation(change_request: ChangeRequest, evaluation: Evaluation) -> None:
+def _store_evaluation(change_request: ChangeRequest, evaluation: ChangeRequestEvaluation) -> None:
     """Store the gate results, statement, rule progress and needed approvers for pages and clients."""
     GateResult.objects.filter(change_request=change_request).delete()
     GateResult.objects.bulk_create(build_gate_results(evaluation, change_request))
@@ -170,7 +180,7 @@ def _store_evaluation(change_request: ChangeRequest, evaluation: Evaluation) -> 
 
 
 def build_gate_results(
-    evaluation: Evaluation, change_request: ChangeRequest | None = None
+    evaluation: ChangeRequestEvaluation, change_request: ChangeRequest | None = None
 ) -> list[GateResult]:
     return [
         GateResult(
@@ -191,7 +201,9 @@ def build_gate_results(
     ]
 
 
-def _record_downgrade(change_request: ChangeRequest, evaluation: Evaluation, *, by: User) -> None:
+def _record_downgrade(
+    change_request: ChangeRequest, evaluation: ChangeRequestEvaluation, *, by: User
+) -> None:
     newer = [
         str(deployed.version)
         for step in evaluation.steps
@@ -208,7 +220,7 @@ def _record_downgrade(change_request: ChangeRequest, evaluation: Evaluation, *, 
     )
 
 
-def _store_dry_run(change_request: ChangeRequest, evaluation: Evaluation) -> None:
+def _store_dry_run(change_request: ChangeRequest, evaluation: ChangeRequestEvaluation) -> None:
     """Enqueue a dry run if there was none yet, or the target has changed."""
     dry_run = asdict(evaluation.dry_run) if evaluation.dry_run else {}
     if dry_run == change_request.dry_run:
@@ -219,13 +231,15 @@ def _store_dry_run(change_request: ChangeRequest, evaluation: Evaluation) -> Non
         enqueue_dry_run(change_request.number)
 
 
-def _advance(change_request: ChangeRequest, evaluation: Evaluation, *, by: User) -> None:
+def _advance(
+    change_request: ChangeRequest, evaluation: ChangeRequestEvaluation, *, by: User
+) -> None:
     """Move the change request from checking to the furthest state it can reach now."""
     digest = evaluation.digest
     if evaluation.blocking:
         apply_transition(
             change_request,
-            Transition.BLOCK,
+            ChangeRequestTransition.BLOCK,
             ReleaseEvent.BLOCKED,
             by=by,
             why=evaluation.blocking_log_message[:2000],
@@ -238,7 +252,7 @@ def _advance(change_request: ChangeRequest, evaluation: Evaluation, *, by: User)
     rules = ", ".join(f"{rule.required} of {rule.name}" for rule in evaluation.quorum.rules)
     apply_transition(
         change_request,
-        Transition.ASK,
+        ChangeRequestTransition.ASK,
         ReleaseEvent.AWAITING_APPROVAL,
         by=by,
         rules=rules or "no one (the policy has no approval rules)",
@@ -248,11 +262,13 @@ def _advance(change_request: ChangeRequest, evaluation: Evaluation, *, by: User)
         mark_approved(change_request, evaluation, by=by)
 
 
-def mark_approved(change_request: ChangeRequest, evaluation: Evaluation, *, by: User) -> None:
+def mark_approved(
+    change_request: ChangeRequest, evaluation: ChangeRequestEvaluation, *, by: User
+) -> None:
     """Awaiting approval → approved → scheduled or queued."""
     apply_transition(
         change_request,
-        Transition.APPROVE,
+        ChangeRequestTransition.APPROVE,
         ReleaseEvent.ALL_RULES_MET,
         by=by,
         statement_digest=evaluation.digest,
@@ -261,7 +277,7 @@ def mark_approved(change_request: ChangeRequest, evaluation: Evaluation, *, by: 
     _queue_or_wait(change_request, evaluation.start, by=by)
 
 
-def _queue_or_wait(change_request: ChangeRequest, start: StartCheck, *, by: User) -> bool:
+def _queue_or_wait(change_request: ChangeRequest, start: DeploymentStartCheck, *, by: User) -> bool:
     """Queue an approved request once it may start, and dequeue it while it may not.
 
     Returns whether the state changed.
@@ -270,13 +286,17 @@ def _queue_or_wait(change_request: ChangeRequest, start: StartCheck, *, by: User
         case ChangeRequestState.APPROVED | ChangeRequestState.SCHEDULED if start.now:
             name = change_request.environment.name
             apply_transition(
-                change_request, Transition.QUEUE, ReleaseEvent.QUEUED, by=by, environment=name
+                change_request,
+                ChangeRequestTransition.QUEUE,
+                ReleaseEvent.QUEUED,
+                by=by,
+                environment=name,
             )
             enqueue_deployment(change_request.number)
         case ChangeRequestState.APPROVED | ChangeRequestState.QUEUED if not start.now:
             apply_transition(
                 change_request,
-                Transition.SCHEDULE,
+                ChangeRequestTransition.SCHEDULE,
                 ReleaseEvent.SCHEDULED,
                 by=by,
                 until=_describe_wait(start),
@@ -287,12 +307,12 @@ def _queue_or_wait(change_request: ChangeRequest, start: StartCheck, *, by: User
     return True
 
 
-def _describe_wait(start: StartCheck) -> str:
+def _describe_wait(start: DeploymentStartCheck) -> str:
     opening = start.next_opening
     return f"{opening:%Y-%m-%d %H:%M} UTC" if opening else "its blockers are resolved"
 
 
-def _serialize_assignment(evaluation: Evaluation) -> list[dict[str, Any]]:
+def _serialize_assignment(evaluation: ChangeRequestEvaluation) -> list[dict[str, Any]]:
     """Return which approval counted for which rule; IDs and rule names only."""
     assignment = evaluation.quorum.assignment
     return [

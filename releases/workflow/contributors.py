@@ -4,7 +4,7 @@ from typing import Final
 
 from django.db import connection
 
-from releases.evaluation.evaluator import Evaluation
+from releases.evaluation.evaluator import ChangeRequestEvaluation
 from releases.models import ChangeRequest
 
 _SYNC_SQL: Final = """
@@ -18,7 +18,7 @@ ON CONFLICT DO NOTHING
 """
 
 
-def sync_contributors(change_request: ChangeRequest, evaluation: Evaluation) -> None:
+def sync_contributors(change_request: ChangeRequest, evaluation: ChangeRequestEvaluation) -> None:
     """Update the contributors in the caller's transaction; one query."""
     user_ids = {*evaluation.involvement.direct, *evaluation.authors.known}
     with connection.cursor() as cursor:

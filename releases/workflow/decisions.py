@@ -10,7 +10,7 @@ from releases.approvals.statement import describe_statement_changes
 from releases.audit_events import ReleaseEvent
 from releases.changes.queue import enqueue_reevaluation
 from releases.errors import NotAnApprover, SelfApproval, StaleStatement
-from releases.evaluation.evaluator import Evaluation
+from releases.evaluation.evaluator import ChangeRequestEvaluation
 from releases.models import ChangeRequest, Statement
 
 MAX_COMMENT_LENGTH = 4000
@@ -26,7 +26,7 @@ def clean_comment(comment: str) -> str:
 
 
 def check_statement_is_current(
-    change_request: ChangeRequest, reviewed_digest: str, evaluation: Evaluation
+    change_request: ChangeRequest, reviewed_digest: str, evaluation: ChangeRequestEvaluation
 ) -> None:
     """Reject a decision on any statement but the current one.
 

@@ -8,8 +8,8 @@ from django.utils import timezone
 from audit.recording.data_subjects import PersonalText
 from audit.recording.record import record
 from catalog.accounts.in_progress import (
-    Initiator,
-    WorkItem,
+    UnfinishedWorkItem,
+    WorkInitiator,
     build_initiator_filter,
     get_ids_from_token_events,
 )
@@ -24,12 +24,12 @@ from releases.states import (
     OPEN_STATES,
     STARTED_STATES,
     ChangeRequestState,
-    Transition,
+    ChangeRequestTransition,
 )
 from releases.workflow.transitions import apply_transition
 
 
-def find_active_change_requests(cause: Initiator) -> list[WorkItem]:
+def find_active_change_requests(cause: WorkInitiator) -> list[UnfinishedWorkItem]:
     """Return the unfinished change requests submitted by the account or token; one query."""
     rows = (
         ChangeRequest.objects.filter(
@@ -43,7 +43,7 @@ def find_active_change_requests(cause: Initiator) -> list[WorkItem]:
     return [_describe_request(row) for row in rows]
 
 
-def find_token_approvals(cause: Initiator) -> list[WorkItem]:
+def find_token_approvals(cause: WorkInitiator) -> list[UnfinishedWorkItem]:
     """Return the approvals given with the token for changes that have not started; two queries.
 
     Approvals of a deactivated account are invalidated regardless, so they are not listed.
@@ -64,12 +64,12 @@ def find_token_approvals(cause: Initiator) -> list[WorkItem]:
     return [_describe_approval(row) for row in rows]
 
 
-def _describe_request(row: ChangeRequest) -> WorkItem:
+def _describe_request(row: ChangeRequest) -> UnfinishedWorkItem:
     state = ChangeRequestState(row.state)
     when = ""
     if state == ChangeRequestState.SCHEDULED and row.not_before:
         when = f" for {row.not_before:%Y-%m-%d %H:%M} UTC"
-    return WorkItem(
+    return UnfinishedWorkItem(
         name=row.label,
         what=f"{_describe_change(row)}: {state.label.lower()}{when}.",
         url=get_change_request_url(row.number),
@@ -79,9 +79,9 @@ def _describe_request(row: ChangeRequest) -> WorkItem:
     )
 
 
-def _describe_approval(approval: Approval) -> WorkItem:
+def _describe_approval(approval: Approval) -> UnfinishedWorkItem:
     row = approval.change_request
-    return WorkItem(
+    return UnfinishedWorkItem(
         name=f"approval of {row.label}",
         what=f"{_describe_change(row)}: approved with this token.",
         url=get_change_request_url(row.number),
@@ -102,7 +102,7 @@ def _withdraw(number: int, *, reason: str, by: User) -> bool:
     comment = f"Stopped because {reason}."
     apply_transition(
         change_request,
-        Transition.WITHDRAW,
+        ChangeRequestTransition.WITHDRAW,
         ReleaseEvent.WITHDRAWN,
         by=by,
         private={"comment": comment},

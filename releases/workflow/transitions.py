@@ -9,25 +9,25 @@ from typing import Any
 
 from django.utils import timezone
 
-from audit.recording.record import Receipt, record
+from audit.recording.record import AuditEventReceipt, record
 from catalog.models import User
-from releases.approvals.emergency_reviews import open_review
+from releases.approvals.emergency_reviews import open_emergency_review
 from releases.audit_events import ReleaseEvent
 from releases.changes.pinning import pin_environment
 from releases.models import ChangeKind, ChangeRequest
-from releases.states import FINAL_STATES, Transition
+from releases.states import FINAL_STATES, ChangeRequestTransition
 
 
 def apply_transition(
     change_request: ChangeRequest,
-    transition: Transition,
+    transition: ChangeRequestTransition,
     event: ReleaseEvent,
     *,
     by: User,
     outcome: str = "success",
     private: dict[str, str] | None = None,
     **data: Any,
-) -> Receipt:
+) -> AuditEventReceipt:
     """Apply one transition and record it.
 
     Raises:
@@ -58,11 +58,11 @@ def apply_transition(
 
 def mark_deploying(change_request: ChangeRequest, *, by: User) -> None:
     change_request.check_again_at = None
-    apply_transition(change_request, Transition.START, ReleaseEvent.DEPLOYING, by=by)
+    apply_transition(change_request, ChangeRequestTransition.START, ReleaseEvent.DEPLOYING, by=by)
 
 
 def mark_verifying(change_request: ChangeRequest, *, by: User) -> None:
-    apply_transition(change_request, Transition.VERIFY, ReleaseEvent.VERIFYING, by=by)
+    apply_transition(change_request, ChangeRequestTransition.VERIFY, ReleaseEvent.VERIFYING, by=by)
 
 
 def mark_deployed(change_request: ChangeRequest, *, by: User, what: str) -> None:
@@ -76,7 +76,7 @@ def mark_deployed(change_request: ChangeRequest, *, by: User, what: str) -> None
     change_request.deployed_at = timezone.now()
     apply_transition(
         change_request,
-        Transition.FINISH,
+        ChangeRequestTransition.FINISH,
         ReleaseEvent.DEPLOYED,
         by=by,
         environment=change_request.environment.name,
@@ -84,30 +84,45 @@ def mark_deployed(change_request: ChangeRequest, *, by: User, what: str) -> None
         content_digest=change_request.release.content_digest,
         what=what,
     )
-    open_review(change_request, by=by)
+    open_emergency_review(change_request, by=by)
 
 
 def mark_failed(change_request: ChangeRequest, *, by: User, why: str) -> None:
     """Deploying or verifying → failed, with the error that the target reported."""
     apply_transition(
-        change_request, Transition.FAIL, ReleaseEvent.FAILED, by=by, outcome="failure", why=why
+        change_request,
+        ChangeRequestTransition.FAIL,
+        ReleaseEvent.FAILED,
+        by=by,
+        outcome="failure",
+        why=why,
     )
-    open_review(change_request, by=by)
+    open_emergency_review(change_request, by=by)
 
 
 def mark_aborted(change_request: ChangeRequest, *, by: User, why: str) -> None:
     """Deploying or verifying → aborted by freeze. The change itself did not fail."""
     apply_transition(
-        change_request, Transition.ABORT, ReleaseEvent.ABORTED, by=by, outcome="failure", why=why
+        change_request,
+        ChangeRequestTransition.ABORT,
+        ReleaseEvent.ABORTED,
+        by=by,
+        outcome="failure",
+        why=why,
     )
 
 
 def mark_errored(change_request: ChangeRequest, *, by: User, why: str) -> None:
     """Deploying or verifying → errored: the result is unknown."""
     apply_transition(
-        change_request, Transition.GIVE_UP, ReleaseEvent.ERRORED, by=by, outcome="error", why=why
+        change_request,
+        ChangeRequestTransition.GIVE_UP,
+        ReleaseEvent.ERRORED,
+        by=by,
+        outcome="error",
+        why=why,
     )
-    open_review(change_request, by=by)
+    open_emergency_review(change_request, by=by)
 
 
 def _mark_rolled_back(change_request: ChangeRequest, *, by: User) -> None:
@@ -119,7 +134,7 @@ def _mark_rolled_back(change_request: ChangeRequest, *, by: User) -> None:
     for request in replaced.select_for_update(of=("self",)):
         apply_transition(
             request,
-            Transition.ROLL_BACK,
+            ChangeRequestTransition.ROLL_BACK,
             ReleaseEvent.ROLLED_BACK,
             by=by,
             by_request=change_request.label,

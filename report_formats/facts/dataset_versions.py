@@ -12,7 +12,7 @@ from typing import Final
 STRONG: Final = "strong"
 WEAK: Final = "weak"
 NONE: Final = "none"
-STRENGTHS: Final = (NONE, WEAK, STRONG)
+DIGEST_STRENGTHS: Final = (NONE, WEAK, STRONG)
 """Ordered from weakest to strongest."""
 
 _HEX_PATTERN: Final = re.compile(r"[0-9a-fA-F]+")
@@ -33,7 +33,7 @@ class DigestAlgorithm:
     is_cryptographic: bool = False
 
 
-ALGORITHMS: Final[Mapping[str, DigestAlgorithm]] = {
+DIGEST_ALGORITHMS: Final[Mapping[str, DigestAlgorithm]] = {
     "sha256": DigestAlgorithm("SHA-256", STRONG, "identifies the content", is_cryptographic=True),
     "sha512": DigestAlgorithm("SHA-512", STRONG, "identifies the content", is_cryptographic=True),
     "md5": DigestAlgorithm("MD5", STRONG, "detects accidental changes, but not forgery (MD5)"),
@@ -62,7 +62,7 @@ def format_dataset_digest(algorithm: str, value: str) -> str:
 
 
 def detect_digest_algorithm(digest: str, *, strength: str = "") -> str:
-    """Return the key in ``ALGORITHMS`` for a digest.
+    """Return the key in ``DIGEST_ALGORITHMS`` for a digest.
 
     Args:
         strength: the strength reported by the model registry, used if the format is not recognized.
@@ -70,7 +70,7 @@ def detect_digest_algorithm(digest: str, *, strength: str = "") -> str:
     if not digest:
         return ""
     name, separator, value = digest.partition(":")
-    if separator and name in ALGORITHMS:
+    if separator and name in DIGEST_ALGORITHMS:
         return name
     hex_digits = (value or name).removesuffix(".dir")
     if _HEX_PATTERN.fullmatch(hex_digits):
@@ -82,4 +82,4 @@ def detect_digest_algorithm(digest: str, *, strength: str = "") -> str:
 
 def get_weakest_strength(strengths: Iterable[str]) -> str:
     """Return the lowest strength, or ``none`` if there are no values."""
-    return min(strengths, key=STRENGTHS.index, default=NONE)
+    return min(strengths, key=DIGEST_STRENGTHS.index, default=NONE)

@@ -6,7 +6,7 @@ from typing import Final
 from report_formats.errors import EvidenceRejected
 from report_formats.parsing.bounded_read import truncate_line
 
-METRIC_NAME: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_]{0,63}")
+METRIC_NAME_PATTERN: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_]{0,63}")
 # CEL keywords: `evidence.in` is a syntax error.
 _RESERVED: Final = frozenset({"in", "true", "false", "null"})
 # Spaces and ASCII punctuation, except the dot.
@@ -24,7 +24,7 @@ def normalize_metric_name(raw_name: str) -> str:
         raise EvidenceRejected(
             f"A metric cannot be named {name} because that is a reserved word in gate expressions."
         )
-    if not METRIC_NAME.fullmatch(name):
+    if not METRIC_NAME_PATTERN.fullmatch(name):
         raise EvidenceRejected(
             f"The metric name {truncate_line(ascii(raw_name), 60)} cannot be used in a gate expression. "
             "Use at most 64 letters, digits and underscores, and do not start with a "
@@ -35,4 +35,4 @@ def normalize_metric_name(raw_name: str) -> str:
 
 def _format_suggestion(name: str) -> str:
     suggested = re.sub(r"[^A-Za-z0-9]+", "_", name).strip("_")
-    return f"; for example, {suggested}" if METRIC_NAME.fullmatch(suggested) else ""
+    return f"; for example, {suggested}" if METRIC_NAME_PATTERN.fullmatch(suggested) else ""

@@ -14,8 +14,8 @@ from common.canonical import Json
 from report_formats.dataset_kind import DatasetKind
 from report_formats.errors import EvidenceRejected
 from report_formats.facts.dataset_versions import (
-    ALGORITHMS,
-    STRENGTHS,
+    DIGEST_ALGORITHMS,
+    DIGEST_STRENGTHS,
     format_dataset_digest,
     get_weakest_strength,
 )
@@ -25,7 +25,7 @@ from report_formats.parsing.strict_json import read_json
 from report_formats.port import Parsed
 from report_formats.sniffing import ReportPreview
 
-SCHEMA: Final = "gatehouse.datasets/v1"
+REPORT_SCHEMA_ID: Final = "gatehouse.datasets/v1"
 MAX_REPORT_BYTES: Final = 1024 * 1024
 MAX_DATASETS: Final = 500
 MAX_NAME_LENGTH: Final = 200
@@ -64,13 +64,13 @@ class DatasetsParser(DatasetKind):
     }
 
     def looks_like(self, look: ReportPreview) -> bool:
-        return look.members.get("schema") == SCHEMA
+        return look.members.get("schema") == REPORT_SCHEMA_ID
 
     def parse(self, stream: BinaryIO, *, limit: int) -> Parsed:
         document = read_json(stream, limit=min(limit, MAX_REPORT_BYTES))
-        if not isinstance(document, Mapping) or document.get("schema") != SCHEMA:
+        if not isinstance(document, Mapping) or document.get("schema") != REPORT_SCHEMA_ID:
             raise EvidenceRejected(
-                f'A dataset report must be a JSON object with "schema": "{SCHEMA}".'
+                f'A dataset report must be a JSON object with "schema": "{REPORT_SCHEMA_ID}".'
             )
         _reject_unknown_fields(document, _REPORT_FIELDS, "The dataset report")
         datasets = _parse_datasets(document.get("datasets"))
@@ -78,7 +78,7 @@ class DatasetsParser(DatasetKind):
         facts: dict[str, Json] = {
             "datasets": list(datasets),
             "total": len(datasets),
-            **{strength: strengths.count(strength) for strength in STRENGTHS},
+            **{strength: strengths.count(strength) for strength in DIGEST_STRENGTHS},
             "weakest": get_weakest_strength(strengths),
         }
         outcome = EvidenceOutcome.PASS if datasets else EvidenceOutcome.INCONCLUSIVE
@@ -128,7 +128,7 @@ def _parse_dataset(entry: Json, path: str) -> dict[str, Json]:
         raise EvidenceRejected(f"{path} has both digest and delta. Specify only one.")
     delta = _parse_delta(entry["delta"], path) if "delta" in entry else None
     algorithm, value = _parse_digest(entry, delta, path)
-    digest_algorithm = ALGORITHMS[algorithm]
+    digest_algorithm = DIGEST_ALGORITHMS[algorithm]
     facts: dict[str, Json] = {
         "name": _require_string(entry, "name", path, MAX_NAME_LENGTH, required=True),
         "context": _require_string(entry, "context", path, MAX_NAME_LENGTH),
@@ -236,4 +236,6 @@ def _reject_unknown_fields(entry: Mapping[str, Json], allowed: frozenset[str], p
     unknown = sorted(set(entry) - allowed)
     if unknown:
         names = ", ".join(truncate_line(name, 40) for name in unknown[:_MAX_NAMES_IN_SUMMARY])
-        raise EvidenceRejected(f"{path} has fields that {SCHEMA} does not define: {names}.")
+        raise EvidenceRejected(
+            f"{path} has fields that {REPORT_SCHEMA_ID} does not define: {names}."
+        )

@@ -15,7 +15,7 @@ from typing import BinaryIO, Final
 from common.canonical import Json
 from report_formats.dataset_kind import DatasetKind
 from report_formats.errors import EvidenceRejected
-from report_formats.facts.dataset_versions import NONE, STRENGTHS, get_weakest_strength
+from report_formats.facts.dataset_versions import DIGEST_STRENGTHS, NONE, get_weakest_strength
 from report_formats.outcomes import EvidenceOutcome
 from report_formats.parsing.bounded_read import truncate_line
 from report_formats.parsing.strict_yaml import YamlNode, read_yaml
@@ -29,7 +29,7 @@ from report_formats.readers.dvc_items import (
 )
 from report_formats.sniffing import ReportPreview
 
-SCHEMA: Final = "2.0"
+LOCK_FILE_SCHEMA_VERSION: Final = "2.0"
 MAX_REPORT_BYTES: Final = 2 * 1024 * 1024
 MAX_STAGES: Final = 500
 MAX_ENTRIES: Final = 2000
@@ -102,10 +102,10 @@ class DvcParser(DatasetKind):
         )
         strengths = [str(entry["strength"]) for entry in datasets]
         facts: dict[str, Json] = {
-            "schema": SCHEMA,
+            "schema": LOCK_FILE_SCHEMA_VERSION,
             "datasets": list(datasets),
             "total": len(datasets),
-            **{strength: strengths.count(strength) for strength in STRENGTHS},
+            **{strength: strengths.count(strength) for strength in DIGEST_STRENGTHS},
             "weakest": get_weakest_strength(strengths),
             "stages": [_build_stage_facts(stage) for stage in stages],
             "code": [item.facts() for item in inputs.values() if _is_code(item, outputs)],
@@ -179,10 +179,11 @@ def _require_lock_file(document: YamlNode) -> None:
             "which records the digests of inputs and outputs."
         )
     schema = document.get("schema")
-    if schema != SCHEMA:
+    if schema != LOCK_FILE_SCHEMA_VERSION:
         actual = truncate_line(schema, 20) if isinstance(schema, str) else "missing"
         raise EvidenceRejected(
-            f"The lock file's schema is {actual}. Expected '{SCHEMA}', which DVC 2.0 and later write."
+            f"The lock file's schema is {actual}. Expected '{LOCK_FILE_SCHEMA_VERSION}', "
+            "which DVC 2.0 and later write."
         )
 
 

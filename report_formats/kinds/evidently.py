@@ -19,7 +19,7 @@ from report_formats.parsing.strict_json import read_tool_json
 from report_formats.port import Facts, Parsed
 from report_formats.readers.evidently import formats as forms
 from report_formats.readers.evidently.drift import has_drifted
-from report_formats.readers.evidently.formats import EvidentlyReport, EvidentlyTest, Metric
+from report_formats.readers.evidently.formats import EvidentlyMetric, EvidentlyReport, EvidentlyTest
 from report_formats.sniffing import ReportPreview
 
 MAX_REPORT_BYTES: Final = 16 * 1024 * 1024
@@ -71,7 +71,8 @@ class EvidentlyParser(Kind):
         facts: dict[str, Json] = {
             "form": report.form,
             "made_at": truncate_line(report.made_at, 40),
-            "tests": {"total": len(report.tests)} | {name: counts[name] for name in forms.STATUSES},
+            "tests": {"total": len(report.tests)}
+            | {name: counts[name] for name in forms.TEST_STATUSES},
             "failures": [
                 _build_failure_facts(test)
                 for test in report.tests
@@ -106,7 +107,9 @@ def _evaluate_outcome(counts: Counter[str]) -> EvidenceOutcome:
 def _format_summary(
     report: EvidentlyReport, counts: Counter[str], drift: Mapping[str, Json]
 ) -> str:
-    parts = [f"{counts[name]} {_STATUS_LABELS[name]}" for name in forms.STATUSES if counts[name]]
+    parts = [
+        f"{counts[name]} {_STATUS_LABELS[name]}" for name in forms.TEST_STATUSES if counts[name]
+    ]
     number = len(report.tests)
     test_count = "1 test" if number == 1 else f"{number} tests"
     test_summary = f"{test_count}: {', '.join(parts)}." if parts else "The report has no tests."
@@ -166,7 +169,7 @@ def _build_drift_facts(report: EvidentlyReport) -> dict[str, Json]:
     }
 
 
-def _build_column_facts(metric: Metric) -> dict[str, Json]:
+def _build_column_facts(metric: EvidentlyMetric) -> dict[str, Json]:
     column: dict[str, Json] = {
         "method": truncate_line(forms.as_string(metric.settings.get("method")), 80)
     }
@@ -176,7 +179,7 @@ def _build_column_facts(metric: Metric) -> dict[str, Json]:
     return column
 
 
-def _has_drifted(metric: Metric, tests: Sequence[EvidentlyTest]) -> bool | None:
+def _has_drifted(metric: EvidentlyMetric, tests: Sequence[EvidentlyTest]) -> bool | None:
     """Return whether the column drifted, or None if unknown.
 
     Uses the report's own flag, then the column's drift test, then the method's threshold.
@@ -197,7 +200,7 @@ def _has_drifted(metric: Metric, tests: Sequence[EvidentlyTest]) -> bool | None:
     )
 
 
-def _build_dataset_drift_facts(metrics: Sequence[Metric]) -> dict[str, Json]:
+def _build_dataset_drift_facts(metrics: Sequence[EvidentlyMetric]) -> dict[str, Json]:
     """Return `count`, `share`, `drift_share` and `dataset_drift` from the first dataset drift metric."""
     for metric in metrics:
         if metric.kind != "DriftedColumnsCount" or not isinstance(metric.value, Mapping):
@@ -216,7 +219,7 @@ def _build_dataset_drift_facts(metrics: Sequence[Metric]) -> dict[str, Json]:
     return {}
 
 
-def _collect_values(metrics: Sequence[Metric]) -> tuple[dict[str, Json], list[str]]:
+def _collect_values(metrics: Sequence[EvidentlyMetric]) -> tuple[dict[str, Json], list[str]]:
     """Return the numeric values by metric name, and the names of the non-finite values."""
     values: dict[str, Json] = {}
     not_numbers: list[str] = []

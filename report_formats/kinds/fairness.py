@@ -13,7 +13,7 @@ from typing import BinaryIO, Final
 
 from common.canonical import Json
 from report_formats.errors import EvidenceRejected
-from report_formats.facts.metric_names import METRIC_NAME
+from report_formats.facts.metric_names import METRIC_NAME_PATTERN
 from report_formats.kind import Kind, as_mapping
 from report_formats.outcomes import EvidenceOutcome
 from report_formats.parsing.bounded_read import truncate_line
@@ -21,7 +21,7 @@ from report_formats.parsing.strict_json import read_json
 from report_formats.port import Facts, Parsed
 from report_formats.sniffing import ReportPreview
 
-SCHEMA: Final = "gatehouse.fairness/v1"
+REPORT_SCHEMA_ID: Final = "gatehouse.fairness/v1"
 MAX_REPORT_BYTES: Final = 1024 * 1024
 MAX_SLICES: Final = 500
 MAX_METRICS: Final = 50
@@ -76,13 +76,13 @@ class FairnessParser(Kind):
     facts_for_rules = frozenset({"attributes"})
 
     def looks_like(self, look: ReportPreview) -> bool:
-        return look.members.get("schema") == SCHEMA
+        return look.members.get("schema") == REPORT_SCHEMA_ID
 
     def parse(self, stream: BinaryIO, *, limit: int) -> Parsed:
         document = read_json(stream, limit=min(limit, MAX_REPORT_BYTES), finite=False)
-        if not isinstance(document, Mapping) or document.get("schema") != SCHEMA:
+        if not isinstance(document, Mapping) or document.get("schema") != REPORT_SCHEMA_ID:
             raise EvidenceRejected(
-                f'A fairness report must be a JSON object with "schema": "{SCHEMA}".'
+                f'A fairness report must be a JSON object with "schema": "{REPORT_SCHEMA_ID}".'
             )
         _reject_unknown_fields(document, _REPORT_FIELDS, "The fairness report")
         undefined: list[str] = []
@@ -181,7 +181,7 @@ def _parse_slice(entry: Json, index: int, undefined: list[str]) -> _Slice:
 
 def _parse_metric(name: str, number: Json, path: str) -> float | None:
     """Validate a metric and return its value, or None if it is null or NaN."""
-    if not METRIC_NAME.fullmatch(name):
+    if not METRIC_NAME_PATTERN.fullmatch(name):
         raise EvidenceRejected(
             f"{path} has the invalid metric name {truncate_line(ascii(name), 60)}. Use letters, digits and "
             "underscores, and do not start with a digit."

@@ -22,8 +22,8 @@ from report_formats.parsing.xml_stream import feed_xml
 from report_formats.parsing.xml_tree import read_xml_tree
 from report_formats.port import Facts, Parsed
 from report_formats.readers.junit.cases import CaseCounter
-from report_formats.readers.junit.reruns import RunRecord, remove_superseded_tests
-from report_formats.readers.junit.summary import MAX_LISTED_FAILURES, Tally, Verdict
+from report_formats.readers.junit.reruns import JUnitRunRecord, remove_superseded_tests
+from report_formats.readers.junit.summary import MAX_LISTED_FAILURES, JUnitTotals, Verdict
 from report_formats.readers.test_runners import (
     SKIPPED_XML_ELEMENTS,
     XML_READERS,
@@ -93,7 +93,7 @@ class JUnitParser(Kind):
         return (
             look.root in {"testsuites", "testsuite", *XML_READERS}
             or find_runner_reader(look.document) is not None
-            or go_test.is_event(next(iter_objects(look.document), {}))
+            or go_test.is_go_test_event(next(iter_objects(look.document), {}))
             or bool(tap.START_PATTERN.match(look.begins))
         )
 
@@ -131,8 +131,8 @@ class JUnitParser(Kind):
         aborted = next((run for run in reports if run.outcome == EvidenceOutcome.ERROR), None)
         if aborted:
             outcome, summary = aborted.outcome, f"{summary} In one file: {aborted.summary}"
-        runs = RunRecord.merge(
-            [RunRecord.deserialize(report.ran) for report in reports]
+        runs = JUnitRunRecord.merge(
+            [JUnitRunRecord.deserialize(report.ran) for report in reports]
         ).serialize()
         return [Parsed(outcome, facts, summary, get_shared_name(reports), runs)]
 
@@ -142,11 +142,11 @@ class JUnitParser(Kind):
 
     def what_stays(self, earlier: Sequence[Parsed], later: Parsed) -> Iterator[Parsed | None]:
         """Yield each earlier report without the tests that the later report ran again."""
-        earlier_runs = [RunRecord.deserialize(report.ran) for report in earlier]
+        earlier_runs = [JUnitRunRecord.deserialize(report.ran) for report in earlier]
         for report, original, runs in zip(
             earlier,
             earlier_runs,
-            remove_superseded_tests(earlier_runs, RunRecord.deserialize(later.ran)),
+            remove_superseded_tests(earlier_runs, JUnitRunRecord.deserialize(later.ran)),
             strict=True,
         ):
             if len(runs.tests) == len(original.tests):
@@ -185,7 +185,7 @@ def _read_native_json(stream: BinaryIO, limit: int, *, is_go_stream: bool) -> Ru
         return go_test.read_go_test(iter_tool_json_documents(read_text(stream, limit=limit)))
     document = read_document(stream, limit=limit)
     stream.seek(0)
-    if go_test.is_event(next(iter_objects(document), {})):
+    if go_test.is_go_test_event(next(iter_objects(document), {})):
         return go_test.read_go_test(as_list(document))
     runner = find_runner_reader(document)
     return runner.read(document) if runner else None
@@ -215,7 +215,9 @@ def _build_runner_result(runner_report: RunnerReport) -> Parsed:
     )
 
 
-def _build_remaining_result(report: Parsed, original: RunRecord, remaining: RunRecord) -> Parsed:
+def _build_remaining_result(
+    report: Parsed, original: JUnitRunRecord, remaining: JUnitRunRecord
+) -> Parsed:
     """Return the report without the tests that a later report ran again."""
     remaining_ids = {test.id for test in remaining.tests}
     counts = Counter(_FACT_BY_VERDICT[test.verdict] for test in remaining.tests)
@@ -263,7 +265,7 @@ def _format_summary(facts: Facts) -> str:
     return summary
 
 
-def _format_missing_failures(tally: Tally) -> str:
+def _format_missing_failures(tally: JUnitTotals) -> str:
     if not tally.has_unlisted_failures or not tally.tests:
         return ""
     listed_count = tally.failed_before or "none"

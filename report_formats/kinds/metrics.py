@@ -15,7 +15,7 @@ from report_formats.readers.coverage.detection import COVERAGE_KIND_HINT, is_cov
 from report_formats.sniffing import ReportPreview
 
 _Facts: TypeAlias = dict[str, Json]
-SCHEMA: Final = "gatehouse.metrics/v1"
+REPORT_SCHEMA_ID: Final = "gatehouse.metrics/v1"
 MAX_REPORT_BYTES: Final = 1024 * 1024
 MAX_DEPTH: Final = 5
 MAX_VALUES: Final = 1000
@@ -35,7 +35,7 @@ class MetricsParser(Kind):
 
     def looks_like(self, look: ReportPreview) -> bool:
         """Match only on an explicit `schema`, because any JSON object could be a metrics report."""
-        return look.members.get("schema") == SCHEMA
+        return look.members.get("schema") == REPORT_SCHEMA_ID
 
     def parse(self, stream: BinaryIO, *, limit: int) -> Parsed:
         try:
@@ -46,8 +46,8 @@ class MetricsParser(Kind):
             raise
         if not isinstance(document, Mapping):
             raise EvidenceRejected("A metrics report must be a JSON object of names and values.")
-        if document.get("schema", SCHEMA) != SCHEMA:
-            raise EvidenceRejected(f"The metrics report's schema must be {SCHEMA}.")
+        if document.get("schema", REPORT_SCHEMA_ID) != REPORT_SCHEMA_ID:
+            raise EvidenceRejected(f"The metrics report's schema must be {REPORT_SCHEMA_ID}.")
         names: list[str] = []
         facts = _build_facts(document, (), names)
         if "schema" in facts:

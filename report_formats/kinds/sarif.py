@@ -28,8 +28,8 @@ from report_formats.parsing.strict_json import read_tool_json
 from report_formats.port import Facts, Parsed
 from report_formats.readers.sarif.findings import (
     SUPPRESSED,
-    UNGRADED,
-    GradedFinding,
+    UNGRADED_SEVERITY,
+    FindingWithSeverity,
     SarifObject,
     as_object,
     as_objects,
@@ -48,7 +48,7 @@ from report_formats.sniffing import ReportPreview
 MAX_REPORT_BYTES: Final = 16 * 1024 * 1024
 # More results than this indicate a misconfigured scanner. GitHub's limit is 25,000 per run.
 MAX_RESULTS: Final = 100_000
-_COUNTED_SEVERITIES: Final = (*SEVERITIES, UNGRADED)
+_COUNTED_SEVERITIES: Final = (*SEVERITIES, UNGRADED_SEVERITY)
 _MAX_LISTED_FINDINGS: Final = 500
 _MAX_TABLE_ROWS: Final = 50
 _NOTIFICATION_FIELDS: Final = (
@@ -67,10 +67,10 @@ class _SarifLog:
     runs: Sequence[SarifObject]
     is_1_0: bool
 
-    def findings(self) -> Mapping[str, Sequence[GradedFinding]]:
+    def findings(self) -> Mapping[str, Sequence[FindingWithSeverity]]:
         """Return the findings grouped by severity."""
         iter_findings = iter_sarif_1_0_findings if self.is_1_0 else iter_sarif_findings
-        by_severity: dict[str, list[GradedFinding]] = defaultdict(list)
+        by_severity: dict[str, list[FindingWithSeverity]] = defaultdict(list)
         for run in self.runs:
             for finding in iter_findings(run):
                 by_severity[finding[0]].append(finding)
@@ -161,7 +161,7 @@ class SarifParser(Kind):
         ),
     )
     first_facts = (*_COUNTED_SEVERITIES, "total", SUPPRESSED, "tool")
-    added_later = {UNGRADED: 0, "findings": []}
+    added_later = {UNGRADED_SEVERITY: 0, "findings": []}
     columns = ("Finding", "Location")
     names_flaws = True
 
@@ -238,15 +238,19 @@ class SarifParser(Kind):
         rely on it.
         """
         facts = super().as_asked(facts, names)
-        ungraded, medium = facts[UNGRADED], facts["medium"]
-        if UNGRADED in names or not isinstance(ungraded, int) or not isinstance(medium, int):
+        ungraded, medium = facts[UNGRADED_SEVERITY], facts["medium"]
+        if (
+            UNGRADED_SEVERITY in names
+            or not isinstance(ungraded, int)
+            or not isinstance(medium, int)
+        ):
             return facts
         return {**facts, "medium": medium + ungraded}
 
     def remark(self, facts: Facts, names: Collection[str]) -> str:
         """Return a warning about ungraded findings, unless the gate reads `ungraded`."""
-        number = facts.get(UNGRADED)
-        if not number or UNGRADED in names:
+        number = facts.get(UNGRADED_SEVERITY)
+        if not number or UNGRADED_SEVERITY in names:
             return ""
         count_phrase = "1 finding is" if number == 1 else f"{number} findings are"
         return f"{count_phrase} ungraded and could be critical."

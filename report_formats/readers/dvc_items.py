@@ -7,7 +7,7 @@ from typing import Final
 
 from common.canonical import MAX_SAFE_INTEGER, Json
 from report_formats.errors import EvidenceRejected
-from report_formats.facts.dataset_versions import ALGORITHMS, format_dataset_digest
+from report_formats.facts.dataset_versions import DIGEST_ALGORITHMS, format_dataset_digest
 from report_formats.parsing.bounded_read import truncate_line
 from report_formats.parsing.strict_yaml import YamlNode
 
@@ -35,7 +35,7 @@ class LockEntry:
     files: int | None = None
 
     def facts(self) -> dict[str, Json]:
-        algorithm = ALGORITHMS[self.algorithm]
+        algorithm = DIGEST_ALGORITHMS[self.algorithm]
         fields: dict[str, Json] = {
             "name": self.path,
             "digest": self.digest,

@@ -7,18 +7,18 @@ import pytest
 from django.db import connections
 
 from audit.recording.event_types import EventName
-from audit.tlog.merkle import Frontier
-from tests.support.trigger_bypass import unguarded
+from audit.tlog.merkle import MerkleFrontier
+from tests.support.trigger_bypass import disable_triggers
 
 
-class Happened(EventName):
+class SampleEvent(EventName):
     """Event types used only in tests."""
 
     PLAIN = "tests.plain", "{actor} did it."
     NAMED = "tests.named", "{actor} named {person} for {what} in {object} of {project}."
 
 
-class Thing:
+class SampleSubject:
     """An audit subject that is not a Django model."""
 
     def __init__(self, number=1, project="payments"):
@@ -27,7 +27,7 @@ class Thing:
         self.audit_project = project
 
 
-class Somebody:
+class SampleActor:
     """An actor that is not a Django model."""
 
     pseudonym = "usr_5ab1e"
@@ -41,7 +41,7 @@ def event_names(monkeypatch):
     from audit.reading import descriptions  # noqa: PLC0415 -- needs Django
 
     templates = dict(descriptions.get_description_templates())
-    templates.update({str(member): member.sentence for member in Happened})
+    templates.update({str(member): member.sentence for member in SampleEvent})
     monkeypatch.setattr(descriptions, "get_description_templates", lambda: templates)
 
 
@@ -66,9 +66,9 @@ def connected_as(user):
 @pytest.fixture
 def signing(tmp_path, transactional_db):
     """A signer that writes to the test's temporary directory."""
-    from tests.support.audit_log import Signing  # noqa: PLC0415 -- needs Django
+    from tests.support.audit_log import SignerFixture  # noqa: PLC0415 -- needs Django
 
-    return Signing(tmp_path)
+    return SignerFixture(tmp_path)
 
 
 @pytest.fixture
@@ -78,7 +78,7 @@ def superuser_does(transactional_db):
 
     def run(*statements):
         tables = "audit_event", "audit_leaf", "audit_tree", "audit_checkpoint", "audit_stream"
-        with psycopg.connect(url("postgres")) as connection, unguarded(connection, *tables):
+        with psycopg.connect(url("postgres")) as connection, disable_triggers(connection, *tables):
             for statement in statements:
                 connection.execute(statement)
 
@@ -114,7 +114,7 @@ def restored(signed, superuser_does):
 
     def to(size):
         leaves = rows("SELECT leaf_hash FROM audit_leaf WHERE idx < %s ORDER BY idx", size)
-        frontier = Frontier()
+        frontier = MerkleFrontier()
         frontier.extend(leaf for (leaf,) in leaves)
         superuser_does(
             *(statement.format(size) for statement in TRUNCATE_LOG),

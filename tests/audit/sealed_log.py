@@ -11,7 +11,7 @@ from audit.tlog.merkle import compute_root, consistency_path
 from audit.tlog.notes import Note, sign_checkpoint
 from audit.tlog.tiles import TILE_WIDTH, Tile, TreeEdge, encode_bundle
 from tests.support.audit_log import ORIGIN, connected, rows, sequence, url, write
-from tests.support.trigger_bypass import unguarded
+from tests.support.trigger_bypass import disable_triggers
 
 
 class SealedLog:
@@ -85,6 +85,6 @@ def tamper(*statements: str) -> None:
                 "SELECT relname FROM pg_class WHERE relname LIKE 'audit\\_%' AND relkind = 'r'"
             ).fetchall()
         ]
-        with unguarded(superuser, *tables, asleep="ALL"):
+        with disable_triggers(superuser, *tables, asleep="ALL"):
             for statement in statements:
                 superuser.execute(statement)

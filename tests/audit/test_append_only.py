@@ -8,7 +8,7 @@ from django.db.utils import InternalError, NotSupportedError, ProgrammingError
 
 from audit.models import Event
 from audit.recording.record import record
-from tests.audit.conftest import Happened, Somebody, Thing, connected_as
+from tests.audit.conftest import SampleActor, SampleEvent, SampleSubject, connected_as
 
 BODY = '{"actor":{"id":"usr_1"},"type":"t"}'
 DENIED_ERRORS = (ProgrammingError, InternalError, NotSupportedError)
@@ -21,7 +21,7 @@ def run(statement, *parameters):
 
 @pytest.fixture
 def an_event(db):
-    record(Happened.PLAIN, subject=Thing(), by=Somebody())
+    record(SampleEvent.PLAIN, subject=SampleSubject(), by=SampleActor())
     return Event.objects.get()
 
 
@@ -138,7 +138,7 @@ def test_database_rejects_oversized_entry():
 def test_temporary_table_does_not_shadow_audit_table(an_event):
     run("CREATE TEMPORARY TABLE audit_stream (stream text primary key, last_seq bigint)")
     run("CREATE TEMPORARY TABLE audit_pending (event_id bigint)")
-    receipt = record(Happened.PLAIN, subject=Thing(), by=Somebody())
+    receipt = record(SampleEvent.PLAIN, subject=SampleSubject(), by=SampleActor())
     assert receipt.stream_seq == 2
     with connection.cursor() as cursor:
         cursor.execute("SELECT count(*) FROM pg_temp.audit_pending")

@@ -19,13 +19,13 @@ from common import github
     ],
 )
 def test_api_url(origin, expected):
-    assert github.api_url(origin) == expected
+    assert github.get_github_api_url(origin) == expected
 
 
 def test_headers_are_anonymous_without_a_token():
     anonymous = {"accept": "application/vnd.github+json", "x-github-api-version": "2022-11-28"}
-    assert github.api_headers("") == anonymous
-    assert github.api_headers("t0ken") == {**anonymous, "authorization": "Bearer t0ken"}
+    assert github.build_github_headers("") == anonymous
+    assert github.build_github_headers("t0ken") == {**anonymous, "authorization": "Bearer t0ken"}
 
 
 def test_app_jwt_is_backdated_and_lasts_ten_minutes():
@@ -33,7 +33,7 @@ def test_app_jwt_is_backdated_and_lasts_ten_minutes():
     pem = key.private_bytes(
         serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
     )
-    token = github.app_jwt("42", pem.decode())
+    token = github.create_github_app_jwt("42", pem.decode())
     claims = jwt.decode(token, key.public_key(), algorithms=["RS256"], issuer="42")
     assert claims["iat"] <= time.time() - 60
     assert claims["exp"] - claims["iat"] == 600
@@ -41,11 +41,13 @@ def test_app_jwt_is_backdated_and_lasts_ten_minutes():
 
 def test_app_jwt_rejects_text_that_is_not_a_key():
     with pytest.raises(github.InvalidAppKey):
-        github.app_jwt("42", "not a key")
+        github.create_github_app_jwt("42", "not a key")
 
 
 def test_installation_token_is_limited_to_one_repository():
-    assert github.installation_token_request("https://git.example", 7, 9, deployments="write") == (
+    assert github.build_installation_token_request(
+        "https://git.example", 7, 9, deployments="write"
+    ) == (
         "https://git.example/app/installations/7/access_tokens",
         {"repository_ids": [9], "permissions": {"deployments": "write"}},
     )

@@ -93,7 +93,7 @@ def charted(kind, image=BEFORE):
     }
 
 
-def changed(body, **spec):
+def with_spec(body, **spec):
     """Return a copy of a manifest with the given spec fields replaced."""
     manifest = copy.deepcopy(body)
     manifest["spec"].update(spec)
@@ -111,7 +111,7 @@ def eventually(condition, *, seconds=30.0, every=0.05):
         time.sleep(every)
 
 
-def refused(call, **arguments):
+def expect_rejection(call, **arguments):
     """Make a call that must fail, and return the API server's Status object."""
     with pytest.raises(DynamicApiError) as error:
         call(**arguments)
@@ -122,5 +122,5 @@ def refused(call, **arguments):
     return status
 
 
-def fields_of(status):
+def get_field_errors(status):
     return {cause["field"]: cause["message"] for cause in status["details"]["causes"]}

@@ -5,9 +5,9 @@ import threading
 import pytest
 
 from deployments.clients.cluster import ClusterAccessDenied
-from deployments.clients.watching import POD, WatchExpired
+from deployments.clients.watch_client import POD_KIND, WatchExpired
 from deployments.observation.objects import parse_pod, parse_workload
-from tests.contract.support import AFTER, changed, deployment, eventually
+from tests.contract.support import AFTER, deployment, eventually, with_spec
 
 
 def name_of(live):
@@ -51,10 +51,10 @@ def test_change_is_streamed_with_its_field_manager(contract, cluster, namespace)
 
 
 def test_pod_reports_owner_and_image(contract, cluster, namespace):
-    contract.deployments.create(body=changed(deployment("api")), namespace=namespace)
+    contract.deployments.create(body=with_spec(deployment("api")), namespace=namespace)
 
     def images():
-        pods, _ = cluster.list_objects(POD, namespace, parse_pod)
+        pods, _ = cluster.list_objects(POD_KIND, namespace, parse_pod)
         return [image for pod in pods for image in pod.images if image.digest]
 
     (image,) = eventually(images)
@@ -76,4 +76,4 @@ def test_forbidden_watch_raises_access_denied(contract, cluster, namespace):
     )
     contract.api.call_api(*request, _request_timeout=(3, 5)).read()
     with pytest.raises(ClusterAccessDenied):
-        list(cluster.watch_objects(POD, namespace, "1", seconds=1))
+        list(cluster.watch_objects(POD_KIND, namespace, "1", seconds=1))

@@ -7,7 +7,7 @@ import pytest
 
 from deployments.clients.api_resources import API_RESOURCES
 from deployments.clients.cluster import ClusterUnavailable, WorkloadKind
-from deployments.clients.watching import POD
+from deployments.clients.watch_client import POD_KIND
 from deployments.observation.objects import parse_pod, parse_workload
 from tests.contract import support
 from tests.contract.support import AFTER, BEFORE, MISSING, eventually
@@ -38,7 +38,7 @@ def test_rollout_is_done_when_all_pods_are_updated(cluster, charted, kind):
     running = cluster.running_digests(workload)
     assert {container.runs_digest(AFTER.partition("@")[2]) for container in running.new} == {True}
     assert [container for container in running.old if not container.terminating] == []
-    pods, _ = cluster.list_objects(POD, workload.namespace, parse_pod)
+    pods, _ = cluster.list_objects(POD_KIND, workload.namespace, parse_pod)
     assert {pod.owner for pod in pods} == {(kind.value, "api")}
 
 
@@ -82,7 +82,7 @@ def test_job_pods_are_owned_by_job_and_report_no_images_when_finished(contract, 
     contract.kind("Job", "batch/v1").create(body=job, namespace=namespace)
 
     def pods():
-        return cluster.list_objects(POD, namespace, parse_pod)[0]
+        return cluster.list_objects(POD_KIND, namespace, parse_pod)[0]
 
     (pod,) = eventually(lambda: [item for item in pods() if item.images])
     assert pod.owner == ("Job", "report")

@@ -2,13 +2,7 @@
 
 import pytest
 
-from tests.contract.support import (
-    AFTER,
-    BEFORE,
-    deployment,
-    eventually,
-    refused,
-)
+from tests.contract.support import AFTER, BEFORE, deployment, eventually, expect_rejection
 
 
 @pytest.fixture
@@ -35,20 +29,22 @@ def test_omitted_fields_get_defaults(made):
 
 
 def test_duplicate_name_is_rejected(contract, namespace, made):
-    status = refused(contract.deployments.create, body=deployment("api"), namespace=namespace)
+    status = expect_rejection(
+        contract.deployments.create, body=deployment("api"), namespace=namespace
+    )
     assert (status["code"], status["reason"]) == (409, "AlreadyExists")
     assert status["message"] == 'deployments.apps "api" already exists'
     assert status["details"] == {"name": "api", "group": "apps", "kind": "deployments"}
 
 
 def test_missing_object_returns_404(contract, namespace):
-    status = refused(contract.deployments.get, name="none", namespace=namespace)
+    status = expect_rejection(contract.deployments.get, name="none", namespace=namespace)
     assert (status["code"], status["reason"]) == (404, "NotFound")
     assert status["message"] == 'deployments.apps "none" not found'
 
 
 def test_create_requires_existing_namespace(contract):
-    status = refused(
+    status = expect_rejection(
         contract.deployments.create, body=deployment("api"), namespace="gatehouse-none"
     )
     assert (status["code"], status["reason"]) == (404, "NotFound")
@@ -72,7 +68,7 @@ def test_replace_with_stale_resource_version_conflicts(contract, namespace, made
         body={"metadata": {"labels": {"team": "checkout"}}},
         content_type="application/merge-patch+json",
     )
-    status = refused(contract.deployments.replace, body=stale, namespace=namespace)
+    status = expect_rejection(contract.deployments.replace, body=stale, namespace=namespace)
     assert (status["code"], status["reason"]) == (409, "Conflict")
     assert "the object has been modified; please apply your changes" in status["message"]
 
@@ -149,7 +145,7 @@ def test_dry_run_changes_nothing(contract, namespace, made):
         body=deployment("other"), namespace=namespace, query_params=[("dryRun", "All")]
     )
     assert preview.metadata.uid
-    assert refused(deployments.get, name="other", namespace=namespace)["code"] == 404
+    assert expect_rejection(deployments.get, name="other", namespace=namespace)["code"] == 404
 
     preview = deployments.patch(
         name="api",
@@ -163,7 +159,7 @@ def test_dry_run_changes_nothing(contract, namespace, made):
 
 
 def test_dry_run_is_validated(contract, namespace):
-    status = refused(
+    status = expect_rejection(
         contract.deployments.create,
         body=deployment("No Name"),
         namespace=namespace,
@@ -178,12 +174,14 @@ def test_deleting_deployment_deletes_its_pods(contract, namespace):
     eventually(lambda: pods.get(namespace=namespace, label_selector="app=api").items)
     response = contract.deployments.delete(name="api", namespace=namespace)
     assert (response.kind, response.status) == ("Status", "Success")
-    assert refused(contract.deployments.get, name="api", namespace=namespace)["code"] == 404
+    assert (
+        expect_rejection(contract.deployments.get, name="api", namespace=namespace)["code"] == 404
+    )
     eventually(lambda: not pods.get(namespace=namespace, label_selector="app=api").items)
 
 
 def test_delete_checks_uid_precondition(contract, namespace, made):
-    status = refused(
+    status = expect_rejection(
         contract.deployments.delete,
         name="api",
         namespace=namespace,

@@ -17,7 +17,7 @@ from deployments.clients.cluster import (
 )
 from deployments.clients.kubernetes import KubernetesCluster
 from deployments.clients.serving import Predictor, ServingSpec
-from deployments.clients.watching import POD
+from deployments.clients.watch_client import POD_KIND
 from tests.contract.support import AFTER, BEFORE, MISSING, eventually
 
 MANUAL = Path(__file__).resolve().parents[2] / "docs" / "integrations" / "kubernetes.md"
@@ -123,8 +123,8 @@ def test_documented_role_grants_exactly_the_required_permissions(restricted, cha
         list(cluster.watch_objects(workload.kind.value, namespace, since, seconds=1))
     assert cluster.list_workloads(namespace)
 
-    _, since = cluster.list_objects(POD, namespace, dict)
-    list(cluster.watch_objects(POD, namespace, since, seconds=1))
+    _, since = cluster.list_objects(POD_KIND, namespace, dict)
+    list(cluster.watch_objects(POD_KIND, namespace, since, seconds=1))
     eventually(lambda: cluster.rollout(created).done, seconds=120)
     cluster.apply(created, {"main": MISSING})
     eventually(lambda: cluster.rollout(created, patience=NO_STABILITY_PERIOD).failed, seconds=60)
@@ -146,6 +146,6 @@ def test_documented_role_denies_other_resources(restricted, namespace):
         with pytest.raises(ClusterAccessDenied):
             restricted._request("GET", f"/api/v1/namespaces/{namespace}/{resource}", about=resource)
     with pytest.raises(ClusterAccessDenied):
-        restricted.list_objects(POD, "kube-system", dict)
+        restricted.list_objects(POD_KIND, "kube-system", dict)
     with pytest.raises(ClusterAccessDenied):
-        list(restricted.watch_objects(POD, "kube-system", "1", seconds=1))
+        list(restricted.watch_objects(POD_KIND, "kube-system", "1", seconds=1))

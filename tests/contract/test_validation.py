@@ -4,11 +4,11 @@ import pytest
 
 from tests.contract.support import (
     BEFORE,
-    changed,
     deployment,
     eventually,
-    fields_of,
-    refused,
+    expect_rejection,
+    get_field_errors,
+    with_spec,
 )
 
 
@@ -19,9 +19,11 @@ def made(contract, namespace):
 
 @pytest.mark.parametrize("name", ["API", "-api", "api_1", "a" * 254])
 def test_name_must_follow_rfc_1123(contract, namespace, name):
-    status = refused(contract.deployments.create, body=deployment(name), namespace=namespace)
+    status = expect_rejection(
+        contract.deployments.create, body=deployment(name), namespace=namespace
+    )
     assert (status["code"], status["reason"]) == (422, "Invalid")
-    assert "metadata.name" in fields_of(status)
+    assert "metadata.name" in get_field_errors(status)
 
 
 def test_container_needs_image_and_unique_name(contract, namespace):
@@ -30,17 +32,17 @@ def test_container_needs_image_and_unique_name(contract, namespace):
         {"name": "main", "image": ""},
         {"name": "main", "image": BEFORE},
     ]
-    status = refused(contract.deployments.create, body=body, namespace=namespace)
+    status = expect_rejection(contract.deployments.create, body=body, namespace=namespace)
     assert status["code"] == 422
     assert status["message"].startswith('Deployment.apps "api" is invalid: [')
-    errors = fields_of(status)
+    errors = get_field_errors(status)
     assert errors["spec.template.spec.containers[0].image"] == "Required value"
     assert errors["spec.template.spec.containers[1].name"] == 'Duplicate value: "main"'
 
 
 def test_selector_must_match_template(contract, namespace):
-    body = changed(deployment("api"), selector={"matchLabels": {"app": "other"}})
-    status = refused(contract.deployments.create, body=body, namespace=namespace)
+    body = with_spec(deployment("api"), selector={"matchLabels": {"app": "other"}})
+    status = expect_rejection(contract.deployments.create, body=body, namespace=namespace)
     assert status["code"] == 422
     assert "`selector` does not match template `labels`" in status["message"]
 
@@ -50,24 +52,24 @@ def test_selector_is_immutable(contract, namespace, made):
     body["spec"]["selector"] = {"matchLabels": {"app": "other"}}
     body["spec"]["template"]["metadata"]["labels"] = {"app": "other"}
     del body["metadata"]["resourceVersion"]
-    status = refused(contract.deployments.replace, body=body, namespace=namespace)
+    status = expect_rejection(contract.deployments.replace, body=body, namespace=namespace)
     assert status["code"] == 422
-    assert "field is immutable" in fields_of(status)["spec.selector"]
+    assert "field is immutable" in get_field_errors(status)["spec.selector"]
 
 
 def test_string_is_rejected_for_integer_field(contract, namespace):
-    body = changed(deployment("api"), replicas="two")
-    status = refused(contract.deployments.create, body=body, namespace=namespace)
+    body = with_spec(deployment("api"), replicas="two")
+    status = expect_rejection(contract.deployments.create, body=body, namespace=namespace)
     assert (status["code"], status["reason"]) == (400, "BadRequest")
     assert "cannot unmarshal string into Go struct field" in status["message"]
 
 
 def test_negative_replicas_are_rejected(contract, namespace):
-    status = refused(
+    status = expect_rejection(
         contract.deployments.create, body=deployment("api", replicas=-1), namespace=namespace
     )
     assert status["code"] == 422
-    assert "must be greater than or equal to 0" in fields_of(status)["spec.replicas"]
+    assert "must be greater than or equal to 0" in get_field_errors(status)["spec.replicas"]
 
 
 @pytest.mark.parametrize(
@@ -89,19 +91,19 @@ def test_negative_replicas_are_rejected(contract, namespace):
     ],
 )
 def test_invalid_strategy_is_rejected(contract, namespace, spec, field):
-    body = changed(deployment("api"), **spec)
-    status = refused(contract.deployments.create, body=body, namespace=namespace)
+    body = with_spec(deployment("api"), **spec)
+    status = expect_rejection(contract.deployments.create, body=body, namespace=namespace)
     assert status["code"] == 422
-    assert field in fields_of(status)
+    assert field in get_field_errors(status)
 
 
 def test_invalid_labels_and_annotations_are_rejected(contract, namespace):
     body = deployment("api")
     body["metadata"]["labels"] = {"app": "has space", "bad key": "x"}
     body["metadata"]["annotations"] = {"not/a/key": "x", "big": "x" * 262_145}
-    status = refused(contract.deployments.create, body=body, namespace=namespace)
+    status = expect_rejection(contract.deployments.create, body=body, namespace=namespace)
     assert status["code"] == 422
-    assert {"metadata.labels", "metadata.annotations"} <= set(fields_of(status))
+    assert {"metadata.labels", "metadata.annotations"} <= set(get_field_errors(status))
 
 
 def test_running_pod_spec_is_immutable(contract, namespace):
@@ -117,7 +119,7 @@ def test_running_pod_spec_is_immutable(contract, namespace):
     eventually(
         lambda: pods.get(name="alone", namespace=namespace).status.phase == "Running", seconds=90
     )
-    status = refused(
+    status = expect_rejection(
         pods.patch,
         name="alone",
         namespace=namespace,

@@ -15,9 +15,9 @@ def shared_ground(transactional_db, kept_ground):
 @pytest.fixture
 def api(sandbox_cluster):
     """Direct access to the sandbox cluster, with the project's namespace created."""
-    from tests.deployments.scenario import Api  # noqa: PLC0415 -- needs Django
+    from tests.deployments.scenario import SandboxApi  # noqa: PLC0415 -- needs Django
 
-    api = Api(sandbox_cluster.url)
+    api = SandboxApi(sandbox_cluster.url)
     api.namespace()
     return api
 

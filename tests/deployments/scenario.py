@@ -30,7 +30,7 @@ from releases.models import ChangeRequest, Release
 from tests import factories
 
 NAMESPACE = "payments"
-NOBODY_SIGNS = {
+NO_APPROVALS_POLICY = {
     "schema": "gatehouse.policy/v1",
     "gates": [],
     "approvals": [],
@@ -43,7 +43,7 @@ call = partial(httpx.request, verify=False)
 
 
 @dataclass
-class Ground:
+class DeploymentScenario:
     """The payments project and its environments. Methods default to ``staging``."""
 
     project: Project
@@ -52,14 +52,14 @@ class Ground:
     count: int = 0
 
     @classmethod
-    def make(cls) -> "Ground":
+    def make(cls) -> "DeploymentScenario":
         project = factories.staffed_project("payments")
         ground = cls(project, *project.environments.order_by("position"))
         ground.policy("nobody-signs")
         return ground
 
     @classmethod
-    def there(cls) -> "Ground":
+    def there(cls) -> "DeploymentScenario":
         """Load the scenario that an earlier call created, using fresh model instances."""
         project = Project.objects.get(slug="payments")
         return cls(project, *project.environments.order_by("position"))
@@ -68,7 +68,7 @@ class Ground:
         """Activate a policy in both environments."""
         admin = factories.admin()
         policy = create_policy(name=name, by=admin)
-        draft = save_policy_version(policy, document={**NOBODY_SIGNS, **changes}, by=admin)
+        draft = save_policy_version(policy, document={**NO_APPROVALS_POLICY, **changes}, by=admin)
         version = publish_policy(draft, by=admin)
         for environment in (self.staging, self.production):
             activate_policy(environment, version, by=admin)
@@ -78,7 +78,7 @@ class Ground:
         """The project's administrator."""
         return factories.person("oskar")
 
-    def reached_by(self, executor: str, environment=None, **more):
+    def set_executor(self, executor: str, environment=None, **more):
         spec = TargetSpec(executor=executor, **more)
         return set_target(environment or self.staging, spec, by=self.oskar)
 
@@ -87,7 +87,7 @@ class Ground:
         return existing or create_cluster("sandbox", server=url, by=get_system_user())
 
     def on_cluster(self, url: str, environment=None, namespace=NAMESPACE, **more):
-        return self.reached_by(
+        return self.set_executor(
             "kubernetes", environment, cluster=self.cluster(url), namespace=namespace, **more
         )
 
@@ -133,9 +133,9 @@ class Ground:
             environment or self.staging,
             **{"reason": "the spring release", "by": factories.person("priya"), **more},
         )
-        return self.looked_at(change_request.number)
+        return self.complete_dry_run(change_request.number)
 
-    def looked_at(self, number) -> ChangeRequest:
+    def complete_dry_run(self, number) -> ChangeRequest:
         """Perform the dry run and return the refreshed change request."""
         dry_run(number)
         change_request = ChangeRequest.objects.get(pk=number)
@@ -156,17 +156,17 @@ def run(change_request: ChangeRequest, worker: str = "celery@one") -> Deployment
     return change_request.deployments.first()
 
 
-def steps_of(deployment: Deployment) -> list[tuple[str, str]]:
+def get_step_states(deployment: Deployment) -> list[tuple[str, str]]:
     return [(step.verb, step.state) for step in deployment.steps.all()]
 
 
-def abandon(deployment: Deployment) -> None:
+def expire_lease(deployment: Deployment) -> None:
     """Expire the deployment's lease, as if its worker had died."""
     Deployment.objects.filter(pk=deployment.pk).update(lease_until=timezone.now())
 
 
 @dataclass
-class Api:
+class SandboxApi:
     """Direct access to the sandbox cluster, bypassing Gatehouse."""
 
     url: str
@@ -199,7 +199,7 @@ class Api:
                 headers={"content-type": "application/merge-patch+json"},
             ).raise_for_status()
 
-    def without_namespace(self, name: str) -> None:
+    def delete_namespace(self, name: str) -> None:
         """Delete a namespace and wait until it is gone."""
         url = f"{self.url}/api/v1/namespaces/{name}"
         call("DELETE", url).raise_for_status()
@@ -223,7 +223,7 @@ class Api:
         path = f"/apis/apps/v1/namespaces/{NAMESPACE}/deployments/{name}"
         return call("GET", f"{self.url}{path}").raise_for_status().json()["spec"]
 
-    def by_kubectl(self, name: str, image: str, manager: str = "kubectl", replicas: int = 2):
+    def kubectl_apply(self, name: str, image: str, manager: str = "kubectl", replicas: int = 2):
         """Create or take over a Deployment by server-side apply as another field manager."""
         labels = {"app.kubernetes.io/name": name}
         body = {

@@ -16,7 +16,7 @@ class Receiver:
     answers: list[tuple[int, dict[str, str], bytes]] = field(
         default_factory=lambda: [(202, {}, b"")]
     )
-    when_called: list = field(default_factory=list)
+    on_request: list = field(default_factory=list)
 
     def __post_init__(self):
         receiver = self
@@ -25,7 +25,7 @@ class Receiver:
             def do_POST(self):
                 body = self.rfile.read(int(self.headers.get("content-length", 0)))
                 receiver.received.append(({k.lower(): v for k, v in self.headers.items()}, body))
-                for call in receiver.when_called:
+                for call in receiver.on_request:
                     call(body)
                 status, headers, text = receiver.answers[0]
                 if len(receiver.answers) > 1:

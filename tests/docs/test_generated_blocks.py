@@ -2,23 +2,27 @@
 
 import pytest
 
-from devkit.docs.pages import BLOCK, DOCS, RENDERERS, outdated_pages
+from devkit.docs.pages import DOCS_DIR, GENERATED_BLOCK_PATTERN, RENDERERS, find_outdated_pages
 from devkit.docs.settings import read_defaults
 
 
 def test_generated_blocks_are_current():
-    assert list(outdated_pages(DOCS)) == [], "Run: python -m devkit.docs"
+    assert list(find_outdated_pages(DOCS_DIR)) == [], "Run: python -m devkit.docs"
 
 
 def test_every_renderer_is_used_once():
-    used = [name for page in DOCS.rglob("*.md") for name in BLOCK.findall(page.read_text())]
+    used = [
+        name
+        for page in DOCS_DIR.rglob("*.md")
+        for name in GENERATED_BLOCK_PATTERN.findall(page.read_text())
+    ]
     assert sorted(used) == sorted(RENDERERS)
 
 
 def test_stale_block_is_replaced_and_surrounding_text_is_kept(tmp_path):
     page = tmp_path / "page.md"
     page.write_text("Before\n<!-- generated: roles -->\nstale\n<!-- end generated -->\nAfter\n")
-    text = outdated_pages(tmp_path)[page]
+    text = find_outdated_pages(tmp_path)[page]
     assert text.startswith("Before\n")
     assert text.endswith("\nAfter\n")
     assert "stale" not in text

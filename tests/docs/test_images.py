@@ -5,7 +5,7 @@ import re
 import pytest
 
 from catalog.models import User
-from devkit.docs.pages import DOCS
+from devkit.docs.pages import DOCS_DIR
 from portal.help.manual import load_pages
 
 IMAGE = "/help/images/change-request.png"
@@ -20,10 +20,10 @@ def reader(client, kept_payments):
 def test_images_in_the_manual_are_served(reader):
     html = "".join(page.html for page in load_pages().values())
     urls = set(re.findall(r'<img src="([^"]+)" alt="[^"]+"', html))
-    assert urls == {f"/help/images/{file.name}" for file in (DOCS / "images").iterdir()}
+    assert urls == {f"/help/images/{file.name}" for file in (DOCS_DIR / "images").iterdir()}
     for url in urls:
         response = reader.get(url)
-        assert response.content == (DOCS / url.removeprefix("/help/")).read_bytes()
+        assert response.content == (DOCS_DIR / url.removeprefix("/help/")).read_bytes()
         assert response["Content-Type"] == "image/png"
         assert response["X-Content-Type-Options"] == "nosniff"
         assert "img-src 'self'" in response["Content-Security-Policy"]

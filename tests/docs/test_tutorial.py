@@ -17,7 +17,7 @@ import pytest
 from playwright.sync_api import Page, expect
 
 from devkit.launcher.launcher import reset
-from devkit.launcher.layout import ROOT, Layout
+from devkit.launcher.layout import ROOT, InstallationPaths
 from devkit.launcher.ports import free_port
 from tests.support.wait import wait_for
 
@@ -42,7 +42,7 @@ class Reader:
     def __init__(self, page: Page, directory: Path, port: int) -> None:
         self.page = page
         self.directory = directory
-        self.layout = Layout(directory / ".gatehouse")
+        self.layout = InstallationPaths(directory / ".gatehouse")
         self.environment = {
             "PATH": os.environ["PATH"],
             "HOME": str(directory),

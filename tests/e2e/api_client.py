@@ -5,7 +5,7 @@ from typing import Any
 import httpx
 
 
-class Caller:
+class ApiClient:
     """An API client authenticated with one token. Asserts each response's status code."""
 
     def __init__(self, server: str, token: str) -> None:

@@ -8,7 +8,7 @@ from typing import Any
 import httpx
 
 from tests import factories
-from tests.e2e.api_client import Caller
+from tests.e2e.api_client import ApiClient
 from tests.releases.scenario import junit
 
 STAGING = {
@@ -47,22 +47,22 @@ ROLES_BY_USERNAME = {
 
 
 @dataclass
-class Firm:
+class Company:
     """API clients by username, and helpers for the steps of a CI pipeline."""
 
     server: str
     cluster: str
-    callers: dict[str, Caller] = field(default_factory=dict)
+    callers: dict[str, ApiClient] = field(default_factory=dict)
 
-    def __getattr__(self, name: str) -> Caller:
+    def __getattr__(self, name: str) -> ApiClient:
         try:
             return self.__dict__["callers"][name]
         except KeyError:
             raise AttributeError(name) from None
 
-    def found(self) -> "Firm":
+    def found(self) -> "Company":
         """Create the users, project, environments, targets and policies over HTTP."""
-        self.callers["admin"] = Caller(self.server, factories.token(factories.admin()))
+        self.callers["admin"] = ApiClient(self.server, factories.token(factories.admin()))
         admin = self.admin
         admin.post("projects/", {"slug": "payments", "name": "Payments", "risk_tier": "high"})
         for position, name in enumerate(("staging", "production"), start=1):
@@ -78,7 +78,7 @@ class Firm:
             if role:
                 admin.post("projects/payments/members/", {"user": username, "role": role})
             user = factories.person(username)
-            self.callers[username] = Caller(self.server, factories.token(user))
+            self.callers[username] = ApiClient(self.server, factories.token(user))
         admin.post("projects/payments/service-accounts/", {"username": "ci-payments"})
         admin.post("projects/payments/members/", {"user": "ci-payments", "role": "ci"})
         issued = admin.post(
@@ -89,7 +89,7 @@ class Firm:
                 "expires_at": "2027-06-01T00:00:00Z",
             },
         )
-        self.callers["ci"] = Caller(self.server, issued["token"])
+        self.callers["ci"] = ApiClient(self.server, issued["token"])
         self._policies()
         self._targets()
         return self
@@ -200,7 +200,7 @@ class Firm:
         return self.ci.post("projects/payments/change-requests/", body)
 
     def sign(self, number: int, *names: str, status: int = 200) -> Any:
-        self.once_people_are_asked(number)
+        self.wait_for_checks(number)
         for name in names:
             digest = self.callers[name].get(f"change-requests/{number}/")["statement_digest"]
             body = {"statement_digest": digest, "comment": f"{name} has read it"}
@@ -209,7 +209,7 @@ class Firm:
             )
         return response
 
-    def once_people_are_asked(self, number: int) -> None:
+    def wait_for_checks(self, number: int) -> None:
         """Wait until the dry run has finished and the request leaves the checking state."""
         for _ in range(300):
             if self.ci.get(f"change-requests/{number}/")["state"] != "checking":

@@ -6,7 +6,7 @@ import pytest
 from playwright.sync_api import expect
 
 from catalog.models import User
-from tests.e2e.company import Firm
+from tests.e2e.company import Company
 from tests.factories import PASSWORD
 from tests.support.browser import axe_violations
 
@@ -15,7 +15,7 @@ pytestmark = [pytest.mark.django_db(transaction=True), pytest.mark.slow]
 
 @pytest.fixture
 def firm(live_server, live_worker, sandbox_cluster):
-    firm = Firm(live_server.url, sandbox_cluster.url)
+    firm = Company(live_server.url, sandbox_cluster.url)
     yield firm.found()
     firm.close()
 

@@ -62,7 +62,7 @@ def test_a_release_needs_the_project_and_the_baseline_approvers(firm, page, tmp_
     assert shipped.returncode == 0, shipped.stdout + shipped.stderr
     [request] = firm.ci.get("change-requests/")["results"]
     number = request["number"]
-    firm.once_people_are_asked(number)
+    firm.wait_for_checks(number)
 
     no_approvers = publish(firm, "open", [], [])
     assert firm.priya.put(f"{PRODUCTION}policy/", no_approvers, status=202)["config_change"]

@@ -4,14 +4,14 @@ import time
 
 import pytest
 
-from tests.e2e.company import Firm
+from tests.e2e.company import Company
 
 pytestmark = [pytest.mark.django_db(transaction=True), pytest.mark.slow]
 
 
 @pytest.fixture
 def firm(live_server, live_worker, sandbox_cluster):
-    firm = Firm(live_server.url, sandbox_cluster.url)
+    firm = Company(live_server.url, sandbox_cluster.url)
     yield firm.found()
     firm.close()
 

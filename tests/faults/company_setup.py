@@ -10,11 +10,11 @@ from django.contrib.auth import BACKEND_SESSION_KEY, HASH_SESSION_KEY, SESSION_K
 from django.contrib.sessions.backends.db import SessionStore
 
 from tests import factories
-from tests.e2e.company import Firm
+from tests.e2e.company import Company
 
 
 @dataclass
-class HousedFirm(Firm):
+class FaultInjectingCompany(Company):
     """A company that can inject cluster faults and make requests with browser sessions."""
 
     sessions: dict[str, str] = field(default_factory=dict)
@@ -37,7 +37,7 @@ class HousedFirm(Firm):
     def awaiting(self, release: dict[str, Any], environment: str = "staging") -> int:
         """Submit a change request and return its number once it awaits approval."""
         number = self.ask(release, environment)["number"]
-        self.once_people_are_asked(number)
+        self.wait_for_checks(number)
         return number
 
     @staticmethod
@@ -66,11 +66,11 @@ class HousedFirm(Firm):
     def lift(self) -> None:
         httpx.delete(f"{self.cluster}/sandbox/v1/faults").raise_for_status()
 
-    def hold_back(self) -> None:
+    def pause_rollouts(self) -> None:
         """Pause the cluster's controllers so that rollouts make no progress."""
         self._controller(paused=True)
 
-    def let_go(self) -> None:
+    def resume_rollouts(self) -> None:
         self._controller(paused=False)
 
     def _controller(self, *, paused: bool) -> None:

@@ -9,9 +9,9 @@ LOG_TAIL_LENGTH = 8_000
 
 @pytest.fixture(scope="session")
 def _house():
-    from tests.support.full_stack import House  # noqa: PLC0415 -- needs Django
+    from tests.support.full_stack import FullStack  # noqa: PLC0415 -- needs Django
 
-    house = House.at_a_new_place()
+    house = FullStack.create()
     try:
         house.set_up()
         house.start(*SERVICES)
@@ -22,9 +22,9 @@ def _house():
 
 @pytest.fixture(scope="session")
 def _firm(_house, django_db_blocker):
-    from tests.faults.company_setup import HousedFirm  # noqa: PLC0415 -- needs Django
+    from tests.faults.company_setup import FaultInjectingCompany  # noqa: PLC0415 -- needs Django
 
-    firm = HousedFirm(_house.url, _house.cluster)
+    firm = FaultInjectingCompany(_house.url, _house.cluster)
     with django_db_blocker.unblock(), _house.here():
         firm.found()
         firm.sign_in("priya")
@@ -62,7 +62,7 @@ def firm(_firm, house):
     """A company on that stack with both images bound. Cluster faults are cleared after each test."""
     yield _firm
     house.start("cluster")
-    _firm.let_go()
+    _firm.resume_rollouts()
     _firm.lift()
 
 
@@ -76,7 +76,7 @@ def almost(firm, house):
     def create(version, fault=""):
         number = firm.ask(firm.release(version, fault), "staging")["number"]
         house.sweep()  # the web process enqueues nothing while it considers the broker unavailable
-        firm.once_people_are_asked(number)
+        firm.wait_for_checks(number)
         request = firm.ci.get(f"change-requests/{number}/")
         assert request["state"] == "awaiting_approval", (request["blocking"], request["gates"])
         firm.sign(number, "tom")

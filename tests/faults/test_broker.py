@@ -87,7 +87,7 @@ def test_sweep_recovers_flushed_queue(house, firm, almost):
 
 def test_deployment_survives_broker_restart_with_data_loss(house, firm, almost):
     number, digest = almost("1.3.0")
-    firm.hold_back()
+    firm.pause_rollouts()
     approve(firm, number, digest)
     house.send(
         "deployments.carry_out", number
@@ -97,7 +97,7 @@ def test_deployment_survives_broker_restart_with_data_loss(house, firm, almost):
     for file in (house.valkey.data / "appendonlydir").glob("*"):
         file.unlink()
     house.start("valkey")
-    firm.let_go()
+    firm.resume_rollouts()
     assert_deployed_once(house, firm, number)
     # The worker must also take the next task. Celery 5.7.0 exited when its current task finished.
     number, digest = almost("1.3.1")

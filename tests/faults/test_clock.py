@@ -8,7 +8,7 @@ from functools import partial
 import pytest
 
 from tests import factories
-from tests.e2e.api_client import Caller
+from tests.e2e.api_client import ApiClient
 from tests.releases.scenario import junit
 
 pytestmark = pytest.mark.slow
@@ -29,7 +29,7 @@ def mona(house, firm, django_db_blocker):
         member = {"user": "mona", "role": "security", "expires_at": stamp(until)}
         firm.admin.post("projects/payments/members/", member)
         with django_db_blocker.unblock(), house.here():
-            firm.callers["mona"] = Caller(house.url, factories.token(factories.person("mona")))
+            firm.callers["mona"] = ApiClient(house.url, factories.token(factories.person("mona")))
         return firm.mona
 
     return add_member
@@ -92,7 +92,7 @@ def test_long_poll_ends_when_token_expires_or_is_revoked(house, firm, how):
     until = datetime.now(UTC) + timedelta(seconds=3 if how == "expires" else 60)
     body = {"name": how, "scopes": ["read"], "expires_at": stamp(until)}
     issued = firm.admin.post("service-accounts/ci-payments/tokens/", body)
-    caller = Caller(house.url, issued["token"])
+    caller = ApiClient(house.url, issued["token"])
     if how == "is revoked":
         revoke = partial(firm.admin.post, f"tokens/{issued['id']}/revoke/", status=200)
         threading.Timer(1, revoke).start()

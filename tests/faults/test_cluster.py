@@ -46,7 +46,7 @@ def before(house, firm, almost):
 
 def test_deployment_completes_after_cluster_restarts_during_rollout(house, firm, almost):
     number, digest = almost("4.0.0")
-    firm.hold_back()
+    firm.pause_rollouts()
     approve(firm, number, digest)
     wait_until_applied(house, firm, number)
     house.kill("cluster")
@@ -62,11 +62,11 @@ def test_permanent_cluster_outage_errors_and_previous_version_keeps_running(
 ):
     running = before("4.1.0")
     number, digest = almost("4.1.1")
-    firm.hold_back()
+    firm.pause_rollouts()
     approve(firm, number, digest)
     wait_until_applied(house, firm, number)
     house.kill("cluster")
-    house.rows.let_time_pass(number)
+    house.rows.expire_deployment(number)
     events = sweep_until(house, firm, number, "errored")
     assert "releases.failed" not in events
     verdict = firm.ci.get(f"change-requests/{number}/verdict/")
@@ -97,11 +97,11 @@ def test_transient_cluster_errors_end_as_errored(house, firm, almost, fault):
 def test_deployment_survives_expired_resource_version(house, firm, almost):
     """The API server returns 410 when a resource version is too old."""
     number, digest = almost("4.3.0")
-    firm.hold_back()
+    firm.pause_rollouts()
     approve(firm, number, digest)
     wait_until_applied(house, firm, number)
     firm.fault("error", status=410, method="GET", requests=3)
-    firm.let_go()
+    firm.resume_rollouts()
     events = sweep_until(house, firm, number, "deployed")
     assert events.count("deployments.applied") == 2
 

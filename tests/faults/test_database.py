@@ -36,7 +36,7 @@ def test_deployment_resumes_after_database_restart_and_finishes_once(
     house, firm, almost, stop_database
 ):
     number, digest = almost(f"2.0.0-{stop_database.__name__[:4]}")
-    firm.hold_back()
+    firm.pause_rollouts()
     firm.sofia.post(
         f"change-requests/{number}/approve/",
         {"statement_digest": digest, "comment": ""},
@@ -48,7 +48,7 @@ def test_deployment_resumes_after_database_restart_and_finishes_once(
     time.sleep(1)  # long enough for the worker to attempt a write and fail
     house.start("postgres")
     assert house.rows.events(number)[: len(before)] == before, "committed events survive"
-    firm.let_go()
+    firm.resume_rollouts()
     firm.until(lambda: house.sweep() or house.rows.state(number) == "deployed", every=0.5)
     events = house.rows.events(number)
     assert events.count("deployments.started") == events.count("deployments.succeeded") == 1
@@ -125,10 +125,10 @@ def test_lock_timeout_returns_503():
     """A forgotten psql session must not block request threads forever."""
     from django.db import connection  # noqa: PLC0415 -- needs Django
 
-    from tests.support.api_scenario import ApiWorld  # noqa: PLC0415 -- needs Django
+    from tests.support.api_scenario import ApiScenario  # noqa: PLC0415 -- needs Django
     from tests.support.database import name, server  # noqa: PLC0415 -- needs Django
 
-    world = ApiWorld()
+    world = ApiScenario()
     world.policy()
     request = world.request()
     sofia, path = world.as_("sofia"), f"/api/v1/change-requests/{request['number']}/"

@@ -14,8 +14,8 @@ import psycopg
 import pytest
 
 from tests.audit.signer.test_crash_recovery import Reader
-from tests.support.audit_log import BODY, Signing
-from tests.support.full_stack import CHECKOUT, DATABASE, House
+from tests.support.audit_log import BODY, SignerFixture
+from tests.support.full_stack import CHECKOUT, DATABASE, FullStack
 from tests.support.wait import wait_for
 
 KILLS = int(os.environ.get("GATEHOUSE_TORTURE", "6"))
@@ -26,7 +26,7 @@ INSERT = "INSERT INTO audit_event (stream, body) VALUES (%s, %s) RETURNING uid::
 
 @pytest.fixture
 def server():
-    house = House.at_a_new_place()
+    house = FullStack.create()
     try:
         house.set_up()
         yield house
@@ -66,7 +66,7 @@ def start_process(name, server, signing):
 
 
 def test_killing_any_process_loses_no_acknowledged_or_signed_data(server, tmp_path):
-    rng, signing = random.Random(5), Signing(tmp_path)
+    rng, signing = random.Random(5), SignerFixture(tmp_path)
     url = server.postgres.url("gatehouse_app", DATABASE)
     reader, writers = Reader(signing), [Writer(url, f"thing/{number}") for number in range(4)]
     running = {name: start_process(name, server, signing) for name in ("sequencer", "signer")}

@@ -7,7 +7,7 @@ import httpx
 import psutil
 import pytest
 
-from tests.e2e.api_client import Caller
+from tests.e2e.api_client import ApiClient
 from tests.faults.test_evidence_store import suite
 
 pytestmark = pytest.mark.slow
@@ -213,7 +213,7 @@ def test_expired_or_revoked_token_is_rejected(house, firm, how):
     until = datetime.now(UTC) + (timedelta(seconds=1) if how == "expired" else timedelta(days=1))
     body = {"name": how, "scopes": ["read", "artifacts"], "expires_at": until.isoformat()}
     issued = firm.admin.post("service-accounts/ci-payments/tokens/", body)
-    caller = Caller(house.url, issued["token"])
+    caller = ApiClient(house.url, issued["token"])
     if how == "was revoked":
         firm.admin.post(f"tokens/{issued['id']}/revoke/", status=200)
     else:

@@ -19,8 +19,8 @@ from deployments.models import Deployment
 from releases.actions.reevaluate import reevaluate
 from releases.models import ChangeRequest
 from tests import factories
-from tests.deployments.scenario import Ground, abandon, run
-from tests.support.audit_log import Signing, sequence
+from tests.deployments.scenario import DeploymentScenario, expire_lease, run
+from tests.support.audit_log import SignerFixture, sequence
 from tests.support.database import name, server
 
 pytestmark = [pytest.mark.django_db(transaction=True), pytest.mark.slow]
@@ -44,7 +44,7 @@ def copy_database(source, to):
 @pytest.fixture
 def installation(transactional_db, tmp_path, settings, monkeypatch):
     """An installation with a signed audit log and two manual environments."""
-    signing = Signing(tmp_path)
+    signing = SignerFixture(tmp_path)
     settings.LOG_ROOT = signing.root
     for variable, value in signing.environment.items():
         monkeypatch.setenv(variable, value)
@@ -53,9 +53,9 @@ def installation(transactional_db, tmp_path, settings, monkeypatch):
 
 class Installation:
     def __init__(self, signing):
-        self.signing, self.ground = signing, Ground.make()
+        self.signing, self.ground = signing, DeploymentScenario.make()
         for environment in (self.ground.staging, self.ground.production):
-            self.ground.reached_by("manual", environment)
+            self.ground.set_executor("manual", environment)
 
     def deployed(self, **options):
         """Deploy a change request and return it."""
@@ -156,7 +156,7 @@ def test_deployment_in_progress_at_backup_is_not_resumed(installation):
     installation.deployed(environment=installation.ground.production)
     installation.restore()
     installation.recover()
-    abandon(work.deployment)
+    expire_lease(work.deployment)
     assert run(started).lease_holder == work.deployment.lease_holder
     confirm_live_state(by=factories.admin())
     started.refresh_from_db()

@@ -58,7 +58,7 @@ def kill_when(house, firm, number, condition):
 def finished_by_another(house, firm, number, state):
     """Start another worker, sweep until the request reaches the state and return its event types."""
     firm.lift()
-    firm.let_go()
+    firm.resume_rollouts()
     house.start("worker")
     firm.until(lambda: house.sweep() or house.rows.state(number) == state, every=0.5)
     events = house.rows.events(number)
@@ -92,7 +92,7 @@ def test_worker_killed_during_apply(house, firm, almost):
 
 def test_worker_killed_repeatedly_between_apply_and_verify(house, firm, almost):
     number, digest = almost("3.2.0")
-    firm.hold_back()
+    firm.pause_rollouts()
     approve(firm, number, digest)
     firm.until(lambda: house.rows.events(number).count("deployments.applied") == 2)
     for killed in (1, 2):
@@ -106,7 +106,7 @@ def test_worker_killed_repeatedly_between_apply_and_verify(house, firm, almost):
             ),
             every=0.5,
         )
-    firm.let_go()
+    firm.resume_rollouts()
     assert firm.verdict(number)["decision"] == "deployed"
     events = house.rows.events(number)
     for event in AT_MOST_ONCE:
@@ -120,11 +120,11 @@ def test_worker_killed_during_rollback(house, firm, almost):
     approve(firm, good, digest)
     assert firm.verdict(good)["decision"] == "deployed"
     number, digest = almost("3.4.0", fault="broken-crash-")
-    firm.hold_back()
+    firm.pause_rollouts()
     approve(firm, number, digest)
     firm.until(lambda: house.rows.events(number).count("deployments.applied") == 2)
     firm.fault("hang", method="PATCH")
-    firm.let_go()
+    firm.resume_rollouts()
     kill_when(house, firm, number, lambda: ("running",) in step_states(house, number, "put_back"))
     events = finished_by_another(house, firm, number, "failed")
     assert events.count("deployments.putting_back") == 1

@@ -6,16 +6,16 @@ EXCLUDED = {
         deployments.actions.submit_manual_result.record_manual_result deployments.actions.wait_for_result
         integrations.ci_gates.actions.receive_webhook.receive_gate_webhook
         integrations.ci_gates.actions.record_gate_request releases.actions.add_mixed_reports
-        releases.actions.approve.check_can_approve releases.actions.create_period.insert_period
+        releases.actions.approve.check_can_approve releases.actions.create_period.insert_calendar_period
         releases.actions.import_freezes releases.actions.reevaluate.recheck_before_start
         releases.actions.submit.open_change_request releases.actions.update_period.apply_period_edit
     """,
     "Worker steps of a deployment that has already been cleared.": """
-        deployments.actions.fail.end_as_errored deployments.actions.fail.end_as_failed
-        deployments.actions.finish.end_as_succeeded deployments.actions.record_transient_error
+        deployments.actions.fail.finish_deployment_as_errored deployments.actions.fail.finish_deployment_as_failed
+        deployments.actions.finish.finish_deployment_as_succeeded deployments.actions.record_transient_error
         deployments.actions.release_lease deployments.actions.report.report_result
         deployments.actions.report_rollback_unavailable deployments.actions.start_rollback
-        deployments.actions.suspend.resume_now deployments.actions.suspend.suspend_deployment
+        deployments.actions.suspend.resume_deployment_now deployments.actions.suspend.suspend_deployment
         deployments.actions.time_out_deployment
     """,
     "They observe a target or handle its findings, and start no deployment.": """
@@ -27,7 +27,7 @@ EXCLUDED = {
     "They only remove access or trust. Evaluation reads both at the time of clearance.": """
         catalog.actions.add_authors catalog.actions.deactivate_service_account
         catalog.actions.deactivate_user catalog.actions.protect_production
-        catalog.actions.remove_team_member catalog.actions.revoke_token catalog.actions.stop_late_work
+        catalog.actions.remove_team_member catalog.actions.revoke_token catalog.actions.stop_revoked_token_work
         integrations.alerts.actions.close_stale_alert integrations.alerts.actions.disable_source
         integrations.ci_gates.actions.disconnect.disconnect_ci_system
         integrations.ci_identity.actions.revoke_trust releases.actions.remove_trusted_signer
@@ -59,24 +59,24 @@ EXCLUDED = {
     """,
     "Model registries, cards and retraining. The model has only images; tests/models_registry/ "
     "and tests/releases/duties/ cover these.": """
-        models_registry.actions.apply_alias_order.claim_order
-        models_registry.actions.apply_alias_order.finish_order
-        models_registry.actions.apply_alias_order.mark_order_rejected
-        models_registry.actions.apply_alias_order.postpone_order models_registry.actions.change_registry
-        models_registry.actions.complete_version models_registry.actions.complete_version.claim_version
-        models_registry.actions.complete_version.postpone_version
-        models_registry.actions.complete_version.renew_import_lease
+        models_registry.actions.apply_alias_update.claim_alias_update
+        models_registry.actions.apply_alias_update.finish_alias_update
+        models_registry.actions.apply_alias_update.mark_alias_update_rejected
+        models_registry.actions.apply_alias_update.postpone_alias_update models_registry.actions.change_registry
+        models_registry.actions.complete_version_import models_registry.actions.complete_version_import.claim_version_import
+        models_registry.actions.complete_version_import.postpone_version_import
+        models_registry.actions.complete_version_import.renew_import_lease
         models_registry.actions.confirm_version.abort_version_check
         models_registry.actions.confirm_version.claim_version_check
         models_registry.actions.confirm_version.finish_version_check
         models_registry.actions.confirm_version.renew_version_check models_registry.actions.create_registry
         models_registry.actions.expire_retraining
         models_registry.actions.import_models.import_registered_models
-        models_registry.actions.import_models.rename_model models_registry.actions.import_models.swap_names
-        models_registry.actions.import_versions models_registry.actions.lease.claim_sync
+        models_registry.actions.import_models.rename_model models_registry.actions.import_models.swap_model_names
+        models_registry.actions.import_versions models_registry.actions.lease.claim_sync_lease
         models_registry.actions.lease.record_sync_failure models_registry.actions.lease.record_sync_success
-        models_registry.actions.lease.release_sync models_registry.actions.lease.report_sync_progress
-        models_registry.actions.pop_hints models_registry.actions.purge_deliveries
+        models_registry.actions.lease.release_sync_lease models_registry.actions.lease.report_sync_progress
+        models_registry.actions.pop_sync_hints models_registry.actions.purge_deliveries
         models_registry.actions.receive_webhook.receive_mlflow_webhook
         models_registry.actions.record_deletions.mark_model_deleted
         models_registry.actions.record_deletions.mark_versions_deleted
@@ -91,7 +91,7 @@ EXCLUDED = {
         models_registry.actions.retraining_progress.record_failed_attempt
         models_registry.actions.retraining_progress.record_run_started
         models_registry.actions.retraining_progress.record_run_status
-        models_registry.actions.set_trigger.change_trigger
+        models_registry.actions.set_trigger.update_retraining_trigger
         models_registry.actions.set_trigger.create_trigger models_registry.actions.update_versions
         models_registry.actions.verify_retraining_start models_registry.actions.withdraw_retraining
         models_registry.actions.withdraw_retraining.withdraw_locked_retraining
@@ -100,7 +100,7 @@ EXCLUDED = {
     """,
     "Secrets and outgoing messages, which clearance does not read. tests/isolation/ checks G8 for"
     " them.": """
-        catalog.secrets.actions.create_binding catalog.secrets.actions.revoke_binding
+        catalog.secrets.actions.create_secret_binding catalog.secrets.actions.revoke_secret_binding
         integrations.git_providers.actions.add_repository
         integrations.git_providers.actions.remove_repository
         integrations.notifications.actions.confirm_subscription.confirm_subscription
@@ -117,7 +117,7 @@ EXCLUDED = {
         releases.actions.comment.add_comment releases.actions.review_emergency
     """,
     "The audit log, its exports and privacy, which clearance does not read.": """
-        assurance.access.actions.decide.decide_access
+        assurance.access.actions.decide.record_access_decisions
         assurance.access.actions.open_review.open_access_review
         assurance.access.actions.sign.sign_access_review assurance.actions.request_verification
         assurance.actions.verify_log.run_log_verification

@@ -6,9 +6,9 @@ import pytest
 @pytest.fixture
 def world(kept_payments):
     """The payments project, with API clients for its users and its CI."""
-    from tests.support.api_scenario import ApiWorld  # noqa: PLC0415 -- needs Django
+    from tests.support.api_scenario import ApiScenario  # noqa: PLC0415 -- needs Django
 
-    return ApiWorld(kept_payments)
+    return ApiScenario(kept_payments)
 
 
 @pytest.fixture

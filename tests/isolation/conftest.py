@@ -28,9 +28,9 @@ def lena(lending):
 
 @pytest.fixture
 def server():
-    from tests.support.fake_rest_api import Forge  # noqa: PLC0415 -- only some tests need it
+    from tests.support.fake_rest_api import FakeRestApi  # noqa: PLC0415 -- only some tests need it
 
-    server = Forge()
+    server = FakeRestApi()
     yield server
     server.stop()
 

@@ -12,7 +12,7 @@ import pytest
 from django.db import transaction
 from django.utils import timezone
 
-from assurance.access.actions.decide import DecisionInput, decide_access
+from assurance.access.actions.decide import AccessDecisionInput, record_access_decisions
 from assurance.access.actions.open_review import open_access_review
 from assurance.access.project_access import get_project_access
 from assurance.saved_views.actions import save_view
@@ -39,7 +39,7 @@ from integrations.alerts.actions.receive_alerts import receive_alerts
 from integrations.alerts.models import SignalSource
 from integrations.ci_gates.actions.connect import connect_ci_system
 from integrations.ci_gates.models import GateRequest
-from integrations.ci_identity.actions.create_trust import create_trust
+from integrations.ci_identity.actions.create_trust import create_oidc_trust
 from integrations.git_providers.actions.add_repository import add_repository
 from integrations.git_providers.models import Comparison
 from integrations.notifications.actions.subscribe import subscribe
@@ -65,7 +65,7 @@ from releases.actions.add_quarantine import add_quarantine
 from releases.actions.add_trusted_signer import add_trusted_signer
 from releases.actions.approve import approve
 from releases.actions.comment import add_comment
-from releases.actions.create_period import create_period
+from releases.actions.create_period import create_calendar_period
 from releases.actions.create_release import create_release
 from releases.actions.lock_environment import lock_environment
 from releases.actions.override import override_restrictions
@@ -74,7 +74,7 @@ from releases.actions.save_card import get_model_card, save_model_card
 from releases.actions.waive import waive_gate
 from releases.models import PolicyVersion, Review
 from tests import factories
-from tests.models_registry.scenario import model_of
+from tests.models_registry.scenario import create_model
 from tests.portal.pages.sample_project import FAILED, PASSED, World
 from tests.releases.model_card_scenario import CONTENT
 from tests.releases.model_review.test_data_changes import ONE, lock
@@ -173,7 +173,9 @@ def plant_changes(world):
     )
     for kind in ("freeze", "window"):
         times = {"starts_at": in_days(2), "ends_at": in_days(3)}
-        create_period(kind, name=MARKER, reason=TEXT, projects=[world.project], **times, by=admin)
+        create_calendar_period(
+            kind, name=MARKER, reason=TEXT, projects=[world.project], **times, by=admin
+        )
     with transaction.atomic():
         finding = Finding.objects.create(
             project=world.project,
@@ -195,7 +197,7 @@ def plant_models(world):
     registry = create_registry(
         project, MARKER, RegistrySpec(tracking_url=URL, webhook_secret=HIDDEN), by=admin
     )
-    model = model_of(project, MODEL)
+    model = create_model(project, MODEL)
     version = factories.version(project, MODEL, "1", kind="model")
     add_evidence(version, kind="dvc", stream=io.BytesIO(lock(ONE)), file_name="dvc.lock", by=admin)
     save_model_card(
@@ -242,7 +244,7 @@ def plant_settings(world):
         "sub": f"system:serviceaccount:{MARKER}:ci",
         "kubernetes.io/serviceaccount/uid": str(uuid4()),
     }
-    create_trust(
+    create_oidc_trust(
         service_account,
         kind="kubernetes",
         issuer=URL,
@@ -255,7 +257,7 @@ def plant_settings(world):
     grant = next(
         grant for grant in get_project_access(project).rights if grant.account == world.tom
     )
-    decide_access(review, {grant.key: DecisionInput("keep", TEXT)}, by=admin)
+    record_access_decisions(review, {grant.key: AccessDecisionInput("keep", TEXT)}, by=admin)
     save_view(MARKER, f"project={HIDDEN}", share_with=HIDDEN, by=admin)
 
 
@@ -314,10 +316,10 @@ def share(hidden, neighbor):
     add_quarantine(version, reason="It has a backdoor.", everywhere=True, by=admin)
     for kind in ("freeze", "window"):
         times = {"starts_at": in_days(0), "ends_at": in_days(1)}
-        create_period(
+        create_calendar_period(
             kind, name="Year end", reason="Closing.", projects=projects, **times, by=admin
         )
-    create_period(
+    create_calendar_period(
         "freeze",
         name="Migration",
         reason="New network.",

@@ -11,10 +11,10 @@ from catalog.actions.create_environment import create_environment
 from catalog.actions.set_global_permissions import set_global_permissions
 from catalog.models import Membership
 from releases.actions.add_quarantine import add_quarantine
-from releases.actions.create_period import create_period
+from releases.actions.create_period import create_calendar_period
 from releases.quarantine.lookup import find_version_quarantines
 from tests import factories
-from tests.support.api_clients import client_of
+from tests.support.api_clients import create_api_client
 
 
 def until_tomorrow():
@@ -29,7 +29,7 @@ def quarantine(world):
 
 
 def test_a_global_quarantine_hides_its_project_and_label(world, lena, quarantine):
-    api = client_of(lena)
+    api = create_api_client(lena)
     (row,) = api.get("/api/v1/bars/").json()["results"]
     assert (row["project"], row["label"]) == ("", quarantine.digest[:19])
     assert row["reason"] == "It has a backdoor."
@@ -37,7 +37,7 @@ def test_a_global_quarantine_hides_its_project_and_label(world, lena, quarantine
     denied = api.post(f"/api/v1/bars/{quarantine.pk}/lift/", {"reason": "Fixed."})
     assert denied.status_code == 403
     assert "payments" not in denied.text.lower()
-    (row,) = client_of(world.vera).get("/api/v1/bars/?project=payments").json()["results"]
+    (row,) = create_api_client(world.vera).get("/api/v1/bars/?project=payments").json()["results"]
     assert (row["project"], row["label"]) == ("payments", quarantine.label)
 
 
@@ -54,7 +54,7 @@ def test_absences_list_only_delegates_in_visible_projects(world, lending, lena):
     for membership in Membership.objects.filter(user=world.sofia):
         assign_delegate(absence, membership, person=world.olga, by=admin)
     set_global_permissions(lena, permissions=["manage_people"], by=admin)
-    api = client_of(lena)
+    api = create_api_client(lena)
     (row,) = api.get("/api/v1/absences/").json()["results"]
     ended = api.post(f"/api/v1/absences/{absence.pk}/end/").json()
     for document in (row, ended):
@@ -65,7 +65,7 @@ def test_absences_list_only_delegates_in_visible_projects(world, lending, lena):
 
 def test_a_shared_freeze_masks_environments_of_hidden_projects(world, lending, lena):
     create_environment(world.project, name="acquisition", tier="testing", by=factories.admin())
-    freeze = create_period(
+    freeze = create_calendar_period(
         "freeze",
         name="Migration",
         reason="New network.",
@@ -74,13 +74,16 @@ def test_a_shared_freeze_masks_environments_of_hidden_projects(world, lending, l
         by=factories.admin(),
     )
     url = f"/api/v1/freezes/{freeze.pk}/"
-    assert client_of(lena).get(url).json()["environments"] == ["(hidden)", "staging"]
-    assert client_of(world.vera).get(url).json()["environments"] == ["acquisition", "staging"]
+    assert create_api_client(lena).get(url).json()["environments"] == ["(hidden)", "staging"]
+    assert create_api_client(world.vera).get(url).json()["environments"] == [
+        "acquisition",
+        "staging",
+    ]
 
 
 def test_removing_shared_freeze_does_not_name_hidden_project(world, lending, lena):
     factories.member("lena", lending, "release-manager")
-    freeze = create_period(
+    freeze = create_calendar_period(
         "freeze",
         name="Year end",
         reason="Closing.",
@@ -88,6 +91,6 @@ def test_removing_shared_freeze_does_not_name_hidden_project(world, lending, len
         **until_tomorrow(),
         by=factories.admin(),
     )
-    denied = client_of(lena).post(f"/api/v1/freezes/{freeze.pk}/lift/", {"reason": "Done."})
+    denied = create_api_client(lena).post(f"/api/v1/freezes/{freeze.pk}/lift/", {"reason": "Done."})
     assert (denied.status_code, denied.json()["permission"]) == (403, "manage_calendar")
     assert "payments" not in denied.text.lower()

@@ -25,8 +25,8 @@ from models_registry.models import Registry
 from releases.actions.calendar_feed import create_calendar_feed
 from releases.models import ChangeRequest, ModelCard, Period
 from tests import factories
-from tests.assurance.packs.pack_builder import Ledger, zip_of
-from tests.integrations.notifications.helpers import read, send
+from tests.assurance.packs.pack_builder import PackBuilder, read_pack_zip
+from tests.integrations.notifications.helpers import queue_all, send_due
 from tests.isolation import scenario
 from tests.isolation.crawler import Visitor, all_routes, find_marker
 from tests.isolation.scenario import HIDDEN, MARKER, NEIGHBOR, Scenario
@@ -176,7 +176,7 @@ def check_messages(server):
 
 
 def check_pack(pack):
-    with zipfile.ZipFile(io.BytesIO(zip_of(pack))) as archive:
+    with zipfile.ZipFile(io.BytesIO(read_pack_zip(pack))) as archive:
         for name in archive.namelist():
             if context := find_marker(f"{name} {archive.read(name).decode(errors='replace')}"):
                 yield f"evidence pack, {name}: {context}"
@@ -229,9 +229,9 @@ def test_outsiders_never_see_a_marker(settings, tmp_path, server, caplog):
         by=lena,
     )
     server.answers["POST /"] = (200, {})
-    read()
-    send()
-    ledger = Ledger(settings.LOG_ROOT)
+    queue_all()
+    send_due()
+    ledger = PackBuilder(settings.LOG_ROOT)
     ledger.pack(factories.admin(), project=HIDDEN)
     pack = ledger.pack(lena, project=NEIGHBOR, control="soc2/CC8.1")
     values = parameter_values([create_calendar_feed(by=user) for user in (olga, lena)])

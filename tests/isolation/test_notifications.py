@@ -25,8 +25,13 @@ from integrations.notifications.models import Delivery, Subscription
 from integrations.tickets.models import DecidingSystem
 from integrations.tickets.notifier_job import JOB
 from tests import factories
-from tests.integrations.notifications.helpers import mails, read, read_and_send, send
-from tests.support.api_clients import client_of
+from tests.integrations.notifications.helpers import (
+    get_email_subjects,
+    queue_all,
+    queue_and_send,
+    send_due,
+)
+from tests.support.api_clients import create_api_client
 
 
 def record_finding(environment):
@@ -64,7 +69,7 @@ def test_an_account_without_a_role_is_not_mailed_findings(world):
     for user in (world.olga, world.vera):
         subscribe(channel="email", events=["finding"], by=user)
     record_finding(world.staging)
-    received = read_and_send()
+    received = queue_and_send()
     assert "vera" in received
     assert "olga" not in received
     assert not Delivery.objects.filter(subscription__owner=world.olga).exists()
@@ -73,10 +78,10 @@ def test_an_account_without_a_role_is_not_mailed_findings(world):
 def test_visibility_is_checked_again_at_send_time(world):
     subscribe(channel="email", events=["finding"], by=world.vera)
     record_finding(world.staging)
-    read()
+    queue_all()
     remove_roles(world.vera)
-    send()
-    assert "vera" not in mails()
+    send_due()
+    assert "vera" not in get_email_subjects()
     assert Delivery.objects.get(subscription__owner=world.vera).state == "not_needed"
 
 
@@ -100,7 +105,7 @@ def test_removing_a_member_pauses_the_addresses_they_added(world, route):
     assert list(Subscription.objects.exclude(paused_at=None)) == [subscription]
     assert Event.objects.get(type="notifications.paused").stream == subscription.audit_stream
     record_finding(world.staging)
-    assert len(read_and_send()["list"]) == 1
+    assert len(queue_and_send()["list"]) == 1
     assert Delivery.objects.get(subscription=unaffected).state == "sent"
 
 
@@ -108,7 +113,7 @@ def test_expired_role_pauses_subscription_before_sweep_runs(world):
     subscribe_mailing_list(world, world.oskar)
     expire_roles(world.oskar)
     record_finding(world.staging)
-    assert "list" not in read_and_send()
+    assert "list" not in queue_and_send()
     assert Subscription.objects.get(only_mine=False).paused_at
 
 
@@ -117,8 +122,8 @@ def test_demoting_an_administrator_pauses_organization_wide_subscriptions(world)
     subscribe(channel="email", address="list@example.com", events=["finding"], by=world.olga)
     User.objects.filter(pk=world.olga.pk).update(is_superuser=False)
     record_finding(world.staging)
-    assert "list" not in read_and_send()
-    assert client_of(world.olga).get("/api/v1/deliveries/").json()["results"] == []
+    assert "list" not in queue_and_send()
+    assert create_api_client(world.olga).get("/api/v1/deliveries/").json()["results"] == []
 
 
 def test_deactivating_an_administrator_pauses_their_subscriptions(world):
@@ -145,18 +150,18 @@ def test_confirming_subscription_sends_queued_messages(world):
     url = f"/api/v1/subscriptions/{subscribe_mailing_list(world, lena).pk}/"
     remove_roles(lena)
     record_finding(world.staging)
-    assert "list" not in read_and_send()
-    assert client_of(lena).get(url).status_code == 404
-    assert client_of(lena).post(f"{url}confirm/").status_code == 404
+    assert "list" not in queue_and_send()
+    assert create_api_client(lena).get(url).status_code == 404
+    assert create_api_client(lena).post(f"{url}confirm/").status_code == 404
     factories.member("lena", world.project, "viewer")
-    assert client_of(lena).post(f"{url}confirm/").status_code == 403
-    oskar = client_of(world.oskar)
+    assert create_api_client(lena).post(f"{url}confirm/").status_code == 403
+    oskar = create_api_client(world.oskar)
     assert oskar.get(url).json()["paused_at"]
     assert oskar.post(f"{url}test/").status_code == 409
     assert oskar.post(f"{url}confirm/").json()["paused_at"] is None
     assert oskar.post(f"{url}confirm/").status_code == 409
     remove_roles(lena)
-    assert "list" in read_and_send()
+    assert "list" in queue_and_send()
 
 
 def test_paused_subscription_can_be_confirmed_on_its_page(world, client):

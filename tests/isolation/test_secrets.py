@@ -10,9 +10,9 @@ from assurance.destinations.actions.create import create_destination
 from audit.models import Event
 from audit.streaming.spec import DestinationSpec
 from catalog.errors import InvalidInput
-from catalog.secrets.actions import create_binding, revoke_binding
+from catalog.secrets.actions import create_secret_binding, revoke_secret_binding
 from catalog.secrets.models import SecretBinding, SecretSource
-from catalog.secrets.reference import SecretRef, find_owner
+from catalog.secrets.reference import SecretRef, find_secret_owner
 from catalog.secrets.store import read_secret
 from common.http.webhook_signing import SecretUnreadable
 from deployments.actions.create_cluster import create_cluster
@@ -35,12 +35,16 @@ from integrations.notifications.registry import get_channels
 from integrations.outbound.client import TransientError
 from models_registry.actions.change_registry import change_registry
 from models_registry.actions.create_registry import RegistrySpec, create_registry
-from models_registry.actions.set_trigger import TriggerSpec, change_trigger, create_trigger
+from models_registry.actions.set_trigger import (
+    TriggerSpec,
+    create_trigger,
+    update_retraining_trigger,
+)
 from models_registry.clients.base import RegistryRejected
 from models_registry.workers.registry_sync import connect as connect_registry
 from tests import factories
-from tests.integrations.notifications.helpers import send
-from tests.support.api_clients import client_of
+from tests.integrations.notifications.helpers import send_due
+from tests.support.api_clients import create_api_client
 
 pytestmark = pytest.mark.usefixtures("secrets")
 
@@ -66,7 +70,7 @@ def add_subscription(project, by, secret="token", address=GITHUB, channel="githu
 
 def revoke_all():
     for binding in SecretBinding.objects.active():
-        revoke_binding(binding.pk, by=factories.admin())
+        revoke_secret_binding(binding.pk, by=factories.admin())
 
 
 def test_another_projects_token_is_not_sent_to_the_admins_own_url(world, lena, server):
@@ -78,7 +82,7 @@ def test_another_projects_token_is_not_sent_to_the_admins_own_url(world, lena, s
         "events": ["deployed"],
         "project": "lending",
     }
-    response = client_of(lena).post("/api/v1/subscriptions/", body)
+    response = create_api_client(lena).post("/api/v1/subscriptions/", body)
     assert response.json()["code"] == "invalid"
     assert "not bound to this project" in response.json()["detail"]
     assert b"payments" not in response.content
@@ -99,13 +103,13 @@ def test_every_channel_checks_the_binding_when_sending(world, secrets, server, c
         world.project, world.oskar, channel=channel, address=f"{server.url}/repos/a/b"
     )
     queue_test_message(subscription.pk, by=world.oskar)
-    send()
+    send_due()
     assert len(server.calls) == 1
     revoke_all()
     subscription = Subscription.objects.filter(pk=subscription.pk)
     subscription.update(ended_at=None)  # Slack reads the server's 404 as a deleted channel
     queue_test_message(subscription.get().pk, by=world.oskar)
-    send()
+    send_due()
     assert len(server.calls) == 1
     assert "revoked binding" in subscription.get().trouble
 
@@ -147,7 +151,7 @@ def test_registry_and_trigger_tokens_cannot_be_redirected(world):
     job = {"address": "https://other.example.com/job/train", "secret": secret}
     trigger = create_trigger(world.project, None, TriggerSpec(kind="webhook", **job), by=by)
     with pytest.raises(InvalidInput, match="not bound to other"):
-        change_trigger(trigger, TriggerSpec(kind="jenkins", **job), by=by)
+        update_retraining_trigger(trigger, TriggerSpec(kind="jenkins", **job), by=by)
 
 
 def test_a_chat_url_cannot_be_reused_as_a_token(world):
@@ -193,7 +197,7 @@ def test_a_prefixed_file_binds_only_to_its_project(world, lending, lena):
         with pytest.raises(InvalidInput, match="reserved"):
             add_subscription(lending, by, secret="payments.token")
     with pytest.raises(InvalidInput, match="reserved"):
-        create_binding(
+        create_secret_binding(
             name="payments.token", source="notifications", all_projects=True, by=factories.admin()
         )
 
@@ -211,7 +215,7 @@ def test_the_longest_slug_owns_a_prefixed_file(world):
         "payments.token": "payments",
         "payroll.token": None,
     }
-    assert {name: getattr(find_owner(name), "slug", None) for name in owners} == owners
+    assert {name: getattr(find_secret_owner(name), "slug", None) for name in owners} == owners
 
 
 def test_a_new_project_does_not_take_over_a_file_named_like_it(world):
@@ -313,7 +317,7 @@ def test_cluster_credentials_are_shared_until_an_administrator_narrows_them(worl
 
     theirs = select(lending.environments.first(), "lending", lena)
     revoke_all()
-    create_binding(
+    create_secret_binding(
         name="token", source="kubernetes", project=world.project, host="east.example.com", by=admin
     )
     ours = select(world.staging, "payments", world.oskar)
@@ -326,21 +330,21 @@ def test_cluster_credentials_are_shared_until_an_administrator_narrows_them(worl
 
 def test_administrators_manage_bindings_through_the_api(world, lending, lena):
     add_subscription(world.project, world.oskar)
-    admin, url = client_of(factories.admin()), "/api/v1/secret-bindings/"
+    admin, url = create_api_client(factories.admin()), "/api/v1/secret-bindings/"
     body = {
         "name": "token",
         "directory": "notifications",
         "project": "lending",
         "host": "API.github.com",
     }
-    assert client_of(lena).post(url, body).status_code == 403
-    assert client_of(lena).get(url).status_code == 403
+    assert create_api_client(lena).post(url, body).status_code == 403
+    assert create_api_client(lena).get(url).status_code == 403
     assert admin.post(url, {**body, "host": "https://x/"}).json()["code"] == "invalid"
     binding = admin.post(url, body).json()
     assert admin.post(url, body).status_code == 409
     add_subscription(lending, lena)
     revoke = f"{url}{binding['id']}/revoke/"
-    assert client_of(lena).post(revoke).status_code == 403
+    assert create_api_client(lena).post(revoke).status_code == 403
     assert admin.post(revoke).json()["revoked_at"]
     assert admin.post(revoke).status_code == 409
     assert [row["project"] for row in admin.get(f"{url}?active=true").json()["results"]] == [

@@ -9,7 +9,7 @@ from catalog.actions.issue_token import issue_token
 from catalog.actions.set_password import set_password
 from catalog.errors import NotPermitted
 from tests import factories
-from tests.support.api_clients import client_of
+from tests.support.api_clients import create_api_client
 
 TEMPORARY = "a-temporary-password"
 
@@ -51,4 +51,4 @@ def test_new_password_must_differ_from_temporary_password(tom, client):
 
 
 def test_existing_tokens_survive_a_password_reset(tom):
-    assert client_of(tom).get("/api/v1/projects/").status_code == 200
+    assert create_api_client(tom).get("/api/v1/projects/").status_code == 200

@@ -9,8 +9,8 @@ import pytest
 
 from devkit.launcher.mlflow import MlflowServer, generate_webhook_key
 from devkit.launcher.ports import free_port
-from tests.support.fake_mlflow import StandIn
-from tests.support.mlflow_writer import Writer
+from tests.support.fake_mlflow import FakeMlflow
+from tests.support.mlflow_writer import MlflowWriter
 
 PYTHON = os.environ.get("MLFLOW_PYTHON", "")
 START_SECONDS = 180
@@ -47,14 +47,14 @@ def tracking_url(request):
     if PYTHON:
         yield request.getfixturevalue("real_mlflow").url
         return
-    standin = StandIn()
+    standin = FakeMlflow()
     yield standin.url
     standin.stop()
 
 
 @pytest.fixture
 def anna(tracking_url):
-    writer = Writer(tracking_url)
+    writer = MlflowWriter(tracking_url)
     yield writer
     writer.close()
 

@@ -26,9 +26,9 @@ from releases.actions.save_policy_version import save_policy_version
 from releases.actions.submit import submit
 from releases.models import ChangeRequest
 from tests import factories
-from tests.deployments.scenario import NAMESPACE, NOBODY_SIGNS, Api
+from tests.deployments.scenario import NAMESPACE, NO_APPROVALS_POLICY, SandboxApi
 from tests.support.browser import axe_violations
-from tests.support.mlflow_writer import Writer
+from tests.support.mlflow_writer import MlflowWriter
 from tests.support.wait import wait_for
 
 pytestmark = [pytest.mark.slow, pytest.mark.django_db(transaction=True)]
@@ -118,7 +118,7 @@ def credit(transactional_db, live_server, live_worker, real_mlflow, settings, tm
         tracking_url=real_mlflow.url, name_pattern=NAME, webhook_secret="credit.webhook"
     )
     registry = create_registry(project, "main", spec, by=factories.person("oskar"))
-    writer = Writer(real_mlflow.url)
+    writer = MlflowWriter(real_mlflow.url)
     hook = writer.call(
         "POST",
         "webhooks",
@@ -134,7 +134,7 @@ def credit(transactional_db, live_server, live_worker, real_mlflow, settings, tm
 
 @pytest.fixture
 def api(sandbox_cluster):
-    api = Api(sandbox_cluster.url)
+    api = SandboxApi(sandbox_cluster.url)
     api.namespace()
     return api
 
@@ -207,7 +207,7 @@ def test_model_is_deployed_from_mlflow_to_kserve_and_alias_is_updated(
     first = wait_for_import(1).artifact_version
     image = factories.version(credit, "credit-api", "1.0.0")
     bind(production, image, first)
-    activate(production, "nobody-signs", NOBODY_SIGNS)
+    activate(production, "nobody-signs", NO_APPROVALS_POLICY)
     deploy(production, "2026.1", image, first)
     wait_for(lambda: Event.objects.filter(type="models_registry.alias_set").exists())
     assert pipeline.champion == 1

@@ -15,8 +15,8 @@ from devkit.launcher.mlflow import MlflowServer, generate_webhook_key
 from devkit.launcher.ports import free_port
 from models_registry.models import DigestBasis
 from tests.mlflow.conftest import PYTHON, START_SECONDS
-from tests.models_registry.scenario import MLMODEL, Lab
-from tests.support.mlflow_writer import Writer
+from tests.models_registry.scenario import MLMODEL, RegistryScenario
+from tests.support.mlflow_writer import MlflowWriter
 
 pytestmark = pytest.mark.slow
 
@@ -92,7 +92,7 @@ def guarded(bucket, tmp_path_factory):
 
 @pytest.fixture
 def anna(guarded):
-    writer = Writer(guarded)
+    writer = MlflowWriter(guarded)
     writer.http.auth = ADMIN
     yield writer
     writer.close()
@@ -142,7 +142,7 @@ def lab_of(db, guarded, settings, tmp_path):
 
     def make(name, secret):
         (tmp_path / "credit.mlflow").write_text(secret)
-        return Lab.make(guarded, name_pattern=f"{name}*", credentials="credit.mlflow")
+        return RegistryScenario.make(guarded, name_pattern=f"{name}*", credentials="credit.mlflow")
 
     return make
 

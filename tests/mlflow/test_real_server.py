@@ -17,8 +17,8 @@ from models_registry.sync.aliases import queue_alias_updates
 from models_registry.workers import registry_sync
 from releases.actions.create_release import create_release
 from tests import factories
-from tests.models_registry.scenario import Lab
-from tests.support.mlflow_writer import Writer
+from tests.models_registry.scenario import RegistryScenario
+from tests.support.mlflow_writer import MlflowWriter
 
 TRAIN = Path(__file__).with_name("train.py")
 VERSION_COUNT = 1000
@@ -49,12 +49,12 @@ def trained(real_mlflow):
 @pytest.fixture
 def lab(db, real_mlflow, settings):
     settings.OUTGOING_ALLOWED_HOSTS = ["127.0.0.1", "localhost"]
-    return Lab.make(real_mlflow.url, name_pattern="credit risk é")
+    return RegistryScenario.make(real_mlflow.url, name_pattern="credit risk é")
 
 
 @pytest.fixture
 def anna(real_mlflow):
-    writer = Writer(real_mlflow.url)
+    writer = MlflowWriter(real_mlflow.url)
     yield writer
     writer.close()
 
@@ -93,7 +93,7 @@ def test_alias_is_set_after_verified_deployment(lab, trained, anna):
     )
     production = lab.project.environments.get(name="production")
     queue_alias_updates(production, release.pk, change_request=1)
-    assert registry_sync.set_waiting_aliases(lab.registry.pk) == 1
+    assert registry_sync.apply_pending_alias_updates(lab.registry.pk) == 1
     model = anna.call("GET", "registered-models/get", name=trained)["registered_model"]
     assert model["aliases"] == [{"alias": "champion", "version": "1"}]
     lab.sync()
@@ -125,8 +125,8 @@ def test_signed_webhook_triggers_import(
     settings.MLFLOW_CREDENTIALS_DIR = str(tmp_path)
     (tmp_path / "credit.webhook").write_text("portal-test-secret")
     name = f"hooked-{uuid.uuid4().hex[:8]}"
-    lab = Lab.make(real_mlflow.url, name_pattern=name, webhook_secret="credit.webhook")
-    anna = Writer(real_mlflow.url)
+    lab = RegistryScenario.make(real_mlflow.url, name_pattern=name, webhook_secret="credit.webhook")
+    anna = MlflowWriter(real_mlflow.url)
     path = reverse("mlflow-webhook", args=[lab.registry.webhook_key])
     hook = anna.call(
         "POST",

@@ -1,14 +1,14 @@
 import pytest
 
-from tests.support.fake_mlflow import StandIn
-from tests.support.mlflow_writer import Writer
+from tests.support.fake_mlflow import FakeMlflow
+from tests.support.mlflow_writer import MlflowWriter
 
 
 @pytest.fixture
 def standin(settings):
     """Start a fake MLflow server that Gatehouse is allowed to call."""
     settings.OUTGOING_ALLOWED_HOSTS = ["127.0.0.1"]
-    server = StandIn()
+    server = FakeMlflow()
     yield server
     server.stop()
 
@@ -16,7 +16,7 @@ def standin(settings):
 @pytest.fixture
 def anna(standin):
     """Return a client that writes to the fake MLflow server as a data scientist."""
-    writer = Writer(standin.url)
+    writer = MlflowWriter(standin.url)
     yield writer
     writer.close()
 
@@ -31,9 +31,9 @@ def secrets(settings, tmp_path):
 @pytest.fixture
 def lab(kept_credit, standin):
     """Return a project with members and a registry that points to the fake server."""
-    from tests.models_registry.scenario import Lab  # noqa: PLC0415 -- needs Django
+    from tests.models_registry.scenario import RegistryScenario  # noqa: PLC0415 -- needs Django
 
-    return Lab.make(standin.url, kept_credit)
+    return RegistryScenario.make(standin.url, kept_credit)
 
 
 @pytest.fixture
@@ -49,19 +49,19 @@ def tokens(settings, tmp_path):
 def make_bench(db, tokens):
     """Return a function that creates a model in the project "credit" and a fake training tool."""
     from tests import factories  # noqa: PLC0415 -- needs Django
-    from tests.models_registry.retraining_scenario import Bench  # noqa: PLC0415 -- needs Django
-    from tests.models_registry.scenario import model_of  # noqa: PLC0415 -- needs Django
+    from tests.models_registry.retraining_scenario import RetrainingScenario  # noqa: PLC0415 -- needs Django
+    from tests.models_registry.scenario import create_model  # noqa: PLC0415 -- needs Django
 
     def small_model():
         project = factories.project("credit", environments=[])
         factories.member("tom", project)
-        return model_of(project)
+        return create_model(project)
 
     benches = []
 
     def make(kind="airflow", model=None):
         model = model or small_model()
-        benches.append(Bench.make(model, kind, tokens))
+        benches.append(RetrainingScenario.make(model, kind, tokens))
         return benches[-1]
 
     yield make

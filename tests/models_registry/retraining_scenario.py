@@ -9,7 +9,11 @@ from django.utils import timezone
 from audit.models import Event
 from audit.reading.descriptions import attach_descriptions
 from models_registry.actions.request_retraining import request_retraining
-from models_registry.actions.set_trigger import TriggerSpec, change_trigger, create_trigger
+from models_registry.actions.set_trigger import (
+    TriggerSpec,
+    create_trigger,
+    update_retraining_trigger,
+)
 from models_registry.models import RegisteredModel, RetrainingRequest, RetrainingTrigger
 from models_registry.workers import retraining_runs
 from tests import factories
@@ -28,7 +32,7 @@ KINDS = {
 
 
 @dataclass
-class Bench:
+class RetrainingScenario:
     """A ``model``, the fake ``tool`` that trains it, and the trigger that connects them."""
 
     model: RegisteredModel
@@ -41,7 +45,7 @@ class Bench:
         slug = model.registry.project.slug
         secret = tool.trigger_token if kind == "gitlab_trigger" else tool.secret
         (directory / f"{slug}.train").write_text(secret)
-        spec = spec_of(tool, kind, slug)
+        spec = build_trigger_spec(tool, kind, slug)
         trigger = create_trigger(model.registry.project, model, spec, by=factories.admin())
         return cls(model, tool, trigger)
 
@@ -50,7 +54,7 @@ class Bench:
                   "timeout_seconds", "is_active")  # fmt: skip
         current = {name: getattr(self.trigger, name) for name in fields}
         spec = TriggerSpec(**{**current, **changes})
-        self.trigger = change_trigger(self.trigger, spec, by=factories.admin())
+        self.trigger = update_retraining_trigger(self.trigger, spec, by=factories.admin())
 
     def request(self, by="tom", **more):
         more = {"reason": "Drift in the north.", **more}
@@ -58,15 +62,15 @@ class Bench:
 
     def process(self, request):
         """Process the request as a worker would, and return it reloaded."""
-        hurry()
+        make_requests_due()
         retraining_runs.process_retraining_request(request.pk)
-        return fresh(request)
+        return reload_request(request)
 
     def start_run(self, **more):
         return self.process(self.request(**more))
 
 
-def spec_of(tool, kind, slug, **more):
+def build_trigger_spec(tool, kind, slug, **more):
     fields = {
         "kind": kind.partition("-")[0],
         "address": tool.address,
@@ -78,18 +82,18 @@ def spec_of(tool, kind, slug, **more):
     return TriggerSpec(**{**fields, **more})
 
 
-def hurry():
+def make_requests_due():
     """Make every request due now, which also expires the leases of dead workers."""
     RetrainingRequest.objects.update(try_at=timezone.now() - timedelta(seconds=1))
 
 
-def fresh(request):
+def reload_request(request):
     return RetrainingRequest.objects.select_related("model", "trigger", "version").get(
         pk=request.pk
     )
 
 
-def told(request):
+def get_event_descriptions(request):
     """Return the descriptions of the request's audit events, in order."""
     events = Event.objects.filter(stream=request.audit_stream).order_by("pk")
     return [event.sentence for event in attach_descriptions(events)]

@@ -33,7 +33,7 @@ run_id: 0123
 
 
 @dataclass
-class Lab:
+class RegistryScenario:
     """A project and its model registry."""
 
     project: Project
@@ -54,7 +54,7 @@ class Lab:
     def sync(self, **options):
         """Sync the registry and read the files of new versions."""
         assert registry_sync.sync(self.registry.pk, **options)
-        registry_sync.read_waiting_files(self.registry.pk)
+        registry_sync.scan_pending_version_files(self.registry.pk)
         return self.state
 
     def make_due(self):
@@ -76,8 +76,8 @@ class Lab:
 
     def process_hints(self):
         """Process pending webhook hints as a worker would."""
-        assert registry_sync.process_hints(self.registry.pk)
-        registry_sync.read_waiting_files(self.registry.pk)
+        assert registry_sync.process_sync_hints(self.registry.pk)
+        registry_sync.scan_pending_version_files(self.registry.pk)
 
     def end_lease(self):
         """Expire the sync lease of a dead worker."""
@@ -118,7 +118,7 @@ class Lab:
         )
 
 
-def model_of(project, name="credit-risk", **facts):
+def create_model(project, name="credit-risk", **facts):
     """Create an imported model without an MLflow server."""
     registry = Registry.objects.filter(project=project).first() or create_registry(
         project,
@@ -132,7 +132,7 @@ def model_of(project, name="credit-risk", **facts):
     )
 
 
-def trained(writer, name="credit-risk", *, files=True, **run):
+def register_trained_version(writer, name="credit-risk", *, files=True, **run):
     """Create a run, upload its model files to MLflow and register a version."""
     run_id = writer.run(**run)
     source = f"mlflow-artifacts:/0/{run_id}/artifacts/model"

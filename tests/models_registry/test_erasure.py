@@ -14,8 +14,8 @@ from models_registry import erasure
 from models_registry.models import ModelVersion
 from releases.contents.authorship import match_authors
 from tests import factories
-from tests.models_registry.scenario import trained
-from tests.support.erasure_events import say_pruned
+from tests.models_registry.scenario import register_trained_version
+from tests.support.erasure_events import record_pruned
 
 pytestmark = pytest.mark.django_db
 
@@ -37,7 +37,7 @@ def test_erased_trainer_is_pseudonymized_and_remains_author(lab, anna):
     tom = factories.person("tom")
     add_identity(tom, kind="mlflow", value="anna", by=factories.admin())
     anna.model("credit-risk")
-    trained(anna, user="anna", tags={"mlflow.user": "anna", "team": "risk"})
+    register_trained_version(anna, user="anna", tags={"mlflow.user": "anna", "team": "risk"})
     lab.sync()
     assert tables_containing("anna")
     event_id = Event.objects.get(type="models_registry.version_taken_in").pk
@@ -45,7 +45,7 @@ def test_erased_trainer_is_pseudonymized_and_remains_author(lab, anna):
     before = ModelVersion.objects.get()
 
     with transaction.atomic():
-        say_pruned()  # Disclosures cannot be deleted without this event.
+        record_pruned()  # Disclosures cannot be deleted without this event.
         erased = erasure.erase(tom)
         of_the_catalog.erase(User.objects.get(pk=tom.pk))
 

@@ -11,23 +11,23 @@ from django.urls import reverse
 from models_registry.models import Finding
 from models_registry.workers import registry_sync
 from tests import factories
-from tests.models_registry.scenario import trained
+from tests.models_registry.scenario import register_trained_version
 from tests.models_registry.sync.test_import import DATASET, GIT
-from tests.support.api_clients import client_of
+from tests.support.api_clients import create_api_client
 
 
 @pytest.fixture
 def risk(lab, anna):
     """Import a model with two versions and one finding."""
     anna.model("credit-risk")
-    trained(
+    register_trained_version(
         anna,
         tags=GIT,
         params={"C": 0.5},
         metrics=[("auc", 0.9, 2), ("loss", "NaN", 0)],
         datasets=[DATASET],
     )
-    trained(anna)
+    register_trained_version(anna)
     lab.sync()
     anna.alias("credit-risk", "champion", 2)
     lab.sync()
@@ -92,8 +92,8 @@ def test_query_count_does_not_grow_with_models(risk, anna, client_for):
     baseline = count_queries()
     for number in range(4):
         anna.model(f"fraud-{number}")
-        trained(anna, f"fraud-{number}")
-        trained(anna)
+        register_trained_version(anna, f"fraud-{number}")
+        register_trained_version(anna)
         anna.alias("credit-risk", f"shadow-{number}", 1)
     risk.sync()
     assert count_queries() == baseline
@@ -164,7 +164,7 @@ def test_registry_form_shows_url_error(lab, client_for):
 
 
 def test_api_returns_models_versions_findings_and_registries(risk):
-    vera = client_of(factories.person("vera"))
+    vera = create_api_client(factories.person("vera"))
     (model,) = vera.get("/api/v1/projects/credit/models/").json()["results"]
     assert model["aliases"] == {"champion": 2}
     assert (model["newest_version"], model["open_findings"]) == (2, 1)
@@ -183,7 +183,7 @@ def test_api_returns_models_versions_findings_and_registries(risk):
 
 
 def test_api_returns_404_for_non_member(risk):
-    olga = client_of(factories.person("olga"))
+    olga = create_api_client(factories.person("olga"))
     for path in (
         "projects/credit/models/",
         f"models/{risk.model('credit-risk').pk}/",
@@ -198,7 +198,7 @@ def test_api_returns_404_for_non_member(risk):
 
 def test_sync_command_reports_progress_and_failure(lab, anna, capsys, standin):
     anna.model("credit-risk")
-    trained(anna)
+    register_trained_version(anna)
     call_command("sync_models", "credit")
     output = capsys.readouterr().out
     assert "credit/main: Fetching models.\n" in output

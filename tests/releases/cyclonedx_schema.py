@@ -26,7 +26,7 @@ def validator() -> Draft7Validator:
     return Draft7Validator(schema, registry=registry, format_checker=FormatChecker())
 
 
-def complaints(document) -> list[str]:
+def find_schema_errors(document) -> list[str]:
     return [
         f"{error.json_path}: {error.message[:200]}" for error in validator().iter_errors(document)
     ]

@@ -153,7 +153,7 @@ class Scene:
         version = save_policy_version(policy, document=policy_document(**changes), by=self.admin)
         return publish_policy(version, by=self.admin)
 
-    def in_force(self, environment: Environment = None, **changes: Any) -> PolicyVersion:
+    def use_policy(self, environment: Environment = None, **changes: Any) -> PolicyVersion:
         version = self.policy(**changes)
         activate_policy(environment or self.staging, version, by=self.admin)
         return version

@@ -4,12 +4,12 @@ from audit.models import Event
 from releases.approvals.statement import describe_statement_changes
 from releases.models import ChangeRequest, Waiver
 from tests.releases.approvals.duties.helpers import refresh, waive_as
-from tests.releases.model_review.test_comparison import asked, model, serve
+from tests.releases.model_review.test_comparison import mark_deployed, model, request_with_gates
 from tests.releases.scenario import junit
 
 
 def blocked_request(scene):
-    scene.in_force()
+    scene.use_policy()
     version = scene.version()
     scene.evidence(version, junit(failed=1))
     return scene.request(scene.release(version, tested=False))
@@ -36,10 +36,10 @@ def test_different_blocker_is_recorded_once_the_wording_is_current(scene):
 
 
 def test_old_comparison_waiver_covers_a_rerun_only_with_the_same_result(scene):
-    serve(scene, model(scene, 0.8))
+    mark_deployed(scene, model(scene, 0.8))
     challenger = model(scene, 0.805)
-    request = asked(scene, challenger)
-    scene.in_force(scene.staging, gates=request.policy_version.document["gates"])
+    request = request_with_gates(scene, challenger)
+    scene.use_policy(scene.staging, gates=request.policy_version.document["gates"])
     waive_as(request, scene.rashid, "champion")
     old_message = (
         f"{challenger}: auc is 0.805, credit 1.1.0 has 0.8; wanted: better by at least 0.01."

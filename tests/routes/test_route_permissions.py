@@ -10,7 +10,7 @@ from django.urls import get_resolver
 from catalog.models import TokenScope
 from tests import factories
 from tests.routes.access_rules import KINDS, get_routes
-from tests.support.api_clients import client_of
+from tests.support.api_clients import create_api_client
 
 PARAMETER = re.compile(r"(?:([\w-]+)/)?<(?:\w+:)?(\w+)>")
 """A route parameter and the path segment before it."""
@@ -78,10 +78,10 @@ def text_of(response):
 @pytest.fixture
 def names(db):
     """URL parameter values for the objects of the payments project."""
-    from tests.support.api_scenario import ApiWorld  # noqa: PLC0415 -- needs Django
-    from tests.support.sample_objects import furnish  # noqa: PLC0415 -- needs Django
+    from tests.support.api_scenario import ApiScenario  # noqa: PLC0415 -- needs Django
+    from tests.support.sample_objects import create_sample_objects  # noqa: PLC0415 -- needs Django
 
-    objects = furnish(ApiWorld())
+    objects = create_sample_objects(ApiScenario())
     return {
         **MISSING, **{f"{word}/pk": objects[name] for word, name in PKS.items()},
         "projects/slug": "payments", "teams/slug": "team", "roles/slug": "custom",
@@ -150,7 +150,7 @@ def test_session_post_requires_csrf_token(db):
 
 
 def test_token_without_read_scope_cannot_read(db):
-    client = client_of(factories.admin(), [TokenScope.APPROVE])
+    client = create_api_client(factories.admin(), [TokenScope.APPROVE])
     for route in get_routes("project", "global", "signed-in"):
         if route.startswith("api/"):
             path = build_path(route, MISSING)

@@ -9,7 +9,7 @@ from catalog.accounts.tokens import generate_token
 from catalog.models import ApiToken, TokenScope
 
 
-def token_for(user, scopes=tuple(TokenScope.values), **fields):
+def create_api_token(user, scopes=tuple(TokenScope.values), **fields):
     """Create an API token directly in the database and return its plain text."""
     plain, prefix, digest = generate_token()
     fields = {"name": "test", "expires_at": timezone.now() + timedelta(days=1)} | fields
@@ -19,8 +19,8 @@ def token_for(user, scopes=tuple(TokenScope.values), **fields):
     return plain
 
 
-def client_of(user, scopes=tuple(TokenScope.values)):
+def create_api_client(user, scopes=tuple(TokenScope.values)):
     """An API client that sends the account's token."""
     client = APIClient(raise_request_exception=False)
-    client.credentials(HTTP_AUTHORIZATION=f"Bearer {token_for(user, scopes)}")
+    client.credentials(HTTP_AUTHORIZATION=f"Bearer {create_api_token(user, scopes)}")
     return client

@@ -7,7 +7,7 @@ from rest_framework.test import APIClient
 
 from catalog.models import Project
 from tests import factories
-from tests.support.api_clients import client_of
+from tests.support.api_clients import create_api_client
 
 JUNIT = (
     b'<testsuite name="unit" tests="1"><testcase classname="t" name="ok" time="0.1"/></testsuite>'
@@ -36,7 +36,7 @@ POLICY = {
 
 
 @dataclass
-class ApiWorld:
+class ApiScenario:
     """Usage: ``world.client_for("priya").get(world.at("releases/"))``."""
 
     project: Project = field(default_factory=factories.staffed_project)
@@ -56,12 +56,14 @@ class ApiWorld:
         key = (username, *scopes)
         if key not in self.clients:
             user = factories.admin() if username == "admin" else factories.person(username)
-            self.clients[key] = client_of(user, scopes) if scopes else client_of(user)
+            self.clients[key] = (
+                create_api_client(user, scopes) if scopes else create_api_client(user)
+            )
         return self.clients[key]
 
     @cached_property
     def ci(self) -> APIClient:
-        return client_of(self.machine.user, ["read", "artifacts", "releases", "changes"])
+        return create_api_client(self.machine.user, ["read", "artifacts", "releases", "changes"])
 
     def at(self, rest: str = "") -> str:
         return f"/api/v1/projects/{self.project.slug}/{rest}"

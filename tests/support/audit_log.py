@@ -61,7 +61,7 @@ def rows(statement, *values, role="postgres"):
         return cursor.fetchall() if cursor.description is not None else []
 
 
-class Signing:
+class SignerFixture:
     """A signer whose key, state file and log are in a temporary directory."""
 
     def __init__(self, home, *extra_keys):

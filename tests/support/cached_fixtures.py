@@ -14,7 +14,7 @@ from pytest_django.fixtures import validate_django_db
 
 from tests.support import database
 
-MAKERS = {
+FACTORIES = {
     "kept_payments": "tests.factories:staffed_project",
     "kept_world": "tests.portal.pages.sample_project:World.make",
     "kept_ground": "tests.deployments.scenario:Ground.make",
@@ -31,7 +31,7 @@ MAX_AGE_SECONDS = 15
 COMMITTING_FIXTURES = {"transactional_db", "live_server", "django_db_reset_sequences"}
 
 
-class Kept:
+class FixtureCache:
     """Caches at most one fixture at a time in this process."""
 
     def __init__(self) -> None:
@@ -46,14 +46,14 @@ class Kept:
     def prepare(self, item) -> None:
         """Set up only the fixture that the test needs, before its transaction starts."""
         self.sequences_advanced = not commits(item)
-        name = next(filter(MAKERS.get, item.fixturenames), "")
+        name = next(filter(FACTORIES.get, item.fixturenames), "")
         self.restored = ""
         if commits(item):
-            self.give_up()
+            self.discard()
             if name:
                 self._restore(name)
         elif name != self.name or not self._is_valid():
-            self.give_up()
+            self.discard()
             if name:
                 self._create(name)
 
@@ -85,7 +85,7 @@ class Kept:
         self.connection.check_constraints()
         self.connection.run_on_commit.clear()
 
-    def give_up(self) -> None:
+    def discard(self) -> None:
         if not self.name:
             return
         self.name = ""
@@ -97,10 +97,10 @@ class Kept:
             self.connection.in_atomic_block = False
             self.connection.close()
 
-    def count_from_one(self) -> None:
+    def reset_sequences(self) -> None:
         """Reset the sequences between files, so that results do not depend on file order."""
         if self.sequences_advanced:
-            self.give_up()
+            self.discard()
             database.restore()
             self.sequences_advanced = False
 
@@ -112,7 +112,7 @@ class Kept:
 
 
 def run_factory(name: str):
-    module, _, path = MAKERS[name].partition(":")
+    module, _, path = FACTORIES[name].partition(":")
     factory = importlib.import_module(module)
     for part in path.split("."):
         factory = getattr(factory, part)
@@ -130,4 +130,4 @@ def commits(item) -> bool:
     )
 
 
-kept = Kept()
+fixture_cache = FixtureCache()

@@ -20,7 +20,7 @@ SETTINGS = {
     "BUILD_URL": "https://ci.example.com/builds/7",
     "BUILD_ID": "7",
 }
-THE_WAY = (
+BUILD_TO_REQUEST_SECTIONS = (
     "Register what was built",
     "Upload evidence",
     "Seal the release",

@@ -71,7 +71,7 @@ def _create_template() -> None:
         superuser.execute(_SNAPSHOT)
     with server().superuser() as superuser:
         superuser.execute(f"ALTER DATABASE {unfinished} RENAME TO {TEMPLATE}")
-    migration_cache.keep(server())
+    migration_cache.save(server())
 
 
 @cache

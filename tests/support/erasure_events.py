@@ -3,27 +3,27 @@
 from audit.audit_events import PrivacyEvent
 from audit.recording.log_subject import AuditLogSubject
 from audit.recording.record import record
-from tests.audit.conftest import Somebody
+from tests.audit.conftest import SampleActor
 
 
-def say_pruned():
+def record_pruned():
     """Call this in the transaction that removes the data."""
     record(
         PrivacyEvent.PRUNED,
         subject=AuditLogSubject(),
-        by=Somebody(),
+        by=SampleActor(),
         title="Names",
         until="today",
         number=1,
     )
 
 
-def say_erased(subject):
+def record_erased(subject):
     """Call this before destroying the subject's key."""
     record(
         PrivacyEvent.ERASED,
         subject=AuditLogSubject(),
-        by=Somebody(),
+        by=SampleActor(),
         subject_id=subject,
         commitments=0,
     )

@@ -34,7 +34,7 @@ def invalid(message):
     return MlflowError(400, "INVALID_PARAMETER_VALUE", message)
 
 
-class StandIn:
+class FakeMlflow:
     """The state of one server."""
 
     def __init__(self):

@@ -5,7 +5,7 @@ import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 
-class Forge:
+class FakeRestApi:
     """Set ``responses["POST /path"] = (status, JSON body)``. Other requests get a 404.
 
     An optional third item holds the headers. An entry with a query string takes precedence over one

@@ -22,7 +22,7 @@ def stamp(timestamp=None):
     return (timestamp or NOW(UTC)).strftime("%Y-%m-%dT%H:%M:%SZ")
 
 
-class Tool:
+class FakeTrainingTool:
     """Base class. ``begun`` lists the started runs in order, ``calls`` the (method, path) pairs."""
 
     path = "/"
@@ -118,7 +118,7 @@ def basic(pair):
     return f"Basic {base64.b64encode(pair.encode()).decode()}"
 
 
-class Airflow(Tool):
+class Airflow(FakeTrainingTool):
     """Version 3 serves /api/v2 and issues tokens. Version 2 serves /api/v1 with basic auth."""
 
     secret = "robot:pass"
@@ -168,7 +168,7 @@ class Airflow(Tool):
         return 200, run
 
 
-class GitHub(Tool):
+class GitHub(FakeTrainingTool):
     """``run_name``: titles include the request ID. Older servers do not return run details."""
 
     path = "/repos/acme/credit/actions/workflows/train.yml"
@@ -239,7 +239,7 @@ class GitHub(Tool):
             run.update(status=status, conclusion=conclusion)
 
 
-class GitLab(Tool):
+class GitLab(FakeTrainingTool):
     """Accepts an access token, or ``trigger_token`` for starting pipelines only.
 
     With ``names_runs``, pipelines are named after the retraining request.
@@ -324,7 +324,7 @@ class GitLab(Tool):
             pipeline["status"] = status
 
 
-class Jenkins(Tool):
+class Jenkins(FakeTrainingTool):
     """Reports another hostname, as if behind a proxy. Passwords need a crumb, tokens do not."""
 
     path = "/ci/job/models/job/train-credit"
@@ -406,7 +406,7 @@ class Jenkins(Tool):
             build.update(building=False, result=result)
 
 
-class Receiver(Tool):
+class Receiver(FakeTrainingTool):
     """Receives signed webhooks and starts one run per idempotency key."""
 
     path = "/train"

@@ -13,7 +13,7 @@ FORWARDED_HEADERS = ("Authorization", "Content-Type", "Idempotency-Key")
 
 
 @contextmanager
-def bad_line(server: str) -> Iterator[str]:
+def flaky_proxy(server: str) -> Iterator[str]:
     """Yield the proxy's URL. First attempts are alternately throttled or lose their response."""
     faults, seen_keys = cycle(["refused", "lost"]), set()
 

@@ -39,7 +39,7 @@ _QUIET = ["-W", "ignore:You're running the worker with superuser privileges"]
 
 
 @dataclass
-class House:
+class FullStack:
     """``kill(name)``, ``start(name)``: postgres, valkey, cluster, web, worker, another, beat."""
 
     home: Path
@@ -53,7 +53,7 @@ class House:
     """The length of each process's log when the process was started."""
 
     @classmethod
-    def at_a_new_place(cls) -> "House":
+    def create(cls) -> "FullStack":
         """Create the directories and start only the watcher. `close()` stops all processes."""
         home = Path(tempfile.mkdtemp(prefix="gatehouse-house-"))
         (home / "pids").mkdir()
@@ -71,7 +71,7 @@ class House:
 
     def set_up(self) -> None:
         """Start the servers and migrate. Start Gatehouse's own processes with `start()`."""
-        migration_cache.lay_out(self.postgres)
+        migration_cache.load(self.postgres)
         is_empty = self.postgres.initialize()
         self.valkey.configure()
         self.start("postgres", "valkey")
@@ -289,7 +289,7 @@ class House:
 class Rows:
     """Direct SQL access to committed rows, which works even when Gatehouse is down."""
 
-    def __init__(self, house: House) -> None:
+    def __init__(self, house: FullStack) -> None:
         self.house = house
 
     def all(self, statement: str, *values: object) -> list[tuple]:
@@ -316,7 +316,7 @@ class Rows:
         counted = (f"SELECT '{name}', count(*) FROM \"{name}\"" for (name,) in tables)  # noqa: S608 -- names from pg_class
         return dict(self.all(" UNION ALL ".join(counted)))
 
-    def let_time_pass(self, number: int) -> None:
+    def expire_deployment(self, number: int) -> None:
         """Move the deployment's deadline one hour into the past."""
         with psycopg.connect(self.house.postgres.url("postgres", DATABASE)) as connection:
             connection.execute(

@@ -28,7 +28,7 @@ INPUTS = (
 )
 
 
-def lay_out(server: PostgresServer) -> None:
+def load(server: PostgresServer) -> None:
     """Copy the cached data directory, if there is one, to where ``server`` expects it."""
     cached = _get_cache_path()
     if cached.is_dir() and not server.identity.is_nobody:
@@ -38,7 +38,7 @@ def lay_out(server: PostgresServer) -> None:
         os.utime(cached)
 
 
-def keep(server: PostgresServer) -> None:
+def save(server: PostgresServer) -> None:
     """Cache the data directory of ``server``, which must be idle."""
     cached = _get_cache_path()
     if cached.exists() or server.identity.is_nobody:

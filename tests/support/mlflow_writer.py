@@ -6,7 +6,7 @@ import time
 import httpx
 
 
-class Writer:
+class MlflowWriter:
     """Makes the MLflow calls that a data scientist's client would."""
 
     def __init__(self, url):

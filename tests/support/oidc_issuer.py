@@ -48,7 +48,7 @@ class Issuer:
         self.signer = Signer()
         self.keys = [self.signer.public]
         self.request_count = 0
-        self.is_away = False
+        self.is_unavailable = False
         self.job = {}
         issuer = self
 
@@ -65,7 +65,7 @@ class Issuer:
 
             def _send_json(self, document):
                 body = json.dumps(document).encode()
-                self.send_response(503 if issuer.is_away else 200)
+                self.send_response(503 if issuer.is_unavailable else 200)
                 self.send_header("Content-Length", str(len(body)))
                 self.end_headers()
                 self.wfile.write(body)

@@ -24,7 +24,7 @@ from deployments.audit_events import DeploymentEvent
 from deployments.models import Deployment
 from integrations.alerts.actions.create_source import create_alert_source
 from integrations.ci_gates.actions.connect import connect_ci_system
-from integrations.ci_identity.actions.create_trust import create_trust
+from integrations.ci_identity.actions.create_trust import create_oidc_trust
 from integrations.git_providers.actions.add_repository import add_repository
 from integrations.notifications.actions.queue_test_message import queue_test_message
 from integrations.notifications.actions.subscribe import subscribe
@@ -34,18 +34,18 @@ from models_registry.models import Finding, FindingKind
 from models_registry.sync.findings import open_model_finding
 from releases.actions.add_quarantine import add_quarantine
 from releases.actions.add_trusted_signer import add_trusted_signer
-from releases.actions.create_period import create_period
+from releases.actions.create_period import create_calendar_period
 from releases.actions.save_card import save_model_card
 from releases.actions.waive import waive_gate
 from releases.models import Evidence
 from tests import factories
 from tests.catalog.protection.helpers import proposed
-from tests.models_registry.scenario import model_of
-from tests.support.api_scenario import ApiWorld
+from tests.models_registry.scenario import create_model
+from tests.support.api_scenario import ApiScenario
 from tests.support.oidc_issuer import Signer
 
 
-def furnish(world: ApiWorld) -> dict[str, object]:
+def create_sample_objects(world: ApiScenario) -> dict[str, object]:
     """Create the objects and return their URL arguments by name."""
     world.policy()
     world.as_("admin").put(world.at("environments/staging/target/"), {"executor": "manual"})
@@ -139,7 +139,7 @@ def _identity_of(user):
 
 def _trust(world):
     """Create an OIDC trust for the project's service account."""
-    return create_trust(
+    return create_oidc_trust(
         world.machine,
         issuer="https://agent.buildkite.com",
         claims=dict.fromkeys(["organization_id", "pipeline_id"], str(UUID(int=7))),
@@ -168,7 +168,7 @@ def _period(project, kind):
         "projects": [project],
         "tiers": ["testing"],
     }
-    return create_period(kind, **fields, **times, by=factories.admin())
+    return create_calendar_period(kind, **fields, **times, by=factories.admin())
 
 
 def _model_with_card(project):
@@ -181,7 +181,7 @@ def _model_with_card(project):
 def _model_finding(project):
     """Create a finding for the project's model registry."""
     sentence, by = "It was deleted in MLflow.", factories.admin()
-    model = model_of(project)
+    model = create_model(project)
     with transaction.atomic():
         return open_model_finding(model, FindingKind.MODEL_DELETED, sentence, by=by)
 

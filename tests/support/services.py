@@ -35,7 +35,7 @@ class Services:
             durable=False,
         )
         valkey = ValkeyServer(home / "valkey", free_port(), "only-for-tests", durable=False)
-        migration_cache.lay_out(postgres)
+        migration_cache.load(postgres)
         postgres.initialize()
         valkey.configure()
         with (home / "postgres.log").open("wb") as log:

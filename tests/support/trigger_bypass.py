@@ -6,7 +6,7 @@ MODES = {"O": "ENABLE", "A": "ENABLE ALWAYS", "R": "ENABLE REPLICA", "D": "DISAB
 
 
 @contextmanager
-def unguarded(connection, *tables, asleep="USER"):
+def disable_triggers(connection, *tables, asleep="USER"):
     """Disable the tables' triggers, then restore each one's previous mode.
 
     Pass ``disable="ALL"`` to disable foreign keys too.

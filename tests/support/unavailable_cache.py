@@ -8,7 +8,7 @@ from common.circuit_breaker import CircuitBreaker
 from tests.support.closed_port import CLOSED_PORT
 
 
-def take_the_cache_away(settings, monkeypatch):
+def make_cache_unavailable(settings, monkeypatch):
     """Make the cache unreachable and reset this process's fallback state."""
     monkeypatch.setattr(portal.runtime.cache, "_breaker", CircuitBreaker())
     LocMemCache("tries", {}).clear()

@@ -28,10 +28,10 @@ def test_database_is_empty_without_fixture():
 def test_fixture_is_created_once_for_several_tests(kept_payments, request, monkeypatch):
     calls = []
     monkeypatch.setattr(cached_fixtures, "run_factory", calls.append)
-    cache = cached_fixtures.Kept()
+    cache = cached_fixtures.FixtureCache()
     cache.prepare(request.node)
     cache.prepare(request.node)
-    cache.give_up()
+    cache.discard()
     assert calls == ["kept_payments"]
 
 
@@ -42,7 +42,7 @@ def test_closed_connection_does_not_affect_next_test(kept_payments, time):
 
 
 def test_transactional_test_does_not_use_open_transaction(transactional_db, kept_payments):
-    assert cached_fixtures.kept.name == ""
+    assert cached_fixtures.fixture_cache.name == ""
     assert kept_payments.name == "Payments"
 
 

@@ -14,7 +14,7 @@ from django.core.management import call_command
 from django.db import connection
 from psycopg import sql
 
-from devkit.launcher.binaries import postgres_binary
+from devkit.launcher.binaries import find_postgres_binary
 from tests.support.database import server
 from tests.upgrades.released import DATABASE, FILES, HERE
 
@@ -50,7 +50,7 @@ class Snapshot:
         server().prepare(stored.database)
         subprocess.run(
             [
-                postgres_binary("psql"), "--quiet", "--no-psqlrc", "--set=ON_ERROR_STOP=1",
+                find_postgres_binary("psql"), "--quiet", "--no-psqlrc", "--set=ON_ERROR_STOP=1",
                 "--single-transaction", "--output=/dev/null", server().url("postgres", stored.database),
             ],
             input=gzip.decompress((HERE / version / DATABASE).read_bytes()), check=True,

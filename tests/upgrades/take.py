@@ -20,8 +20,8 @@ from typing import Any
 
 import psycopg
 
-from devkit.launcher.binaries import postgres_binary
-from tests.e2e.api_client import Caller
+from devkit.launcher.binaries import find_postgres_binary
+from tests.e2e.api_client import ApiClient
 from tests.upgrades.released import CLIENT, DATABASE, FILES, GUIDE, HERE, SCHEMA
 
 SNAPSHOT_FILES = (
@@ -41,16 +41,16 @@ class Demo:
 
     def __init__(self, checkout: Path, server: str) -> None:
         self.checkout, self.server = checkout, server
-        self.callers: dict[str, Caller] = {}
+        self.callers: dict[str, ApiClient] = {}
         self.ci = self.caller("ci-payments")
 
-    def caller(self, account: str) -> Caller:
+    def caller(self, account: str) -> ApiClient:
         if account not in self.callers:
             issue = [sys.executable, "manage.py", "issue_token", account]
             process = subprocess.run(
                 issue, cwd=self.checkout, check=True, stdout=subprocess.PIPE, text=True
             )
-            self.callers[account] = Caller(self.server, process.stdout.split()[-1])
+            self.callers[account] = ApiClient(self.server, process.stdout.split()[-1])
         return self.callers[account]
 
     def release(self, version: str) -> dict[str, Any]:
@@ -161,7 +161,7 @@ def write_snapshot(home: Path, target: Path) -> None:
         line.split("=", 1) for line in (home / "env").read_text().splitlines() if "=" in line
     )
     owner = env["DATABASE_OWNER_URL"]
-    dump = [postgres_binary("pg_dump"), "--dbname", owner]
+    dump = [find_postgres_binary("pg_dump"), "--dbname", owner]
     for _ in range(TIMEOUT_SECONDS):
         before = _count_signed_events(owner)
         files = _archive_files(home)

@@ -10,7 +10,7 @@ from pathlib import Path
 import httpx
 import pytest
 
-from tests.support.ci_guide import THE_WAY, Guide, run
+from tests.support.ci_guide import BUILD_TO_REQUEST_SECTIONS, Guide, run
 from tests.support.cluster import SandboxProcess
 from tests.upgrades.released import CLIENT, GUIDE, HERE, RELEASED, SCHEMA, WITH_CLIENT
 from tests.upgrades.schema_comparison import SchemaComparison
@@ -32,10 +32,10 @@ def test_api_has_no_breaking_changes_since_release(version):
 @pytest.mark.parametrize("version", sorted(set(RELEASED) - set(WITH_CLIENT)))
 @pytest.mark.django_db(transaction=True)
 def test_pipeline_written_for_released_version_gets_verdict(version, live_server, tmp_path):
-    from tests.support.api_clients import token_for  # noqa: PLC0415 -- needs Django
-    from tests.support.api_scenario import JUNIT, ApiWorld  # noqa: PLC0415 -- needs Django
+    from tests.support.api_clients import create_api_token  # noqa: PLC0415 -- needs Django
+    from tests.support.api_scenario import JUNIT, ApiScenario  # noqa: PLC0415 -- needs Django
 
-    world = ApiWorld()
+    world = ApiScenario()
     world.policy()
     worker = world.version(artifact="payments-worker")
     (tmp_path / "report.xml").write_bytes(JUNIT)
@@ -44,12 +44,14 @@ def test_pipeline_written_for_released_version_gets_verdict(version, live_server
     process = run(
         "set -eu",
         guide.beginning,
-        guide.commands(*THE_WAY),
+        guide.commands(*BUILD_TO_REQUEST_SECTIONS),
         'gatehouse GET "change-requests/$CR/verdict/" > verdict.json',
         withdraw,
         cwd=tmp_path,
         GATEHOUSE_URL=live_server.url,
-        GATEHOUSE_TOKEN=token_for(world.machine.user, ["read", "artifacts", "releases", "changes"]),
+        GATEHOUSE_TOKEN=create_api_token(
+            world.machine.user, ["read", "artifacts", "releases", "changes"]
+        ),
         WORKER=str(worker["id"]),
     )
     assert process.returncode == 0, process.stdout + process.stderr
@@ -64,10 +66,10 @@ def test_pipeline_written_for_released_version_gets_verdict(version, live_server
 def test_released_cli_runs_commands_from_its_guide(version, live_server, tmp_path):
     from releases.models import ChangeRequest  # noqa: PLC0415 -- needs Django
     from tests.integrations.cli.test_client import git  # noqa: PLC0415 -- needs Django
-    from tests.support.api_clients import token_for  # noqa: PLC0415 -- needs Django
-    from tests.support.api_scenario import JUNIT, ApiWorld  # noqa: PLC0415 -- needs Django
+    from tests.support.api_clients import create_api_token  # noqa: PLC0415 -- needs Django
+    from tests.support.api_scenario import JUNIT, ApiScenario  # noqa: PLC0415 -- needs Django
 
-    world = ApiWorld()
+    world = ApiScenario()
     world.policy()
     (tmp_path / "gatehouse").write_bytes(gzip.decompress((HERE / version / CLIENT).read_bytes()))
     (tmp_path / "reports").mkdir()
@@ -82,7 +84,9 @@ def test_released_cli_runs_commands_from_its_guide(version, live_server, tmp_pat
         cwd=tmp_path,
         GATEHOUSE_URL=live_server.url,
         GATEHOUSE_PROJECT="payments",
-        GATEHOUSE_TOKEN=token_for(world.machine.user, ["read", "artifacts", "releases", "changes"]),
+        GATEHOUSE_TOKEN=create_api_token(
+            world.machine.user, ["read", "artifacts", "releases", "changes"]
+        ),
         API_DIGEST=f"sha256:{'1' * 64}",
         WORKER_DIGEST=f"sha256:{'2' * 64}",
     )

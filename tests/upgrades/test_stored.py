@@ -35,7 +35,7 @@ from releases.actions.unpin import unpin_environment
 from releases.evaluation.evaluator import evaluate
 from releases.evidence.storage import open_evidence_file
 from releases.models import ChangeRequest, Evidence, GateResult, Review
-from tests.support.api_clients import client_of
+from tests.support.api_clients import create_api_client
 from tests.support.cluster import SandboxProcess
 from tests.support.database import server
 
@@ -178,7 +178,7 @@ def test_request_awaiting_last_approval_deploys_after_upgrade(upgraded, cluster,
     request = waiting.get(environment__name="production", project__slug="payments")
     before = request.approvals.count()
     signed = {"statement_digest": request.statement.digest, "comment": "Read it."}
-    response = client_of(User.objects.get(username="priya")).post(
+    response = create_api_client(User.objects.get(username="priya")).post(
         f"/api/v1/change-requests/{request.number}/approve/", signed
     )
     assert response.status_code == 200, response.content

@@ -26,15 +26,15 @@ MAX_NOTE_LENGTH: Final = 500
 
 
 @dataclass(frozen=True)
-class DecisionInput:
+class AccessDecisionInput:
     """A reviewer's requested verdict and note for one grant."""
 
     verdict: str
     note: str = ""
 
 
-def decide_access(
-    review: AccessReview, decisions: Mapping[str, DecisionInput], *, by: User
+def record_access_decisions(
+    review: AccessReview, decisions: Mapping[str, AccessDecisionInput], *, by: User
 ) -> Sequence[str]:
     """Keep or revoke grants, identified by key.
 
@@ -55,7 +55,7 @@ def decide_access(
 
 @transaction.atomic(durable=True)
 def _record_decisions(
-    review: AccessReview, wishes: Mapping[str, DecisionInput], *, by: User
+    review: AccessReview, wishes: Mapping[str, AccessDecisionInput], *, by: User
 ) -> None:
     project = lock_row(review.project)
     review = lock_row(review)
@@ -94,7 +94,7 @@ def _record_decisions(
         )
 
 
-def _validate_decision(right: AccessGrant, requested: DecisionInput, by: User) -> None:
+def _validate_decision(right: AccessGrant, requested: AccessDecisionInput, by: User) -> None:
     if right.account.pk == by.pk:
         raise NotPermitted(
             "You cannot review your own access. Ask another user who manages this project's members."
@@ -117,7 +117,7 @@ def _validate_decision(right: AccessGrant, requested: DecisionInput, by: User) -
 
 
 def _save_decision(
-    review: AccessReview, right: AccessGrant, requested: DecisionInput, by: User
+    review: AccessReview, right: AccessGrant, requested: AccessDecisionInput, by: User
 ) -> AccessDecision:
     note = requested.note.strip()
     salt = secrets.token_bytes(SALT_BYTES) if note else b""

@@ -4,10 +4,10 @@ from collections.abc import Mapping, Sequence
 from functools import cache
 from typing import Final
 
-from assurance.controls.check import COLUMNS, Check, CheckSource
+from assurance.controls.check import CHECK_RESULT_COLUMNS, ControlCheck, ControlCheckGroup
 from assurance.controls.checks import catalog, deployments, log, releases
 
-SOURCES: Final[Sequence[CheckSource]] = (
+SOURCES: Final[Sequence[ControlCheckGroup]] = (
     log.SOURCE,
     catalog.SOURCE,
     releases.SOURCE,
@@ -16,11 +16,11 @@ SOURCES: Final[Sequence[CheckSource]] = (
 
 
 @cache
-def get_all_checks() -> Mapping[str, Check]:
+def get_all_checks() -> Mapping[str, ControlCheck]:
     return {check.name: check for source in SOURCES for check in source.checks}
 
 
-def get_shared_ctes(checks: Sequence[Check]) -> list[str]:
+def get_shared_ctes(checks: Sequence[ControlCheck]) -> list[str]:
     """Return the common table expressions that the checks need."""
     needed = {part for check in checks for part in check.needs}
     return [
@@ -31,10 +31,8 @@ def get_shared_ctes(checks: Sequence[Check]) -> list[str]:
     ]
 
 
-def build_check_rows_sql(check: Check) -> str:
+def build_check_rows_sql(check: ControlCheck) -> str:
     """Return standalone SQL that lists all of the check's records in time order."""
     parts = get_shared_ctes([check])
     with_clause = f"WITH {', '.join(parts)}\n" if parts else ""
-    return (
-        f'{with_clause}SELECT {", ".join(COLUMNS)} FROM ({check.sql}) c ORDER BY at, id COLLATE "C"'
-    )
+    return f'{with_clause}SELECT {", ".join(CHECK_RESULT_COLUMNS)} FROM ({check.sql}) c ORDER BY at, id COLLATE "C"'

@@ -2,9 +2,9 @@
 
 from typing import Final
 
-from assurance.controls.check import Check, CheckSource
-from assurance.controls.checks.log import IN_PERIOD, IN_PROJECTS
-from assurance.rules.environment_filter import IN_ENVIRONMENT
+from assurance.controls.check import ControlCheck, ControlCheckGroup
+from assurance.controls.checks.log import IN_PERIOD_SQL, IN_PROJECTS_SQL
+from assurance.rules.environment_filter import IN_ENVIRONMENT_SQL
 
 _MAX_TOKEN_DAYS: Final = 366
 """Tokens with a longer lifetime are exceptions."""
@@ -16,7 +16,7 @@ FROM catalog_membership m
     JOIN catalog_role r ON r.id = m.role_id
     LEFT JOIN catalog_user u ON u.id = m.user_id
     LEFT JOIN catalog_team t ON t.id = m.team_id
-WHERE {IN_PROJECTS.format("p.slug")}
+WHERE {IN_PROJECTS_SQL.format("p.slug")}
 """
 
 # A project's creator becomes its first administrator without a separate event.
@@ -33,14 +33,14 @@ SELECT 'project' AS about, r.project AS id, r.role || ' of ' || r.member || ' in
         AND e.type = 'catalog.membership_given' AND e.facts #>> '{{data,membership}}' = r.id::text)
     OR ({_IS_CREATOR_ROLE_SQL}) AS holds,
     'The audit log has no event for this role assignment.' AS why, 1::bigint AS cases
-FROM roles r WHERE {IN_PERIOD.format("r.created_at")}
+FROM roles r WHERE {IN_PERIOD_SQL.format("r.created_at")}
 UNION ALL
 SELECT 'project', r.project, r.role || ' of ' || r.member || ' in ' || r.project, r.ended_at,
     EXISTS (SELECT FROM audit_event e WHERE e.stream = 'project/' || r.project_id
         AND e.type IN ('catalog.membership_ended', 'catalog.membership_expired')
         AND e.facts #>> '{{data,membership}}' = r.id::text),
     'The audit log has no event for this role removal.', 1
-FROM roles r WHERE r.ended_at IS NOT NULL AND {IN_PERIOD.format("r.ended_at")}
+FROM roles r WHERE r.ended_at IS NOT NULL AND {IN_PERIOD_SQL.format("r.ended_at")}
 """
 
 _SELF_ASSIGNED_SQL: Final = f"""
@@ -48,18 +48,18 @@ SELECT 'project' AS about, r.project AS id, r.role || ' of ' || r.member || ' in
     r.created_at AS at,
     r.user_id IS DISTINCT FROM r.created_by_id AS holds,
     'The user assigned this role to themselves.' AS why, 1::bigint AS cases
-FROM roles r WHERE {IN_PERIOD.format("r.created_at")} AND NOT ({_IS_CREATOR_ROLE_SQL})
+FROM roles r WHERE {IN_PERIOD_SQL.format("r.created_at")} AND NOT ({_IS_CREATOR_ROLE_SQL})
 """
 
 _DEACTIVATED_ACCOUNTS_SQL: Final = f"""
 SELECT 'account' AS about, u.pseudonym AS id, u.pseudonym AS label, NULL::timestamptz AS at,
     NOT EXISTS (SELECT FROM catalog_projectuserobjectpermission g
             JOIN catalog_project p ON p.id = g.content_object_id
-            WHERE g.user_id = u.id AND {IN_PROJECTS.format("p.slug")})
+            WHERE g.user_id = u.id AND {IN_PROJECTS_SQL.format("p.slug")})
         AND NOT EXISTS (SELECT FROM catalog_environmentuserobjectpermission g
             JOIN catalog_environment en ON en.id = g.content_object_id
             JOIN catalog_project p ON p.id = en.project_id
-            WHERE g.user_id = u.id AND {IN_PROJECTS.format("p.slug")}) AS holds,
+            WHERE g.user_id = u.id AND {IN_PROJECTS_SQL.format("p.slug")}) AS holds,
     'The account is deactivated but still has permissions.' AS why, 1::bigint AS cases
 FROM catalog_user u
 WHERE NOT u.is_active AND u.kind <> 'system' AND EXISTS (SELECT FROM roles r
@@ -72,7 +72,7 @@ SELECT 'project' AS about, r.project AS id, r.role || ' of ' || r.member || ' in
     r.expires_at AS at,
     r.ended_at IS NOT NULL OR r.expires_at > clock_timestamp() - interval '1 day' AS holds,
     'The role expired, but its removal was never recorded.' AS why, 1::bigint AS cases
-FROM roles r WHERE r.expires_at <= clock_timestamp() AND {IN_PERIOD.format("r.expires_at")}
+FROM roles r WHERE r.expires_at <= clock_timestamp() AND {IN_PERIOD_SQL.format("r.expires_at")}
 """
 
 _SERVICE_ACCOUNTS_SQL: Final = f"""
@@ -84,7 +84,7 @@ SELECT 'project' AS about, p.slug AS id, u.username AS label, s.created_at AS at
 FROM catalog_serviceaccount s
     JOIN catalog_user u ON u.id = s.user_id
     JOIN catalog_project p ON p.id = s.project_id
-WHERE u.is_active AND {IN_PROJECTS.format("p.slug")}
+WHERE u.is_active AND {IN_PROJECTS_SQL.format("p.slug")}
 """
 
 _TOKEN_LIFETIME_SQL: Final = f"""
@@ -93,8 +93,8 @@ SELECT 'account' AS about, u.pseudonym AS id, 'Token ' || t.prefix || '…' AS l
     'The token is valid for more than a year.' AS why, 1::bigint AS cases
 FROM catalog_apitoken t
     JOIN catalog_user u ON u.id = t.user_id
-WHERE (t.revoked_at IS NULL OR {IN_PERIOD.format("t.revoked_at")})
-    AND {IN_PERIOD.format("t.created_at")}
+WHERE (t.revoked_at IS NULL OR {IN_PERIOD_SQL.format("t.revoked_at")})
+    AND {IN_PERIOD_SQL.format("t.created_at")}
     AND EXISTS (SELECT FROM roles r LEFT JOIN catalog_team_members tm ON tm.team_id = r.team_id
         WHERE coalesce(r.user_id, tm.user_id) = u.id)
 """
@@ -107,14 +107,14 @@ SELECT 'environment' AS about, p.slug || '/' || en.name AS id, p.slug || '/' || 
     'No environment precedes this one, so releases cannot be tested before production.' AS why,
     1::bigint AS cases
 FROM catalog_environment en JOIN catalog_project p ON p.id = en.project_id
-WHERE en.tier = 'production' AND {IN_PROJECTS.format("p.slug")}
-    AND {IN_ENVIRONMENT}
+WHERE en.tier = 'production' AND {IN_PROJECTS_SQL.format("p.slug")}
+    AND {IN_ENVIRONMENT_SQL}
 """
 
-SOURCE: Final = CheckSource(
+SOURCE: Final = ControlCheckGroup(
     shared={"roles": _ROLES_SQL},
     checks=(
-        Check(
+        ControlCheck(
             name="roles-recorded",
             title="Every role assignment and removal is in the audit log with its actor",
             cases="role assignments and removals",
@@ -122,7 +122,7 @@ SOURCE: Final = CheckSource(
             sql=_ROLES_RECORDED_SQL,
             needs=("roles",),
         ),
-        Check(
+        ControlCheck(
             name="roles-given-by-others",
             title="No user assigned a role to themselves",
             cases="role assignments",
@@ -130,7 +130,7 @@ SOURCE: Final = CheckSource(
             sql=_SELF_ASSIGNED_SQL,
             needs=("roles",),
         ),
-        Check(
+        ControlCheck(
             name="leavers-hold-nothing",
             title="Deactivated accounts have no permissions",
             cases="deactivated accounts",
@@ -138,7 +138,7 @@ SOURCE: Final = CheckSource(
             sql=_DEACTIVATED_ACCOUNTS_SQL,
             needs=("roles",),
         ),
-        Check(
+        ControlCheck(
             name="limited-roles-ended",
             title="Temporary roles ended when they expired",
             cases="expired roles",
@@ -146,14 +146,14 @@ SOURCE: Final = CheckSource(
             sql=_EXPIRED_ROLES_SQL,
             needs=("roles",),
         ),
-        Check(
+        ControlCheck(
             name="machines-sign-nothing",
             title="No service account can approve changes",
             cases="service accounts",
             source=("catalog_serviceaccount", "catalog_environmentuserobjectpermission"),
             sql=_SERVICE_ACCOUNTS_SQL,
         ),
-        Check(
+        ControlCheck(
             name="tokens-run-out",
             title="API tokens expire within a year",
             cases="tokens",
@@ -161,7 +161,7 @@ SOURCE: Final = CheckSource(
             sql=_TOKEN_LIFETIME_SQL,
             needs=("roles",),
         ),
-        Check(
+        ControlCheck(
             name="production-apart",
             title="Production follows another environment in the promotion order",
             cases="production environments",

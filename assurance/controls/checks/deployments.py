@@ -6,18 +6,18 @@ changes rather than requested ones.
 
 from typing import Final
 
-from assurance.controls.check import Check, CheckSource
-from assurance.controls.checks.log import IN_PERIOD, IN_PROJECTS
+from assurance.controls.check import ControlCheck, ControlCheckGroup
+from assurance.controls.checks.log import IN_PERIOD_SQL, IN_PROJECTS_SQL
 from assurance.rules import (
-    approved_first,
+    approved_before_deployment,
     emergency_reviewed,
     no_self_approval,
     production_approved,
 )
-from assurance.rules.environment_filter import IN_ENVIRONMENT
+from assurance.rules.environment_filter import IN_ENVIRONMENT_SQL
 from deployments.live_state.verification import MODEL_VERIFICATION_SQL
 from releases.evaluation.gate_results import KNOWN_AUTHORS_GATE
-from releases.models.evidence import labels_sql
+from releases.models.evidence import build_labels_sql
 from releases.states import GateVerdict
 
 # Editing the tier before or after a deployment must not take it out of the production checks.
@@ -34,8 +34,8 @@ FROM deployments_deployment d
     JOIN catalog_environment en ON en.id = d.environment_id
     JOIN catalog_project p ON p.id = cr.project_id
     LEFT JOIN releases_statement st ON st.id = cr.statement_id
-WHERE {IN_PERIOD.format("d.started_at")} AND {IN_PROJECTS.format("p.slug")}
-    AND {IN_ENVIRONMENT}
+WHERE {IN_PERIOD_SQL.format("d.started_at")} AND {IN_PROJECTS_SQL.format("p.slug")}
+    AND {IN_ENVIRONMENT_SQL}
 """
 
 _CHANGES_SQL: Final = """
@@ -77,7 +77,7 @@ FROM changes c
     JOIN catalog_artifactversion v ON v.id = i.artifact_version_id
     JOIN catalog_artifact a ON a.id = v.artifact_id
     CROSS JOIN LATERAL (SELECT EXISTS (SELECT FROM releases_evidence r
-        WHERE (r.artifact_version_id = ANY ({labels_sql("v.id")}) OR r.release_id = c.release_id)
+        WHERE (r.artifact_version_id = ANY ({build_labels_sql("v.id")}) OR r.release_id = c.release_id)
             AND r.added_at <= c.at)) e (found)
 WHERE c.tier = 'production' OR EXISTS (
     SELECT FROM releases_gateresult g WHERE g.change_request_id = c.number
@@ -150,7 +150,7 @@ FROM models m
 _MODEL_METRICS_SQL: Final = f"""
 SELECT m.about, m.key AS id, m.label, m.at,
     EXISTS (SELECT FROM releases_evidence e
-        WHERE e.artifact_version_id = ANY ({labels_sql("m.version_id")})
+        WHERE e.artifact_version_id = ANY ({build_labels_sql("m.version_id")})
         AND e.kind = 'metrics' AND e.outcome = 'pass' AND e.added_at <= m.at) AS holds,
     m.model || ' was deployed without evaluation metrics.' AS why, 1::bigint AS cases
 FROM models m
@@ -173,7 +173,7 @@ SELECT m.about, m.key AS id, m.label, m.at,
     EXISTS (SELECT FROM models_registry_modelversion v WHERE v.artifact_version_id = m.version_id
         AND jsonb_array_length(v.datasets) > 0)
     OR EXISTS (SELECT FROM releases_evidence e
-        WHERE (e.artifact_version_id = ANY ({labels_sql("m.version_id")}) OR e.release_id = m.release_id)
+        WHERE (e.artifact_version_id = ANY ({build_labels_sql("m.version_id")}) OR e.release_id = m.release_id)
         AND e.kind IN ('datasets', 'dvc') AND e.outcome IN ('pass', 'fail') AND e.added_at <= m.at) AS holds,
     'No run or evidence identifies the data on which ' || m.model || ' was trained.' AS why,
     1::bigint AS cases
@@ -182,19 +182,19 @@ FROM models m
 
 _TABLES: Final = ("deployments_deployment", "releases_changerequest")
 
-SOURCE: Final = CheckSource(
+SOURCE: Final = ControlCheckGroup(
     shared={
         "carried": _DEPLOYMENTS_SQL,
         "changes": _CHANGES_SQL,
         "standing": _VALID_APPROVALS_SQL,
         "models": _MODELS_SQL,
-        **production_approved.SHARED,
+        **production_approved.SHARED_CTES,
     },
     checks=(
-        approved_first.CHECK,
-        production_approved.CHECK,
-        production_approved.STANDARD_CHANGES,
-        Check(
+        approved_before_deployment.APPROVED_BEFORE_DEPLOYMENT_CHECK,
+        production_approved.PRODUCTION_APPROVED_CHECK,
+        production_approved.STANDARD_CHANGES_CHECK,
+        ControlCheck(
             name="signed-before-deployment",
             title="Every valid approval was given before deployment started",
             cases="deployed changes",
@@ -204,7 +204,7 @@ SOURCE: Final = CheckSource(
         ),
         no_self_approval.REQUESTER_CHECK,
         no_self_approval.CONTRIBUTOR_CHECK,
-        Check(
+        ControlCheck(
             name="gates-let-through",
             title="Every policy gate passed or was waived",
             cases="deployed changes",
@@ -212,7 +212,7 @@ SOURCE: Final = CheckSource(
             sql=_GATES_PASSED_SQL,
             needs=("carried", "changes"),
         ),
-        Check(
+        ControlCheck(
             name="evidence-attached",
             title="Every artifact in the release had evidence before deployment",
             cases="deployed changes",
@@ -220,7 +220,7 @@ SOURCE: Final = CheckSource(
             sql=_HAS_EVIDENCE_SQL,
             needs=("carried", "changes"),
         ),
-        Check(
+        ControlCheck(
             name="bound-to-what-was-signed",
             title="Every change references its policy version and approval statement",
             cases="deployed changes",
@@ -228,7 +228,7 @@ SOURCE: Final = CheckSource(
             sql=_HAS_STATEMENT_SQL,
             needs=("carried", "changes"),
         ),
-        Check(
+        ControlCheck(
             name="tried-before-production",
             title="Releases were deployed to an earlier environment before production",
             cases="promotions to production",
@@ -236,7 +236,7 @@ SOURCE: Final = CheckSource(
             sql=_TESTED_EARLIER_SQL,
             needs=("carried", "changes"),
         ),
-        Check(
+        ControlCheck(
             name="outcomes-recorded",
             title="The outcome of every deployment is in the audit log",
             cases="finished deployments",
@@ -244,7 +244,7 @@ SOURCE: Final = CheckSource(
             sql=_OUTCOME_RECORDED_SQL,
             needs=("carried",),
         ),
-        Check(
+        ControlCheck(
             name="digests-compared",
             title="Deployed digests were verified against the approved release",
             cases="cluster deployments",
@@ -252,8 +252,8 @@ SOURCE: Final = CheckSource(
             sql=_DIGESTS_VERIFIED_SQL,
             needs=("carried",),
         ),
-        emergency_reviewed.CHECK,
-        Check(
+        emergency_reviewed.EMERGENCY_REVIEWED_CHECK,
+        ControlCheck(
             name="models-validated",
             title="A validator approved every model before production",
             cases="models deployed to production",
@@ -261,7 +261,7 @@ SOURCE: Final = CheckSource(
             sql=_MODEL_VALIDATED_SQL,
             needs=("carried", "changes", "standing", "models"),
         ),
-        Check(
+        ControlCheck(
             name="models-measured",
             title="Every production model had evaluation metrics",
             cases="models deployed to production",
@@ -269,7 +269,7 @@ SOURCE: Final = CheckSource(
             sql=_MODEL_METRICS_SQL,
             needs=("carried", "changes", "models"),
         ),
-        Check(
+        ControlCheck(
             name="models-data-named",
             title="Every production model had documented training data",
             cases="models deployed to production",
@@ -277,7 +277,7 @@ SOURCE: Final = CheckSource(
             sql=_TRAINING_DATA_SQL,
             needs=("carried", "changes", "models"),
         ),
-        Check(
+        ControlCheck(
             name="models-described",
             title="Every production model had a complete, independently reviewed model card",
             cases="models deployed to production",

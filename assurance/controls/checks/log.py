@@ -2,43 +2,43 @@
 
 from typing import Final
 
-from assurance.controls.check import Check, CheckSource
+from assurance.controls.check import ControlCheck, ControlCheckGroup
 
-IN_PERIOD: Final = (
+IN_PERIOD_SQL: Final = (
     "{0} >= coalesce(%(since)s::timestamptz, '-infinity')"
     " AND {0} < coalesce(%(until)s::timestamptz, 'infinity')"
 )
 """SQL condition for the period. Format it with a timestamp column."""
 
-IN_PROJECTS: Final = "(%(projects)s::text[] IS NULL OR {0} = ANY(%(projects)s::text[]))"
+IN_PROJECTS_SQL: Final = "(%(projects)s::text[] IS NULL OR {0} = ANY(%(projects)s::text[]))"
 """SQL condition for the projects. Format it with a slug column."""
 
 _SEALED_SQL: Final = f"""
 SELECT 'log' AS about, '' AS id, 'Sealed entries' AS label, NULL::timestamptz AS at,
     true AS holds, '' AS why,
     (SELECT count(*) FROM audit_event e
-        WHERE {IN_PROJECTS.format("e.project")} AND {IN_PERIOD.format("e.recorded_at")})
+        WHERE {IN_PROJECTS_SQL.format("e.project")} AND {IN_PERIOD_SQL.format("e.recorded_at")})
     - (SELECT count(*) FROM audit_pending w JOIN audit_event e ON e.id = w.event_id
-        WHERE {IN_PROJECTS.format("e.project")} AND {IN_PERIOD.format("e.recorded_at")})
+        WHERE {IN_PROJECTS_SQL.format("e.project")} AND {IN_PERIOD_SQL.format("e.recorded_at")})
     - (SELECT count(*) FROM audit_refusedentry r JOIN audit_event e ON e.id = r.event_id
-        WHERE {IN_PROJECTS.format("e.project")} AND {IN_PERIOD.format("e.recorded_at")}) AS cases
+        WHERE {IN_PROJECTS_SQL.format("e.project")} AND {IN_PERIOD_SQL.format("e.recorded_at")}) AS cases
 UNION ALL
 SELECT 'event', e.id::text, e.type, e.recorded_at, false,
     'The event is not sealed yet because the sequencer is behind.', 1
 FROM audit_pending w JOIN audit_event e ON e.id = w.event_id
 WHERE e.recorded_at < clock_timestamp() - interval '1 minute'
-    AND {IN_PROJECTS.format("e.project")} AND {IN_PERIOD.format("e.recorded_at")}
+    AND {IN_PROJECTS_SQL.format("e.project")} AND {IN_PERIOD_SQL.format("e.recorded_at")}
 UNION ALL
 SELECT 'event', e.id::text, e.type, e.recorded_at, false, 'The sequencer rejected the event. ' || r.reason, 1
 FROM audit_refusedentry r JOIN audit_event e ON e.id = r.event_id
-WHERE {IN_PROJECTS.format("e.project")} AND {IN_PERIOD.format("e.recorded_at")}
+WHERE {IN_PROJECTS_SQL.format("e.project")} AND {IN_PERIOD_SQL.format("e.recorded_at")}
 """
 
 _DAYS_SQL: Final = f"""
 SELECT d.day FROM generate_series(
     (SELECT date_trunc('day', min(signed_at), 'UTC') + interval '1 day' FROM audit_checkpoint),
     date_trunc('day', clock_timestamp(), 'UTC') - interval '1 day', interval '1 day'
-) d (day) WHERE {IN_PERIOD.format("d.day")}
+) d (day) WHERE {IN_PERIOD_SQL.format("d.day")}
 """
 
 _VERIFIED_SQL: Final = """
@@ -73,7 +73,7 @@ WHERE EXISTS (SELECT FROM audit_quorum)
 _ALERTS_SQL: Final = f"""
 SELECT 'log' AS about, '' AS id, a.sentence AS label, a.raised_at AS at, a.lifted_at IS NOT NULL AS holds,
     'The alert is open. See the Log integrity page.' AS why, 1::bigint AS cases
-FROM audit_alarm a WHERE {IN_PERIOD.format("a.raised_at")}
+FROM audit_alarm a WHERE {IN_PERIOD_SQL.format("a.raised_at")}
 """
 
 _DENIALS_SQL: Final = f"""
@@ -82,20 +82,20 @@ SELECT 'event' AS about, e.id::text AS id, e.type AS label, e.recorded_at AS at,
     'The event has no actor or no source.' AS why, 1::bigint AS cases
 FROM audit_event e
 WHERE e.facts ->> 'outcome' IN ('failure', 'denied', 'error')
-    AND {IN_PROJECTS.format("e.project")} AND {IN_PERIOD.format("e.recorded_at")}
+    AND {IN_PROJECTS_SQL.format("e.project")} AND {IN_PERIOD_SQL.format("e.recorded_at")}
 """
 
-SOURCE: Final = CheckSource(
+SOURCE: Final = ControlCheckGroup(
     shared={"days": _DAYS_SQL},
     checks=(
-        Check(
+        ControlCheck(
             name="log-sealed",
             title="Every audit event is sealed in the Merkle tree",
             cases="entries",
             source=("audit_event", "audit_pending", "audit_refusedentry"),
             sql=_SEALED_SQL,
         ),
-        Check(
+        ControlCheck(
             name="log-verified",
             title="The whole audit log passed verification every day",
             cases="days",
@@ -104,7 +104,7 @@ SOURCE: Final = CheckSource(
             needs=("days",),
             is_global=True,
         ),
-        Check(
+        ControlCheck(
             name="log-witnessed",
             title="Checkpoints are cosigned by independent witnesses",
             cases="days",
@@ -113,7 +113,7 @@ SOURCE: Final = CheckSource(
             needs=("days",),
             is_global=True,
         ),
-        Check(
+        ControlCheck(
             name="alarms-answered",
             title="Audit log alerts were resolved",
             cases="alerts",
@@ -121,7 +121,7 @@ SOURCE: Final = CheckSource(
             sql=_ALERTS_SQL,
             is_global=True,
         ),
-        Check(
+        ControlCheck(
             name="refusals-recorded",
             title="Denied and failed actions are recorded with their actor and source",
             cases="denied and failed actions",

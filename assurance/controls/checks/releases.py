@@ -3,12 +3,12 @@
 import json
 from typing import Final
 
-from assurance.controls.check import Check, CheckSource
-from assurance.controls.checks.log import IN_PERIOD, IN_PROJECTS
-from assurance.rules.environment_filter import IN_ENVIRONMENT
+from assurance.controls.check import ControlCheck, ControlCheckGroup
+from assurance.controls.checks.log import IN_PERIOD_SQL, IN_PROJECTS_SQL
+from assurance.rules.environment_filter import IN_ENVIRONMENT_SQL
 from releases.policy_presets import get_policy_presets
 
-REVIEWED_WITHIN_DAYS: Final = 92
+MAX_ACCESS_REVIEW_AGE_DAYS: Final = 92
 """One quarter. A project is an exception if it has gone longer without an access review."""
 
 _ACTIVATIONS_SQL: Final = f"""
@@ -20,8 +20,8 @@ FROM releases_policyactivation a
     JOIN releases_policy pol ON pol.id = pv.policy_id
     JOIN catalog_environment en ON en.id = a.environment_id
     JOIN catalog_project p ON p.id = en.project_id
-WHERE {IN_PERIOD.format("a.activated_at")} AND {IN_PROJECTS.format("p.slug")}
-    AND {IN_ENVIRONMENT}
+WHERE {IN_PERIOD_SQL.format("a.activated_at")} AND {IN_PROJECTS_SQL.format("p.slug")}
+    AND {IN_ENVIRONMENT_SQL}
 """
 
 _ACTIVATION_RECORDED_SQL: Final = """
@@ -59,7 +59,7 @@ SELECT 'environment' AS about, p.slug || '/' || en.name AS id, p.slug || '/' || 
         WHERE a.environment_id = en.id AND a.ended_at IS NULL) AS holds,
     'The environment has no active policy, so nothing can be deployed to it.' AS why, 1::bigint AS cases
 FROM catalog_environment en JOIN catalog_project p ON p.id = en.project_id
-WHERE {IN_PROJECTS.format("p.slug")} AND {IN_ENVIRONMENT}
+WHERE {IN_PROJECTS_SQL.format("p.slug")} AND {IN_ENVIRONMENT_SQL}
 """
 
 _UNPROTECTED_SQL: Final = f"""
@@ -68,7 +68,7 @@ SELECT 'environment' AS about, p.slug || '/' || en.name AS id, p.slug || '/' || 
     'Not protected now: one person can change its policy, target or approvers.' AS why, 0::bigint AS cases
 FROM catalog_environment en JOIN catalog_project p ON p.id = en.project_id
 WHERE en.tier = 'production' AND NOT en.protected AND en.retired_at IS NULL AND p.archived_at IS NULL
-    AND {IN_PROJECTS.format("p.slug")} AND {IN_ENVIRONMENT}
+    AND {IN_PROJECTS_SQL.format("p.slug")} AND {IN_ENVIRONMENT_SQL}
 """
 
 _APPROVALS_SQL: Final = f"""
@@ -80,8 +80,8 @@ FROM releases_approval a
     JOIN catalog_environment en ON en.id = cr.environment_id
     JOIN catalog_project p ON p.id = cr.project_id
     JOIN catalog_user u ON u.id = a.person_id
-WHERE {IN_PERIOD.format("a.given_at")} AND {IN_PROJECTS.format("p.slug")}
-    AND {IN_ENVIRONMENT}
+WHERE {IN_PERIOD_SQL.format("a.given_at")} AND {IN_PROJECTS_SQL.format("p.slug")}
+    AND {IN_ENVIRONMENT_SQL}
 """
 
 _APPROVAL_RECORDED_SQL: Final = """
@@ -109,28 +109,28 @@ SELECT 'change-request' AS about, cr.number::text AS id, 'CR-' || cr.number AS l
 FROM releases_changerequest cr
     JOIN catalog_project p ON p.id = cr.project_id
     JOIN catalog_environment en ON en.id = cr.environment_id
-WHERE {IN_PERIOD.format("cr.requested_at")} AND {IN_PROJECTS.format("p.slug")}
-    AND {IN_ENVIRONMENT}
+WHERE {IN_PERIOD_SQL.format("cr.requested_at")} AND {IN_PROJECTS_SQL.format("p.slug")}
+    AND {IN_ENVIRONMENT_SQL}
 """
 
 _ACCESS_REVIEWED_SQL: Final = f"""
 SELECT 'project' AS about, p.slug AS id, p.slug AS label, p.created_at AS at,
     p.created_at > least(coalesce(%(until)s::timestamptz, 'infinity'), clock_timestamp())
-        - interval '{REVIEWED_WITHIN_DAYS} days'
+        - interval '{MAX_ACCESS_REVIEW_AGE_DAYS} days'
     OR EXISTS (SELECT FROM audit_event e WHERE e.project = p.slug
         AND e.type = 'releases.access_review_signed'
         AND e.recorded_at < coalesce(%(until)s::timestamptz, 'infinity')
         AND e.recorded_at > least(coalesce(%(until)s::timestamptz, 'infinity'), clock_timestamp())
-            - interval '{REVIEWED_WITHIN_DAYS} days') AS holds,
-    'No access review was signed in the last {REVIEWED_WITHIN_DAYS} days.' AS why,
+            - interval '{MAX_ACCESS_REVIEW_AGE_DAYS} days') AS holds,
+    'No access review was signed in the last {MAX_ACCESS_REVIEW_AGE_DAYS} days.' AS why,
     1::bigint AS cases
-FROM catalog_project p WHERE {IN_PROJECTS.format("p.slug")}
+FROM catalog_project p WHERE {IN_PROJECTS_SQL.format("p.slug")}
 """
 
-SOURCE: Final = CheckSource(
+SOURCE: Final = ControlCheckGroup(
     shared={"activations": _ACTIVATIONS_SQL, "signatures": _APPROVALS_SQL},
     checks=(
-        Check(
+        ControlCheck(
             name="policies-activated-by-event",
             title="Every policy activation is in the audit log with its version and digest",
             cases="policy activations",
@@ -138,7 +138,7 @@ SOURCE: Final = CheckSource(
             sql=_ACTIVATION_RECORDED_SQL,
             needs=("activations",),
         ),
-        Check(
+        ControlCheck(
             name="policies-activated-by-others",
             title="No user activated a policy version that they wrote",
             cases="policy activations",
@@ -146,14 +146,14 @@ SOURCE: Final = CheckSource(
             sql=_ACTIVATED_BY_OTHERS_SQL,
             needs=("activations",),
         ),
-        Check(
+        ControlCheck(
             name="environments-governed",
             title="Every environment has an active policy",
             cases="environments",
             source=("catalog_environment", "releases_policyactivation"),
             sql=_HAS_POLICY_SQL,
         ),
-        Check(
+        ControlCheck(
             name="unprotected-production",
             title="Production environments that are not protected",
             cases="unprotected production environments",
@@ -161,7 +161,7 @@ SOURCE: Final = CheckSource(
             sql=_UNPROTECTED_SQL,
             informational=True,
         ),
-        Check(
+        ControlCheck(
             name="signatures-complete",
             title="Every approval is in the audit log with its name, time, meaning and approval statement",
             cases="approvals",
@@ -169,7 +169,7 @@ SOURCE: Final = CheckSource(
             sql=_APPROVAL_RECORDED_SQL,
             needs=("signatures",),
         ),
-        Check(
+        ControlCheck(
             name="signed-by-people",
             title="All approvals were given by human users",
             cases="approvals",
@@ -177,14 +177,14 @@ SOURCE: Final = CheckSource(
             sql=_HUMAN_APPROVER_SQL,
             needs=("signatures",),
         ),
-        Check(
+        ControlCheck(
             name="access-reviewed",
             title="Access was reviewed and signed off in the last quarter",
             cases="projects",
             source=("catalog_project", "audit_event"),
             sql=_ACCESS_REVIEWED_SQL,
         ),
-        Check(
+        ControlCheck(
             name="reasons-given",
             title="Every change request has a reason",
             cases="change requests",

@@ -17,7 +17,7 @@ from assurance.packs.models import Pack, PackState
 from assurance.packs.request import request_pack
 from assurance.packs.scope import DEFAULT_SAMPLE_SIZE, PackMode, PackScope
 from audit.recording.log_subject import get_system_actor
-from audit.recording.origin import Origin, use_origin
+from audit.recording.origin import RequestOrigin, use_request_origin
 
 _CHECKPOINT_TIMEOUT_SECONDS: Final = 60.0
 """Seconds to wait for a signed checkpoint that covers the request."""
@@ -62,7 +62,7 @@ class Command(BaseCommand):
 
     def handle(self, *args: Any, **options: Any) -> None:
         by = self._get_user(options["username"])
-        with use_origin(Origin("command")):
+        with use_request_origin(RequestOrigin("command")):
             try:
                 pack = self._build_or_wait(request_pack(_build_scope(options), by=by))
             except PackRequestError as error:

@@ -10,10 +10,10 @@ from typing import Any
 from django.contrib.auth import get_user_model
 from django.core.management.base import BaseCommand, CommandError
 
-from assurance.exports.whole_log import BulkExportFormat, BulkExportOptions, export_audit_log
-from assurance.packs.errors import PackNotAllowed
+from assurance.exports.bulk_export import BulkExportFormat, BulkExportOptions, export_audit_log
+from assurance.packs.errors import PackPermissionDenied
 from audit.recording.log_subject import get_system_actor
-from audit.recording.origin import Origin, use_origin
+from audit.recording.origin import RequestOrigin, use_request_origin
 
 
 class Command(BaseCommand):
@@ -50,10 +50,10 @@ class Command(BaseCommand):
         export_options = BulkExportOptions(
             format=BulkExportFormat(options["format"]), **{name: options[name] for name in names}
         )
-        with use_origin(Origin("command")):
+        with use_request_origin(RequestOrigin("command")):
             try:
                 stream = export_audit_log(export_options, by=self._get_user(options["username"]))
-            except PackNotAllowed as error:
+            except PackPermissionDenied as error:
                 raise CommandError(error.sentence) from error
         try:
             with _open_output(options["output"]) as out:

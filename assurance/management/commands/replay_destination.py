@@ -7,7 +7,7 @@ from django.contrib.auth import get_user_model
 from django.core.management.base import BaseCommand, CommandError
 
 from assurance.destinations.actions.replay import replay_destination
-from audit.recording.origin import Origin, use_origin
+from audit.recording.origin import RequestOrigin, use_request_origin
 from audit.streaming.errors import StreamingError
 from audit.streaming.models import Destination
 
@@ -37,7 +37,7 @@ class Command(BaseCommand):
         if destination is None:
             raise CommandError(f"Destination {options['name']} does not exist.")
         try:
-            with use_origin(Origin("command")):
+            with use_request_origin(RequestOrigin("command")):
                 replay_destination(destination.pk, from_index=options["index"], by=by)
         except StreamingError as error:
             raise CommandError(error.message) from error

@@ -4,11 +4,14 @@ from collections.abc import Sequence
 from typing import Any, Final
 
 from assurance.packs.formats.identifiers import derive_uuid
-from assurance.packs.recorded_change import RecordedChange
-from assurance.rules import approved_first
+from assurance.packs.recorded_change import ReconstructedChangeRequest
+from assurance.rules import approved_before_deployment
 
 _CLAIMS: Final = (
-    (approved_first.CHECK.name, "All approval rules were met before deployment started."),
+    (
+        approved_before_deployment.APPROVED_BEFORE_DEPLOYMENT_CHECK.name,
+        "All approval rules were met before deployment started.",
+    ),
     (
         "nobody-approved-their-own",
         "No approver was the requester or the release creator.",
@@ -17,7 +20,7 @@ _CLAIMS: Final = (
 
 
 def build_cyclonedx_declarations(
-    changes: Sequence[RecordedChange], *, seed: str, at: str
+    changes: Sequence[ReconstructedChangeRequest], *, seed: str, at: str
 ) -> dict[str, Any]:
     """Build the CycloneDX document.
 
@@ -68,7 +71,7 @@ def _build_tool_component() -> dict[str, Any]:
     return {"type": "application", "bom-ref": "portal", "name": "Gatehouse"}
 
 
-def _build_release_component(change: RecordedChange) -> dict[str, Any]:
+def _build_release_component(change: ReconstructedChangeRequest) -> dict[str, Any]:
     return {
         "type": "application",
         "bom-ref": f"release-{change.label}",
@@ -78,7 +81,7 @@ def _build_release_component(change: RecordedChange) -> dict[str, Any]:
     }
 
 
-def _build_evidence(change: RecordedChange) -> dict[str, Any]:
+def _build_evidence(change: ReconstructedChangeRequest) -> dict[str, Any]:
     return {
         "bom-ref": f"evidence-{change.label}",
         "propertyName": "audit entries",
@@ -94,7 +97,7 @@ def _build_evidence(change: RecordedChange) -> dict[str, Any]:
 
 
 def _build_claim(
-    reference: str, change: RecordedChange, predicate: str, *, holds: bool
+    reference: str, change: ReconstructedChangeRequest, predicate: str, *, holds: bool
 ) -> dict[str, Any]:
     claim = {"bom-ref": reference, "target": f"release-{change.label}", "predicate": predicate}
     evidence_ref = f"evidence-{change.label}"
@@ -102,7 +105,7 @@ def _build_claim(
 
 
 def _build_conformance(
-    reference: str, change: RecordedChange, *, holds: bool
+    reference: str, change: ReconstructedChangeRequest, *, holds: bool
 ) -> tuple[str, dict[str, Any]]:
     rationale = (
         f"The audit events of {change.label} {'support' if holds else 'contradict'} this claim."

@@ -9,7 +9,7 @@ from typing import Any, Final
 
 import orjson
 
-from assurance.packs.signing_key import PackKey
+from assurance.packs.signing_key import PackSigningKey
 from audit.entries.sealed_entry import SealedEntry
 from audit.parts import get_facts_section
 
@@ -60,7 +60,7 @@ def is_approval_entry(sealed: SealedEntry) -> bool:
     return sealed.body["type"] in _DECISIONS and isinstance(label, str)
 
 
-def build_dsse_envelope(statement: dict[str, Any], key: PackKey) -> bytes:
+def build_dsse_envelope(statement: dict[str, Any], key: PackSigningKey) -> bytes:
     """Return the statement in a DSSE envelope, as one line."""
     payload = orjson.dumps(statement, option=orjson.OPT_SORT_KEYS)
     signed = b"DSSEv1 %d %b %d %b" % (

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from assurance.packs.population import Population, PopulationSource, Reconciliation
+from assurance.packs.population import AuditPopulation, PopulationReconciliation, PopulationSource
 from audit.recording.log_subject import SYSTEM_USERNAME
 
 _MEMBERSHIPS: Final = f"""
@@ -47,7 +47,7 @@ _COLUMNS: Final = {
 SOURCE: Final = PopulationSource(
     columns=_COLUMNS,
     populations=(
-        Population(
+        AuditPopulation(
             name="memberships",
             title="Role assignments active during the period",
             source=("catalog_membership", "catalog_role"),
@@ -55,7 +55,7 @@ SOURCE: Final = PopulationSource(
         ),
     ),
     reconciliations=(
-        Reconciliation(
+        PopulationReconciliation(
             check="Role assignments: audit log vs. database",
             # A project's creator becomes its first administrator without a separate event.
             expected="""SELECT count(*) FROM audit_event

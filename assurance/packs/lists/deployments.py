@@ -4,17 +4,17 @@ from typing import Final
 
 from assurance.packs.lists.log import SEALED_INDEX_SQL
 from assurance.packs.lists.releases import CHANGES_IN_SCOPE_CTE
-from assurance.packs.population import Population, PopulationSource, Reconciliation
-from assurance.rules import approved_first
+from assurance.packs.population import AuditPopulation, PopulationReconciliation, PopulationSource
+from assurance.rules import approved_before_deployment
 from deployments.executors.registry import get_executors
 from releases.states import OPEN_STATES
 
 _STARTED: Final = f"""
 started AS (
     SELECT e.uid, e.facts #>> '{{object,id}}' AS deployment, {SEALED_INDEX_SQL} AS idx,
-        {approved_first.RULES_MET_SQL.format("e")} AS approved
+        {approved_before_deployment.RULES_MET_SQL.format("e")} AS approved
     FROM chosen c JOIN audit_event e ON e.stream = c.stream LEFT JOIN audit_leaf l ON l.event_id = e.id
-    WHERE e.type = '{approved_first.DEPLOYMENT_STARTED_EVENT}'
+    WHERE e.type = '{approved_before_deployment.DEPLOYMENT_STARTED_EVENT}'
 )
 """
 
@@ -22,7 +22,7 @@ _APPROVED_UNDEPLOYED: Final = f"""
 granted AS (
     SELECT c.number, max(e.recorded_at) AS rules_met_at
     FROM chosen c JOIN audit_event e ON e.stream = c.stream
-    WHERE e.type = '{approved_first.RULES_MET_EVENT}' AND NOT EXISTS (
+    WHERE e.type = '{approved_before_deployment.RULES_MET_EVENT}' AND NOT EXISTS (
         SELECT FROM deployments_deployment d WHERE d.change_request_id = c.number)
     GROUP BY c.number
 )
@@ -87,19 +87,19 @@ _COLUMNS: Final = {
 SOURCE: Final = PopulationSource(
     columns=_COLUMNS,
     populations=(
-        Population(
+        AuditPopulation(
             name="deployments",
             title="Deployments of these change requests",
             source=("deployments_deployment", "audit_event", "audit_leaf"),
             sql=_DEPLOYMENTS,
         ),
-        Population(
+        AuditPopulation(
             name="deployments_without_approval",
             title="Deployments started before all approval rules were met (must be empty)",
             source=("deployments_deployment", "releases_changerequest", "audit_event"),
             sql=_WITHOUT_APPROVAL,
         ),
-        Population(
+        AuditPopulation(
             name="approvals_without_deployment",
             title="Approved changes that were not deployed",
             source=("releases_changerequest", "deployments_deployment", "audit_event"),
@@ -108,14 +108,14 @@ SOURCE: Final = PopulationSource(
         ),
     ),
     reconciliations=(
-        Reconciliation(
+        PopulationReconciliation(
             check="Deployments of the listed change requests: audit log vs. database",
             expected=f"""WITH {CHANGES_IN_SCOPE_CTE} SELECT count(*) FROM chosen c
                 JOIN audit_event e ON e.stream = c.stream WHERE e.type = 'deployments.started'""",
             actual=f"""WITH {CHANGES_IN_SCOPE_CTE} SELECT count(*) FROM chosen c
                 JOIN deployments_deployment d ON d.change_request_id = c.number""",
         ),
-        Reconciliation(
+        PopulationReconciliation(
             check="Deployments started before all approval rules were met: none expected",
             expected="SELECT 0",
             actual=f"""WITH {CHANGES_IN_SCOPE_CTE}, {_STARTED}
@@ -124,7 +124,7 @@ SOURCE: Final = PopulationSource(
                 LEFT JOIN started s ON s.deployment = d.id::text
                 WHERE NOT coalesce(s.approved, false)""",
         ),
-        Reconciliation(
+        PopulationReconciliation(
             check="Deployed change requests: total vs. those with a successful deployment",
             expected=f"""WITH {CHANGES_IN_SCOPE_CTE} SELECT count(*) FROM chosen c
                 JOIN releases_changerequest cr ON cr.number = c.number WHERE cr.deployed_at IS NOT NULL""",
@@ -133,7 +133,7 @@ SOURCE: Final = PopulationSource(
                 WHERE cr.deployed_at IS NOT NULL AND EXISTS (SELECT FROM deployments_deployment d
                     WHERE d.change_request_id = c.number AND d.state = 'succeeded')""",
         ),
-        Reconciliation(
+        PopulationReconciliation(
             check=(
                 "Approved changes without a deployment: total vs. those still open or closed "
                 "without deploying"

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from assurance.packs.population import Population, PopulationSource, Reconciliation
+from assurance.packs.population import AuditPopulation, PopulationReconciliation, PopulationSource
 
 IN_PERIOD_SQL: Final = """
     e.recorded_at >= coalesce(%(since)s::timestamptz, '-infinity')
@@ -59,7 +59,7 @@ _COLUMNS: Final = {
 SOURCE: Final = PopulationSource(
     columns=_COLUMNS,
     populations=(
-        Population(
+        AuditPopulation(
             name="failed_or_denied",
             title="Failed, denied and errored actions",
             source=("audit_event",),
@@ -67,12 +67,12 @@ SOURCE: Final = PopulationSource(
         ),
     ),
     reconciliations=(
-        Reconciliation(
+        PopulationReconciliation(
             check="Events: stream counters vs. stored events",
             expected="SELECT coalesce(sum(last_seq), 0) FROM audit_stream",
             actual="SELECT count(*) FROM audit_event",
         ),
-        Reconciliation(
+        PopulationReconciliation(
             check="Leaves: checkpoint size vs. stored leaves",
             expected="SELECT %(size)s::bigint",
             actual="SELECT count(*) FROM audit_leaf WHERE idx < %(size)s",

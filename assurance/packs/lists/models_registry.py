@@ -3,8 +3,8 @@
 from typing import Final
 
 from assurance.packs.lists.log import SEALED_INDEX_SQL
-from assurance.packs.population import Population, PopulationSource, Reconciliation
-from assurance.rules.environment_filter import IN_ENVIRONMENT
+from assurance.packs.population import AuditPopulation, PopulationReconciliation, PopulationSource
+from assurance.rules.environment_filter import IN_ENVIRONMENT_SQL
 
 _IN_PROJECT: Final = "(%(project)s::text IS NULL OR {} = %(project)s)"
 
@@ -25,7 +25,7 @@ FROM models_registry_finding f
         AND e.facts #>> '{{data,finding}}' = f.id::text
     LEFT JOIN audit_leaf l ON l.event_id = e.id
 WHERE {_IN_PROJECT.format("p.slug")}
-    AND {IN_ENVIRONMENT}
+    AND {IN_ENVIRONMENT_SQL}
     AND f.found_at < coalesce(%(until)s::timestamptz, 'infinity')
     AND coalesce(f.settled_at, 'infinity') >= coalesce(%(since)s::timestamptz, '-infinity')
 ORDER BY f.id
@@ -41,7 +41,7 @@ SOURCE: Final = PopulationSource(
         "settled_by": "Pseudonym of the user who resolved the finding",
     },
     populations=(
-        Population(
+        AuditPopulation(
             name="model_findings",
             title="Model registry changes made outside Gatehouse",
             source=("models_registry_finding", "audit_event", "audit_leaf"),
@@ -54,7 +54,7 @@ SOURCE: Final = PopulationSource(
         ),
     ),
     reconciliations=(
-        Reconciliation(
+        PopulationReconciliation(
             check="Model findings: audit log vs. database",
             expected=f"""SELECT count(*) FROM audit_event
                 WHERE type = 'models_registry.found' AND {_IN_PROJECT.format("project")}""",

@@ -7,10 +7,10 @@ it is listed in every period.
 from typing import Final
 
 from assurance.packs.lists.log import SEALED_INDEX_SQL
-from assurance.packs.population import Population, PopulationSource, Reconciliation
-from assurance.rules import approved_first, no_self_approval
-from assurance.rules.environment_filter import IN_ENVIRONMENT
-from releases.models.evidence import labels_sql
+from assurance.packs.population import AuditPopulation, PopulationReconciliation, PopulationSource
+from assurance.rules import approved_before_deployment, no_self_approval
+from assurance.rules.environment_filter import IN_ENVIRONMENT_SQL
+from releases.models.evidence import build_labels_sql
 
 # A change keeps the environment name that its approvers saw.
 CHANGES_IN_SCOPE_CTE: Final = f"""
@@ -26,7 +26,7 @@ chosen AS MATERIALIZED (
         JOIN catalog_project p ON p.id = cr.project_id
         JOIN catalog_environment en ON en.id = cr.environment_id
     WHERE (%(project)s::text IS NULL OR p.slug = %(project)s)
-        AND {IN_ENVIRONMENT}
+        AND {IN_ENVIRONMENT_SQL}
         AND (%(numbers)s::bigint[] IS NULL OR cr.number = ANY(%(numbers)s::bigint[]))
         AND (
             'change-request/' || cr.number IN (
@@ -55,10 +55,11 @@ told AS (
         count(*) FILTER (WHERE l.idx IS NULL OR l.idx >= %(size)s) AS unsealed,
         min(l.idx) FILTER (WHERE l.idx < %(size)s) AS first_leaf,
         max(l.idx) FILTER (WHERE l.idx < %(size)s) AS last_leaf,
-        max(e.recorded_at) FILTER (WHERE e.type = '{approved_first.RULES_MET_EVENT}') AS rules_met_at,
+        max(e.recorded_at) FILTER (WHERE e.type = '{approved_before_deployment.RULES_MET_EVENT}')
+            AS rules_met_at,
         min(e.recorded_at) FILTER (WHERE e.type = 'releases.deploying') AS deploying_at,
-        bool_and({approved_first.RULES_MET_SQL.format("e")})
-            FILTER (WHERE e.type = '{approved_first.DEPLOYMENT_STARTED_EVENT}') AS approved_first
+        bool_and({approved_before_deployment.RULES_MET_SQL.format("e")})
+            FILTER (WHERE e.type = '{approved_before_deployment.DEPLOYMENT_STARTED_EVENT}') AS approved_first
     FROM chosen c JOIN audit_event e ON e.stream = c.stream LEFT JOIN audit_leaf l ON l.event_id = e.id
     GROUP BY e.stream
 ),
@@ -185,7 +186,7 @@ WITH {CHANGES_IN_SCOPE_CTE},
 about AS (
     SELECT DISTINCT release_id, NULL::bigint AS version_id FROM chosen
     UNION
-    SELECT NULL, unnest({labels_sql("i.artifact_version_id")}) FROM chosen c
+    SELECT NULL, unnest({build_labels_sql("i.artifact_version_id")}) FROM chosen c
         JOIN releases_releaseitem i ON i.release_id = c.release_id
 )
 SELECT v.id AS evidence, p.slug AS project, v.kind, v.sha256, v.size, v.outcome, v.summary,
@@ -342,13 +343,13 @@ _COLUMNS: Final = {
 SOURCE: Final = PopulationSource(
     columns=_COLUMNS,
     populations=(
-        Population(
+        AuditPopulation(
             name="change_requests",
             title="Change requests with activity in the period",
             source=("releases_changerequest", "releases_approval", "audit_event", "audit_leaf"),
             sql=_CHANGE_REQUESTS,
         ),
-        Population(
+        AuditPopulation(
             name="approvals",
             title="Approvals and rejections of these change requests",
             source=("releases_approval", "audit_event", "audit_leaf"),
@@ -357,20 +358,20 @@ SOURCE: Final = PopulationSource(
                 "meaning": "Meaning of the electronic signature (21 CFR 11.50): approval or rejection"
             },
         ),
-        Population(
+        AuditPopulation(
             name="releases",
             title="Releases of these change requests",
             source=("releases_release", "audit_event", "audit_leaf"),
             sql=_RELEASES,
         ),
-        Population(
+        AuditPopulation(
             name="artifact_versions",
             title="Artifact versions in these releases",
             source=("catalog_artifactversion", "releases_releaseitem", "audit_event", "audit_leaf"),
             sql=_VERSIONS,
             columns={"kind": "Type of artifact: image, model, dataset, package, chart or file"},
         ),
-        Population(
+        AuditPopulation(
             name="evidence",
             title="Evidence for these releases and their artifacts",
             source=("releases_evidence", "audit_event", "audit_leaf"),
@@ -380,7 +381,7 @@ SOURCE: Final = PopulationSource(
                 "outcome": "Result of the report: pass, fail, inconclusive or error",
             },
         ),
-        Population(
+        AuditPopulation(
             name="waivers",
             title="Gate waivers for these change requests",
             source=("releases_waiver", "releases_gateresult"),
@@ -393,7 +394,7 @@ SOURCE: Final = PopulationSource(
                 "outcome": "Result of the gate when it was waived",
             },
         ),
-        Population(
+        AuditPopulation(
             name="access_reviews",
             title="Access reviews and their results",
             source=("releases_accessreview", "audit_event", "audit_leaf"),
@@ -402,24 +403,24 @@ SOURCE: Final = PopulationSource(
         ),
     ),
     reconciliations=(
-        Reconciliation(
+        PopulationReconciliation(
             check="Change requests: audit log vs. database",
             expected=f"""SELECT count(*) FROM audit_event
                 WHERE type = 'releases.submitted' AND {_IN_PROJECT.format("project")}
                 AND (%(environment)s::text IS NULL OR facts #>> '{{data,environment}}' IN (
                     SELECT unnest(en.former_names || en.name) FROM catalog_environment en
                     JOIN catalog_project p ON p.id = en.project_id
-                    WHERE p.slug = %(project)s AND {IN_ENVIRONMENT}))
+                    WHERE p.slug = %(project)s AND {IN_ENVIRONMENT_SQL}))
                 AND (%(numbers)s::bigint[] IS NULL OR stream IN
                     (SELECT 'change-request/' || n FROM unnest(%(numbers)s::bigint[]) n))""",
             actual=f"""SELECT count(*) FROM releases_changerequest cr
                 JOIN catalog_project p ON p.id = cr.project_id
                 JOIN catalog_environment en ON en.id = cr.environment_id
                 WHERE {_IN_PROJECT.format("p.slug")}
-                AND {IN_ENVIRONMENT}
+                AND {IN_ENVIRONMENT_SQL}
                 AND (%(numbers)s::bigint[] IS NULL OR cr.number = ANY(%(numbers)s::bigint[]))""",
         ),
-        Reconciliation(
+        PopulationReconciliation(
             check="Approvals and rejections of the listed change requests: audit log vs. database",
             expected=f"""WITH {CHANGES_IN_SCOPE_CTE} SELECT count(*) FROM chosen c
                 JOIN audit_event e ON e.stream = c.stream
@@ -427,21 +428,21 @@ SOURCE: Final = PopulationSource(
             actual=f"""WITH {CHANGES_IN_SCOPE_CTE} SELECT count(*) FROM chosen c
                 JOIN releases_approval a ON a.change_request_id = c.number""",
         ),
-        Reconciliation(
+        PopulationReconciliation(
             check="Releases: audit log vs. database",
             expected=f"""SELECT count(*) FROM audit_event
                 WHERE type = 'releases.sealed' AND {_IN_PROJECT.format("project")}""",
             actual=f"""SELECT count(*) FROM releases_release r
                 JOIN catalog_project p ON p.id = r.project_id WHERE {_IN_PROJECT.format("p.slug")}""",
         ),
-        Reconciliation(
+        PopulationReconciliation(
             check="Evidence: audit log vs. database",
             expected=f"""SELECT count(*) FROM audit_event
                 WHERE type = 'releases.evidence_added' AND {_IN_PROJECT.format("project")}""",
             actual=f"""SELECT count(*) FROM releases_evidence v
                 JOIN catalog_project p ON p.id = v.project_id WHERE {_IN_PROJECT.format("p.slug")}""",
         ),
-        Reconciliation(
+        PopulationReconciliation(
             check="Approvals by the requester or release creator: none expected",
             expected="SELECT 0",
             actual=f"""WITH {CHANGES_IN_SCOPE_CTE} SELECT count(*) FROM chosen c

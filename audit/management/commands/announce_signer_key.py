@@ -6,9 +6,9 @@ from typing import Any
 from django.contrib.auth import get_user_model
 from django.core.management.base import BaseCommand, CommandError
 
-from audit.actions.announce_key import announce_key
-from audit.errors import NotRecordable
-from audit.recording.origin import Origin, use_origin
+from audit.actions.announce_key import announce_verifier_key
+from audit.errors import InvalidAuditEvent
+from audit.recording.origin import RequestOrigin, use_request_origin
 
 
 class Command(BaseCommand):
@@ -27,9 +27,9 @@ class Command(BaseCommand):
         if by is None:
             raise CommandError(f"User {options['by']} does not exist.")
         try:
-            with use_origin(Origin("command")):
-                receipt = announce_key(options["vkey"], by=by)
-        except NotRecordable as error:
+            with use_request_origin(RequestOrigin("command")):
+                receipt = announce_verifier_key(options["vkey"], by=by)
+        except InvalidAuditEvent as error:
             raise CommandError(error.message) from error
         self.stdout.write(
             f"Announced as event {receipt.uid}. Now add the new key to the signer's key file."

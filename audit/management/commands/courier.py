@@ -9,8 +9,8 @@ from typing import Any
 from django.conf import settings
 from django.core.management.base import BaseCommand, CommandError
 
+from audit.witness.checkpoint_submitter import CheckpointSubmitter
 from audit.witness.cosigning import CosignatureCollector
-from audit.witness.courier import Courier
 from audit.witness.trust import InvalidWitnessPolicy, load_witness_policy
 
 
@@ -33,7 +33,7 @@ class Command(BaseCommand):
         except InvalidWitnessPolicy as error:
             raise CommandError(str(error)) from error
         cosigning = CosignatureCollector(policy, settings.DATABASE_SIGNER_URL) if policy else None
-        courier = Courier(cosigning)
+        courier = CheckpointSubmitter(cosigning)
         if options["once"]:
             courier.run_once()
             return

@@ -6,19 +6,19 @@ from typing import Any
 from django.contrib.auth import get_user_model
 from django.core.management.base import BaseCommand, CommandError
 
-from audit.config.environment import MissingVariable
+from audit.config.environment import MissingEnvironmentVariable
 from audit.models import Halt, Tree
 from audit.recording.log_subject import get_system_actor
-from audit.recording.origin import Origin, use_origin
-from audit.recording.record import Actor
-from audit.recovery.errors import CannotRecover
-from audit.recovery.published import PublishedLog, load_published_log
+from audit.recording.origin import RequestOrigin, use_request_origin
+from audit.recording.record import AuditActor
+from audit.recovery.errors import LogRecoveryError
+from audit.recovery.published_log import PublishedLog, load_published_log
 from audit.recovery.reimport import reimport_entries
 from audit.recovery.reopen import open_new_log
 from audit.signer.__main__ import load_signer
 from audit.signer.errors import SignerError
 from audit.signer.signing import Signer
-from audit.signer.state import locked_state
+from audit.signer.state import lock_signer_state
 
 
 class Command(BaseCommand):
@@ -53,9 +53,9 @@ class Command(BaseCommand):
     def handle(self, *args: Any, **options: Any) -> None:
         try:
             signer = load_signer()
-            with locked_state(signer.state_file), use_origin(Origin("command")):
+            with lock_signer_state(signer.state_file), use_request_origin(RequestOrigin("command")):
                 self._recover(signer, options)
-        except (MissingVariable, CannotRecover, SignerError) as error:
+        except (MissingEnvironmentVariable, LogRecoveryError, SignerError) as error:
             raise CommandError(str(error)) from error
 
     def _recover(self, signer: Signer, options: dict[str, Any]) -> None:
@@ -90,11 +90,11 @@ class Command(BaseCommand):
             self.stdout.write("To import the lost entries, run: manage.py recover_log --reimport")
 
 
-def _get_actor(username: str | None) -> Actor:
+def _get_actor(username: str | None) -> AuditActor:
     if username is None:
         return get_system_actor()
     user = get_user_model().objects.filter(username=username).first()
     if user is None:
-        raise CannotRecover(f"User {username} does not exist.")
-    actor: Actor = user
+        raise LogRecoveryError(f"User {username} does not exist.")
+    actor: AuditActor = user
     return actor

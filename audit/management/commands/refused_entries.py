@@ -7,9 +7,9 @@ from django.contrib.auth import get_user_model
 from django.core.management.base import BaseCommand, CommandError
 
 from audit.actions.resolve_rejected import resolve_rejected_entries
-from audit.errors import NotRecordable
-from audit.integrity.rejected import describe_rejection, get_unreviewed_rejections
-from audit.recording.origin import Origin, use_origin
+from audit.errors import InvalidAuditEvent
+from audit.integrity.rejected_entries import describe_rejection, get_unreviewed_rejections
+from audit.recording.origin import RequestOrigin, use_request_origin
 
 
 class Command(BaseCommand):
@@ -38,9 +38,9 @@ class Command(BaseCommand):
                 f"User {options['by']} does not exist. Pass an existing user with --by USERNAME."
             )
         try:
-            with use_origin(Origin("command")):
+            with use_request_origin(RequestOrigin("command")):
                 receipts = resolve_rejected_entries(options["settle"], by=by)
-        except NotRecordable as error:
+        except InvalidAuditEvent as error:
             raise CommandError(error.message) from error
         events = ", ".join(str(receipt.uid) for receipt in receipts)
         self.stdout.write(

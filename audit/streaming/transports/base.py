@@ -3,7 +3,7 @@
 from typing import Protocol
 
 from audit.streaming.models import Destination
-from audit.streaming.records import Batch
+from audit.streaming.records import StreamingBatch
 
 
 class Transport(Protocol):
@@ -17,7 +17,7 @@ class Transport(Protocol):
     max_records: int
     max_bytes: int
 
-    def send(self, destination: Destination, batch: Batch) -> None:
+    def send(self, destination: Destination, batch: StreamingBatch) -> None:
         """Send a batch. A normal return means that it was acknowledged.
 
         Raises:

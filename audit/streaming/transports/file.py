@@ -16,7 +16,7 @@ from django.conf import settings
 from audit.streaming.batches import get_checkpoint_records
 from audit.streaming.errors import TransientDeliveryError
 from audit.streaming.models import Destination
-from audit.streaming.records import Batch
+from audit.streaming.records import StreamingBatch
 
 
 class JsonLinesTransport:
@@ -25,7 +25,7 @@ class JsonLinesTransport:
     max_records = 500
     max_bytes = 2 * 1024 * 1024
 
-    def send(self, destination: Destination, batch: Batch) -> None:
+    def send(self, destination: Destination, batch: StreamingBatch) -> None:
         records = [*batch.records, *get_checkpoint_records(batch, destination.format)]
         lines = b"".join(record.line + b"\n" for record in records)
         path = Path(settings.STREAMING_ROOT) / destination.file_name

@@ -18,11 +18,11 @@ from django.conf import settings
 from audit.streaming.batches import get_checkpoint_records
 from audit.streaming.errors import TransientDeliveryError
 from audit.streaming.models import Destination
-from audit.streaming.records import Batch, Record
+from audit.streaming.records import StreamingBatch, StreamingRecord
 from common.http.guard import (
     CONNECT_TIMEOUT_SECONDS,
     READ_TIMEOUT_SECONDS,
-    OutgoingError,
+    OutboundRequestError,
     resolve_host,
 )
 from common.http.webhook_signing import SecretUnreadable, get_secret_path
@@ -42,7 +42,7 @@ class SyslogTransport:
     max_records = 500
     max_bytes = 1024 * 1024
 
-    def send(self, destination: Destination, batch: Batch) -> None:
+    def send(self, destination: Destination, batch: StreamingBatch) -> None:
         records = [*batch.records, *get_checkpoint_records(batch, destination.format)]
         frames = b"".join(build_frame(record) for record in records)
         endpoint = f"{destination.host}:{destination.port}"
@@ -58,7 +58,7 @@ class SyslogTransport:
                     _await_acceptance(tls)
                     tls.sendall(frames)
                     _shut_down(tls)
-        except OutgoingError as error:
+        except OutboundRequestError as error:
             raise TransientDeliveryError(error.message) from error
         except SecretUnreadable as error:
             raise TransientDeliveryError(
@@ -74,13 +74,13 @@ class SyslogTransport:
             ) from error
 
 
-def build_frame(record: Record) -> bytes:
+def build_frame(record: StreamingRecord) -> bytes:
     """Return a message framed as ``<octets> <message>`` (RFC 5425, 4.3)."""
     message = _build_message(record)
     return str(len(message)).encode() + b" " + message
 
 
-def _build_message(record: Record) -> bytes:
+def _build_message(record: StreamingRecord) -> bytes:
     """Return the RFC 5424 message: the header followed by the record, without a byte order mark."""
     priority = _LOG_AUDIT * 8 + _SEVERITY.get(record.outcome, 5)
     host = _NOT_PRINTABLE.sub("", urlsplit(settings.PUBLIC_URL).hostname or "-")[:255]

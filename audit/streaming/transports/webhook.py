@@ -10,8 +10,8 @@ from django.utils import timezone
 from audit.streaming.batches import get_checkpoint_records
 from audit.streaming.errors import RecordsRejected, TransientDeliveryError
 from audit.streaming.models import BodyLayout, Destination
-from audit.streaming.records import Batch
-from common.http.guard import OutgoingError, OutgoingResponse, post
+from audit.streaming.records import StreamingBatch
+from common.http.guard import OutboundRequestError, OutboundResponse, post
 from common.http.webhook_signing import (
     SecretUnreadable,
     read_secret,
@@ -40,7 +40,7 @@ class WebhookTransport:
     max_records = 100
     max_bytes = 256 * 1024
 
-    def send(self, destination: Destination, batch: Batch) -> None:
+    def send(self, destination: Destination, batch: StreamingBatch) -> None:
         body = _build_body(destination, batch)
         try:
             secrets = _Secrets(destination)
@@ -49,7 +49,7 @@ class WebhookTransport:
             raise TransientDeliveryError(
                 f"{error} An operator must mount secrets as files in STREAMING_SECRETS_DIR."
             ) from error
-        except OutgoingError as error:
+        except OutboundRequestError as error:
             raise TransientDeliveryError(error.message) from error
         _check_response(response, secrets)
 
@@ -88,7 +88,7 @@ class _Secrets:
         return text
 
 
-def _build_body(destination: Destination, batch: Batch) -> bytes:
+def _build_body(destination: Destination, batch: StreamingBatch) -> bytes:
     if destination.layout == BodyLayout.LINES:
         records = [*batch.records, *get_checkpoint_records(batch, destination.format)]
         return b"".join(record.line + b"\n" for record in records)
@@ -105,7 +105,7 @@ def _build_body(destination: Destination, batch: Batch) -> bytes:
     )
 
 
-def _check_response(response: OutgoingResponse, secrets: _Secrets) -> None:
+def _check_response(response: OutboundResponse, secrets: _Secrets) -> None:
     if HTTPStatus.OK <= response.status < HTTPStatus.MULTIPLE_CHOICES:
         return
     excerpt = secrets.redact("".join(c for c in response.text if c.isprintable()))[

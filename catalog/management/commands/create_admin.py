@@ -7,7 +7,7 @@ from typing import Any
 
 from django.core.management.base import BaseCommand, CommandError
 
-from audit.recording.origin import Origin, use_origin
+from audit.recording.origin import RequestOrigin, use_request_origin
 from catalog.actions.create_user import create_user
 from catalog.errors import DomainError
 from catalog.models import get_system_user
@@ -25,7 +25,7 @@ class Command(BaseCommand):
 
     def handle(self, *args: Any, **options: Any) -> None:
         try:
-            with use_origin(Origin("command")):
+            with use_request_origin(RequestOrigin("command")):
                 create_user(
                     username=options["username"],
                     full_name=options["full_name"],

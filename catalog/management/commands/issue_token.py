@@ -7,7 +7,7 @@ from typing import Any
 from django.core.management.base import BaseCommand, CommandError
 from django.utils import timezone
 
-from audit.recording.origin import Origin, use_origin
+from audit.recording.origin import RequestOrigin, use_request_origin
 from catalog.actions.issue_token import MAX_TOKEN_LIFETIME, issue_token
 from catalog.errors import DomainError
 from catalog.models import TokenScope, User, get_system_user
@@ -63,7 +63,7 @@ class Command(BaseCommand):
             TokenScope.values if account.is_person else DEFAULT_SERVICE_ACCOUNT_SCOPES
         )
         try:
-            with use_origin(Origin("command")):
+            with use_request_origin(RequestOrigin("command")):
                 _, plaintext = issue_token(
                     account,
                     name=options["name"],

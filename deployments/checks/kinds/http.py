@@ -4,14 +4,19 @@ from datetime import datetime
 from typing import Final
 
 from catalog.models import Environment
-from common.http.guard import OutgoingError, send
-from deployments.checks.base import CheckConfig, CheckKind, ProbeOutcome, ProbeResult
+from common.http.guard import OutboundRequestError, send
+from deployments.checks.base import (
+    PostDeployCheckConfig,
+    PostDeployCheckKind,
+    ProbeOutcome,
+    ProbeResult,
+)
 
 _OK: Final = 200
 _STATUSES: Final = range(100, 600)
 
 
-class HttpProbe(CheckKind):
+class HttpProbe(PostDeployCheckKind):
     """Requests the URL repeatedly. A connection error counts as a failure."""
 
     name = "http"
@@ -24,17 +29,19 @@ class HttpProbe(CheckKind):
         "contains": "text that the response must contain",
     }
 
-    def validate(self, config: CheckConfig) -> str:
+    def validate(self, config: PostDeployCheckConfig) -> str:
         """Require a valid HTTP status code."""
         status = config.get("status", _OK)
         is_valid = type(status) is int and status in _STATUSES
         return "" if is_valid else "status must be an HTTP status code, such as 200."
 
-    def probe(self, config: CheckConfig, environment: Environment, since: datetime) -> ProbeResult:
+    def probe(
+        self, config: PostDeployCheckConfig, environment: Environment, since: datetime
+    ) -> ProbeResult:
         """Request the URL and check the response."""
         try:
             response = send("GET", config["address"], b"", {})
-        except OutgoingError as error:
+        except OutboundRequestError as error:
             return ProbeResult(ProbeOutcome.FAILING, error.message)
         if response.status != config.get("status", _OK):
             return ProbeResult(ProbeOutcome.FAILING, f"The URL returned HTTP {response.status}.")

@@ -4,17 +4,24 @@ from datetime import datetime
 from typing import Final
 
 from catalog.models import Environment
-from deployments.checks.base import CheckConfig, CheckKind, ProbeOutcome, ProbeResult
+from deployments.checks.base import (
+    PostDeployCheckConfig,
+    PostDeployCheckKind,
+    ProbeOutcome,
+    ProbeResult,
+)
 from models_registry.models import Finding
 
 
-class NoNewFindings(CheckKind):
+class NoNewFindingsCheck(PostDeployCheckKind):
     """Ignores findings that were opened before the deployment started."""
 
     name = "quiet"
     title = "No new findings"
 
-    def probe(self, config: CheckConfig, environment: Environment, since: datetime) -> ProbeResult:
+    def probe(
+        self, config: PostDeployCheckConfig, environment: Environment, since: datetime
+    ) -> ProbeResult:
         """Check for open findings created since the given time."""
         newer = Finding.objects.open().filter(environment=environment, found_at__gte=since)
         finding = newer.order_by("pk").first()
@@ -23,4 +30,4 @@ class NoNewFindings(CheckKind):
         return ProbeResult(ProbeOutcome.PASSING, "No findings were opened.")
 
 
-KIND: Final = NoNewFindings()
+KIND: Final = NoNewFindingsCheck()

@@ -14,13 +14,18 @@ from urllib.parse import urlencode
 import orjson
 
 from catalog.models import Environment
-from common.http.guard import OutgoingError, send
-from deployments.checks.base import CheckConfig, CheckKind, ProbeOutcome, ProbeResult
+from common.http.guard import OutboundRequestError, send
+from deployments.checks.base import (
+    PostDeployCheckConfig,
+    PostDeployCheckKind,
+    ProbeOutcome,
+    ProbeResult,
+)
 
 _OK: Final = 200
 
 
-class PrometheusQuery(CheckKind):
+class PrometheusQueryCheck(PostDeployCheckKind):
     """Every series that the query returns must be within the thresholds."""
 
     name = "prometheus"
@@ -34,7 +39,7 @@ class PrometheusQuery(CheckKind):
         "at_least": "the minimum value, as a string",
     }
 
-    def validate(self, config: CheckConfig) -> str:
+    def validate(self, config: PostDeployCheckConfig) -> str:
         """Require at least one numeric threshold."""
         bounds = [config[name] for name in self.optional_fields if config.get(name)]
         if not bounds:
@@ -45,12 +50,14 @@ class PrometheusQuery(CheckKind):
             else "at_most and at_least must be numbers."
         )
 
-    def probe(self, config: CheckConfig, environment: Environment, since: datetime) -> ProbeResult:
+    def probe(
+        self, config: PostDeployCheckConfig, environment: Environment, since: datetime
+    ) -> ProbeResult:
         """Run an instant query."""
         url = f"{config['address'].rstrip('/')}/api/v1/query"
         try:
             response = send("GET", f"{url}?{urlencode({'query': config['query']})}", b"", {})
-        except OutgoingError as error:
+        except OutboundRequestError as error:
             return ProbeResult(ProbeOutcome.INCONCLUSIVE, error.message)
         try:
             document = orjson.loads(response.content)
@@ -75,7 +82,7 @@ def _parse_values(data: Any) -> Iterator[float]:
         yield float(series["value"][1])
 
 
-def _check_thresholds(config: CheckConfig, values: list[float]) -> ProbeResult:
+def _check_thresholds(config: PostDeployCheckConfig, values: list[float]) -> ProbeResult:
     maximum, minimum = _parse_decimal(config.get("at_most")), _parse_decimal(config.get("at_least"))
     if maximum is not None and max(values) > maximum:
         return ProbeResult(
@@ -96,4 +103,4 @@ def _parse_decimal(value: Any) -> Decimal | None:
     return number if number is not None and number.is_finite() else None
 
 
-KIND: Final = PrometheusQuery()
+KIND: Final = PrometheusQueryCheck()

@@ -8,12 +8,15 @@ from django.utils import timezone
 
 from deployments.audit_events import DeploymentEvent
 from deployments.clients.serving import ServingCluster
-from deployments.executors.kubernetes.applying import build_annotations
-from deployments.executors.kubernetes.model_placement import TRAFFIC_SPLIT_ADVICE, ModelPlacement
-from deployments.executors.kubernetes.placement import Placement, PreviousState
-from deployments.executors.kubernetes.planning import get_previous_states
-from deployments.executors.kubernetes.rolling_out import raise_if_failed, require_rolled_out
+from deployments.executors.kubernetes.apply_step import build_annotations
+from deployments.executors.kubernetes.inference_service_deployer import (
+    TRAFFIC_SPLIT_ADVICE,
+    InferenceServiceDeployer,
+)
+from deployments.executors.kubernetes.plan_step import get_previous_states
+from deployments.executors.kubernetes.rollout_step import raise_if_failed, require_rollout_complete
 from deployments.executors.kubernetes.timeouts import get_start_grace_period
+from deployments.executors.kubernetes.workload_deployer import PreviousState, WorkloadDeployer
 from deployments.executors.port import PermanentError
 from deployments.executors.work import Work
 from deployments.models import DeploymentStep, StepType
@@ -27,7 +30,9 @@ _LAST_POLL_KEY = "seen"
 """Step record key: when a worker last confirmed the traffic share."""
 
 
-def shift_traffic(work: Work, cluster: ServingCluster, placements: Sequence[Placement]) -> None:
+def shift_traffic(
+    work: Work, cluster: ServingCluster, placements: Sequence[WorkloadDeployer]
+) -> None:
     """Run each model's canary steps, and promote the model only after all of them succeed.
 
     Raises:
@@ -36,7 +41,7 @@ def shift_traffic(work: Work, cluster: ServingCluster, placements: Sequence[Plac
     models = {
         placement.name: placement
         for placement in placements
-        if isinstance(placement, ModelPlacement)
+        if isinstance(placement, InferenceServiceDeployer)
     }
     before = get_previous_states(work)
     for verb, run_step in ((StepType.SHIFT, _run_canary_step), (StepType.PROMOTE, _promote)):
@@ -53,7 +58,7 @@ def _run_canary_step(
     work: Work,
     cluster: ServingCluster,
     step: DeploymentStep,
-    model: ModelPlacement,
+    model: InferenceServiceDeployer,
     before: PreviousState,
 ) -> None:
     percent, annotations = int(step.record["percent"]), build_annotations(work.change_request)
@@ -134,12 +139,12 @@ def _time_since_last_poll(step: DeploymentStep) -> timedelta:
     return timezone.now() - datetime.fromisoformat(last_poll) if last_poll else timedelta.max
 
 
-def _is_held(step: DeploymentStep, model: ModelPlacement) -> bool:
+def _is_held(step: DeploymentStep, model: InferenceServiceDeployer) -> bool:
     """Return whether the traffic share has been held for long enough."""
     return _hold_remaining(step, model) <= timedelta(0)
 
 
-def _hold_remaining(step: DeploymentStep, model: ModelPlacement) -> timedelta:
+def _hold_remaining(step: DeploymentStep, model: InferenceServiceDeployer) -> timedelta:
     return datetime.fromisoformat(step.record[_HELD_SINCE_KEY]) + model.hold - timezone.now()
 
 
@@ -160,13 +165,13 @@ def _promote(
     work: Work,
     cluster: ServingCluster,
     step: DeploymentStep,
-    model: ModelPlacement,
+    model: InferenceServiceDeployer,
     before: PreviousState,
 ) -> None:
     annotations = build_annotations(work.change_request)
     work.change_once(step, "promoted_at", lambda: model.promote(cluster, before, annotations))
     status = model.promotion_status(cluster, before, annotations)
-    require_rolled_out(work, step, model, status)
+    require_rollout_complete(work, step, model, status)
     work.done(
         step,
         status.reason,

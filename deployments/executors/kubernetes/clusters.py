@@ -12,13 +12,13 @@ from catalog.secrets.store import authorize_secret
 from common.http.webhook_signing import SecretUnreadable
 from deployments.clients.connection import ClusterConnection
 from deployments.clients.serving import ServingCluster
-from deployments.clients.watching import WatchedCluster
+from deployments.clients.watch_client import WatchableCluster
 from deployments.executors.port import PermanentError
-from deployments.executors.secrets import credentials_ref
+from deployments.executors.secrets import get_credentials_secret_ref
 from deployments.models import Target
 
 
-class ClusterClient(ServingCluster, WatchedCluster, Protocol):
+class ClusterClient(ServingCluster, WatchableCluster, Protocol):
     """A cluster client that can both deploy and watch."""
 
 
@@ -31,7 +31,9 @@ def get_cluster_client(target: Target) -> ClusterClient:
     """
     if target.cluster is not None and target.cluster.credentials:
         try:
-            authorize_secret(credentials_ref(target.cluster, target.environment.project_id))
+            authorize_secret(
+                get_credentials_secret_ref(target.cluster, target.environment.project_id)
+            )
         except SecretUnreadable as error:
             raise PermanentError(str(error)) from error
     return connect_cluster(target)

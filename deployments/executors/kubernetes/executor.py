@@ -10,23 +10,22 @@ from deployments.checks.registry import get_check_title
 from deployments.clients.cluster import ClusterRejected, ClusterUnavailable
 from deployments.errors import InvalidTarget
 from deployments.executors.kubernetes import (
-    applying,
+    apply_step,
     approval_statement,
     canary,
     connection_test,
-    planning,
+    plan_step,
     post_deploy_checks,
-    rolling_back,
-    rolling_out,
-    verifying,
+    rollback_step,
+    rollout_step,
+    verify_step,
 )
 from deployments.executors.kubernetes.clusters import get_cluster_client
-from deployments.executors.kubernetes.model_placement import ModelPlacement
-from deployments.executors.kubernetes.placement import Placement
-from deployments.executors.kubernetes.placement_builder import (
-    build_placements,
-    find_placement_errors,
+from deployments.executors.kubernetes.deployer_factory import (
+    build_workload_deployers,
+    find_workload_binding_errors,
 )
+from deployments.executors.kubernetes.inference_service_deployer import InferenceServiceDeployer
 from deployments.executors.kubernetes.target_fields import (
     CHECKS_FIELD,
     CLUSTER_FIELD,
@@ -35,6 +34,7 @@ from deployments.executors.kubernetes.target_fields import (
     validate_namespace,
 )
 from deployments.executors.kubernetes.timeouts import should_retry
+from deployments.executors.kubernetes.workload_deployer import WorkloadDeployer
 from deployments.executors.port import (
     Document,
     Done,
@@ -86,7 +86,7 @@ class KubernetesExecutor(Executor):
 
     def obstacles(self, versions: Sequence[ArtifactVersion], target: Target) -> list[str]:
         """Report unbound images, and models that KServe cannot load."""
-        return list(dict.fromkeys(find_placement_errors(versions, target)))
+        return list(dict.fromkeys(find_workload_binding_errors(versions, target)))
 
     def endpoint(self, target: Target) -> str:
         return f"cluster:{target.cluster_id}"
@@ -102,7 +102,7 @@ class KubernetesExecutor(Executor):
         """Run the same validation as a deployment's plan step."""
         with _translate_cluster_errors():
             placements = _placements(change_request, target)
-            _, message = planning.dry_run_placements(
+            _, message = plan_step.dry_run_workloads(
                 get_cluster_client(target), placements, change_request, heartbeat=lambda: None
             )
         return message
@@ -128,47 +128,49 @@ class KubernetesExecutor(Executor):
     def advance(self, work: Work) -> Done:
         """Run the remaining steps."""
         with _translate_cluster_errors(work):
-            planning.start_plan(work)
+            plan_step.start_plan(work)
             placements = self._placements(work)
             cluster = get_cluster_client(work.target)
-            planning.plan(work, cluster, placements)
-            applying.apply(work, cluster, placements)
-            rolling_out.roll_out(work, cluster, placements)
+            plan_step.plan(work, cluster, placements)
+            apply_step.apply(work, cluster, placements)
+            rollout_step.roll_out(work, cluster, placements)
             canary.shift_traffic(work, cluster, placements)
             work.start_verification()
-            verifying.verify(work, cluster, placements)
+            verify_step.verify(work, cluster, placements)
             post_deploy_checks.run_checks(work)
-        return Done(verifying.summarize_verification(placements))
+        return Done(verify_step.summarize_verification(placements))
 
     def put_back(self, work: Work) -> list[str]:
         """Restore the previous version of every changed workload."""
         if not any(step.verb == StepType.ROLL_BACK for step in work.steps):
             return []  # nothing was applied, and the release may not even match the bindings
         with _translate_cluster_errors(work):
-            return rolling_back.roll_back_workloads(
+            return rollback_step.roll_back_workloads(
                 work, get_cluster_client(work.target), self._placements(work)
             )
 
     @staticmethod
-    def _placements(work: Work) -> list[Placement]:
+    def _placements(work: Work) -> list[WorkloadDeployer]:
         return _placements(work.change_request, work.target)
 
 
-def _placements(change_request: ChangeRequest, target: Target) -> list[Placement]:
+def _placements(change_request: ChangeRequest, target: Target) -> list[WorkloadDeployer]:
     """Return the desired state of each workload.
 
     A rollback restores a version that Gatehouse deployed, so it overrides later changes by other
     field managers.
     """
-    placements = build_placements(change_request.release, target)
+    placements = build_workload_deployers(change_request.release, target)
     if change_request.kind != ChangeKind.ROLLBACK:
         return placements
     return [placement.with_forced_ownership() for placement in placements]
 
 
-def _build_steps(placements: Sequence[Placement], *, is_gradual: bool) -> Iterator[PlannedStep]:
+def _build_steps(
+    placements: Sequence[WorkloadDeployer], *, is_gradual: bool
+) -> Iterator[PlannedStep]:
     for placement in placements:
-        content = "model" if isinstance(placement, ModelPlacement) else "images"
+        content = "model" if isinstance(placement, InferenceServiceDeployer) else "images"
         yield PlannedStep(
             StepType.APPLY, f"Apply the approved {content} to {placement.name}", placement.name
         )
@@ -177,7 +179,7 @@ def _build_steps(placements: Sequence[Placement], *, is_gradual: bool) -> Iterat
     models = [
         placement
         for placement in placements
-        if isinstance(placement, ModelPlacement) and placement.percents
+        if isinstance(placement, InferenceServiceDeployer) and placement.percents
     ]
     for placement in models:
         for percent in placement.percents if is_gradual else ():

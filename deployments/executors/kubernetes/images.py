@@ -21,13 +21,16 @@ from deployments.clients.cluster import (
 )
 from deployments.clients.serving import ServingCluster
 from deployments.clients.workload_kinds import WORKLOAD_BEHAVIORS
-from deployments.executors.kubernetes.placement import Annotations, PreviousState
-from deployments.executors.kubernetes.rolling_out import delete_stuck_pods, require_restored
+from deployments.executors.kubernetes.rollout_step import (
+    delete_stuck_pods,
+    require_rollback_complete,
+)
 from deployments.executors.kubernetes.timeouts import (
     VERIFY_GRACE_SECONDS,
     get_stability_period,
     get_start_grace_period,
 )
+from deployments.executors.kubernetes.workload_deployer import Annotations, PreviousState
 from deployments.executors.port import PermanentError, TransientError
 from deployments.executors.work import Work
 from deployments.models import DeploymentStep
@@ -39,7 +42,7 @@ _POD_SECURITY_WARNING = re.compile(r'would violate PodSecurity "([^"]+)": (.*)',
 
 
 @dataclass(frozen=True)
-class ImagePlacement:
+class ContainerWorkloadDeployer:
     """The desired images of one workload's containers."""
 
     workload: Workload
@@ -227,7 +230,7 @@ class ImagePlacement:
         waited = work.change_once(step, "restored_at", apply)
         status = cluster.rollout(self.workload)
         delete_stuck_pods(work, cluster, step, self.workload, status)
-        return description, require_restored(work, step, status, waited)
+        return description, require_rollback_complete(work, step, status, waited)
 
 
 def _has_previous_state(state: WorkloadState) -> bool:

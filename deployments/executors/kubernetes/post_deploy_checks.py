@@ -10,12 +10,17 @@ from django.conf import settings
 from django.utils import timezone
 
 from deployments.audit_events import DeploymentEvent
-from deployments.checks.base import CHECK_KEY, MANUAL_RESULT_KEY, CheckConfig, ProbeOutcome
+from deployments.checks.base import (
+    CHECK_KEY,
+    MANUAL_RESULT_KEY,
+    PostDeployCheckConfig,
+    ProbeOutcome,
+)
 from deployments.checks.registry import get_check_kinds, get_check_title
 from deployments.executors.port import PermanentError
 from deployments.executors.work import MIN_POLL_INTERVAL, Work
 from deployments.models import DeploymentStep, StepState, StepType
-from deployments.states import Result
+from deployments.states import ReportedDeploymentResult
 
 PROBE_INTERVAL: Final = timedelta(seconds=5)
 FAILURE_GRACE_PERIOD: Final = timedelta(minutes=1)
@@ -47,7 +52,7 @@ def run_checks(work: Work) -> None:
             evaluate(work, step, config)
 
 
-def _run_probe(work: Work, step: DeploymentStep, config: CheckConfig) -> None:
+def _run_probe(work: Work, step: DeploymentStep, config: PostDeployCheckConfig) -> None:
     kind, name = get_check_kinds()[config["kind"]], get_check_title(config)
     needed = timedelta(minutes=config.get("minutes", 0))
     grace_period = min(FAILURE_GRACE_PERIOD, timedelta(seconds=settings.CARRY_OUT_PATIENCE_SECONDS))
@@ -91,14 +96,14 @@ def _get_streak_start(
     return now
 
 
-def _await_verification(work: Work, step: DeploymentStep, config: CheckConfig) -> None:
+def _await_verification(work: Work, step: DeploymentStep, config: PostDeployCheckConfig) -> None:
     """Wait for a manual verification until its deadline."""
     step.refresh_from_db(fields=["record"])
     result, name, now = step.record.get(MANUAL_RESULT_KEY), get_check_title(config), timezone.now()
-    if result == Result.SUCCEEDED:
+    if result == ReportedDeploymentResult.SUCCEEDED:
         _complete_check(work, step, name, "A user reported success.")
         return
-    if result == Result.FAILED:
+    if result == ReportedDeploymentResult.FAILED:
         raise PermanentError(f"{name}: A user reported a failure.")
     until = (step.started_at or now) + timedelta(minutes=config["minutes"])
     if now >= until:

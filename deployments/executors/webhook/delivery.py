@@ -13,11 +13,16 @@ from django.utils import timezone
 
 from audit.fallbacks.attachment import get_checkpoint_attachment
 from catalog.secrets.store import read_secret
-from common.http.guard import OutgoingBlocked, OutgoingResponse, OutgoingUnavailable, post
+from common.http.guard import (
+    OutboundHostUnavailable,
+    OutboundRequestBlocked,
+    OutboundResponse,
+    post,
+)
 from common.http.webhook_signing import SecretUnreadable, decode_signing_secret, sign_webhook
-from deployments.executors.callback import callback_token, hash_token
+from deployments.executors.callback import build_callback_token, hash_token
 from deployments.executors.port import PermanentError, TransientError
-from deployments.executors.secrets import signing_ref
+from deployments.executors.secrets import get_signing_secret_ref
 from deployments.executors.work import Work
 from deployments.models import Target
 
@@ -37,7 +42,7 @@ def send_webhook(work: Work) -> None:
         TransientError: the receiver is temporarily unavailable.
     """
     deployment, target = work.deployment, work.target
-    token = callback_token(deployment)
+    token = build_callback_token(deployment)
     body = orjson.dumps(_build_payload(work, token))
     message_id = f"deployment-{deployment.pk}"
     timestamp = str(int(timezone.now().timestamp()))
@@ -55,14 +60,14 @@ def send_webhook(work: Work) -> None:
         row.save(update_fields=["callback_digest"])
     try:
         response = post(target.webhook_url, body, headers)
-    except OutgoingUnavailable as unavailable:
+    except OutboundHostUnavailable as unavailable:
         raise TransientError(unavailable.message) from unavailable
-    except OutgoingBlocked as rejected:
+    except OutboundRequestBlocked as rejected:
         raise PermanentError(rejected.message) from rejected
     _check_response(response)
 
 
-def _check_response(response: OutgoingResponse) -> None:
+def _check_response(response: OutboundResponse) -> None:
     if HTTPStatus.OK <= response.status < HTTPStatus.MULTIPLE_CHOICES:
         return
     excerpt = "".join(c for c in response.text[:_MAX_EXCERPT_LENGTH] if c.isprintable()).strip()
@@ -113,6 +118,8 @@ def get_signing_key(target: Target) -> bytes:
         PermanentError: the secret is missing, or not bound to the project.
     """
     try:
-        return decode_signing_secret(read_secret(signing_ref(target)), target.webhook_secret)
+        return decode_signing_secret(
+            read_secret(get_signing_secret_ref(target)), target.webhook_secret
+        )
     except SecretUnreadable as error:
         raise PermanentError(f"The webhook cannot be signed: {error}") from error

@@ -5,9 +5,9 @@ from typing import Any, Final
 from urllib.parse import urlsplit
 
 from common.http.guard import (
-    OutgoingBlocked,
-    OutgoingConnectFailed,
-    OutgoingUnavailable,
+    OutboundConnectError,
+    OutboundHostUnavailable,
+    OutboundRequestBlocked,
     check_url,
     resolve_host,
 )
@@ -60,7 +60,7 @@ class WebhookExecutor(Executor):
         """Require an allowed URL and a secret that belongs to the project."""
         try:
             check_url(target.webhook_url)
-        except OutgoingBlocked as rejected:
+        except OutboundRequestBlocked as rejected:
             raise InvalidTarget.for_field(URL_FIELD.name, rejected.message) from rejected
         slug = target.environment.project.slug
         if target.webhook_secret != slug and not target.webhook_secret.startswith(f"{slug}."):
@@ -93,9 +93,9 @@ class WebhookExecutor(Executor):
         host = check_url(target.webhook_url)
         try:
             resolve_host(host, urlsplit(target.webhook_url).port or HTTPS_PORT)
-        except OutgoingUnavailable as unavailable:
+        except OutboundHostUnavailable as unavailable:
             raise TransientError(unavailable.message) from unavailable
-        except OutgoingBlocked as rejected:
+        except OutboundRequestBlocked as rejected:
             raise PermanentError(rejected.message) from rejected
         return f"{host} resolves and the signing secret is readable. No webhook was sent."
 
@@ -133,7 +133,7 @@ def _call_if_cleared(work: Work, step: DeploymentStep) -> None:
     try:
         send_webhook(work)
     except TransientError as error:
-        if isinstance(error.__cause__, OutgoingConnectFailed):
+        if isinstance(error.__cause__, OutboundConnectError):
             work.remember(step, may_have_arrived=may_have_arrived)
         raise
 

@@ -7,10 +7,10 @@ from typing import Final
 from deployments.findings.base import DetectedProblem, FindingKind
 from deployments.findings.context import BindingState, DetectionContext
 from deployments.live_state.deployed_versions import DeployedVersion
-from deployments.observation.objects import SpecifiedImage
+from deployments.observation.objects import WorkloadSpecImage
 
 
-class Drift(FindingKind):
+class DriftFinding(FindingKind):
     """Detects ``kubectl set image``, edits and Helm upgrades, even before a new pod starts."""
 
     name = "changed_by_hand"
@@ -42,11 +42,11 @@ class Drift(FindingKind):
 
 
 def _tag_resolves_to(
-    bound: BindingState, specified: SpecifiedImage, approved: DeployedVersion
+    bound: BindingState, specified: WorkloadSpecImage, approved: DeployedVersion
 ) -> bool:
     """Return whether the spec has a tag under which all pods run the approved digest."""
     running = {(image.image, image.digest) for image in bound.images}
     return running == {(specified.image, approved.digest)}
 
 
-KIND: Final = Drift()
+KIND: Final = DriftFinding()

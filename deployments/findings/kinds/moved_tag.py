@@ -9,7 +9,7 @@ from deployments.findings.context import DetectionContext
 from deployments.observation.objects import ObservedImage
 
 
-class MovedTag(FindingKind):
+class MovedImageTagFinding(FindingKind):
     """The tag was overwritten, and pods started since then run the new image."""
 
     name = "moved_tag"
@@ -48,4 +48,4 @@ def _by_reference(images: Iterable[ObservedImage]) -> dict[str, set[str]]:
     return digests
 
 
-KIND: Final = MovedTag()
+KIND: Final = MovedImageTagFinding()

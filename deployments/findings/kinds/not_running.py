@@ -8,7 +8,7 @@ from deployments.findings.base import DetectedProblem, FindingKind
 from deployments.findings.context import BindingState, DetectionContext
 
 
-class NotRunning(FindingKind):
+class WorkloadNotRunningFinding(FindingKind):
     """The workload was deleted or scaled to zero, or none of its pods runs the version."""
 
     name = "not_running"
@@ -43,4 +43,4 @@ def _get_reason(bound: BindingState) -> str:
     return "no pod is running it"
 
 
-KIND: Final = NotRunning()
+KIND: Final = WorkloadNotRunningFinding()

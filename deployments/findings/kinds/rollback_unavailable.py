@@ -5,7 +5,7 @@ from typing import Final
 from deployments.findings.base import FindingKind
 
 
-class RollbackUnavailable(FindingKind):
+class RollbackUnavailableFinding(FindingKind):
     """Opened by ``report_rollback_unavailable``, and resolved by the next successful deployment."""
 
     name = "not_taken_back"
@@ -15,4 +15,4 @@ class RollbackUnavailable(FindingKind):
     is_watched = False
 
 
-KIND: Final = RollbackUnavailable()
+KIND: Final = RollbackUnavailableFinding()

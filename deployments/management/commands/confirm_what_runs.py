@@ -5,7 +5,7 @@ from typing import Any
 
 from django.core.management.base import BaseCommand, CommandError
 
-from audit.recording.origin import Origin, use_origin
+from audit.recording.origin import RequestOrigin, use_request_origin
 from catalog.errors import DomainError
 from catalog.models import User, get_system_user
 from deployments.actions.confirm_live_state import confirm_live_state
@@ -44,7 +44,7 @@ class Command(BaseCommand):
                 raise CommandError(f"User {options['by']} does not exist.")
             by = user
         try:
-            with use_origin(Origin("command")):
+            with use_request_origin(RequestOrigin("command")):
                 self.stdout.write(confirm_live_state(by=by))
         except DomainError as error:
             raise CommandError(error.message) from error

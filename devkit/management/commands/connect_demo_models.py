@@ -6,7 +6,7 @@ import httpx
 from django.conf import settings
 from django.core.management.base import BaseCommand, CommandError
 
-from audit.recording.origin import Origin, use_origin
+from audit.recording.origin import RequestOrigin, use_request_origin
 from common.http.webhook_signing import SecretUnreadable, read_secret
 from devkit.demo.model_registry import WEBHOOK_SECRET_NAME, connect_mlflow
 
@@ -25,7 +25,7 @@ class Command(BaseCommand):
         tracking_url = settings.MLFLOW_TRACKING_URI
         if not tracking_url:
             raise CommandError("No local MLflow server is configured. Run:  make run-mlflow")
-        with use_origin(Origin("command")):
+        with use_request_origin(RequestOrigin("command")):
             try:
                 secret = read_secret(settings.MLFLOW_CREDENTIALS_DIR, WEBHOOK_SECRET_NAME)
                 connect_mlflow(tracking_url, settings.PUBLIC_URL, secret)

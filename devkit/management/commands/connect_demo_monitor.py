@@ -5,7 +5,7 @@ from typing import Any
 
 from django.core.management.base import BaseCommand, CommandError, CommandParser
 
-from audit.recording.origin import Origin, use_origin
+from audit.recording.origin import RequestOrigin, use_request_origin
 from catalog.errors import DomainError
 from catalog.models import Project, get_system_user
 from devkit.launcher.monitors import ALERT_SOURCE_NAME
@@ -33,7 +33,7 @@ class Command(BaseCommand):
         project = Project.objects.filter(slug="payments").first()
         if project is None:
             raise CommandError("The demo project 'payments' does not exist. Load the demo first.")
-        with use_origin(Origin("command")):
+        with use_request_origin(RequestOrigin("command")):
             try:
                 _, token = create_alert_source(
                     name=ALERT_SOURCE_NAME,

@@ -9,13 +9,13 @@ from django.core.management.base import BaseCommand, CommandError
 from django.db import transaction
 from django.utils import timezone
 
-from audit.recording.origin import Origin, use_origin
+from audit.recording.origin import RequestOrigin, use_request_origin
 from audit.recording.record import record
 from catalog.models import Project, get_system_user
 from catalog.workers.enqueue import suppress_tasks
 from devkit.demo.clock import BackdatedClock, RealClock, allow_backdating
 from devkit.demo.passwords import use_fast_hasher
-from devkit.demo.scenario import Scenario, run_scenario
+from devkit.demo.scenario import DemoScenario, run_scenario
 from devkit.demo.users import DEMO_USERS, PASSWORD
 from integrations.notifications.models import LogCursor
 from portal.audit_events import PortalEvent
@@ -44,12 +44,17 @@ class Command(BaseCommand):
             )
         owner = settings.DATABASE_OWNER_URL
         backdating = allow_backdating(owner) if owner else nullcontext()
-        with backdating, suppress_tasks(), use_fast_hasher(), use_origin(Origin("command")):
+        with (
+            backdating,
+            suppress_tasks(),
+            use_fast_hasher(),
+            use_request_origin(RequestOrigin("command")),
+        ):
             self._load(BackdatedClock() if owner else RealClock())
         self._print_sign_in_details()
 
     def _load(self, clock: RealClock) -> None:
-        scenario = Scenario(
+        scenario = DemoScenario(
             clock, settings.SANDBOX_CLUSTER_URL, settings.SANDBOX_CLUSTER_CREDENTIALS
         )
         run_scenario(scenario, lambda title: self.stderr.write(f"  · {title}"))

@@ -5,18 +5,18 @@ from typing import Any
 
 from devkit.sandbox_cluster.store import now
 
-Object = dict[str, Any]
+KubernetesObject = dict[str, Any]
 
 COMPLETE = "NewReplicaSetAvailable"
-TIMED_OUT = "ProgressDeadlineExceeded"
+TIMED_OUT_REASON = "ProgressDeadlineExceeded"
 
 
-def find_condition(conditions: list[Object], kind: str) -> Object | None:
+def find_condition(conditions: list[KubernetesObject], kind: str) -> KubernetesObject | None:
     return next((condition for condition in conditions if condition["type"] == kind), None)
 
 
 def set_condition(
-    conditions: list[Object], kind: str, status: str, reason: str, message: str
+    conditions: list[KubernetesObject], kind: str, status: str, reason: str, message: str
 ) -> None:
     """Set a condition. Its timestamps are kept if the status and reason are unchanged."""
     existing = find_condition(conditions, kind)
@@ -26,13 +26,15 @@ def set_condition(
 
 
 def refresh_condition(
-    conditions: list[Object], kind: str, status: str, reason: str, message: str
+    conditions: list[KubernetesObject], kind: str, status: str, reason: str, message: str
 ) -> None:
     """Set a condition and always update its ``lastUpdateTime``, to record progress."""
     _replace(conditions, kind, status, reason, message)
 
 
-def _replace(conditions: list[Object], kind: str, status: str, reason: str, message: str) -> None:
+def _replace(
+    conditions: list[KubernetesObject], kind: str, status: str, reason: str, message: str
+) -> None:
     existing = find_condition(conditions, kind)
     timestamp = now()
     unchanged = existing is not None and existing["status"] == status
@@ -50,7 +52,7 @@ def _replace(conditions: list[Object], kind: str, status: str, reason: str, mess
     )
 
 
-def update_available(conditions: list[Object], *, available: bool) -> None:
+def update_available(conditions: list[KubernetesObject], *, available: bool) -> None:
     if available:
         message = "Deployment has minimum availability."
         set_condition(conditions, "Available", "True", "MinimumReplicasAvailable", message)
@@ -59,7 +61,9 @@ def update_available(conditions: list[Object], *, available: bool) -> None:
         set_condition(conditions, "Available", "False", "MinimumReplicasUnavailable", message)
 
 
-def update_replica_failure(conditions: list[Object], new: Object | None) -> None:
+def update_replica_failure(
+    conditions: list[KubernetesObject], new: KubernetesObject | None
+) -> None:
     """Copy the newest ReplicaSet's ReplicaFailure condition."""
     failure = find_condition(
         (new or {}).get("status", {}).get("conditions") or [], "ReplicaFailure"
@@ -70,7 +74,10 @@ def update_replica_failure(conditions: list[Object], new: Object | None) -> None
 
 
 def update_progressing(
-    conditions: list[Object], before: Object, deployment: Object, counts: Object
+    conditions: list[KubernetesObject],
+    before: KubernetesObject,
+    deployment: KubernetesObject,
+    counts: KubernetesObject,
 ) -> None:
     """Set the Progressing condition as the real controller does: complete, progressing or timed out."""
     existing = find_condition(conditions, "Progressing")
@@ -88,26 +95,26 @@ def update_progressing(
         existing, deployment["spec"]["progressDeadlineSeconds"]
     ):
         message = f'ReplicaSet "{name}" has timed out progressing.'
-        set_condition(conditions, "Progressing", "False", TIMED_OUT, message)
+        set_condition(conditions, "Progressing", "False", TIMED_OUT_REASON, message)
 
 
-def is_complete(deployment: Object, counts: Object) -> bool:
+def is_complete(deployment: KubernetesObject, counts: KubernetesObject) -> bool:
     desired = deployment["spec"]["replicas"]
     return all(
         counts[name] == desired for name in ("updatedReplicas", "replicas", "availableReplicas")
     )
 
 
-def _has_progressed(before: Object, counts: Object) -> bool:
-    def old(status: Object) -> int:
+def _has_progressed(before: KubernetesObject, counts: KubernetesObject) -> bool:
+    def old(status: KubernetesObject) -> int:
         return int(status.get("replicas", 0)) - int(status.get("updatedReplicas", 0))
 
     counters = ("updatedReplicas", "readyReplicas", "availableReplicas")
     return old(counts) < old(before) or any(counts[name] > before.get(name, 0) for name in counters)
 
 
-def _is_past_deadline(condition: Object, seconds: int) -> bool:
-    if condition["reason"] in {COMPLETE, TIMED_OUT}:
-        return bool(condition["reason"] == TIMED_OUT)
+def _is_past_deadline(condition: KubernetesObject, seconds: int) -> bool:
+    if condition["reason"] in {COMPLETE, TIMED_OUT_REASON}:
+        return bool(condition["reason"] == TIMED_OUT_REASON)
     since = datetime.fromisoformat(condition["lastUpdateTime"])
     return since + timedelta(seconds=seconds) < datetime.now(UTC)

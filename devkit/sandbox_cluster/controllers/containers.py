@@ -9,7 +9,7 @@ from devkit.sandbox_cluster.faults import Fault
 from devkit.sandbox_cluster.images import Image
 from devkit.sandbox_cluster.store import now
 
-Object = dict[str, Any]
+KubernetesObject = dict[str, Any]
 
 STORAGE_INITIALIZER = "storage-initializer"
 """The KServe init container that loads a model. Its first argument is the model's storage URI."""
@@ -28,12 +28,12 @@ class PodEvent:
 class ContainerTransition:
     """A container's next status, the delay until its next sync (``None`` for none) and its events."""
 
-    status: Object
+    status: KubernetesObject
     wait: float | None = None
     events: list[PodEvent] = field(default_factory=list)
 
 
-def build_creating_status(container: Object) -> Object:
+def build_creating_status(container: KubernetesObject) -> KubernetesObject:
     return {
         "name": container["name"],
         "image": container["image"],
@@ -48,8 +48,8 @@ def build_creating_status(container: Object) -> Object:
 
 def compute_transition(
     cluster: Cluster,
-    container: Object,
-    previous: Object,
+    container: KubernetesObject,
+    previous: KubernetesObject,
     attempts: dict[str, int],
     *,
     init: bool,
@@ -96,7 +96,7 @@ def compute_transition(
     return ContainerTransition(status, ends_after, _start_events(container["name"], image))
 
 
-def _find_fault(cluster: Cluster, container: Object, image: Image) -> Fault | None:
+def _find_fault(cluster: Cluster, container: KubernetesObject, image: Image) -> Fault | None:
     """Return the fault that affects the container's image or the model it loads, if any."""
     fault = cluster.faults.find_for_image(image)
     if fault is None and container["name"] == STORAGE_INITIALIZER and container.get("args"):
@@ -109,13 +109,13 @@ def _back_off(cluster: Cluster, count: int) -> float:
     return min(doubled, cluster.timings.max_back_off)
 
 
-def _waiting_status(previous: Object, reason: str, message: str) -> Object:
+def _waiting_status(previous: KubernetesObject, reason: str, message: str) -> KubernetesObject:
     waiting = {"reason": reason, "message": message}
     return {**previous, "ready": False, "started": False, "state": {"waiting": waiting}}
 
 
 def _fail_pull(
-    cluster: Cluster, previous: Object, image: Image, fault: Fault, attempt: int
+    cluster: Cluster, previous: KubernetesObject, image: Image, fault: Fault, attempt: int
 ) -> ContainerTransition:
     """Alternate between ErrImagePull and ImagePullBackOff, as the kubelet does."""
     cause = fault.message or (
@@ -141,7 +141,7 @@ def _fail_pull(
 
 
 def _crash_loop(
-    cluster: Cluster, previous: Object, image: Image, fault: Fault
+    cluster: Cluster, previous: KubernetesObject, image: Image, fault: Fault
 ) -> ContainerTransition:
     """Start and crash immediately, then back off for longer each time.
 
@@ -156,7 +156,7 @@ def _crash_loop(
 
 
 def _exit_if_due(
-    cluster: Cluster, previous: Object, image: Image, *, runs_to_completion: bool
+    cluster: Cluster, previous: KubernetesObject, image: Image, *, runs_to_completion: bool
 ) -> ContainerTransition:
     """Leave a ready container unchanged unless it is due to exit.
 
@@ -173,9 +173,9 @@ def _exit_if_due(
     return ContainerTransition(build_stopped_status(previous) if is_done else previous)
 
 
-def _crash(cluster: Cluster, previous: Object, fault: Fault) -> ContainerTransition:
+def _crash(cluster: Cluster, previous: KubernetesObject, fault: Fault) -> ContainerTransition:
     timestamp = now()
-    terminated: Object = {
+    terminated: KubernetesObject = {
         "exitCode": fault.exit_code,
         "reason": "Error",
         "startedAt": previous["state"]["running"]["startedAt"],
@@ -194,7 +194,9 @@ def _crash(cluster: Cluster, previous: Object, fault: Fault) -> ContainerTransit
     return ContainerTransition(status, wait, [event])
 
 
-def _running_status(previous: Object, image: Image, digest: str, *, ready: bool) -> Object:
+def _running_status(
+    previous: KubernetesObject, image: Image, digest: str, *, ready: bool
+) -> KubernetesObject:
     running = previous["state"].get("running") or {"startedAt": now()}
     return {
         **previous,
@@ -206,7 +208,7 @@ def _running_status(previous: Object, image: Image, digest: str, *, ready: bool)
     }
 
 
-def _completed_status(previous: Object, image: Image) -> Object:
+def _completed_status(previous: KubernetesObject, image: Image) -> KubernetesObject:
     return {
         **build_stopped_status(previous),
         "image": image.reference,
@@ -215,7 +217,7 @@ def _completed_status(previous: Object, image: Image) -> Object:
     }
 
 
-def build_stopped_status(previous: Object) -> Object:
+def build_stopped_status(previous: KubernetesObject) -> KubernetesObject:
     """Return the status of a container that exited successfully."""
     timestamp = now()
     started_at = (previous["state"].get("running") or {}).get("startedAt", timestamp)

@@ -17,13 +17,13 @@ from devkit.sandbox_cluster.controllers.templates import (
 from devkit.sandbox_cluster.objects import clone
 from devkit.sandbox_cluster.resources import DEPLOYMENT, POD, REPLICA_SET
 
-Object = dict[str, Any]
+KubernetesObject = dict[str, Any]
 DESIRED_REPLICAS_ANNOTATION = "deployment.kubernetes.io/desired-replicas"
 MAX_REPLICAS_ANNOTATION = "deployment.kubernetes.io/max-replicas"
 EVENT_SOURCE = "deployment-controller"
 
 
-def reconcile(cluster: Cluster, deployment: Object) -> None:
+def reconcile(cluster: Cluster, deployment: KubernetesObject) -> None:
     """Advance a Deployment by one step and update its status."""
     if "deletionTimestamp" in deployment["metadata"]:
         return
@@ -40,13 +40,15 @@ def reconcile(cluster: Cluster, deployment: Object) -> None:
 class DeploymentReconciler:
     """One reconciliation of a Deployment and its ReplicaSets."""
 
-    def __init__(self, cluster: Cluster, deployment: Object) -> None:
+    def __init__(self, cluster: Cluster, deployment: KubernetesObject) -> None:
         self.cluster = cluster
         self.deployment = deployment
         self.spec = deployment["spec"]
         owned = cluster.store.owned_by(REPLICA_SET, deployment)
         self.owned = sorted(owned, key=get_revision)
-        self.conditions: list[Object] = clone(deployment.get("status", {}).get("conditions", []))
+        self.conditions: list[KubernetesObject] = clone(
+            deployment.get("status", {}).get("conditions", [])
+        )
         self.new = next(
             (
                 replica_set
@@ -57,7 +59,7 @@ class DeploymentReconciler:
         )
 
     @property
-    def old(self) -> list[Object]:
+    def old(self) -> list[KubernetesObject]:
         """The ReplicaSets of earlier revisions, oldest first."""
         return [replica_set for replica_set in self.owned if replica_set is not self.new]
 
@@ -103,7 +105,7 @@ class DeploymentReconciler:
         template["metadata"]["labels"] = labels
         selector = clone(self.spec["selector"])
         selector["matchLabels"] = {**(selector.get("matchLabels") or {}), HASH_LABEL: pod_hash}
-        body: Object = {
+        body: KubernetesObject = {
             "metadata": {
                 "name": f"{metadata['name']}-{pod_hash}",
                 "namespace": metadata["namespace"],
@@ -201,7 +203,7 @@ class DeploymentReconciler:
         )
         self._scale_down_old(min(budget, available - min_available), unhealthy_only=False)
 
-    def _required_new(self) -> Object:
+    def _required_new(self) -> KubernetesObject:
         if self.new is None:  # pragma: no cover -- checked by advance()
             raise LookupError("no ReplicaSet matches the current template")
         return self.new
@@ -234,7 +236,7 @@ class DeploymentReconciler:
             MAX_REPLICAS_ANNOTATION: str(desired + self.surge),
         }
 
-    def _scale(self, replica_set: Object, replicas: int) -> None:
+    def _scale(self, replica_set: KubernetesObject, replicas: int) -> None:
         before = replica_set["spec"]["replicas"]
         if before != replicas:
             changed = self._update_replica_set(
@@ -242,7 +244,7 @@ class DeploymentReconciler:
             )
             self._emit_scaling_event(changed, before, replicas)
 
-    def _emit_scaling_event(self, replica_set: Object, before: int, after: int) -> None:
+    def _emit_scaling_event(self, replica_set: KubernetesObject, before: int, after: int) -> None:
         if before == after:
             return
         direction = "up" if after > before else "down"
@@ -254,8 +256,8 @@ class DeploymentReconciler:
         )
 
     def _update_replica_set(
-        self, before: Object, *, annotations: dict[str, str], replicas: int | None = None
-    ) -> Object:
+        self, before: KubernetesObject, *, annotations: dict[str, str], replicas: int | None = None
+    ) -> KubernetesObject:
         metadata = dict(before["metadata"])
         metadata["annotations"] = {**(metadata.get("annotations") or {}), **annotations}
         after = {**before, "metadata": metadata}
@@ -269,8 +271,8 @@ class DeploymentReconciler:
             self.new = changed
         return changed
 
-    def counts(self) -> Object:
-        def total(name: str, replica_sets: list[Object]) -> int:
+    def counts(self) -> KubernetesObject:
+        def total(name: str, replica_sets: list[KubernetesObject]) -> int:
             return sum(replica_set.get("status", {}).get(name, 0) for replica_set in replica_sets)
 
         newest = [self.new] if self.new is not None else []
@@ -292,7 +294,7 @@ class DeploymentReconciler:
             conditions.update_progressing(self.conditions, before, self.deployment, counts)
         conditions.update_replica_failure(self.conditions, self.new)
         del counts["newReplicaSet"]
-        status: Object = {"observedGeneration": self.deployment["metadata"]["generation"]}
+        status: KubernetesObject = {"observedGeneration": self.deployment["metadata"]["generation"]}
         status |= {name: count for name, count in counts.items() if count}
         if missing := self.spec["replicas"] - available:
             status["unavailableReplicas"] = max(0, missing)

@@ -6,17 +6,17 @@ from typing import Any
 
 from devkit.sandbox_cluster import writes
 from devkit.sandbox_cluster.resources import EVENT, Resource
-from devkit.sandbox_cluster.store import Store, now
+from devkit.sandbox_cluster.store import ObjectStore, now
 
-Object = dict[str, Any]
+KubernetesObject = dict[str, Any]
 EVENT_TTL = timedelta(hours=1)
 """The real API server's default event retention."""
 
 
 def emit_event(
-    store: Store,
+    store: ObjectStore,
     resource: Resource,
-    involved: Object,
+    involved: KubernetesObject,
     reason: str,
     message: str,
     *,
@@ -35,8 +35,14 @@ def emit_event(
 
 
 def build_event(
-    resource: Resource, involved: Object, reason: str, message: str, *, source: str, warning: bool
-) -> Object:
+    resource: Resource,
+    involved: KubernetesObject,
+    reason: str,
+    message: str,
+    *,
+    source: str,
+    warning: bool,
+) -> KubernetesObject:
     """Build an event. Identical events about the same object get the same name."""
     metadata = involved["metadata"]
     namespace = metadata.get("namespace") or "default"
@@ -68,7 +74,7 @@ def build_event(
     }
 
 
-def expire_events(store: Store) -> None:
+def expire_events(store: ObjectStore) -> None:
     """Remove the events that are older than an hour."""
     oldest = (datetime.now(UTC) - EVENT_TTL).strftime("%Y-%m-%dT%H:%M:%SZ")
     for event in store.all(EVENT):

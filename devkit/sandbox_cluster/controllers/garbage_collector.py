@@ -4,14 +4,14 @@ from typing import Any
 
 from devkit.sandbox_cluster import writes
 from devkit.sandbox_cluster.resources import NAMESPACE, POD, RESOURCES_BY_KEY, Resource
-from devkit.sandbox_cluster.store import Store, owner_uids
+from devkit.sandbox_cluster.store import ObjectStore, owner_uids
 
-Object = dict[str, Any]
-FOREGROUND = "foregroundDeletion"
-ORPHAN = "orphan"
+KubernetesObject = dict[str, Any]
+FOREGROUND_FINALIZER = "foregroundDeletion"
+ORPHAN_FINALIZER = "orphan"
 
 
-def collect_garbage(store: Store, touched: set[str]) -> None:
+def collect_garbage(store: ObjectStore, touched: set[str]) -> None:
     """Delete objects whose owners are all gone, and finalize owners that wait for their dependents.
 
     Args:
@@ -23,28 +23,37 @@ def collect_garbage(store: Store, touched: set[str]) -> None:
             owners = owner_uids(body)
             if owners and not any(map(store.has, owners)):
                 remove(store, resource, body)
-            elif set(body["metadata"].get("finalizers") or []) & {FOREGROUND, ORPHAN}:
+            elif set(body["metadata"].get("finalizers") or []) & {
+                FOREGROUND_FINALIZER,
+                ORPHAN_FINALIZER,
+            }:
                 _finalize_owner(store, resource, body)
 
 
-def _finalize_owner(store: Store, resource: Resource, owner: Object) -> None:
+def _finalize_owner(store: ObjectStore, resource: Resource, owner: KubernetesObject) -> None:
     dependents = [
         (kind, body) for kind in RESOURCES_BY_KEY.values() for body in store.owned_by(kind, owner)
     ]
     finalizers = owner["metadata"]["finalizers"]
-    if ORPHAN in finalizers:
+    if ORPHAN_FINALIZER in finalizers:
         for kind, body in dependents:
             _disown(store, kind, body, owner)
     elif dependents:
         for kind, body in dependents:
             remove(store, kind, body)
         return
-    remaining = [finalizer for finalizer in finalizers if finalizer not in {FOREGROUND, ORPHAN}]
+    remaining = [
+        finalizer
+        for finalizer in finalizers
+        if finalizer not in {FOREGROUND_FINALIZER, ORPHAN_FINALIZER}
+    ]
     metadata = {**owner["metadata"], "finalizers": remaining}
     save_or_finalize(store, resource, {**owner, "metadata": metadata})
 
 
-def _disown(store: Store, resource: Resource, body: Object, owner: Object) -> None:
+def _disown(
+    store: ObjectStore, resource: Resource, body: KubernetesObject, owner: KubernetesObject
+) -> None:
     current = store.find(resource, body["metadata"].get("namespace", ""), body["metadata"]["name"])
     if current is None:
         return
@@ -57,7 +66,7 @@ def _disown(store: Store, resource: Resource, body: Object, owner: Object) -> No
     store.update(resource, {**current, "metadata": metadata})
 
 
-def remove(store: Store, resource: Resource, body: Object) -> None:
+def remove(store: ObjectStore, resource: Resource, body: KubernetesObject) -> None:
     """Delete in the background. The node stops pods, and objects without finalizers go immediately."""
     metadata = body["metadata"]
     current = store.find(resource, metadata.get("namespace", ""), metadata["name"])
@@ -69,7 +78,9 @@ def remove(store: Store, resource: Resource, body: Object) -> None:
         store.remove(resource, metadata.get("namespace", ""), metadata["name"])
 
 
-def save_or_finalize(store: Store, resource: Resource, body: Object) -> Object:
+def save_or_finalize(
+    store: ObjectStore, resource: Resource, body: KubernetesObject
+) -> KubernetesObject:
     """Save an object, and remove it if it is terminating and has no finalizers left."""
     metadata = body["metadata"]
     updated = store.update(resource, body)
@@ -79,7 +90,7 @@ def save_or_finalize(store: Store, resource: Resource, body: Object) -> Object:
     return updated
 
 
-def empty_namespaces(store: Store) -> None:
+def empty_namespaces(store: ObjectStore) -> None:
     """Delete the contents of each terminating namespace, and then the namespace."""
     for namespace in store.all(NAMESPACE):
         if "deletionTimestamp" not in namespace["metadata"]:

@@ -13,14 +13,16 @@ from devkit.sandbox_cluster.cluster import Cluster
 from devkit.sandbox_cluster.controllers import garbage_collector
 from devkit.sandbox_cluster.resources import HTTP_ROUTE, INFERENCE_SERVICE
 
-Object = dict[str, Any]
+KubernetesObject = dict[str, Any]
 FIELD_MANAGER = "kserve-controller"
 GATEWAY_MANAGER = "gateway-controller"
 _PORT = 80
 _TOTAL_WEIGHT = 100
 
 
-def reconcile(cluster: Cluster, service: Object, status: Object, predictor: str) -> None:
+def reconcile(
+    cluster: Cluster, service: KubernetesObject, status: KubernetesObject, predictor: str
+) -> None:
     """Route requests to the predictor once it is ready, and mark the route as accepted."""
     ready = {condition["type"]: condition["status"] for condition in status["conditions"]}
     if ready.get("PredictorReady") != "True":
@@ -35,12 +37,14 @@ def reconcile(cluster: Cluster, service: Object, status: Object, predictor: str)
     _save_route(cluster, service, {"hostnames": [host], "rules": [{"backendRefs": backends}]})
 
 
-def remove(cluster: Cluster, service: Object) -> None:
+def remove(cluster: Cluster, service: KubernetesObject) -> None:
     for route in cluster.store.owned_by(HTTP_ROUTE, service):
         garbage_collector.remove(cluster.store, HTTP_ROUTE, route)
 
 
-def _weighted_backends(service: Object, status: Object, predictor: str) -> list[Object]:
+def _weighted_backends(
+    service: KubernetesObject, status: KubernetesObject, predictor: str
+) -> list[KubernetesObject]:
     ready = {
         canary_status["name"]
         for canary_status in status.get("canaryStatuses") or []
@@ -60,11 +64,11 @@ def _weighted_backends(service: Object, status: Object, predictor: str) -> list[
     ]
 
 
-def _save_route(cluster: Cluster, service: Object, spec: Object) -> None:
+def _save_route(cluster: Cluster, service: KubernetesObject, spec: KubernetesObject) -> None:
     store, metadata = cluster.store, service["metadata"]
     live = store.find(HTTP_ROUTE, metadata["namespace"], metadata["name"])
     if live is None:
-        body: Object = {
+        body: KubernetesObject = {
             "metadata": {
                 "name": metadata["name"],
                 "namespace": metadata["namespace"],
@@ -78,7 +82,7 @@ def _save_route(cluster: Cluster, service: Object, spec: Object) -> None:
     _accept(cluster, live)
 
 
-def _accept(cluster: Cluster, route: Object) -> None:
+def _accept(cluster: Cluster, route: KubernetesObject) -> None:
     """Report, as the gateway would, that this generation of the route is accepted."""
     conditions = [
         {"type": kind, "status": "True", "observedGeneration": route["metadata"]["generation"]}

@@ -24,13 +24,13 @@ from devkit.sandbox_cluster.inference import (
 from devkit.sandbox_cluster.objects import clone
 from devkit.sandbox_cluster.resources import DEPLOYMENT, EVENT, INFERENCE_SERVICE
 
-Object = dict[str, Any]
+KubernetesObject = dict[str, Any]
 FIELD_MANAGER = "kserve-controller"
 _INITIALIZER_IMAGE = "docker.io/kserve/storage-initializer:v0.20.0"
 _CONTAINER = "kserve-container"
 
 
-def reconcile(cluster: Cluster, service: Object) -> None:
+def reconcile(cluster: Cluster, service: KubernetesObject) -> None:
     """Advance an InferenceService by one step and update its status."""
     if "deletionTimestamp" in service["metadata"]:
         return
@@ -48,17 +48,17 @@ def reconcile(cluster: Cluster, service: Object) -> None:
     _write_status(cluster, service, status)
 
 
-def _reconcile(cluster: Cluster, service: Object) -> Object:
+def _reconcile(cluster: Cluster, service: KubernetesObject) -> KubernetesObject:
     if inference.get_mode(service) == KNATIVE:
         return _reconcile_revisions(cluster, service)
     return _reconcile_standard(cluster, service)
 
 
-def _write_status(cluster: Cluster, service: Object, status: Object) -> None:
+def _write_status(cluster: Cluster, service: KubernetesObject, status: KubernetesObject) -> None:
     writes.update_status(cluster.store, INFERENCE_SERVICE, service, status, FIELD_MANAGER)
 
 
-def _emit_warning(cluster: Cluster, service: Object, message: str) -> None:
+def _emit_warning(cluster: Cluster, service: KubernetesObject, message: str) -> None:
     """Emit a warning event only once, because the controller reruns on every full resync."""
     recorded = cluster.store.all(EVENT, service["metadata"]["namespace"])
     uid = service["metadata"]["uid"]
@@ -80,13 +80,13 @@ def _emit_warning(cluster: Cluster, service: Object, message: str) -> None:
 # Standard mode: one Deployment for the predictor and one for each canary
 
 
-def get_deployment_name(service: Object, predictor: Object) -> str:
+def get_deployment_name(service: KubernetesObject, predictor: KubernetesObject) -> str:
     """Return the name of a predictor's Deployment: ``{service}[-{predictor}]-predictor``."""
     middle = f"-{predictor['name']}" if predictor.get("name") else ""
     return f"{service['metadata']['name']}{middle}-predictor"
 
 
-def _reconcile_standard(cluster: Cluster, service: Object) -> Object:
+def _reconcile_standard(cluster: Cluster, service: KubernetesObject) -> KubernetesObject:
     stable = clone(inference.get_predictor(service))
     runtime = inference.select_runtime(stable)
     stable["model"] = {**inference.get_model(stable), "runtime": runtime}
@@ -111,8 +111,8 @@ def _reconcile_standard(cluster: Cluster, service: Object) -> Object:
 
 
 def _ensure_canary(
-    cluster: Cluster, service: Object, stable: Object, canary: Object
-) -> tuple[Object, Object, int]:
+    cluster: Cluster, service: KubernetesObject, stable: KubernetesObject, canary: KubernetesObject
+) -> tuple[KubernetesObject, KubernetesObject, int]:
     """Create a canary's Deployment. It inherits unset fields, including the runtime, from the predictor."""
     replicas = canary["predictor"].get("minReplicas")
     if replicas is None:
@@ -133,7 +133,7 @@ def _ensure_canary(
     return canary, child, replicas
 
 
-def _merge(base: Object, overrides: Object) -> Object:
+def _merge(base: KubernetesObject, overrides: KubernetesObject) -> KubernetesObject:
     """Merge two objects as Go's ``mergo`` does, ignoring empty override values."""
     merged = dict(base)
     for name, value in overrides.items():
@@ -145,14 +145,18 @@ def _merge(base: Object, overrides: Object) -> Object:
 
 
 def _ensure_deployment(
-    cluster: Cluster, service: Object, name: str, predictor: Object, labels: dict[str, str]
-) -> Object:
+    cluster: Cluster,
+    service: KubernetesObject,
+    name: str,
+    predictor: KubernetesObject,
+    labels: dict[str, str],
+) -> KubernetesObject:
     """Create or update the Deployment for a predictor."""
     store, namespace = cluster.store, service["metadata"]["namespace"]
     spec = _deployment_spec(service, name, predictor, labels)
     live = store.find(DEPLOYMENT, namespace, name)
     if live is None:
-        body: Object = {
+        body: KubernetesObject = {
             "metadata": {
                 "name": name,
                 "namespace": namespace,
@@ -170,14 +174,14 @@ def _ensure_deployment(
     return live
 
 
-def _differs(live: Object, desired: Object) -> bool:
+def _differs(live: KubernetesObject, desired: KubernetesObject) -> bool:
     defaulted = writes.prepare_new(DEPLOYMENT, {"metadata": {}, "spec": desired})["spec"]
     return any(live[name] != defaulted[name] for name in ("replicas", "template"))
 
 
 def _deployment_spec(
-    service: Object, name: str, predictor: Object, labels: dict[str, str]
-) -> Object:
+    service: KubernetesObject, name: str, predictor: KubernetesObject, labels: dict[str, str]
+) -> KubernetesObject:
     storage_uri = inference.get_storage_uri(predictor)
     format_name = (inference.get_model(predictor).get("modelFormat") or {}).get("name") or "custom"
     service_annotations = dict((service["metadata"].get("annotations") or {}).items())
@@ -218,7 +222,7 @@ def _deployment_spec(
     }
 
 
-def _prune_deployments(cluster: Cluster, service: Object, names: set[str]) -> None:
+def _prune_deployments(cluster: Cluster, service: KubernetesObject, names: set[str]) -> None:
     """Delete the service's Deployments that are not in ``names``."""
     for deployment in cluster.store.owned_by(DEPLOYMENT, service):
         if deployment["metadata"]["name"] not in names:
@@ -228,7 +232,7 @@ def _prune_deployments(cluster: Cluster, service: Object, names: set[str]) -> No
 # Knative mode: a revision per predictor spec, with traffic split between two revisions
 
 
-def _reconcile_revisions(cluster: Cluster, service: Object) -> Object:
+def _reconcile_revisions(cluster: Cluster, service: KubernetesObject) -> KubernetesObject:
     component = clone((service.get("status") or {}).get("components", {}).get("predictor") or {})
     predictor = inference.get_predictor(service)
     inference.select_runtime(predictor)
@@ -248,7 +252,12 @@ def _reconcile_revisions(cluster: Cluster, service: Object) -> Object:
     return serving_status.build_knative_status(cluster, service, child, component)
 
 
-def _latest_revision(cluster: Cluster, service: Object, component: Object, desired: Object) -> str:
+def _latest_revision(
+    cluster: Cluster,
+    service: KubernetesObject,
+    component: KubernetesObject,
+    desired: KubernetesObject,
+) -> str:
     """Return the revision name for this predictor spec, using a new name if the spec changed."""
     name = component.get("latestCreatedRevision") or ""
     live = cluster.store.find(DEPLOYMENT, service["metadata"]["namespace"], f"{name}-deployment")
@@ -260,7 +269,7 @@ def _latest_revision(cluster: Cluster, service: Object, component: Object, desir
     return f"{service['metadata']['name']}-predictor-{number:05d}"
 
 
-def _split_traffic(component: Object, percent: int | None, *, is_ready: bool) -> None:
+def _split_traffic(component: KubernetesObject, percent: int | None, *, is_ready: bool) -> None:
     """Split the traffic between revisions once the latest revision is ready."""
     latest, rolled_out = (
         component["latestCreatedRevision"],

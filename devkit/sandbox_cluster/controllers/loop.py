@@ -28,8 +28,8 @@ from devkit.sandbox_cluster.resources import (
 )
 from devkit.sandbox_cluster.snapshot import Snapshot
 
-Object = dict[str, Any]
-Reconcile = Callable[[Cluster, Object], None]
+KubernetesObject = dict[str, Any]
+ReconcileFunction = Callable[[Cluster, KubernetesObject], None]
 logger = logging.getLogger(__name__)
 
 RESYNC_SECONDS = 1.0
@@ -39,7 +39,7 @@ RESYNC_INTERVAL_FACTOR = 10
 MAX_SETTLE_STEPS = 20
 """Maximum number of consecutive steps in ``settle()``."""
 
-CONTROLLERS: tuple[tuple[Reconcile, Resource], ...] = (
+CONTROLLERS: tuple[tuple[ReconcileFunction, Resource], ...] = (
     (inference_services.reconcile, INFERENCE_SERVICE),
     (deployments.reconcile, DEPLOYMENT),
     (rollouts.reconcile, ROLLOUT),
@@ -49,7 +49,7 @@ CONTROLLERS: tuple[tuple[Reconcile, Resource], ...] = (
 )
 
 
-def _uid(body: Object) -> str:
+def _uid(body: KubernetesObject) -> str:
     return str(body["metadata"]["uid"])
 
 
@@ -114,7 +114,7 @@ class ControllerManager:
                 pending += store.owners(body)
         return uids
 
-    def _reconcile(self, reconcile: Reconcile, objects: Iterable[Object]) -> None:
+    def _reconcile(self, reconcile: ReconcileFunction, objects: Iterable[KubernetesObject]) -> None:
         """Run one controller. An object that causes an exception is skipped until it changes."""
         for body in objects:
             uid, revision = body["metadata"]["uid"], body["metadata"]["resourceVersion"]

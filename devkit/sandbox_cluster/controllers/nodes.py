@@ -8,7 +8,7 @@ from devkit.sandbox_cluster.cluster import Cluster
 from devkit.sandbox_cluster.controllers import events, pods
 from devkit.sandbox_cluster.resources import POD
 
-Object = dict[str, Any]
+KubernetesObject = dict[str, Any]
 NODE_NAME = "sandbox-node-1"
 
 
@@ -45,7 +45,7 @@ class Node:
         for pod in store.by_uids(POD, touched | due):
             self._sync_pod(pod)
 
-    def _sync_pod(self, pod: Object) -> None:
+    def _sync_pod(self, pod: KubernetesObject) -> None:
         current_time, timings = self._cluster.clock(), self._cluster.timings
         uid = pod["metadata"]["uid"]
         if "deletionTimestamp" in pod["metadata"]:
@@ -69,7 +69,7 @@ class Node:
         if state.due is not None and state.due <= current_time:
             self._advance(pod, state)
 
-    def _bind(self, pod: Object) -> None:
+    def _bind(self, pod: KubernetesObject) -> None:
         """Bind a pod to this node and report its containers as being created."""
         store = self._cluster.store
         bound = {
@@ -84,7 +84,7 @@ class Node:
         message = f"Successfully assigned {metadata['namespace']}/{metadata['name']} to {NODE_NAME}"
         events.emit_event(store, POD, bound, "Scheduled", message, source="default-scheduler")
 
-    def _advance(self, pod: Object, state: PodState) -> None:
+    def _advance(self, pod: KubernetesObject, state: PodState) -> None:
         """Update the pod's container statuses and schedule its next sync."""
         report = pods.sync_pod(self._cluster, pod, state.attempts)
         store = self._cluster.store
@@ -93,12 +93,12 @@ class Node:
         state.due = None if report.wait is None else self._cluster.clock() + report.wait
         writes.update_status(store, POD, pod, report.status, writes.KUBELET_MANAGER)
 
-    def _emit_killing_events(self, pod: Object) -> None:
+    def _emit_killing_events(self, pod: KubernetesObject) -> None:
         for container in pod["spec"].get("containers") or []:
             message = f"Stopping container {container['name']}"
             events.emit_event(self._cluster.store, POD, pod, "Killing", message)
 
-    def _finish(self, pod: Object) -> None:
+    def _finish(self, pod: KubernetesObject) -> None:
         store, metadata = self._cluster.store, pod["metadata"]
         writes.update_status(store, POD, pod, pods.build_final_status(pod), writes.KUBELET_MANAGER)
         if not metadata.get("finalizers"):

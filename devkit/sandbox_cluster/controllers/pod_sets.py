@@ -18,12 +18,12 @@ from devkit.sandbox_cluster.controllers.templates import template_hash
 from devkit.sandbox_cluster.defaults import TEMPLATE_GENERATION
 from devkit.sandbox_cluster.resources import DAEMON_SET, POD, STATEFUL_SET
 
-Object = dict[str, Any]
+KubernetesObject = dict[str, Any]
 REVISION_LABEL = "controller-revision-hash"
 GENERATION_LABEL = "pod-template-generation"
 
 
-def reconcile_stateful_set(cluster: Cluster, owner: Object) -> None:
+def reconcile_stateful_set(cluster: Cluster, owner: KubernetesObject) -> None:
     """Advance a StatefulSet by one step and update its status."""
     if "deletionTimestamp" in owner["metadata"]:
         return
@@ -35,7 +35,7 @@ def reconcile_stateful_set(cluster: Cluster, owner: Object) -> None:
     before = owner.get("status", {})
     is_done = updated == spec["replicas"] and all(is_ready(pod) for pod in pods)
     current = revision if is_done else before.get("currentRevision", revision)
-    status: Object = {
+    status: KubernetesObject = {
         "observedGeneration": owner["metadata"]["generation"],
         "replicas": len(pods),
         "readyReplicas": sum(is_ready(pod) for pod in pods),
@@ -49,7 +49,7 @@ def reconcile_stateful_set(cluster: Cluster, owner: Object) -> None:
     writes.update_status(cluster.store, STATEFUL_SET, owner, status)
 
 
-def _step(cluster: Cluster, owner: Object, revision: str) -> None:
+def _step(cluster: Cluster, owner: KubernetesObject, revision: str) -> None:
     """Create missing pods in order, then replace the outdated pod with the highest ordinal."""
     name, spec = owner["metadata"]["name"], owner["spec"]
     pods = {pod["metadata"]["name"]: pod for pod in cluster.store.owned_by(POD, owner)}
@@ -92,7 +92,7 @@ def _step(cluster: Cluster, owner: Object, revision: str) -> None:
         writes.mark_for_deletion(cluster.store, POD, pods[pod_name])
 
 
-def reconcile_daemon_set(cluster: Cluster, owner: Object) -> None:
+def reconcile_daemon_set(cluster: Cluster, owner: KubernetesObject) -> None:
     """Keep one pod with the current template running on the node."""
     if "deletionTimestamp" in owner["metadata"]:
         return
@@ -115,7 +115,7 @@ def reconcile_daemon_set(cluster: Cluster, owner: Object) -> None:
                 writes.mark_for_deletion(cluster.store, POD, pod)
     pods = _active_pods(cluster, owner)
     ready = sum(is_ready(pod) for pod in pods)
-    status: Object = {
+    status: KubernetesObject = {
         "observedGeneration": owner["metadata"]["generation"],
         "currentNumberScheduled": len(pods),
         "desiredNumberScheduled": 1,
@@ -127,7 +127,7 @@ def reconcile_daemon_set(cluster: Cluster, owner: Object) -> None:
     writes.update_status(cluster.store, DAEMON_SET, owner, status)
 
 
-def _active_pods(cluster: Cluster, owner: Object) -> list[Object]:
+def _active_pods(cluster: Cluster, owner: KubernetesObject) -> list[KubernetesObject]:
     return [
         pod
         for pod in cluster.store.owned_by(POD, owner)
@@ -135,5 +135,5 @@ def _active_pods(cluster: Cluster, owner: Object) -> list[Object]:
     ]
 
 
-def _label(pod: Object, name: str) -> str:
+def _label(pod: KubernetesObject, name: str) -> str:
     return str((pod["metadata"].get("labels") or {}).get(name, ""))

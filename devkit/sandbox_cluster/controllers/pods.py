@@ -15,7 +15,7 @@ from devkit.sandbox_cluster.controllers.containers import PodEvent
 from devkit.sandbox_cluster.objects import clone
 from devkit.sandbox_cluster.store import now
 
-Object = dict[str, Any]
+KubernetesObject = dict[str, Any]
 
 _INIT = "initContainers"
 _STATUS_FIELDS = {_INIT: "initContainerStatuses", "containers": "containerStatuses"}
@@ -25,15 +25,15 @@ _STATUS_FIELDS = {_INIT: "initContainerStatuses", "containers": "containerStatus
 class PodSyncResult:
     """A pod's next status, the delay until its next sync (``None``: on change) and its events."""
 
-    status: Object
+    status: KubernetesObject
     wait: float | None = None
     events: list[PodEvent] = field(default_factory=list)
 
 
-def build_initial_status(pod: Object, host: str) -> Object:
+def build_initial_status(pod: KubernetesObject, host: str) -> KubernetesObject:
     """Return a pod's first status, in which its containers are being created."""
     timestamp = now()
-    status: Object = {
+    status: KubernetesObject = {
         "phase": "Pending",
         "hostIP": host,
         "startTime": timestamp,
@@ -49,7 +49,7 @@ def build_initial_status(pod: Object, host: str) -> Object:
     return status
 
 
-def sync_pod(cluster: Cluster, pod: Object, attempts: dict[str, int]) -> PodSyncResult:
+def sync_pod(cluster: Cluster, pod: KubernetesObject, attempts: dict[str, int]) -> PodSyncResult:
     """Advance each of the pod's containers to its next state."""
     report = PodSyncResult(clone(pod["status"]))
     waits: list[float] = []
@@ -77,9 +77,9 @@ def sync_pod(cluster: Cluster, pod: Object, attempts: dict[str, int]) -> PodSync
     return replace(report, wait=min(waits, default=None))
 
 
-def build_final_status(pod: Object) -> Object:
+def build_final_status(pod: KubernetesObject) -> KubernetesObject:
     """Return the final status of a deleted pod, in which its containers have exited successfully."""
-    status: Object = clone(pod.get("status") or {})
+    status: KubernetesObject = clone(pod.get("status") or {})
     statuses = status.get("containerStatuses") or []
     statuses[:] = [containers.build_stopped_status(container) for container in statuses]
     status["phase"] = "Succeeded"
@@ -87,7 +87,7 @@ def build_final_status(pod: Object) -> Object:
     return status
 
 
-def is_settled(pod: Object) -> bool:
+def is_settled(pod: KubernetesObject) -> bool:
     """Return whether the pod is running and ready and needs no further sync."""
     statuses = pod.get("status", {}).get("containerStatuses") or []
     is_running = pod.get("status", {}).get("phase") == "Running"
@@ -99,12 +99,12 @@ def is_settled(pod: Object) -> bool:
     )
 
 
-def _runs_to_completion(pod: Object) -> bool:
+def _runs_to_completion(pod: KubernetesObject) -> bool:
     """Return whether the pod completes when its containers exit, as a Job's pod does."""
     return bool(pod["spec"].get("restartPolicy", "Always") != "Always")
 
 
-def _update_phase(pod: Object, status: Object, timestamp: str) -> None:
+def _update_phase(pod: KubernetesObject, status: KubernetesObject, timestamp: str) -> None:
     """Set a pod's phase and conditions from its containers."""
     statuses = status.get("containerStatuses") or []
     has_started = bool(statuses) and all(
@@ -130,14 +130,14 @@ def _update_phase(pod: Object, status: Object, timestamp: str) -> None:
 
 
 def _set_ready_conditions(
-    status: Object, timestamp: str, failure_reason: str = "", message: str = ""
+    status: KubernetesObject, timestamp: str, failure_reason: str = "", message: str = ""
 ) -> None:
     for kind in ("ContainersReady", "Ready"):
         _set_condition(status, kind, timestamp, failure_reason, message)
 
 
 def _set_condition(
-    status: Object, kind: str, timestamp: str, failure_reason: str = "", message: str = ""
+    status: KubernetesObject, kind: str, timestamp: str, failure_reason: str = "", message: str = ""
 ) -> None:
     """Set a condition, which is true unless ``failure_reason`` is given."""
     value = "False" if failure_reason else "True"

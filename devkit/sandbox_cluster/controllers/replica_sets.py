@@ -14,7 +14,7 @@ from devkit.sandbox_cluster.resources import (
     Resource,
 )
 
-Object = dict[str, Any]
+KubernetesObject = dict[str, Any]
 EVENT_SOURCE = "replicaset-controller"
 _LETTERS = "bcdfghjklmnpqrstvwxz2456789"
 """The alphabet for generated names. It has no vowels, so names cannot spell words."""
@@ -24,7 +24,7 @@ def random_suffix(length: int = 5) -> str:
     return "".join(random.choices(_LETTERS, k=length))  # noqa: S311 -- a name, not a secret
 
 
-def reconcile(cluster: Cluster, replica_set: Object) -> None:
+def reconcile(cluster: Cluster, replica_set: KubernetesObject) -> None:
     if "deletionTimestamp" in replica_set["metadata"]:
         return
     pods = list_active_pods(cluster, replica_set)
@@ -39,7 +39,7 @@ def reconcile(cluster: Cluster, replica_set: Object) -> None:
     _update_status(cluster, replica_set, error)
 
 
-def list_active_pods(cluster: Cluster, replica_set: Object) -> list[Object]:
+def list_active_pods(cluster: Cluster, replica_set: KubernetesObject) -> list[KubernetesObject]:
     """Return the owned pods that have not finished and are not terminating."""
     return [
         pod
@@ -49,14 +49,14 @@ def list_active_pods(cluster: Cluster, replica_set: Object) -> list[Object]:
     ]
 
 
-def is_ready(pod: Object) -> bool:
+def is_ready(pod: KubernetesObject) -> bool:
     return any(
         condition["type"] == "Ready" and condition["status"] == "True"
         for condition in pod.get("status", {}).get("conditions", [])
     )
 
 
-def is_available(pod: Object, min_ready_seconds: int) -> bool:
+def is_available(pod: KubernetesObject, min_ready_seconds: int) -> bool:
     """Return whether a pod has been ready for at least ``min_ready_seconds``."""
     for condition in pod.get("status", {}).get("conditions", []):
         if condition["type"] == "Ready" and condition["status"] == "True":
@@ -65,18 +65,18 @@ def is_available(pod: Object, min_ready_seconds: int) -> bool:
     return False
 
 
-def _age(pod: Object) -> float:
+def _age(pod: KubernetesObject) -> float:
     return -datetime.fromisoformat(pod["metadata"]["creationTimestamp"]).timestamp()
 
 
-def _create_pod(cluster: Cluster, replica_set: Object) -> str:
+def _create_pod(cluster: Cluster, replica_set: KubernetesObject) -> str:
     return create_pod(cluster, REPLICA_SET, replica_set, source=EVENT_SOURCE)
 
 
 def create_pod(
     cluster: Cluster,
     resource: Resource,
-    owner: Object,
+    owner: KubernetesObject,
     *,
     source: str,
     name: str = "",
@@ -86,7 +86,7 @@ def create_pod(
     metadata, template = owner["metadata"], owner["spec"]["template"]
     template_metadata = template.get("metadata") or {}
     name = name or f"{metadata['name']}-{random_suffix()}"
-    body: Object = {
+    body: KubernetesObject = {
         "metadata": {
             "name": name,
             "generateName": f"{metadata['name']}-",
@@ -122,7 +122,7 @@ def create_pod(
     return ""
 
 
-def _mutate_images(cluster: Cluster, spec: Object) -> None:
+def _mutate_images(cluster: Cluster, spec: KubernetesObject) -> None:
     """Apply ``wrong_digest`` faults to a new pod's images, as a mutating webhook might."""
     for container in spec.get("containers") or []:
         image = images.parse_image_reference(container["image"])
@@ -131,16 +131,16 @@ def _mutate_images(cluster: Cluster, spec: Object) -> None:
             container["image"] = f"{image.repository}@{images.derive_digest(image.digest)}"
 
 
-def _delete_pod(cluster: Cluster, replica_set: Object, pod: Object) -> None:
+def _delete_pod(cluster: Cluster, replica_set: KubernetesObject, pod: KubernetesObject) -> None:
     writes.mark_for_deletion(cluster.store, POD, pod)
     _emit_event(cluster, replica_set, "SuccessfulDelete", f"Deleted pod: {pod['metadata']['name']}")
 
 
-def _emit_event(cluster: Cluster, replica_set: Object, reason: str, message: str) -> None:
+def _emit_event(cluster: Cluster, replica_set: KubernetesObject, reason: str, message: str) -> None:
     events.emit_event(cluster.store, REPLICA_SET, replica_set, reason, message, source=EVENT_SOURCE)
 
 
-def _update_status(cluster: Cluster, replica_set: Object, error: str) -> None:
+def _update_status(cluster: Cluster, replica_set: KubernetesObject, error: str) -> None:
     pods = list_active_pods(cluster, replica_set)
     min_ready = replica_set["spec"].get("minReadySeconds", 0)
     counts = {
@@ -149,7 +149,7 @@ def _update_status(cluster: Cluster, replica_set: Object, error: str) -> None:
         "readyReplicas": sum(is_ready(pod) for pod in pods),
         "availableReplicas": sum(is_available(pod, min_ready) for pod in pods),
     }
-    status: Object = {"replicas": counts.pop("replicas")}
+    status: KubernetesObject = {"replicas": counts.pop("replicas")}
     status |= {name: count for name, count in counts.items() if count}
     status["observedGeneration"] = replica_set["metadata"]["generation"]
     current_conditions = clone(replica_set.get("status", {}).get("conditions") or [])

@@ -11,12 +11,12 @@ from devkit.sandbox_cluster.controllers.templates import template_hash
 from devkit.sandbox_cluster.objects import clone
 from devkit.sandbox_cluster.resources import REPLICA_SET, ROLLOUT
 
-Object = dict[str, Any]
+KubernetesObject = dict[str, Any]
 HASH_LABEL = "rollouts-pod-template-hash"
 FIELD_MANAGER = "rollouts-controller"
 
 
-def reconcile(cluster: Cluster, rollout: Object) -> None:
+def reconcile(cluster: Cluster, rollout: KubernetesObject) -> None:
     """Advance a Rollout by one step and update its status."""
     if "deletionTimestamp" in rollout["metadata"]:
         return
@@ -37,7 +37,7 @@ def reconcile(cluster: Cluster, rollout: Object) -> None:
     total_replicas = sum(child.get("status", {}).get("replicas", 0) for child in owned.values())
     is_healthy = is_available and total_replicas == spec["replicas"]
     before = rollout.get("status", {})
-    status: Object = {
+    status: KubernetesObject = {
         "observedGeneration": str(rollout["metadata"]["generation"]),
         "currentPodHash": pod_hash,
         "stableRS": pod_hash if is_healthy else before.get("stableRS", ""),
@@ -53,11 +53,11 @@ def reconcile(cluster: Cluster, rollout: Object) -> None:
     writes.update_status(store, ROLLOUT, rollout, status, FIELD_MANAGER)
 
 
-def _get_hash(replica_set: Object) -> str:
+def _get_hash(replica_set: KubernetesObject) -> str:
     return str(replica_set["metadata"]["labels"][HASH_LABEL])
 
 
-def _build_replica_set(rollout: Object, pod_hash: str) -> Object:
+def _build_replica_set(rollout: KubernetesObject, pod_hash: str) -> KubernetesObject:
     metadata, template = rollout["metadata"], clone(rollout["spec"]["template"])
     labels = {**(template["metadata"].get("labels") or {}), HASH_LABEL: pod_hash}
     template["metadata"]["labels"] = labels
@@ -76,7 +76,7 @@ def _build_replica_set(rollout: Object, pod_hash: str) -> Object:
     }
 
 
-def _scale(cluster: Cluster, replica_set: Object, replicas: int) -> None:
+def _scale(cluster: Cluster, replica_set: KubernetesObject, replicas: int) -> None:
     if replica_set["spec"]["replicas"] != replicas:
         spec = {**replica_set["spec"], "replicas": replicas}
         writes.update(

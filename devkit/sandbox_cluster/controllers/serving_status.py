@@ -15,7 +15,7 @@ from devkit.sandbox_cluster.objects import clone
 from devkit.sandbox_cluster.resources import POD, REPLICA_SET
 from devkit.sandbox_cluster.store import now
 
-Object = dict[str, Any]
+KubernetesObject = dict[str, Any]
 ConditionState = tuple[str, str, str]
 """Status, reason and message of a condition."""
 _REVISION = "deployment.kubernetes.io/revision"
@@ -28,7 +28,7 @@ _TRANSITIONS = {
 }
 
 
-def is_complete(child: Object) -> bool:
+def is_complete(child: KubernetesObject) -> bool:
     """Return whether a Deployment has replaced all of its pods."""
     status, desired = child.get("status") or {}, child["spec"]["replicas"]
     counts = ("replicas", "updatedReplicas", "availableReplicas")
@@ -37,14 +37,17 @@ def is_complete(child: Object) -> bool:
     )
 
 
-def is_ready_canary(child: Object) -> bool:
+def is_ready_canary(child: KubernetesObject) -> bool:
     """Return whether any canary pod is available, even one that runs the previous model."""
     return bool((child.get("status") or {}).get("availableReplicas"))
 
 
 def build_standard_status(
-    cluster: Cluster, service: Object, child: Object, canaries: list[tuple[Object, Object]]
-) -> Object:
+    cluster: Cluster,
+    service: KubernetesObject,
+    child: KubernetesObject,
+    canaries: list[tuple[KubernetesObject, KubernetesObject]],
+) -> KubernetesObject:
     """Return the status of a service in Standard mode, including its canaries."""
     predictor = _readiness(child)
     before = _current_conditions(service)
@@ -73,7 +76,7 @@ def build_standard_status(
     return status | {"conditions": _build_conditions(service, conditions)}
 
 
-def _build_canary_status(canary: Object, child: Object) -> Object:
+def _build_canary_status(canary: KubernetesObject, child: KubernetesObject) -> KubernetesObject:
     """Return a canary's status. KServe never sets its model status, so Go writes the zero value."""
     return {
         "name": canary["predictor"]["name"],
@@ -83,7 +86,7 @@ def _build_canary_status(canary: Object, child: Object) -> Object:
     }
 
 
-def _readiness(child: Object) -> ConditionState:
+def _readiness(child: KubernetesObject) -> ConditionState:
     """Derive readiness from a Deployment's conditions, as ``PropagateRawStatus`` does."""
     conditions = {
         entry["type"]: entry for entry in (child.get("status") or {}).get("conditions") or []
@@ -100,13 +103,16 @@ def _readiness(child: Object) -> ConditionState:
     return ("Unknown", *_condition_state(progressing)[1:]) if progressing else ("False", "", "")
 
 
-def _condition_state(condition: Object) -> ConditionState:
+def _condition_state(condition: KubernetesObject) -> ConditionState:
     return condition["status"], condition.get("reason", ""), condition.get("message", "")
 
 
 def build_knative_status(
-    cluster: Cluster, service: Object, child: Object, component: Object
-) -> Object:
+    cluster: Cluster,
+    service: KubernetesObject,
+    child: KubernetesObject,
+    component: KubernetesObject,
+) -> KubernetesObject:
     """Return the status of a service in Knative mode, including its traffic split."""
     pods = _list_pods(cluster, child)
     is_ready = component.get("latestReadyRevision") == component["latestCreatedRevision"]
@@ -132,7 +138,7 @@ def build_knative_status(
     }
 
 
-def build_stopped_status(service: Object) -> Object:
+def build_stopped_status(service: KubernetesObject) -> KubernetesObject:
     conditions = {"Ready": ("False", "Stopped", ""), "Stopped": ("True", "", "")}
     return {
         "deploymentMode": inference.get_mode(service),
@@ -141,7 +147,7 @@ def build_stopped_status(service: Object) -> Object:
     }
 
 
-def build_error_status(service: Object, error: InvalidPredictorError) -> Object:
+def build_error_status(service: KubernetesObject, error: InvalidPredictorError) -> KubernetesObject:
     """Return the status after the predictor could not be built. Other fields stay unchanged."""
     status = clone(service.get("status") or {"modelStatus": {"transitionStatus": ""}})
     status["deploymentMode"] = inference.get_mode(service)
@@ -158,7 +164,9 @@ def build_error_status(service: Object, error: InvalidPredictorError) -> Object:
     return status
 
 
-def build_model_status(service: Object, pods: list[Object], *, is_ready: bool) -> Object:
+def build_model_status(
+    service: KubernetesObject, pods: list[KubernetesObject], *, is_ready: bool
+) -> KubernetesObject:
     """Derive the model status from the newest pod and ``Ready``, as ``PropagateModelStatus`` does."""
     status = clone((service.get("status") or {}).get("modelStatus") or {"transitionStatus": ""})
     ready = sum(_is_ready(pod) for pod in pods)
@@ -175,7 +183,7 @@ def build_model_status(service: Object, pods: list[Object], *, is_ready: bool) -
     return status
 
 
-def _model_state(pods: list[Object], *, is_ready: bool) -> tuple[str, Object]:
+def _model_state(pods: list[KubernetesObject], *, is_ready: bool) -> tuple[str, KubernetesObject]:
     """Return the target model state ("" if undetermined) and any failure details."""
     if not pods:
         return "Pending", {}
@@ -197,34 +205,34 @@ def _model_state(pods: list[Object], *, is_ready: bool) -> tuple[str, Object]:
     )
 
 
-def _container_status(pod: Object, name: str) -> Object:
+def _container_status(pod: KubernetesObject, name: str) -> KubernetesObject:
     status = pod.get("status") or {}
     entries = (status.get("initContainerStatuses") or []) + (status.get("containerStatuses") or [])
-    empty: Object = {"state": {}, "lastState": {}}
+    empty: KubernetesObject = {"state": {}, "lastState": {}}
     container = next((entry for entry in entries if entry["name"] == name), empty)
     return {**container, "lastState": container.get("lastState") or {}}
 
 
-def _find_failure(container: Object) -> Object | None:
+def _find_failure(container: KubernetesObject) -> KubernetesObject | None:
     """Return the termination details of a failed container, or None."""
-    terminated: Object = container["state"].get("terminated") or {}
+    terminated: KubernetesObject = container["state"].get("terminated") or {}
     if terminated.get("reason") == "Error":
         return terminated
     waiting = container["state"].get("waiting") or {}
     if waiting.get("reason") == "CrashLoopBackOff":
-        before: Object | None = container["lastState"].get("terminated")
+        before: KubernetesObject | None = container["lastState"].get("terminated")
         return before
     return None
 
 
-def _is_ready(pod: Object) -> bool:
+def _is_ready(pod: KubernetesObject) -> bool:
     conditions = (pod.get("status") or {}).get("conditions") or []
     return any(
         condition["type"] == "Ready" and condition["status"] == "True" for condition in conditions
     )
 
 
-def _list_pods(cluster: Cluster, child: Object) -> list[Object]:
+def _list_pods(cluster: Cluster, child: KubernetesObject) -> list[KubernetesObject]:
     """Return a Deployment's pods, newest first. Ties are ordered by newest revision."""
     owners = cluster.store.owned_by(REPLICA_SET, child)
     owners.sort(
@@ -236,7 +244,7 @@ def _list_pods(cluster: Cluster, child: Object) -> list[Object]:
     return sorted(pods, key=lambda pod: str(pod["metadata"]["creationTimestamp"]), reverse=True)
 
 
-def _base_status(service: Object, child: Object) -> Object:
+def _base_status(service: KubernetesObject, child: KubernetesObject) -> KubernetesObject:
     metadata = service["metadata"]
     return {
         "deploymentMode": inference.get_mode(service),
@@ -245,12 +253,14 @@ def _base_status(service: Object, child: Object) -> Object:
     }
 
 
-def _current_conditions(service: Object) -> dict[str, ConditionState]:
+def _current_conditions(service: KubernetesObject) -> dict[str, ConditionState]:
     entries = (service.get("status") or {}).get("conditions") or []
     return {entry["type"]: _condition_state(entry) for entry in entries}
 
 
-def _build_conditions(service: Object, desired: dict[str, ConditionState]) -> list[Object]:
+def _build_conditions(
+    service: KubernetesObject, desired: dict[str, ConditionState]
+) -> list[KubernetesObject]:
     before = {
         entry["type"]: entry for entry in (service.get("status") or {}).get("conditions") or []
     }
@@ -258,7 +268,11 @@ def _build_conditions(service: Object, desired: dict[str, ConditionState]) -> li
     for kind, (status, reason, message) in sorted(desired.items()):
         previous = before.get(kind) or {}
         since = previous.get("lastTransitionTime") if previous.get("status") == status else None
-        condition: Object = {"type": kind, "status": status, "lastTransitionTime": since or now()}
+        condition: KubernetesObject = {
+            "type": kind,
+            "status": status,
+            "lastTransitionTime": since or now(),
+        }
         condition |= {"reason": reason} if reason else {}
         condition |= {"message": message} if message else {}
         if status == "False" and kind not in {"Ready", "PredictorReady", "IngressReady"}:

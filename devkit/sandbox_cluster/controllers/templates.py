@@ -7,16 +7,16 @@ from typing import Any
 
 from devkit.sandbox_cluster.objects import clone
 
-Object = dict[str, Any]
+KubernetesObject = dict[str, Any]
 REVISION_ANNOTATION = "deployment.kubernetes.io/revision"
 HASH_LABEL = "pod-template-hash"
 
 
-def get_revision(replica_set: Object) -> int:
+def get_revision(replica_set: KubernetesObject) -> int:
     return int((replica_set["metadata"].get("annotations") or {}).get(REVISION_ANNOTATION, 0))
 
 
-def template_hash(template: Object) -> str:
+def template_hash(template: KubernetesObject) -> str:
     """Return a hash of a pod template, using the alphabet of generated names."""
     canonical = json.dumps(template, sort_keys=True).encode()
     number = int.from_bytes(hashlib.sha256(canonical).digest()[:8], "big")
@@ -28,7 +28,7 @@ def template_hash(template: Object) -> str:
     return name
 
 
-def has_same_template(replica_set: Object, deployment: Object) -> bool:
+def has_same_template(replica_set: KubernetesObject, deployment: KubernetesObject) -> bool:
     actual = clone(replica_set["spec"]["template"])
     (actual["metadata"].get("labels") or {}).pop(HASH_LABEL, None)
     desired = deployment["spec"]["template"]

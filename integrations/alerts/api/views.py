@@ -10,7 +10,7 @@ from rest_framework.permissions import AllowAny
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictChoiceField, StrictSerializer
 from catalog.models import TokenScope as Scope
@@ -114,7 +114,7 @@ class AlertFilter(filters.FilterSet):
     environment = filters.CharFilter("environment__name", "now_or_formerly")
 
 
-class AlertSourcesView(Endpoint):
+class AlertSourcesView(BaseApiView):
     """``signal-sources/``."""
 
     queryset = SignalSource.objects.none()
@@ -149,7 +149,7 @@ class AlertSourcesView(Endpoint):
         return Response({**AlertSourceSerializer(source).data, "token": token}, status=201)
 
 
-class AlertSourceView(Endpoint):
+class AlertSourceView(BaseApiView):
     """``signal-sources/{name}/``."""
 
     required_scope = Scope.ADMIN
@@ -186,7 +186,7 @@ class AlertSourceView(Endpoint):
         return Response(status=204)
 
 
-class AlertsView(Endpoint):
+class AlertsView(BaseApiView):
     """``signals/``."""
 
     queryset = Signal.objects.none()
@@ -206,7 +206,7 @@ class AlertsView(Endpoint):
         )
 
 
-class AlertWebhookView(Endpoint):
+class AlertWebhookView(BaseApiView):
     """``signals/{source}/``: authenticated by the source's token, not by an account."""
 
     authentication_classes = []

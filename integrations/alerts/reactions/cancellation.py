@@ -7,7 +7,7 @@ from models_registry.retraining.rules import lock_retraining_request
 from models_registry.states import RetrainingState
 from releases.audit_events import ReleaseEvent
 from releases.changes.locking import lock_change_request
-from releases.states import OPEN_STATES, Transition
+from releases.states import OPEN_STATES, ChangeRequestTransition
 from releases.workflow.transitions import apply_transition
 
 
@@ -23,7 +23,7 @@ def cancel_reaction(alert: Signal, *, reason: str) -> None:
             private = {"comment": reason}
             apply_transition(
                 rollback,
-                Transition.WITHDRAW,
+                ChangeRequestTransition.WITHDRAW,
                 ReleaseEvent.WITHDRAWN,
                 by=get_system_user(),
                 private=private,

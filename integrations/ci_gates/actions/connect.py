@@ -7,12 +7,12 @@ from catalog.errors import InvalidInput
 from catalog.models import Environment, Project, User
 from catalog.permissions import Permission, require_permission
 from catalog.secrets.binding import bind_secret
-from common.http.guard import OutgoingBlocked, check_url
+from common.http.guard import OutboundRequestBlocked, check_url
 from common.http.webhook_signing import SECRET_NAME_PATTERN
 from integrations.ci_gates.audit_events import GateEvent
 from integrations.ci_gates.models import GateConnection
 from integrations.ci_gates.registry import get_ci_systems
-from integrations.ci_gates.secrets import credentials_ref, verification_ref
+from integrations.ci_gates.secrets import get_credentials_secret_ref, get_verification_secret_ref
 
 
 @transaction.atomic(durable=True)
@@ -53,7 +53,7 @@ def connect_ci_system(
     if connection.url:
         try:
             check_url(connection.url)
-        except OutgoingBlocked as error:
+        except OutboundRequestBlocked as error:
             raise InvalidInput.for_field("url", error.message) from error
     for name in ("secret", "credentials"):
         if getattr(connection, name) and not SECRET_NAME_PATTERN.fullmatch(
@@ -63,8 +63,8 @@ def connect_ci_system(
                 name,
                 "Enter the name of a mounted secret file, not its content or path.",
             )
-    bind_secret(credentials_ref(connection), field="credentials", by=by)
-    bind_secret(verification_ref(connection), field="secret", by=by)
+    bind_secret(get_credentials_secret_ref(connection), field="credentials", by=by)
+    bind_secret(get_verification_secret_ref(connection), field="secret", by=by)
     connection.save(force_insert=True)
     record(
         GateEvent.CONNECTED,

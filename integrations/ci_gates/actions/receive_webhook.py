@@ -6,7 +6,7 @@ from uuid import UUID
 import orjson
 
 from integrations.ci_gates.actions.record_gate_request import record_gate_request
-from integrations.ci_gates.errors import UnknownGate, WebhookRejected
+from integrations.ci_gates.errors import UnknownCiGate, WebhookRejected
 from integrations.ci_gates.models import GateConnection
 from integrations.ci_gates.registry import get_ci_systems
 
@@ -22,7 +22,7 @@ def receive_gate_webhook(key: UUID, headers: Mapping[str, str], body: bytes) -> 
     connection = rows.first()
     system = get_ci_systems().get(connection.system) if connection else None
     if connection is None or system is None or "secret" not in system.required_fields:
-        raise UnknownGate("No CI system is connected at this URL.")
+        raise UnknownCiGate("No CI system is connected at this URL.")
     lowercase_headers = {name.lower(): value for name, value in headers.items()}
     try:
         gate_input = system.parse_webhook(connection, lowercase_headers, body)

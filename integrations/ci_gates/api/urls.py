@@ -11,16 +11,16 @@ from integrations.ci_gates.api.views import (
     GateWebhookView,
     RunResultView,
 )
-from releases.api.urls import CHANGE_REQUEST
+from releases.api.urls import CHANGE_REQUEST_PATH
 
-PROJECT = "projects/<slug:slug>/"
+PROJECT_PATH = "projects/<slug:slug>/"
 
 urlpatterns: list[URLPattern | URLResolver] = [
-    path(f"{PROJECT}gates/", GatesView.as_view()),
-    path(f"{PROJECT}gate-requests/", GateRequestsView.as_view()),
-    path(f"{PROJECT}environments/<slug:name>/gate/", GateCheckView.as_view()),
-    path(f"{PROJECT}environments/<slug:name>/gate/result/", RunResultView.as_view()),
-    path(f"{CHANGE_REQUEST}clearance/", ClearanceView.as_view()),
+    path(f"{PROJECT_PATH}gates/", GatesView.as_view()),
+    path(f"{PROJECT_PATH}gate-requests/", GateRequestsView.as_view()),
+    path(f"{PROJECT_PATH}environments/<slug:name>/gate/", GateCheckView.as_view()),
+    path(f"{PROJECT_PATH}environments/<slug:name>/gate/result/", RunResultView.as_view()),
+    path(f"{CHANGE_REQUEST_PATH}clearance/", ClearanceView.as_view()),
     path("gates/<int:pk>/", GateView.as_view()),
     path("gate-calls/<uuid:key>/", GateWebhookView.as_view()),
 ]

@@ -9,7 +9,7 @@ from rest_framework.permissions import AllowAny
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation, query_parameter
 from catalog.errors import NotPermitted
 from catalog.models import ApiToken
@@ -32,13 +32,13 @@ from integrations.ci_gates.api.serializers import (
 )
 from integrations.ci_gates.errors import WebhookRejected
 from integrations.ci_gates.models import GateConnection, GateRequest
-from releases.clearance import check_clearance
+from releases.clearance import run_pre_deployment_check
 from releases.models import ChangeRequest
 
 MAX_BODY_BYTES: Final = 1024 * 1024
 
 
-class GatesView(Endpoint):
+class GatesView(BaseApiView):
     """``projects/{slug}/gates/``."""
 
     queryset = GateConnection.objects.none()
@@ -75,7 +75,7 @@ class GatesView(Endpoint):
         return Response(ConnectedGateSerializer(connection).data, status=201)
 
 
-class GateView(Endpoint):
+class GateView(BaseApiView):
     """``gates/{id}/``."""
 
     required_scope = Scope.ADMIN
@@ -93,7 +93,7 @@ class GateView(Endpoint):
         return Response(status=204)
 
 
-class GateRequestsView(Endpoint):
+class GateRequestsView(BaseApiView):
     """``projects/{slug}/gate-requests/``."""
 
     queryset = GateRequest.objects.none()
@@ -110,7 +110,7 @@ class GateRequestsView(Endpoint):
         return self.list_response(rows, GateRequestSerializer)
 
 
-class GateCheckView(Endpoint):
+class GateCheckView(BaseApiView):
     """``projects/{slug}/environments/{name}/gate/``."""
 
     required_scope = Scope.CHANGES
@@ -157,7 +157,7 @@ class GateCheckView(Endpoint):
         )
 
 
-class RunResultView(Endpoint):
+class RunResultView(BaseApiView):
     """``projects/{slug}/environments/{name}/gate/result/``."""
 
     required_scope = Scope.CHANGES
@@ -179,7 +179,7 @@ class RunResultView(Endpoint):
         return Response(DeploymentSummarySerializer(deployment).data)
 
 
-class ClearanceView(Endpoint):
+class ClearanceView(BaseApiView):
     """``change-requests/{number}/clearance/``."""
 
     @api_operation(
@@ -192,7 +192,7 @@ class ClearanceView(Endpoint):
         """Evaluated at request time. Unlike `gate/`, this does not use up the approval."""
         rows = ChangeRequest.objects.visible_to(self.caller).filter(pk=number)
         change_request = get_or_not_found(rows, f"no change request CR-{number}")
-        return Response(ClearanceSerializer(check_clearance(change_request)).data)
+        return Response(ClearanceSerializer(run_pre_deployment_check(change_request)).data)
 
 
 @extend_schema_serializer(component_name="GateCall")
@@ -207,7 +207,7 @@ class GateWebhookResponseSerializer(serializers.Serializer[Any]):
     detail = serializers.CharField()
 
 
-class GateWebhookView(Endpoint):
+class GateWebhookView(BaseApiView):
     """``gate-calls/{key}/``: authenticated by the webhook signature, not by an account."""
 
     authentication_classes = []

@@ -14,7 +14,7 @@ from catalog.errors import InvalidInput, NotPermitted
 from catalog.models import ServiceAccount, TokenScope, User
 from catalog.permissions import Permission, require_permission
 from integrations.ci_identity.audit_events import CiIdentityEvent
-from integrations.ci_identity.issuers.base import ANY_TAG, Issuer
+from integrations.ci_identity.issuers.base import ANY_TAG_REF_GLOB, OidcIssuerType
 from integrations.ci_identity.issuers.registry import resolve_issuer_type
 from integrations.ci_identity.keys import refresh_issuer_keys, validate_jwks
 from integrations.ci_identity.models import Trust
@@ -28,7 +28,7 @@ CI_JOB_SCOPES: Final = (
 """The scopes a CI job can receive. Pipeline authors must not be able to approve or administer."""
 
 
-def create_trust(
+def create_oidc_trust(
     account: ServiceAccount,
     *,
     issuer: str,
@@ -104,7 +104,7 @@ def _save_trust(row: Trust, *, by: User) -> Trust:
     return row
 
 
-def _validate_claims(kind: Issuer, claims: Mapping[str, Any]) -> dict[str, str]:
+def _validate_claims(kind: OidcIssuerType, claims: Mapping[str, Any]) -> dict[str, str]:
     """Return the claims as strings, after checking that they include the immutable IDs."""
     cleaned = {
         str(name): check_text(str(name), value, max_length=500).strip()
@@ -128,17 +128,18 @@ def _validate_claims(kind: Issuer, claims: Mapping[str, Any]) -> dict[str, str]:
     return cleaned
 
 
-def _validate_optional_claim(kind: Issuer, name: str, value: str) -> None:
+def _validate_optional_claim(kind: OidcIssuerType, name: str, value: str) -> None:
     if name not in kind.identity_claims and name not in kind.optional_claims:
         supported = ", ".join(kind.optional_claims) or "none"
         raise InvalidInput.for_field(
             "claims",
             f"The claim {name} is not supported for {kind.title}. Optional claims: {supported}.",
         )
-    if "*" in value and not (value == ANY_TAG and name in kind.ref_claims):
+    if "*" in value and not (value == ANY_TAG_REF_GLOB and name in kind.ref_claims):
         raise InvalidInput.for_field(
             "claims",
-            f"The claim {name} must match exactly. The only supported wildcard is {ANY_TAG}, for refs.",
+            f"The claim {name} must match exactly. The only supported wildcard is "
+            f"{ANY_TAG_REF_GLOB}, for refs.",
         )
 
 

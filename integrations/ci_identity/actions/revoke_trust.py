@@ -12,7 +12,7 @@ from integrations.ci_identity.models import Trust
 
 
 @transaction.atomic(durable=True)
-def revoke_trust(trust: Trust, *, by: User) -> Trust:
+def revoke_oidc_trust(trust: Trust, *, by: User) -> Trust:
     """Revoke a trust. Idempotent.
 
     API tokens that were already issued expire within 15 minutes.

@@ -7,7 +7,7 @@ from rest_framework.permissions import AllowAny
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import Endpoint
+from catalog.api.endpoint import BaseApiView
 from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictSerializer
 from integrations.ci_identity.actions.exchange_token import exchange_identity_token
@@ -43,7 +43,7 @@ class JobTokenSerializer(serializers.Serializer[Any]):
     service_account = serializers.CharField()
 
 
-class AudienceView(Endpoint):
+class AudienceView(BaseApiView):
     """``ci/audience/``."""
 
     authentication_classes = []
@@ -60,7 +60,7 @@ class AudienceView(Endpoint):
         return Response({"audience": get_audience()})
 
 
-class JobTokensView(Endpoint):
+class JobTokensView(BaseApiView):
     """``ci/tokens/``: authenticated by the identity token's signature, not by an account."""
 
     authentication_classes = []

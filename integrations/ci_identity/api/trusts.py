@@ -6,14 +6,14 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation
 from catalog.api.service_accounts import get_visible_service_account
 from catalog.api.strict import StrictCharField, StrictChoiceField, StrictSerializer
 from catalog.models import ApiToken
 from catalog.models import TokenScope as Scope
-from integrations.ci_identity.actions.create_trust import CI_JOB_SCOPES, create_trust
-from integrations.ci_identity.actions.revoke_trust import revoke_trust
+from integrations.ci_identity.actions.create_trust import CI_JOB_SCOPES, create_oidc_trust
+from integrations.ci_identity.actions.revoke_trust import revoke_oidc_trust
 from integrations.ci_identity.models import Trust
 
 
@@ -62,7 +62,7 @@ class NewTrustSerializer(StrictSerializer):
     )
 
 
-class TrustsView(Endpoint):
+class TrustsView(BaseApiView):
     """``service-accounts/{username}/trusts/``."""
 
     queryset = Trust.objects.none()
@@ -97,11 +97,11 @@ class TrustsView(Endpoint):
         fields = self.validate_body(NewTrustSerializer)
         token = request.auth
         caller_scopes = token.scopes if isinstance(token, ApiToken) else None
-        row = create_trust(account, **fields, within=caller_scopes, by=self.caller)
+        row = create_oidc_trust(account, **fields, within=caller_scopes, by=self.caller)
         return Response(TrustSerializer(row).data, status=201)
 
 
-class RevokeTrustView(Endpoint):
+class RevokeTrustView(BaseApiView):
     """``service-accounts/{username}/trusts/{id}/end/``."""
 
     required_scope = Scope.ADMIN
@@ -119,4 +119,4 @@ class RevokeTrustView(Endpoint):
             account=get_visible_service_account(username, self.caller), pk=pk
         )
         row = get_or_not_found(rows.select_related("account__user", "created_by"), f"no trust {pk}")
-        return Response(TrustSerializer(revoke_trust(row, by=self.caller)).data)
+        return Response(TrustSerializer(revoke_oidc_trust(row, by=self.caller)).data)

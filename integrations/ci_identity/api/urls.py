@@ -5,11 +5,11 @@ from django.urls import URLPattern, URLResolver, path
 from integrations.ci_identity.api.tokens import AudienceView, JobTokensView
 from integrations.ci_identity.api.trusts import RevokeTrustView, TrustsView
 
-TRUSTS = "service-accounts/<api_name:username>/trusts/"
+OIDC_TRUSTS_PATH = "service-accounts/<api_name:username>/trusts/"
 
 urlpatterns: list[URLPattern | URLResolver] = [
     path("ci/audience/", AudienceView.as_view()),
     path("ci/tokens/", JobTokensView.as_view()),
-    path(TRUSTS, TrustsView.as_view()),
-    path(f"{TRUSTS}<int:pk>/end/", RevokeTrustView.as_view()),
+    path(OIDC_TRUSTS_PATH, TrustsView.as_view()),
+    path(f"{OIDC_TRUSTS_PATH}<int:pk>/end/", RevokeTrustView.as_view()),
 ]

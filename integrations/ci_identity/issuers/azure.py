@@ -7,10 +7,10 @@ the audience, so only ``sub`` identifies them.
 
 import re
 
-from integrations.ci_identity.issuers.base import UUID, Issuer
+from integrations.ci_identity.issuers.base import UUID, OidcIssuerType
 
 
-class Azure(Issuer):
+class Azure(OidcIssuerType):
     """An Azure DevOps service connection."""
 
     kind = "azure"

@@ -6,13 +6,13 @@ from typing import Any, ClassVar, Final
 
 Claims = Mapping[str, Any]
 
-DIGITS: Final = re.compile(r"[0-9]{1,20}")
+DIGITS_PATTERN: Final = re.compile(r"[0-9]{1,20}")
 UUID: Final = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
-ANY_TAG: Final = "refs/tags/*"
+ANY_TAG_REF_GLOB: Final = "refs/tags/*"
 """The only supported wildcard. The CI system's own rules control who can push tags."""
 
 
-class Issuer:
+class OidcIssuerType:
     """A type of OIDC issuer. Subclasses in this package are discovered automatically.
 
     Attributes:
@@ -64,7 +64,7 @@ class Issuer:
         )
 
     def _claim_matches(self, name: str, required: str, actual: str | None) -> bool:
-        if required == ANY_TAG and name in self.ref_claims:
+        if required == ANY_TAG_REF_GLOB and name in self.ref_claims:
             return actual is not None and actual.startswith("refs/tags/")
         return actual == required
 

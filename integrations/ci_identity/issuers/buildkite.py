@@ -6,10 +6,10 @@ if it was requested with ``--claim organization_id,pipeline_id``, as the CLI doe
 
 import re
 
-from integrations.ci_identity.issuers.base import UUID, Issuer
+from integrations.ci_identity.issuers.base import UUID, OidcIssuerType
 
 
-class Buildkite(Issuer):
+class Buildkite(OidcIssuerType):
     """Buildkite pipelines."""
 
     kind = "buildkite"

@@ -9,12 +9,12 @@ import re
 from collections.abc import Mapping
 from typing import Final
 
-from integrations.ci_identity.issuers.base import UUID, Claims, Issuer
+from integrations.ci_identity.issuers.base import UUID, Claims, OidcIssuerType
 
 _CLAIM_PREFIX: Final = "oidc.circleci.com/"
 
 
-class CircleCI(Issuer):
+class CircleCI(OidcIssuerType):
     """A CircleCI organization. Its ID is part of the issuer URL."""
 
     kind = "circleci"

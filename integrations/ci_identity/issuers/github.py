@@ -8,10 +8,10 @@ its format differs between new and old repositories.
 import re
 from collections.abc import Mapping
 
-from integrations.ci_identity.issuers.base import DIGITS, Claims, Issuer
+from integrations.ci_identity.issuers.base import DIGITS_PATTERN, Claims, OidcIssuerType
 
 
-class GitHub(Issuer):
+class GitHub(OidcIssuerType):
     """github.com, GitHub with data residency, and Enterprise Server."""
 
     kind = "github"
@@ -21,7 +21,7 @@ class GitHub(Issuer):
         r"|https://[^/]+/_services/token"
     )
     default_url = "https://token.actions.githubusercontent.com"
-    identity_claims = {"repository_id": DIGITS, "repository_owner_id": DIGITS}
+    identity_claims = {"repository_id": DIGITS_PATTERN, "repository_owner_id": DIGITS_PATTERN}
     optional_claims = (
         "environment", "ref", "ref_type", "event_name", "job_workflow_ref", "workflow_ref",
         "runner_environment", "repository_visibility",

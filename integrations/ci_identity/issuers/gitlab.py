@@ -8,17 +8,17 @@ token, which can be valid for as long as the job runs.
 import re
 from collections.abc import Mapping
 
-from integrations.ci_identity.issuers.base import DIGITS, Claims, Issuer
+from integrations.ci_identity.issuers.base import DIGITS_PATTERN, Claims, OidcIssuerType
 
 
-class GitLab(Issuer):
+class GitLab(OidcIssuerType):
     """A GitLab instance. Its URL is the issuer."""
 
     kind = "gitlab"
     title = "GitLab"
     url_pattern = re.compile(r"https://gitlab\.com")
     default_url = "https://gitlab.com"
-    identity_claims = {"project_id": DIGITS, "namespace_id": DIGITS}
+    identity_claims = {"project_id": DIGITS_PATTERN, "namespace_id": DIGITS_PATTERN}
     optional_claims = (
         "ref_protected", "ref_path", "environment", "environment_protected", "deployment_tier",
         "pipeline_source", "ci_config_ref_uri", "runner_environment",

@@ -7,10 +7,10 @@ because build authors control their templates.
 
 import re
 
-from integrations.ci_identity.issuers.base import Issuer
+from integrations.ci_identity.issuers.base import OidcIssuerType
 
 
-class Jenkins(Issuer):
+class Jenkins(OidcIssuerType):
     """A Jenkins OIDC credential."""
 
     kind = "jenkins"

@@ -6,10 +6,10 @@ Claims: kubernetes.io/docs, "Managing Service Accounts" and "Configure Service A
 
 import re
 
-from integrations.ci_identity.issuers.base import UUID, Claims, Issuer
+from integrations.ci_identity.issuers.base import UUID, Claims, OidcIssuerType
 
 
-class Kubernetes(Issuer):
+class Kubernetes(OidcIssuerType):
     """A cluster's service account issuer."""
 
     kind = "kubernetes"

@@ -5,18 +5,18 @@ from functools import cache
 from catalog.errors import InvalidInput
 from common.plugins import load_modules
 from integrations.ci_identity import issuers
-from integrations.ci_identity.issuers.base import Issuer
+from integrations.ci_identity.issuers.base import OidcIssuerType
 
 
 @cache
-def get_issuer_types() -> dict[str, Issuer]:
+def get_issuer_types() -> dict[str, OidcIssuerType]:
     """Return all issuer types by key, sorted by title."""
     load_modules(issuers)
-    kinds = sorted(Issuer.__subclasses__(), key=lambda kind: kind.title.lower())
+    kinds = sorted(OidcIssuerType.__subclasses__(), key=lambda kind: kind.title.lower())
     return {kind.kind: kind() for kind in kinds}
 
 
-def resolve_issuer_type(issuer: str, requested: str) -> Issuer:
+def resolve_issuer_type(issuer: str, requested: str) -> OidcIssuerType:
     """Return the issuer type that matches the URL, or else the requested type.
 
     Raises:

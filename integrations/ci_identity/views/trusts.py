@@ -12,10 +12,10 @@ from catalog.models import ArtifactKind, Environment, ServiceAccount
 from catalog.permissions import Permission, has_permission
 from catalog.views.page import FormPage, Page, PageAction
 from catalog.views.users import get_visible_memberships
-from integrations.ci_identity.actions.create_trust import create_trust
-from integrations.ci_identity.actions.revoke_trust import revoke_trust
-from integrations.ci_identity.forms import TrustForm
-from integrations.ci_identity.issuers.base import Issuer
+from integrations.ci_identity.actions.create_trust import create_oidc_trust
+from integrations.ci_identity.actions.revoke_trust import revoke_oidc_trust
+from integrations.ci_identity.forms import OidcTrustForm
+from integrations.ci_identity.issuers.base import OidcIssuerType
 from integrations.ci_identity.issuers.registry import get_issuer_types
 from integrations.ci_identity.models import Trust
 from integrations.ci_identity.pipelines import render_project_pipeline
@@ -23,7 +23,7 @@ from integrations.ci_identity.pipelines import render_project_pipeline
 _MAX_LISTED = 100
 
 
-class TrustListPage(Page):
+class BaseOidcTrustsPage(Page):
     """Lists a service account's trusts and shows a pipeline template."""
 
     template_name = "integrations/oidc_trusts.html"
@@ -34,7 +34,7 @@ class TrustListPage(Page):
         return get_object_or_404(visible, user__username=self.kwargs["username"])
 
     @cached_property
-    def kind(self) -> Issuer:
+    def kind(self) -> OidcIssuerType:
         """The issuer type in the URL. Defaults to GitHub."""
         kind = get_issuer_types().get(self.kwargs.get("kind", "github"))
         if kind is None:
@@ -91,22 +91,22 @@ class TrustListPage(Page):
         )
 
 
-class TrustsPage(FormPage, TrustListPage):
+class OidcTrustsPage(FormPage, BaseOidcTrustsPage):
     """``/service-accounts/<username>/trusts/<kind>/``, with the form to add a trust."""
 
     def get_form(self, data: Any = None) -> forms.Form:
-        self.trust_form = TrustForm(self.kind, data)
+        self.trust_form = OidcTrustForm(self.kind, data)
         return self.trust_form
 
     def perform_action(self, fields: dict[str, Any]) -> str:
-        create_trust(self.account, **self.trust_form.get_trust_arguments(), by=self.caller)
+        create_oidc_trust(self.account, **self.trust_form.get_trust_arguments(), by=self.caller)
         return f"OIDC trust added for {self.account.user.username}. Copy the pipeline below."
 
 
-class RevokeTrustAction(PageAction, TrustListPage):
+class RevokeOidcTrustAction(PageAction, BaseOidcTrustsPage):
     """``/service-accounts/<username>/trusts/<pk>/end/``."""
 
     def perform_action(self, fields: dict[str, Any]) -> str:
         row = get_object_or_404(Trust, account=self.account, pk=self.kwargs["pk"])
-        revoke_trust(row, by=self.caller)
+        revoke_oidc_trust(row, by=self.caller)
         return f"OIDC trust revoked for {self.account.user.username}."

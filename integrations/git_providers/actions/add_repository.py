@@ -7,12 +7,12 @@ from catalog.errors import AlreadyExists, InvalidInput
 from catalog.models import Project, User
 from catalog.permissions import Permission, require_permission
 from catalog.secrets.binding import bind_secret
-from common.http.guard import OutgoingBlocked, check_url
+from common.http.guard import OutboundRequestBlocked, check_url
 from common.http.webhook_signing import SECRET_NAME_PATTERN
 from integrations.git_providers.audit_events import RepositoryEvent
 from integrations.git_providers.models import Repository
 from integrations.git_providers.registry import detect_git_provider, get_git_providers
-from integrations.git_providers.secrets import token_ref
+from integrations.git_providers.secrets import get_token_secret_ref
 from releases.contents.commits import build_repository_url
 
 
@@ -59,7 +59,7 @@ def add_repository(
         tickets=tickets.strip(),
         created_by=by,
     )
-    bind_secret(token_ref(repository), field="secret", by=by)
+    bind_secret(get_token_secret_ref(repository), field="secret", by=by)
     title = get_git_providers()[repository.forge].title
     record(RepositoryEvent.ADDED, subject=repository, by=by, place=str(repository), forge=title)
     return repository
@@ -84,7 +84,7 @@ def _validate(url: str, forge: str, secret: str, tickets: str) -> None:
         )
     try:
         check_url(api_url)
-    except OutgoingBlocked as error:
+    except OutboundRequestBlocked as error:
         raise InvalidInput.for_field("address", error.message) from error
     if secret and not SECRET_NAME_PATTERN.fullmatch(secret):
         raise InvalidInput.for_field(

@@ -6,7 +6,7 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import Endpoint
+from catalog.api.endpoint import BaseApiView
 from catalog.api.openapi import api_operation
 from catalog.api.strict import StrictCharField, StrictChoiceField, StrictSerializer
 from catalog.models import TokenScope as Scope
@@ -56,7 +56,7 @@ class NewRepositorySerializer(StrictSerializer):
     )
 
 
-class RepositoriesView(Endpoint):
+class RepositoriesView(BaseApiView):
     """``projects/{slug}/repositories/``."""
 
     queryset = Repository.objects.none()
@@ -90,7 +90,7 @@ class RepositoriesView(Endpoint):
         return Response(RepositorySerializer(repository).data, status=201)
 
 
-class RepositoryView(Endpoint):
+class RepositoryView(BaseApiView):
     """``repositories/{id}/``."""
 
     @api_operation(

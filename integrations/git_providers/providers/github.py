@@ -37,11 +37,11 @@ class GitHub(GitProvider):
         host, path = split_repository_url(url)
         if len(path) != 2:  # noqa: PLR2004 -- owner and name
             return ""
-        return f"{github.api_url(host)}/repos/{'/'.join(path)}"
+        return f"{github.get_github_api_url(host)}/repos/{'/'.join(path)}"
 
     def get_headers(self, token: str) -> Mapping[str, str]:
         """Include the API version that this adapter targets."""
-        return github.api_headers(token)
+        return github.build_github_headers(token)
 
     def fetch_commit_range(self, client: RepositoryClient, base: str, head: str) -> CommitRange:
         """Read the last pages, which contain the newest commits."""

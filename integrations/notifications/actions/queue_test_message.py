@@ -12,7 +12,7 @@ from integrations.notifications.lifecycle import describe_destination
 from integrations.notifications.locking import lock_subscription
 from integrations.notifications.models import Delivery
 from integrations.notifications.pausing import require_not_paused
-from integrations.notifications.sending import TEST_KIND
+from integrations.notifications.sending import TEST_MESSAGE_KIND
 
 
 @transaction.atomic(durable=True)
@@ -28,8 +28,8 @@ def queue_test_message(pk: int, *, by: User) -> Delivery:
     require_not_paused(subscription)
     delivery = Delivery.objects.create(
         subscription=subscription,
-        message_id=f"{uuid4()}.{TEST_KIND}",
-        kind=TEST_KIND,
+        message_id=f"{uuid4()}.{TEST_MESSAGE_KIND}",
+        kind=TEST_MESSAGE_KIND,
         due_at=timezone.now(),
     )
     subscription.not_before = None

@@ -6,7 +6,7 @@ from django_filters import rest_framework as filters
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from catalog.api.endpoint import Endpoint, get_or_not_found
+from catalog.api.endpoint import BaseApiView, get_or_not_found
 from catalog.api.openapi import api_operation
 from catalog.errors import InvalidInput
 from catalog.models import TokenScope as Scope
@@ -45,7 +45,7 @@ class DeliveryFilter(filters.FilterSet):
         fields = ["subscription", "state"]
 
 
-class SubscriptionsView(Endpoint):
+class SubscriptionsView(BaseApiView):
     """``subscriptions/``."""
 
     queryset = Subscription.objects.none()
@@ -87,7 +87,7 @@ class SubscriptionsView(Endpoint):
         return Response(SubscriptionSerializer(subscription).data, status=201)
 
 
-class SubscriptionView(Endpoint):
+class SubscriptionView(BaseApiView):
     """``subscriptions/{id}/``."""
 
     required_scope = Scope.ADMIN
@@ -134,7 +134,7 @@ class SubscriptionView(Endpoint):
         return Response(status=204)
 
 
-class TestSubscriptionView(Endpoint):
+class TestSubscriptionView(BaseApiView):
     """``subscriptions/{id}/test/``."""
 
     required_scope = Scope.ADMIN
@@ -153,7 +153,7 @@ class TestSubscriptionView(Endpoint):
         return Response(DeliverySerializer(delivery).data, status=202)
 
 
-class ConfirmSubscriptionView(Endpoint):
+class ConfirmSubscriptionView(BaseApiView):
     """``subscriptions/{id}/confirm/``."""
 
     @api_operation(
@@ -168,7 +168,7 @@ class ConfirmSubscriptionView(Endpoint):
         return Response(SubscriptionSerializer(confirm_subscription(pk, by=self.caller)).data)
 
 
-class DeliveriesView(Endpoint):
+class DeliveriesView(BaseApiView):
     """``deliveries/``."""
 
     queryset = Delivery.objects.none()
@@ -188,7 +188,7 @@ class DeliveriesView(Endpoint):
         )
 
 
-class ResendDeliveryView(Endpoint):
+class ResendDeliveryView(BaseApiView):
     """``deliveries/{id}/send-again/``."""
 
     required_scope = Scope.ADMIN

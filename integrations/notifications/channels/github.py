@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from catalog.errors import InvalidInput
 from common import github
-from common.http.guard import OutgoingBlocked, OutgoingResponse, check_url
+from common.http.guard import OutboundRequestBlocked, OutboundResponse, check_url
 from integrations.notifications.channel import Channel
 from integrations.notifications.message import Message, build_absolute_url, truncate_text
 from integrations.notifications.models import Subscription
@@ -46,7 +46,7 @@ class GitHubStatus(Channel):
         super().validate(subscription)
         try:
             check_url(subscription.address)
-        except OutgoingBlocked as error:
+        except OutboundRequestBlocked as error:
             raise InvalidInput.for_field("address", error.message) from error
         if "/repos/" not in subscription.address:
             raise InvalidInput.for_field("address", self.help)
@@ -89,12 +89,12 @@ class GitHubStatus(Channel):
 
 def call_repository_api(
     subscription: Subscription, path: str, body: Any = b"", *, final: Collection[int] = (404, 422)
-) -> OutgoingResponse:
+) -> OutboundResponse:
     """POST the body to a path under the repository's API URL, or GET it if there is no body."""
     token = load_secret(CHANNEL.secret_ref(subscription))
     url, method = f"{subscription.address.rstrip('/')}{path}", "POST" if body else "GET"
     return send_request(
-        url, body, github.api_headers(token), method=method, final=final, hidden=[token]
+        url, body, github.build_github_headers(token), method=method, final=final, hidden=[token]
     )
 
 

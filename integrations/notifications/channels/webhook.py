@@ -14,7 +14,7 @@ import orjson
 from django.utils import timezone
 
 from catalog.errors import InvalidInput
-from common.http.guard import OutgoingBlocked, check_url
+from common.http.guard import OutboundRequestBlocked, check_url
 from common.http.webhook_signing import SecretUnreadable, decode_signing_secret, sign_webhook
 from integrations.notifications.channel import Channel
 from integrations.notifications.message import Message, build_absolute_url
@@ -42,7 +42,7 @@ class Webhook(Channel):
         super().validate(subscription)
         try:
             check_url(subscription.address)
-        except OutgoingBlocked as error:
+        except OutboundRequestBlocked as error:
             raise InvalidInput.for_field("address", error.message) from error
 
     def describe_destination(self, subscription: Subscription) -> str:

@@ -9,7 +9,7 @@ from releases.audit_events import ReleaseEvent
 from releases.models import ChangeRequest
 
 
-class ApprovalInvalidated(ChangeRequestNotification):
+class ApprovalInvalidatedNotification(ChangeRequestNotification):
     """Sent to the affected approvers, who must approve again."""
 
     name = "signature_voided"
@@ -34,4 +34,4 @@ class ApprovalInvalidated(ChangeRequestNotification):
         return f"An approval was invalidated because {changed} changed. Approve again if it is still needed."
 
 
-KIND: Final = ApprovalInvalidated()
+KIND: Final = ApprovalInvalidatedNotification()

@@ -12,7 +12,7 @@ from releases.models import ChangeRequest
 from releases.states import ChangeRequestState
 
 
-class ApprovalNeeded(ChangeRequestNotification):
+class ApprovalNeededNotification(ChangeRequestNotification):
     """Sent once per user and change request, with one reminder a day later."""
 
     name = "signature_missing"
@@ -49,4 +49,4 @@ class ApprovalNeeded(ChangeRequestNotification):
         return f"{blockers} Review the changes, then approve or reject the request in Gatehouse."
 
 
-KIND: Final = ApprovalNeeded()
+KIND: Final = ApprovalNeededNotification()

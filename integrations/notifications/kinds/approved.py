@@ -8,7 +8,7 @@ from releases.audit_events import ReleaseEvent
 from releases.models import ChangeRequest
 
 
-class RequestApproved(ChangeRequestNotification):
+class RequestApprovedNotification(ChangeRequestNotification):
     """Sent when all approval rules are met."""
 
     name = "approved"
@@ -30,4 +30,4 @@ class RequestApproved(ChangeRequestNotification):
         )
 
 
-KIND: Final = RequestApproved()
+KIND: Final = RequestApprovedNotification()

@@ -14,7 +14,7 @@ SEND_DELAY: Final = timedelta(minutes=1)
 _MAX_LISTED_REASONS: Final = 3
 
 
-class RequestBlocked(ChangeRequestNotification):
+class RequestBlockedNotification(ChangeRequestNotification):
     """Sent at most once a day, because each new report can block the request again."""
 
     name = "blocked"
@@ -47,4 +47,4 @@ class RequestBlocked(ChangeRequestNotification):
         return " ".join([*first, *more]) or "One or more gates failed."
 
 
-KIND: Final = RequestBlocked()
+KIND: Final = RequestBlockedNotification()

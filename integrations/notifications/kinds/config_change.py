@@ -18,7 +18,7 @@ from integrations.notifications.message import (
 )
 
 
-class ConfigChangeProposed(NotificationType):
+class ConfigChangeProposedNotification(NotificationType):
     """Sent to everyone who can approve it."""
 
     name = "config_change"
@@ -70,4 +70,4 @@ def _get_pending_change(context: EventContext) -> ConfigChange | None:
     return ConfigChange.objects.pending().filter(pk=_get_change_id(context)).first()
 
 
-KIND: Final = ConfigChangeProposed()
+KIND: Final = ConfigChangeProposedNotification()

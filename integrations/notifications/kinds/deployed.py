@@ -9,7 +9,7 @@ from releases.audit_events import ReleaseEvent
 from releases.models import ChangeRequest
 
 
-class RequestDeployed(ChangeRequestNotification):
+class RequestDeployedNotification(ChangeRequestNotification):
     """The deployment succeeded."""
 
     name = "deployed"
@@ -26,4 +26,4 @@ class RequestDeployed(ChangeRequestNotification):
         return describe_deployment(request)
 
 
-KIND: Final = RequestDeployed()
+KIND: Final = RequestDeployedNotification()

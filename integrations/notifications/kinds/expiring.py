@@ -15,7 +15,7 @@ from releases.states import OPEN_STATES
 NOTICE_PERIOD: Final = timedelta(days=1)
 
 
-class RequestExpiring(ChangeRequestNotification):
+class RequestExpiringNotification(ChangeRequestNotification):
     """Sent a day before expiry to the requester and the pending approvers."""
 
     name = "expiring"
@@ -59,4 +59,4 @@ class RequestExpiring(ChangeRequestNotification):
         return "If it is not approved and started by then, it must be submitted again."
 
 
-KIND: Final = RequestExpiring()
+KIND: Final = RequestExpiringNotification()

@@ -17,7 +17,7 @@ _OUTCOME_MESSAGES: Final[dict[str, str]] = {
 }
 
 
-class DeploymentFailed(ChangeRequestNotification):
+class DeploymentFailedNotification(ChangeRequestNotification):
     """Covers failures, unknown outcomes and rollbacks."""
 
     name = "failed"
@@ -37,4 +37,4 @@ class DeploymentFailed(ChangeRequestNotification):
         return f"{_OUTCOME_MESSAGES[context.event.type]} {reason}".strip()
 
 
-KIND: Final = DeploymentFailed()
+KIND: Final = DeploymentFailedNotification()

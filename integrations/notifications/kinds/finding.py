@@ -13,7 +13,7 @@ from integrations.notifications.message import (
 )
 
 
-class FindingOpened(NotificationType):
+class FindingOpenedNotification(NotificationType):
     """Sent to the users who can deploy to the environment, because they can fix it."""
 
     name = "finding"
@@ -47,4 +47,4 @@ class FindingOpened(NotificationType):
         )
 
 
-KIND: Final = FindingOpened()
+KIND: Final = FindingOpenedNotification()

@@ -10,7 +10,7 @@ from releases.audit_events import ReleaseEvent
 from releases.models import ChangeRequest, Comment
 
 
-class QuestionAsked(ChangeRequestNotification):
+class QuestionAskedNotification(ChangeRequestNotification):
     """A question goes to its addressee; a request for changes goes to the requester."""
 
     name = "asked"
@@ -54,4 +54,4 @@ def _get_comment(context: EventContext) -> Comment | None:
     return Comment.objects.filter(pk=context.data.get("comment", 0)).first()
 
 
-KIND: Final = QuestionAsked()
+KIND: Final = QuestionAskedNotification()

@@ -16,7 +16,7 @@ _CLOSE_REASONS: Final[dict[str, str]] = {
 }
 
 
-class RequestRejected(ChangeRequestNotification):
+class RequestRejectedNotification(ChangeRequestNotification):
     """Covers rejected, expired, withdrawn and superseded requests."""
 
     name = "rejected"
@@ -45,4 +45,4 @@ class RequestRejected(ChangeRequestNotification):
         return f"{reason} {context.personal_data.get('comment', '')}".strip()
 
 
-KIND: Final = RequestRejected()
+KIND: Final = RequestRejectedNotification()

@@ -10,7 +10,7 @@ from releases.audit_events import ReleaseEvent
 from releases.models import ChangeRequest, Review
 
 
-class ReviewDue(ChangeRequestNotification):
+class ReviewDueNotification(ChangeRequestNotification):
     """Sent immediately, with one reminder a day later."""
 
     name = "review_owed"
@@ -51,4 +51,4 @@ def _get_review(context: EventContext) -> Review | None:
     return Review.objects.filter(change_request=number).first()
 
 
-KIND: Final = ReviewDue()
+KIND: Final = ReviewDueNotification()

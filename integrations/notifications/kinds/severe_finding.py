@@ -15,7 +15,7 @@ from integrations.notifications.message import (
 )
 
 
-class SevereFinding(NotificationType):
+class SevereFindingNotification(NotificationType):
     """Mandatory for all users who can deploy to the environment."""
 
     name = "found_wrong"
@@ -66,4 +66,4 @@ class SevereFinding(NotificationType):
         )
 
 
-KIND: Final = SevereFinding()
+KIND: Final = SevereFindingNotification()

@@ -10,7 +10,7 @@ from releases.models import ChangeRequest
 from releases.states import ChangeRequestState
 
 
-class VerificationNeeded(ChangeRequestNotification):
+class VerificationNeededNotification(ChangeRequestNotification):
     """Urgent, because the change is rolled back unless it is verified in time."""
 
     name = "word_asked"
@@ -36,4 +36,4 @@ class VerificationNeeded(ChangeRequestNotification):
         return f"{check}. The deployment is rolled back unless it is verified by {until}."
 
 
-KIND: Final = VerificationNeeded()
+KIND: Final = VerificationNeededNotification()

@@ -14,7 +14,7 @@ from releases.models import ChangeRequest, Waiver
 NOTICE_PERIOD: Final = timedelta(days=3)
 
 
-class WaiverExpiring(ChangeRequestNotification):
+class WaiverExpiringNotification(ChangeRequestNotification):
     """Sent three days before expiry."""
 
     name = "waiver_ending"
@@ -54,4 +54,4 @@ def _get_waiver(context: EventContext) -> Waiver | None:
     return Waiver.objects.filter(pk=context.data.get("waiver", 0)).first()
 
 
-KIND: Final = WaiverExpiring()
+KIND: Final = WaiverExpiringNotification()

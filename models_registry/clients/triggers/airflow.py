@@ -14,11 +14,11 @@ from models_registry.clients.triggers.base import (
     RunPhase,
     RunRef,
     RunStatus,
-    ToolOutcomeUnknown,
     TrainingJob,
+    TrainingToolOutcomeUnknown,
     Trigger,
 )
-from models_registry.clients.triggers.http_client import ToolClient, build_basic_auth
+from models_registry.clients.triggers.http_client import TrainingToolClient, build_basic_auth
 from models_registry.models import TriggerKind
 
 _PHASES: Final = {
@@ -69,7 +69,7 @@ class AirflowTrigger:
         )
         return RunStatus(phase, message, run_ref)
 
-    def _get_run(self, client: ToolClient, order: TrainingJob) -> dict[str, Any] | None:
+    def _get_run(self, client: TrainingToolClient, order: TrainingJob) -> dict[str, Any] | None:
         response = client.get(f"{order.address}/dagRuns/{quote(order.own_id)}")
         if response.status == HTTPStatus.NOT_FOUND:
             client.parse_json(
@@ -79,23 +79,23 @@ class AirflowTrigger:
         return client.parse_object(response)
 
 
-def _build_client(order: TrainingJob) -> ToolClient:
+def _build_client(order: TrainingJob) -> TrainingToolClient:
     name = AirflowTrigger.name
     if ":" not in order.secret:
-        return ToolClient(name, {"authorization": f"Bearer {order.secret}"})
+        return TrainingToolClient(name, {"authorization": f"Bearer {order.secret}"})
     if not _is_airflow_3(order):
-        return ToolClient(name, {"authorization": build_basic_auth(order.secret)})
+        return TrainingToolClient(name, {"authorization": build_basic_auth(order.secret)})
     user, _, password = order.secret.partition(":")
-    anonymous = ToolClient(name)
+    anonymous = TrainingToolClient(name)
     response = anonymous.post_json(
         f"{_get_base_url(order)}/auth/token", {"username": user, "password": password}
     )
     token = anonymous.parse_object(response).get("access_token")
     if not isinstance(token, str) or not token:
-        raise ToolOutcomeUnknown(
+        raise TrainingToolOutcomeUnknown(
             "Airflow did not return a token for the configured user and password."
         )
-    return ToolClient(name, {"authorization": f"Bearer {token}"})
+    return TrainingToolClient(name, {"authorization": f"Bearer {token}"})
 
 
 def _is_airflow_3(order: TrainingJob) -> bool:

@@ -11,7 +11,7 @@ from enum import StrEnum
 from typing import Protocol
 
 
-class ToolError(Exception):
+class TrainingToolError(Exception):
     """A call to a training tool failed.
 
     ``sentence`` is the user-facing message. ``wait`` is the requested retry delay in seconds.
@@ -23,15 +23,15 @@ class ToolError(Exception):
         self.wait = wait or 0.0
 
 
-class ToolRejected(ToolError):
+class TrainingToolRejected(TrainingToolError):
     """A permanent failure. No run was started."""
 
 
-class ToolUnavailable(ToolError):
+class TrainingToolUnavailable(TrainingToolError):
     """A transient failure, such as a connection error or rate limit. No run was started."""
 
 
-class ToolOutcomeUnknown(ToolError):
+class TrainingToolOutcomeUnknown(TrainingToolError):
     """The response was missing or invalid, so a run may or may not have started."""
 
 
@@ -92,7 +92,7 @@ class Trigger(Protocol):
     """A client that starts and monitors training runs.
 
     Every method may make network calls, so do not call one inside a transaction. Every method may
-    raise ``ToolRejected``, ``ToolUnavailable`` or ``ToolOutcomeUnknown``.
+    raise ``TrainingToolRejected``, ``TrainingToolUnavailable`` or ``TrainingToolOutcomeUnknown``.
 
     Attributes:
         name: The tool's display name.

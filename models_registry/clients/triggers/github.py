@@ -12,18 +12,22 @@ from http import HTTPStatus
 from typing import Any, Final
 
 from common import github
-from common.http.guard import OutgoingResponse
+from common.http.guard import OutboundResponse
 from common.rate_limits import get_rate_limit_delay
 from models_registry.clients.triggers.base import (
     RunLookup,
     RunPhase,
     RunRef,
     RunStatus,
-    ToolUnavailable,
     TrainingJob,
+    TrainingToolUnavailable,
     Trigger,
 )
-from models_registry.clients.triggers.http_client import ToolClient, get_error_text, sanitize_link
+from models_registry.clients.triggers.http_client import (
+    TrainingToolClient,
+    get_error_text,
+    sanitize_link,
+)
 from models_registry.clients.triggers.run_matching import (
     describe_unidentified_runs,
     get_search_start,
@@ -95,14 +99,14 @@ class GitHubTrigger:
         return _parse_status(client.parse_object(response), run_ref)
 
 
-class _GitHubClient(ToolClient):
+class _GitHubClient(TrainingToolClient):
     """Distinguishes rate limits from permission errors, which GitHub both reports as 403.
 
     See "Rate limits for the REST API" in the GitHub documentation.
     """
 
-    def check_status(self, response: OutgoingResponse, *fine: HTTPStatus) -> None:
-        """Raise ``ToolUnavailable`` with the reset time if the request was rate limited."""
+    def check_status(self, response: OutboundResponse, *fine: HTTPStatus) -> None:
+        """Raise ``TrainingToolUnavailable`` with the reset time if the request was rate limited."""
         wait = get_rate_limit_delay(
             response.status,
             response.headers,
@@ -111,18 +115,18 @@ class _GitHubClient(ToolClient):
         )
         if wait is not None:
             until = datetime.fromtimestamp(time.time() + wait, UTC)
-            raise ToolUnavailable(
+            raise TrainingToolUnavailable(
                 f"GitHub rate limit exceeded until {until:%H:%M} UTC: {get_error_text(response)}",
                 wait=wait,
             )
         super().check_status(response, *fine)
 
 
-def _build_client(order: TrainingJob) -> ToolClient:
-    return _GitHubClient(GitHubTrigger.name, github.api_headers(order.secret))
+def _build_client(order: TrainingJob) -> TrainingToolClient:
+    return _GitHubClient(GitHubTrigger.name, github.build_github_headers(order.secret))
 
 
-def _dispatch(client: ToolClient, order: TrainingJob, *, details: bool) -> OutgoingResponse:
+def _dispatch(client: TrainingToolClient, order: TrainingJob, *, details: bool) -> OutboundResponse:
     inputs = {
         **order.parameters,
         "gatehouse_retraining_request": order.own_id,

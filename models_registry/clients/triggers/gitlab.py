@@ -15,12 +15,12 @@ from models_registry.clients.triggers.base import (
     RunPhase,
     RunRef,
     RunStatus,
-    ToolOutcomeUnknown,
-    ToolRejected,
     TrainingJob,
+    TrainingToolOutcomeUnknown,
+    TrainingToolRejected,
     Trigger,
 )
-from models_registry.clients.triggers.http_client import ToolClient, sanitize_link
+from models_registry.clients.triggers.http_client import TrainingToolClient, sanitize_link
 from models_registry.clients.triggers.run_matching import (
     describe_unidentified_runs,
     get_search_start,
@@ -28,8 +28,8 @@ from models_registry.clients.triggers.run_matching import (
 )
 from models_registry.models import TriggerKind
 
-VARIABLE: Final = "GATEHOUSE_RETRAINING_REQUEST"
-INPUT: Final = "gatehouse_retraining_request"
+REQUEST_ID_VARIABLE: Final = "GATEHOUSE_RETRAINING_REQUEST"
+REQUEST_ID_INPUT: Final = "gatehouse_retraining_request"
 MAX_PIPELINES: Final = 20
 _WAITING: Final = frozenset(
     {"created", "waiting_for_resource", "waiting_for_callback", "preparing", "pending", "scheduled"}
@@ -55,7 +55,7 @@ class GitLabTrigger:
             for pipeline in pipelines:
                 if order.own_id in _get_request_ids(client, order, pipeline):
                     return RunLookup(_build_run_ref(pipeline))
-        except ToolRejected as error:
+        except TrainingToolRejected as error:
             return RunLookup(
                 doubt=f"{describe_unidentified_runs(self.name, 'pipelines', len(pipelines))} {error.sentence}"
             )
@@ -109,12 +109,12 @@ class GitLabInputsTrigger(GitLabTrigger):
                 doubt=describe_unidentified_runs(
                     self.name, "pipelines", unidentified or len(pipelines)
                 )
-                + f" Add inputs.{INPUT} to the pipeline's workflow name."
+                + f" Add inputs.{REQUEST_ID_INPUT} to the pipeline's workflow name."
             )
         return RunLookup()
 
     def build_payload(self, order: TrainingJob) -> dict[str, Any]:
-        builtin_inputs = {INPUT: order.own_id, "gatehouse_model": order.model}
+        builtin_inputs = {REQUEST_ID_INPUT: order.own_id, "gatehouse_model": order.model}
         return {"inputs": {**order.parameters, **builtin_inputs}}
 
 
@@ -130,7 +130,7 @@ class GitLabTokenTrigger:
         return RunLookup(doubt="A GitLab trigger token cannot list pipelines.")
 
     def begin(self, order: TrainingJob) -> RunRef:
-        client = ToolClient(self.name)
+        client = TrainingToolClient(self.name)
         fields = {"token": order.secret, "ref": order.ref}
         fields |= {f"variables[{key}]": value for key, value in _build_variables(order).items()}
         return _build_run_ref(
@@ -145,7 +145,7 @@ class GitLabTokenTrigger:
 
 
 def _list_pipelines(
-    client: ToolClient, order: TrainingJob, since: datetime
+    client: TrainingToolClient, order: TrainingJob, since: datetime
 ) -> list[Mapping[str, Any]]:
     """List the API-created pipelines updated since the given time, newest first."""
     pipelines = client.parse_json(
@@ -158,24 +158,28 @@ def _list_pipelines(
         )
     )
     if not isinstance(pipelines, list):
-        raise ToolOutcomeUnknown("GitLab returned JSON in an unexpected format.")
+        raise TrainingToolOutcomeUnknown("GitLab returned JSON in an unexpected format.")
     return pipelines
 
 
-def _build_client(order: TrainingJob) -> ToolClient:
-    return ToolClient(GitLabTrigger.name, {"private-token": order.secret})
+def _build_client(order: TrainingJob) -> TrainingToolClient:
+    return TrainingToolClient(GitLabTrigger.name, {"private-token": order.secret})
 
 
 def _build_variables(order: TrainingJob) -> dict[str, str]:
-    return {**order.parameters, VARIABLE: order.own_id, "GATEHOUSE_MODEL": order.model}
+    return {**order.parameters, REQUEST_ID_VARIABLE: order.own_id, "GATEHOUSE_MODEL": order.model}
 
 
 def _get_request_ids(
-    client: ToolClient, order: TrainingJob, pipeline: Mapping[str, Any]
+    client: TrainingToolClient, order: TrainingJob, pipeline: Mapping[str, Any]
 ) -> set[str]:
     response = client.get(f"{order.address}/pipelines/{int(pipeline['id'])}/variables")
     variables = client.parse_json(response)
-    return {str(variable.get("value")) for variable in variables if variable.get("key") == VARIABLE}
+    return {
+        str(variable.get("value"))
+        for variable in variables
+        if variable.get("key") == REQUEST_ID_VARIABLE
+    }
 
 
 def _build_run_ref(pipeline: Mapping[str, Any]) -> RunRef:

@@ -10,13 +10,17 @@ from urllib.parse import urlencode, urlsplit
 import orjson
 
 from common.http.guard import (
-    OutgoingBlocked,
-    OutgoingConnectFailed,
-    OutgoingResponse,
-    OutgoingUnavailable,
+    OutboundConnectError,
+    OutboundHostUnavailable,
+    OutboundRequestBlocked,
+    OutboundResponse,
     send,
 )
-from models_registry.clients.triggers.base import ToolOutcomeUnknown, ToolRejected, ToolUnavailable
+from models_registry.clients.triggers.base import (
+    TrainingToolOutcomeUnknown,
+    TrainingToolRejected,
+    TrainingToolUnavailable,
+)
 
 MAX_RESPONSE_BYTES: Final = 4 * 1024 * 1024
 """Fifty workflow runs take about half a megabyte."""
@@ -31,7 +35,7 @@ _FORM_HEADERS: Final = {
 
 
 @dataclass(frozen=True)
-class ToolClient:
+class TrainingToolClient:
     """An HTTP client for one training tool.
 
     Attributes:
@@ -42,24 +46,24 @@ class ToolClient:
     name: str
     headers: Mapping[str, str] = field(default_factory=dict, repr=False)
 
-    def get(self, url: str, **query: str) -> OutgoingResponse:
+    def get(self, url: str, **query: str) -> OutboundResponse:
         """Send a GET request without checking the response status."""
         address = f"{url}?{urlencode(query)}" if query else url
         return self._call("GET", address, {"accept": "application/json"})
 
-    def post_json(self, url: str, body: Any) -> OutgoingResponse:
+    def post_json(self, url: str, body: Any) -> OutboundResponse:
         """Send a JSON document."""
         return self._call("POST", url, _JSON_HEADERS, orjson.dumps(body))
 
-    def post_form(self, url: str, fields: Mapping[str, str], **headers: str) -> OutgoingResponse:
+    def post_form(self, url: str, fields: Mapping[str, str], **headers: str) -> OutboundResponse:
         """Post a form with optional extra headers."""
         return self._call("POST", url, {**_FORM_HEADERS, **headers}, urlencode(fields).encode())
 
-    def send(self, url: str, body: bytes, headers: Mapping[str, str]) -> OutgoingResponse:
+    def send(self, url: str, body: bytes, headers: Mapping[str, str]) -> OutboundResponse:
         """Post a raw body."""
         return self._call("POST", url, headers, body)
 
-    def parse_json(self, response: OutgoingResponse, *allowed: HTTPStatus) -> Any:
+    def parse_json(self, response: OutboundResponse, *allowed: HTTPStatus) -> Any:
         """Check the status and return the parsed JSON body.
 
         Raises:
@@ -70,49 +74,49 @@ class ToolClient:
         try:
             return orjson.loads(response.content if response.is_complete else b"")
         except orjson.JSONDecodeError:
-            raise ToolOutcomeUnknown(
+            raise TrainingToolOutcomeUnknown(
                 f"{self.name} returned HTTP {response.status} with {_describe_body(response)} instead "
                 "of JSON. Check that the URL points to the REST API and not to a sign-in page."
             ) from None
 
-    def parse_object(self, response: OutgoingResponse, *allowed: HTTPStatus) -> dict[str, Any]:
+    def parse_object(self, response: OutboundResponse, *allowed: HTTPStatus) -> dict[str, Any]:
         """Check the status and return the body, which must be a JSON object."""
         body = self.parse_json(response, *allowed)
         if isinstance(body, dict):
             return body
-        raise ToolOutcomeUnknown(f"{self.name} returned JSON in an unexpected format.")
+        raise TrainingToolOutcomeUnknown(f"{self.name} returned JSON in an unexpected format.")
 
-    def check_status(self, response: OutgoingResponse, *allowed: HTTPStatus) -> None:
+    def check_status(self, response: OutboundResponse, *allowed: HTTPStatus) -> None:
         """Raise a ``ToolError`` unless the status is 2xx or one of the allowed statuses."""
         status = response.status
         if status in allowed or HTTPStatus.OK <= status < HTTPStatus.MULTIPLE_CHOICES:
             return
         message = f"{self.name} returned HTTP {status}{_format_error_detail(response)}"
         if status == HTTPStatus.TOO_MANY_REQUESTS:
-            raise ToolUnavailable(message, wait=response.retry_after_seconds)
+            raise TrainingToolUnavailable(message, wait=response.retry_after_seconds)
         if status >= HTTPStatus.INTERNAL_SERVER_ERROR or status in _TIMEOUT_STATUSES:
-            raise ToolOutcomeUnknown(message, wait=response.retry_after_seconds)
+            raise TrainingToolOutcomeUnknown(message, wait=response.retry_after_seconds)
         if HTTPStatus.MULTIPLE_CHOICES <= status < HTTPStatus.BAD_REQUEST:
-            raise ToolRejected(
+            raise TrainingToolRejected(
                 f"{self.name} returned a redirect (HTTP {status}), and redirects are not "
                 "followed. Use the final URL, or authenticate with a token."
             )
-        raise ToolRejected(message)
+        raise TrainingToolRejected(message)
 
     def _call(
         self, method: str, url: str, headers: Mapping[str, str], body: bytes = b""
-    ) -> OutgoingResponse:
+    ) -> OutboundResponse:
         all_headers = {"user-agent": "Gatehouse", **headers, **self.headers}
         try:
             return send(method, url, body, all_headers, max_bytes=MAX_RESPONSE_BYTES)
-        except OutgoingBlocked as error:
-            raise ToolRejected(error.message) from error
-        except OutgoingConnectFailed as error:
-            raise ToolUnavailable(error.message) from error
-        except OutgoingUnavailable as error:
-            raise ToolOutcomeUnknown(error.message) from error
+        except OutboundRequestBlocked as error:
+            raise TrainingToolRejected(error.message) from error
+        except OutboundConnectError as error:
+            raise TrainingToolUnavailable(error.message) from error
+        except OutboundHostUnavailable as error:
+            raise TrainingToolOutcomeUnknown(error.message) from error
         except UnicodeEncodeError as error:
-            raise ToolRejected(
+            raise TrainingToolRejected(
                 "The secret or URL contains characters that are not valid in an HTTP request."
             ) from error
 
@@ -133,7 +137,7 @@ def sanitize_link(url: object) -> str:
     return url if parts.scheme in {"http", "https"} and parts.hostname else ""
 
 
-def get_error_text(response: OutgoingResponse) -> str:
+def get_error_text(response: OutboundResponse) -> str:
     """Return a response's error message as one line, or an empty string for an HTML page."""
     try:
         message = _find_error_message(orjson.loads(response.content))
@@ -142,7 +146,7 @@ def get_error_text(response: OutgoingResponse) -> str:
     return "".join(char for char in message if char.isprintable()).strip()[:MAX_DETAIL_LENGTH]
 
 
-def _format_error_detail(response: OutgoingResponse) -> str:
+def _format_error_detail(response: OutboundResponse) -> str:
     message = get_error_text(response)
     return f": {message}" if message else "."
 
@@ -161,7 +165,7 @@ def _find_error_message(document: Any) -> str:
     )
 
 
-def _describe_body(response: OutgoingResponse) -> str:
+def _describe_body(response: OutboundResponse) -> str:
     kind = response.headers.get("content-type", "").partition(";")[0].strip().lower()
     prefix = response.content[:200].lstrip().lower()
     if "html" in kind or prefix.startswith((b"<!doctype", b"<html")):

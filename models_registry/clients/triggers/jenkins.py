@@ -10,24 +10,24 @@ from datetime import datetime
 from http import HTTPStatus
 from typing import Any, Final
 
-from common.http.guard import OutgoingResponse
+from common.http.guard import OutboundResponse
 from models_registry.clients.triggers.base import (
     RunLookup,
     RunPhase,
     RunRef,
     RunStatus,
-    ToolRejected,
     TrainingJob,
+    TrainingToolRejected,
     Trigger,
 )
-from models_registry.clients.triggers.http_client import ToolClient, build_basic_auth
+from models_registry.clients.triggers.http_client import TrainingToolClient, build_basic_auth
 from models_registry.clients.triggers.run_matching import (
     describe_unidentified_runs,
     get_search_start,
 )
 from models_registry.models import TriggerKind
 
-PARAMETER: Final = "GATEHOUSE_RETRAINING_REQUEST"
+REQUEST_ID_PARAMETER: Final = "GATEHOUSE_RETRAINING_REQUEST"
 MAX_BUILDS: Final = 50
 _PARAMETERS: Final = "actions[parameters[name,value]]"
 _QUEUE_ITEM_PATH: Final = re.compile(r"/queue/item/([0-9]{1,18})/?\Z")
@@ -65,7 +65,7 @@ class JenkinsTrigger:
                 doubt=describe_unidentified_runs(
                     self.name, "builds", unidentified or len(recent_builds)
                 )
-                + f" Declare the parameter {PARAMETER} in the job."
+                + f" Declare the parameter {REQUEST_ID_PARAMETER} in the job."
             )
         return RunLookup()
 
@@ -109,23 +109,27 @@ class JenkinsTrigger:
         )
 
 
-def _build_client(order: TrainingJob) -> ToolClient:
+def _build_client(order: TrainingJob) -> TrainingToolClient:
     is_pair = ":" in order.secret
     header = build_basic_auth(order.secret) if is_pair else f"Bearer {order.secret}"
-    return ToolClient(JenkinsTrigger.name, {"authorization": header})
+    return TrainingToolClient(JenkinsTrigger.name, {"authorization": header})
 
 
 def _get_base_url(order: TrainingJob) -> str:
     return order.address.partition("/job/")[0]
 
 
-def _post_build(client: ToolClient, order: TrainingJob, **headers: str) -> OutgoingResponse:
-    fields = {**order.parameters, PARAMETER: order.own_id, "GATEHOUSE_MODEL": order.model}
+def _post_build(client: TrainingToolClient, order: TrainingJob, **headers: str) -> OutboundResponse:
+    fields = {
+        **order.parameters,
+        REQUEST_ID_PARAMETER: order.own_id,
+        "GATEHOUSE_MODEL": order.model,
+    }
     return client.post_form(f"{order.address}/buildWithParameters", fields, **headers)
 
 
-def _check_job_has_parameters(client: ToolClient, order: TrainingJob) -> None:
-    """Raise ``ToolRejected`` if the job has no parameters yet.
+def _check_job_has_parameters(client: TrainingToolClient, order: TrainingJob) -> None:
+    """Raise ``TrainingToolRejected`` if the job has no parameters yet.
 
     Jenkins responds to such a job with an opaque server error
     (jenkins.model.ParameterizedJobMixIn.doBuildWithParameters). It learns a Jenkinsfile's
@@ -137,13 +141,13 @@ def _check_job_has_parameters(client: ToolClient, order: TrainingJob) -> None:
         or []
     )
     if not any((job_property or {}).get("parameterDefinitions") for job_property in properties):
-        raise ToolRejected(
+        raise TrainingToolRejected(
             "The Jenkins job has no parameters yet. Run it once in Jenkins to load the "
             "parameters from the Jenkinsfile, then request retraining again."
         )
 
 
-def _get_crumb_headers(client: ToolClient, order: TrainingJob) -> dict[str, str]:
+def _get_crumb_headers(client: TrainingToolClient, order: TrainingJob) -> dict[str, str]:
     """Return the headers for a CSRF crumb and its session.
 
     Jenkins requires a crumb with a password, but not with an API token.
@@ -159,7 +163,7 @@ def _get_request_id(item: Mapping[str, Any]) -> str:
         (
             str(pair.get("value"))
             for pair in _iter_parameters(item)
-            if pair.get("name") == PARAMETER
+            if pair.get("name") == REQUEST_ID_PARAMETER
         ),
         "",
     )
@@ -185,7 +189,7 @@ def _build_ref(order: TrainingJob, number: object) -> RunRef:
 
 
 def _get_build_status(
-    client: ToolClient, order: TrainingJob, run_ref: RunRef, number: str
+    client: TrainingToolClient, order: TrainingJob, run_ref: RunRef, number: str
 ) -> RunStatus:
     response = client.get(f"{order.address}/{number}/api/json", tree="building,result")
     if response.status == HTTPStatus.NOT_FOUND:

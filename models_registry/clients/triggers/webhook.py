@@ -18,11 +18,11 @@ from models_registry.clients.triggers.base import (
     RunPhase,
     RunRef,
     RunStatus,
-    ToolRejected,
     TrainingJob,
+    TrainingToolRejected,
     Trigger,
 )
-from models_registry.clients.triggers.http_client import ToolClient
+from models_registry.clients.triggers.http_client import TrainingToolClient
 from models_registry.models import TriggerKind
 
 
@@ -45,8 +45,8 @@ class WebhookTrigger:
                 decode_signing_secret(order.secret), order.own_id, timestamp, body
             )
         except SecretUnreadable as error:
-            raise ToolRejected(f"Cannot sign the webhook: {error}") from error
-        client = ToolClient(self.name)
+            raise TrainingToolRejected(f"Cannot sign the webhook: {error}") from error
+        client = TrainingToolClient(self.name)
         headers = {
             "content-type": "application/json",
             "idempotency-key": order.own_id,

@@ -6,7 +6,7 @@ from typing import Any, Final
 
 from django.core.management.base import BaseCommand, CommandError
 
-from audit.recording.origin import Origin, use_origin
+from audit.recording.origin import RequestOrigin, use_request_origin
 from models_registry.models import ModelVersion, Registry, Sync, SyncPhase, SyncResult
 from models_registry.workers import registry_sync
 from models_registry.workers.reconcile import ProgressCallback
@@ -34,7 +34,7 @@ class Command(BaseCommand):
     def handle(self, *args: Any, **options: Any) -> None:
         """Sync each registry in turn. Exit with status 1 if any sync fails."""
         registries = self._find_registries(options["which"])
-        with use_origin(Origin("command")):
+        with use_request_origin(RequestOrigin("command")):
             results = [self._sync(registry, options) for registry in registries]
         if not all(results):
             raise SystemExit(1)
@@ -98,4 +98,4 @@ class Command(BaseCommand):
                 self.stdout.write(f"{label}: read files for {done} of {total} versions.")
 
         if total:
-            registry_sync.read_waiting_files(registry.pk, tell=tell)
+            registry_sync.scan_pending_version_files(registry.pk, tell=tell)

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from typing import Any, Final
 
 from catalog.models import ConfigChange, User
-from catalog.models.visibility import project_is_visible_sql
+from catalog.models.visibility import build_project_is_visible_sql
 from portal.inbox.section import InboxSection
 from releases.changes.list_rows import RequestSummary
 
@@ -26,7 +26,10 @@ class ConfigChangesSection(InboxSection):
     @property
     def from_clause(self) -> str:
         """Include organization-wide changes, which have no project."""
-        return f"FROM {self.source} WHERE cr.project_id IS NULL OR {project_is_visible_sql('cr.project_id')}"
+        return (
+            f"FROM {self.source} WHERE cr.project_id IS NULL OR "
+            f"{build_project_is_visible_sql('cr.project_id')}"
+        )
 
     def load_rows(self, ids: Sequence[int]) -> list[Any]:
         changes = ConfigChange.objects.filter(pk__in=ids).defer("diff", "arguments")

@@ -5,7 +5,7 @@ from typing import Any, Final
 
 from catalog.models import User
 from deployments.executors.registry import get_executors
-from portal.inbox.section import InboxSection, can_deploy_sql
+from portal.inbox.section import InboxSection, build_can_deploy_sql
 from releases.changes.list_rows import RequestSummary
 
 
@@ -19,7 +19,7 @@ class ManualDeploymentsSection(InboxSection):
         JOIN releases_changerequest cr ON cr.number = d.change_request_id
         JOIN deployments_target t ON t.environment_id = d.environment_id
         WHERE d.state = 'waiting' AND t.executor = ANY(%(by_hand)s)
-          AND {can_deploy_sql("d.environment_id")}"""
+          AND {build_can_deploy_sql("d.environment_id")}"""
     order = "d.give_up_at"
     note_sql = """CASE
         WHEN cr.held_by ->> 0 IS NOT NULL THEN 'Do not deploy now. ' || (cr.held_by ->> 0)

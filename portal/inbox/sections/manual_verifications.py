@@ -5,7 +5,7 @@ from typing import Any, Final
 
 from catalog.models import User
 from deployments.checks.registry import get_check_kinds
-from portal.inbox.section import InboxSection, can_deploy_sql
+from portal.inbox.section import InboxSection, build_can_deploy_sql
 from releases.changes.list_rows import RequestSummary
 
 
@@ -20,7 +20,7 @@ class ManualVerificationsSection(InboxSection):
         JOIN releases_changerequest cr ON cr.number = d.change_request_id
         WHERE s.state = 'running' AND s.verb = 'verify'
           AND s.record #>> '{{check,kind}}' = ANY(%(said)s) AND s.record -> 'word' IS NULL
-          AND {can_deploy_sql("d.environment_id")}"""
+          AND {build_can_deploy_sql("d.environment_id")}"""
     order = "s.started_at"
     note_sql = "s.title || '. ' || s.sentence"
     needs_action = True

@@ -6,7 +6,7 @@ from typing import Any, Final
 from catalog.models import User
 from deployments.findings.display import FindingRow
 from models_registry.models import Finding
-from portal.inbox.section import InboxSection, can_deploy_sql
+from portal.inbox.section import InboxSection, build_can_deploy_sql
 from releases.changes.list_rows import RequestSummary
 
 
@@ -18,7 +18,7 @@ class OpenFindingsSection(InboxSection):
     position = 5
     source = f"""(
             SELECT f.id AS number, f.project_id, f.severity FROM models_registry_finding f
-            WHERE f.state = 'open' AND {can_deploy_sql("f.environment_id")}
+            WHERE f.state = 'open' AND {build_can_deploy_sql("f.environment_id")}
         ) cr WHERE true"""  # noqa: S608 -- composed of constants
     order = "array_position(ARRAY['critical', 'high', 'medium', 'low'], cr.severity::text), cr.number DESC"
     page_size = 20

@@ -6,7 +6,7 @@ from typing import Any
 from django.core.management.base import BaseCommand
 from django.db import transaction
 
-from audit.recording.origin import Origin, use_origin
+from audit.recording.origin import RequestOrigin, use_request_origin
 from audit.recording.record import record
 from catalog.models import get_system_user
 from portal.audit_events import PortalEvent
@@ -23,7 +23,7 @@ class Command(BaseCommand):
     def handle(self, *args: Any, **options: Any) -> None:
         system_account, failed = get_system_user(), options["failed"]
         event = PortalEvent.BACKUP_FAILED if failed else PortalEvent.BACKED_UP
-        with use_origin(Origin("command")), transaction.atomic(durable=True):
+        with use_request_origin(RequestOrigin("command")), transaction.atomic(durable=True):
             record(
                 event,
                 subject=system_account,

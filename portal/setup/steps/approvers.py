@@ -15,7 +15,7 @@ from portal.setup.state import SetupState
 from portal.setup.step import SetupStep, StepProgress
 from releases.policy.document import ApprovalRule
 from releases.policy.document.descriptions import describe_approvers
-from releases.policy.quorum import Rule, check_feasibility
+from releases.policy.quorum import QuorumRule, check_quorum_feasibility
 
 
 class ApproversForm(forms.Form):
@@ -52,8 +52,11 @@ class ApproversStep(SetupStep):
         if not any(state.rules):
             return StepProgress(is_done=True, messages=["These policies require no approvals."])
         results = (
-            check_feasibility(
-                [Rule(rule.name, rule.required, _get_approver_ids(rule, state)) for rule in rules]
+            check_quorum_feasibility(
+                [
+                    QuorumRule(rule.name, rule.required, _get_approver_ids(rule, state))
+                    for rule in rules
+                ]
             )
             for rules in state.rules
         )

@@ -7,10 +7,14 @@ from typing import Final
 from django.urls import reverse
 
 from deployments.models import Cluster, ConnectionTestResult, Target
-from deployments.observation.display import NO_WATCHER, NOT_OBSERVED_YET, get_live_states
+from deployments.observation.display import (
+    NO_WATCHER_MESSAGE,
+    NOT_OBSERVED_YET_MESSAGE,
+    get_live_states,
+)
 from portal.system.component import Component, ComponentGroup, ComponentStatus
 
-_BENIGN_REASONS: Final = ("", NOT_OBSERVED_YET, NO_WATCHER)
+_BENIGN_REASONS: Final = ("", NOT_OBSERVED_YET_MESSAGE, NO_WATCHER_MESSAGE)
 """Reasons for a missing observation that are not the cluster's fault."""
 
 

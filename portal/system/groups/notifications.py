@@ -12,12 +12,12 @@ from integrations.notifications.models import Delivery, DeliveryState, Subscript
 from integrations.notifications.pausing import PAUSED_MESSAGE
 from portal.system.component import Component, ComponentGroup, ComponentStatus
 
-LOOKBACK: Final = timedelta(days=1)
+FAILURE_LOOKBACK_PERIOD: Final = timedelta(days=1)
 MAX_ROWS: Final = 20
 
 
 def _check_notifications() -> Iterator[Component]:
-    since = timezone.now() - LOOKBACK
+    since = timezone.now() - FAILURE_LOOKBACK_PERIOD
     undelivered = Delivery.objects.filter(state=DeliveryState.FAILED, created_at__gte=since)
     counts = undelivered.order_by().values("answer").annotate(count=Count("pk")).order_by("-count")
     failures = list(counts[:MAX_ROWS])

@@ -18,7 +18,7 @@ from releases.models import ChangeRequest
 QUEUES: Final = {"default": "Background tasks", "carry_out": "Deployment tasks"}
 MAX_QUEUE_LENGTH: Final = 500
 """A longer queue means that the workers are not keeping up."""
-MAX_WAIT: Final = timedelta(minutes=5)
+MAX_QUEUE_WAIT_TIME: Final = timedelta(minutes=5)
 
 
 def _check_queues() -> Iterator[Component]:
@@ -60,7 +60,7 @@ def _check_wait_time(name: str, since: object, url: str) -> Component:
     waited = timezone.now() - since  # type: ignore[operator]  # a datetime
     return Component(
         name=name,
-        status=ComponentStatus.BAD if waited > MAX_WAIT else ComponentStatus.GOOD,
+        status=ComponentStatus.BAD if waited > MAX_QUEUE_WAIT_TIME else ComponentStatus.GOOD,
         message=f"The oldest has been waiting for {duration(int(waited.total_seconds()))}.",
         url=url,
     )

@@ -16,7 +16,7 @@ from django.utils import timezone
 from catalog.models import ArtifactKind, ArtifactVersion, User
 from models_registry.models import RetrainingRequest
 from releases.approvals.duties.delegations import Delegations, load_delegations
-from releases.contents.authorship import Authors, match_authors
+from releases.contents.authorship import ReleaseAuthors, match_authors
 from releases.errors import SelfApproval
 from releases.models import ChangeKind, ChangeRequest
 
@@ -29,7 +29,7 @@ _IS_PRINCIPAL: Final = (
 
 
 @dataclass(frozen=True)
-class Involvement:
+class ChangeInvolvement:
     """The people involved in one change.
 
     Attributes:
@@ -56,11 +56,11 @@ class Involvement:
             return _IS_PRINCIPAL
         return ""
 
-    def including(self, people: Iterable[int], reason: str) -> "Involvement":
+    def including(self, people: Iterable[int], reason: str) -> "ChangeInvolvement":
         """Return a copy with more people. Those already involved keep their reason."""
         return replace(self, direct={**dict.fromkeys(people, reason), **self.direct})
 
-    def with_uploaders(self, people: Iterable[int]) -> "Involvement":
+    def with_uploaders(self, people: Iterable[int]) -> "ChangeInvolvement":
         """Return a copy that includes these uploaders of manual evidence."""
         return self.including(people, _UPLOADED)
 
@@ -81,9 +81,9 @@ class Involvement:
 def find_involvement(
     change_request: ChangeRequest,
     versions: Sequence[ArtifactVersion],
-    authors: Authors,
+    authors: ReleaseAuthors,
     earlier_approvers: AbstractSet[int] = frozenset(),
-) -> Involvement:
+) -> ChangeInvolvement:
     """Return who is involved, except uploaders: those are known once the gates have been evaluated.
 
     Args:
@@ -99,25 +99,25 @@ def find_involvement(
     direct |= _find_trainers(versions)
     direct[release.sealed_by_id] = "created this release"
     direct[change_request.requested_by_id] = "requested this change"
-    return Involvement(
+    return ChangeInvolvement(
         direct, load_delegations(change_request.project_id), _get_requester_actions(change_request)
     )
 
 
-def recorded_involvement(change_request: ChangeRequest) -> Involvement:
+def get_recorded_involvement(change_request: ChangeRequest) -> ChangeInvolvement:
     """Return who was involved at the last evaluation; for requests that have started deploying."""
     people = change_request.contributors.values_list("person", flat=True)
-    return Involvement(
+    return ChangeInvolvement(
         dict.fromkeys(people, "were involved in this change"),
         load_delegations(change_request.project_id),
         _get_requester_actions(change_request),
     )
 
 
-def model_involvement(version: ArtifactVersion) -> Involvement:
+def get_model_involvement(version: ArtifactVersion) -> ChangeInvolvement:
     """Return who trained or registered a model version, independently of any change request."""
     direct = {**match_authors([version]).known, **_find_trainers([version])}
-    return Involvement(direct, load_delegations(version.artifact.project_id))
+    return ChangeInvolvement(direct, load_delegations(version.artifact.project_id))
 
 
 def require_independent_verifier(change_request: ChangeRequest, user: User) -> None:
@@ -130,7 +130,7 @@ def require_independent_verifier(change_request: ChangeRequest, user: User) -> N
     """
     environment = change_request.environment
     if environment.protected and change_request.kind != ChangeKind.ROLLBACK:
-        recorded_involvement(change_request).require_uninvolved(
+        get_recorded_involvement(change_request).require_uninvolved(
             user, f"{environment.name} is protected, so you cannot verify your own change"
         )
 

@@ -5,17 +5,19 @@ from dataclasses import replace
 from typing import Final
 
 from catalog.models import User, UserKind
-from releases.approvals.duties.involvement import Involvement
+from releases.approvals.duties.involvement import ChangeInvolvement
 from releases.evidence.current_reports import CurrentReports, get_report_label
 from releases.gates import GateItem, GateOutcome, GateReport
-from releases.gates.messages import report_name
-from releases.gates.violations import UNLISTED
+from releases.gates.messages import format_report_name
+from releases.gates.violations import UNLISTED_FINDINGS_MARKER
 from releases.models import Evidence
 from releases.states import GateVerdict
 from report_formats.kind import as_list, as_mapping
 from report_formats.readers.vex.base import SUPPRESSING_STATUSES
 
-IGNORED_VEX: Final = "VEX statements uploaded by someone involved in this change were ignored."
+IGNORED_VEX_MESSAGE: Final = (
+    "VEX statements uploaded by someone involved in this change were ignored."
+)
 
 _MAX_NAMED: Final = 5
 
@@ -36,19 +38,19 @@ def block_manual_evidence(
     """
     names = ", ".join(get_report_label(report) for report in manual[:_MAX_NAMED])
     problem = (
-        f"This gate requires evidence from CI, but the {report_name(manual[0].kind)} for {item} "
+        f"This gate requires evidence from CI, but the {format_report_name(manual[0].kind)} for {item} "
         f"was uploaded manually: {names}."
     )
     return GateOutcome(
         GateVerdict.INCONCLUSIVE if outcome.outcome.is_passing else outcome.outcome,
         problem if outcome.outcome.is_passing else f"{problem} {outcome.message}",
         "Upload a report with the same name from the pipeline, using a service account.",
-        {**outcome.violations, problem: 1, UNLISTED: 1},
+        {**outcome.violations, problem: 1, UNLISTED_FINDINGS_MARKER: 1},
     )
 
 
-def without_own_vex(
-    vex: CurrentReports, people: frozenset[int], involvement: Involvement
+def exclude_self_uploaded_vex(
+    vex: CurrentReports, people: frozenset[int], involvement: ChangeInvolvement
 ) -> list[GateReport]:
     """Return the VEX reports without the suppressions that involved people uploaded.
 

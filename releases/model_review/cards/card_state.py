@@ -15,7 +15,7 @@ from releases.models import CardRevision
 
 
 @dataclass(frozen=True)
-class CardState:
+class ModelCardState:
     """The state of a card's current revision.
 
     Attributes:
@@ -28,11 +28,11 @@ class CardState:
     gate_input: GateModelCard
 
 
-CardStates: TypeAlias = Mapping[int, CardState]
+ModelCardStateMap: TypeAlias = Mapping[int, ModelCardState]
 """Keyed by artifact version ID."""
 
 
-def load_card_states(versions: Collection[int], at: datetime) -> CardStates:
+def load_card_states(versions: Collection[int], at: datetime) -> ModelCardStateMap:
     """Return the card states of the versions that have a card, in one query."""
     rows = CardRevision.objects.filter(
         card__artifact_version__in=versions, number=F("card__revision")
@@ -48,7 +48,7 @@ def get_missing_revision_fields(revision: CardRevision) -> list[str]:
     return get_missing_fields(revision.content, has_owner=has_owner, risk_tier=revision.risk_tier)
 
 
-def _build_state(revision: CardRevision, at: datetime) -> CardState:
+def _build_state(revision: CardRevision, at: datetime) -> ModelCardState:
     card = revision.card
     missing = get_missing_revision_fields(revision)
     overdue = card.is_overdue(at)
@@ -75,6 +75,6 @@ def _build_state(revision: CardRevision, at: datetime) -> CardState:
     if overdue or not card.is_reviewed:
         remedies.append("Ask a user who did not write the card to review it.")
     message = f"Model card: {'; '.join(problems)}." if problems else ""
-    return CardState(
+    return ModelCardState(
         revision.digest, card.next_review_at, GateModelCard(facts, message, " ".join(remedies))
     )

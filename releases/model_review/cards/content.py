@@ -20,9 +20,9 @@ from releases.model_review.cards.fields import (
     CardFieldType,
 )
 
-Row: TypeAlias = dict[str, str]
-Value: TypeAlias = str | list[str] | list[Row]
-CardContent: TypeAlias = dict[str, Value]
+CardTableRow: TypeAlias = dict[str, str]
+CardFieldValue: TypeAlias = str | list[str] | list[CardTableRow]
+CardContent: TypeAlias = dict[str, CardFieldValue]
 """Values by field name. Empty fields are omitted."""
 
 OWNER_TITLE: Final = "Owner"
@@ -51,7 +51,7 @@ def clean_content(document: Mapping[str, Any]) -> CardContent:
     return {field.name: content[field.name] for field in CARD_FIELDS if field.name in content}
 
 
-def clean_card_field(name: str, value: Any) -> Value:
+def clean_card_field(name: str, value: Any) -> CardFieldValue:
     """Return one field's normalized value.
 
     Raises:
@@ -145,13 +145,13 @@ def _clean_list(field: CardField, value: Any) -> list[str]:
     return list(dict.fromkeys(filter(None, normalized)))
 
 
-def _clean_table(field: CardField, value: Any) -> list[Row]:
+def _clean_table(field: CardField, value: Any) -> list[CardTableRow]:
     rows = _validate_list(field, value, MAX_TABLE_ROWS, "rows")
     normalized = (_clean_row(field, row, number) for number, row in enumerate(rows, 1))
     return [row for row in normalized if row]
 
 
-def _clean_row(field: CardField, value: Any, number: int) -> Row:
+def _clean_row(field: CardField, value: Any, number: int) -> CardTableRow:
     prefix = f"Row {number}: "
     names = [column.name for column in field.columns]
     if not isinstance(value, Mapping) or not set(value) <= set(names):
@@ -174,7 +174,7 @@ def _clean_row(field: CardField, value: Any, number: int) -> Row:
     return row
 
 
-def _validate_reference(row: Row, prefix: str) -> None:
+def _validate_reference(row: CardTableRow, prefix: str) -> None:
     if urlsplit(row["url"]).scheme not in _URL_SCHEMES or " " in row["url"]:
         message = (
             f"{prefix}{row['url'][:80]!r} is not a valid URL. Use an http:// or https:// URL "
@@ -188,24 +188,24 @@ def _validate_reference(row: Row, prefix: str) -> None:
         )
 
 
-def _validate_dataset(row: Row, prefix: str) -> None:
+def _validate_dataset(row: CardTableRow, prefix: str) -> None:
     if " " in row.get("link", ""):
         raise InvalidInput.for_field(
             "datasets", f"{prefix}the link must not contain spaces. Replace them with %20."
         )
 
 
-def _validate_metric(row: Row, prefix: str) -> None:
+def _validate_metric(row: CardTableRow, prefix: str) -> None:
     if "value" not in row:
         raise InvalidInput.for_field("metrics", f"{prefix}{row['type'][:80]} has no value.")
 
 
-_ROW_VALIDATORS: Final[Mapping[str, Callable[[Row, str], None]]] = {
+_ROW_VALIDATORS: Final[Mapping[str, Callable[[CardTableRow, str], None]]] = {
     "references": _validate_reference,
     "datasets": _validate_dataset,
     "metrics": _validate_metric,
 }
-_CLEANERS: Final[Mapping[CardFieldType, Callable[[CardField, Any], Value]]] = {
+_CLEANERS: Final[Mapping[CardFieldType, Callable[[CardField, Any], CardFieldValue]]] = {
     CardFieldType.TEXT: _clean_text,
     CardFieldType.LINE: _clean_line,
     CardFieldType.CHOICE: _clean_choice,

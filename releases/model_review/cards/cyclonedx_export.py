@@ -12,13 +12,13 @@ from audit.entries.timestamps import format_utc
 from releases.model_review.cards.cyclonedx_properties import (
     COMPLETE,
     DIGEST,
-    NEXT_REVIEW_AT,
-    OUT_OF_SCOPE,
-    OWNER,
-    REVIEWED_AT,
-    REVISION,
-    REVISION_DIGEST,
-    RISK_TIER,
+    NEXT_REVIEW_AT_PROPERTY,
+    OUT_OF_SCOPE_PROPERTY,
+    OWNER_PROPERTY,
+    REVIEWED_AT_PROPERTY,
+    REVISION_DIGEST_PROPERTY,
+    REVISION_PROPERTY,
+    RISK_TIER_PROPERTY,
 )
 from releases.model_review.cards.licenses import SPDX_IDENTIFIERS
 from releases.models import CardRevision
@@ -144,15 +144,17 @@ def _rename_columns(row: Mapping[str, str], names: Mapping[str, str]) -> dict[st
 def _build_properties(revision: CardRevision) -> list[dict[str, str]]:
     card = revision.card
     is_reviewed = card.reviewed_revision == revision.number and not card.is_sent_back
-    properties = [(OUT_OF_SCOPE, text) for text in revision.content.get("out_of_scope", ())]
+    properties = [
+        (OUT_OF_SCOPE_PROPERTY, text) for text in revision.content.get("out_of_scope", ())
+    ]
     properties += [
-        (RISK_TIER, revision.risk_tier),
-        (OWNER, revision.owner.username if revision.owner else ""),
-        (REVISION, str(revision.number)),
-        (REVISION_DIGEST, revision.digest),
+        (RISK_TIER_PROPERTY, revision.risk_tier),
+        (OWNER_PROPERTY, revision.owner.username if revision.owner else ""),
+        (REVISION_PROPERTY, str(revision.number)),
+        (REVISION_DIGEST_PROPERTY, revision.digest),
         (COMPLETE, "yes" if revision.is_complete else "no"),
-        (REVIEWED_AT, format_utc(card.reviewed_at) or "" if is_reviewed else ""),
-        (NEXT_REVIEW_AT, format_utc(card.next_review_at) or ""),
+        (REVIEWED_AT_PROPERTY, format_utc(card.reviewed_at) or "" if is_reviewed else ""),
+        (NEXT_REVIEW_AT_PROPERTY, format_utc(card.next_review_at) or ""),
     ]
     return [{"name": name, "value": value} for name, value in properties if value]
 

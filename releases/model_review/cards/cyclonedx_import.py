@@ -6,9 +6,9 @@ from typing import Any, Final
 from releases.model_review.cards.cyclonedx_properties import (
     DIGEST,
     EXPORT_ONLY_PROPERTIES,
-    OUT_OF_SCOPE,
-    OWNER,
-    RISK_TIER,
+    OUT_OF_SCOPE_PROPERTY,
+    OWNER_PROPERTY,
+    RISK_TIER_PROPERTY,
 )
 from releases.model_review.cards.fields import REFERENCE_KINDS
 from releases.model_review.cards.import_result import DocumentReader, ParsedCard, format_path
@@ -26,7 +26,11 @@ _LIST_FIELDS: Final = {
     "useCases": "intended_use", "users": "users", "technicalLimitations": "limitations",
     "performanceTradeoffs": "tradeoffs",
 }  # fmt: skip
-_GATEHOUSE_PROPERTIES: Final = EXPORT_ONLY_PROPERTIES | {OUT_OF_SCOPE, OWNER, RISK_TIER}
+_GATEHOUSE_PROPERTIES: Final = EXPORT_ONLY_PROPERTIES | {
+    OUT_OF_SCOPE_PROPERTY,
+    OWNER_PROPERTY,
+    RISK_TIER_PROPERTY,
+}
 _GOVERNANCE_COLUMNS: Final = {"owners": "owner", "stewards": "steward", "custodians": "custodian"}
 
 
@@ -223,10 +227,10 @@ def _read_properties(reader: DocumentReader, result: ParsedCard) -> None:
         if not isinstance(value, str) or name not in _GATEHOUSE_PROPERTIES:
             continue
         reader.pop(*path, index)
-        if name == OUT_OF_SCOPE:
+        if name == OUT_OF_SCOPE_PROPERTY:
             items.append((format_path(*path, index), value))
-        elif name == OWNER:
+        elif name == OWNER_PROPERTY:
             result.owner = value
-        elif name == RISK_TIER:
+        elif name == RISK_TIER_PROPERTY:
             result.risk_tier = value
     result.add_rows("out_of_scope", items)

@@ -2,16 +2,22 @@
 
 from typing import Final
 
-OUT_OF_SCOPE: Final = "gatehouse:out-of-scope"
-RISK_TIER: Final = "gatehouse:risk-tier"
-OWNER: Final = "gatehouse:owner"
+OUT_OF_SCOPE_PROPERTY: Final = "gatehouse:out-of-scope"
+RISK_TIER_PROPERTY: Final = "gatehouse:risk-tier"
+OWNER_PROPERTY: Final = "gatehouse:owner"
 DIGEST: Final = "gatehouse:digest"
-REVISION: Final = "gatehouse:revision"
-REVISION_DIGEST: Final = "gatehouse:revision-digest"
+REVISION_PROPERTY: Final = "gatehouse:revision"
+REVISION_DIGEST_PROPERTY: Final = "gatehouse:revision-digest"
 COMPLETE: Final = "gatehouse:complete"
-REVIEWED_AT: Final = "gatehouse:reviewed-at"
-NEXT_REVIEW_AT: Final = "gatehouse:next-review-at"
+REVIEWED_AT_PROPERTY: Final = "gatehouse:reviewed-at"
+NEXT_REVIEW_AT_PROPERTY: Final = "gatehouse:next-review-at"
 EXPORT_ONLY_PROPERTIES: Final = frozenset(
-    {REVISION, REVISION_DIGEST, COMPLETE, REVIEWED_AT, NEXT_REVIEW_AT}
+    {
+        REVISION_PROPERTY,
+        REVISION_DIGEST_PROPERTY,
+        COMPLETE,
+        REVIEWED_AT_PROPERTY,
+        NEXT_REVIEW_AT_PROPERTY,
+    }
 )
 """Properties that describe the exported card itself and are not imported."""

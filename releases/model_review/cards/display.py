@@ -15,7 +15,7 @@ from releases.model_review.cards.fields import (
 )
 from releases.models import CardRevision, ModelCard
 
-DUE_SOON_WITHIN: Final = timedelta(days=30)
+REVIEW_DUE_SOON_PERIOD: Final = timedelta(days=30)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -73,7 +73,7 @@ def get_card_badges(card: ModelCard) -> list[Badge]:
     ]
     if card.is_overdue(now):
         badges.append(Badge(label="Review overdue", tone="bad", icon="alert-octagon"))
-    elif card.next_review_at < now + DUE_SOON_WITHIN:
+    elif card.next_review_at < now + REVIEW_DUE_SOON_PERIOD:
         badges.append(Badge(label="Review due soon", tone="warn", icon="calendar-event"))
     return badges
 

@@ -27,7 +27,7 @@ class CardFieldType(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class Column:
+class CardTableColumn:
     """A table column. If ``choices`` is set, the value must be one of them."""
 
     name: str
@@ -56,12 +56,12 @@ class CardField:
     title: str
     field_type: CardFieldType
     help: str = ""
-    columns: tuple[Column, ...] = ()
+    columns: tuple[CardTableColumn, ...] = ()
     choices: tuple[str, ...] = ()
     is_required: bool = False
 
 
-APPROACHES: Final = (
+LEARNING_APPROACHES: Final = (
     "supervised", "unsupervised", "reinforcement-learning", "semi-supervised", "self-supervised",
 )  # fmt: skip
 """CycloneDX 1.7, ``modelParameters.approach.type``."""
@@ -119,8 +119,8 @@ CARD_FIELDS: Final = (
         "Ethical considerations",
         CardFieldType.TABLE,
         columns=(
-            Column("name", "Risk", MAX_ITEM_LENGTH),
-            Column("mitigation", "Mitigation", MAX_ITEM_LENGTH),
+            CardTableColumn("name", "Risk", MAX_ITEM_LENGTH),
+            CardTableColumn("mitigation", "Mitigation", MAX_ITEM_LENGTH),
         ),
         is_required=True,
     ),
@@ -129,14 +129,18 @@ CARD_FIELDS: Final = (
         "Fairness",
         CardFieldType.TABLE,
         columns=(
-            Column("group", "Group at risk"),
-            Column("benefits", "Benefits", MAX_ITEM_LENGTH),
-            Column("harms", "Harms", MAX_ITEM_LENGTH),
-            Column("mitigation", "Mitigation", MAX_ITEM_LENGTH),
+            CardTableColumn("group", "Group at risk"),
+            CardTableColumn("benefits", "Benefits", MAX_ITEM_LENGTH),
+            CardTableColumn("harms", "Harms", MAX_ITEM_LENGTH),
+            CardTableColumn("mitigation", "Mitigation", MAX_ITEM_LENGTH),
         ),
     ),
     CardField(
-        "approach", "Approach", CardFieldType.CHOICE, "The learning method.", choices=APPROACHES
+        "approach",
+        "Approach",
+        CardFieldType.CHOICE,
+        "The learning method.",
+        choices=LEARNING_APPROACHES,
     ),
     CardField(
         "task",
@@ -161,15 +165,15 @@ CARD_FIELDS: Final = (
         "Data",
         CardFieldType.TABLE,
         columns=(
-            Column("name", "Name"),
-            Column("description", "Description", MAX_ITEM_LENGTH),
-            Column("digest", "Digest"),
-            Column("link", "Link", MAX_ITEM_LENGTH),
-            Column("classification", "Classification"),
-            Column("sensitive", "Sensitive data (a; b)", MAX_ITEM_LENGTH),
-            Column("owner", "Owner (an organization)"),
-            Column("steward", "Steward (an organization)"),
-            Column("custodian", "Custodian (an organization)"),
+            CardTableColumn("name", "Name"),
+            CardTableColumn("description", "Description", MAX_ITEM_LENGTH),
+            CardTableColumn("digest", "Digest"),
+            CardTableColumn("link", "Link", MAX_ITEM_LENGTH),
+            CardTableColumn("classification", "Classification"),
+            CardTableColumn("sensitive", "Sensitive data (a; b)", MAX_ITEM_LENGTH),
+            CardTableColumn("owner", "Owner (an organization)"),
+            CardTableColumn("steward", "Steward (an organization)"),
+            CardTableColumn("custodian", "Custodian (an organization)"),
         ),
         is_required=True,
     ),
@@ -178,11 +182,11 @@ CARD_FIELDS: Final = (
         "Performance",
         CardFieldType.TABLE,
         columns=(
-            Column("type", "Metric"),
-            Column("value", "Value"),
-            Column("slice", "Slice"),
-            Column("low", "Lower bound"),
-            Column("high", "Upper bound"),
+            CardTableColumn("type", "Metric"),
+            CardTableColumn("value", "Value"),
+            CardTableColumn("slice", "Slice"),
+            CardTableColumn("low", "Lower bound"),
+            CardTableColumn("high", "Upper bound"),
         ),
         is_required=True,
     ),
@@ -192,9 +196,9 @@ CARD_FIELDS: Final = (
         "References",
         CardFieldType.TABLE,
         columns=(
-            Column("url", "URL", MAX_ITEM_LENGTH),
-            Column("type", "Type", choices=tuple(sorted(REFERENCE_KINDS))),
-            Column("comment", "Comment", MAX_ITEM_LENGTH),
+            CardTableColumn("url", "URL", MAX_ITEM_LENGTH),
+            CardTableColumn("type", "Type", choices=tuple(sorted(REFERENCE_KINDS))),
+            CardTableColumn("comment", "Comment", MAX_ITEM_LENGTH),
         ),
     ),
 )

@@ -26,7 +26,7 @@ _OWNER_SKIP_REASON: Final = (
 )
 
 
-def read_google(document: Mapping[str, Any]) -> ParsedCard:
+def read_google_model_card(document: Mapping[str, Any]) -> ParsedCard:
     """Parse the card.
 
     Raises:

@@ -30,7 +30,7 @@ _TECHNICAL_FIELDS_BY_HEADING: Final = {
 }  # fmt: skip
 
 
-def read_hugging_face(text: str) -> ParsedCard:
+def read_hugging_face_card(text: str) -> ParsedCard:
     """Parse the card in a ``README.md``.
 
     Raises:

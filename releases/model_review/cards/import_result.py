@@ -8,7 +8,7 @@ from typing import Any, Final
 from catalog.errors import InvalidInput
 from releases.model_review.cards.content import CardContent, clean_card_field
 
-MAX_SKIPPED: Final = 200
+MAX_SKIPPED_VALUES: Final = 200
 NO_MATCHING_FIELD: Final = "The model card has no matching field."
 
 
@@ -65,7 +65,7 @@ class ParsedCard:
 
     def skip(self, path: str, reason: str = NO_MATCHING_FIELD) -> None:
         """Record a skipped value."""
-        if len(self.skipped) < MAX_SKIPPED:
+        if len(self.skipped) < MAX_SKIPPED_VALUES:
             self.skipped.append(SkippedValue(path, reason))
         elif self.skipped[-1].path != "…":
             self.skipped.append(SkippedValue("…", "More values were skipped."))

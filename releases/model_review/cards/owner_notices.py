@@ -10,23 +10,25 @@ from catalog.models import User
 from releases.models import ModelCard
 
 
-class CardNotice(NamedTuple):
+class ModelCardNotice(NamedTuple):
     """A message, and the ``state`` filter of the card list that it links to."""
 
     sentence: str
     state: str
 
 
-def get_card_notices(owner: User) -> Iterator[CardNotice]:
+def get_card_notices(owner: User) -> Iterator[ModelCardNotice]:
     """Yield notices about the user's cards that need action. Runs one query if there are none."""
     is_due = Q(next_review_at__lte=timezone.now()) | Q(is_sent_back=True)
     if not ModelCard.objects.filter(is_due, owner=owner).exists():
         return
     cards = ModelCard.objects.filter(owner=owner).visible_to(owner)
     if count := cards.overdue().count():
-        yield CardNotice(f"{_format_subject(count)} overdue for review.", "overdue")
+        yield ModelCardNotice(f"{_format_subject(count)} overdue for review.", "overdue")
     if count := cards.requiring_review().filter(is_sent_back=True).count():
-        yield CardNotice(f"{_format_subject(count)} waiting for requested changes.", "sent-back")
+        yield ModelCardNotice(
+            f"{_format_subject(count)} waiting for requested changes.", "sent-back"
+        )
 
 
 def _format_subject(count: int) -> str:

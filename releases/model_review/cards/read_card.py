@@ -4,8 +4,8 @@ from collections.abc import Mapping
 from typing import BinaryIO, Final
 
 from releases.model_review.cards.cyclonedx_import import read_cyclonedx
-from releases.model_review.cards.google_import import GOOGLE_CARD_SECTIONS, read_google
-from releases.model_review.cards.hugging_face_import import read_hugging_face
+from releases.model_review.cards.google_import import GOOGLE_CARD_SECTIONS, read_google_model_card
+from releases.model_review.cards.hugging_face_import import read_hugging_face_card
 from releases.model_review.cards.import_result import ParsedCard
 from report_formats.errors import EvidenceRejected
 from report_formats.parsing.bounded_read import iter_blocks
@@ -35,7 +35,7 @@ def read_card(stream: BinaryIO, *, digest: str = "") -> ParsedCard:
     if not head:
         raise EvidenceRejected("The file is empty.")
     if head.startswith(b"---"):
-        card = read_hugging_face(_read_text(stream))
+        card = read_hugging_face_card(_read_text(stream))
     elif head.startswith((b"{", b"[")):
         card = _read_json(stream, digest)
     else:
@@ -51,7 +51,7 @@ def _read_json(stream: BinaryIO, digest: str) -> ParsedCard:
         if document.get("bomFormat") == "CycloneDX":
             return read_cyclonedx(document, digest=digest)
         if any(isinstance(document.get(part), Mapping) for part in GOOGLE_CARD_SECTIONS):
-            return read_google(document)
+            return read_google_model_card(document)
     raise EvidenceRejected(f"The JSON file is not a model card. {_SUPPORTED_FORMATS_HINT}")
 
 

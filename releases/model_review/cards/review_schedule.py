@@ -8,7 +8,7 @@ from django.conf import settings
 
 from catalog.models import RiskTier
 
-FIRST_REVIEW_WITHIN: Final = timedelta(days=30)
+FIRST_REVIEW_GRACE_PERIOD: Final = timedelta(days=30)
 """The deadline for a new card's first review."""
 
 

@@ -14,7 +14,7 @@ from catalog.models import ArtifactKind, ArtifactVersion, RiskTier, User
 from catalog.permissions import Permission, has_permission
 from releases.audit_events import ReleaseEvent
 from releases.changes.reevaluation import mark_for_evaluation
-from releases.evidence.recording import requests_with_version
+from releases.evidence.recording import find_requests_with_version
 from releases.model_review.cards.content import (
     OWNER_TITLE,
     RISK_TIER_TITLE,
@@ -22,14 +22,17 @@ from releases.model_review.cards.content import (
     get_missing_fields,
 )
 from releases.model_review.cards.fields import CARD_FIELDS_BY_NAME
-from releases.model_review.cards.review_schedule import FIRST_REVIEW_WITHIN, get_default_review_date
+from releases.model_review.cards.review_schedule import (
+    FIRST_REVIEW_GRACE_PERIOD,
+    get_default_review_date,
+)
 from releases.models import CardRevision, CardSource, Evidence, ModelCard
 
 MAX_NOTE_LENGTH: Final = 500
 
 
 @dataclass(frozen=True, kw_only=True)
-class CardDraft:
+class ModelCardDraft:
     """An unsaved revision of a model card."""
 
     content: CardContent
@@ -48,7 +51,7 @@ class CardDraft:
         return get_missing_fields(self.content, has_owner=has_owner, risk_tier=self.risk_tier)
 
 
-def check_draft(draft: CardDraft, version: ArtifactVersion) -> None:
+def validate_card_draft(draft: ModelCardDraft, version: ArtifactVersion) -> None:
     """Validate a draft whose content is already normalized.
 
     Raises:
@@ -88,7 +91,7 @@ def get_current_revision(card: ModelCard | None) -> CardRevision | None:
     return revision
 
 
-def is_unchanged(revision: CardRevision | None, draft: CardDraft) -> bool:
+def is_unchanged(revision: CardRevision | None, draft: ModelCardDraft) -> bool:
     if revision is None:
         return False
     owner_id = draft.owner.pk if draft.owner else None
@@ -96,8 +99,8 @@ def is_unchanged(revision: CardRevision | None, draft: CardDraft) -> bool:
     return saved == (draft.content, owner_id, draft.risk_tier)
 
 
-def write_revision(
-    card: ModelCard | None, version: ArtifactVersion, draft: CardDraft, *, by: User
+def write_card_revision(
+    card: ModelCard | None, version: ArtifactVersion, draft: ModelCardDraft, *, by: User
 ) -> CardRevision:
     """Write the next revision, record its audit event and re-evaluate open change requests."""
     previous = get_current_revision(card)
@@ -135,18 +138,20 @@ def write_revision(
         next_review_at=format_utc(card.next_review_at),
         what=_describe_changed_fields(previous, draft),
     )
-    mark_for_evaluation(requests_with_version(version.pk))
+    mark_for_evaluation(find_requests_with_version(version.pk))
     return revision
 
 
-def _update_card(card: ModelCard | None, version: ArtifactVersion, draft: CardDraft) -> ModelCard:
+def _update_card(
+    card: ModelCard | None, version: ArtifactVersion, draft: ModelCardDraft
+) -> ModelCard:
     now = timezone.now()
     if card is None:
         card = ModelCard(
             project=version.artifact.project,
             artifact_version=version,
             revision=0,
-            next_review_at=now + FIRST_REVIEW_WITHIN,
+            next_review_at=now + FIRST_REVIEW_GRACE_PERIOD,
         )
     card.revision += 1
     card.owner, card.risk_tier = draft.owner, draft.risk_tier
@@ -159,7 +164,7 @@ def _update_card(card: ModelCard | None, version: ArtifactVersion, draft: CardDr
     return card
 
 
-def _describe_changed_fields(previous: CardRevision | None, draft: CardDraft) -> str:
+def _describe_changed_fields(previous: CardRevision | None, draft: ModelCardDraft) -> str:
     """Return the titles of the changed fields. Their values stay out of the audit log."""
     old: dict[str, Any] = previous.content if previous else {}
     changed = [

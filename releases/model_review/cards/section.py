@@ -4,21 +4,23 @@ from typing import Any
 
 from catalog.models import ArtifactKind, ArtifactVersion, User
 from catalog.permissions import Permission, has_permission
-from models_registry.display.sections import Section
+from models_registry.display.sections import ModelVersionSection
 from models_registry.models import ModelVersion
 from releases.model_review.cards.display import get_card_badges
 from releases.model_review.cards.revisions import get_current_revision
 from releases.models import ModelCard
 
 
-def card_section(version: ModelVersion, caller: User) -> Section | None:
+def card_section(version: ModelVersion, caller: User) -> ModelVersionSection | None:
     """Return the card summary, or None until the version's digest is known."""
     artifact_version = version.artifact_version
     if artifact_version is None:
         return None
     artifact_version.artifact = version.model.artifact
     artifact_version.artifact.project = version.model.registry.project
-    return Section("releases/cards/section.html", get_card_summary(artifact_version, caller))
+    return ModelVersionSection(
+        "releases/cards/section.html", get_card_summary(artifact_version, caller)
+    )
 
 
 def get_card_summary(version: ArtifactVersion, caller: User) -> dict[str, Any]:

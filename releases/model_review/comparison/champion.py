@@ -5,19 +5,19 @@ from typing import TypeAlias
 
 from releases.contents.deployed_versions import DeployedVersion, present_in
 
-Champion: TypeAlias = DeployedVersion
-Champions: TypeAlias = Mapping[tuple[int, int], Champion]
+ChampionModelVersion: TypeAlias = DeployedVersion
+ChampionVersionMap: TypeAlias = Mapping[tuple[int, int], ChampionModelVersion]
 """Keyed by environment ID and artifact ID."""
 
 
 def load_champions(
     environments: Collection[int], artifacts: Collection[int], *, before: int | None = None
-) -> Champions:
+) -> ChampionVersionMap:
     """Return the champions in one query. With ``before``, as they were before that deployment."""
     return index_champions(present_in(environments, artifacts, before=before))
 
 
-def index_champions(present: Iterable[DeployedVersion]) -> Champions:
+def index_champions(present: Iterable[DeployedVersion]) -> ChampionVersionMap:
     """Index deployed versions as champions, excluding those in an unknown state."""
     return {
         (deployed.environment_id, deployed.version.artifact_id): deployed

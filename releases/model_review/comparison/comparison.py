@@ -6,10 +6,10 @@ from decimal import Decimal
 from enum import StrEnum
 from typing import Any, Final
 
-from releases.gates.measurements import Measurement, MetricKey, select_measurement_pair
-from releases.model_review.comparison.champion import Champion
+from releases.gates.measurements import MetricKey, MetricMeasurement, select_measurement_pair
+from releases.model_review.comparison.champion import ChampionModelVersion
 from releases.model_review.comparison.dataset_changes import DatasetChange, compare_datasets
-from releases.model_review.comparison.version_data import VersionData
+from releases.model_review.comparison.version_data import ModelVersionData
 from releases.policy.document import Policy
 
 # Defaults for metrics without a direction in the policy, matched by the last part of the name.
@@ -42,13 +42,13 @@ class MetricChange(StrEnum):
 
 
 @dataclass(frozen=True, kw_only=True)
-class MetricLine:
+class MetricComparisonRow:
     """Both versions' values of one metric, overall or for a slice."""
 
     metric: str
     slice: str
-    challenger: Measurement | None
-    champion: Measurement | None
+    challenger: MetricMeasurement | None
+    champion: MetricMeasurement | None
     greater_is_better: bool | None
 
     @property
@@ -99,7 +99,7 @@ class MetricLine:
 
 
 @dataclass(frozen=True, kw_only=True)
-class ValueLine:
+class ValueComparisonRow:
     """Both versions' values of a parameter or code property. Missing values are empty."""
 
     name: str
@@ -109,17 +109,17 @@ class ValueLine:
 
 
 @dataclass(frozen=True, kw_only=True)
-class Comparison:
+class ModelVersionComparison:
     """The differences between two versions. ``champion`` is None if nothing is deployed."""
 
-    challenger: VersionData
-    champion: VersionData | None
-    serving: Champion | None
-    metrics: Sequence[MetricLine]
-    slices: Sequence[MetricLine]
-    parameters: Sequence[ValueLine]
+    challenger: ModelVersionData
+    champion: ModelVersionData | None
+    serving: ChampionModelVersion | None
+    metrics: Sequence[MetricComparisonRow]
+    slices: Sequence[MetricComparisonRow]
+    parameters: Sequence[ValueComparisonRow]
     data: Sequence[DatasetChange]
-    code: Sequence[ValueLine]
+    code: Sequence[ValueComparisonRow]
 
     @property
     def is_same(self) -> bool:
@@ -129,13 +129,13 @@ class Comparison:
 
 
 def compare_versions(
-    challenger: VersionData,
-    champion: VersionData | None,
-    serving: Champion | None,
+    challenger: ModelVersionData,
+    champion: ModelVersionData | None,
+    serving: ChampionModelVersion | None,
     policy: Policy | None,
-) -> Comparison:
+) -> ModelVersionComparison:
     lines = list(_compare_metrics(challenger, champion, get_metric_directions(policy)))
-    return Comparison(
+    return ModelVersionComparison(
         challenger=challenger,
         champion=champion,
         serving=serving,
@@ -171,15 +171,15 @@ def get_metric_direction(metric: str, directions: Mapping[str, bool]) -> bool | 
 
 
 def _compare_metrics(
-    challenger: VersionData, champion: VersionData | None, directions: Mapping[str, bool]
-) -> Iterator[MetricLine]:
+    challenger: ModelVersionData, champion: ModelVersionData | None, directions: Mapping[str, bool]
+) -> Iterator[MetricComparisonRow]:
     champion_measures = champion.measures if champion else type(challenger.measures)()
     keys: Iterable[MetricKey] = dict.fromkeys([*challenger.measures, *champion_measures])
     for key in sorted(keys):
         new_measure, old_measure = select_measurement_pair(
             challenger.measures, champion_measures, key
         )
-        yield MetricLine(
+        yield MetricComparisonRow(
             metric=key[0],
             slice=key[1],
             challenger=new_measure,
@@ -188,13 +188,17 @@ def _compare_metrics(
         )
 
 
-def _compare_parameters(challenger: VersionData, champion: VersionData | None) -> list[ValueLine]:
+def _compare_parameters(
+    challenger: ModelVersionData, champion: ModelVersionData | None
+) -> list[ValueComparisonRow]:
     new: Mapping[str, str] = challenger.record.parameters if challenger.record else {}
     old: Mapping[str, str] = champion.record.parameters if champion and champion.record else {}
     return [_compare_value(name, old.get(name), new.get(name)) for name in sorted({**old, **new})]
 
 
-def _compare_code(challenger: VersionData, champion: VersionData | None) -> list[ValueLine]:
+def _compare_code(
+    challenger: ModelVersionData, champion: ModelVersionData | None
+) -> list[ValueComparisonRow]:
     new = challenger.version
     old = champion.version if champion else None
     lines = [_compare_value("Commit", old.commit if old else None, new.commit)]
@@ -223,8 +227,8 @@ def _format_flavors(record: Any) -> str:
     return ", ".join(flavors)
 
 
-def _compare_value(name: str, old: str | None, new: str | None) -> ValueLine:
-    return ValueLine(
+def _compare_value(name: str, old: str | None, new: str | None) -> ValueComparisonRow:
+    return ValueComparisonRow(
         name=name, change=_classify_change(old or None, new or None), old=old or "", new=new or ""
     )
 

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from releases.model_review.comparison.datasets import Dataset, DatasetDigest
-from report_formats.facts.dataset_versions import ALGORITHMS, STRONG
+from report_formats.facts.dataset_versions import DIGEST_ALGORITHMS, STRONG
 
 DATASET_CHANGE_TYPES: Final = ("changed", "unknown", "added", "removed", "unchanged")
 """In display order."""
@@ -117,7 +117,9 @@ def _compare_dataset(old: Dataset, new: Dataset) -> tuple[str, str]:
     for dataset, owner_label in ((old, "the champion"), (new, "this version")):
         if not dataset.strongest.digest:
             return "unknown", f"No digest is recorded for {owner_label}."
-    algorithm_names = [ALGORITHMS[dataset.strongest.algorithm].label for dataset in (old, new)]
+    algorithm_names = [
+        DIGEST_ALGORITHMS[dataset.strongest.algorithm].label for dataset in (old, new)
+    ]
     return (
         "unknown",
         f"Cannot compare the champion's {algorithm_names[0]} with this version's {algorithm_names[1]}.",
@@ -126,12 +128,12 @@ def _compare_dataset(old: Dataset, new: Dataset) -> tuple[str, str]:
 
 def _compare_digests(old: DatasetDigest, new: DatasetDigest) -> tuple[str, str]:
     """Return the change type and explanation for two digests of the same algorithm."""
-    algorithm_name = ALGORITHMS[new.algorithm].label
+    algorithm_name = DIGEST_ALGORITHMS[new.algorithm].label
     if old.digest != new.digest:
         return "changed", f"Different {algorithm_name}{_describe_delta_versions(old, new)}."
     if STRONG in {old.strength, new.strength}:
         return "unchanged", f"Same {algorithm_name}."
-    return "unknown", f"Same {algorithm_name} ({ALGORITHMS[new.algorithm].guarantee})."
+    return "unknown", f"Same {algorithm_name} ({DIGEST_ALGORITHMS[new.algorithm].guarantee})."
 
 
 def _describe_delta_versions(old: DatasetDigest, new: DatasetDigest) -> str:

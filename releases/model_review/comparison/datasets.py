@@ -10,9 +10,9 @@ import orjson
 from models_registry.models import ModelVersion
 from releases.models import Evidence
 from report_formats.facts.dataset_versions import (
-    ALGORITHMS,
+    DIGEST_ALGORITHMS,
+    DIGEST_STRENGTHS,
     NONE,
-    STRENGTHS,
     WEAK,
     detect_digest_algorithm,
 )
@@ -28,7 +28,7 @@ class DatasetDigest:
     """A digest that identifies the state of a dataset.
 
     Attributes:
-        algorithm: A key of ``ALGORITHMS``, or an empty string if there is no digest.
+        algorithm: A key of ``DIGEST_ALGORITHMS``, or an empty string if there is no digest.
         strength: How reliably the digest identifies the content: strong, weak or none.
         reported_by: The display name of the source: the MLflow run, dvc.lock or report.
     """
@@ -41,12 +41,14 @@ class DatasetDigest:
     @property
     def proves(self) -> str:
         """A short description of what equal digests prove."""
-        return ALGORITHMS[self.algorithm].guarantee
+        return DIGEST_ALGORITHMS[self.algorithm].guarantee
 
     @property
     def rank(self) -> tuple[int, bool]:
         """A sort key that is higher for more reliable digests."""
-        return STRENGTHS.index(self.strength), ALGORITHMS[self.algorithm].is_cryptographic
+        return DIGEST_STRENGTHS.index(self.strength), DIGEST_ALGORITHMS[
+            self.algorithm
+        ].is_cryptographic
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -7,10 +7,14 @@ from datetime import datetime
 from catalog.models import ArtifactVersion
 from releases.gates.comparison import ComparisonInputs, evaluate_comparison
 from releases.gates.gate import Gate, GateItem, GateOutcome
-from releases.gates.measurements import Measurements
+from releases.gates.measurements import MetricMeasurementSet
 from releases.gates.reproducibility import evaluate_reproducibility
-from releases.model_review.comparison.champion import Champion, Champions, load_champions
-from releases.model_review.comparison.version_data import VersionData, load_version_data
+from releases.model_review.comparison.champion import (
+    ChampionModelVersion,
+    ChampionVersionMap,
+    load_champions,
+)
+from releases.model_review.comparison.version_data import ModelVersionData, load_version_data
 from releases.models import ChangeKind, ChangeRequest, Evidence, ReleaseItem
 from releases.policy.document import Policy
 
@@ -31,8 +35,8 @@ class ComparisonEvaluator:
     """Evaluates gates against data about the release's items and their champions."""
 
     change_request: ChangeRequest
-    champions: Champions
-    version_data: Mapping[int, VersionData]
+    champions: ChampionVersionMap
+    version_data: Mapping[int, ModelVersionData]
 
     @property
     def reports(self) -> list[Evidence]:
@@ -95,14 +99,14 @@ class ComparisonEvaluator:
     def _build_sides(
         self,
         kind: str,
-        challenger_data: VersionData,
-        champion: Champion | None,
-        champion_data: VersionData | None,
+        challenger_data: ModelVersionData,
+        champion: ChampionModelVersion | None,
+        champion_data: ModelVersionData | None,
     ) -> ComparisonInputs:
         measures = [
             (data.get_measures_for_kind(kind) if kind else data.measures)
             if data
-            else Measurements()
+            else MetricMeasurementSet()
             for data in (challenger_data, champion_data)
         ]
         return ComparisonInputs(
@@ -114,7 +118,9 @@ class ComparisonEvaluator:
             kind=kind,
         )
 
-    def _get_skip_reason(self, challenger_data: VersionData, champion: Champion | None) -> str:
+    def _get_skip_reason(
+        self, challenger_data: ModelVersionData, champion: ChampionModelVersion | None
+    ) -> str:
         """Return why the comparison is skipped: the version is already deployed, or this is a rollback."""
         if champion is None:
             return ""
@@ -129,12 +135,12 @@ class ComparisonEvaluator:
         return ""
 
 
-def _get_reports(data: VersionData, kind: str) -> Sequence[Evidence]:
+def _get_reports(data: ModelVersionData, kind: str) -> Sequence[Evidence]:
     """Return the reports of the given kind, or the metrics and fairness reports if no kind is given."""
     return data.other_reports.get(kind, ()) if kind else data.reports
 
 
-def _get_report_digests(data: VersionData, kind: str) -> list[str]:
+def _get_report_digests(data: ModelVersionData, kind: str) -> list[str]:
     return [f"sha256:{report.sha256}" for report in _get_reports(data, kind)]
 
 

@@ -7,11 +7,11 @@ from django.urls import reverse
 from django.utils import timezone
 
 from catalog.models import ArtifactKind, ArtifactVersion, Environment
-from releases.model_review.comparison.champion import Champion, load_champions
-from releases.model_review.comparison.comparison import Comparison, compare_versions
+from releases.model_review.comparison.champion import ChampionModelVersion, load_champions
+from releases.model_review.comparison.comparison import ModelVersionComparison, compare_versions
 from releases.model_review.comparison.panel import ComparisonPanel, build_comparison_panel
 from releases.model_review.comparison.version_data import load_version_data
-from releases.policy.baselines.effective import effective_policy
+from releases.policy.baselines.effective import get_effective_policy
 from releases.policy.document import Policy
 
 
@@ -29,7 +29,7 @@ class EnvironmentComparison:
     """A comparison against one environment, with the other environments as choices."""
 
     environment: Environment
-    comparison: Comparison
+    comparison: ModelVersionComparison
     panel: ComparisonPanel
     choices: list[EnvironmentChoice]
     url: str
@@ -53,7 +53,7 @@ def compare_in_environment(
     champions = {environment: champion for (environment, _), champion in deployed.items()}
     environment = _select_environment(environments, champions, version, environment_name)
     comparison = compare_with_champion(
-        version, champions.get(environment.pk), effective_policy(environment).policy
+        version, champions.get(environment.pk), get_effective_policy(environment).policy
     )
     return EnvironmentComparison(
         environment=environment,
@@ -74,8 +74,8 @@ def compare_in_environment(
 
 
 def compare_with_champion(
-    version: ArtifactVersion, serving: Champion | None, policy: Policy | None
-) -> Comparison:
+    version: ArtifactVersion, serving: ChampionModelVersion | None, policy: Policy | None
+) -> ModelVersionComparison:
     """Compare a version with a champion, in two queries. Expects the artifact to be loaded."""
     versions = [version, serving.version] if serving else [version]
     version_data = load_version_data(versions, at=timezone.now())
@@ -90,7 +90,7 @@ def is_comparable(version: ArtifactVersion) -> bool:
 
 def _select_environment(
     environments: Sequence[Environment],
-    champions: dict[int, Champion],
+    champions: dict[int, ChampionModelVersion],
     version: ArtifactVersion,
     environment_name: str,
 ) -> Environment:

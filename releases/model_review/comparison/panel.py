@@ -11,23 +11,23 @@ from typing import Final
 
 from django.urls import reverse
 
-from releases.gates.checks import FOUR_FIFTHS, FairnessCheck, ReproducibilityCheck
+from releases.gates.checks import FOUR_FIFTHS_RULE_RATIO, FairnessCheck, ReproducibilityCheck
 from releases.gates.comparison import format_decimal
-from releases.gates.fairness import Disparity, compute_disparities
-from releases.gates.measurements import Measurement
-from releases.gates.reproducibility import Check, run_checklist
+from releases.gates.fairness import FairnessDisparity, compute_disparities
+from releases.gates.measurements import MetricMeasurement
+from releases.gates.reproducibility import ReproducibilityCheckResult, run_reproducibility_checks
 from releases.model_review.comparison.comparison import (
-    Comparison,
     MetricChange,
-    MetricLine,
-    ValueLine,
+    MetricComparisonRow,
+    ModelVersionComparison,
+    ValueComparisonRow,
 )
 from releases.model_review.comparison.dataset_changes import (
     DatasetChange,
     summarize_dataset_changes,
 )
 from releases.model_review.comparison.evaluation import to_gate_item
-from report_formats.facts.dataset_versions import ALGORITHMS, detect_digest_algorithm
+from report_formats.facts.dataset_versions import DIGEST_ALGORITHMS, detect_digest_algorithm
 
 MAX_METRICS: Final = 60
 MAX_GROUPS: Final = 40
@@ -160,16 +160,18 @@ class ComparisonPanel:
     data_title: str = ""
     data_summary: str = ""
     code: list[DiffRow] = field(default_factory=list)
-    checks: list[Check] = field(default_factory=list)
+    checks: list[ReproducibilityCheckResult] = field(default_factory=list)
     checks_summary: str = ""
     remarks: list[str] = field(default_factory=list)
 
 
-def build_comparison_panel(comparison: Comparison, environment: str) -> ComparisonPanel:
+def build_comparison_panel(comparison: ModelVersionComparison, environment: str) -> ComparisonPanel:
     """Build the display data. ``environment`` is where the champion is deployed."""
     challenger = comparison.challenger
     checks = (
-        run_checklist(challenger.provenance, ReproducibilityCheck()) if challenger.record else []
+        run_reproducibility_checks(challenger.provenance, ReproducibilityCheck())
+        if challenger.record
+        else []
     )
     rows, scale = _build_metric_rows(comparison.metrics[:MAX_METRICS])
     changed = [line for line in comparison.parameters if line.change != "unchanged"]
@@ -205,7 +207,7 @@ def build_comparison_panel(comparison: Comparison, environment: str) -> Comparis
     )
 
 
-def _describe_champion(comparison: Comparison, environment: str) -> str:
+def _describe_champion(comparison: ModelVersionComparison, environment: str) -> str:
     serving, challenger = comparison.serving, to_gate_item(comparison.challenger.version)
     if serving is None:
         return (
@@ -221,14 +223,14 @@ def _describe_champion(comparison: Comparison, environment: str) -> str:
     )
 
 
-def _summarize_metrics(lines: Iterable[MetricLine]) -> str:
+def _summarize_metrics(lines: Iterable[MetricComparisonRow]) -> str:
     changes = [line.change for line in lines]
     counts = [(change, changes.count(change)) for change in MetricChange]
     parts = [f"{count} {_CHANGE_LABELS[change]}" for change, count in counts if count]
     return ", ".join(parts)
 
 
-def _build_metric_rows(lines: Sequence[MetricLine]) -> tuple[list[MetricRow], str]:
+def _build_metric_rows(lines: Sequence[MetricComparisonRow]) -> tuple[list[MetricRow], str]:
     gains = [abs(line.gain) for line in lines if line.gain is not None]
     scale_max = max([_MIN_SCALE, *gains])
     return [
@@ -236,7 +238,7 @@ def _build_metric_rows(lines: Sequence[MetricLine]) -> tuple[list[MetricRow], st
     ], f"{format_decimal(round(scale_max * 100, 1))} %"
 
 
-def _build_metric_row(line: MetricLine, scale_max: Decimal) -> MetricRow:
+def _build_metric_row(line: MetricComparisonRow, scale_max: Decimal) -> MetricRow:
     return MetricRow(
         name=line.metric,
         champion=_format_measure(line.champion),
@@ -253,7 +255,7 @@ def _build_metric_row(line: MetricLine, scale_max: Decimal) -> MetricRow:
     )
 
 
-def _build_bar(line: MetricLine, scale_max: Decimal) -> ChartBar | None:
+def _build_bar(line: MetricComparisonRow, scale_max: Decimal) -> ChartBar | None:
     if line.gain is None:
         return None
     half = min(abs(line.gain) / scale_max, Decimal(1)) * 50
@@ -265,7 +267,7 @@ def _build_bar(line: MetricLine, scale_max: Decimal) -> ChartBar | None:
     )
 
 
-def _get_notes(line: MetricLine) -> list[str]:
+def _get_notes(line: MetricComparisonRow) -> list[str]:
     notes = []
     sources = dict.fromkeys(
         measure.source for measure in (line.challenger, line.champion) if measure
@@ -282,8 +284,8 @@ def _describe_direction(greater_is_better: bool | None) -> str:  # noqa: FBT001 
     return "higher is better" if greater_is_better else "lower is better"
 
 
-def _build_charts(lines: Sequence[MetricLine]) -> list[SliceChart]:
-    groups: dict[tuple[str, str], list[MetricLine]] = {}
+def _build_charts(lines: Sequence[MetricComparisonRow]) -> list[SliceChart]:
+    groups: dict[tuple[str, str], list[MetricComparisonRow]] = {}
     for line in lines:
         attribute = line.slice.partition("=")[0]
         groups.setdefault((attribute, line.metric), []).append(line)
@@ -293,7 +295,9 @@ def _build_charts(lines: Sequence[MetricLine]) -> list[SliceChart]:
     ]
 
 
-def _build_chart(key: str, attribute: str, metric: str, lines: Sequence[MetricLine]) -> SliceChart:
+def _build_chart(
+    key: str, attribute: str, metric: str, lines: Sequence[MetricComparisonRow]
+) -> SliceChart:
     values = [
         measure.value
         for line in lines
@@ -310,7 +314,7 @@ def _build_chart(key: str, attribute: str, metric: str, lines: Sequence[MetricLi
     )
 
 
-def _build_slice_row(line: MetricLine, low: Decimal, high: Decimal) -> SliceRow:
+def _build_slice_row(line: MetricComparisonRow, low: Decimal, high: Decimal) -> SliceRow:
     challenger_x, champion_x = (
         _get_position(line.challenger, low, high),
         _get_position(line.champion, low, high),
@@ -333,7 +337,7 @@ def _build_slice_row(line: MetricLine, low: Decimal, high: Decimal) -> SliceRow:
     )
 
 
-def _get_position(measure: Measurement | None, low: Decimal, high: Decimal) -> Decimal | None:
+def _get_position(measure: MetricMeasurement | None, low: Decimal, high: Decimal) -> Decimal | None:
     """Return a position from 4% to 96%, which leaves room for the marker."""
     if measure is None or measure.value is None:
         return None
@@ -342,7 +346,7 @@ def _get_position(measure: Measurement | None, low: Decimal, high: Decimal) -> D
     return 4 + share * 92
 
 
-def _build_fairness_row(spread: Disparity) -> FairnessRow | None:
+def _build_fairness_row(spread: FairnessDisparity) -> FairnessRow | None:
     """Return the four-fifths ratio of selection rates, regardless of the policy's threshold."""
     if len(spread.groups) < 2 or spread.ratio is None:  # noqa: PLR2004 -- two are needed to compare
         return None
@@ -356,16 +360,16 @@ def _build_fairness_row(spread: Disparity) -> FairnessRow | None:
         ),
         percent=f"{format_decimal((ratio * 1000).to_integral_value(rounding='ROUND_FLOOR') / 10)} %",
         width=_format_percent(min(ratio, Decimal(1)) * 100),
-        tone="good" if ratio >= FOUR_FIFTHS else "bad",
+        tone="good" if ratio >= FOUR_FIFTHS_RULE_RATIO else "bad",
         mark=_format_percent(Decimal(80)),
     )
 
 
-def _build_value_row(line: ValueLine) -> DiffRow:
+def _build_value_row(line: ValueComparisonRow) -> DiffRow:
     return DiffRow(name=line.name, change=line.change, old=line.old, new=line.new)
 
 
-def _get_data_title(comparison: Comparison, environment: str) -> str:
+def _get_data_title(comparison: ModelVersionComparison, environment: str) -> str:
     if comparison.serving is None or comparison.is_same:
         return "Training data"
     return (
@@ -401,12 +405,16 @@ def _describe_digest(digest: str, strength: str, source: str) -> str:
     if not source:
         return ""
     proves = (
-        ALGORITHMS[detect_digest_algorithm(digest, strength=strength)].guarantee if digest else ""
+        DIGEST_ALGORITHMS[detect_digest_algorithm(digest, strength=strength)].guarantee
+        if digest
+        else ""
     )
     return ", ".join(part for part in (proves, f"reported by the {source}") if part)
 
 
-def _summarize_parameters(parameters: Sequence[ValueLine], changed: Sequence[ValueLine]) -> str:
+def _summarize_parameters(
+    parameters: Sequence[ValueComparisonRow], changed: Sequence[ValueComparisonRow]
+) -> str:
     if not parameters:
         return "No parameters are recorded."
     unchanged = len(parameters) - len(changed)
@@ -415,12 +423,12 @@ def _summarize_parameters(parameters: Sequence[ValueLine], changed: Sequence[Val
     )
 
 
-def _summarize_checks(checks: Sequence[Check]) -> str:
+def _summarize_checks(checks: Sequence[ReproducibilityCheckResult]) -> str:
     passed = sum(check.outcome.is_passing for check in checks)
     return f"{passed} of {len(checks)} checks passed"
 
 
-def _format_measure(measure: Measurement | None) -> str:
+def _format_measure(measure: MetricMeasurement | None) -> str:
     if measure is None:
         return _EMPTY_CELL
     return (

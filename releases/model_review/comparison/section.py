@@ -1,12 +1,12 @@
 """The comparison section of a model version's page (settings.MODEL_VERSION_SECTIONS)."""
 
 from catalog.models import User
-from models_registry.display.sections import Section
+from models_registry.display.sections import ModelVersionSection
 from models_registry.models import ModelVersion
 from releases.model_review.comparison.pages import compare_in_environment
 
 
-def comparison_section(version: ModelVersion, _caller: User) -> Section | None:
+def comparison_section(version: ModelVersion, _caller: User) -> ModelVersionSection | None:
     """Return the comparison with the deployed version, or None until the version's digest is known."""
     artifact_version = version.artifact_version
     if artifact_version is None:
@@ -15,5 +15,7 @@ def comparison_section(version: ModelVersion, _caller: User) -> Section | None:
     artifact_version.artifact.project = version.model.registry.project
     comparison = compare_in_environment(artifact_version)
     return (
-        Section("releases/comparison/section.html", {"against": comparison}) if comparison else None
+        ModelVersionSection("releases/comparison/section.html", {"against": comparison})
+        if comparison
+        else None
     )

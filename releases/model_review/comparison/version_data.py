@@ -9,7 +9,7 @@ from typing import Any, Final
 from catalog.models import ArtifactKind, ArtifactVersion
 from models_registry.models import DigestBasis, ModelVersion
 from releases.evidence.current_reports import group_by_version, merge_reports
-from releases.gates.measurements import Measurement, Measurements, float_to_decimal
+from releases.gates.measurements import MetricMeasurement, MetricMeasurementSet, float_to_decimal
 from releases.gates.reproducibility import IMAGE_TAGS, Provenance
 from releases.model_review.comparison.datasets import Dataset, collect_datasets
 from releases.models import DATA_KINDS, Evidence
@@ -23,7 +23,7 @@ _KINDS: Final = ("metrics", "fairness", *DATA_KINDS)
 
 
 @dataclass(frozen=True)
-class VersionData:
+class ModelVersionData:
     """The metadata and reports of one version. Expired and inconclusive reports are excluded."""
 
     version: ArtifactVersion
@@ -37,9 +37,9 @@ class VersionData:
     """Reports of other kinds that gates compare, such as coverage."""
 
     @cached_property
-    def measures(self) -> Measurements:
+    def measures(self) -> MetricMeasurementSet:
         """All measurements. Metrics reports take precedence, then fairness reports, then MLflow."""
-        return Measurements.of(
+        return MetricMeasurementSet.of(
             [
                 *self._iter_report_measures(),
                 *self._iter_slice_measures(),
@@ -47,12 +47,12 @@ class VersionData:
             ]
         )
 
-    def get_measures_for_kind(self, kind: str) -> Measurements:
+    def get_measures_for_kind(self, kind: str) -> MetricMeasurementSet:
         """Return the numeric facts of the combined reports of a kind."""
         rows = self.other_reports.get(kind, ())
         source = get_evidence_kind(kind).report
-        return Measurements.of(
-            Measurement(name, "", float_to_decimal(value), source, report=report.name)
+        return MetricMeasurementSet.of(
+            MetricMeasurement(name, "", float_to_decimal(value), source, report=report.name)
             for report in (merge_reports(rows) if rows else ())
             for name, value in _iter_numbers(report.facts)
         )
@@ -101,12 +101,12 @@ class VersionData:
             image=next((tags[name] for name in IMAGE_TAGS if tags.get(name)), ""),
         )
 
-    def _iter_report_measures(self) -> Iterator[Measurement]:
+    def _iter_report_measures(self) -> Iterator[MetricMeasurement]:
         for report in self.metrics:
             dataset = report.facts.get("dataset", "")
             dataset_name = dataset if isinstance(dataset, str) else ""
             for name, value in _iter_numbers(report.facts):
-                yield Measurement(
+                yield MetricMeasurement(
                     name,
                     "",
                     float_to_decimal(value),
@@ -115,14 +115,14 @@ class VersionData:
                     report=report.name,
                 )
 
-    def _iter_slice_measures(self) -> Iterator[Measurement]:
+    def _iter_slice_measures(self) -> Iterator[MetricMeasurement]:
         for report in self.fairness:
             facts: Mapping[str, Any] = report.facts
             dataset = facts["dataset"].get("digest") or facts["dataset"].get("name", "")
             for entry in facts["slices"]:
                 slice_name = f"{entry['attribute']}={entry['value']}"
                 for name, value in entry["metrics"].items():
-                    yield Measurement(
+                    yield MetricMeasurement(
                         name,
                         slice_name,
                         float_to_decimal(value),
@@ -132,13 +132,13 @@ class VersionData:
                         report=report.name,
                     )
 
-    def _iter_mlflow_measures(self) -> Iterator[Measurement]:
+    def _iter_mlflow_measures(self) -> Iterator[MetricMeasurement]:
         for metric in self.record.metrics if self.record else ():
             # MLflow has no slices, so they are encoded in the name: auc__region=north.
             name, _, slice_name = str(metric["key"]).partition("__")
             is_slice = bool(name) and "=" in slice_name
             value = metric["value"]
-            yield Measurement(
+            yield MetricMeasurement(
                 name if is_slice else str(metric["key"]),
                 slice_name if is_slice else "",
                 None if value is None else float_to_decimal(value),
@@ -150,7 +150,7 @@ class VersionData:
 
 def load_version_data(
     versions: Sequence[ArtifactVersion], *, at: datetime | None, kinds: Collection[str] = ()
-) -> dict[int, VersionData]:
+) -> dict[int, ModelVersionData]:
     """Return the data by version ID, in two queries. Expects the versions' artifacts to be loaded.
 
     Args:
@@ -168,7 +168,7 @@ def load_version_data(
     )
     reports = group_by_version(row for row in rows.order_by("-id") if _is_usable(row, at))
     return {
-        version.pk: VersionData(
+        version.pk: ModelVersionData(
             version=version,
             record=by_version.get(version.pk),
             metrics=reports[version.pk, "metrics"],

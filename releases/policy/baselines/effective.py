@@ -19,7 +19,7 @@ from releases.policy.document.combine import (
     combine_rules,
     prefix_with_baseline_name,
 )
-from releases.policy.standard_result import StandardResult
+from releases.policy.standard_change_result import StandardChangeResult
 
 
 @dataclass(frozen=True)
@@ -65,8 +65,11 @@ class EffectivePolicy:
         return layers | ({"": self.own} if self.own else {})
 
     def apply_standard_changes(
-        self, policy: Policy, kind: str, classify: Callable[[StandardChangeRules], StandardResult]
-    ) -> tuple[Policy, StandardResult | None]:
+        self,
+        policy: Policy,
+        kind: str,
+        classify: Callable[[StandardChangeRules], StandardChangeResult],
+    ) -> tuple[Policy, StandardChangeResult | None]:
         """Return `policy` without the approval rules that a standard change is exempt from, and the result.
 
         A `standard` section exempts a change from the rules of its own document only. The change is
@@ -107,12 +110,12 @@ class EffectivePolicy:
         ]
 
 
-def effective_policy(environment: Environment) -> EffectivePolicy:
+def get_effective_policy(environment: Environment) -> EffectivePolicy:
     """Return the policies that govern the environment now."""
-    return effective_policies([environment])[environment.pk]
+    return get_effective_policies([environment])[environment.pk]
 
 
-def effective_policies(environments: Sequence[Environment]) -> dict[int, EffectivePolicy]:
+def get_effective_policies(environments: Sequence[Environment]) -> dict[int, EffectivePolicy]:
     """Return the effective policy by environment id, in two queries if the projects are loaded."""
     activations = PolicyActivation.objects.filter(environment__in=environments, ended_at=None)
     versions = {
@@ -130,7 +133,7 @@ def effective_policies(environments: Sequence[Environment]) -> dict[int, Effecti
     return policies
 
 
-def evaluated_policy(change_request: ChangeRequest) -> Policy | None:
+def get_evaluated_policy(change_request: ChangeRequest) -> Policy | None:
     """Return the combined policy that the change request was last evaluated against."""
     statement = change_request.statement
     baselines = (

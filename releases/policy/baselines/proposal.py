@@ -14,7 +14,7 @@ from releases.policy.document import Policy
 from releases.policy.document.combine import prefix_with_baseline_name
 from releases.policy.summary import summarize_for_review
 
-MAX_GATE_NAME: Final = GateResult._meta.get_field("name").max_length or 0
+MAX_GATE_NAME_LENGTH: Final = GateResult._meta.get_field("name").max_length or 0
 
 
 @dataclass(frozen=True)
@@ -25,7 +25,7 @@ class BaselineProposal:
     proposed: BaselinePolicy
 
 
-def build_proposal(
+def build_baseline_proposal(
     policy_version: PolicyVersion,
     *,
     tiers: Collection[str] | None = None,
@@ -61,7 +61,7 @@ def build_proposal(
     return BaselineProposal(current, proposed)
 
 
-def describe_state(baseline: BaselinePolicy) -> dict[str, Any]:
+def describe_baseline_state(baseline: BaselinePolicy) -> dict[str, Any]:
     """Return everything that defines the baseline, for comparison and for the reviewer's diff."""
     return {
         "version": baseline.policy_version.number,
@@ -106,11 +106,11 @@ def _validate_policy(baseline: BaselinePolicy) -> None:
                 "names, so a baseline cannot depend on them. Limit the baseline by tier instead.",
             )
     names = [*(gate.name for gate in policy.gates), *map(requires.gate_name, requires.verified_in)]
-    if too_long := [name for name in names if len(name) > MAX_GATE_NAME]:
+    if too_long := [name for name in names if len(name) > MAX_GATE_NAME_LENGTH]:
         raise InvalidPolicy.for_field(
             "version",
             f"The gate name {too_long[0]} has {len(too_long[0])} characters, but the limit is "
-            f"{MAX_GATE_NAME}. Shorten the name of the gate or of the policy.",
+            f"{MAX_GATE_NAME_LENGTH}. Shorten the name of the gate or of the policy.",
         )
     prerequisites = Environment.objects.in_use().with_names(requires.verified_in)
     if (baseline.selector.environments() & prerequisites).exists():

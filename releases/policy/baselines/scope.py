@@ -12,7 +12,7 @@ from catalog.models import Environment, Project, User
 from catalog.permissions import GlobalPermission, has_global_permission
 from releases.models import BaselinePolicy
 from releases.models.baseline import BaselinePolicyQuerySet
-from releases.models.baseline_selector import Selector
+from releases.models.baseline_selector import EnvironmentSelector
 from releases.policy.document import is_baseline_name
 
 
@@ -42,11 +42,13 @@ def filter_applicable_summaries(
     return [
         row
         for row in summaries
-        if Selector.of(row["tiers"], row["risk_tiers"], row["project_ids"]).matches(*values)
+        if EnvironmentSelector.of(row["tiers"], row["risk_tiers"], row["project_ids"]).matches(
+            *values
+        )
     ]
 
 
-def require_permission_over_gate(gate: str, user: User) -> None:
+def require_baseline_gate_permission(gate: str, user: User) -> None:
     """Keep project roles alone from waiving a baseline's gate.
 
     Raises:

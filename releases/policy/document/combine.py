@@ -9,21 +9,21 @@ from releases.policy.document.document import (
     EmergencyRules,
     Policy,
     PromotionRequirement,
-    UnknownAuthors,
+    UnknownAuthorsAction,
 )
 
-SEPARATOR: Final = "/"
+BASELINE_NAME_SEPARATOR: Final = "/"
 """The schema does not allow it in names, so a policy cannot shadow a baseline's gate or rule."""
 
 
 def is_baseline_name(name: str) -> bool:
     """Return whether the name of a gate or approval rule comes from a baseline."""
-    return SEPARATOR in name
+    return BASELINE_NAME_SEPARATOR in name
 
 
 def prefix_with_baseline_name(name: str, policy: Policy) -> Policy:
     """Return the policy with its gates and rules named `<name>/<gate or rule>`."""
-    prefix = f"{name}{SEPARATOR}"
+    prefix = f"{name}{BASELINE_NAME_SEPARATOR}"
 
     def title(own_title: str, own_name: str) -> str:
         return f"{own_title or own_name} (baseline {name})"
@@ -55,14 +55,18 @@ def combine_policies(policies: Sequence[Policy]) -> Policy:
 
     The result has no `standard` section: a standard change is exempt from one policy's rules only.
     """
-    strict_authors = any(policy.unknown_authors is UnknownAuthors.BLOCK for policy in policies)
+    strict_authors = any(
+        policy.unknown_authors is UnknownAuthorsAction.BLOCK for policy in policies
+    )
     return Policy(
         gates=tuple(gate for policy in policies for gate in policy.gates),
         approvals=combine_rules(policy.approvals for policy in policies),
         baseline_requires=tuple(
             requires for policy in policies for requires in policy.promotion_requirements
         ),
-        unknown_authors=UnknownAuthors.BLOCK if strict_authors else UnknownAuthors.ALLOW,
+        unknown_authors=UnknownAuthorsAction.BLOCK
+        if strict_authors
+        else UnknownAuthorsAction.ALLOW,
         approval_ttl_hours=_shortest(policy.approval_ttl_hours for policy in policies),
         request_ttl_hours=_shortest(policy.request_ttl_hours for policy in policies),
         missed_start_hours=_shortest(policy.missed_start_hours for policy in policies),

@@ -17,11 +17,16 @@ from releases.gates.checks import (
 )
 from releases.gates.comparison import format_decimal
 from releases.gates.fairness import describe_fairness_rule
-from releases.gates.gate import AppliesTo, Gate, OnFail, OnInconclusive
-from releases.gates.messages import report_name
+from releases.gates.gate import (
+    Gate,
+    GateArtifactSelector,
+    GateFailureAction,
+    InconclusiveReportAction,
+)
+from releases.gates.messages import format_report_name
 from releases.gates.references import reads_variable
 from releases.gates.reproducibility import CHECK_TITLES
-from releases.policy.document.document import ApprovalRule, Policy, UnknownAuthors
+from releases.policy.document.document import ApprovalRule, Policy, UnknownAuthorsAction
 
 _ARTIFACT_KIND_LABELS: Final = {
     "image": "container image",
@@ -90,7 +95,7 @@ def describe_approval_rules(policy: Policy) -> list[PolicySection]:
 def get_required_reports(policy: Policy, kind: str) -> list[str]:
     """Return the display names of the reports required for an artifact of that kind."""
     gates = (gate for gate in policy.gates if kind in (gate.applies_to.kinds or [kind]))
-    return list(dict.fromkeys(report_name(gate.evidence) for gate in gates if gate.evidence))
+    return list(dict.fromkeys(format_report_name(gate.evidence) for gate in gates if gate.evidence))
 
 
 def summarize_requirements(policy: Policy, kind: str) -> str:
@@ -108,7 +113,7 @@ def describe_separation_of_duties(policy: Policy) -> list[str]:
     return [
         _NO_SELF_APPROVAL,
         "Approval is blocked while the author of an item is unknown."
-        if policy.unknown_authors == UnknownAuthors.BLOCK
+        if policy.unknown_authors == UnknownAuthorsAction.BLOCK
         else "Approval is allowed even if the author of an item is unknown.",
         *describe_time_limits(policy),
     ]
@@ -158,7 +163,7 @@ def describe_standard_changes(policy: Policy) -> list[str]:
         sentences.append(f"The project's risk tier is {_join_words(standard.risk_tiers, 'or')}.")
     if standard.max_artifacts is not None:
         sentences.append(f"At most {standard.max_artifacts} of the deployed artifacts change.")
-    if standard.touches != AppliesTo():
+    if standard.touches != GateArtifactSelector():
         sentences.append(
             f"Changes are limited to: {_describe_applies_to(standard.touches).removeprefix('every ')}."
         )
@@ -234,7 +239,7 @@ def _describe_gate(gate: Gate) -> PolicySection:
     ]
     if gate.require_ci:
         sentences.append("Requires evidence from CI: a manually uploaded report blocks.")
-    if gate.on_fail == OnFail.WARN:
+    if gate.on_fail == GateFailureAction.WARN:
         sentences.append("A failure only produces a warning.")
     remedy = gate.satisfied_by or _describe_default_fix(gate)
     return PolicySection(
@@ -244,7 +249,7 @@ def _describe_gate(gate: Gate) -> PolicySection:
 
 def _describe_inputs(gate: Gate) -> list[str]:
     if gate.compare and gate.evidence:
-        return [f"Reads the newest {report_name(gate.evidence)} of each check."]
+        return [f"Reads the newest {format_report_name(gate.evidence)} of each check."]
     if gate.compare or gate.reproducibility:
         return []
     if not gate.evidence:
@@ -254,9 +259,10 @@ def _describe_inputs(gate: Gate) -> list[str]:
         ]
     age = f", at most {_format_hours(gate.max_age_hours)} old" if gate.max_age_hours else ""
     lines = [
-        f"Reads the newest {report_name(gate.evidence)} of each check{age}, and blocks if there is none."
+        f"Reads the newest {format_report_name(gate.evidence)} of each check{age}, and blocks "
+        "if there is none."
     ]
-    if gate.on_inconclusive == OnInconclusive.READ:
+    if gate.on_inconclusive == InconclusiveReportAction.READ:
         lines.append("The values of an inconclusive report are evaluated anyway.")
     if gate.excused_by:
         lines.append("Vulnerabilities suppressed by an authorized VEX statement are ignored.")
@@ -350,11 +356,11 @@ def _describe_default_fix(gate: Gate) -> str:
     if gate.reproducibility:
         return "Train the model again so that every check passes."
     if gate.evidence:
-        return f"Upload a {report_name(gate.evidence)} that satisfies the rule."
+        return f"Upload a {format_report_name(gate.evidence)} that satisfies the rule."
     return "The item must satisfy the rule."
 
 
-def _describe_applies_to(applies_to: AppliesTo) -> str:
+def _describe_applies_to(applies_to: GateArtifactSelector) -> str:
     kinds = [_ARTIFACT_KIND_LABELS.get(kind, kind) for kind in applies_to.kinds] or ["item"]
     name_filter = (
         f" named {_join_words(applies_to.artifacts, 'or')}" if applies_to.artifacts else ""

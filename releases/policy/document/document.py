@@ -7,9 +7,8 @@ from enum import StrEnum
 from typing import Any, Final, Self
 
 from releases.gates.checks import (
-    ALL_CHECKS,
-    FOUR_FIFTHS,
-    CheckName,
+    ALL_REPRODUCIBILITY_CHECKS,
+    FOUR_FIFTHS_RULE_RATIO,
     ComparisonCheck,
     DigestStrength,
     FairnessCheck,
@@ -17,12 +16,18 @@ from releases.gates.checks import (
     MetricThreshold,
     NoChampionAction,
     ReproducibilityCheck,
+    ReproducibilityCheckName,
     SmallSliceAction,
     UnknownLicenseAction,
 )
-from releases.gates.gate import AppliesTo, Gate, OnFail, OnInconclusive
+from releases.gates.gate import (
+    Gate,
+    GateArtifactSelector,
+    GateFailureAction,
+    InconclusiveReportAction,
+)
 
-SCHEMA: Final = "gatehouse.policy/v1"
+POLICY_SCHEMA_ID: Final = "gatehouse.policy/v1"
 DEFAULT_MIN_GROUP_SIZE: Final = 30
 """The default minimum number of cases per group in a fairness gate."""
 
@@ -30,7 +35,7 @@ IMPLIED_EVIDENCE_KINDS: Final = {"fairness": "fairness", "licenses": "sbom"}
 """Gate types with a fixed evidence kind."""
 
 
-class UnknownAuthors(StrEnum):
+class UnknownAuthorsAction(StrEnum):
     """How to treat a release item whose author has no account."""
 
     BLOCK = "block"
@@ -62,7 +67,7 @@ class PromotionRequirement:
         return f"{self.prefix}verified in {environment}"
 
 
-class VersionJump(StrEnum):
+class SemverBump(StrEnum):
     """The size of a change between two semantic versions."""
 
     PATCH = "patch"
@@ -82,9 +87,9 @@ class StandardChangeRules:
     """
 
     risk_tiers: tuple[str, ...] = ()
-    touches: AppliesTo = field(default_factory=AppliesTo)
+    touches: GateArtifactSelector = field(default_factory=GateArtifactSelector)
     max_artifacts: int | None = None
-    largest_jump: VersionJump | None = None
+    largest_jump: SemverBump | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -110,7 +115,7 @@ class Policy:
     gates: tuple[Gate, ...]
     approvals: tuple[ApprovalRule, ...]
     requires: PromotionRequirement = PromotionRequirement()
-    unknown_authors: UnknownAuthors = UnknownAuthors.BLOCK
+    unknown_authors: UnknownAuthorsAction = UnknownAuthorsAction.BLOCK
     approval_ttl_hours: int | None = None
     request_ttl_hours: int | None = None
     missed_start_hours: int | None = None
@@ -149,14 +154,14 @@ class Policy:
 
         Raises ValueError for any other schema, so that a newer format is never partly understood.
         """
-        if document.get("schema") != SCHEMA:
-            raise ValueError(f"This is not a {SCHEMA} document.")
+        if document.get("schema") != POLICY_SCHEMA_ID:
+            raise ValueError(f"This is not a {POLICY_SCHEMA_ID} document.")
         separation = document.get("separation_of_duties", {})
         return cls(
             gates=tuple(_parse_gate(gate) for gate in document["gates"]),
             approvals=tuple(_parse_approval_rule(rule) for rule in document["approvals"]),
             requires=_parse_requires(document.get("requires", {})),
-            unknown_authors=UnknownAuthors(separation.get("unknown_authors", "block")),
+            unknown_authors=UnknownAuthorsAction(separation.get("unknown_authors", "block")),
             approval_ttl_hours=document.get("approval_ttl_hours"),
             request_ttl_hours=document.get("request_ttl_hours"),
             missed_start_hours=document.get("missed_start_hours"),
@@ -186,17 +191,17 @@ def _parse_gate(gate: Mapping[str, Any]) -> Gate:
         name=gate["name"],
         expression=gate.get("expression", ""),
         title=gate.get("title", ""),
-        applies_to=AppliesTo(
+        applies_to=GateArtifactSelector(
             kinds=tuple(applies_to.get("kinds", ())),
             artifacts=tuple(applies_to.get("artifacts", ())),
         ),
         evidence=gate.get("evidence") or implied_kind,
-        on_fail=OnFail(gate.get("on_fail", "block")),
+        on_fail=GateFailureAction(gate.get("on_fail", "block")),
         satisfied_by=gate.get("satisfied_by"),
         excused_by=gate.get("excused_by"),
         require_ci=gate.get("require_ci", False),
         max_age_hours=gate.get("max_age_hours"),
-        on_inconclusive=OnInconclusive(gate.get("on_inconclusive", "block")),
+        on_inconclusive=InconclusiveReportAction(gate.get("on_inconclusive", "block")),
         compare=_parse_compare(gate["compare"]) if "compare" in gate else None,
         reproducibility=(
             _parse_reproducibility(gate["reproducibility"]) if "reproducibility" in gate else None
@@ -226,7 +231,10 @@ def _parse_threshold(metric: Mapping[str, Any]) -> MetricThreshold:
 
 def _parse_reproducibility(section: Mapping[str, Any]) -> ReproducibilityCheck:
     return ReproducibilityCheck(
-        checks=tuple(CheckName(name) for name in section.get("checks", ALL_CHECKS)),
+        checks=tuple(
+            ReproducibilityCheckName(name)
+            for name in section.get("checks", ALL_REPRODUCIBILITY_CHECKS)
+        ),
         dataset_strength=DigestStrength(section.get("dataset_strength", "strong")),
     )
 
@@ -237,7 +245,7 @@ def _parse_fairness(section: Mapping[str, Any]) -> FairnessCheck:
         _parse_decimal(section.get("max_difference")),
     )
     if ratio is None and difference is None:
-        ratio = FOUR_FIFTHS
+        ratio = FOUR_FIFTHS_RULE_RATIO
     return FairnessCheck(
         metric=section.get("metric", "selection_rate"),
         min_ratio=ratio,
@@ -276,11 +284,11 @@ def _parse_standard(standard: Mapping[str, Any]) -> StandardChangeRules:
     touches = standard.get("touches", {})
     return StandardChangeRules(
         risk_tiers=tuple(standard.get("risk_tiers", ())),
-        touches=AppliesTo(
+        touches=GateArtifactSelector(
             kinds=tuple(touches.get("kinds", ())), artifacts=tuple(touches.get("artifacts", ()))
         ),
         max_artifacts=standard.get("max_artifacts"),
-        largest_jump=VersionJump(standard["largest_jump"]) if "largest_jump" in standard else None,
+        largest_jump=SemverBump(standard["largest_jump"]) if "largest_jump" in standard else None,
     )
 
 

@@ -5,13 +5,13 @@ from typing import Final
 
 from releases.gates.checks import ComparisonCheck
 from releases.gates.engine import RuleCompileError, RuleEvaluationError, compile_rule
-from releases.gates.gate import Gate, OnInconclusive
-from releases.gates.references import Reference, find_references
-from releases.policy.document.problems import PolicyProblem, suggest_name
+from releases.gates.gate import Gate, InconclusiveReportAction
+from releases.gates.references import VariableReference, find_references
+from releases.policy.document.problems import PolicyProblem, suggest_similar_name
 from report_formats.discovery import get_evidence_kind
 
 # The fields available to expressions, besides the evidence's facts.
-FIELDS: Final[Mapping[str, tuple[str, ...]]] = {
+FIELDS_BY_VARIABLE: Final[Mapping[str, tuple[str, ...]]] = {
     "item": ("artifact", "digest", "kind", "labels", "version"),
     "release": ("project", "version"),
     "environment": ("name", "tier"),
@@ -55,7 +55,9 @@ def _check_evidence(
                 f"{path}.max_age_hours", "This gate reads no evidence. Remove max_age_hours."
             )
     elif known is not None and gate.evidence not in known:
-        message = f"Unknown evidence kind {gate.evidence}; {suggest_name(gate.evidence, known)}"
+        message = (
+            f"Unknown evidence kind {gate.evidence}; {suggest_similar_name(gate.evidence, known)}"
+        )
         yield PolicyProblem(f"{path}.evidence", message)
 
 
@@ -68,7 +70,7 @@ def _check_vex(path: str, gate: Gate) -> Iterator[PolicyProblem]:
 
 
 def _check_non_expression_gate(path: str, gate: Gate) -> Iterator[PolicyProblem]:
-    if gate.on_inconclusive is not OnInconclusive.BLOCK:
+    if gate.on_inconclusive is not InconclusiveReportAction.BLOCK:
         message = "Only a gate with an expression can read an inconclusive report."
         yield PolicyProblem(f"{path}.on_inconclusive", message)
     implied_kind = "fairness" if gate.fairness else "sbom" if gate.licenses else None
@@ -123,16 +125,16 @@ def _check_fact(kind: str, steps: Sequence[str | int]) -> str | None:
     known = get_evidence_kind(kind).facts
     if not steps or not known or steps[0] in known or steps[0] in _COMMON_FACTS:
         return None
-    return f"Reports of kind {kind} have no field {steps[0]}; {suggest_name(str(steps[0]), known)}"
+    return f"Reports of kind {kind} have no field {steps[0]}; {suggest_similar_name(str(steps[0]), known)}"
 
 
-def _check_reference(gate: Gate, reference: Reference) -> str | None:
+def _check_reference(gate: Gate, reference: VariableReference) -> str | None:
     """Return an error if the gate cannot read the referenced value."""
     if reference.root == "evidence":
         if gate.evidence is None:
             return "The expression reads evidence, but the gate specifies no evidence kind."
         return _check_fact(gate.evidence, reference.steps)
-    fields = FIELDS[reference.root]
+    fields = FIELDS_BY_VARIABLE[reference.root]
     if reference.steps and reference.steps[0] not in fields:
         return f"{reference.root} has no field {reference.steps[0]}. Available fields: {', '.join(fields)}."
     return None

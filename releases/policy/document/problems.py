@@ -16,7 +16,7 @@ class PolicyProblem:
         return f"{self.path}: {self.sentence}"
 
 
-def suggest_name(name: str, known: Collection[str]) -> str:
+def suggest_similar_name(name: str, known: Collection[str]) -> str:
     """Suggest the closest match for an unknown `name`, or list the valid ones."""
     close = get_close_matches(name, known, n=1)
     return f"did you mean {close[0]}?" if close else f"valid values: {', '.join(sorted(known))}."

@@ -9,7 +9,7 @@ from typing import Any, Final
 from jsonschema import Draft202012Validator
 from jsonschema.exceptions import ValidationError
 
-from releases.policy.document.problems import PolicyProblem, suggest_name
+from releases.policy.document.problems import PolicyProblem, suggest_similar_name
 
 _SCHEMA_FILE: Final = Path(__file__).parent / "policy.schema.json"
 _TYPES: Final = {
@@ -33,7 +33,7 @@ def find_schema_problems(document: object) -> list[PolicyProblem]:
 
 
 @cache
-def policy_schema() -> Mapping[str, Any]:
+def load_policy_schema() -> Mapping[str, Any]:
     """Return the JSON Schema of `gatehouse.policy/v1`."""
     schema: Mapping[str, Any] = json.loads(_SCHEMA_FILE.read_text(encoding="utf-8"))
     return schema
@@ -41,7 +41,7 @@ def policy_schema() -> Mapping[str, Any]:
 
 @cache
 def _validator() -> Draft202012Validator:
-    return Draft202012Validator(policy_schema())
+    return Draft202012Validator(load_policy_schema())
 
 
 def _convert_error(error: ValidationError) -> Iterator[PolicyProblem]:
@@ -63,7 +63,7 @@ def _describe_unknown_fields(error: ValidationError) -> Iterator[PolicyProblem]:
     for name in sorted(set(_instance(error)) - set(known)):
         more = _SELF_APPROVAL_NOTE if parent == "separation_of_duties" else ""
         short_name = name[:_MAX_QUOTE_LENGTH]
-        message = f"Unknown field {short_name}; {suggest_name(name, known)}{more}"
+        message = f"Unknown field {short_name}; {suggest_similar_name(name, known)}{more}"
         yield PolicyProblem(f"{error.json_path}.{short_name}", message)
 
 

@@ -7,9 +7,9 @@ from typing import Any, Final
 from common.canonical import CanonicalizationError, canonical_bytes
 from releases.policy.document.document import ApprovalRule, Policy
 from releases.policy.document.gate_problems import find_gate_problems
-from releases.policy.document.problems import PolicyProblem, suggest_name
+from releases.policy.document.problems import PolicyProblem, suggest_similar_name
 from releases.policy.document.schema import find_schema_problems
-from releases.policy.quorum import Rule, check_feasibility
+from releases.policy.quorum import QuorumRule, check_quorum_feasibility
 
 # Fields that may contain line breaks.
 _MULTILINE_FIELDS: Final = frozenset({"expression", "description"})
@@ -107,22 +107,22 @@ def _check_roles(
 ) -> Iterator[PolicyProblem]:
     for index, role in enumerate(rule.roles):
         if role not in known_roles:
-            message = f"Unknown role {role}; {suggest_name(role, known_roles)}"
+            message = f"Unknown role {role}; {suggest_similar_name(role, known_roles)}"
             yield PolicyProblem(f"{path}.roles[{index}]", message)
 
 
 def _check_enough_users(base_path: str, rules: tuple[ApprovalRule, ...]) -> Iterator[PolicyProblem]:
     """Check only rules that list users; roles and teams may gain members later."""
-    feasible: list[Rule[str]] = []
+    feasible: list[QuorumRule[str]] = []
     for index, rule in enumerate(rules):
         if not rule.users or rule.roles or rule.teams:
             continue
-        user_rule = Rule(rule.name, rule.required, frozenset(rule.users))
-        if alone := check_feasibility([user_rule]):
+        user_rule = QuorumRule(rule.name, rule.required, frozenset(rule.users))
+        if alone := check_quorum_feasibility([user_rule]):
             feasible.append(user_rule)
         else:
             yield PolicyProblem(f"{base_path}[{index}].required", alone.message)
     if len({rule.name for rule in feasible}) == len(feasible):
-        possibility = check_feasibility(feasible)
+        possibility = check_quorum_feasibility(feasible)
         if not possibility:
             yield PolicyProblem(base_path, possibility.message)

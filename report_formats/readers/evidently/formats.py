@@ -13,7 +13,7 @@ from common.canonical import Json
 from report_formats.errors import EvidenceRejected
 
 _Object = Mapping[str, Json]
-STATUSES: Final = ("success", "warning", "fail", "error", "skipped")
+TEST_STATUSES: Final = ("success", "warning", "fail", "error", "skipped")
 _NOT_EVIDENTLY_MESSAGE: Final = (
     "The file is not an Evidently report. Upload the output of save_json() or dumps() from "
     "Evidently 0.7, or a JSON report or test suite from 0.6 or earlier."
@@ -32,7 +32,7 @@ class EvidentlyTest:
 
 
 @dataclass(frozen=True, slots=True)
-class Metric:
+class EvidentlyMetric:
     """A metric and its settings. ``drifted`` is set if the report states it."""
 
     id: str
@@ -48,7 +48,7 @@ class EvidentlyReport:
     """The normalized contents of an Evidently file."""
 
     form: str
-    metrics: tuple[Metric, ...]
+    metrics: tuple[EvidentlyMetric, ...]
     tests: tuple[EvidentlyTest, ...]
     made_at: str = ""
 
@@ -76,7 +76,7 @@ def _read_report(document: _Object) -> EvidentlyReport:
         if not isinstance(settings, Mapping) or not isinstance(entry.get("metric_name"), str):
             raise EvidenceRejected(_NOT_EVIDENTLY_MESSAGE)
         metrics.append(
-            Metric(
+            EvidentlyMetric(
                 id=as_string(entry.get("id")),
                 name=as_string(entry.get("metric_name")),
                 kind=as_string(settings.get("type")).rpartition(":")[2],
@@ -90,7 +90,7 @@ def _read_report(document: _Object) -> EvidentlyReport:
 
 def _read_snapshot(document: _Object) -> EvidentlyReport:
     results = document["metric_results"]
-    metrics: list[Metric] = []
+    metrics: list[EvidentlyMetric] = []
     tests: list[EvidentlyTest] = []
     for key, result in results.items() if isinstance(results, Mapping) else ():
         if not isinstance(result, Mapping):
@@ -99,7 +99,9 @@ def _read_snapshot(document: _Object) -> EvidentlyReport:
         settings = _as_object(location.get("params"))
         kind = as_string(settings.get("type")).rpartition(":")[2]
         metrics.append(
-            Metric(key, _format_metric_name(kind, settings), kind, _extract_value(result), settings)
+            EvidentlyMetric(
+                key, _format_metric_name(kind, settings), kind, _extract_value(result), settings
+            )
         )
         tests += [_parse_test(entry) for entry in require_objects(result.get("tests", []), "tests")]
     return EvidentlyReport(
@@ -148,7 +150,7 @@ def _read_legacy_report(document: _Object) -> EvidentlyReport:
     )
 
 
-def _iter_legacy_metrics(entry: _Object) -> Iterator[Metric]:
+def _iter_legacy_metrics(entry: _Object) -> Iterator[EvidentlyMetric]:
     kind, result = entry.get("metric"), entry.get("result")
     if not isinstance(kind, str) or not isinstance(result, Mapping):
         raise EvidenceRejected(_NOT_EVIDENTLY_MESSAGE)
@@ -158,7 +160,7 @@ def _iter_legacy_metrics(entry: _Object) -> Iterator[Metric]:
             "share": result.get("share_of_drifted_columns"),
         }
         settings = {"drift_share": result.get("drift_share")}
-        yield Metric("", "DriftedColumnsCount", "DriftedColumnsCount", counted, settings)
+        yield EvidentlyMetric("", "DriftedColumnsCount", "DriftedColumnsCount", counted, settings)
         return
     columns = result.get("drift_by_columns")
     if isinstance(columns, Mapping):
@@ -171,12 +173,12 @@ def _iter_legacy_metrics(entry: _Object) -> Iterator[Metric]:
         return
     numbers = {name: value for name, value in result.items() if isinstance(value, int | float)}
     if "current" not in result:
-        yield Metric("", kind, kind, numbers)
+        yield EvidentlyMetric("", kind, kind, numbers)
         return
     # The sibling numbers are settings, such as the requested quantile or the bounds of a range.
     column_setting = {"column": result["column_name"]} if "column_name" in result else {}
     name = _format_metric_name(kind, {**column_setting, **numbers}) if column_setting else kind
-    yield Metric("", name, kind, _unwrap_legacy_value(result["current"]))
+    yield EvidentlyMetric("", name, kind, _unwrap_legacy_value(result["current"]))
 
 
 def _unwrap_legacy_value(current: Json) -> Json:
@@ -186,14 +188,14 @@ def _unwrap_legacy_value(current: Json) -> Json:
     return current
 
 
-def _parse_legacy_column(name: str, column: _Object) -> Metric:
+def _parse_legacy_column(name: str, column: _Object) -> EvidentlyMetric:
     detected = column.get("drift_detected")
     settings = {
         "column": name,
         "method": column.get("stattest_name"),
         "threshold": column.get("stattest_threshold"),
     }
-    return Metric(
+    return EvidentlyMetric(
         id="",
         name=f"ValueDrift(column={name})",
         kind="ValueDrift",
@@ -247,10 +249,10 @@ def _iter_tested_columns(test: _Object) -> Iterator[tuple[str, _Object]]:
 
 def _parse_test(entry: _Object) -> EvidentlyTest:
     status = as_string(entry.get("status")).lower()
-    if status not in STATUSES:
+    if status not in TEST_STATUSES:
         raise EvidenceRejected(
             f"A test has the unknown status {status[:40] or '(empty)'}. Expected one of: "
-            f"{', '.join(STATUSES)}."
+            f"{', '.join(TEST_STATUSES)}."
         )
     return EvidentlyTest(
         name=as_string(entry.get("name")),

@@ -10,7 +10,13 @@ from report_formats.readers.coverage.detection import COVERAGE_KIND_HINT
 from report_formats.readers.junit.attributes import count_declared_failures, parse_duration_seconds
 from report_formats.readers.junit.metadata import JUnitMetadata
 from report_formats.readers.junit.reruns import compute_test_id
-from report_formats.readers.junit.summary import PASSED, PASSED_ONCE, CaseAttempt, Tally, Verdict
+from report_formats.readers.junit.summary import (
+    PASSED,
+    SINGLE_PASSED_ATTEMPT,
+    CaseAttempt,
+    JUnitTotals,
+    Verdict,
+)
 
 MAX_DEPTH: Final = 64
 MAX_TESTS: Final = 300_000
@@ -82,7 +88,7 @@ class CaseCounter:
     """A `feed_xml` target that collects test counts in `tally` and report metadata in `origin`."""
 
     def __init__(self) -> None:
-        self.tally = Tally()
+        self.tally = JUnitTotals()
         self.origin = JUnitMetadata()
         self.was_interrupted = False
         self._depth = 0
@@ -220,8 +226,8 @@ class CaseCounter:
             key += len(suite.tests) << 64
         attempts = suite.tests.get(key)
         if attempts is None:
-            suite.tests[key] = PASSED_ONCE if attempt is PASSED else [attempt]
-        elif attempts is PASSED_ONCE:
+            suite.tests[key] = SINGLE_PASSED_ATTEMPT if attempt is PASSED else [attempt]
+        elif attempts is SINGLE_PASSED_ATTEMPT:
             suite.tests[key] = [PASSED, attempt]
         else:
             attempts.append(attempt)

@@ -5,8 +5,8 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from report_formats.readers.junit.attributes import parse_duration_seconds, parse_suite_start
-from report_formats.readers.junit.reruns import RunRecord, compute_test_id
-from report_formats.readers.junit.summary import Tally
+from report_formats.readers.junit.reruns import JUnitRunRecord, compute_test_id
+from report_formats.readers.junit.summary import JUnitTotals
 
 _DEFAULT_REPORT_NAMES: Final = frozenset(
     {
@@ -57,7 +57,7 @@ class JUnitMetadata:
         suite_name = self.suites[0] if len(self.suites) == 1 else ""
         return self.root_name or suite_name
 
-    def build_run_record(self, tally: Tally) -> RunRecord:
+    def build_run_record(self, tally: JUnitTotals) -> JUnitRunRecord:
         """Return the record that later reports are compared with."""
         # Playwright leaves the root name empty and names suites after files, which shards can
         # share.
@@ -65,7 +65,7 @@ class JUnitMetadata:
         has_own_name = self.name and self.name.lower() not in _DEFAULT_REPORT_NAMES
         # Suites with the same name in different source files are different suites.
         files = sorted({file for _, _, file in self._seen_locations if file})
-        return RunRecord(
+        return JUnitRunRecord(
             started_at=self._started_at,
             ended_at=self._ended_at,
             suite=compute_test_id(*files, self.name) if is_single_suite and has_own_name else 0,

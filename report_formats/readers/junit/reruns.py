@@ -26,7 +26,7 @@ _LOCATION_FLAG: Final = 8
 
 
 @dataclass(frozen=True, slots=True)
-class RunRecord:
+class JUnitRunRecord:
     """The tests that a report ran.
 
     Attributes:
@@ -42,7 +42,7 @@ class RunRecord:
     location_ids: Collection[int] = field(default_factory=frozenset)
 
     @classmethod
-    def deserialize(cls, raw: bytes) -> "RunRecord":
+    def deserialize(cls, raw: bytes) -> "JUnitRunRecord":
         if not raw:
             return cls()
         started_at, ended_at, suite = _HEADER_STRUCT.unpack_from(raw)
@@ -60,7 +60,7 @@ class RunRecord:
         )
 
     @classmethod
-    def merge(cls, runs: Sequence["RunRecord"]) -> "RunRecord":
+    def merge(cls, runs: Sequence["JUnitRunRecord"]) -> "JUnitRunRecord":
         start_times = [record.started_at for record in runs if record.started_at]
         return cls(
             started_at=min(start_times, default=0),
@@ -79,7 +79,7 @@ class RunRecord:
             (_HEADER_STRUCT.pack(self.started_at, self.ended_at, self.suite), *tests, *places)
         )
 
-    def overlaps(self, other: "RunRecord") -> bool:
+    def overlaps(self, other: "JUnitRunRecord") -> bool:
         """Return whether the runs overlapped, as matrix jobs do and a rerun cannot.
 
         Records with the same start time are the same report uploaded twice.
@@ -102,7 +102,9 @@ def _hash_prefix(names: tuple[str, ...]) -> blake2b:
     return blake2b("".join(f"{name}\0" for name in names).encode(), digest_size=8)
 
 
-def remove_superseded_tests(earlier: Sequence[RunRecord], later: RunRecord) -> Iterator[RunRecord]:
+def remove_superseded_tests(
+    earlier: Sequence[JUnitRunRecord], later: JUnitRunRecord
+) -> Iterator[JUnitRunRecord]:
     """Yield each earlier record with only the tests that still count, which may be none.
 
     All records must belong to reports with the same name, or to unnamed reports.
@@ -122,11 +124,13 @@ def remove_superseded_tests(earlier: Sequence[RunRecord], later: RunRecord) -> I
     yield from remaining.values()
 
 
-def _count_failures_among(runs: RunRecord, ids: Collection[int]) -> int:
+def _count_failures_among(runs: JUnitRunRecord, ids: Collection[int]) -> int:
     return sum(test.verdict.is_failure and test.id in ids for test in runs.tests)
 
 
-def _apply_rerun(previous: RunRecord, later: RunRecord, rerun_ids: Collection[int]) -> RunRecord:
+def _apply_rerun(
+    previous: JUnitRunRecord, later: JUnitRunRecord, rerun_ids: Collection[int]
+) -> JUnitRunRecord:
     remaining = [
         test
         for test in previous.tests

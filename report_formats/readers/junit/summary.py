@@ -40,7 +40,7 @@ class CaseAttempt:
 
 _PASSED: Final = Verdict.PASSED
 PASSED: Final = CaseAttempt(_PASSED)
-PASSED_ONCE: Final = [PASSED]
+SINGLE_PASSED_ATTEMPT: Final = [PASSED]
 """Shared list for the common case of a single passing attempt. Never mutate it."""
 
 
@@ -53,7 +53,7 @@ class CaseResult(NamedTuple):
 
 
 @dataclass(slots=True)
-class Tally:
+class JUnitTotals:
     """Test counts, where tests = passed + failed + errors + skipped.
 
     The `declared_` fields are the failure totals stated by the root element and its child suites.
@@ -111,7 +111,7 @@ class Tally:
     ) -> None:
         """Count the tests of a finished suite. The low 64 bits of each key are the test ID."""
         for key, attempts in suite.items():
-            if attempts is PASSED_ONCE:
+            if attempts is SINGLE_PASSED_ATTEMPT:
                 self.counts[_PASSED] += 1
                 self.results.append(CaseResult(key & _ID_MASK, _PASSED))
                 continue

@@ -16,7 +16,7 @@ from report_formats.parsing.bounded_read import truncate_line
 
 SarifObject = Mapping[str, Json]
 _Entry = TypeVar("_Entry")
-UNGRADED: Final = "ungraded"
+UNGRADED_SEVERITY: Final = "ungraded"
 SUPPRESSED: Final = "suppressed"
 _MAX_VALUE_LENGTH: Final = 200
 _URL_SECRETS: Final = re.compile(r"(?<=://)[^/?#]*@|[?#].*", re.DOTALL)
@@ -71,11 +71,11 @@ class RuleIndex:
         return _get_item(rules, index)
 
 
-GradedFinding = tuple[str, SarifObject, SarifObject]
+FindingWithSeverity = tuple[str, SarifObject, SarifObject]
 """A finding's severity, result and rule."""
 
 
-def iter_sarif_findings(run: SarifObject) -> Iterator[GradedFinding]:
+def iter_sarif_findings(run: SarifObject) -> Iterator[FindingWithSeverity]:
     """Yield each finding of a run with its severity, which can be `ungraded` or `suppressed`."""
     rules = _index_rules(run)
     for result in as_objects(run.get("results")):
@@ -87,7 +87,7 @@ def iter_sarif_findings(run: SarifObject) -> Iterator[GradedFinding]:
             yield SUPPRESSED if _is_suppressed(result) else severity, result, rule
 
 
-def iter_sarif_1_0_findings(run: SarifObject) -> Iterator[GradedFinding]:
+def iter_sarif_1_0_findings(run: SarifObject) -> Iterator[FindingWithSeverity]:
     """Yield each finding of a SARIF 1.0.0 run, the C# compiler's default format."""
     rules = as_object(run.get("rules"))
     for result in as_objects(run.get("results")):
@@ -99,12 +99,12 @@ def iter_sarif_1_0_findings(run: SarifObject) -> Iterator[GradedFinding]:
             _find_stated_severity(result)
             or _find_stated_severity(rule)
             or parse_severity(level)
-            or UNGRADED
+            or UNGRADED_SEVERITY
         )
         yield SUPPRESSED if result.get("suppressionStates") else stated_severity, result, rule
 
 
-def build_finding_facts(finding: GradedFinding) -> dict[str, Json]:
+def build_finding_facts(finding: FindingWithSeverity) -> dict[str, Json]:
     """Return a finding's severity, rule ID, title and location.
 
     The result's message is omitted because it can quote a detected secret.
@@ -163,7 +163,7 @@ def _pick_more_severe(existing: SarifObject | None, rule: SarifObject) -> SarifO
 
 def _get_severity_rank(rule: SarifObject) -> int:
     severity = _find_stated_severity(rule) or parse_severity(_get_default_level(rule))
-    return _SEVERITY_RANKS.get(severity or UNGRADED, len(_SEVERITY_RANKS))
+    return _SEVERITY_RANKS.get(severity or UNGRADED_SEVERITY, len(_SEVERITY_RANKS))
 
 
 _SEVERITY_RANKS: Final = {name: rank for rank, name in enumerate(SEVERITIES)}
@@ -180,12 +180,12 @@ def _get_severity(result: SarifObject, rule: SarifObject) -> str | None:
     if stated_severity := _find_stated_severity(result) or _find_stated_severity(rule):
         return stated_severity
     if _is_unknown(result) or _is_unknown(rule):
-        return UNGRADED
+        return UNGRADED_SEVERITY
     level = result.get("level") or _get_default_level(rule)
     if level == "none":
         return None
     if not isinstance(level, str):
-        return UNGRADED
+        return UNGRADED_SEVERITY
     # Treat an unrecognized level as high rather than ignoring it.
     return parse_severity(level) or "high"
 

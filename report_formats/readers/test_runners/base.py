@@ -8,8 +8,8 @@ from report_formats.errors import EvidenceRejected
 from report_formats.parsing.bounded_read import truncate_line
 from report_formats.readers.junit.attributes import parse_suite_start
 from report_formats.readers.junit.cases import MAX_MESSAGE_LENGTH, MAX_NAME_LENGTH, MAX_TESTS
-from report_formats.readers.junit.reruns import RunRecord, compute_test_id
-from report_formats.readers.junit.summary import CaseAttempt, Tally, Verdict
+from report_formats.readers.junit.reruns import JUnitRunRecord, compute_test_id
+from report_formats.readers.junit.summary import CaseAttempt, JUnitTotals, Verdict
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,11 +54,11 @@ class RunnerReport:
     records_retries: bool = False
     holds_secrets: bool = False
 
-    def count_tests(self) -> Tally:
+    def count_tests(self) -> JUnitTotals:
         """Count the tests. Tests with the same name count separately."""
         if len(self.tests) > MAX_TESTS:
             raise EvidenceRejected(f"The report has more than {MAX_TESTS} tests.")
-        tally = Tally(root_seconds=round(self.seconds, 3), is_timed=self.seconds > 0)
+        tally = JUnitTotals(root_seconds=round(self.seconds, 3), is_timed=self.seconds > 0)
         for index, test in enumerate(self.tests):
             name = truncate_line(
                 f"{test.location}.{test.name}" if test.location else test.name, MAX_NAME_LENGTH
@@ -76,7 +76,7 @@ class RunnerReport:
             )
         return tally
 
-    def build_run_record(self, tally: Tally) -> RunRecord:
+    def build_run_record(self, tally: JUnitTotals) -> JUnitRunRecord:
         """Return the record that later reports are compared with."""
         started_at = parse_suite_start({"timestamp": self.started_at}) or 0
         location_ids = frozenset(
@@ -84,7 +84,7 @@ class RunnerReport:
             for location in {test.location for test in self.tests}
             if location
         )
-        return RunRecord(started_at, started_at + self.seconds, 0, tally.results, location_ids)
+        return JUnitRunRecord(started_at, started_at + self.seconds, 0, tally.results, location_ids)
 
 
 @dataclass(frozen=True, slots=True)

@@ -39,7 +39,7 @@ class _Package:
     seconds: float = 0
 
 
-def is_event(document: Facts) -> bool:
+def is_go_test_event(document: Facts) -> bool:
     """Return whether the object is a `go test -json` event."""
     return "Action" in document and ("Package" in document or "ImportPath" in document)
 

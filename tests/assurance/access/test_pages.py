@@ -6,14 +6,14 @@ import pytest
 from django.test import Client
 from django.urls import reverse
 
-from assurance.access.actions.decide import DecisionInput, decide_access
+from assurance.access.actions.decide import AccessDecisionInput, record_access_decisions
 from assurance.access.actions.open_review import open_access_review
 from assurance.access.models import AccessReview
 from assurance.access.project_access import get_review_progress
 from catalog.actions.set_global_permissions import set_global_permissions
 from catalog.models import Membership
 from tests import factories
-from tests.support.api_clients import client_of
+from tests.support.api_clients import create_api_client
 
 
 @pytest.fixture
@@ -67,10 +67,14 @@ def grant_keys(review, *, exclude=()):
 def decide_all(review):
     oskar, admin = get_user("oskar"), get_user("admin")
     own_grants = [r.key for r in get_review_progress(review).access.rights if r.account == oskar]
-    decide_access(
-        review, {k: DecisionInput("keep") for k in grant_keys(review, exclude=("oskar",))}, by=oskar
+    record_access_decisions(
+        review,
+        {k: AccessDecisionInput("keep") for k in grant_keys(review, exclude=("oskar",))},
+        by=oskar,
     )
-    decide_access(review, {key: DecisionInput("keep") for key in own_grants}, by=admin)
+    record_access_decisions(
+        review, {key: AccessDecisionInput("keep") for key in own_grants}, by=admin
+    )
 
 
 # Viewing
@@ -81,7 +85,7 @@ def test_auditors_and_member_managers_can_view_access(review, username):
     for page in [*page_urls(review), reverse("audit:access-reviews")]:
         assert client_for(username).get(page).status_code == 200
     for url in api_urls(review):
-        assert client_of(get_user(username)).get(url).status_code == 200
+        assert create_api_client(get_user(username)).get(url).status_code == 200
 
 
 @pytest.mark.parametrize("username", ["tom", "vera"])
@@ -90,7 +94,7 @@ def test_other_members_cannot_view_access(review, username):
     assert statuses == [403, 403, 403, 404, 404, 404]
     assert client_for(username).get(reverse("audit:access-reviews")).status_code == 404
     for url in api_urls(review):
-        response = client_of(get_user(username)).get(url)
+        response = create_api_client(get_user(username)).get(url)
         assert response.status_code == 403
         assert "To view access in payments, you need a role" in response.json()["detail"]
 
@@ -102,7 +106,7 @@ def test_global_auditor_can_view_access_without_project_role(review):
     for page in [*page_urls(review), reverse("audit:access-reviews")]:
         assert client_for("olga").get(page).status_code == 200
     for url in api_urls(review):
-        assert client_of(olga).get(url).status_code == 200
+        assert create_api_client(olga).get(url).status_code == 200
     opening = reverse("audit:open-access-review", args=["payments"])
     assert client_for("olga").post(opening, {"owner": get_user("oskar").pk}).status_code == 403
 
@@ -119,7 +123,7 @@ def test_non_member_gets_404(review):
     for page in page_urls(review):
         assert client_for("olga").get(page).status_code == 404
     for url in api_urls(review):
-        assert client_of(get_user("olga")).get(url).status_code == 404
+        assert create_api_client(get_user("olga")).get(url).status_code == 404
 
 
 def test_auditor_sees_no_review_forms(review):
@@ -222,7 +226,7 @@ def test_query_count_does_not_grow_with_members(review, django_assert_max_num_qu
 
 
 def test_review_can_be_started_decided_and_signed_via_api(project):
-    oskar, admin = client_of(get_user("oskar")), client_of(get_user("admin"))
+    oskar, admin = create_api_client(get_user("oskar")), create_api_client(get_user("admin"))
     payload = {"owner": "oskar", "due_at": "2099-01-01T00:00:00Z"}
     created = admin.post("/api/v1/projects/payments/access-reviews/", payload, format="json")
     assert created.status_code == 201
@@ -264,12 +268,12 @@ def test_review_can_be_started_decided_and_signed_via_api(project):
 )
 def test_api_rejects_invalid_body(review, path, body):
     url = f"/api/v1/access-reviews/{review.pk}/{path}"
-    assert client_of(get_user("oskar")).post(url, body, format="json").status_code == 400
+    assert create_api_client(get_user("oskar")).post(url, body, format="json").status_code == 400
 
 
 @pytest.mark.parametrize(("username", "status"), [("tom", 403), ("audrey", 403), ("olga", 404)])
 def test_api_writes_require_permission(review, username, status):
-    client = client_of(get_user(username))
+    client = create_api_client(get_user(username))
     [key, *_] = grant_keys(review, exclude=("oskar", username))
     writes = {
         "/api/v1/projects/payments/access-reviews/": {"owner": "oskar"},
@@ -283,7 +287,7 @@ def test_api_writes_require_permission(review, username, status):
 
 
 def test_read_only_token_cannot_decide(review):
-    client = client_of(get_user("oskar"), scopes=["read"])
+    client = create_api_client(get_user("oskar"), scopes=["read"])
     [key, *_] = grant_keys(review, exclude=("oskar",))
     url = f"/api/v1/access-reviews/{review.pk}/decide/"
     body = {"decisions": [{"right": key, "verdict": "keep"}]}
@@ -291,7 +295,7 @@ def test_read_only_token_cannot_decide(review):
 
 
 def test_access_api_lists_grants_and_conflicts(project):
-    response = client_of(get_user("audrey")).get("/api/v1/projects/payments/access/").json()
+    response = create_api_client(get_user("audrey")).get("/api/v1/projects/payments/access/").json()
     assert response["standing"] == "first"
     assert {"account", "verbs", "way", "last_used"} <= set(response["rights"][0])
     assert "chooses-policy-and-signs" in {conflict["name"] for conflict in response["combinations"]}

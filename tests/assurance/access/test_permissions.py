@@ -2,7 +2,7 @@
 
 import pytest
 
-from assurance.access.export import HEADER, build_access_csv
+from assurance.access.export import CSV_HEADER, build_access_csv
 from assurance.access.grants import GrantSource
 from assurance.access.project_access import get_project_access
 from catalog.actions.add_team_member import add_team_member
@@ -148,7 +148,7 @@ def test_superuser_with_approver_role_is_a_conflict(world):
 def test_csv_export_escapes_formulas(world):
     world.tom.__class__.objects.filter(username="tom").update(full_name='=HYPERLINK("http://x")')
     rows = build_access_csv(get_project_access(world.project)).decode().splitlines()
-    assert rows[0] == ",".join(HEADER)
+    assert rows[0] == ",".join(CSV_HEADER)
     [row] = [row for row in rows if row.startswith("tom,")]
     assert "\"'=HYPERLINK" in row
 

@@ -7,7 +7,7 @@ import pytest
 from django.db import IntegrityError, transaction
 from django.utils import timezone
 
-from assurance.access.actions.decide import DecisionInput, decide_access
+from assurance.access.actions.decide import AccessDecisionInput, record_access_decisions
 from assurance.access.actions.open_review import open_access_review
 from assurance.access.actions.sign import sign_access_review
 from assurance.access.changes import get_access_changes
@@ -60,17 +60,21 @@ def grant_key(review, username):
 def keep_all(review, by, *, exclude=()):
     grants = get_review_progress(review).access.rights
     decisions = {
-        grant.key: DecisionInput("keep")
+        grant.key: AccessDecisionInput("keep")
         for grant in grants
         if grant.account != by and grant.account.username not in exclude
     }
-    return decide_access(review, decisions, by=by)
+    return record_access_decisions(review, decisions, by=by)
 
 
 def decide_all(review, oskar, admin):
     keep_all(review, oskar, exclude=("tom",))
-    decide_access(review, {grant_key(review, "tom"): DecisionInput("keep")}, by=oskar)
-    decide_access(review, {grant_key(review, "oskar"): DecisionInput("keep")}, by=admin)
+    record_access_decisions(
+        review, {grant_key(review, "tom"): AccessDecisionInput("keep")}, by=oskar
+    )
+    record_access_decisions(
+        review, {grant_key(review, "oskar"): AccessDecisionInput("keep")}, by=admin
+    )
     return get_review_progress(review)
 
 
@@ -110,9 +114,9 @@ def test_starting_review_records_audit_event(review):
 @pytest.mark.parametrize("username", ["tom", "audrey", "priya"])
 def test_deciding_requires_manage_members(review, username):
     with pytest.raises(NotPermitted):
-        decide_access(
+        record_access_decisions(
             review,
-            {grant_key(review, "ines"): DecisionInput("keep")},
+            {grant_key(review, "ines"): AccessDecisionInput("keep")},
             by=factories.person(username),
         )
 
@@ -121,13 +125,17 @@ def test_deciding_requires_manage_members(review, username):
 def test_user_cannot_review_own_access(review, username):
     by = factories.admin() if username == "admin" else factories.person(username)
     with pytest.raises(NotPermitted, match="cannot review your own access"):
-        decide_access(review, {grant_key(review, username): DecisionInput("keep")}, by=by)
+        record_access_decisions(
+            review, {grant_key(review, username): AccessDecisionInput("keep")}, by=by
+        )
 
 
 def test_revoking_role_ends_membership_immediately(review, project, oskar):
     tom = factories.person("tom")
     assert (
-        decide_access(review, {grant_key(review, "tom"): DecisionInput("revoke", "left")}, by=oskar)
+        record_access_decisions(
+            review, {grant_key(review, "tom"): AccessDecisionInput("revoke", "left")}, by=oskar
+        )
         == []
     )
     membership = Membership.objects.get(project=project, user=tom)
@@ -144,11 +152,11 @@ def test_revoking_team_grant_removes_user_from_team(review, project, oskar, admi
     add_team_member(team, nils, by=admin)
     grant_membership(project, role=Role.objects.get(slug="operator"), team=team, by=admin)
     key = grant_key(review, "nils")
-    [error] = decide_access(review, {key: DecisionInput("revoke")}, by=oskar)
+    [error] = record_access_decisions(review, {key: AccessDecisionInput("revoke")}, by=oskar)
     assert "Could not revoke" in error
     assert "manage users" in error
     assert team.members.filter(pk=nils.pk).exists()
-    assert decide_access(review, {key: DecisionInput("revoke")}, by=admin) == []
+    assert record_access_decisions(review, {key: AccessDecisionInput("revoke")}, by=admin) == []
     assert not team.members.filter(pk=nils.pk).exists()
 
 
@@ -156,9 +164,9 @@ def test_only_superuser_can_revoke_global_permission(review, oskar, admin):
     rashid = factories.person("rashid")
     set_global_permissions(rashid, permissions=["edit_policies", "view_whole_audit"], by=admin)
     key = f"portal-edit_policies.{rashid.pseudonym}"
-    [error] = decide_access(review, {key: DecisionInput("revoke")}, by=oskar)
+    [error] = record_access_decisions(review, {key: AccessDecisionInput("revoke")}, by=oskar)
     assert "Only a superuser" in error
-    assert decide_access(review, {key: DecisionInput("revoke")}, by=admin) == []
+    assert record_access_decisions(review, {key: AccessDecisionInput("revoke")}, by=admin) == []
     stored = set(rashid.user_permissions.values_list("codename", flat=True))
     assert stored == {"view_whole_audit"}
 
@@ -166,22 +174,22 @@ def test_only_superuser_can_revoke_global_permission(review, oskar, admin):
 def test_superuser_status_cannot_be_revoked_in_review(review, oskar):
     key = f"superuser-superuser.{factories.admin().pseudonym}"
     with pytest.raises(InvalidInput, match="a project review cannot revoke that"):
-        decide_access(review, {key: DecisionInput("revoke")}, by=oskar)
+        record_access_decisions(review, {key: AccessDecisionInput("revoke")}, by=oskar)
 
 
 @pytest.mark.parametrize(
     ("key", "decision"),
     [
-        ("membership-999999.usr_x", DecisionInput("keep")),
-        (None, DecisionInput("perhaps")),
-        (None, DecisionInput("keep", "x" * 501)),
-        (None, DecisionInput("keep", "a\x00b")),
+        ("membership-999999.usr_x", AccessDecisionInput("keep")),
+        (None, AccessDecisionInput("perhaps")),
+        (None, AccessDecisionInput("keep", "x" * 501)),
+        (None, AccessDecisionInput("keep", "a\x00b")),
     ],
     ids=["unknown", "verdict", "long", "nul"],
 )
 def test_invalid_decision_is_rejected(review, oskar, key, decision):
     with pytest.raises(InvalidInput):
-        decide_access(review, {key or grant_key(review, "tom"): decision}, by=oskar)
+        record_access_decisions(review, {key or grant_key(review, "tom"): decision}, by=oskar)
     assert not review.decisions.exists()
 
 
@@ -189,7 +197,7 @@ def test_changed_grant_needs_new_decision(review, project, oskar, admin):
     role = create_role(slug="helper", title="Helper", permissions=["view_project"], by=admin)
     grant_membership(project, role=role, user=factories.person("nils"), by=admin)
     key = grant_key(review, "nils")
-    decide_access(review, {key: DecisionInput("keep")}, by=oskar)
+    record_access_decisions(review, {key: AccessDecisionInput("keep")}, by=oskar)
     update_role(role, permissions=[*role.permissions, "manage_project"], by=admin)
     progress = get_review_progress(review)
     assert key in {grant.key for grant in progress.undecided}
@@ -239,8 +247,10 @@ def test_failed_revocation_blocks_signing(review, oskar, admin):
     rashid = factories.person("rashid")
     set_global_permissions(rashid, permissions=["edit_policies"], by=admin)
     decide_all(review, oskar, admin)
-    decide_access(
-        review, {f"portal-edit_policies.{rashid.pseudonym}": DecisionInput("revoke")}, by=oskar
+    record_access_decisions(
+        review,
+        {f"portal-edit_policies.{rashid.pseudonym}": AccessDecisionInput("revoke")},
+        by=oskar,
     )
     with pytest.raises(InvalidState, match="marked for revocation but is still active"):
         sign_access_review(review, digest=get_review_progress(review).digest, by=oskar)
@@ -259,7 +269,9 @@ def test_signed_review_is_immutable(review, oskar, admin):
     with pytest.raises(InvalidState, match="already signed"):
         sign_access_review(review, digest=progress.digest, by=oskar)
     with pytest.raises(InvalidState, match="already signed"):
-        decide_access(review, {grant_key(review, "tom"): DecisionInput("revoke")}, by=oskar)
+        record_access_decisions(
+            review, {grant_key(review, "tom"): AccessDecisionInput("revoke")}, by=oskar
+        )
 
 
 def test_database_rejects_signed_state_without_audit_event(review):
@@ -304,12 +316,14 @@ def test_access_changes_since_last_review_are_listed(review, project, oskar, adm
 
 
 def test_erasure_removes_notes_by_or_about_user(review, oskar, admin):
-    decide_access(
+    record_access_decisions(
         review,
-        {grant_key(review, "tom"): DecisionInput("keep", "Tom stands in for Dana.")},
+        {grant_key(review, "tom"): AccessDecisionInput("keep", "Tom stands in for Dana.")},
         by=oskar,
     )
-    decide_access(review, {grant_key(review, "ines"): DecisionInput("keep", "as always")}, by=admin)
+    record_access_decisions(
+        review, {grant_key(review, "ines"): AccessDecisionInput("keep", "as always")}, by=admin
+    )
     assert erase(factories.person("tom")).counts["texts in access reviews"] == 1
     notes = dict(review.decisions.values_list("account__username", "note"))
     assert (notes["tom"], notes["ines"]) == ("(erased)", "as always")
@@ -317,9 +331,9 @@ def test_erasure_removes_notes_by_or_about_user(review, oskar, admin):
 
 def test_erasure_removes_notes_and_keeps_signed_digest_valid(review, oskar, admin):
     progress = decide_all(review, oskar, admin)
-    decide_access(
+    record_access_decisions(
         review,
-        {grant_key(review, "tom"): DecisionInput("keep", "Tom stands in for Dana.")},
+        {grant_key(review, "tom"): AccessDecisionInput("keep", "Tom stands in for Dana.")},
         by=oskar,
     )
     progress = get_review_progress(review)

@@ -6,7 +6,7 @@ from django.urls import reverse
 
 from releases.models import GateResult
 from tests import factories
-from tests.support.api_clients import client_of
+from tests.support.api_clients import create_api_client
 
 pytestmark = pytest.mark.django_db
 
@@ -94,7 +94,7 @@ def test_invalid_filter_shows_error(world, page, params, message):
 @pytest.mark.parametrize("name", ["soc2/CC99", "nowhere/CC8.1"])
 def test_unknown_control_returns_404(world, name):
     assert client_for("audrey").get(f"{reverse('audit:compliance')}{name}/").status_code == 404
-    assert client_of(world.audrey).get(f"{URL}{name}/").status_code == 404
+    assert create_api_client(world.audrey).get(f"{URL}{name}/").status_code == 404
 
 
 @pytest.mark.slow
@@ -112,7 +112,7 @@ def test_query_count_does_not_grow_with_changes(world, django_assert_max_num_que
 
 def test_api_returns_control_results(world):
     world.deployed()
-    response = client_of(world.audrey).get(URL, {"project": "payments"})
+    response = create_api_client(world.audrey).get(URL, {"project": "payments"})
     assert response.status_code == 200
     by_name = {
         item["name"]: item for framework in response.json() for item in framework["controls"]
@@ -120,13 +120,15 @@ def test_api_returns_control_results(world):
     assert by_name["soc2/CC6.4"]["standing"] == "not_covered"
     checks = {item["name"]: item for item in by_name["soc2/CC8.1"]["checks"]}
     assert checks["approved-before-deployment"]["cases"] == 1
-    detail = client_of(world.audrey).get(f"{URL}soc2/CC8.1/", {"project": "payments"}).json()
+    detail = (
+        create_api_client(world.audrey).get(f"{URL}soc2/CC8.1/", {"project": "payments"}).json()
+    )
     assert [item["name"] for item in detail["checks"]] == list(checks)
 
 
 def test_api_returns_403_without_audit_permission(world):
     for url in (URL, f"{URL}soc2/CC8.1/"):
-        response = client_of(world.tom).get(url)
+        response = create_api_client(world.tom).get(url)
         assert response.status_code == 403
         assert "You do not have permission to read the audit log" in response.json()["detail"]
 
@@ -137,4 +139,4 @@ def test_api_returns_403_without_audit_permission(world):
     ids=["foreign", "bare", "words"],
 )
 def test_api_rejects_invalid_filter(world, params):
-    assert client_of(world.audrey).get(URL, params).status_code == 400
+    assert create_api_client(world.audrey).get(URL, params).status_code == 400

@@ -18,7 +18,7 @@ from releases.actions.save_policy_version import save_policy_version
 from releases.models import Approval
 from releases.policy_presets import get_or_create_preset_policy, get_policy_presets
 from tests import factories
-from tests.support.api_clients import client_of
+from tests.support.api_clients import create_api_client
 
 PAYMENTS = ControlScope(projects=("payments",))
 
@@ -149,7 +149,7 @@ def test_unprotected_production_environments_are_listed(world, client):
     client.force_login(factories.admin())
     for path in ("/audit/compliance/", "/audit/compliance/soc2/CC8.1/"):
         assert "payments/production" in client.get(path).text
-    body = client_of(factories.admin()).get("/api/v1/audit/controls/soc2/CC8.1/").json()
+    body = create_api_client(factories.admin()).get("/api/v1/audit/controls/soc2/CC8.1/").json()
     [result] = [row for row in body["checks"] if row["name"] == "unprotected-production"]
     assert ([row["id"] for row in result["listed"]], result["exceptions"]) == (
         ["payments/production"],

@@ -28,7 +28,7 @@ def enqueued(monkeypatch):
 def slow_evaluations(world, monkeypatch, enqueued):
     """Make the inline evaluation time out, and return the IDs of the enqueued evaluations."""
     world.deployed()
-    monkeypatch.setattr(cached_evaluation, "INLINE_TIMEOUT", "1ms")
+    monkeypatch.setattr(cached_evaluation, "INLINE_EVALUATION_TIMEOUT", "1ms")
     return enqueued
 
 
@@ -55,7 +55,7 @@ def test_slow_evaluation_runs_in_worker_and_page_shows_its_time(slow_evaluations
 def test_stale_result_is_shown_and_refreshed_once(slow_evaluations):
     get_page()
     evaluate_controls_task(slow_evaluations[0])
-    ControlCount.objects.update(counted_at=timezone.now() - cached_evaluation.REFRESH_AFTER)
+    ControlCount.objects.update(counted_at=timezone.now() - cached_evaluation.CACHE_REFRESH_AGE)
     for _ in range(2):
         assert "CC8.1" in get_page()
     assert len(slow_evaluations) == 2

@@ -8,14 +8,19 @@ from assurance.controls.checks import get_all_checks
 from assurance.controls.evaluation import run_checks
 from assurance.controls.scope import ControlScope
 from assurance.reconciliation import reconcile
-from assurance.rules import approved_first, emergency_reviewed, no_self_approval
+from assurance.rules import approved_before_deployment, emergency_reviewed, no_self_approval
 from audit.recording.record import record
 from audit.verify import gatehouse_verify as verifier
 from catalog.models import get_system_user
 from deployments.audit_events import DeploymentEvent
 from releases.audit_events import ReleaseEvent
 from releases.states import FINAL_STATES, OPEN_STATES
-from tests.assurance.packs.pack_builder import Ledger, looked_at, unpacked, zip_of
+from tests.assurance.packs.pack_builder import (
+    PackBuilder,
+    extract_pack,
+    read_pack_zip,
+    run_verifier,
+)
 from tests.portal.pages.sample_project import World
 
 NIGHTLY = "Deployments approved before they started"
@@ -23,7 +28,7 @@ NIGHTLY = "Deployments approved before they started"
 
 def test_verifier_uses_same_rule_titles_and_events():
     assert list(verifier.RULES.values()) == [
-        approved_first.TITLE,
+        approved_before_deployment.TITLE,
         no_self_approval.TITLE,
         emergency_reviewed.TITLE,
     ]
@@ -34,12 +39,12 @@ def test_verifier_uses_same_rule_titles_and_events():
         verifier.REVIEWED,
     )
     assert events == (
-        approved_first.RULES_MET_EVENT,
-        approved_first.RULES_UNMET_EVENT,
-        approved_first.DEPLOYMENT_STARTED_EVENT,
+        approved_before_deployment.RULES_MET_EVENT,
+        approved_before_deployment.RULES_UNMET_EVENT,
+        approved_before_deployment.DEPLOYMENT_STARTED_EVENT,
         emergency_reviewed.REVIEWED_EVENT,
     )
-    assert verifier.EMERGENCY == emergency_reviewed.REVIEWED_KIND
+    assert verifier.EMERGENCY == emergency_reviewed.EMERGENCY_CHANGE_KIND
     assert (verifier.OPEN_STATES, verifier.FINAL_STATES) == (OPEN_STATES, FINAL_STATES)
 
 
@@ -60,18 +65,20 @@ def record_second_deployment(change, *before):
 def reports(transactional_db, settings, tmp_path):
     """Return the world and a function that counts unapproved deployments in all four reports."""
     settings.LOG_ROOT, settings.WITNESS_POLICY_FILE = tmp_path / "published", ""
-    world, ledger = World.make(), Ledger(settings.LOG_ROOT)
+    world, ledger = World.make(), PackBuilder(settings.LOG_ROOT)
 
     def count_violations():
-        check = approved_first.CHECK.name
+        check = approved_before_deployment.APPROVED_BEFORE_DEPLOYMENT_CHECK.name
         scope = ControlScope(projects=("payments",))
         counted = run_checks([get_all_checks()[check]], scope, whole=True)[check]
         [nightly] = [result for result in reconcile() if result.name == NIGHTLY]
-        pack = unpacked(zip_of(ledger.pack(world.audrey, project="payments")), tmp_path / "pack")
+        pack = extract_pack(
+            read_pack_zip(ledger.pack(world.audrey, project="payments")), tmp_path / "pack"
+        )
         listed = verifier.read_csv_rows(
             verifier.FolderSource(str(pack)), "population/deployments_without_approval.csv"
         )
-        _, output = looked_at(pack)
+        _, output = run_verifier(pack)
         violations = output.count("was deployed before every approval rule was met")
         return counted.exceptions, nightly.rows - nightly.events, len(list(listed)), violations
 

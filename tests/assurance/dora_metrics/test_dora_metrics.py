@@ -12,7 +12,7 @@ from catalog.models import ArtifactVersion, Role
 from deployments.live_state.rollback import roll_back
 from tests import factories
 from tests.deployments.scenario import run
-from tests.support.api_clients import client_of
+from tests.support.api_clients import create_api_client
 
 PATH = "/api/v1/delivery/"
 
@@ -23,13 +23,13 @@ def delivered(payments, api):
     for _ in range(2):
         assert run(payments.request()).state == "succeeded"
     rollback = roll_back(payments.staging, reason="It fails.", by=factories.person("priya"))
-    assert run(payments.looked_at(rollback.number)).state == "succeeded"
+    assert run(payments.complete_dry_run(rollback.number)).state == "succeeded"
     ArtifactVersion.objects.update(registered_at=timezone.now() - timedelta(hours=5))
     return payments
 
 
 def test_dora_metrics_are_computed(delivered):
-    vera = client_of(factories.person("vera"))
+    vera = create_api_client(factories.person("vera"))
     body = vera.get(PATH, {"project": "payments"}).json()
     assert body["all"] == body["software"]
     assert body["models"]["deployments"] == 0
@@ -53,14 +53,16 @@ def test_team_filter_selects_projects_where_team_has_a_role(delivered, client):
         team = create_team(slug=project.slug, name=project.name, by=admin)
         grant_membership(project, role=role, team=team, by=admin)
         params = {"team": team.slug}
-        assert client_of(admin).get(PATH, params).json()["all"]["deployments"] == deployments
+        assert (
+            create_api_client(admin).get(PATH, params).json()["all"]["deployments"] == deployments
+        )
         rows = client.get("/delivery/", params).context["of_projects"]
         assert [row["failures"] for _, row in rows] == (["50 %"] if deployments else [])
-    assert client_of(admin).get(PATH, {"team": "nobody"}).status_code == 404
+    assert create_api_client(admin).get(PATH, {"team": "nobody"}).status_code == 404
 
 
 def test_inaccessible_projects_are_not_counted(delivered):
-    olga = client_of(factories.person("olga"))
+    olga = create_api_client(factories.person("olga"))
     assert olga.get(PATH).json()["all"]["deployments"] == 0
     assert olga.get(PATH, {"project": "payments"}).status_code == 404
 
@@ -69,4 +71,4 @@ def test_inaccessible_projects_are_not_counted(delivered):
     "params", [{"from": "yesterday"}, {"tier": "moon"}, {"from": "2030-01-01", "to": "2029-01-01"}]
 )
 def test_invalid_filter_is_rejected(db, params):
-    assert client_of(factories.admin()).get(PATH, params).status_code == 400
+    assert create_api_client(factories.admin()).get(PATH, params).status_code == 400

@@ -10,12 +10,12 @@ import pytest
 from django.core.management import call_command
 from psycopg.errors import DivisionByZero
 
-from assurance.exports import whole_log as exporting
-from assurance.exports.whole_log import BulkExportFormat, BulkExportOptions, export_audit_log
-from assurance.exports.whole_log_sql import COLUMNS
+from assurance.exports import bulk_export as exporting
+from assurance.exports.bulk_export import BulkExportFormat, BulkExportOptions, export_audit_log
+from assurance.exports.bulk_export_sql import COLUMNS
 from assurance.packs.csv_text import format_csv_cell
 from assurance.packs.entries import iter_sealed_entries
-from assurance.packs.errors import PackNotAllowed
+from assurance.packs.errors import PackPermissionDenied
 from assurance.packs.snapshot import open_snapshot
 from audit.models import Event
 from audit.recording.log_subject import get_system_actor
@@ -133,7 +133,7 @@ def test_export_contains_only_readable_events():
         (BulkExportOptions(project="payments"), stranger),
         (BulkExportOptions(project="search"), auditor),
     ):
-        with pytest.raises(PackNotAllowed):
+        with pytest.raises(PackPermissionDenied):
             export_audit_log(options, by=by)
     assert Event.objects.filter(type="audit.exported").count() == 1
 

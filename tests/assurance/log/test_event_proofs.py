@@ -21,11 +21,11 @@ from audit.models import Disclosure, Event
 from audit.recording.record import record
 from audit.tlog.keys import SignatureType, SigningKey
 from audit.tlog.notes import Note, Signature
-from tests.audit.conftest import Happened, Somebody, Thing
+from tests.audit.conftest import SampleActor, SampleEvent, SampleSubject
 from tests.audit.sealed_log import SealedLog, tamper
 from tests.audit.tampering.forgery import AT_7, ENTRY, FACTS, REHASH, RELEAF, forge_the_whole_tree
 from tests.support.audit_log import connected, sequence, write
-from tests.support.erasure_events import say_pruned
+from tests.support.erasure_events import record_pruned
 
 pytestmark = pytest.mark.django_db(transaction=True)
 
@@ -142,16 +142,16 @@ def test_unsealed_or_unsigned_event_is_pending(log):
 def test_personal_data_is_checked_against_commitments(log, event_names):
     with transaction.atomic():
         receipt = record(
-            Happened.NAMED,
-            subject=Thing(9),
-            by=Somebody(),
+            SampleEvent.NAMED,
+            subject=SampleSubject(9),
+            by=SampleActor(),
             private={"person": "Dana", "what": "a reason"},
         )
     event = Event.objects.get(pk=receipt.event_id)
     assert check_states(event)["Personal data"] == DONE
     with transaction.atomic():
         Disclosure.objects.filter(pk=event.pk).delete()
-        say_pruned()
+        record_pruned()
     erased = verify_event(event).checks[-1]
     assert (erased.state, erased.detail.endswith(" 3 were erased.")) == (DONE, True)
 

@@ -5,11 +5,11 @@ import pytest
 
 @pytest.fixture
 def ledger(transactional_db, settings, tmp_path):
-    from tests.assurance.packs.pack_builder import Ledger  # noqa: PLC0415 -- needs Django
+    from tests.assurance.packs.pack_builder import PackBuilder  # noqa: PLC0415 -- needs Django
 
     settings.LOG_ROOT = tmp_path / "published"
     settings.WITNESS_POLICY_FILE = ""
-    return Ledger(settings.LOG_ROOT)
+    return PackBuilder(settings.LOG_ROOT)
 
 
 @pytest.fixture
@@ -34,14 +34,14 @@ _CACHED_PACKS = {}
 def _get_cached_pack(request, mode):
     """Build a pack of the sample project once per mode and cache it for all tests."""
     if mode not in _CACHED_PACKS:
-        from tests.assurance.packs.pack_builder import after_some_weeks  # noqa: PLC0415 -- needs Django
+        from tests.assurance.packs.pack_builder import build_sample_pack  # noqa: PLC0415 -- needs Django
 
         # Fixtures requested dynamically cannot tell pytest-django that they commit.
         request.node.add_marker(pytest.mark.django_db(transaction=True))
         world, ledger = (request.getfixturevalue(name) for name in ("world", "ledger"))
         # Only the partial pack has a timestamp, so that both cases are covered.
         authority = request.getfixturevalue("authority") if mode == "part" else None
-        _CACHED_PACKS[mode] = after_some_weeks(world, ledger, mode, authority)
+        _CACHED_PACKS[mode] = build_sample_pack(world, ledger, mode, authority)
     return _CACHED_PACKS[mode]
 
 
@@ -60,6 +60,6 @@ def kept_full(request):
 @pytest.fixture
 def folder(kept, tmp_path):
     """Return the directory of the extracted pack."""
-    from tests.assurance.packs.pack_builder import unpacked  # noqa: PLC0415 -- needs Django
+    from tests.assurance.packs.pack_builder import extract_pack  # noqa: PLC0415 -- needs Django
 
-    return unpacked(kept.data, tmp_path / "pack")
+    return extract_pack(kept.data, tmp_path / "pack")

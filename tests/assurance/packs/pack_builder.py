@@ -26,7 +26,7 @@ from tests.support.audit_log import ORIGIN, connected, sequence
 
 
 @dataclass
-class Ledger:
+class PackBuilder:
     """Acts as the sequencer and signer (``seal()``), and requests and builds packs (``pack()``)."""
 
     root: Path
@@ -65,7 +65,7 @@ class Ledger:
         return pack
 
 
-def stamped(note, authority):
+def add_timestamp(note, authority):
     """Timestamp the checkpoint as the courier does, and return the token."""
     text = Note.parse(note.encode()).text
     token = authority.stamp(build_timestamp_request(text.encode()).as_bytes())
@@ -78,18 +78,18 @@ def stamped(note, authority):
     return token
 
 
-def zip_of(pack: Pack) -> bytes:
+def read_pack_zip(pack: Pack) -> bytes:
     with storages["packs"].open(pack.stored_name) as stream:
         return stream.read()
 
 
-def unpacked(data: bytes, folder: Path) -> Path:
+def extract_pack(data: bytes, folder: Path) -> Path:
     with zipfile.ZipFile(io.BytesIO(data)) as archive:
         archive.extractall(folder)
     return folder
 
 
-def looked_at(path, *options):
+def run_verifier(path, *options):
     """Run the verifier and return its exit status and findings."""
     arguments = verifier._parse_arguments([str(path), "--jobs", "1", *map(str, options)])
     report = verifier.verify(str(path), verifier._load_trust_roots(arguments), jobs=1)
@@ -98,7 +98,7 @@ def looked_at(path, *options):
 
 
 @dataclass
-class Kept:
+class CachedPack:
     """A pack's bytes and the keys that signed them, which tests use to forge packs."""
 
     data: bytes
@@ -108,23 +108,23 @@ class Kept:
     tokens: list
 
 
-def after_some_weeks(world, ledger, mode, authority=None):
+def build_sample_pack(world, ledger, mode, authority=None):
     """Build a pack with one deployed, one rejected and one partly approved change.
 
     If an authority is given, the log is timestamped twice.
     """
     world.deployed()
-    tokens = [stamped(ledger.seal(), authority)] if authority else []
+    tokens = [add_timestamp(ledger.seal(), authority)] if authority else []
     world.rejected(world.request())
-    tokens += [stamped(ledger.seal(), authority)] if authority else []
+    tokens += [add_timestamp(ledger.seal(), authority)] if authority else []
     world.signed(world.request(), "tom")
     by = factories.admin() if mode == "full" else world.audrey
     pack = ledger.pack(by, project="payments", mode=PackMode(mode), purpose="the yearly audit")
     key = load_or_create_pack_key(Path(settings.PACK_KEY_FILE))
-    return Kept(zip_of(pack), ledger.vkey, ledger.key, key, tokens)
+    return CachedPack(read_pack_zip(pack), ledger.vkey, ledger.key, key, tokens)
 
 
-def signed_again(folder, key):
+def resign_manifest(folder, key):
     """Rewrite and sign the folder's manifest, as an attacker with the pack key would."""
     lines = []
     for path in sorted(folder.rglob("*")):

@@ -5,7 +5,7 @@ import csv
 from django.utils import timezone
 
 from assurance.point_in_time.serializers import serialize_point_in_time
-from assurance.reconciliation.releases import POPULATIONS
+from assurance.reconciliation.releases import RECONCILIATION_CHECKS
 from catalog.actions.update_environment import update_environment
 from releases.actions.activate_baseline import activate_baseline
 from releases.actions.remove_baseline import remove_baseline
@@ -13,17 +13,19 @@ from releases.models import BaselinePolicy
 from releases.policy_presets import get_or_create_preset_policy
 from tests import factories
 from tests.assurance.packs.test_untampered_packs import assert_verified
-from tests.assurance.point_in_time.test_point_in_time import at
+from tests.assurance.point_in_time.test_point_in_time import get_state_at
 from tests.catalog.protection.helpers import approved
 from tests.releases.policy.baselines.helpers import make_editor
 
 
 def baselines_at(world, when):
-    return [row["policy"] for row in serialize_point_in_time(at(world, when))["baselines"]]
+    return [
+        row["policy"] for row in serialize_point_in_time(get_state_at(world, when))["baselines"]
+    ]
 
 
 def failing_comparisons():
-    return [result.name for row in POPULATIONS if not (result := row.compare()).ok]
+    return [result.name for row in RECONCILIATION_CHECKS if not (result := row.compare()).ok]
 
 
 def test_baseline_history_appears_in_packs_and_point_in_time_view(world, ledger, tmp_path, client):
@@ -47,7 +49,7 @@ def test_baseline_history_appears_in_packs_and_point_in_time_view(world, ledger,
 
     history = [baselines_at(world, when) for when in (out_of_scope, in_scope, timezone.now())]
     assert history == [[], ["small-team v1"], []]
-    state = serialize_point_in_time(at(world))
+    state = serialize_point_in_time(get_state_at(world))
     assert state["problems"] == []
     [stated] = state["decision"]["baselines"]
     assert (stated["digest"], stated["proof"] is not None) == (version.digest, True)

@@ -30,9 +30,14 @@ from deployments.audit_events import DeploymentEvent
 from releases.actions.withdraw import withdraw
 from releases.audit_events import ReleaseEvent
 from tests import factories
-from tests.assurance.packs.pack_builder import looked_at, stamped, unpacked, zip_of
+from tests.assurance.packs.pack_builder import (
+    add_timestamp,
+    extract_pack,
+    read_pack_zip,
+    run_verifier,
+)
 from tests.support.audit_log import connected
-from tests.support.trigger_bypass import unguarded
+from tests.support.trigger_bypass import disable_triggers
 
 
 def read_rows(folder, name):
@@ -43,15 +48,15 @@ def test_pack_verifies_as_zip_and_as_folder(kept, folder, tmp_path):
     path = tmp_path / "pack.zip"
     path.write_bytes(kept.data)
     for location in (path, folder):
-        status, output = looked_at(location, "--log-key", kept.vkey)
+        status, output = run_verifier(location, "--log-key", kept.vkey)
         assert status == verifier.VERIFIED, output
     assert "3 rows match the entries" in output
     assert "The 1 deployments in the entries match the list" in output
 
 
 def test_full_pack_lets_verifier_rebuild_population(kept_full, tmp_path):
-    status, output = looked_at(
-        unpacked(kept_full.data, tmp_path / "pack"), "--log-key", kept_full.vkey
+    status, output = run_verifier(
+        extract_pack(kept_full.data, tmp_path / "pack"), "--log-key", kept_full.vkey
     )
     assert status == verifier.VERIFIED, output
     assert "has the same 3 changes" in output
@@ -102,7 +107,9 @@ def test_undeployed_approved_changes_are_listed_with_their_state(world, ledger, 
     world.deployed()
     waiting, withdrawn = world.signed(world.request()), world.signed(world.request())
     withdraw(withdrawn.number, comment="Not now.", by=world.priya)
-    folder = unpacked(zip_of(ledger.pack(world.audrey, project="payments")), tmp_path / "pack")
+    folder = extract_pack(
+        read_pack_zip(ledger.pack(world.audrey, project="payments")), tmp_path / "pack"
+    )
     listed = read_rows(folder, "population/approvals_without_deployment.csv")
     assert [
         (row["change_request"], row["state"], row["may_still_be_deployed"]) for row in listed
@@ -124,20 +131,22 @@ def test_deployment_without_approval_is_listed_and_counted(world, ledger, tmp_pa
         record(
             DeploymentEvent.STARTED, subject=duplicate, by=get_system_user(), worker="celery@two"
         )
-    folder = unpacked(zip_of(ledger.pack(world.audrey, project="payments")), tmp_path / "pack")
+    folder = extract_pack(
+        read_pack_zip(ledger.pack(world.audrey, project="payments")), tmp_path / "pack"
+    )
     [row] = read_rows(folder, "population/deployments_without_approval.csv")
     assert (row["deployment"], row["change_request"]) == (str(duplicate.pk), change.label)
     compared = {row["check"]: row for row in read_rows(folder, "population/reconciliation.csv")}
     row = compared["Deployments started before all approval rules were met: none expected"]
     assert (row["actual"], row["result"]) == ("1", "different")
-    status, output = looked_at(folder)
+    status, output = run_verifier(folder)
     assert status == verifier.FAILED, output
 
 
 def test_build_is_reproducible(world, ledger, authority, settings, tmp_path):
     settings.PACK_SCRATCH = str(tmp_path)
     world.deployed()
-    stamped(ledger.seal(), authority)
+    add_timestamp(ledger.seal(), authority)
     pack = claim_pack(ledger.asked(world.audrey, project="payments").pk, worker="one")
     key = building.load_or_create_pack_key(building.Path(building.settings.PACK_KEY_FILE))
     builds = []
@@ -147,7 +156,7 @@ def test_build_is_reproducible(world, ledger, authority, settings, tmp_path):
             PackAssembler(pack, snapshot, key, BuildProgress(pack)).write(out)
         builds.append(out.getvalue())
         # A timestamp added between the builds must not change the pack.
-        stamped(ledger.seal(), authority)
+        add_timestamp(ledger.seal(), authority)
     assert builds[0] == builds[1]
 
 
@@ -167,7 +176,9 @@ def test_build_waits_for_required_witnesses(world, ledger, settings, tmp_path):
         signer.execute("INSERT INTO audit_quorum SELECT max(id) FROM audit_checkpoint")
     built = building.build_evidence_pack(pack.pk, worker="celery@one")
     assert built.state == "ready", built.reason
-    status, output = looked_at(unpacked(zip_of(built), tmp_path / "pack"), "--policy", policy)
+    status, output = run_verifier(
+        extract_pack(read_pack_zip(built), tmp_path / "pack"), "--policy", policy
+    )
     assert status == verifier.VERIFIED, output
 
 
@@ -189,10 +200,10 @@ def test_environment_scope_includes_only_its_changes(world, ledger, tmp_path):
     done = world.deployed()
     world.request(done.release, world.production)
     pack = ledger.pack(world.audrey, project="payments", environment="staging")
-    folder = unpacked(zip_of(pack), tmp_path / "pack")
+    folder = extract_pack(read_pack_zip(pack), tmp_path / "pack")
     listed = read_rows(folder, "population/change_requests.csv")
     assert [row["change_request"] for row in listed] == [f"CR-{done.number}"]
-    status, output = looked_at(folder)
+    status, output = run_verifier(folder)
     assert status == verifier.VERIFIED, output
 
 
@@ -204,11 +215,11 @@ def test_change_request_scope_includes_only_those_changes(world, ledger, tmp_pat
         change_requests=(second.number, first.number),
         sampled=(first.number,),
     )
-    folder = unpacked(zip_of(pack), tmp_path / "pack")
+    folder = extract_pack(read_pack_zip(pack), tmp_path / "pack")
     listed = [row["change_request"] for row in read_rows(folder, "population/change_requests.csv")]
     assert listed == [f"CR-{first.number}", f"CR-{second.number}"]
     assert [path.name for path in (folder / "samples").iterdir()] == [f"CR-{first.number}"]
-    status, output = looked_at(folder)
+    status, output = run_verifier(folder)
     assert status == verifier.VERIFIED, output
 
 
@@ -226,12 +237,12 @@ def test_period_includes_changes_with_activity_in_it(world, ledger, tmp_path):
         (None, None, {"CR-1", "CR-2"}),
     ):
         pack = ledger.pack(world.audrey, project="payments", since=since, until=until)
-        folder = unpacked(zip_of(pack), tmp_path / f"pack-{pack.pk}")
+        folder = extract_pack(read_pack_zip(pack), tmp_path / f"pack-{pack.pk}")
         listed = {
             row["change_request"] for row in read_rows(folder, "population/change_requests.csv")
         }
         assert listed == expected
-        status, output = looked_at(folder)
+        status, output = run_verifier(folder)
         assert status == verifier.VERIFIED, output
 
 
@@ -240,7 +251,7 @@ def test_empty_pack_verifies(world, ledger, tmp_path):
     pack = ledger.pack(
         world.audrey, project="payments", since=long_ago, until=long_ago + timedelta(1)
     )
-    status, output = looked_at(unpacked(zip_of(pack), tmp_path / "pack"))
+    status, output = run_verifier(extract_pack(read_pack_zip(pack), tmp_path / "pack"))
     assert status == verifier.VERIFIED, output
     assert "0 rows match the entries" in output
 
@@ -249,7 +260,7 @@ def test_project_pack_contains_no_data_from_other_projects(world, ledger, tmp_pa
     factories.staffed_project("lending")
     world.request()
     pack = ledger.pack(world.audrey, project="payments")
-    folder = unpacked(zip_of(pack), tmp_path / "pack")
+    folder = extract_pack(read_pack_zip(pack), tmp_path / "pack")
     for path in folder.rglob("*"):
         assert not path.is_file() or b"lending" not in path.read_bytes(), path
 
@@ -257,7 +268,7 @@ def test_project_pack_contains_no_data_from_other_projects(world, ledger, tmp_pa
 def test_pack_of_all_projects_verifies(world, ledger, tmp_path):
     world.deployed()
     pack = ledger.pack(factories.admin())
-    status, output = looked_at(unpacked(zip_of(pack), tmp_path / "pack"))
+    status, output = run_verifier(extract_pack(read_pack_zip(pack), tmp_path / "pack"))
     assert status == verifier.VERIFIED, output
 
 
@@ -267,10 +278,10 @@ def test_events_after_checkpoint_are_reported_as_unverifiable(world, ledger, tmp
     world.signed(change, "tom")
     build_evidence_pack(pack.pk, worker="one")
     pack.refresh_from_db()
-    folder = unpacked(zip_of(pack), tmp_path / "pack")
+    folder = extract_pack(read_pack_zip(pack), tmp_path / "pack")
     [row] = read_rows(folder, "population/change_requests.csv")
     assert int(row["unsealed_events"]) == 1
-    status, output = looked_at(folder)
+    status, output = run_verifier(folder)
     assert status == verifier.VERIFIED, output
     assert "limit change requests: 1 change requests changed after the checkpoint" in output
 
@@ -280,10 +291,10 @@ def test_tier_change_after_checkpoint_does_not_invalidate_pack(world, ledger, tm
     waiting = ledger.asked(world.audrey, project="payments")
     update_environment(world.staging, tier="development", by=factories.admin())
     pack = build_evidence_pack(waiting.pk, worker="celery@one")
-    folder = unpacked(zip_of(pack), tmp_path / "pack")
+    folder = extract_pack(read_pack_zip(pack), tmp_path / "pack")
     [row] = read_rows(folder, "population/change_requests.csv")
     assert row["tier"] == "staging"
-    status, output = looked_at(folder, "--log-key", ledger.vkey)
+    status, output = run_verifier(folder, "--log-key", ledger.vkey)
     assert status == verifier.VERIFIED, output
 
 
@@ -317,7 +328,7 @@ def test_waiting_build_times_out(world, ledger):
 
 def execute_as_superuser(table, statement, *values):
     """Run SQL as a database superuser with the table's triggers disabled."""
-    with connected("postgres") as connection, unguarded(connection, table):
+    with connected("postgres") as connection, disable_triggers(connection, table):
         connection.execute(statement, values)
 
 
@@ -392,7 +403,7 @@ def test_build_records_progress_steps(world, ledger):
 def test_control_pack_lists_cases_of_each_check(world, ledger):
     change = world.deployed()
     pack = ledger.pack(world.audrey, project="payments", control="soc2/CC8.1")
-    with zipfile.ZipFile(io.BytesIO(zip_of(pack))) as archive:
+    with zipfile.ZipFile(io.BytesIO(read_pack_zip(pack))) as archive:
         names = set(archive.namelist())
         control = json.loads(archive.read("control.json"))
         listed = archive.read("population/check-approved-before-deployment.csv").decode()

@@ -17,7 +17,7 @@ from assurance.packs.completeness import CompletenessStatement, CountComparison
 from assurance.packs.csv_text import format_csv_cell, format_csv_row
 from assurance.packs.formats.cyclonedx import build_cyclonedx_declarations
 from assurance.packs.formats.oscal import OscalFinding, OscalInputs, build_assessment_results
-from assurance.packs.recorded_change import RecordedApproval, RecordedChange
+from assurance.packs.recorded_change import ReconstructedChangeRequest, RecordedApproval
 from assurance.packs.report import escape_missing_glyphs, render_pack_report
 from assurance.packs.samples import SampledChange
 from assurance.packs.scope import PackScope
@@ -140,7 +140,7 @@ def test_oscal_finding_is_not_satisfied_when_counts_differ():
 
 
 def recorded_change(**changes):
-    return RecordedChange(
+    return ReconstructedChangeRequest(
         **{
             "label": "CR-1", "project": "payments", "release": "2026.1",
             "content_digest": "sha256:" + "0" * 64,
@@ -248,7 +248,7 @@ def test_report_renders_arbitrary_text():
 
 
 def build_archive(**members):
-    archive = zip_file.Archive()
+    archive = zip_file.PackZipArchive()
     for name, data in members.items():
         archive.add(name, data)
     out = io.BytesIO()
@@ -270,7 +270,7 @@ def test_zip_round_trips_through_zipfile(members):
 
 
 def test_zip_members_can_be_written_concurrently_in_any_order():
-    archive = zip_file.Archive()
+    archive = zip_file.PackZipArchive()
     with archive.open_member("z") as last, archive.open_member("a") as first:
         for number in range(1000):
             last.write(b"%d" % number)
@@ -286,7 +286,7 @@ def test_zip_members_can_be_written_concurrently_in_any_order():
 
 
 def test_duplicate_zip_member_is_rejected():
-    archive = zip_file.Archive()
+    archive = zip_file.PackZipArchive()
     archive.add("a", b"")
     with pytest.raises(ValueError, match="twice"):
         archive.add("a", b"")
@@ -297,7 +297,7 @@ def test_duplicate_zip_member_is_rejected():
 def test_large_numbers_are_written_as_zip64(monkeypatch, limit):
     """The limit is lowered so that the test does not need a 4 GB file."""
     monkeypatch.setattr(zip_file, limit, 2)
-    archive = zip_file.Archive()
+    archive = zip_file.PackZipArchive()
     for name in "abc":
         archive.add(name, name.encode() * 500)
     out = io.BytesIO()

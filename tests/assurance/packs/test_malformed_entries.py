@@ -12,7 +12,7 @@ from audit.entries.sealed_entry import SealedEntry
 from audit.streaming.ocsf import build_ocsf_event
 from audit.verify import gatehouse_verify as verifier
 from tests import factories
-from tests.assurance.packs.pack_builder import looked_at, zip_of
+from tests.assurance.packs.pack_builder import read_pack_zip, run_verifier
 
 EVENT_TYPES = (
     "deployments.started", "releases.all_rules_met", "releases.approvals_voided", "releases.approved",
@@ -54,8 +54,8 @@ def test_pack_is_built_despite_malformed_entries(world, ledger, tmp_path):
     pack = ledger.pack(factories.admin(), project="payments", mode="full")
     assert pack.state == PackState.READY, pack.reason
     path = tmp_path / "pack.zip"
-    path.write_bytes(zip_of(pack))
-    status, output = looked_at(path, "--log-key", ledger.vkey)
+    path.write_bytes(read_pack_zip(pack))
+    status, output = run_verifier(path, "--log-key", ledger.vkey)
     assert status == verifier.FAILED
     assert ") has an unexpected structure" in output
     with zipfile.ZipFile(path) as archive:

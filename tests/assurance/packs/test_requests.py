@@ -10,7 +10,7 @@ from django.urls import reverse
 
 from assurance.management.commands import build_pack
 from assurance.packs.build import build_evidence_pack
-from assurance.packs.errors import PackNotAllowed, PackRequestError
+from assurance.packs.errors import PackPermissionDenied, PackRequestError
 from assurance.packs.models import Pack
 from assurance.packs.request import MAX_PENDING_PACKS, request_pack
 from assurance.packs.scope import PackMode, PackScope
@@ -19,8 +19,8 @@ from audit.models import Event
 from audit.verify import gatehouse_verify as verifier
 from catalog.actions.end_membership import end_membership
 from tests import factories
-from tests.assurance.packs.pack_builder import looked_at, zip_of
-from tests.support.api_clients import client_of
+from tests.assurance.packs.pack_builder import read_pack_zip, run_verifier
+from tests.support.api_clients import create_api_client
 
 URL = "/api/v1/audit/packs/"
 
@@ -40,7 +40,9 @@ def client_for(world):
 
 @pytest.mark.parametrize("username", ["tom", "vera", "olga"])
 def test_requesting_pack_requires_view_audit(world, username):
-    with pytest.raises(PackNotAllowed, match=r"You do not have permission to read the audit log\."):
+    with pytest.raises(
+        PackPermissionDenied, match=r"You do not have permission to read the audit log\."
+    ):
         request_pack(PackScope(project="payments"), by=factories.person(username))
     assert not Pack.objects.exists()
 
@@ -55,7 +57,7 @@ def test_requesting_pack_requires_view_audit(world, username):
 )
 def test_project_auditor_is_limited_to_own_project(world, scope, message):
     factories.project("lending")
-    with pytest.raises(PackNotAllowed, match=message):
+    with pytest.raises(PackPermissionDenied, match=message):
         request_pack(PackScope(**scope), by=world.audrey)
 
 
@@ -122,7 +124,7 @@ def test_auditor_requests_and_downloads_pack_in_ui(world, ledger, client_for, tm
     assert file["Content-Disposition"] == f'attachment; filename="gatehouse-pack-{pack.pk}.zip"'
     data = b"".join(file.streaming_content)
     (tmp_path / "pack.zip").write_bytes(data)
-    status, output = looked_at(tmp_path / "pack.zip", "--log-key", ledger.vkey)
+    status, output = run_verifier(tmp_path / "pack.zip", "--log-key", ledger.vkey)
     assert status == verifier.VERIFIED, output
     download_event = Event.objects.get(type="audit.pack_downloaded")
     assert download_event.actor == world.audrey.pseudonym
@@ -188,7 +190,7 @@ def test_form_shows_validation_errors(world, client_for, fields, message):
 
 
 def test_api_client_requests_polls_and_downloads_pack(world, ledger):
-    client = client_of(world.audrey, ["read"])
+    client = create_api_client(world.audrey, ["read"])
     response = client.post(
         URL, {"project": "payments", "since": "2026-01-01T00:00:00Z", "samples": 3}
     )
@@ -200,7 +202,7 @@ def test_api_client_requests_polls_and_downloads_pack(world, ledger):
     detail = client.get(f"{URL}{number}/").json()
     assert (detail["state"], detail["scope"]["project"]) == ("ready", "payments")
     file = client.get(f"{URL}{number}/file/")
-    assert b"".join(file.streaming_content) == zip_of(Pack.objects.get())
+    assert b"".join(file.streaming_content) == read_pack_zip(Pack.objects.get())
     assert [item["id"] for item in client.get(URL).json()["results"]] == [number]
 
 
@@ -218,14 +220,14 @@ def test_api_client_requests_polls_and_downloads_pack(world, ledger):
     ],
 )
 def test_api_rejects_invalid_or_forbidden_request(world, body, status):
-    response = client_of(world.audrey).post(URL, body)
+    response = create_api_client(world.audrey).post(URL, body)
     assert response.status_code == status, response.content
     assert not Pack.objects.exists()
 
 
 def test_api_returns_404_for_inaccessible_pack(world, ledger):
     pack = ledger.pack(world.audrey, project="payments")
-    client = client_of(world.tom)
+    client = create_api_client(world.tom)
     for url in (f"{URL}{pack.pk}/", f"{URL}{pack.pk}/file/", f"{URL}{2**70}/"):
         assert client.get(url).status_code == 404
     assert client.get(URL).json()["results"] == []
@@ -251,7 +253,7 @@ def test_command_writes_pack(world, sealing, tmp_path, capsys):
     with zipfile.ZipFile(target) as archive:
         assert json.loads(archive.read("control.json"))["control"] == "soc2/CC8.1"
     assert capsys.readouterr().out.endswith(f"  {target}\n")
-    status, output = looked_at(target, "--log-key", sealing.vkey)
+    status, output = run_verifier(target, "--log-key", sealing.vkey)
     assert status == verifier.VERIFIED, output
     assert Event.objects.filter(type="audit.pack_downloaded").exists()
 

@@ -16,14 +16,19 @@ import pytest
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from django.conf import settings
 
-from assurance.packs.signing_key import PackKey, load_or_create_pack_key
+from assurance.packs.signing_key import PackSigningKey, load_or_create_pack_key
 from audit.tlog.checkpoints import Checkpoint
 from audit.tlog.keys import SignatureType, SigningKey
 from audit.tlog.notes import Note, Signature, sign_checkpoint
 from audit.tlog.proofs import InclusionProof
 from audit.verify import gatehouse_verify as verifier
-from releases.approvals.duties.involvement import Involvement
-from tests.assurance.packs.pack_builder import looked_at, signed_again, unpacked, zip_of
+from releases.approvals.duties.involvement import ChangeInvolvement
+from tests.assurance.packs.pack_builder import (
+    extract_pack,
+    read_pack_zip,
+    resign_manifest,
+    run_verifier,
+)
 
 
 def failed_checks(output):
@@ -36,7 +41,7 @@ def failed_checks(output):
 
 
 def verify_expecting_failure(folder, kept):
-    status, output = looked_at(folder, "--log-key", kept.vkey)
+    status, output = run_verifier(folder, "--log-key", kept.vkey)
     assert status == verifier.FAILED, output
     return output
 
@@ -95,7 +100,7 @@ def test_modified_manifest_fails_signature_check(folder, kept):
     path = folder / "README.txt"
     path.write_text(path.read_text() + "Nothing to see here.\n")
     signature = (folder / "MANIFEST.sha256.sig").read_bytes()
-    signed_again(folder, kept.pack_key)
+    resign_manifest(folder, kept.pack_key)
     (folder / "MANIFEST.sha256.sig").write_bytes(signature)
     assert failed_checks(verify_expecting_failure(folder, kept)) == {"manifest signature"}
 
@@ -103,12 +108,12 @@ def test_modified_manifest_fails_signature_check(folder, kept):
 def test_manifest_signed_by_unknown_key_fails_with_trusted_signers(folder, kept, tmp_path):
     signers_file = tmp_path / "signers"
     signers_file.write_bytes((folder / "allowed_signers").read_bytes())
-    unknown_key = PackKey(Ed25519PrivateKey.generate())
+    unknown_key = PackSigningKey(Ed25519PrivateKey.generate())
     (folder / "README.txt").write_text("Trust me.\n")
     (folder / "allowed_signers").write_bytes(unknown_key.allowed_signers("log.example/gatehouse"))
-    signed_again(folder, unknown_key)
-    assert looked_at(folder, "--log-key", kept.vkey)[0] == verifier.VERIFIED
-    status, output = looked_at(folder, "--log-key", kept.vkey, "--signers", signers_file)
+    resign_manifest(folder, unknown_key)
+    assert run_verifier(folder, "--log-key", kept.vkey)[0] == verifier.VERIFIED
+    status, output = run_verifier(folder, "--log-key", kept.vkey, "--signers", signers_file)
     assert status == verifier.FAILED
     assert "not one of the allowed signers" in output
 
@@ -125,7 +130,7 @@ def test_signature_with_wrong_namespace_is_rejected(folder, kept):
 def test_modified_sample_entry_fails_inclusion_proof(folder, kept):
     path = find_entry(folder, "releases.approved")
     path.write_bytes(path.read_bytes().replace(b'"outcome":"success"', b'"outcome":"failure"'))
-    output = verify_expecting_failure(signed_again(folder, kept.pack_key), kept)
+    output = verify_expecting_failure(resign_manifest(folder, kept.pack_key), kept)
     assert failed_checks(output) == {"sample CR-1"}
     assert "does not match the root hash" in output
 
@@ -135,7 +140,7 @@ def test_modified_event_fails_leaf_hash_check(folder, kept):
     path.write_bytes(
         path.read_bytes().replace(b'"type":"releases.rejected"', b'"type":"releases.approved"')
     )
-    output = verify_expecting_failure(signed_again(folder, kept.pack_key), kept)
+    output = verify_expecting_failure(resign_manifest(folder, kept.pack_key), kept)
     assert "does not match its leaf hash" in output
 
 
@@ -150,7 +155,7 @@ def test_modified_event_with_matching_hash_fails_tile_check(folder, kept):
     leaf = verifier.leaf_hash(raw).hex().encode()
     lines[number] = b'{"entry":%b,"index":%d,"leaf_hash":"%b"}' % (raw, event.index, leaf)
     path.write_bytes(b"\n".join(lines) + b"\n")
-    output = verify_expecting_failure(signed_again(folder, kept.pack_key), kept)
+    output = verify_expecting_failure(resign_manifest(folder, kept.pack_key), kept)
     assert f"Entry {event.index} does not match the log." in output
 
 
@@ -160,7 +165,7 @@ def test_removed_event_fails_sequence_check(folder, kept):
     number = next(n for n, line in enumerate(lines) if b'"type":"releases.approved"' in line)
     del lines[number]
     path.write_bytes(b"".join(lines))
-    output = verify_expecting_failure(signed_again(folder, kept.pack_key), kept)
+    output = verify_expecting_failure(resign_manifest(folder, kept.pack_key), kept)
     assert {"streams", "statement of completeness", "change requests"} <= failed_checks(output)
 
 
@@ -170,7 +175,7 @@ def test_truncated_stream_fails_count_check(folder, kept):
     number = max(n for n, line in enumerate(lines) if b'"s":"change-request/2"' in line)
     del lines[number]
     path.write_bytes(b"".join(lines))
-    output = verify_expecting_failure(signed_again(folder, kept.pack_key), kept)
+    output = verify_expecting_failure(resign_manifest(folder, kept.pack_key), kept)
     assert "CR-2: the row lists" in output
 
 
@@ -179,13 +184,15 @@ def test_reordered_events_are_rejected(folder, kept):
     lines = path.read_bytes().splitlines(keepends=True)
     lines[3], lines[4] = lines[4], lines[3]
     path.write_bytes(b"".join(lines))
-    assert "not in log order" in verify_expecting_failure(signed_again(folder, kept.pack_key), kept)
+    assert "not in log order" in verify_expecting_failure(
+        resign_manifest(folder, kept.pack_key), kept
+    )
 
 
 def test_modified_tile_does_not_match_signed_root(folder, kept):
     [path] = (folder / "log/tile/0").rglob("*.p/*")
     path.write_bytes(bytes(32) + path.read_bytes()[32:])
-    output = verify_expecting_failure(signed_again(folder, kept.pack_key), kept)
+    output = verify_expecting_failure(resign_manifest(folder, kept.pack_key), kept)
     assert "tiles" in failed_checks(output)
     assert "which is not the signed root" in output
 
@@ -193,7 +200,7 @@ def test_modified_tile_does_not_match_signed_root(folder, kept):
 def test_modified_name_fails_commitment_check(folder, kept):
     path = folder / "samples/CR-1/disclosures.json"
     path.write_bytes(path.read_bytes().replace(b"Sofia Marino", b"Olga Petrova"))
-    output = verify_expecting_failure(signed_again(folder, kept.pack_key), kept)
+    output = verify_expecting_failure(resign_manifest(folder, kept.pack_key), kept)
     assert failed_checks(output) == {"sample CR-1"}
     assert "does not match its commitment" in output
 
@@ -205,14 +212,14 @@ def test_value_moved_to_another_field_fails_commitment_check(folder, kept):
     disclosures[uid]["actor"] = disclosures[uid]["reason"]
     path.write_text(json.dumps(disclosures))
     assert "does not match its commitment" in verify_expecting_failure(
-        signed_again(folder, kept.pack_key), kept
+        resign_manifest(folder, kept.pack_key), kept
     )
 
 
 def test_replaced_attachment_fails_hash_check(folder, kept):
     [path] = (folder / "samples/CR-1/attachments").iterdir()
     path.write_bytes(b"<testsuite/>")
-    output = verify_expecting_failure(signed_again(folder, kept.pack_key), kept)
+    output = verify_expecting_failure(resign_manifest(folder, kept.pack_key), kept)
     assert f"The attachment {path.name} does not match its hash" in output
 
 
@@ -220,7 +227,7 @@ def test_unreferenced_attachment_is_rejected(folder, kept):
     name = hashlib.sha256(b"better").hexdigest()
     (folder / "samples/CR-1/attachments" / name).write_bytes(b"better")
     assert "No entry in the sample refers to the attachment" in verify_expecting_failure(
-        signed_again(folder, kept.pack_key), kept
+        resign_manifest(folder, kept.pack_key), kept
     )
 
 
@@ -229,7 +236,7 @@ def test_proof_of_another_entry_is_rejected(folder, kept):
     proofs = folder / "samples/CR-1/proofs"
     shutil.copy(proofs / f"{second.stem}.tlog-proof", proofs / f"{first.stem}.tlog-proof")
     assert "does not match the root hash" in verify_expecting_failure(
-        signed_again(folder, kept.pack_key), kept
+        resign_manifest(folder, kept.pack_key), kept
     )
 
 
@@ -242,7 +249,7 @@ def test_proof_for_second_tree_with_same_key_is_rejected(folder, kept):
     note = bytes(sign_checkpoint(second, [kept.key], at=0))
     proof = folder / f"samples/CR-1/proofs/{path.stem}.tlog-proof"
     proof.write_bytes(bytes(InclusionProof(0, (), note)))
-    output = verify_expecting_failure(signed_again(folder, kept.pack_key), kept)
+    output = verify_expecting_failure(resign_manifest(folder, kept.pack_key), kept)
     assert failed_checks(output) == {"sample CR-1"}
     assert "uses a different checkpoint than the pack" in output
 
@@ -269,7 +276,7 @@ def test_proof_must_be_valid_on_its_own(folder, kept, forged, message):
     path = folder / f"samples/CR-1/proofs/{sample_entries(folder)[0].stem}.tlog-proof"
     head, gap, note = path.read_bytes().partition(b"\n\n")
     path.write_bytes(head + gap + forged(note, kept.key.name))
-    output = verify_expecting_failure(signed_again(folder, kept.pack_key), kept)
+    output = verify_expecting_failure(resign_manifest(folder, kept.pack_key), kept)
     assert failed_checks(output) == {"sample CR-1"}
     assert "is not valid on its own" in output
     assert message in output
@@ -282,7 +289,7 @@ def test_proof_without_witness_quorum_is_rejected(folder, kept, tmp_path):
     (folder / "log/checkpoint").write_bytes(bytes(note.with_signatures([line])))
     policy = tmp_path / "policy"
     policy.write_text(f"log {kept.vkey}\nwitness w {witness.verifier}\nquorum w\n")
-    status, output = looked_at(signed_again(folder, kept.pack_key), "--policy", policy)
+    status, output = run_verifier(resign_manifest(folder, kept.pack_key), "--policy", policy)
     assert status == verifier.FAILED, output
     assert (
         "is not valid on its own: The witness quorum w is not met. Cosigned by no witness."
@@ -295,13 +302,13 @@ def test_sample_with_missing_entry_is_rejected(folder, kept):
     path.unlink()
     (folder / f"samples/CR-1/proofs/{path.stem}.tlog-proof").unlink()
     assert "sample CR-1" in failed_checks(
-        verify_expecting_failure(signed_again(folder, kept.pack_key), kept)
+        verify_expecting_failure(resign_manifest(folder, kept.pack_key), kept)
     )
 
 
 def test_removed_sample_fails_selection_check(folder, kept):
     shutil.rmtree(folder / "samples/CR-2")
-    status, output = looked_at(signed_again(folder, kept.pack_key), "--log-key", kept.vkey)
+    status, output = run_verifier(resign_manifest(folder, kept.pack_key), "--log-key", kept.vkey)
     assert status == verifier.FAILED, output
     assert "samples differ from the expected selection" in output
 
@@ -315,7 +322,7 @@ def test_checkpoint_signed_by_untrusted_key_is_rejected(folder, kept):
     forged = sign_checkpoint(Checkpoint.from_text(note.text), [attacker_key], at=0)
     (folder / "log/checkpoint").write_bytes(bytes(forged))
     (folder / "log.vkey").write_text(f"{attacker_key.verifier}\n")
-    output = verify_expecting_failure(signed_again(folder, kept.pack_key), kept)
+    output = verify_expecting_failure(resign_manifest(folder, kept.pack_key), kept)
     assert "not signed by a trusted key" in output
 
 
@@ -329,11 +336,11 @@ def test_witness_policy_from_pack_is_reported_as_limitation(folder, kept, tmp_pa
     cosigned = bytes(note.with_signatures([line]))
     for path in (folder / "log/checkpoint", *(folder / "samples").rglob("*.tlog-proof")):
         path.write_bytes(path.read_bytes().replace(bytes(note), cosigned))
-    signed_again(folder, kept.pack_key)
+    resign_manifest(folder, kept.pack_key)
     limit = "limit witnesses: The witness policy was taken from the pack"
-    assert limit in looked_at(folder, "--log-key", kept.vkey)[1]
+    assert limit in run_verifier(folder, "--log-key", kept.vkey)[1]
     (tmp_path / "mine").write_text(policy)
-    assert limit not in looked_at(folder, "--policy", tmp_path / "mine")[1]
+    assert limit not in run_verifier(folder, "--policy", tmp_path / "mine")[1]
 
 
 @pytest.mark.parametrize(
@@ -350,7 +357,7 @@ def test_witness_policy_from_pack_is_reported_as_limitation(folder, kept, tmp_pa
 def test_allowed_signer_options_are_respected(folder, kept, tmp_path, options, status, message):
     signers_file = tmp_path / "signers"
     signers_file.write_text(f"# auditors\nauditor {options} {kept.pack_key.public_line}\n")
-    actual_status, output = looked_at(folder, "--log-key", kept.vkey, "--signers", signers_file)
+    actual_status, output = run_verifier(folder, "--log-key", kept.vkey, "--signers", signers_file)
     assert actual_status == status, output
     assert message in output
 
@@ -361,7 +368,7 @@ def test_modified_tree_size_fails_checkpoint_signature(folder, kept):
     lines[1] = str(int(lines[1]) + 1)
     path.write_text("\n".join(lines))
     assert "checkpoint" in failed_checks(
-        verify_expecting_failure(signed_again(folder, kept.pack_key), kept)
+        verify_expecting_failure(resign_manifest(folder, kept.pack_key), kept)
     )
 
 
@@ -370,9 +377,9 @@ def test_openssl_files_must_match_checkpoint(folder, kept, name):
     replacements = {"log/checkpoint.body": b"x\n", "log/checkpoint.sig": bytes(64)}
     pem = (folder / "log.pem").read_bytes().replace(b"MCowBQYDK2VwAyEA", b"MCowBQYDK2VwAyEB")
     (folder / name).write_bytes(replacements.get(name, pem))
-    assert failed_checks(verify_expecting_failure(signed_again(folder, kept.pack_key), kept)) == {
-        "openssl files"
-    }
+    assert failed_checks(
+        verify_expecting_failure(resign_manifest(folder, kept.pack_key), kept)
+    ) == {"openssl files"}
 
 
 def test_log_must_be_consistent_with_earlier_checkpoint(folder, kept, tmp_path):
@@ -381,7 +388,7 @@ def test_log_must_be_consistent_with_earlier_checkpoint(folder, kept, tmp_path):
     ).size
     replacements = sign_checkpoint(Checkpoint(kept.key.name, size - 5, bytes(32)), [kept.key], at=0)
     (tmp_path / "earlier").write_bytes(bytes(replacements))
-    status, output = looked_at(folder, "--log-key", kept.vkey, "--earlier", tmp_path / "earlier")
+    status, output = run_verifier(folder, "--log-key", kept.vkey, "--earlier", tmp_path / "earlier")
     assert status == verifier.FAILED
     assert "The log was rewritten" in output
 
@@ -402,7 +409,7 @@ def test_modified_row_does_not_match_entries(folder, kept, column, value):
         folder / "population/change_requests.csv",
         lambda row: {**row, column: value} if row["change_request"] == "CR-1" else row,
     )
-    output = verify_expecting_failure(signed_again(folder, kept.pack_key), kept)
+    output = verify_expecting_failure(resign_manifest(folder, kept.pack_key), kept)
     assert "wrong change requests: CR-1: " in output
 
 
@@ -427,7 +434,7 @@ KEY_COLUMNS = {
 
 def test_every_column_is_verified_or_reported_as_unverifiable(folder, kept, monkeypatch):
     monkeypatch.setattr(verifier, "MAX_FAILURES_PER_CHECK", 10_000)
-    _, output = looked_at(folder, "--log-key", kept.vkey)
+    _, output = run_verifier(folder, "--log-key", kept.vkey)
     [unverifiable_line] = [
         line
         for line in output.splitlines()
@@ -444,7 +451,7 @@ def test_every_column_is_verified_or_reported_as_unverifiable(folder, kept, monk
             path,
             lambda row: {k: v if k in KEY_COLUMNS else different_value(v) for k, v in row.items()},
         )
-    output = verify_expecting_failure(signed_again(folder, kept.pack_key), kept)
+    output = verify_expecting_failure(resign_manifest(folder, kept.pack_key), kept)
     for path in (folder / "population").glob("*.csv"):
         header, *rows = csv.reader(io.StringIO(path.read_text(), newline=""))
         if path.stem in {"columns", "reconciliation"} or not rows:
@@ -459,16 +466,16 @@ def test_every_column_is_verified_or_reported_as_unverifiable(folder, kept, monk
 
 
 def test_self_approval_cannot_be_hidden(world, ledger, tmp_path, monkeypatch):
-    monkeypatch.setattr(Involvement, "reason", lambda *_: "")
+    monkeypatch.setattr(ChangeInvolvement, "reason", lambda *_: "")
     world.signed(world.request(by=world.tom), "tom")
     pack = ledger.pack(world.audrey, project="payments")
-    folder = unpacked(zip_of(pack), tmp_path / "pack")
+    folder = extract_pack(read_pack_zip(pack), tmp_path / "pack")
     path = folder / "population/change_requests.csv"
     edit_rows(
         path, lambda row: {**row, "approver_is_requester": {"Y": "N"}[row["approver_is_requester"]]}
     )
-    signed_again(folder, load_or_create_pack_key(Path(settings.PACK_KEY_FILE)))
-    status, output = looked_at(folder, "--log-key", ledger.vkey)
+    resign_manifest(folder, load_or_create_pack_key(Path(settings.PACK_KEY_FILE)))
+    status, output = run_verifier(folder, "--log-key", ledger.vkey)
     assert status == verifier.FAILED
     assert "CR-1: approver_is_requester is 'N', but the entries have 'Y'" in output
 
@@ -497,7 +504,7 @@ def test_one_modified_entry_causes_one_failure(folder, kept, kind, number, updat
         tail = b',"index":%d,"leaf_hash":"%b"}' % (event.index, leaf)
     lines[at] = b'{"entry":' + raw + tail
     path.write_bytes(b"\n".join(lines) + b"\n")
-    output = verify_expecting_failure(signed_again(folder, kept.pack_key), kept)
+    output = verify_expecting_failure(resign_manifest(folder, kept.pack_key), kept)
     failures = [line for line in output.splitlines() if line.startswith("wrong ")]
     assert len(failures) == 1, failures
     assert f"ntry {event.index} " in failures[0] or f"index {event.index} " in failures[0]
@@ -507,7 +514,7 @@ def test_newer_checkpoint_is_not_reported_as_log_truncation(folder, kept, tmp_pa
     now = verifier.Checkpoint.from_text(Note.parse((folder / "log/checkpoint").read_bytes()).text)
     newer = sign_checkpoint(Checkpoint(kept.key.name, now.size + 7, bytes(32)), [kept.key], at=0)
     (tmp_path / "kept").write_bytes(bytes(newer))
-    status, output = looked_at(folder, "--log-key", kept.vkey, "--earlier", tmp_path / "kept")
+    status, output = run_verifier(folder, "--log-key", kept.vkey, "--earlier", tmp_path / "kept")
     assert status == verifier.NOT_CHECKED
     assert f"({now.size + 7} entries) is newer than the pack" in output
     assert "shrank" not in output
@@ -517,7 +524,7 @@ def test_unsealed_events_do_not_exempt_closed_change(folder, kept):
     path = folder / "population/change_requests.csv"
     more = {"approver_is_sealer": "Y", "unsealed_events": "1"}
     edit_rows(path, lambda row: {**row, **more, "events": str(int(row["events"]) + 1)})
-    output = verify_expecting_failure(signed_again(folder, kept.pack_key), kept)
+    output = verify_expecting_failure(resign_manifest(folder, kept.pack_key), kept)
     assert "CR-1: approver_is_sealer is 'Y', but the entries have 'N'" in output
 
 
@@ -525,7 +532,7 @@ def test_unsealed_events_do_not_exempt_closed_change(folder, kept):
 def test_row_without_entry_is_rejected(folder, kept, name):
     no_entry = {"event": "", "leaf_index": ""}
     edit_rows(folder / f"population/{name}.csv", lambda row: {**row, **no_entry})
-    output = verify_expecting_failure(signed_again(folder, kept.pack_key), kept)
+    output = verify_expecting_failure(resign_manifest(folder, kept.pack_key), kept)
     assert f"{name}, row 1: its entry is not in the pack" in output
 
 
@@ -534,7 +541,7 @@ def test_removed_change_row_fails_entry_and_completeness_checks(folder, kept):
         folder / "population/change_requests.csv",
         lambda row: None if row["change_request"] == "CR-2" else row,
     )
-    output = verify_expecting_failure(signed_again(folder, kept.pack_key), kept)
+    output = verify_expecting_failure(resign_manifest(folder, kept.pack_key), kept)
     assert "CR-2 is in the log but is missing from the list" in output
     assert "statement of completeness" in failed_checks(output)
 
@@ -544,7 +551,7 @@ def test_invented_change_row_is_rejected(folder, kept):
     row = path.read_text().splitlines()[1].replace("CR-1", "CR-77", 1)
     path.write_text(path.read_text() + row + "\r\n")
     assert "CR-77: its 14 entries are not in the pack" in verify_expecting_failure(
-        signed_again(folder, kept.pack_key), kept
+        resign_manifest(folder, kept.pack_key), kept
     )
 
 
@@ -557,7 +564,7 @@ def test_removed_approval_or_deployment_row_is_detected(folder, kept, name, chec
         folder / f"population/{name}.csv",
         lambda row: (seen.append(row), None if len(seen) == 1 else row)[1],
     )
-    output = verify_expecting_failure(signed_again(folder, kept.pack_key), kept)
+    output = verify_expecting_failure(resign_manifest(folder, kept.pack_key), kept)
     assert check in failed_checks(output)
     assert "is not in the list" in output
 
@@ -565,7 +572,7 @@ def test_removed_approval_or_deployment_row_is_detected(folder, kept, name, chec
 def test_approval_attributed_to_another_user_is_detected(folder, kept):
     edit_rows(folder / "population/approvals.csv", lambda row: {**row, "person": "usr_somebody"})
     assert "approvals" in failed_checks(
-        verify_expecting_failure(signed_again(folder, kept.pack_key), kept)
+        verify_expecting_failure(resign_manifest(folder, kept.pack_key), kept)
     )
 
 
@@ -575,7 +582,7 @@ def test_completeness_statement_for_another_checkpoint_is_rejected(folder, kept)
     statement["log"]["size"] += 1
     path.write_text(json.dumps(statement))
     assert "refers to a different checkpoint" in verify_expecting_failure(
-        signed_again(folder, kept.pack_key), kept
+        resign_manifest(folder, kept.pack_key), kept
     )
 
 
@@ -585,7 +592,7 @@ def test_narrowed_scope_is_rejected(folder, kept):
     scope["environment"] = "production"
     path.write_text(json.dumps(scope))
     assert "refers to a different scope" in verify_expecting_failure(
-        signed_again(folder, kept.pack_key), kept
+        resign_manifest(folder, kept.pack_key), kept
     )
 
 
@@ -595,12 +602,12 @@ def test_self_reported_count_mismatch_fails_verification(folder, kept):
     statement["reconciliation"][0] |= {"actual": 1, "result": "different"}
     path.write_text(json.dumps(statement))
     assert "Gatehouse reported a mismatch" in verify_expecting_failure(
-        signed_again(folder, kept.pack_key), kept
+        resign_manifest(folder, kept.pack_key), kept
     )
 
 
 def test_full_pack_detects_change_removed_from_all_lists(kept_full, tmp_path):
-    folder = unpacked(kept_full.data, tmp_path / "pack")
+    folder = extract_pack(kept_full.data, tmp_path / "pack")
     edit_rows(
         folder / "population/change_requests.csv",
         lambda row: None if row["change_request"] == "CR-2" else row,
@@ -626,6 +633,6 @@ def test_full_pack_detects_change_removed_from_all_lists(kept_full, tmp_path):
     for item in statement["files"]:
         item["rows"] = counts.get(item["path"], item["rows"])
     (folder / "ipe_statement.json").write_text(json.dumps(statement))
-    output = verify_expecting_failure(signed_again(folder, kept_full.pack_key), kept_full)
+    output = verify_expecting_failure(resign_manifest(folder, kept_full.pack_key), kept_full)
     assert "CR-2 is in the log and in scope but is missing from the list" in output
     assert failed_checks(output) == {"whole log"}

@@ -14,7 +14,7 @@ from tlog_scales.reader import TilesReader
 from tlog_scales.tlog import Checkpoint, InclusionProof
 
 from audit.verify import gatehouse_verify as verifier
-from tests.assurance.packs.pack_builder import unpacked
+from tests.assurance.packs.pack_builder import extract_pack
 
 ORIGIN = "log.example/gatehouse"
 
@@ -137,7 +137,7 @@ def test_tlog_scales_verifies_the_checkpoint_and_every_proof(folder, kept):
 
 
 def test_tlog_scales_reads_the_tiles_of_a_full_pack(kept_full, tmp_path):
-    folder = unpacked(kept_full.data, tmp_path / "pack") / "log"
+    folder = extract_pack(kept_full.data, tmp_path / "pack") / "log"
 
     class Backend:
         def get(self, *path):

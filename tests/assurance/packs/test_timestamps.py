@@ -9,7 +9,7 @@ import pytest
 from django.utils import timezone
 
 from assurance.packs.errors import PackBuildError
-from assurance.packs.timestamps import StampedCheckpoint
+from assurance.packs.timestamps import TimestampedCheckpoint
 from audit.anchors.tokens import build_timestamp_request
 from audit.models import Anchor, Checkpoint
 from audit.tlog.checkpoints import Checkpoint as Tree
@@ -18,7 +18,13 @@ from audit.tlog.merkle import leaf_hash
 from audit.tlog.notes import Note, sign_checkpoint
 from audit.verify import gatehouse_verify as verifier
 from tests import factories
-from tests.assurance.packs.pack_builder import looked_at, signed_again, stamped, unpacked, zip_of
+from tests.assurance.packs.pack_builder import (
+    add_timestamp,
+    extract_pack,
+    read_pack_zip,
+    resign_manifest,
+    run_verifier,
+)
 
 CHECKPOINTS_DIR = "log/previous-checkpoints/"
 
@@ -48,43 +54,43 @@ def test_pack_has_newest_timestamp_and_first_covering_its_period(ledger, authori
         factories.project(name)
         if name == "lending":
             until = timezone.now()
-        stamped(ledger.seal(), authority)
+        add_timestamp(ledger.seal(), authority)
         sizes.append(newest_size())
     pack = ledger.pack(auditor, until=until)
-    stamped(ledger.seal(), authority)  # Added after the request, so the pack excludes it.
-    data = zip_of(pack)
+    add_timestamp(ledger.seal(), authority)  # Added after the request, so the pack excludes it.
+    data = read_pack_zip(pack)
     included_sizes, readme = read_sizes_and_readme(data)
     assert included_sizes == [sizes[1], sizes[3]]
     for size in included_sizes:
         assert f"the first {size} log entries existed by " in readme
         assert f"-in log/previous-checkpoints/{size}/checkpoint.tsr" in readme
     (tmp_path / "pack.zip").write_bytes(data)
-    status, output = looked_at(tmp_path / "pack.zip", "--log-key", ledger.vkey)
+    status, output = run_verifier(tmp_path / "pack.zip", "--log-key", ledger.vkey)
     assert status == verifier.VERIFIED, output
     assert output.count("ok time stamps: The log is consistent with the checkpoint at size") == 2
     # If the period has no end, or no timestamp covers it yet, only the newest is included.
     for scope in ({}, {"until": timezone.now()}):
-        assert len(read_sizes_and_readme(zip_of(ledger.pack(auditor, **scope)))[0]) == 1
+        assert len(read_sizes_and_readme(read_pack_zip(ledger.pack(auditor, **scope)))[0]) == 1
 
 
 def test_missing_timestamp_is_reported_as_limitation(kept_full, tmp_path):
     included_sizes, readme = read_sizes_and_readme(kept_full.data)
     assert (included_sizes, "The pack has no trusted timestamp" in readme) == ([], True)
-    status, output = looked_at(unpacked(kept_full.data, tmp_path / "pack"))
+    status, output = run_verifier(extract_pack(kept_full.data, tmp_path / "pack"))
     assert status == verifier.VERIFIED
     assert "limit time stamps: The pack has no trusted timestamp" in output
 
 
 def test_build_rejects_mismatched_or_invalid_timestamp(ledger, authority):
     note = ledger.seal()
-    token = stamped(note, authority)
+    token = add_timestamp(note, authority)
     anchor = Anchor.objects.get()
     other = Note.parse(note.encode()).text.replace("\n", "\n1", 1)
-    assert StampedCheckpoint.of(note, token).checkpoint.size == anchor.checkpoint.size
+    assert TimestampedCheckpoint.of(note, token).checkpoint.size == anchor.checkpoint.size
     with pytest.raises(PackBuildError, match="The timestamp covers different data"):
-        StampedCheckpoint.of(note.replace(Note.parse(note.encode()).text, other), token)
+        TimestampedCheckpoint.of(note.replace(Note.parse(note.encode()).text, other), token)
     with pytest.raises(PackBuildError, match="Cannot parse the timestamp"):
-        StampedCheckpoint.of(note, b"no stamp")
+        TimestampedCheckpoint.of(note, b"no stamp")
 
 
 # Verification
@@ -104,7 +110,7 @@ def consistency_proof(folder):
 
 def get_failures(folder, kept):
     """Return the verifier's failures, asserting that all of them concern timestamps."""
-    status, output = looked_at(signed_again(folder, kept.pack_key), "--log-key", kept.vkey)
+    status, output = run_verifier(resign_manifest(folder, kept.pack_key), "--log-key", kept.vkey)
     assert status == verifier.FAILED, output
     failures = [line for line in output.splitlines() if line.startswith("wrong ")]
     assert all(line.startswith("wrong time stamps: ") for line in failures), output
@@ -112,7 +118,7 @@ def get_failures(folder, kept):
 
 
 def test_verifier_reports_timestamp_time_and_tree_size(folder, stamp, kept):
-    status, output = looked_at(folder, "--log-key", kept.vkey)
+    status, output = run_verifier(folder, "--log-key", kept.vkey)
     assert status == verifier.VERIFIED, output
     assert f"checkpoint at size {stamp.name}, timestamped 20" in output
     assert "limit time stamps: The timestamp authority's signatures were not verified" in output
@@ -182,7 +188,7 @@ def test_timestamped_checkpoint_with_untrusted_key_is_rejected(folder, stamp, ke
 
 def test_timestamped_checkpoint_in_wrong_directory_is_rejected(folder, stamp, kept):
     stamp.rename(stamp.with_name("3"))
-    status, output = looked_at(signed_again(folder, kept.pack_key), "--log-key", kept.vkey)
+    status, output = run_verifier(resign_manifest(folder, kept.pack_key), "--log-key", kept.vkey)
     assert status == verifier.FAILED
     assert f"{CHECKPOINTS_DIR}3/checkpoint is for {kept.key.name} at size {stamp.name}" in output
     assert "The statement lists timestamps at sizes" in output
@@ -190,7 +196,7 @@ def test_timestamped_checkpoint_in_wrong_directory_is_rejected(folder, stamp, ke
 
 def test_removed_timestamp_fails_completeness_check(folder, kept):
     shutil.rmtree(folder / CHECKPOINTS_DIR)
-    status, output = looked_at(signed_again(folder, kept.pack_key), "--log-key", kept.vkey)
+    status, output = run_verifier(resign_manifest(folder, kept.pack_key), "--log-key", kept.vkey)
     assert status == verifier.FAILED
     assert "wrong statement of completeness: The statement lists timestamps at sizes" in output
 
@@ -201,7 +207,7 @@ def test_stated_timestamp_must_match_token(folder, kept, overrides):
     statement = json.loads(path.read_bytes())
     statement["time_stamps"][0] |= overrides
     path.write_text(json.dumps(statement))
-    status, output = looked_at(signed_again(folder, kept.pack_key), "--log-key", kept.vkey)
+    status, output = run_verifier(resign_manifest(folder, kept.pack_key), "--log-key", kept.vkey)
     assert status == verifier.FAILED
     assert "differs from the one in the pack" in output
 
@@ -213,7 +219,7 @@ def test_checkpoint_signed_by_earlier_key_is_reported_as_limitation(folder, stam
     (stamp / "checkpoint").write_bytes(bytes(sign_checkpoint(Tree.from_text(text), [before], at=0)))
     with (folder / "log.vkey").open("a") as out:
         out.write(f"{before.verifier}\n")
-    status, output = looked_at(signed_again(folder, kept.pack_key), "--log-key", kept.vkey)
+    status, output = run_verifier(resign_manifest(folder, kept.pack_key), "--log-key", kept.vkey)
     assert status == verifier.VERIFIED, output
     assert "an earlier key known only from the pack" in output
 

@@ -15,21 +15,23 @@ from catalog.models import get_system_user
 from deployments.actions.rename_environment import rename_environment
 from deployments.actions.retire_environment import retire_environment
 from deployments.live_state.rollback import roll_back
-from releases.actions.create_period import create_period
+from releases.actions.create_period import create_calendar_period
 from releases.actions.override import override_restrictions
 from releases.actions.reevaluate import reevaluate
 from releases.actions.review_emergency import review_emergency
 from releases.actions.waive import waive_gate
 from releases.actions.withdraw import withdraw
 from tests import factories
-from tests.assurance.packs.pack_builder import looked_at, unpacked, zip_of
-from tests.deployments.scenario import Ground
+from tests.assurance.packs.pack_builder import extract_pack, read_pack_zip, run_verifier
+from tests.deployments.scenario import DeploymentScenario
 from tests.portal.pages.sample_project import FAILED
 
 
 def assert_verified(ledger, folder, **scope):
     pack = ledger.pack(factories.admin(), purpose="the yearly audit", **scope)
-    status, output = looked_at(unpacked(zip_of(pack), folder / "pack"), "--log-key", ledger.vkey)
+    status, output = run_verifier(
+        extract_pack(read_pack_zip(pack), folder / "pack"), "--log-key", ledger.vkey
+    )
     assert status == verifier.VERIFIED, [
         line for line in output.splitlines() if line.lower().startswith("wrong")
     ]
@@ -51,7 +53,7 @@ def test_pack_verifies_with_change_blocked_after_approval(world, ledger, tmp_pat
 
 def test_pack_verifies_with_change_waiting_for_new_target(world, ledger, tmp_path):
     request = world.request()
-    ground = Ground.there()
+    ground = DeploymentScenario.there()
     ground.on_cluster("http://127.0.0.1:9")
     ground.bind()
     reevaluate(request.number, by=get_system_user())
@@ -81,7 +83,7 @@ def test_pack_verifies_with_waiver_freeze_emergency_and_rollback(world, ledger, 
     review_emergency(emergency.number, outcome="accepted", notes="It was one.", by=world.rashid)
     world.deployed()
     world.deployed(roll_back(world.staging, reason="It fails.", by=world.priya))
-    create_period(
+    create_calendar_period(
         "freeze", name="Weekend", reason="Rest.", starts_at=timezone.now(), by=factories.admin()
     )
     overridden = world.signed(world.request(environment=world.production))

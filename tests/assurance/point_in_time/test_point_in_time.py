@@ -31,14 +31,14 @@ GLOBAL_SCOPE = AuditScope(is_global=True, projects=("payments",))
 PROJECT_SCOPE = AuditScope(is_global=False, projects=("payments",))
 
 
-def at(world, when=None, scope=GLOBAL_SCOPE, environment=None):
+def get_state_at(world, when=None, scope=GLOBAL_SCOPE, environment=None):
     environment = Environment.objects.select_related("project").get(
         pk=(environment or world.staging).pk
     )
     return get_point_in_time_state(environment, when or timezone.now(), scope)
 
 
-def ran(state):
+def deployed_versions(state):
     return {item.version.artifact.name: item.version.version for item in state.running.runs}
 
 
@@ -51,8 +51,8 @@ def users_with(state, permission):
 
 
 def test_no_versions_before_first_deployment(world):
-    state = at(world)
-    assert (state.running.newest, state.decision, ran(state)) == (None, None, {})
+    state = get_state_at(world)
+    assert (state.running.newest, state.decision, deployed_versions(state)) == (None, None, {})
     assert state.policy_label == "payments-standard v1"
 
 
@@ -60,10 +60,10 @@ def test_past_state_differs_from_current_state(world):
     first = world.deployed()
     then = timezone.now()
     second = world.deployed(world.request(world.release(world.version(), world.version("worker"))))
-    before, now = at(world, then), at(world)
+    before, now = get_state_at(world, then), get_state_at(world)
     assert (before.running.newest, now.running.newest) == (first, second)
-    assert set(ran(before)) == {"payments-api"}
-    assert set(ran(now)) == {"payments-api", "worker"}
+    assert set(deployed_versions(before)) == {"payments-api"}
+    assert set(deployed_versions(now)) == {"payments-api", "worker"}
     assert before.running.until == now.running.since
     assert before.problems == now.problems == []
 
@@ -74,9 +74,9 @@ def test_artifact_stays_deployed_when_later_releases_omit_it(world):
     world.deployed(world.request(world.release(world.version("payments-api"))))
     world.deployed(world.request(world.release(world.version("model", kind="model"))))
     world.deployed(world.request(world.release(world.version("payments-api"))))
-    state = at(world)
+    state = get_state_at(world)
     now = {item.artifact: item.version for item in get_deployed_state(world.staging.pk).runs}
-    assert ran(state) == now
+    assert deployed_versions(state) == now
     assert set(now) == {"payments-api", "worker"}
 
 
@@ -85,7 +85,7 @@ def test_history_survives_environment_rename(world):
     first, then = world.deployed(), timezone.now()
     world.staging = rename_environment(world.staging, name="rehearsal", by=world.oskar)
     second = world.deployed()
-    before, now = at(world, then), at(world)
+    before, now = get_state_at(world, then), get_state_at(world)
     assert (before.running.newest, now.running.newest) == (first, second)
     assert before.running.until == now.running.since
     assert "Dana" in users_with(now, Permission.DEPLOY)
@@ -95,22 +95,22 @@ def test_history_survives_environment_rename(world):
 def test_failed_and_other_environment_deployments_are_ignored(world):
     first = world.deployed()
     world.deployed(world.request(), result="failed")
-    assert at(world).running.newest == first
-    assert at(world, environment=world.production).running.newest is None
+    assert get_state_at(world).running.newest == first
+    assert get_state_at(world, environment=world.production).running.newest is None
 
 
 def test_deployment_in_progress_is_reported(world):
     change_request = world.request()
     world.begun(change_request)
     during = timezone.now()
-    number, since = at(world).under_way
+    number, since = get_state_at(world).under_way
     assert (number, since.type) == (change_request.pk, "releases.deploying")
     deployment = change_request.deployments.get()
     from deployments.actions.submit_manual_result import submit_manual_result  # noqa: PLC0415 -- needs Django
 
     submit_manual_result(deployment.pk, result="succeeded", comment="", by=world.omar)
-    assert at(world).under_way is None
-    assert at(world, during).under_way is not None
+    assert get_state_at(world).under_way is None
+    assert get_state_at(world, during).under_way is not None
 
 
 # Approvals
@@ -118,7 +118,7 @@ def test_deployment_in_progress_is_reported(world):
 
 def test_approvals_include_rule_and_audit_event(world):
     change_request = world.deployed()
-    decision = at(world).decision
+    decision = get_state_at(world).decision
     assert [(entry.rule, entry.event.actor_name, entry.roles) for entry in decision.signatures] == [
         ("engineering", "Tom Becker", ["developer"]),
         ("security", "Sofia Marino", ["security"]),
@@ -138,18 +138,18 @@ def test_invalidated_approval_does_not_count(world):
 
     reevaluate(change_request.number, by=factories.admin())
     world.deployed(change_request)
-    assert [entry.event.actor_name for entry in at(world).decision.signatures] == [
+    assert [entry.event.actor_name for entry in get_state_at(world).decision.signatures] == [
         "Tom Becker",
         "Sofia Marino",
     ]
     approvals = Event.objects.filter(type="releases.approved", actor=world.tom.pseudonym)
-    assert at(world).decision.signatures[0].event == approvals.latest("pk")
+    assert get_state_at(world).decision.signatures[0].event == approvals.latest("pk")
 
 
 def test_active_policy_is_distinct_from_policy_at_approval(world):
     world.deployed()
     world.policy("stricter", gates=[])
-    state = at(world)
+    state = get_state_at(world)
     assert state.policy_label == "stricter v1"
     assert state.decision.policy["name"] == "payments-standard"
     assert state.decision.policy_published.type == "releases.policy_published"
@@ -161,10 +161,10 @@ def test_each_gate_references_its_evidence(world):
     version = change_request.release.items.get().artifact_version
     report = version.evidence.get()
     world.deployed(change_request)
-    [gate] = [gate for gate in at(world).decision.gates if gate.name == "tests"]
+    [gate] = [gate for gate in get_state_at(world).decision.gates if gate.name == "tests"]
     assert (gate.outcome, gate.evidence) == ("pass", f"sha256:{report.sha256}")
     assert gate.event.type == "releases.evidence_added"
-    assert at(world).decision.more_reports == 0
+    assert get_state_at(world).decision.more_reports == 0
 
 
 @pytest.mark.parametrize("field", ["items", "digest", "statement"])
@@ -179,7 +179,7 @@ def test_mismatch_between_database_and_log_is_reported(world, field):
     else:
         Release.objects.update(content_digest=factories.digest("another"))
         expected = f"does not match the deployment event of {change_request}"
-    assert expected in " ".join(at(world).problems)
+    assert expected in " ".join(get_state_at(world).problems)
 
 
 # Permissions
@@ -191,9 +191,9 @@ def test_permissions_are_those_at_the_timestamp(world):
     granted_at = timezone.now()
     membership = Membership.objects.get(user__username="dana", role__slug="release-manager")
     end_membership(membership, by=factories.admin())
-    assert "Dana" not in users_with(at(world, before), Permission.DEPLOY)
-    assert "Dana" in users_with(at(world, granted_at), Permission.DEPLOY)
-    assert "Dana" not in users_with(at(world), Permission.DEPLOY)
+    assert "Dana" not in users_with(get_state_at(world, before), Permission.DEPLOY)
+    assert "Dana" in users_with(get_state_at(world, granted_at), Permission.DEPLOY)
+    assert "Dana" not in users_with(get_state_at(world), Permission.DEPLOY)
 
 
 def test_role_applies_only_in_its_environment_until_expiry(world):
@@ -205,8 +205,10 @@ def test_role_applies_only_in_its_environment_until_expiry(world):
         environments=[world.production],
         expires_at=soon,
     )
-    assert "Dana" not in users_with(at(world), Permission.DEPLOY)
-    assert "Dana" in users_with(at(world, environment=world.production), Permission.DEPLOY)
+    assert "Dana" not in users_with(get_state_at(world), Permission.DEPLOY)
+    assert "Dana" in users_with(
+        get_state_at(world, environment=world.production), Permission.DEPLOY
+    )
     from assurance.point_in_time.history import EventHistory  # noqa: PLC0415 -- needs Django
     from assurance.point_in_time.permissions import get_past_permissions  # noqa: PLC0415 -- needs Django
 
@@ -238,9 +240,9 @@ def test_past_role_definitions_and_team_members_are_used(world):
     update_role(role, permissions=["view_project", "deploy_to_environment"], by=admin)
     remove_team_member(team, world.vera, by=admin)
     name = world.vera.display_name
-    assert name in users_with(at(world, joined), Permission.DEPLOY)
-    assert name not in users_with(at(world, changed), Permission.DEPLOY)
-    assert name not in users_with(at(world), Permission.DEPLOY)
+    assert name in users_with(get_state_at(world, joined), Permission.DEPLOY)
+    assert name not in users_with(get_state_at(world, changed), Permission.DEPLOY)
+    assert name not in users_with(get_state_at(world), Permission.DEPLOY)
 
 
 def test_user_has_no_permissions_while_deactivated(world):
@@ -248,16 +250,18 @@ def test_user_has_no_permissions_while_deactivated(world):
     deactivate_user(tom, by=admin)
     deactivated_at = timezone.now()
     reactivate_user(tom, by=admin)
-    assert "Tom Becker" not in users_with(at(world, deactivated_at), Permission.APPROVE_CHANGE)
-    assert "Tom Becker" in users_with(at(world), Permission.APPROVE_CHANGE)
+    assert "Tom Becker" not in users_with(
+        get_state_at(world, deactivated_at), Permission.APPROVE_CHANGE
+    )
+    assert "Tom Becker" in users_with(get_state_at(world), Permission.APPROVE_CHANGE)
 
 
 def test_project_creator_is_admin_until_role_ends(world):
     admin = factories.admin()
     own = Membership.objects.get(user=admin, role__slug="project-admin")
-    assert admin.display_name in users_with(at(world), Permission.MANAGE_MEMBERS)
+    assert admin.display_name in users_with(get_state_at(world), Permission.MANAGE_MEMBERS)
     end_membership(own, by=admin)
-    assert admin.display_name not in users_with(at(world), Permission.MANAGE_MEMBERS)
+    assert admin.display_name not in users_with(get_state_at(world), Permission.MANAGE_MEMBERS)
 
 
 def test_current_permissions_match_has_permission(world):
@@ -265,7 +269,7 @@ def test_current_permissions_match_has_permission(world):
     from catalog.permissions import has_permission  # noqa: PLC0415 -- needs Django
 
     factories.service_account(world.project)
-    state = at(world)
+    state = get_state_at(world)
     for permission in (Permission.APPROVE_CHANGE, Permission.DEPLOY, Permission.SUBMIT_CHANGE):
         expected = {
             user.display_name
@@ -281,19 +285,19 @@ def test_current_permissions_match_has_permission(world):
 
 def test_future_time_and_time_before_creation_are_rejected(world):
     with pytest.raises(InvalidInput, match="is in the future"):
-        at(world, timezone.now() + timedelta(minutes=1))
+        get_state_at(world, timezone.now() + timedelta(minutes=1))
     with pytest.raises(InvalidInput, match="payments/staging was created on"):
-        at(world, timezone.now() - timedelta(days=1))
+        get_state_at(world, timezone.now() - timedelta(days=1))
 
 
 def test_point_in_time_state_requires_audit_permission(world):
     with pytest.raises(NotPermitted, match="you need permission to read the audit log of payments"):
-        at(world, scope=AuditScope(is_global=False, projects=("credit",)))
+        get_state_at(world, scope=AuditScope(is_global=False, projects=("credit",)))
 
 
 def test_global_events_require_global_audit_permission(world):
     world.deployed()
-    own, global_state = at(world, scope=PROJECT_SCOPE), at(world)
+    own, global_state = get_state_at(world, scope=PROJECT_SCOPE), get_state_at(world)
     assert global_state.decision.policy_published.is_readable
     assert not own.decision.policy_published.is_readable
     assert own.decision.rules_met.is_readable
@@ -302,12 +306,12 @@ def test_global_events_require_global_audit_permission(world):
 def test_query_count_does_not_grow_with_history(world, django_assert_num_queries):
     world.deployed()
     with django_assert_num_queries(27):
-        at(world)
+        get_state_at(world)
     world.deployed(world.request(world.release(world.version(), world.version("worker"))))
     world.deployed()
     factories.member("dana", world.project, "release-manager")
     with django_assert_num_queries(27):
-        at(world)
+        get_state_at(world)
 
 
 # Pages and API
@@ -397,5 +401,5 @@ def test_page_requires_audit_permission(world, as_, username, status):
 def test_reading_state_writes_no_rows(world):
     world.deployed()
     counts = [model.objects.count() for model in (Event, ChangeRequest, Deployment, Role)]
-    at(world)
+    get_state_at(world)
     assert counts == [model.objects.count() for model in (Event, ChangeRequest, Deployment, Role)]

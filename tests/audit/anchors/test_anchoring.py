@@ -6,15 +6,15 @@ import pytest
 from django.db import connection
 from django.test.utils import CaptureQueriesContext
 
-from audit.anchors.anchoring import anchor_checkpoint, get_checkpoint_to_anchor
+from audit.anchors.timestamping import get_checkpoint_to_timestamp, timestamp_checkpoint
 from audit.anchors.tokens import InvalidTimestamp
 from audit.integrity.alerts import get_open_integrity_alerts
 from audit.integrity.models import Alarm
 from audit.integrity.verification import verify_log
 from audit.models import Anchor, Checkpoint, Event, Tree
-from audit.witness import courier as module
-from audit.witness.courier import Courier
-from common.http.guard import OutgoingUnavailable
+from audit.witness import checkpoint_submitter as module
+from audit.witness.checkpoint_submitter import CheckpointSubmitter
+from common.http.guard import OutboundHostUnavailable
 from tests.audit.anchors.timestamp_authority import Authority
 from tests.audit.sealed_log import SealedLog, tamper
 from tests.support.audit_log import url
@@ -39,8 +39,8 @@ def log(tmp_path, settings, authority):
 
 
 def anchor_latest():
-    checkpoint = get_checkpoint_to_anchor(Tree.objects.get())
-    return anchor_checkpoint(checkpoint, signer_url=url("signer")) if checkpoint else None
+    checkpoint = get_checkpoint_to_timestamp(Tree.objects.get())
+    return timestamp_checkpoint(checkpoint, signer_url=url("signer")) if checkpoint else None
 
 
 def test_timestamp_is_stored_and_verified_with_log(log, authority):
@@ -55,22 +55,22 @@ def test_timestamp_is_stored_and_verified_with_log(log, authority):
 
 
 def test_next_timestamp_is_due_after_a_day_if_log_grew(log):
-    assert get_checkpoint_to_anchor(Tree.objects.get()) is None
+    assert get_checkpoint_to_timestamp(Tree.objects.get()) is None
     log.grow(3)
     anchor_latest()
     log.grow(3)
-    assert get_checkpoint_to_anchor(Tree.objects.get()) is None
+    assert get_checkpoint_to_timestamp(Tree.objects.get()) is None
     tamper("UPDATE audit_anchor SET made_at = now() - interval '25 hours'")
-    assert get_checkpoint_to_anchor(Tree.objects.get()).size == 7
+    assert get_checkpoint_to_timestamp(Tree.objects.get()).size == 7
     anchor_latest()
     tamper("UPDATE audit_anchor SET made_at = now() - interval '25 hours'")
-    assert get_checkpoint_to_anchor(Tree.objects.get()) is None  # nothing is new
+    assert get_checkpoint_to_timestamp(Tree.objects.get()) is None  # nothing is new
 
 
 def test_courier_requests_timestamp_automatically(log):
     log.grow(3)
-    Courier(None).run_once()
-    Courier(None).run_once()
+    CheckpointSubmitter(None).run_once()
+    CheckpointSubmitter(None).run_once()
     assert Anchor.objects.count() == 1
     assert get_open_integrity_alerts() == []
 
@@ -87,9 +87,9 @@ def test_invalid_response_is_not_stored(log, authority, answer):
 def test_courier_backs_off_when_authority_is_unavailable(log, settings):
     settings.TIMESTAMP_URL = "http://127.0.0.1:9/tsr"
     log.grow(3)
-    with pytest.raises(OutgoingUnavailable):
+    with pytest.raises(OutboundHostUnavailable):
         anchor_latest()
-    courier = Courier(None)
+    courier = CheckpointSubmitter(None)
     courier.run_once()
     settings.TIMESTAMP_URL = "http://[broken"
     courier.run_once()  # backing off, so the URL is not read
@@ -99,11 +99,11 @@ def test_courier_backs_off_when_authority_is_unavailable(log, settings):
 def test_failing_authority_raises_alert_until_it_recovers(log, authority):
     log.grow(3)
     authority.answers.append((500, b""))
-    Courier(None).run_once()
+    CheckpointSubmitter(None).run_once()
     [alert] = get_open_integrity_alerts()
     assert (alert.kind, alert.about) == ("unkept", "time stamps")
     assert "is not returning valid timestamps" in alert.sentence
-    Courier(None).run_once()
+    CheckpointSubmitter(None).run_once()
     assert get_open_integrity_alerts() == []
     assert Anchor.objects.count() == 1
 
@@ -111,10 +111,10 @@ def test_failing_authority_raises_alert_until_it_recovers(log, authority):
 def test_timestamp_alert_resolves_when_authority_is_unconfigured(log, authority, settings):
     log.grow(3)
     authority.answers.append((500, b""))
-    Courier(None).run_once()
+    CheckpointSubmitter(None).run_once()
     assert len(get_open_integrity_alerts()) == 1
     settings.TIMESTAMP_URL = ""
-    courier = Courier(None)
+    courier = CheckpointSubmitter(None)
     courier.run_once()
     assert get_open_integrity_alerts() == []
     assert Alarm.objects.get().lifted_because == "A timestamp authority is no longer configured."
@@ -134,7 +134,7 @@ def test_clock_skew_raises_alert(log, monkeypatch):
     real = module.timezone.now
     log.grow(3)
     monkeypatch.setattr(module.timezone, "now", lambda: real() - timedelta(minutes=10))
-    Courier(None).run_once()
+    CheckpointSubmitter(None).run_once()
     monkeypatch.undo()
     assert "Times in the audit log may be off" in get_open_integrity_alerts()[0].sentence
 

@@ -9,9 +9,9 @@ import pytest
 from django.core.management import call_command
 from django.db import connection
 
-from audit.doctor.checks import CHECKS, run_doctor_checks
+from audit.doctor.checks import DOCTOR_CHECKS, run_doctor_checks
 from audit.doctor.contents import check_entries, check_queue, check_streams
-from audit.doctor.expected import AUDITED_TABLES, FUNCTIONS
+from audit.doctor.expected_schema import AUDITED_TABLES, EXPECTED_FUNCTIONS
 from audit.doctor.protections import (
     check_audited_tables,
     check_durability,
@@ -57,7 +57,7 @@ def test_expected_function_hashes_match_sql_files():
     )  # fmt: skip
     function = r"CREATE (?:OR REPLACE )?FUNCTION (\w+)\([^)]*\).*?\$\$(.*?)\$\$"
     written = re.findall(function, text, re.DOTALL)
-    assert {name: hash_function_source(source) for name, source in written} == FUNCTIONS
+    assert {name: hash_function_source(source) for name, source in written} == EXPECTED_FUNCTIONS
 
 
 @pytest.mark.django_db
@@ -74,7 +74,7 @@ def test_every_table_with_constraint_trigger_is_checked():
 def test_only_durability_check_fails_on_test_server():
     make.staffed_project()
     findings = run_doctor_checks()
-    assert len(findings) == len(CHECKS)
+    assert len(findings) == len(DOCTOR_CHECKS)
     assert {f.name: f.sentence for f in findings if not f.ok} == {
         "durability": (
             "fsync is off, so a crash can lose committed events. full_page_writes is off, so a "
@@ -90,13 +90,13 @@ def test_command_prints_one_line_per_check_and_exits_1_on_failure():
         call_command("audit_doctor", stdout=stdout, no_color=True)
     assert raised.value.code == 1
     lines = stdout.getvalue().splitlines()
-    assert len(lines) == len(CHECKS)
-    assert sum(line.startswith("ok ") for line in lines) == len(CHECKS) - 1
+    assert len(lines) == len(DOCTOR_CHECKS)
+    assert sum(line.startswith("ok ") for line in lines) == len(DOCTOR_CHECKS) - 1
 
 
 @pytest.mark.django_db
 def test_command_writes_json(monkeypatch):
-    monkeypatch.setattr("audit.doctor.checks.CHECKS", [check_triggers, check_streams])
+    monkeypatch.setattr("audit.doctor.checks.DOCTOR_CHECKS", [check_triggers, check_streams])
     stdout = StringIO()
     call_command("audit_doctor", "--json", stdout=stdout)
     document = json.loads(stdout.getvalue())

@@ -2,17 +2,17 @@
 
 import pytest
 
-from tests.support.trigger_bypass import unguarded
+from tests.support.trigger_bypass import disable_triggers
 
 
 @pytest.fixture
 def ledger(transactional_db, settings, tmp_path):
-    from tests.assurance.packs.pack_builder import Ledger  # noqa: PLC0415 -- needs Django
-    from tests.support.audit_log import Signing, sequence  # noqa: PLC0415 -- needs Django
+    from tests.assurance.packs.pack_builder import PackBuilder  # noqa: PLC0415 -- needs Django
+    from tests.support.audit_log import SignerFixture, sequence  # noqa: PLC0415 -- needs Django
 
-    signing = Signing(tmp_path)
+    signing = SignerFixture(tmp_path)
 
-    class Published(Ledger):
+    class Published(PackBuilder):
         """A ledger published by the real signer, because receipts need proofs from the published files."""
 
         def seal(self, *more_keys, at=0):
@@ -84,7 +84,7 @@ def superuser_brings_back(transactional_db):
             User.objects.filter(pk=row["id"]).update(**row)
             with (
                 psycopg.connect(url("postgres")) as connection,
-                unguarded(connection, "audit_subjectkey"),
+                disable_triggers(connection, "audit_subjectkey"),
             ):
                 connection.execute(
                     "UPDATE audit_subjectkey SET wrapped = %s, destroyed_at = NULL WHERE subject = %s",

@@ -20,23 +20,25 @@ from audit.privacy.rewrapping import rewrap_subject_keys
 from audit.privacy.wrapping import unwrap_key, uses_current_secret, wrap_key
 from audit.recording.data_subjects import PersonalText, personal_name, personal_text
 from audit.recording.record import record
-from tests.audit.conftest import Happened, Somebody, Thing
-from tests.support.erasure_events import say_erased, say_pruned
+from tests.audit.conftest import SampleActor, SampleEvent, SampleSubject
+from tests.support.erasure_events import record_erased, record_pruned
 
 pytestmark = pytest.mark.django_db
 
 
-class Tom(Somebody):
+class Tom(SampleActor):
     pseudonym = "usr_70b"
     display_name = "Tom Becker"
 
 
 def write(**private):
-    return record(Happened.PLAIN, subject=Thing(), by=Somebody(), private=private).event_id
+    return record(
+        SampleEvent.PLAIN, subject=SampleSubject(), by=SampleActor(), private=private
+    ).event_id
 
 
 def destroy(subject):
-    say_erased(subject)
+    record_erased(subject)
     with connection.cursor() as cursor:
         cursor.execute(
             "UPDATE audit_subjectkey SET wrapped = NULL, destroyed_at = now() WHERE subject = %s",
@@ -100,7 +102,7 @@ def test_value_moved_to_another_field_is_not_disclosed():
     own_fields = row.sealed["usr_5ab1e"]
     own_fields["actor"], own_fields["comment"] = own_fields["comment"], own_fields["actor"]
     row.delete()
-    say_pruned()
+    record_pruned()
     Disclosure.objects.create(event_id=event, sealed=row.sealed)
     assert get_disclosed_values([event])[event] == {"person": "Tom Becker"}
 
@@ -152,8 +154,8 @@ def test_doctor_detects_wrong_secret_and_restored_key(settings):
     assert check_personal_data().ok
     record(
         PrivacyEvent.ERASED,
-        subject=Thing(),
-        by=Somebody(),
+        subject=SampleSubject(),
+        by=SampleActor(),
         subject_id="usr_5ab1e",
         commitments=1,
     )
@@ -161,7 +163,7 @@ def test_doctor_detects_wrong_secret_and_restored_key(settings):
     assert "a restore brought back the key" in finding.sentence
     destroy("usr_5ab1e")
     assert check_personal_data().ok
-    record(Happened.PLAIN, subject=Thing(), by=Tom())
+    record(SampleEvent.PLAIN, subject=SampleSubject(), by=Tom())
     settings.PRIVACY_KEY = "another-secret-0123456789-0123456789-0123"
     finding = check_personal_data()
     assert not finding.ok
@@ -245,7 +247,7 @@ class TestKeyCache:
             write()
         with transaction.atomic(), connection.cursor() as cursor:
             # Another process destroys the key while this one still has it cached.
-            say_erased("usr_5ab1e")
+            record_erased("usr_5ab1e")
             cursor.execute("UPDATE audit_subjectkey SET wrapped = NULL, destroyed_at = now()")
         with transaction.atomic():
             event = write(comment="too late")

@@ -10,7 +10,7 @@ from django.db.migrations.loader import MigrationLoader
 from audit.models import Event
 from audit.privacy.disclosures import get_disclosed_values
 from audit.recording.record import record
-from tests.audit.conftest import Happened, Somebody, Thing, connected_as
+from tests.audit.conftest import SampleActor, SampleEvent, SampleSubject, connected_as
 
 migration = import_module("audit.migrations.0008_private_values_under_keys")
 
@@ -43,7 +43,7 @@ def test_migration_encrypts_plaintext_rows_and_preserves_values():
         with owner.cursor() as cursor:
             cursor.execute("DELETE FROM audit_disclosure")
             cursor.execute("ALTER TABLE audit_disclosure ADD COLUMN values jsonb")
-        record(Happened.PLAIN, subject=Thing(), by=Somebody())
+        record(SampleEvent.PLAIN, subject=SampleSubject(), by=SampleActor())
         event = Event.objects.latest("pk")
         with owner.cursor() as cursor:
             cursor.execute(

@@ -43,7 +43,12 @@ from catalog.errors import InvalidState
 from catalog.models import ApiToken, ArtifactVersion, Identity, User
 from releases.models import Approval, ChangeRequest
 from tests import factories
-from tests.assurance.packs.pack_builder import looked_at, signed_again, unpacked, zip_of
+from tests.assurance.packs.pack_builder import (
+    extract_pack,
+    read_pack_zip,
+    resign_manifest,
+    run_verifier,
+)
 
 pytestmark = pytest.mark.django_db(transaction=True)
 
@@ -193,7 +198,7 @@ class TestReceipts:
         erasure = erased(world.sofia)
         path = tmp_path / erasure.file_name
         path.write_bytes(bytes(erasure.receipt))
-        status, output = looked_at(path, "--log-key", ledger.vkey)
+        status, output = run_verifier(path, "--log-key", ledger.vkey)
         assert status == 0, output
         assert "can no longer be opened" in output
         with zipfile.ZipFile(path) as archive:
@@ -237,15 +242,15 @@ class TestReceipts:
     ):
 
         erasure = erased(world.tom)
-        folder = unpacked(bytes(erasure.receipt), tmp_path / "receipt")
+        folder = extract_pack(bytes(erasure.receipt), tmp_path / "receipt")
         content = (folder / member).read_bytes()
         assert old in content
         (folder / member).write_bytes(content.replace(old, new))
-        status, output = looked_at(folder, "--log-key", ledger.vkey)
+        status, output = run_verifier(folder, "--log-key", ledger.vkey)
         assert status == 1, output
         # Signing the edited receipt with the real pack key does not help.
-        signed_again(folder, load_or_create_pack_key(Path(django_settings.PACK_KEY_FILE)))
-        status, output = looked_at(folder, "--log-key", ledger.vkey)
+        resign_manifest(folder, load_or_create_pack_key(Path(django_settings.PACK_KEY_FILE)))
+        status, output = run_verifier(folder, "--log-key", ledger.vkey)
         assert status == 1, output
 
 
@@ -255,14 +260,14 @@ class TestPacks:
         world.deployed()
         world.rejected(world.request(world.release()))
         before = tmp_path / "before.zip"
-        before.write_bytes(zip_of(ledger.pack(world.audrey, project="payments", samples=5)))
+        before.write_bytes(read_pack_zip(ledger.pack(world.audrey, project="payments", samples=5)))
         assert b"Sofia" in b"".join(members(before))
         erased(world.sofia)
         erased(world.priya)
         after = tmp_path / "after.zip"
-        after.write_bytes(zip_of(ledger.pack(world.audrey, project="payments", samples=5)))
+        after.write_bytes(read_pack_zip(ledger.pack(world.audrey, project="payments", samples=5)))
         for pack in (before, after):
-            status, output = looked_at(pack, "--log-key", ledger.vkey)
+            status, output = run_verifier(pack, "--log-key", ledger.vkey)
             assert status == 0, output
         assert "names and texts were erased or withheld" in output
         assert not any(name in b"".join(members(after)) for name in (b"Sofia", b"Priya Raman"))

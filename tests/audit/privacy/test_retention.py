@@ -21,7 +21,7 @@ from audit.privacy.disclosures import get_disclosed_values
 from audit.privacy.models import Pruning
 from audit.privacy.retention import get_default_retention_classes, get_retention_classes
 from audit.reading.descriptions import attach_descriptions
-from audit.recording.origin import Origin, use_origin
+from audit.recording.origin import RequestOrigin, use_request_origin
 from audit.recording.record import record
 from catalog.actions.place_legal_hold import place_legal_hold
 from catalog.actions.release_legal_hold import release_legal_hold
@@ -32,8 +32,8 @@ from releases.evidence.attachments import open_report
 from releases.evidence.retention import remove_pruned_files
 from releases.evidence.storage import get_storage_path
 from releases.models import Evidence
-from tests.assurance.packs.pack_builder import looked_at, zip_of
-from tests.audit.conftest import Happened, Somebody, Thing
+from tests.assurance.packs.pack_builder import read_pack_zip, run_verifier
+from tests.audit.conftest import SampleActor, SampleEvent, SampleSubject
 
 pytestmark = pytest.mark.django_db
 
@@ -42,9 +42,9 @@ CHECKOUT = Path(__file__).resolve().parents[3]
 
 
 def write(number=1, **private):
-    with use_origin(Origin("page", "req", "203.0.113.7")):
+    with use_request_origin(RequestOrigin("page", "req", "203.0.113.7")):
         return record(
-            Happened.PLAIN, subject=Thing(number), by=Somebody(), private=private
+            SampleEvent.PLAIN, subject=SampleSubject(number), by=SampleActor(), private=private
         ).event_id
 
 
@@ -252,8 +252,8 @@ class TestLogAndPacks:
             download_pack(Pack.objects.get(pk=pack.pk), by=world.audrey)
         assert not storages["packs"].exists(pack.stored_name)
         path = tmp_path / "after.zip"
-        path.write_bytes(zip_of(ledger.pack(world.audrey, project="payments", samples=5)))
-        status, result = looked_at(path, "--log-key", ledger.vkey)
+        path.write_bytes(read_pack_zip(ledger.pack(world.audrey, project="payments", samples=5)))
+        status, result = run_verifier(path, "--log-key", ledger.vkey)
         assert status == 0, result
 
     def test_application_role_cannot_delete_log_rows(self):

@@ -13,8 +13,8 @@ from audit.reading.descriptions import (
 )
 from audit.recording.event_types import EventName
 from audit.recording.record import record
-from tests.audit.conftest import Happened, Somebody, Thing
-from tests.support.erasure_events import say_pruned
+from tests.audit.conftest import SampleActor, SampleEvent, SampleSubject
+from tests.support.erasure_events import record_pruned
 
 EVENT_ENUMS = get_event_enums()
 NAMES = [name for names in EVENT_ENUMS for name in names]
@@ -51,22 +51,22 @@ def test_every_event_type_has_description(name):
 
 
 def test_template_placeholders_are_extracted():
-    assert Happened.NAMED.words == {"actor", "person", "what", "object", "project"}
+    assert SampleEvent.NAMED.words == {"actor", "person", "what", "object", "project"}
 
 
 @pytest.mark.django_db
 def test_recording_without_placeholder_value_warns():
     with pytest.warns(UserWarning, match=r"tests.named was recorded without \['person'\]"):
-        record(Happened.NAMED, subject=Thing(), by=Somebody(), what="x")
+        record(SampleEvent.NAMED, subject=SampleSubject(), by=SampleActor(), what="x")
     assert Event.objects.count() == 1  # the event is still recorded
 
 
 @pytest.fixture
 def named(db, event_names):
     record(
-        Happened.NAMED,
-        subject=Thing(),
-        by=Somebody(),
+        SampleEvent.NAMED,
+        subject=SampleSubject(),
+        by=SampleActor(),
         private={"person": "Tom {what} Becker"},
         what="courage",
     )
@@ -84,7 +84,7 @@ def test_description_includes_disclosed_names(named):
 
 def test_description_stays_readable_after_erasure(named):
     Disclosure.objects.all().delete()
-    say_pruned()
+    record_pruned()
     (event,) = attach_descriptions([named])
     assert event.sentence == "(erased) named (erased) for courage in thing 1 of payments."
     assert event.actor_name == "(erased)"
@@ -98,7 +98,7 @@ def test_unknown_event_type_falls_back_to_type_name(named):
 @pytest.mark.django_db
 def test_descriptions_take_one_query(django_assert_num_queries, event_names):
     for _ in range(20):
-        record(Happened.PLAIN, subject=Thing(), by=Somebody())
+        record(SampleEvent.PLAIN, subject=SampleSubject(), by=SampleActor())
     events = list(Event.objects.in_log_order())
     with django_assert_num_queries(1):
         described = attach_descriptions(events)

@@ -15,13 +15,13 @@ from releases.models import (
     Statement,
 )
 from tests import factories as make
-from tests.audit.conftest import Happened
+from tests.audit.conftest import SampleEvent
 
 pytestmark = pytest.mark.django_db(transaction=True)
 
 
 def record_event(subject):
-    record(Happened.PLAIN, subject=subject, by=make.admin())
+    record(SampleEvent.PLAIN, subject=subject, by=make.admin())
 
 
 @pytest.fixture

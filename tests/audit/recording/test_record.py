@@ -14,12 +14,12 @@ from django.db import connection, transaction
 from django.db.transaction import TransactionManagementError
 
 from audit.entries.timestamps import format_utc
-from audit.errors import NotRecordable
+from audit.errors import InvalidAuditEvent
 from audit.models import Disclosure, Event, Pending, Stream
 from audit.privacy.disclosures import DISCLOSURES_SQL, decrypt_disclosure_rows
-from audit.recording.origin import Origin, use_origin
-from audit.recording.record import MAX_BODY_BYTES, MAX_FREE_TEXT, compute_commitment, record
-from tests.audit.conftest import Happened, Somebody, Thing
+from audit.recording.origin import RequestOrigin, use_request_origin
+from audit.recording.record import MAX_BODY_BYTES, MAX_FREE_TEXT_LENGTH, compute_commitment, record
+from tests.audit.conftest import SampleActor, SampleEvent, SampleSubject
 
 SPECIAL_CHARACTERS = (
     'quotes " and \\ slash / tab \t line \n bell \x07 del \x7f é 🚀 \u2028 </script>'
@@ -27,7 +27,7 @@ SPECIAL_CHARACTERS = (
 
 
 def write(subject=None, **data):
-    return record(Happened.PLAIN, subject=subject or Thing(), by=Somebody(), **data)
+    return record(SampleEvent.PLAIN, subject=subject or SampleSubject(), by=SampleActor(), **data)
 
 
 def decrypted_disclosures():
@@ -43,7 +43,7 @@ def test_entry_is_canonical_json_of_its_parts():
         "a": [True, None, -7, {"b": SPECIAL_CHARACTERS, "A": ""}],
         "text": SPECIAL_CHARACTERS,
     }
-    with use_origin(Origin("api", "req-1")):
+    with use_request_origin(RequestOrigin("api", "req-1")):
         receipt = write(**facts)
     event = Event.objects.get()
     body = {
@@ -106,7 +106,7 @@ def test_timestamps_always_have_six_fractional_digits():
 @pytest.mark.django_db
 def test_each_stream_is_numbered_independently():
     for number in (1, 2, 1, 1, 2):
-        write(Thing(number))
+        write(SampleSubject(number))
     numbers = Event.objects.order_by("pk").values_list("stream", "stream_seq")
     assert list(numbers) == [
         ("thing/1", 1), ("thing/2", 1), ("thing/1", 2), ("thing/1", 3), ("thing/2", 2),
@@ -161,12 +161,12 @@ def test_event_is_rolled_back_with_transaction():
         ({"when": datetime(2026, 1, 1, tzinfo=UTC)}, TypeError),
         ({"what": ...}, TypeError),
         ({"numbers": {1: "one"}}, TypeError),
-        ({"prénom": "x"}, NotRecordable),
-        ({"deep": [{"clé": "x"}]}, NotRecordable),
-        ({"large": 2**53}, NotRecordable),
-        ({"large": -(2**53)}, NotRecordable),
-        ({"nul": "a\x00b"}, NotRecordable),
-        ({"half": "\ud83d"}, NotRecordable),
+        ({"prénom": "x"}, InvalidAuditEvent),
+        ({"deep": [{"clé": "x"}]}, InvalidAuditEvent),
+        ({"large": 2**53}, InvalidAuditEvent),
+        ({"large": -(2**53)}, InvalidAuditEvent),
+        ({"nul": "a\x00b"}, InvalidAuditEvent),
+        ({"half": "\ud83d"}, InvalidAuditEvent),
     ],
     ids=str,
 )
@@ -188,24 +188,24 @@ def test_largest_safe_integers_are_recorded():
 
 @pytest.mark.django_db
 def test_body_size_limit_is_exact():
-    write(Thing("x" * 60), filler="")
+    write(SampleSubject("x" * 60), filler="")
     first = Event.objects.get()
     overhead = len(json.dumps(first.facts, separators=(",", ":"), ensure_ascii=False).encode())
-    write(Thing("x" * 60), filler="a" * (MAX_BODY_BYTES - overhead))
+    write(SampleSubject("x" * 60), filler="a" * (MAX_BODY_BYTES - overhead))
     assert len(bytes(Event.objects.latest("pk").entry)) <= 65_535
-    with pytest.raises(NotRecordable) as raised:
-        write(Thing("x" * 60), filler="a" * (MAX_BODY_BYTES - overhead + 1))
+    with pytest.raises(InvalidAuditEvent) as raised:
+        write(SampleSubject("x" * 60), filler="a" * (MAX_BODY_BYTES - overhead + 1))
     assert f"{MAX_BODY_BYTES + 1} bytes" in raised.value.message
     assert Event.objects.count() == 2
 
 
 @pytest.mark.django_db
 def test_entry_contains_no_names_or_free_text():
-    with use_origin(Origin("page", "req-2", "203.0.113.7")):
+    with use_request_origin(RequestOrigin("page", "req-2", "203.0.113.7")):
         record(
-            Happened.NAMED,
-            subject=Thing(),
-            by=Somebody(),
+            SampleEvent.NAMED,
+            subject=SampleSubject(),
+            by=SampleActor(),
             private={"person": "Tom Becker", "comment": "He left us."},
             what="nothing",
         )
@@ -219,8 +219,10 @@ def test_entry_contains_no_names_or_free_text():
 @pytest.mark.django_db
 def test_disclosed_values_match_commitments():
     private = {"person": "Inês Duarte", "comment": SPECIAL_CHARACTERS}
-    with use_origin(Origin("page", "req-3", "2001:db8::7")):
-        record(Happened.NAMED, subject=Thing(), by=Somebody(), private=private, what="it")
+    with use_request_origin(RequestOrigin("page", "req-3", "2001:db8::7")):
+        record(
+            SampleEvent.NAMED, subject=SampleSubject(), by=SampleActor(), private=private, what="it"
+        )
     committed = json.loads(bytes(Event.objects.get().entry))["body"]["private"]
     [disclosed] = decrypted_disclosures()
     assert {field: value for field, (_, value) in disclosed.items()} == {
@@ -242,8 +244,18 @@ def test_disclosed_values_match_commitments():
 
 @pytest.mark.django_db
 def test_each_value_has_unique_salt():
-    record(Happened.PLAIN, subject=Thing(), by=Somebody(), private={"a": "same", "b": "same"})
-    record(Happened.PLAIN, subject=Thing(), by=Somebody(), private={"a": "same", "b": "same"})
+    record(
+        SampleEvent.PLAIN,
+        subject=SampleSubject(),
+        by=SampleActor(),
+        private={"a": "same", "b": "same"},
+    )
+    record(
+        SampleEvent.PLAIN,
+        subject=SampleSubject(),
+        by=SampleActor(),
+        private={"a": "same", "b": "same"},
+    )
     salts = [salt for values in decrypted_disclosures() for salt, _ in values.values()]
     assert len(set(salts)) == len(salts) == 6
     assert all(len(base64.b64decode(salt)) == 32 for salt in salts)
@@ -251,11 +263,11 @@ def test_each_value_has_unique_salt():
 
 @pytest.mark.django_db
 def test_invalid_private_text_is_sanitized_and_still_verifies():
-    typed = {"nul": "a\x00b", "half": "x\ud83dy", "long": "é" * (MAX_FREE_TEXT + 5)}
-    record(Happened.PLAIN, subject=Thing(), by=Somebody(), private=typed)
+    typed = {"nul": "a\x00b", "half": "x\ud83dy", "long": "é" * (MAX_FREE_TEXT_LENGTH + 5)}
+    record(SampleEvent.PLAIN, subject=SampleSubject(), by=SampleActor(), private=typed)
     [stored] = decrypted_disclosures()
     assert (stored["nul"][1], stored["half"][1]) == ("ab", "x?y")
-    assert stored["long"][1] == "é" * MAX_FREE_TEXT
+    assert stored["long"][1] == "é" * MAX_FREE_TEXT_LENGTH
     committed = Event.objects.get().facts["private"]
     assert all(
         compute_commitment(f, v, base64.b64decode(s)) == committed[f]

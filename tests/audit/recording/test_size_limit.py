@@ -5,7 +5,7 @@ import json
 import psycopg
 import pytest
 
-from assurance.exports.whole_log import BulkExportOptions, export_audit_log
+from assurance.exports.bulk_export import BulkExportOptions, export_audit_log
 from audit.integrity.verification import verify_log
 from audit.recording.log_subject import get_system_actor
 from audit.verify import gatehouse_verify as verifier

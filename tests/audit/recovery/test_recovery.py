@@ -18,7 +18,7 @@ from audit.signer.errors import LogMismatch
 from audit.tlog.checkpoints import Checkpoint
 from audit.tlog.merkle import check_inclusion, leaf_hash
 from audit.tlog.notes import Note, open_checkpoint
-from tests.audit.sequencer.test_batches import assert_streams_in_order, assert_whole
+from tests.audit.sequencer.test_batches import assert_streams_in_order, assert_tree_is_consistent
 from tests.audit.signer.test_signing import assert_published
 from tests.support.audit_log import ORIGIN, sequence, url, write
 
@@ -70,7 +70,7 @@ def all_entries():
 
 
 def assert_healthy():
-    assert_whole()
+    assert_tree_is_consistent()
     assert [check().sentence for check in CHECKS if not check().ok] == []
     assert not Halt.objects.exists()
 

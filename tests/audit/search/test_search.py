@@ -15,9 +15,9 @@ from audit.search.indexing import index_next_batch
 from audit.search.models import Words, WordsCursor
 from catalog.access.audit_log_readers import AuditScope
 from tests import factories
-from tests.audit.conftest import Happened, Somebody, Thing
+from tests.audit.conftest import SampleActor, SampleEvent, SampleSubject
 from tests.support.audit_log import connected, rows, sequence
-from tests.support.trigger_bypass import unguarded
+from tests.support.trigger_bypass import disable_triggers
 
 EVERYTHING = AuditScope(is_global=True, projects=())
 
@@ -31,7 +31,12 @@ def search(text, scope=EVERYTHING, **filters):
 
 def record_event(number=1, project="payments", by=None, **data):
     with transaction.atomic():
-        return record(Happened.PLAIN, subject=Thing(number, project), by=by or Somebody(), **data)
+        return record(
+            SampleEvent.PLAIN,
+            subject=SampleSubject(number, project),
+            by=by or SampleActor(),
+            **data,
+        )
 
 
 @pytest.fixture(params=["indexed", "not yet indexed", "not yet sealed"])
@@ -94,9 +99,9 @@ def test_user_name_finds_events_by_and_about_user(event_names):
 def test_names_and_free_text_are_not_indexed(event_names):
     with transaction.atomic():
         record(
-            Happened.NAMED,
-            subject=Thing(),
-            by=Somebody(),
+            SampleEvent.NAMED,
+            subject=SampleSubject(),
+            by=SampleActor(),
             private={"person": "Secretius", "what": "confidential"},
         )
     sequence()
@@ -130,7 +135,7 @@ def test_leaf_without_event_does_not_block_indexing(event_names):
     for number in range(3):
         record_event(number)
     sequence()
-    with connected("postgres") as superuser, unguarded(superuser, "audit_leaf"):
+    with connected("postgres") as superuser, disable_triggers(superuser, "audit_leaf"):
         superuser.execute("UPDATE audit_leaf SET event_id = 4711 WHERE idx = 1")
     assert index_next_batch() == 3
     assert Words.objects.count() == 2
@@ -158,7 +163,7 @@ def test_search_reports_skipped_unindexed_events(event_names, monkeypatch):
 
 
 def test_rare_word_query_uses_index(event_names):
-    with connected("postgres") as superuser, unguarded(superuser, "audit_words"):
+    with connected("postgres") as superuser, disable_triggers(superuser, "audit_words"):
         superuser.execute(
             "INSERT INTO audit_words SELECT n, array_to_tsvector(ARRAY['common', 'w' || n])"
             " FROM generate_series(1000, 30000) n"

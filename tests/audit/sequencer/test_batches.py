@@ -21,7 +21,7 @@ def indexed():
     return list(Event.objects.filter(leaf__isnull=False).order_by("leaf__idx"))
 
 
-def assert_whole():
+def assert_tree_is_consistent():
     """Assert that leaves are contiguous and match the root, and each event is sequenced or queued."""
     leaves = list(Leaf.objects.order_by("idx"))
     tree = Tree.objects.get()
@@ -57,14 +57,14 @@ def test_existing_events_are_sequenced_by_id():
     assert [bytes(e.leaf_hash) for e in indexed()] == [
         bytes(leaf.leaf_hash) for leaf in Leaf.objects.order_by("idx")
     ]
-    assert_whole()
+    assert_tree_is_consistent()
 
 
 def test_backlog_drains_in_bounded_batches():
     write(times=1000)
     with connected("sequencer") as connection:
         assert [sequence_batch(connection, 300) for _ in range(5)] == [300, 300, 300, 100, 0]
-    assert_whole()
+    assert_tree_is_consistent()
     assert_streams_in_order()
 
 
@@ -102,7 +102,7 @@ def test_late_commit_is_not_skipped():
     assert sequence() == 1
     first, second = indexed()
     assert first.pk > second.pk
-    assert_whole()
+    assert_tree_is_consistent()
 
 
 _WAITING = "SELECT 1 FROM pg_locks WHERE locktype = 'advisory' AND NOT granted"
@@ -139,7 +139,7 @@ def test_concurrent_events_in_stream_are_sequenced_in_stream_order():
     placed = [(event.stream, event.stream_seq) for event in indexed()]
     assert placed == [("thing/2", 1), ("thing/1", 1), ("thing/1", 2), ("thing/3", 1)]
     assert [event.pk for event in indexed()] != sorted(event.pk for event in indexed())
-    assert_whole()
+    assert_tree_is_consistent()
 
 
 def test_event_waits_when_its_predecessor_is_outside_batch():
@@ -154,7 +154,7 @@ def test_event_waits_when_its_predecessor_is_outside_batch():
         assert sequence_batch(connection, 5) == 5
         assert sequence_batch(connection, 5) == 1
     assert_streams_in_order()
-    assert_whole()
+    assert_tree_is_consistent()
 
 
 def test_halted_log_rejects_sequencing_with_reason():
@@ -169,7 +169,7 @@ def test_halted_log_rejects_sequencing_with_reason():
 
 
 def test_halted_sequencer_logs_reason_once(caplog, monkeypatch):
-    monkeypatch.setattr("audit.sequencer.run.RETRY_SECONDS", 0.01)
+    monkeypatch.setattr("audit.sequencer.run.RETRY_DELAY_SECONDS", 0.01)
     write()
     with connected("signer") as signer:
         signer.execute("INSERT INTO audit_halt (said_by, reason) VALUES ('test', 'It rains.')")
@@ -231,4 +231,4 @@ def test_no_role_can_modify_tree(role):
             continue
         with connected(role) as connection, pytest.raises(psycopg.Error):
             connection.execute(statement)
-    assert_whole()
+    assert_tree_is_consistent()

@@ -16,7 +16,7 @@ import pytest
 
 from audit.models import Event, Leaf
 from audit.sequencer.run import Sequencer
-from tests.audit.sequencer.test_batches import assert_streams_in_order, assert_whole
+from tests.audit.sequencer.test_batches import assert_streams_in_order, assert_tree_is_consistent
 from tests.support.audit_log import ORIGIN, connected, insert, rows, sequence, url
 from tests.support.wait import wait_for
 from tests.support.worker import CHECKOUT, environment
@@ -110,7 +110,7 @@ def test_concurrent_writers_cause_no_loss_duplicates_or_reordering():
             thread.join()
     assert committed > 200
     assert Event.objects.count() == committed
-    assert_whole()
+    assert_tree_is_consistent()
     assert_streams_in_order()
 
 
@@ -131,7 +131,7 @@ def test_tree_stays_consistent_when_sequencer_is_killed():
     committed = committed_by(threads)
     sequence()
     assert Leaf.objects.count() == committed
-    assert_whole()
+    assert_tree_is_consistent()
     assert_streams_in_order()
 
 

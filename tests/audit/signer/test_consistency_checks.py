@@ -8,10 +8,10 @@ import pytest
 from audit.models import Halt
 from audit.sequencer.batch import SequencerHalted
 from audit.sequencer.run import Sequencer
-from audit.signer.errors import CannotSign, LogMismatch
+from audit.signer.errors import CheckpointSigningError, LogMismatch
 from audit.signer.run import SignerService
 from audit.tlog.tiles import iter_tiles
-from tests.support.audit_log import ORIGIN, Signing, sequence, url, write
+from tests.support.audit_log import ORIGIN, SignerFixture, sequence, url, write
 
 RENAMED = "UPDATE audit_tree SET origin = 'log.example/gatehouse/2', incarnation = 2"
 
@@ -123,7 +123,7 @@ def test_signer_fails_when_state_file_is_missing(signed):
     signed.state_file.unlink()
     signed.again()
     with pytest.raises(
-        CannotSign, match=r"20 entries of .* are published, but the signer's state file"
+        CheckpointSigningError, match=r"20 entries of .* are published, but the signer's state file"
     ):
         signed.sign()
     assert not signed.state_file.exists()
@@ -160,13 +160,15 @@ def test_outdated_state_file_is_detected(signed):
     sequence()
     signed.sign()
     signed.state_file.write_bytes(copy)
-    assert_refused(signed, "The file was restored from an older backup", CannotSign)
+    assert_refused(signed, "The file was restored from an older backup", CheckpointSigningError)
 
 
 @pytest.mark.parametrize("torn", [b"", b"{", b"[]", b'{"format": 1}', b"\xff", b"null"])
 def test_corrupt_state_file_is_reported(signed, torn):
     signed.state_file.write_bytes(torn)
-    assert_refused(signed, "Cannot use the signer's state file .*state.json", CannotSign)
+    assert_refused(
+        signed, "Cannot use the signer's state file .*state.json", CheckpointSigningError
+    )
 
 
 def test_modified_state_file_is_detected_by_root(signed):
@@ -174,7 +176,7 @@ def test_modified_state_file_is_detected_by_root(signed):
     state["edge"][0].pop()
     state["size"] -= 1
     signed.state_file.write_text(json.dumps(state))
-    assert_refused(signed, "root hash does not match its tree", CannotSign)
+    assert_refused(signed, "root hash does not match its tree", CheckpointSigningError)
 
 
 def test_unpublished_checkpoint_is_published_on_restart(signed):
@@ -253,12 +255,12 @@ def test_second_signer_waits_for_lock(signed, tmp_path):
 
 def test_new_signer_does_not_overwrite_log_signed_by_other_keys(signed, tmp_path):
     (tmp_path / "other").mkdir()
-    other = Signing(tmp_path / "other")
+    other = SignerFixture(tmp_path / "other")
     shutil.copytree(signed.root, other.root)
     original = other.files.checkpoint()
     for adopting in (False, True):
         other.again(adopting=adopting)
-        with pytest.raises(CannotSign, match="not signed by any key"):
+        with pytest.raises(CheckpointSigningError, match="not signed by any key"):
             other.sign()
     assert other.files.checkpoint() == original
     assert not other.state_file.exists()
@@ -272,7 +274,7 @@ def test_corrupt_checkpoint_without_state_file_blocks_signing(signed, torn):
     signed.state_file.unlink()
     (signed.root / "checkpoint").write_bytes(torn)
     signed.again()
-    with pytest.raises(CannotSign, match="is corrupt or not signed by any key"):
+    with pytest.raises(CheckpointSigningError, match="is corrupt or not signed by any key"):
         signed.sign()
     assert not signed.state_file.exists()
 

@@ -17,7 +17,7 @@ import pytest
 from audit.tlog.errors import TlogError
 from audit.tlog.merkle import check_consistency, check_inclusion, leaf_hash
 from audit.tlog.tiles import decode_bundle, iter_tiles
-from tests.audit.sequencer.test_batches import assert_whole
+from tests.audit.sequencer.test_batches import assert_tree_is_consistent
 from tests.audit.signer.test_signing import assert_published
 from tests.support.audit_log import rows, sequence, write
 from tests.support.wait import wait_for
@@ -100,5 +100,5 @@ def test_published_log_stays_append_only_when_processes_are_killed(signing):
     sequence()
     signing.again()
     signing.sign()
-    assert_whole()
+    assert_tree_is_consistent()
     assert_published(signing, rows("SELECT count(*) FROM audit_event")[0][0])

@@ -6,9 +6,9 @@ from io import StringIO
 import pytest
 from django.core.management import CommandError, call_command
 
-from audit.errors import NotRecordable
+from audit.errors import InvalidAuditEvent
 from audit.models import Checkpoint, Event
-from audit.signer.errors import CannotSign
+from audit.signer.errors import CheckpointSigningError
 from audit.signer.state import SignerState
 from audit.signer.tree_extension import parse_announced_key
 from audit.tlog.errors import InvalidSignature
@@ -88,7 +88,7 @@ def test_unannounced_key_cannot_sign(signing):
     write()
     sequence()
     signing.again()
-    with pytest.raises(CannotSign, match="was announced in the log"):
+    with pytest.raises(CheckpointSigningError, match="was announced in the log"):
         signing.sign()
     with pytest.raises(InvalidSignature):
         open_checkpoint(signing.files.checkpoint(), [unannounced.verifier])
@@ -100,7 +100,7 @@ def test_lookalike_announcement_is_ignored(signing):
     grow(signing)
     signing.use(other)
     signing.again()
-    with pytest.raises(CannotSign):
+    with pytest.raises(CheckpointSigningError):
         grow(signing)
 
 
@@ -134,7 +134,7 @@ def test_announcement_rejects_invalid_key_or_user():
     with pytest.raises(CommandError, match="User nobody does not exist"):
         run_command("announce_signer_key", "x+y+z", by="nobody")
     assert not Event.objects.filter(type="audit.key_rotated").exists()
-    assert issubclass(NotRecordable, ValueError)
+    assert issubclass(InvalidAuditEvent, ValueError)
 
 
 def test_signer_key_command_generates_key_and_prints_public_key(monkeypatch):

@@ -15,12 +15,12 @@ from audit.models import Checkpoint, Event, Leaf
 from audit.signer import signing as signing_module
 from audit.signer import tree_extension as growth_module
 from audit.signer.database import connect, wait_until_durable
-from audit.signer.errors import CannotSign
+from audit.signer.errors import CheckpointSigningError
 from audit.tlog.keys import SignatureType, SigningKey
 from audit.tlog.merkle import check_consistency, check_inclusion, compute_root
 from audit.tlog.notes import Note, Signature, open_checkpoint
 from audit.tlog.tiles import decode_bundle, iter_tiles
-from tests.support.audit_log import ORIGIN, Signing, sequence, url, write
+from tests.support.audit_log import ORIGIN, SignerFixture, sequence, url, write
 
 
 def leaf_hashes():
@@ -207,7 +207,7 @@ def test_unusable_key_file_is_reported(signing, content, message):
     signing.key_file.unlink()
     if content is not None:
         signing.key_file.write_bytes(content.encode("utf-8", "surrogateescape"))
-    with pytest.raises(CannotSign, match=message) as raised:
+    with pytest.raises(CheckpointSigningError, match=message) as raised:
         signing.sign()
     assert str(signing.key_file) in str(raised.value)
 
@@ -216,14 +216,14 @@ def test_key_file_with_two_log_names_is_rejected(signing):
     signing.use(signing.key, SigningKey.generate("other.example"))
     write()
     sequence()
-    with pytest.raises(CannotSign, match="but has 2 names"):
+    with pytest.raises(CheckpointSigningError, match="but has 2 names"):
         signing.sign()
 
 
 def test_key_for_another_log_cannot_sign(tmp_path, transactional_db):
-    signing = Signing(tmp_path)
+    signing = SignerFixture(tmp_path)
     signing.use(SigningKey.generate("other.example"))
     write()
     sequence()
-    with pytest.raises(CannotSign, match="Use the same name for both"):
+    with pytest.raises(CheckpointSigningError, match="Use the same name for both"):
         signing.sign()

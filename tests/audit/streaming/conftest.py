@@ -41,13 +41,13 @@ def receiver():
 @pytest.fixture
 def webhook(log, admin, secrets, receiver):
     """A webhook destination that sends to the receiver."""
-    from tests.audit.streaming.destinations import made  # noqa: PLC0415 -- needs Django
+    from tests.audit.streaming.destinations import make_destination  # noqa: PLC0415 -- needs Django
 
-    return made(admin, kind="webhook", url=receiver.url, signing_secret="siem")
+    return make_destination(admin, kind="webhook", url=receiver.url, signing_secret="siem")
 
 
 @pytest.fixture
 def file(log, admin, secrets):
-    from tests.audit.streaming.destinations import made  # noqa: PLC0415 -- needs Django
+    from tests.audit.streaming.destinations import make_destination  # noqa: PLC0415 -- needs Django
 
-    return made(admin, kind="file", file_name="audit.jsonl")
+    return make_destination(admin, kind="file", file_name="audit.jsonl")

@@ -11,7 +11,7 @@ from audit.streaming.sending import deliver_pending
 from audit.streaming.spec import DestinationSpec
 
 
-def made(by, *, name="siem", from_now=False, **fields) -> Destination:
+def make_destination(by, *, name="siem", from_now=False, **fields) -> Destination:
     return create_destination(DestinationSpec(name=name, **fields), from_now=from_now, by=by)
 
 
@@ -23,7 +23,7 @@ def send(destination: Destination, *, worker="one") -> Destination:
     return destination
 
 
-def at_once(destination: Destination) -> Destination:
+def skip_backoff(destination: Destination) -> Destination:
     """Clear the destination's backoff."""
     Destination.objects.filter(pk=destination.pk).update(not_before=None)
     return destination

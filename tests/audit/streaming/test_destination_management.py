@@ -22,7 +22,7 @@ from audit.streaming.spec import DestinationSpec
 from catalog.actions.set_global_permissions import set_global_permissions
 from catalog.models import get_system_user
 from tests import factories
-from tests.support.api_clients import client_of
+from tests.support.api_clients import create_api_client
 
 pytestmark = pytest.mark.django_db(transaction=True)
 
@@ -180,8 +180,8 @@ def test_api_actions_are_denied_to_non_administrators(auditor, destination):
         ("post", f"{detail_url}dead-letters/send-again/", {}),
         ("post", f"{detail_url}dead-letters/dismiss/", {"why": "x"}),
     ]
-    reading = client_of(factories.admin(), ["read"])
-    callers = (client_of(auditor), client_of(factories.person("tom")), reading)
+    reading = create_api_client(factories.admin(), ["read"])
+    callers = (create_api_client(auditor), create_api_client(factories.person("tom")), reading)
     before = Event.objects.count()
     for caller in callers:
         for method, url, body in calls:
@@ -205,15 +205,15 @@ def test_destinations_are_visible_only_to_auditors(auditor, destination):
         assert "btn-primary" not in page.content.decode()
         assert signed_in(factories.person("tom")).get(url).status_code == 404
     for url in (URL, detail_url, f"{detail_url}dead-letters/"):
-        assert client_of(auditor).get(url).status_code == 200
-        assert client_of(factories.person("tom")).get(url).status_code == 404
+        assert create_api_client(auditor).get(url).status_code == 200
+        assert create_api_client(factories.person("tom")).get(url).status_code == 404
 
 
 # API
 
 
 def test_destination_lifecycle_through_api(admin):
-    caller = client_of(admin)
+    caller = create_api_client(admin)
     created = caller.post(URL, {**WEBHOOK, "start": "now"}, format="json")
     assert created.status_code == 201
     assert created.json()["place"] == "https://siem.example.com"

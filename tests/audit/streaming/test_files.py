@@ -9,7 +9,7 @@ import pytest
 from audit.models import Leaf
 from audit.streaming.transports import file as transport
 from audit.tlog.notes import open_checkpoint
-from tests.audit.streaming.destinations import at_once, indexes, lines_of, path_of, send
+from tests.audit.streaming.destinations import indexes, lines_of, path_of, send, skip_backoff
 
 pytestmark = pytest.mark.django_db(transaction=True)
 
@@ -83,11 +83,11 @@ def test_only_regular_files_are_written(file, log, tmp_path):
     assert target.read_text() == "mine"
     path.unlink()
     os.mkfifo(path)
-    send(at_once(file))
+    send(skip_backoff(file))
     assert "Cannot write audit.jsonl" in file.trouble
     path.unlink()
     path.mkdir()
-    send(at_once(file))
+    send(skip_backoff(file))
     assert (file.next_index, file.failures) == (0, 3)
 
 
@@ -99,5 +99,5 @@ def test_locked_file_is_retried(file, log):
         fcntl.flock(held, fcntl.LOCK_EX)
         send(file)
         assert file.failures == 1
-    send(at_once(file))
+    send(skip_backoff(file))
     assert indexes(lines_of(path)) == all_indexes()

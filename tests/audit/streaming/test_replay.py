@@ -73,11 +73,11 @@ def test_in_flight_batch_does_not_undo_replay(webhook, receiver, log, admin):
     log.grow(2)
 
     def replays(_body):
-        receiver.when_called.clear()
+        receiver.on_request.clear()
         replay_destination(webhook.pk, from_index=1, by=admin)
         connection.close()  # the receiver thread's connection
 
-    receiver.when_called.append(replays)
+    receiver.on_request.append(replays)
     receiver.received.clear()
     assert send(webhook).next_index == 1
     in_flight = indexes(records_of(receiver))

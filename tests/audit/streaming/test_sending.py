@@ -19,7 +19,14 @@ from audit.streaming.sending import deliver_pending, get_backoff_seconds
 from audit.streaming.transports.webhook import WebhookTransport
 from audit.tlog.notes import open_checkpoint
 from tests.audit.sealed_log import tamper
-from tests.audit.streaming.destinations import at_once, indexes, made, messages_of, records_of, send
+from tests.audit.streaming.destinations import (
+    indexes,
+    make_destination,
+    messages_of,
+    records_of,
+    send,
+    skip_backoff,
+)
 from tests.deployments.webhook_receiver import Receiver
 from tests.support.audit_log import sequence, write
 
@@ -105,7 +112,7 @@ def test_names_and_free_text_are_not_sent(webhook, receiver, log, admin):
 
 
 def test_ocsf_records_include_log_position(log, admin, secrets, receiver):
-    destination = made(
+    destination = make_destination(
         admin, kind="webhook", url=receiver.url, signing_secret="siem", format="ocsf"
     )
     log.grow(2)
@@ -122,7 +129,7 @@ def test_ocsf_records_include_log_position(log, admin, secrets, receiver):
 
 def test_ndjson_layout_ends_with_checkpoint(log, admin, secrets, receiver):
     (secrets / "hec").write_text("Splunk 1234-abcd\n")
-    destination = made(
+    destination = make_destination(
         admin, kind="webhook", url=receiver.url, signing_secret="siem", layout="lines",
         authorization_secret="hec",
     )  # fmt: skip
@@ -167,7 +174,7 @@ def test_cursor_advances_only_after_acknowledgment(webhook, receiver, log):
     send(webhook)
     assert (webhook.next_index, webhook.failures) == (0, 1)
     assert webhook.trouble == "The destination returned HTTP 500: out of order"
-    send(at_once(webhook))
+    send(skip_backoff(webhook))
     assert (webhook.next_index, webhook.failures, webhook.trouble) == (len(all_indexes()), 0, "")
 
 
@@ -176,7 +183,7 @@ def test_retried_batch_keeps_its_ids_when_log_grows(webhook, receiver, log):
     log.grow(2)
     send(webhook)
     log.grow(5)
-    send(at_once(webhook))
+    send(skip_backoff(webhook))
     first, retried, rest = receiver.received
     assert first[0]["webhook-id"] == retried[0]["webhook-id"] != rest[0]["webhook-id"]
     one, two = (json.loads(body)["records"] for _, body in (first, retried))
@@ -201,7 +208,7 @@ def test_batches_are_limited_by_count_and_size(webhook, receiver, log, monkeypat
 
 def test_destination_can_start_at_current_position(log, admin, secrets, receiver):
     log.grow(5)
-    destination = made(
+    destination = make_destination(
         admin, kind="webhook", url=receiver.url, signing_secret="siem", from_now=True
     )
     before = destination.next_index
@@ -231,7 +238,7 @@ def test_delivery_respects_retry_after(webhook, receiver, log):
     for status, header, seconds in ((429, "17", 17), (503, "120", 120), (503, "9" * 12, 3600)):
         receiver.answers = [(status, {"Retry-After": header}, b"")]
         before = len(receiver.received)
-        send(at_once(webhook))
+        send(skip_backoff(webhook))
         wait = (webhook.not_before - timezone.now()).total_seconds()
         assert seconds - 10 < wait <= seconds
         send(webhook)
@@ -258,7 +265,7 @@ def test_transient_errors_drop_no_records(webhook, receiver, log):
     receiver.answers = [(status, {}, b"no") for status in statuses]
     log.grow(1)
     for status in statuses:
-        send(at_once(webhook))
+        send(skip_backoff(webhook))
         assert webhook.trouble == f"The destination returned HTTP {status}: no"
     assert (webhook.next_index, webhook.failures) == (0, len(statuses))
     assert not webhook.dead_letters.exists()
@@ -281,7 +288,7 @@ def test_nothing_is_sent_without_signing_secret(webhook, receiver, log, secrets)
         (secrets / "siem").unlink()
         if content is not None:
             (secrets / "siem").write_text(content)
-        send(at_once(webhook))
+        send(skip_backoff(webhook))
         assert "STREAMING_SECRETS_DIR" in webhook.trouble
         (secrets / "siem").touch()
     assert receiver.received == []
@@ -289,7 +296,7 @@ def test_nothing_is_sent_without_signing_secret(webhook, receiver, log, secrets)
 
 def test_secret_echoed_by_receiver_is_redacted(log, admin, secrets, receiver, caplog):
     (secrets / "door").write_text("Bearer open-sesame-42")
-    destination = made(
+    destination = make_destination(
         admin, kind="webhook", url=receiver.url, signing_secret="siem", authorization_secret="door"
     )
     receiver.answers = [(403, {}, b"Bearer open-sesame-42 is not welcome; open-sesame-42!")]
@@ -303,7 +310,7 @@ def test_secret_echoed_by_receiver_is_redacted(log, admin, secrets, receiver, ca
 
 def test_invalid_authorization_header_is_not_sent(log, admin, secrets, receiver):
     (secrets / "door").write_text("Bearer open\r\nx-evil: 1")
-    destination = made(
+    destination = make_destination(
         admin, kind="webhook", url=receiver.url, signing_secret="siem", authorization_secret="door"
     )
     log.grow(1)
@@ -326,7 +333,7 @@ def test_lease_prevents_concurrent_delivery(webhook, receiver, log):
         results.append(deliver_pending(webhook.pk, worker="two"))
         connection.close()
 
-    receiver.when_called.append(another)
+    receiver.on_request.append(another)
     send(webhook)
     assert results == [False]
     assert indexes(records_of(receiver)) == all_indexes()
@@ -341,7 +348,7 @@ def test_worker_that_lost_lease_does_not_advance_cursor(webhook, receiver, log):
         Destination.objects.filter(pk=webhook.pk).update(lease_holder="two")
         connection.close()
 
-    receiver.when_called.append(taken)
+    receiver.on_request.append(taken)
     send(webhook)
     assert (webhook.next_index, webhook.lease_holder) == (0, "two")
 
@@ -364,7 +371,7 @@ def test_expired_lease_is_taken_over_and_same_batch_is_sent(webhook, receiver, l
 def test_lag_reports_entry_count_and_age(webhook, receiver, log, django_assert_num_queries):
     log.grow(4)
     others = [
-        made(webhook.created_by, name=f"other-{n}", kind="file", file_name=f"{n}.jsonl")
+        make_destination(webhook.created_by, name=f"other-{n}", kind="file", file_name=f"{n}.jsonl")
         for n in range(3)
     ]
     with django_assert_num_queries(4):
@@ -388,7 +395,7 @@ def test_connection_error_is_recorded_as_failure(log, admin, secrets):
     receiver = Receiver()
     url = receiver.url
     receiver.stop()  # the port is now closed
-    destination = made(admin, kind="webhook", url=url, signing_secret="siem")
+    destination = make_destination(admin, kind="webhook", url=url, signing_secret="siem")
     log.grow(1)
     send(destination)
     assert "did not respond" in destination.trouble

@@ -23,13 +23,13 @@ from audit.streaming.models import Destination
 from audit.streaming.streamer import Streamer
 from audit.streaming.transports.file import JsonLinesTransport
 from tests.audit.streaming.destinations import (
-    at_once,
     indexes,
     lines_of,
-    made,
+    make_destination,
     messages_of,
     path_of,
     send,
+    skip_backoff,
 )
 from tests.support.audit_log import connected, rows, write
 from tests.support.wait import wait_for
@@ -90,8 +90,10 @@ def transactions():
 def test_hung_destination_blocks_no_transaction_lock_or_other_destination(
     log, admin, secrets, hung, monkeypatch, request
 ):
-    stuck = made(admin, name="stuck", kind="webhook", url=hung.url, signing_secret="siem")
-    file = made(admin, name="file", kind="file", file_name="audit.jsonl")
+    stuck = make_destination(
+        admin, name="stuck", kind="webhook", url=hung.url, signing_secret="siem"
+    )
+    file = make_destination(admin, name="file", kind="file", file_name="audit.jsonl")
     log.grow(2)
     request.getfixturevalue("running")
     wait_for(lambda: hung.taken)
@@ -173,7 +175,7 @@ def test_no_entry_is_lost_or_reordered_when_streamer_is_killed(file, log, monkey
                 torn.write(b'{"torn":')
         past = timezone.now() - timedelta(seconds=1)
         Destination.objects.exclude(lease_until=None).update(lease_until=past)
-    send(at_once(file))
+    send(skip_backoff(file))
     received = indexes(lines_of(path))
     assert file.next_index == Leaf.objects.count()
     assert sorted(set(received)) == list(range(Leaf.objects.count()))

@@ -6,11 +6,11 @@ import re
 import pytest
 
 from audit.models import Leaf
-from audit.streaming.records import Record
+from audit.streaming.records import StreamingRecord
 from audit.streaming.transports import syslog
 from audit.streaming.transports.syslog import build_frame
 from audit.tlog.notes import open_checkpoint
-from tests.audit.streaming.destinations import at_once, indexes, made, send
+from tests.audit.streaming.destinations import indexes, make_destination, send, skip_backoff
 from tests.audit.streaming.syslog_server import Authority, LogServer
 
 pytestmark = pytest.mark.django_db(transaction=True)
@@ -38,7 +38,9 @@ def server(tmp_path, authority, secrets):
 
 @pytest.fixture
 def syslog_destination(log, admin, server):
-    return made(admin, kind="syslog", host="127.0.0.1", port=server.port, ca_file="ca.pem")
+    return make_destination(
+        admin, kind="syslog", host="127.0.0.1", port=server.port, ca_file="ca.pem"
+    )
 
 
 def received_records(server):
@@ -61,7 +63,7 @@ def test_one_message_per_entry_and_checkpoint_last(syslog_destination, server, l
 
 def test_frame_length_is_counted_in_octets():
     line = json.dumps({"text": "Grüße\n✓"}, ensure_ascii=False).encode()
-    record = Record(
+    record = StreamingRecord(
         "id", 2**31, "tests." + "x" * 60 + " é", "2026-01-01T00:00:00.000000Z", "denied", line
     )
     count, _, message = build_frame(record).partition(b" ")
@@ -78,7 +80,7 @@ def test_untrusted_server_receives_nothing(syslog_destination, server, log, secr
     send(syslog_destination)
     assert "is not trusted" in syslog_destination.trouble
     (secrets / "ca.pem").unlink()
-    send(at_once(syslog_destination))
+    send(skip_backoff(syslog_destination))
     assert "Cannot read the file ca.pem" in syslog_destination.trouble
     assert (server.messages, syslog_destination.next_index) == ([], 0)
 
@@ -86,7 +88,9 @@ def test_untrusted_server_receives_nothing(syslog_destination, server, log, secr
 def test_certificate_for_another_host_is_rejected(log, admin, secrets, tmp_path, authority):
     server = LogServer(tmp_path / "other", authority, address="127.0.0.9")
     authority.write(secrets / "ca.pem")
-    destination = made(admin, kind="syslog", host="127.0.0.1", port=server.port, ca_file="ca.pem")
+    destination = make_destination(
+        admin, kind="syslog", host="127.0.0.1", port=server.port, ca_file="ca.pem"
+    )
     log.grow(1)
     send(destination)
     assert "is not trusted" in destination.trouble
@@ -98,9 +102,9 @@ def test_client_certificate_authentication(log, admin, secrets, tmp_path, author
     server = LogServer(tmp_path / "strict", authority, asks_for_certificate=True)
     authority.write(secrets / "ca.pem")
     fields = {"kind": "syslog", "host": "127.0.0.1", "port": server.port, "ca_file": "ca.pem"}
-    without = made(admin, name="without", **fields)
+    without = make_destination(admin, name="without", **fields)
     authority.issue(secrets, "us")
-    with_certificate = made(
+    with_certificate = make_destination(
         admin, name="with-one", certificate_file="us.pem", key_file="us.key", **fields
     )
     log.grow(1)
@@ -118,11 +122,11 @@ def test_cursor_advances_only_after_clean_shutdown(syslog_destination, server, l
     log.grow(2)
     for manners in ("silent", "reset"):
         server.manners = manners
-        send(at_once(syslog_destination))
+        send(skip_backoff(syslog_destination))
         assert (syslog_destination.next_index, manners) == (0, manners)
         assert "Cannot send records" in syslog_destination.trouble
     server.manners = "close"  # without close_notify, as some servers do
-    send(at_once(syslog_destination))
+    send(skip_backoff(syslog_destination))
     assert syslog_destination.next_index == Leaf.objects.count()
 
 

@@ -16,7 +16,7 @@ from audit.streaming.errors import StreamingError, StreamingInvalidState
 from audit.streaming.lag import get_streaming_lags
 from audit.streaming.models import DeadLetter
 from audit.streaming.sending import MAX_ATTEMPTS, MAX_CONSECUTIVE_REJECTIONS
-from tests.audit.streaming.destinations import at_once, indexes, records_of, send
+from tests.audit.streaming.destinations import indexes, records_of, send, skip_backoff
 
 pytestmark = pytest.mark.django_db(transaction=True)
 
@@ -35,7 +35,7 @@ def picky_receiver(receiver):
             receiver.taken += batch
             receiver.answers = [(200, {}, b"")]
 
-    receiver.when_called.append(respond)
+    receiver.on_request.append(respond)
     return receiver
 
 
@@ -44,7 +44,7 @@ def drain(destination):
     before = None
     while before != (destination.next_index, destination.tries, destination.is_paused):
         before = (destination.next_index, destination.tries, destination.is_paused)
-        send(at_once(destination))
+        send(skip_backoff(destination))
     return destination
 
 
@@ -123,7 +123,7 @@ def test_retry_stays_queued_during_transient_failure(webhook, picky_receiver, lo
     log.grow(3)
     picky_receiver.refused = {1}
     drain(webhook)
-    picky_receiver.when_called.clear()
+    picky_receiver.on_request.clear()
     picky_receiver.answers = [(503, {"Retry-After": "60"}, b"")]
     retry_dead_letters(webhook.pk, by=webhook.created_by)
     send(webhook)

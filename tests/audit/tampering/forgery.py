@@ -2,7 +2,7 @@
 
 # ruff: noqa: S608 -- the statements are this file's own
 
-from audit.tlog.merkle import Frontier
+from audit.tlog.merkle import MerkleFrontier
 from tests.audit.sealed_log import tamper
 from tests.support.audit_log import rows
 
@@ -22,7 +22,7 @@ FACTS = (
 def recompute_tree(size=None):
     """Update the tree's row to match its leaves."""
     leaves = [bytes(leaf) for (leaf,) in rows("SELECT leaf_hash FROM audit_leaf ORDER BY idx")]
-    frontier = Frontier()
+    frontier = MerkleFrontier()
     frontier.extend(leaves[:size])
     hashes = ", ".join(f"'\\x{digest.hex()}'" for digest in frontier.hashes)
     tamper(
@@ -37,7 +37,7 @@ def forge_the_whole_tree():
     recompute_tree()
 
 
-def cut_back(size):
+def truncate_log(size):
     """Delete every entry from the given index onward."""
     tamper(
         f"DELETE FROM audit_event WHERE id IN (SELECT event_id FROM audit_leaf WHERE idx >= {size})",

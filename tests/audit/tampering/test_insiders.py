@@ -22,7 +22,7 @@ from audit.reading.descriptions import attach_descriptions
 from audit.recording.record import record
 from audit.search.indexing import index_next_batch
 from audit.signer.errors import LogMismatch
-from audit.tlog.merkle import Frontier
+from audit.tlog.merkle import MerkleFrontier
 from catalog.actions.set_global_permissions import set_global_permissions
 from catalog.models import User
 from catalog.permissions import GlobalPermission, has_global_permission
@@ -31,8 +31,8 @@ from releases.models import Approval, ChangeRequest, Release, Statement
 from tests import factories as make
 from tests.audit.tampering.forgery import AT_7
 from tests.support.audit_log import connected, rows, write
-from tests.support.erasure_events import say_erased, say_pruned
-from tests.support.trigger_bypass import unguarded
+from tests.support.erasure_events import record_erased, record_pruned
+from tests.support.trigger_bypass import disable_triggers
 
 pytestmark = pytest.mark.django_db(transaction=True)
 
@@ -99,12 +99,12 @@ def test_deleting_names_requires_erasure_or_pruning_event(log):
         Disclosure.objects.all().delete()
     # An event from an earlier transaction does not authorize the deletion.
     with transaction.atomic():
-        say_pruned()
+        record_pruned()
     with pytest.raises(IntegrityError, match="removed without an erasure or a pruning"):
         Disclosure.objects.all().delete()
     assert Disclosure.objects.count() == before + 1
     with transaction.atomic():
-        say_pruned()
+        record_pruned()
         Disclosure.objects.all().delete()
     assert not Disclosure.objects.exists()
 
@@ -119,7 +119,7 @@ def test_destroying_key_requires_erasure_event(log):
         with pytest.raises(IntegrityError, match="does not say that they were erased"):
             as_application(statement)
     with transaction.atomic():
-        say_erased(tom)
+        record_erased(tom)
         as_application(statements[0])
     assert SubjectKey.objects.get(pk=tom).wrapped is None
 
@@ -127,7 +127,7 @@ def test_destroying_key_requires_erasure_event(log):
 def test_deleting_names_breaks_no_proof(log, findings):
     create_release()
     log.seal()
-    with connected("postgres") as superuser, unguarded(superuser, "audit_disclosure"):
+    with connected("postgres") as superuser, disable_triggers(superuser, "audit_disclosure"):
         superuser.execute("DELETE FROM audit_disclosure")
     assert findings() == ""
     [event] = attach_descriptions(Event.objects.filter(type="releases.sealed"))
@@ -334,7 +334,7 @@ def test_stream_reordered_by_sequencer_is_detected(log, findings):
     write("thing/3", 2)
     leaves = [bytes(leaf) for (leaf,) in rows("SELECT leaf_hash FROM audit_leaf ORDER BY idx")]
     later = rows("SELECT id, leaf_hash FROM audit_event WHERE stream = 'thing/3' ORDER BY id DESC")
-    frontier = Frontier()
+    frontier = MerkleFrontier()
     frontier.extend([*leaves, *(bytes(leaf) for _, leaf in later)])
     with connected("sequencer") as sequencer:
         for index, (event_id, leaf) in enumerate(later, len(leaves)):

@@ -12,10 +12,10 @@ from assurance.controls.checks import build_check_rows_sql, get_all_checks
 from assurance.controls.evaluation import run_checks
 from assurance.controls.scope import ControlScope
 from assurance.packs.lists import SOURCES as LISTS
-from assurance.packs.population import PARAMETERS
+from assurance.packs.population import POPULATION_SQL_PARAMETERS
 from assurance.point_in_time import event_schemas
 from assurance.point_in_time.state import get_point_in_time_state
-from assurance.reconciliation import COMPARISONS, reconcile
+from assurance.reconciliation import ALL_RECONCILIATION_CHECKS, reconcile
 from audit.models import Event
 from audit.reading.descriptions import attach_descriptions, get_description_templates
 from audit.recording.record import record
@@ -26,7 +26,7 @@ from deployments.erasure import erase
 from models_registry.audit_events import ModelEvent
 from models_registry.models import Finding
 from tests import factories
-from tests.models_registry.scenario import model_of
+from tests.models_registry.scenario import create_model
 
 pytestmark = pytest.mark.django_db
 
@@ -83,7 +83,7 @@ def statements():
     for source in CHECKS:
         yield from source.shared.values()
         yield from (check.sql for check in source.checks)
-    for comparison in COMPARISONS:
+    for comparison in ALL_RECONCILIATION_CHECKS:
         yield repr(comparison)
         yield " ".join(f"'{event}'" for event in getattr(comparison, "events", ()))
 
@@ -102,7 +102,7 @@ def world(db):
 
     world = World.make()
     world.change = world.deployed()
-    model = model_of(world.project)
+    model = create_model(world.project)
     finding = Finding.objects.create(model=model, kind="alias_moved", sentence="It was moved.")
     record(
         ModelEvent.FOUND,
@@ -141,7 +141,7 @@ def insert_malformed_entries(world):
 
 def test_pack_queries_tolerate_malformed_entries(world):
     insert_malformed_entries(world)
-    values = dict.fromkeys(PARAMETERS) | {"size": 10**6}
+    values = dict.fromkeys(POPULATION_SQL_PARAMETERS) | {"size": 10**6}
     with connection.cursor() as cursor:
         for source in LISTS:
             for item in source.populations:

@@ -18,7 +18,7 @@ from audit.integrity.verification import verify_log
 from audit.models import Event, Leaf, RefusedEntry, Tree
 from audit.sequencer.batch import sequence_batch
 from audit.sequencer.validation import MAX_NESTING_DEPTH, find_entry_error, has_plain_numbers
-from audit.status.event_status import NotSealed, build_inclusion_proof
+from audit.status.event_status import EventNotSealed, build_inclusion_proof
 from audit.verify import gatehouse_verify as verifier
 from common.canonical import canonical_event_bytes
 from tests import factories as make
@@ -93,7 +93,7 @@ def test_ambiguous_entries_are_rejected():
     assert f"without going through Gatehouse. Event {first.pk}" in check_alerts()["refused"]
     assert f"Event {first.pk} (duplicate key #1, recorded by gatehouse_app" in findings()
     assert check_queue().ok
-    with pytest.raises(NotSealed, match="the log rejected it"):
+    with pytest.raises(EventNotSealed, match="the log rejected it"):
         build_inclusion_proof(first.event)
     proven = verify_event(first.event)
     assert proven.state == "failed"

@@ -10,7 +10,7 @@ from audit.tlog.merkle import check_consistency, compute_root
 from audit.tlog.policy_file import parse_policy
 from audit.witness.cosigning import CosignatureCollector
 from tests.audit.sealed_log import tamper
-from tests.audit.tampering.forgery import cut_back, forge_the_whole_tree
+from tests.audit.tampering.forgery import forge_the_whole_tree, truncate_log
 from tests.audit.witness.process import WitnessProcess
 from tests.support.audit_log import url
 
@@ -55,7 +55,7 @@ def test_witness_rejects_extension_of_rewritten_history(log, witnessed):
 
 
 def test_witness_rejects_truncated_history(log, witnessed):
-    cut_back(12)
+    truncate_log(12)
     tamper("DELETE FROM audit_cosignature", "DELETE FROM audit_quorum")
     log.seal()
     assert witnessed.run_once() == 0

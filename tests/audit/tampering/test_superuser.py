@@ -13,8 +13,8 @@ from tests.audit.tampering.forgery import (
     FACTS,
     REHASH,
     RELEAF,
-    cut_back,
     forge_the_whole_tree,
+    truncate_log,
 )
 from tests.support.audit_log import connected, rows, write
 
@@ -148,7 +148,7 @@ def test_rewritten_tree_without_checkpoints_contradicts_published_files(log, fin
 
 
 def test_truncated_log_contradicts_published_files(log, findings):
-    cut_back(12)
+    truncate_log(12)
     assert findings() == (
         "20 entries are published, but the tree has only 12. The database was restored from an older backup."
     )

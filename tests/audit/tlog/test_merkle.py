@@ -10,7 +10,7 @@ from tlog_scales.tlog import ConsistencyProof, InclusionProof
 from audit.tlog.errors import InvalidProof
 from audit.tlog.merkle import (
     EMPTY_ROOT,
-    Frontier,
+    MerkleFrontier,
     check_consistency,
     check_inclusion,
     compute_root,
@@ -65,20 +65,20 @@ def test_roots_match_test_vectors():
 
 
 def test_incremental_root_matches_definition_at_every_size():
-    hashes, frontier = leaves(300), Frontier()
+    hashes, frontier = leaves(300), MerkleFrontier()
     for size in range(300):
         assert frontier.root() == reference_root(hashes[:size])
         frontier.extend([hashes[size]])
 
 
 def test_frontier_resumes_from_stored_state():
-    hashes, stored = leaves(100), Frontier()
+    hashes, stored = leaves(100), MerkleFrontier()
     stored.extend(hashes[:37])
-    resumed = Frontier(stored.size, stored.hashes)
+    resumed = MerkleFrontier(stored.size, stored.hashes)
     resumed.extend(hashes[37:])
     assert resumed.root() == compute_root(hashes)
     with pytest.raises(ValueError, match="frontier of 2 hashes is invalid"):
-        Frontier(37, stored.hashes[:2])
+        MerkleFrontier(37, stored.hashes[:2])
 
 
 def test_small_proofs_verify_in_both_implementations():

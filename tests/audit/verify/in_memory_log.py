@@ -6,7 +6,7 @@ from functools import partial
 
 from audit.tlog.checkpoints import Checkpoint
 from audit.tlog.keys import SigningKey
-from audit.tlog.merkle import Frontier, inclusion_path, leaf_hash
+from audit.tlog.merkle import MerkleFrontier, inclusion_path, leaf_hash
 from audit.tlog.notes import sign_checkpoint
 from audit.tlog.proofs import InclusionProof
 from audit.tlog.tiles import TILE_WIDTH, Tile, TileNodes, TreeEdge, encode_bundle
@@ -29,7 +29,7 @@ def entry(number, *, stream=None, seq=None, kind="tests.happened"):
     return json.dumps(envelope, sort_keys=True, separators=(",", ":"), ensure_ascii=False).encode()
 
 
-class PaperLog:
+class InMemoryLog:
     """An in-memory log that can be published to a directory at any size."""
 
     def __init__(self, entries, key=None):
@@ -43,7 +43,7 @@ class PaperLog:
 
     def checkpoint(self, size=None, *more_keys, at=0):
         size = len(self.entries) if size is None else size
-        frontier = Frontier()
+        frontier = MerkleFrontier()
         frontier.extend(self.leaves[:size])
         signed = sign_checkpoint(
             Checkpoint(self.key.verifier.name, size, frontier.root()), [self.key, *more_keys], at=at

@@ -11,14 +11,14 @@ import pytest
 
 from audit.tlog.keys import SignatureType, SigningKey
 from audit.verify import gatehouse_verify as verifier
-from tests.audit.verify.in_memory_log import PaperLog, entry
+from tests.audit.verify.in_memory_log import InMemoryLog, entry
 
 SIZE = 2 * 256 + 77
 
 
 @pytest.fixture(scope="module")
 def log():
-    return PaperLog(entry(number) for number in range(SIZE))
+    return InMemoryLog(entry(number) for number in range(SIZE))
 
 
 @pytest.fixture(scope="module")
@@ -48,7 +48,7 @@ def test_log_of_any_size_verifies(log, tmp_path, size):
 
 
 def test_three_level_log_verifies_with_multiple_processes(tmp_path):
-    many = PaperLog(entry(number) for number in range(256 * 256 + 300))
+    many = InMemoryLog(entry(number) for number in range(256 * 256 + 300))
     many.publish(tmp_path)
     process = subprocess.run(
         [sys.executable, verifier.__file__, tmp_path, "--log-key", many.vkey, "--jobs", "2"],
@@ -90,7 +90,7 @@ def test_modified_entry_is_detected_by_its_tile(log, folder):
 def test_modified_entry_and_tile_are_detected_by_parent_tile(log, folder):
     other = list(log.entries)
     other[300] = other[300].replace(b"usr_1", b"usr_2")
-    forged = PaperLog(other, log.key)
+    forged = InMemoryLog(other, log.key)
     for name in ("tile/entries/001", "tile/0/001"):
         target = folder / "forged"
         shutil.copy(forged.publish(target) / name, folder / name)
@@ -102,7 +102,7 @@ def test_modified_entry_and_tile_are_detected_by_parent_tile(log, folder):
 
 def test_rewritten_log_is_detected_by_signed_root(log, folder):
     other = [*log.entries[:300], entry(9999), *log.entries[301:]]
-    PaperLog(other, log.key).publish(folder)
+    InMemoryLog(other, log.key).publish(folder)
     (folder / "checkpoint").write_bytes(log.checkpoint())
     status, output = run_verifier(folder, "--log-key", log.vkey)
     assert status == verifier.FAILED
@@ -118,7 +118,7 @@ def test_rewritten_and_signed_log_is_detected_by_earlier_checkpoint(log, folder,
     )
     other = list(log.entries)
     other[300] = other[300].replace(b"usr_1", b"usr_2")
-    PaperLog(other, log.key).publish(folder)
+    InMemoryLog(other, log.key).publish(folder)
     assert run_verifier(folder, "--log-key", log.vkey)[0] == verifier.VERIFIED
     status, output = run_verifier(folder, "--log-key", log.vkey, "--earlier", str(earlier))
     assert status == verifier.FAILED
@@ -127,7 +127,7 @@ def test_rewritten_and_signed_log_is_detected_by_earlier_checkpoint(log, folder,
 
 def test_earlier_checkpoint_of_another_log_is_rejected(log, folder, tmp_path):
     """The other log has the same entries under another name and is signed by a trusted key."""
-    other = PaperLog(log.entries, SigningKey.generate("other.example/log"))
+    other = InMemoryLog(log.entries, SigningKey.generate("other.example/log"))
     earlier = tmp_path / "kept"
     earlier.write_bytes(other.checkpoint(400))
     trusted = ["--log-key", log.vkey, "--log-key", other.vkey]
@@ -154,7 +154,7 @@ def test_every_earlier_size_is_consistent(log, folder, tmp_path, size):
 
 
 def test_log_signed_by_untrusted_key_is_rejected(log, folder):
-    forged = PaperLog(log.entries, SigningKey.generate(log.key.name))
+    forged = InMemoryLog(log.entries, SigningKey.generate(log.key.name))
     forged.publish(folder)
     status, output = run_verifier(folder, "--log-key", log.vkey)
     assert status == verifier.FAILED
@@ -163,7 +163,7 @@ def test_log_signed_by_untrusted_key_is_rejected(log, folder):
 
 def test_stream_gap_is_detected(tmp_path):
     entries = [entry(1, stream="a", seq=1), entry(2, stream="a", seq=3)]
-    log = PaperLog(entries)
+    log = InMemoryLog(entries)
     status, output = run_verifier(log.publish(tmp_path), "--log-key", log.vkey)
     assert status == verifier.FAILED
     assert "the stream a jumps from event 1 to 3" in output
@@ -171,7 +171,7 @@ def test_stream_gap_is_detected(tmp_path):
 
 def test_stream_gap_across_work_chunks_is_detected(tmp_path):
     entries = [entry(n, stream="a", seq=n + 1 + (n >= 64 * 256)) for n in range(64 * 256 + 9)]
-    log = PaperLog(entries)
+    log = InMemoryLog(entries)
     status, output = run_verifier(log.publish(tmp_path), "--log-key", log.vkey)
     assert status == verifier.FAILED
     assert "the stream a jumps from event 16384 to 16386" in output
@@ -258,7 +258,7 @@ def test_log_key_cannot_sign_log_with_different_name(log, tmp_path):
     ids=["twice", "fraction", "number", "spelling"],
 )
 def test_ambiguous_entry_is_detected_with_forms_option(tmp_path, tampered, message):
-    log = PaperLog([entry(0), tampered])
+    log = InMemoryLog([entry(0), tampered])
     log.publish(tmp_path)
     status, output = run_verifier(tmp_path, "--log-key", log.vkey)
     assert status == verifier.VERIFIED
@@ -281,7 +281,7 @@ def test_ambiguous_entry_is_detected_with_forms_option(tmp_path, tampered, messa
     ids=["before", "at", "body", "stream", "after"],
 )
 def test_invalid_envelope_is_always_detected(tmp_path, tampered):
-    log = PaperLog([entry(0), tampered])
+    log = InMemoryLog([entry(0), tampered])
     status, output = run_verifier(log.publish(tmp_path), "--log-key", log.vkey)
     assert status == verifier.FAILED
     assert "Entry 1" in output
@@ -307,7 +307,7 @@ def scan_whole_log(path, size):
 def test_submission_with_escaped_type_is_still_found(tmp_path):
     plain = entry(1, stream="change-request/9", seq=1, kind="releases.submitted")
     malformed = plain.replace(b"releases.submitted", b"releases\\u002esubmitted")
-    tree = scan_whole_log(PaperLog([entry(0), malformed]).publish(tmp_path), 2)
+    tree = scan_whole_log(InMemoryLog([entry(0), malformed]).publish(tmp_path), 2)
     assert tree.submitted == [(1, malformed)]
     assert tree.active == {b"change-request/9"}
     with pytest.raises(verifier.CheckFailed, match="is not canonical JSON"):
@@ -316,7 +316,7 @@ def test_submission_with_escaped_type_is_still_found(tmp_path):
 
 def test_change_request_must_start_with_submission(tmp_path):
     first = entry(1, stream="change-request/9", seq=1, kind="releases.other")
-    tree = scan_whole_log(PaperLog([entry(0), first]).publish(tmp_path), 2)
+    tree = scan_whole_log(InMemoryLog([entry(0), first]).publish(tmp_path), 2)
     pack = SimpleNamespace(_verified_tree=lambda: tree)
     with pytest.raises(
         verifier.CheckFailed, match="change-request/9 does not start with a submission"
@@ -345,7 +345,7 @@ def review_entry(number, *refused):
 )
 def test_only_reviewed_rejected_entries_may_be_missing(tmp_path, refused, status):
     entries = [entry(1, stream="a", seq=1), entry(2, stream="a", seq=4), review_entry(3, *refused)]
-    log = PaperLog(entries)
+    log = InMemoryLog(entries)
     actual, output = run_verifier(log.publish(tmp_path), "--log-key", log.vkey)
     assert actual == status, output
     assert ("that the log explains: 1." in output) == (status == verifier.VERIFIED)
@@ -362,7 +362,7 @@ def test_only_reviewed_rejected_entries_may_be_missing(tmp_path, refused, status
 )  # fmt: skip
 def test_malformed_review_event_is_ignored(tmp_path, data):
     malformed = review_entry(2).replace(b'{"refused":[]}', data.encode())
-    log = PaperLog([entry(1, stream="a", seq=1), malformed])
+    log = InMemoryLog([entry(1, stream="a", seq=1), malformed])
     status, output = run_verifier(log.publish(tmp_path), "--log-key", log.vkey)
     assert status == verifier.VERIFIED, output
 
@@ -375,11 +375,11 @@ def test_summary_mentions_explained_gaps(tmp_path):
         return " ".join(text for kind, _, text in report.findings if kind == "ok")
 
     entries = [entry(1, stream="a", seq=1), entry(2, stream="a", seq=3)]
-    gaps = PaperLog([*entries, review_entry(3, ["a", 2])])
+    gaps = InMemoryLog([*entries, review_entry(3, ["a", 2])])
     assert "without gaps, except for those that the log explains." in passed_checks(
         gaps, tmp_path / "gaps"
     )
-    none = PaperLog([entries[0], review_entry(3)])
+    none = InMemoryLog([entries[0], review_entry(3)])
     assert "2 streams are numbered from 1 without gaps." in passed_checks(none, tmp_path / "none")
 
 
@@ -421,7 +421,7 @@ def test_decreasing_sequence_number_always_fails(tmp_path):
         entry(2, stream="a", seq=2),
         review_entry(3, ["a", 1], ["a", 2]),
     ]
-    log = PaperLog(entries)
+    log = InMemoryLog(entries)
     status, output = run_verifier(log.publish(tmp_path), "--log-key", log.vkey)
     assert status == verifier.FAILED
     assert "the stream a jumps from event 3 to 2" in output

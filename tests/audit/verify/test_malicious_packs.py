@@ -15,7 +15,7 @@ from hypothesis import strategies as st
 
 from audit.tlog.keys import SignatureType, SigningKey
 from audit.verify import gatehouse_verify as verifier
-from tests.audit.verify.in_memory_log import PaperLog, entry
+from tests.audit.verify.in_memory_log import InMemoryLog, entry
 
 
 @pytest.fixture
@@ -225,7 +225,7 @@ def test_json_option_prints_one_document(tmp_path, capsys):
 
 
 def test_nothing_is_verified_without_cryptography_package(monkeypatch, tmp_path):
-    log = PaperLog([entry(1)])
+    log = InMemoryLog([entry(1)])
     log.publish(tmp_path)
     monkeypatch.setattr(verifier, "Ed25519PublicKey", None)
     report = verifier.verify(str(tmp_path), verifier.TrustRoots([verifier.Key.parse(log.vkey)]))

@@ -7,12 +7,12 @@ from hypothesis import strategies as st
 from audit.tlog.keys import SigningKey
 from audit.tlog.merkle import consistency_path, subtree_root
 from audit.verify import gatehouse_verify as verifier
-from tests.audit.verify.in_memory_log import ORIGIN, PaperLog, entry
+from tests.audit.verify.in_memory_log import ORIGIN, InMemoryLog, entry
 
 
 @pytest.fixture(scope="module")
 def log():
-    return PaperLog(entry(number) for number in range(300))
+    return InMemoryLog(entry(number) for number in range(300))
 
 
 @pytest.fixture(scope="module")
@@ -80,7 +80,7 @@ def test_missing_path_is_not_checked(tmp_path, capsys):
 
 def test_entry_with_duplicate_key_is_rejected(verify_proof):
     double = entry(1).replace(b'"v":1', b'"v":1,"v":1')
-    log = PaperLog([double])
+    log = InMemoryLog([double])
     proof = b"c2sp.org/tlog-proof@v1\nindex 0\n\n" + log.checkpoint()
     assert verify_proof(proof, double, "--log-key", log.vkey) == verifier.FAILED
 

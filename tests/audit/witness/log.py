@@ -4,7 +4,7 @@ from audit.tlog.checkpoints import Checkpoint
 from audit.tlog.keys import SigningKey
 from audit.tlog.merkle import compute_root, consistency_path, leaf_hash
 from audit.tlog.notes import Note, sign_checkpoint
-from audit.witness.submission import Submission
+from audit.witness.submission import CheckpointSubmission
 
 ORIGIN = "gatehouse.example.com/log"
 
@@ -41,4 +41,4 @@ class Log:
     def submission(self, old=0, size=None, *, path=None, keys=None) -> bytes:
         size = len(self.leaves) if size is None else size
         path = self.path(old, size) if path is None else path
-        return bytes(Submission(old, tuple(path), bytes(self.note(size, keys=keys))))
+        return bytes(CheckpointSubmission(old, tuple(path), bytes(self.note(size, keys=keys))))

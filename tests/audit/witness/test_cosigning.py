@@ -14,11 +14,11 @@ from audit.tlog.merkle import compute_root, consistency_path
 from audit.tlog.notes import Signature, open_checkpoint
 from audit.tlog.policy_file import parse_policy
 from audit.witness import cosigning as module
-from audit.witness.cosigned import get_witnessed_size
+from audit.witness.checkpoint_submitter import CheckpointSubmitter
 from audit.witness.cosigning import CosignatureCollector
-from audit.witness.courier import Courier
-from audit.witness.submission import Submission
-from common.http.guard import OutgoingResponse
+from audit.witness.submission import CheckpointSubmission
+from audit.witness.witnessed_checkpoints import get_witnessed_size
+from common.http.guard import OutboundResponse
 from tests.audit.sealed_log import SealedLog, tamper
 from tests.audit.witness.process import WitnessProcess
 from tests.support.audit_log import ORIGIN, url, write
@@ -143,7 +143,7 @@ def test_witness_detects_truncated_log(log, running, cosigning, tmp_path, settin
     longer = [*log.leaves, bytes(32), bytes(32)]
     ahead = log.signed(longer)
     path = consistency_path(5, 7, lambda h, i: compute_root(longer[i << h : (i + 1) << h]))
-    submission = Submission(5, tuple(path), bytes(ahead))
+    submission = CheckpointSubmission(5, tuple(path), bytes(ahead))
     assert running.add_checkpoint(bytes(submission)).status_code == 200
     log.grow(1)  # the restored log grows from 5 to 6
     assert cosigning.run_once() == 0
@@ -157,7 +157,9 @@ def test_witness_detects_forked_log(log, running, cosigning):
     """A different history under the same key, first of the same size and then larger."""
     log.grow(5)
     other = log.signed([*log.leaves[:4], bytes(32)])
-    assert running.add_checkpoint(bytes(Submission(0, (), bytes(other)))).status_code == 200
+    assert (
+        running.add_checkpoint(bytes(CheckpointSubmission(0, (), bytes(other)))).status_code == 200
+    )
     assert cosigning.run_once() == 0
     assert "The log was forked" in get_open_integrity_alerts()[0].sentence
     log.grow(2)
@@ -169,7 +171,7 @@ def test_witness_detects_forked_log(log, running, cosigning):
 
 def test_alert_resolves_when_witness_cosigns_again(log, running, cosigning, monkeypatch):
     log.grow(3)
-    monkeypatch.setattr(module, "post", lambda *a, **k: OutgoingResponse(409, b"9\n"))
+    monkeypatch.setattr(module, "post", lambda *a, **k: OutboundResponse(409, b"9\n"))
     cosigning.run_once()
     assert len(get_open_integrity_alerts()) == 1
     monkeypatch.undo()
@@ -183,7 +185,7 @@ def test_concurrently_signed_checkpoint_is_not_a_conflict(log, cosigning, monkey
 
     def grows(address, body, headers):
         log.grow(2)
-        return OutgoingResponse(409, b"5\n")
+        return OutboundResponse(409, b"5\n")
 
     monkeypatch.setattr(module, "post", grows)
     assert cosigning.run_once() == 0
@@ -193,20 +195,20 @@ def test_concurrently_signed_checkpoint_is_not_a_conflict(log, cosigning, monkey
 @pytest.mark.parametrize(
     ("response", "message"),
     [
-        (OutgoingResponse(404, b"who?"), "does not know the log"),
-        (OutgoingResponse(403, b""), "does not trust the log's signing key"),
-        (OutgoingResponse(500, b"oh\x00 dear"), "returned HTTP 500 (“oh dear”)"),
-        (OutgoingResponse(200, b""), "invalid cosignature"),
-        (OutgoingResponse(200, b"<html>"), "invalid cosignature"),
+        (OutboundResponse(404, b"who?"), "does not know the log"),
+        (OutboundResponse(403, b""), "does not trust the log's signing key"),
+        (OutboundResponse(500, b"oh\x00 dear"), "returned HTTP 500 (“oh dear”)"),
+        (OutboundResponse(200, b""), "invalid cosignature"),
+        (OutboundResponse(200, b"<html>"), "invalid cosignature"),
         (
-            OutgoingResponse(200, "— somebody YWJjZGVm\n".encode()),
+            OutboundResponse(200, "— somebody YWJjZGVm\n".encode()),
             "did not sign with any of its keys",
         ),
-        (OutgoingResponse(409, b"many"), "without reporting its own"),
-        (OutgoingResponse(409, b"0\n"), "different size on every request"),
+        (OutboundResponse(409, b"many"), "without reporting its own"),
+        (OutboundResponse(409, b"0\n"), "different size on every request"),
     ],
     ids=lambda value: (
-        f"{value.status} {value.content!r}" if isinstance(value, OutgoingResponse) else ""
+        f"{value.status} {value.content!r}" if isinstance(value, OutboundResponse) else ""
     ),
 )
 def test_unexpected_witness_response_is_reported_without_alert(
@@ -225,7 +227,7 @@ def test_forged_cosignature_is_not_stored(log, running, cosigning, monkeypatch):
 
     def forging(address, body, headers):
         response = real(address, body, headers)
-        return OutgoingResponse(response.status, response.text.replace("A", "B").encode())
+        return OutboundResponse(response.status, response.text.replace("A", "B").encode())
 
     monkeypatch.setattr(module, "post", forging)
     cosigning.run_once()
@@ -233,7 +235,7 @@ def test_forged_cosignature_is_not_stored(log, running, cosigning, monkeypatch):
 
 
 def test_log_keeps_growing_while_witness_fails(log, running, cosigning, monkeypatch):
-    monkeypatch.setattr(module, "post", lambda *a, **k: OutgoingResponse(500, b""))
+    monkeypatch.setattr(module, "post", lambda *a, **k: OutboundResponse(500, b""))
     for _ in range(3):
         log.grow(1)
         cosigning.clock.now += 1000
@@ -245,7 +247,7 @@ def test_log_keeps_growing_while_witness_fails(log, running, cosigning, monkeypa
 def test_witness_backoff_is_capped(log, cosigning, monkeypatch):
     calls = []
     monkeypatch.setattr(
-        module, "post", lambda *a, **k: calls.append(1) or OutgoingResponse(500, b"")
+        module, "post", lambda *a, **k: calls.append(1) or OutboundResponse(500, b"")
     )
     log.grow(1)
     for _ in range(12):
@@ -287,7 +289,7 @@ def test_cosignature_with_invalid_timestamp_is_not_stored(log, monkeypatch, stat
     policy = policy_of(log, (witness.verifier, "http://127.0.0.1:9"))
     note = log.grow(3)
     line = Signature(witness.name, witness.verifier.key_id, witness.sign(note.text, at=stated))
-    monkeypatch.setattr(module, "post", lambda *a, **k: OutgoingResponse(200, str(line).encode()))
+    monkeypatch.setattr(module, "post", lambda *a, **k: OutboundResponse(200, str(line).encode()))
     assert CosignatureCollector(policy, url("signer")).run_once() == 0
     assert "returned an invalid timestamp" in WitnessStanding.objects.get().trouble
     assert Cosignature.objects.count() == 0
@@ -299,7 +301,7 @@ def test_corrupt_stored_cosignature_does_not_crash_courier(log, cosigning, caplo
     tamper("UPDATE audit_cosignature SET line = 'no line'", "DELETE FROM audit_quorum")
     tamper("DELETE FROM audit_cosignature WHERE id = (SELECT max(id) FROM audit_cosignature)")
     tamper("UPDATE audit_cosignature SET name = 'somebody'")
-    courier = Courier(cosigning)
+    courier = CheckpointSubmitter(cosigning)
     courier.stopping.wait = lambda _seconds: courier.stopping.set()
     courier.run()
     assert "Stored log data is invalid" in caplog.text

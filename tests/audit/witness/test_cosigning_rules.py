@@ -10,8 +10,8 @@ from audit.tlog.errors import MalformedDocument
 from audit.tlog.keys import SigningKey
 from audit.tlog.notes import Note, open_checkpoint
 from audit.witness.service import Witness
-from audit.witness.state import StateInUse, WitnessState
-from audit.witness.submission import SIZE_CONTENT_TYPE, Submission
+from audit.witness.state import WitnessState, WitnessStateLocked
+from audit.witness.submission import SIZE_CONTENT_TYPE, CheckpointSubmission
 from tests.audit.witness.log import Log
 
 
@@ -207,7 +207,7 @@ def test_state_survives_restart(witness, log, held, witness_keys, tmp_path):
 
 
 def test_two_witnesses_cannot_share_state_directory(held, tmp_path):
-    with pytest.raises(StateInUse):
+    with pytest.raises(WitnessStateLocked):
         WitnessState(tmp_path / "state")
 
 
@@ -244,8 +244,8 @@ def test_stored_conflicts_are_limited(held, monkeypatch, tmp_path):
 @pytest.mark.parametrize("hashes", [0, 1, 63])
 def test_submission_round_trips(old, hashes):
     path = tuple(os.urandom(32) for _ in range(hashes))
-    written = Submission(old, path, bytes(Log(3).note()))
-    assert Submission.parse(bytes(written)) == written
+    written = CheckpointSubmission(old, path, bytes(Log(3).note()))
+    assert CheckpointSubmission.parse(bytes(written)) == written
 
 
 def test_fork_is_detected_for_every_pair_of_sizes(witness_keys, clock, tmp_path):

@@ -9,7 +9,7 @@ from catalog.actions.deactivate_user import deactivate_user
 from catalog.actions.set_password import set_password
 from catalog.models import User
 from tests.factories import PASSWORD
-from tests.support.unavailable_cache import take_the_cache_away
+from tests.support.unavailable_cache import make_cache_unavailable
 
 LOGIN = "/accounts/login/"
 
@@ -111,7 +111,7 @@ def test_rate_limit_does_not_affect_other_clients_behind_proxy(client, tom, sett
 
 
 def test_sign_in_and_rate_limit_work_without_cache(client, tom, settings, monkeypatch):
-    take_the_cache_away(settings, monkeypatch)
+    make_cache_unavailable(settings, monkeypatch)
     assert sign_in(client).status_code == 302
     client.logout()
     for number in range(11):

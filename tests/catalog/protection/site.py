@@ -17,7 +17,7 @@ from releases.actions.publish_policy import publish_policy
 from releases.actions.save_policy_version import save_policy_version
 from releases.models import Policy
 from tests import factories
-from tests.support.api_clients import client_of
+from tests.support.api_clients import create_api_client
 from tests.support.api_scenario import POLICY
 
 PRODUCTION = "/api/v1/projects/payments/environments/production/"
@@ -73,6 +73,6 @@ class Site:
     def propose_unprotect(self, client=None):
         """Protect production, propose to undo that, and return the proposal's API URL."""
         self.protect()
-        response = (client or client_of(self.oskar)).patch(PRODUCTION, {"protected": False})
+        response = (client or create_api_client(self.oskar)).patch(PRODUCTION, {"protected": False})
         assert response.status_code == 202, response.content
         return f"/api/v1/config-changes/{response.json()['config_change']}/"

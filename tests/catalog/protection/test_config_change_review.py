@@ -27,8 +27,8 @@ from releases.actions.activate_policy import activate_policy
 from tests import factories
 from tests.catalog.protection.helpers import approved, proposed
 from tests.catalog.protection.site import PRODUCTION
-from tests.integrations.notifications.helpers import read_and_send
-from tests.support.api_clients import client_of
+from tests.integrations.notifications.helpers import queue_and_send
+from tests.support.api_clients import create_api_client
 
 
 def browser(user):
@@ -46,7 +46,7 @@ def client_with_token(account, *, issued_by):
 
 def test_project_admin_cannot_switch_production_to_policy_without_approvers_alone(site):
     site.protect()
-    oskar, lenient = client_of(site.oskar), site.policy(approvals=[])
+    oskar, lenient = create_api_client(site.oskar), site.policy(approvals=[])
     body = {"policy": lenient.policy.name, "version": 1}
     before = oskar.get(f"{PRODUCTION}policy/").json()
 
@@ -57,13 +57,15 @@ def test_project_admin_cannot_switch_production_to_policy_without_approvers_alon
     url = f"/api/v1/config-changes/{response.json()['config_change']}/"
     assert oskar.post(f"{url}approve/").status_code == 403
     assert oskar.get(f"{PRODUCTION}policy/").json() == before
-    [listed] = client_of(site.ada).get("/api/v1/config-changes/?state=pending").json()["results"]
+    [listed] = (
+        create_api_client(site.ada).get("/api/v1/config-changes/?state=pending").json()["results"]
+    )
     assert listed["environments"] == [{"project": "payments", "name": "production"}]
     assert {"field": "approvals / security / required", "before": "1", "after": None} in listed[
         "diff"
     ]
 
-    decided = client_of(site.ada).post(f"{url}approve/", {"comment": "Agreed."}).json()
+    decided = create_api_client(site.ada).post(f"{url}approve/", {"comment": "Agreed."}).json()
 
     assert (decided["state"], decided["decided_by"]) == ("applied", "ada")
     assert site.production.policy_activations.get(ended_at=None).policy_version == lenient
@@ -71,17 +73,17 @@ def test_project_admin_cannot_switch_production_to_policy_without_approvers_alon
         "token"
         not in Event.objects.filter(type="releases.policy_activated").latest("pk").facts["source"]
     )
-    assert client_of(site.priya).post(f"{url}approve/").status_code == 409
+    assert create_api_client(site.priya).post(f"{url}approve/").status_code == 409
 
 
 def test_api_environments_opt_in(site):
-    oskar, url = client_of(site.oskar), "/api/v1/projects/payments/environments/"
+    oskar, url = create_api_client(site.oskar), "/api/v1/projects/payments/environments/"
     assert oskar.post(url, {"name": "eu", "tier": "production"}).json()["protected"] is False
     assert oskar.post(url, {"name": "us", "tier": "production", "protected": True}).json()[
         "protected"
     ]
     assert oskar.patch(f"{url}eu/", {"protected": True}).json()["protected"] is True
-    assert client_of(site.sofia).patch(PRODUCTION, {"protected": True}).status_code == 403
+    assert create_api_client(site.sofia).patch(PRODUCTION, {"protected": True}).status_code == 403
 
 
 def test_protect_production_skips_other_tiers_and_needs_permission(site):
@@ -107,45 +109,45 @@ def test_form_protects_production_by_default(site, fields, protected):
 
 
 def test_superuser_cannot_approve_own_change(site):
-    url = site.propose_unprotect(client_of(site.admin))
-    assert client_of(site.admin).post(f"{url}approve/").status_code == 403
+    url = site.propose_unprotect(create_api_client(site.admin))
+    assert create_api_client(site.admin).post(f"{url}approve/").status_code == 403
 
 
 def test_reviewer_needs_permission_and_cannot_be_service_account(site):
     service_user = factories.service_account(site.project, role="operator").user
     url = site.propose_unprotect()
     for user, status in [(site.sofia, 403), (service_user, 403), (factories.person("olga"), 404)]:
-        assert client_of(user).post(f"{url}approve/").status_code == status
-        assert client_of(user).post(f"{url}reject/").status_code == status
+        assert create_api_client(user).post(f"{url}approve/").status_code == status
+        assert create_api_client(user).post(f"{url}reject/").status_code == status
     assert site.production.protected
 
 
 def test_release_manager_can_review_project_admins_change(site):
     url = site.propose_unprotect()
-    assert client_of(site.priya).post(f"{url}approve/").status_code == 200
+    assert create_api_client(site.priya).post(f"{url}approve/").status_code == 200
     assert not site.production.protected
 
 
 @pytest.mark.parametrize(("proposer", "reviewer"), [("oskar", "priya"), ("priya", "oskar")])
 def test_user_and_delegate_count_once(site, proposer, reviewer):
     site.delegation(site.oskar, site.priya, by=site.admin)()
-    url = site.propose_unprotect(client_of(getattr(site, proposer)))
-    assert client_of(getattr(site, reviewer)).post(f"{url}approve/").status_code == 403
+    url = site.propose_unprotect(create_api_client(getattr(site, proposer)))
+    assert create_api_client(getattr(site, reviewer)).post(f"{url}approve/").status_code == 403
 
 
 def test_token_issuer_cannot_approve_change_of_service_account(site):
     service_user = factories.service_account(site.project, role="operator").user
     url = site.propose_unprotect(client_with_token(service_user, issued_by=site.oskar))
-    assert client_of(site.oskar).post(f"{url}approve/").status_code == 403
-    assert client_of(site.ada).post(f"{url}approve/").status_code == 200
+    assert create_api_client(site.oskar).post(f"{url}approve/").status_code == 403
+    assert create_api_client(site.ada).post(f"{url}approve/").status_code == 200
 
 
 def test_proposer_cannot_approve_with_token_issued_for_another_user(site):
-    url = site.propose_unprotect(client_of(site.admin))
+    url = site.propose_unprotect(create_api_client(site.admin))
     borrowed = client_with_token(site.ada, issued_by=site.admin)
     assert borrowed.post(f"{url}approve/").status_code == 403
-    assert client_of(site.ada, ["admin"]).post(f"{url}approve/").status_code == 403
-    assert client_of(site.ada).post(f"{url}approve/").status_code == 200
+    assert create_api_client(site.ada, ["admin"]).post(f"{url}approve/").status_code == 403
+    assert create_api_client(site.ada).post(f"{url}approve/").status_code == 200
 
 
 def test_grantee_cannot_approve_own_role(site):
@@ -161,7 +163,7 @@ def test_grantee_cannot_approve_own_role(site):
 def test_change_is_outdated_when_proposer_loses_permission(site):
     url = site.propose_unprotect()
     end_membership(Membership.objects.get(user=site.oskar), by=site.ada)
-    response = client_of(site.ada).post(f"{url}approve/")
+    response = create_api_client(site.ada).post(f"{url}approve/")
     assert (response.status_code, response.json()["code"]) == (409, "config_change_outdated")
     assert ConfigChange.objects.get().state == "outdated"
     assert site.production.protected
@@ -180,7 +182,7 @@ def test_change_is_outdated_when_starting_state_changes(site):
 def test_change_is_outdated_when_protection_ends(site):
     site.protect()
     change = proposed(lambda: set_target(site.production, site.target("other"), by=site.oskar))
-    client_of(site.ada).post(f"{site.propose_unprotect()}approve/")
+    create_api_client(site.ada).post(f"{site.propose_unprotect()}approve/")
     with pytest.raises(ConfigChangeOutdated):
         approve_config_change(change, by=site.ada)
     assert site.production.target.namespace == "payments"
@@ -189,14 +191,16 @@ def test_change_is_outdated_when_protection_ends(site):
 @pytest.mark.parametrize("user", ["oskar", "ada"])
 def test_rejected_change_cannot_be_approved(site, user):
     url = site.propose_unprotect()
-    assert client_of(getattr(site, user)).post(f"{url}reject/").json()["state"] == "rejected"
-    assert client_of(site.priya).post(f"{url}approve/").status_code == 409
+    assert (
+        create_api_client(getattr(site, user)).post(f"{url}reject/").json()["state"] == "rejected"
+    )
+    assert create_api_client(site.priya).post(f"{url}approve/").status_code == 409
     assert site.production.protected
 
 
 def test_invalid_change_is_not_proposed(site):
     site.protect()
-    response = client_of(site.oskar).put(f"{PRODUCTION}target/", {"executor": "kubernetes"})
+    response = create_api_client(site.oskar).put(f"{PRODUCTION}target/", {"executor": "kubernetes"})
     assert response.status_code == 400
     assert not ConfigChange.objects.exists()
 
@@ -210,14 +214,14 @@ def test_organization_wide_change_hides_other_projects(site):
     change = proposed(lambda: add_team_member(team, site.otto, by=site.admin))
     url = f"/api/v1/config-changes/{change.pk}/"
 
-    assert client_of(site.sofia).get(url).status_code == 404
+    assert create_api_client(site.sofia).get(url).status_code == 404
     for response in (
-        client_of(site.ada).get(url),
+        create_api_client(site.ada).get(url),
         browser(site.ada).get(change.get_absolute_url()),
     ):
         assert response.status_code == 200
         assert b"lending" not in response.content
-    assert client_of(site.ada).post(f"{url}approve/").status_code == 403
+    assert create_api_client(site.ada).post(f"{url}approve/").status_code == 403
 
 
 def test_erasure_closes_change_and_removes_name(site):
@@ -255,11 +259,11 @@ def test_pages_lead_from_switch_to_diff_to_approval(site):
 def test_reviewers_are_notified_while_change_is_pending(site):
     url = site.propose_unprotect()
     title = "[payments] Review needed: Change the settings of production"
-    assert read_and_send() == {name: [title] for name in ("admin", "ada", "otto", "priya")}
+    assert queue_and_send() == {name: [title] for name in ("admin", "ada", "otto", "priya")}
 
-    client_of(site.ada).post(f"{url}reject/")
-    client_of(site.ada).post(f"{site.propose_unprotect()}reject/")
-    assert read_and_send() == {}
+    create_api_client(site.ada).post(f"{url}reject/")
+    create_api_client(site.ada).post(f"{site.propose_unprotect()}reject/")
+    assert queue_and_send() == {}
 
 
 def test_status_page_lists_unprotected_production(site):
@@ -297,7 +301,7 @@ def test_concurrent_approvals_apply_once(transactional_db, site, at_once):
 
 def test_proposal_is_committed_with_idempotency_key(transactional_db, site):
     site.protect()
-    oskar, url = client_of(site.oskar), "/api/v1/projects/payments/members/"
+    oskar, url = create_api_client(site.oskar), "/api/v1/projects/payments/members/"
     body, headers = {"user": "otto", "role": "security"}, {"Idempotency-Key": "one"}
     first, second = (oskar.post(url, body, headers=headers) for _ in range(2))
     assert (first.status_code, second.status_code) == (202, 202)

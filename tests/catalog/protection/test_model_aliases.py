@@ -3,7 +3,7 @@
 import pytest
 
 from catalog.actions.create_environment import create_environment
-from models_registry.actions.choose_alias import choose_alias
+from models_registry.actions.set_environment_alias import set_environment_alias
 from models_registry.sync.aliases import get_environment_alias
 
 
@@ -15,7 +15,7 @@ def test_environment_named_champion_gets_no_alias(site, tier):
 
 
 def test_environment_named_like_a_chosen_alias_gets_no_alias(site):
-    choose_alias(site.production, "live", by=site.admin)
+    set_environment_alias(site.production, "live", by=site.admin)
     site.protect()
     new = create_environment(site.project, name="live", tier="development", by=site.otto)
     assert (get_environment_alias(new), get_environment_alias(site.production)) == ("", "live")

@@ -15,29 +15,31 @@ from deployments.actions.rename_environment import rename_environment
 from deployments.actions.set_target import set_target
 from releases.actions.activate_baseline import activate_baseline
 from releases.actions.activate_policy import activate_policy
-from releases.actions.create_period import create_period
-from releases.actions.remove_period import remove_period
+from releases.actions.create_period import create_calendar_period
+from releases.actions.remove_period import remove_calendar_period
 from releases.calendar.environment_calendar import load_environment_calendar
 from releases.policy.baselines.scope import get_applicable_baselines
 from tests.catalog.protection.helpers import proposed
 from tests.catalog.protection.site import PRODUCTION
-from tests.support.api_clients import client_of
+from tests.support.api_clients import create_api_client
 
 
 def period(site, kind="freeze", *, starts_in_days=0, **scope):
     starts_at = timezone.now() + timedelta(days=starts_in_days)
     times = {"starts_at": starts_at, "ends_at": starts_at + timedelta(days=1)}
-    return create_period(kind, name="Year end", reason="Closing.", **times, **scope, by=site.admin)
+    return create_calendar_period(
+        kind, name="Year end", reason="Closing.", **times, **scope, by=site.admin
+    )
 
 
 def test_operator_cannot_escape_production_freeze_by_changing_tier(site):
     period(site, tiers=["production"])
-    response = client_of(site.otto).patch(PRODUCTION, {"tier": "staging"})
+    response = create_api_client(site.otto).patch(PRODUCTION, {"tier": "staging"})
     assert (response.status_code, response.json()["permission"]) == (403, "manage_whole_calendar")
     assert "freeze Year end" in response.json()["detail"]
     assert site.production.tier == "production"
-    assert client_of(site.oskar).patch(PRODUCTION, {"tier": "staging"}).status_code == 403
-    assert client_of(site.admin).patch(PRODUCTION, {"tier": "staging"}).status_code == 200
+    assert create_api_client(site.oskar).patch(PRODUCTION, {"tier": "staging"}).status_code == 403
+    assert create_api_client(site.admin).patch(PRODUCTION, {"tier": "staging"}).status_code == 200
 
 
 @pytest.mark.parametrize("kind", ["freeze", "window"])
@@ -58,7 +60,7 @@ def test_tier_change_cannot_add_alternative_window(site):
 def test_tier_change_is_allowed_when_no_rule_is_escaped(site):
     period(site)
     period(site, tiers=["staging"])
-    remove_period(period(site, tiers=["production"]), reason="Over.", by=site.admin)
+    remove_calendar_period(period(site, tiers=["production"]), reason="Over.", by=site.admin)
     assert update_environment(site.production, tier="staging", by=site.otto).tier == "staging"
 
 
@@ -146,4 +148,4 @@ def test_baseline_keeps_protection_on_for_everything_in_scope(site):
     assert site.production.protected
     assert create_environment(site.project, name="eu", tier="production", by=site.otto).protected
     assert update_environment(site.staging, tier="production", by=site.otto).protected
-    assert client_of(site.admin).patch(PRODUCTION, {"protected": False}).status_code == 409
+    assert create_api_client(site.admin).patch(PRODUCTION, {"protected": False}).status_code == 409

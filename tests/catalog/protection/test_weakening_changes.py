@@ -28,13 +28,13 @@ from deployments.actions.remove_binding import remove_binding
 from deployments.actions.rename_environment import rename_environment
 from deployments.actions.retire_environment import retire_environment
 from deployments.actions.set_target import TargetSpec, set_target
-from models_registry.actions.choose_alias import choose_alias
+from models_registry.actions.set_environment_alias import set_environment_alias
 from releases.actions.activate_policy import activate_policy
 from releases.actions.add_trusted_signer import add_trusted_signer
 from releases.actions.remove_trusted_signer import remove_trusted_signer
 from releases.actions.save_evidence_kind import save_evidence_kind
 from releases.forms.evidence_kinds import SAMPLE_DEFINITION, SAMPLE_REPORT
-from releases.protection.policy_strength import is_at_least_as_strict
+from releases.protection.policy_strictness import is_at_least_as_strict
 from tests import factories
 from tests.catalog.protection.helpers import proposed
 from tests.support.api_scenario import POLICY
@@ -156,8 +156,8 @@ WEAKENING = {
     "retire": calling(retire_environment, "production", reason="Unused."),
     "archive": calling(archive_project, "project", reason="Unused."),
     "target": calling(set_target, "production", TargetSpec(executor="manual")),
-    "alias": calling(choose_alias, "production", "other"),
-    "alias taken by staging": calling(choose_alias, "staging", "champion"),
+    "alias": calling(set_environment_alias, "production", "other"),
+    "alias taken by staging": calling(set_environment_alias, "staging", "champion"),
     "namespace shared": lambda site: (
         lambda: set_target(site.staging, site.target("payments"), by=site.admin)
     ),

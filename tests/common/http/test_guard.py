@@ -9,7 +9,13 @@ from contextlib import suppress
 import pytest
 
 from common.http import guard
-from common.http.guard import OutgoingBlocked, OutgoingUnavailable, check_url, post, resolve_host
+from common.http.guard import (
+    OutboundHostUnavailable,
+    OutboundRequestBlocked,
+    check_url,
+    post,
+    resolve_host,
+)
 from tests.deployments.webhook_receiver import Receiver
 
 
@@ -66,7 +72,7 @@ def resolves(monkeypatch):
 def test_host_resolving_to_private_address_is_blocked(resolves, settings, address):
     settings.OUTGOING_ALLOWED_HOSTS = []
     resolves(address)
-    with pytest.raises(OutgoingBlocked, match=r"not a public address|never connects to"):
+    with pytest.raises(OutboundRequestBlocked, match=r"not a public address|never connects to"):
         post("https://hooks.example.com/", b"{}", {})
 
 
@@ -80,7 +86,7 @@ def test_public_address_is_allowed(resolves, settings, address):
 def test_host_with_any_private_address_is_blocked(resolves, settings):
     settings.OUTGOING_ALLOWED_HOSTS = []
     resolves("93.184.215.14", "127.0.0.1")
-    with pytest.raises(OutgoingBlocked):
+    with pytest.raises(OutboundRequestBlocked):
         post("https://hooks.example.com/", b"{}", {})
 
 
@@ -102,7 +108,7 @@ def test_host_with_any_private_address_is_blocked(resolves, settings):
     ],
 )
 def test_invalid_or_non_https_url_is_blocked(url):
-    with pytest.raises(OutgoingBlocked):
+    with pytest.raises(OutboundRequestBlocked):
         check_url(url)
 
 
@@ -128,7 +134,7 @@ def test_unresolvable_host_is_unavailable(settings, monkeypatch):
         raise socket.gaierror
 
     monkeypatch.setattr(guard.socket, "getaddrinfo", fails)
-    with pytest.raises(OutgoingUnavailable, match="Cannot resolve the host"):
+    with pytest.raises(OutboundHostUnavailable, match="Cannot resolve the host"):
         post("https://hooks.example.com/", b"{}", {})
 
 
@@ -146,7 +152,7 @@ def test_request_times_out_when_server_is_silent(monkeypatch):
     monkeypatch.setattr(guard, "READ_TIMEOUT_SECONDS", 0.3)
     with socket.create_server(("127.0.0.1", 0)) as silent:
         port = silent.getsockname()[1]
-        with pytest.raises(OutgoingUnavailable):
+        with pytest.raises(OutboundHostUnavailable):
             post(f"http://127.0.0.1:{port}/", b"{}", {})
 
 
@@ -166,7 +172,7 @@ def test_request_times_out_when_response_headers_never_end(monkeypatch):
         thread = threading.Thread(target=send_endless_header, args=(server,))
         thread.start()
         try:
-            with pytest.raises(OutgoingUnavailable):
+            with pytest.raises(OutboundHostUnavailable):
                 post(f"http://127.0.0.1:{server.getsockname()[1]}/", b"{}", {})
         finally:
             finished.set()
@@ -228,7 +234,7 @@ def test_tls_uses_host_name_instead_of_address(resolves, settings):
         server.settimeout(10)
         thread = threading.Thread(target=serve, args=(server,))
         thread.start()
-        with pytest.raises(OutgoingUnavailable):
+        with pytest.raises(OutboundHostUnavailable):
             post(f"https://runner.internal:{server.getsockname()[1]}/", b"{}", {})
         thread.join()
     assert server_names == ["runner.internal"]

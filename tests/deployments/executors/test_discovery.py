@@ -13,7 +13,7 @@ from deployments.errors import InvalidTarget
 from deployments.executors.registry import get_executor_by_kind, get_executors
 from deployments.models import Deployment, Target
 from deployments.targets.approval_statement import describe_signed_target
-from tests.support.api_clients import client_of
+from tests.support.api_clients import create_api_client
 
 LETTER = {"executor": "registered-letter", "addressee": "the operators"}
 
@@ -39,7 +39,7 @@ def test_built_in_executors_keep_their_order():
 
 def test_custom_executor_is_available_in_api(world):
     path = f"/api/v1/projects/{world.project.slug}/environments/staging/target/"
-    oskar = client_of(world.oskar)
+    oskar = create_api_client(world.oskar)
     response = oskar.put(path, {"executor": LETTER["executor"]})
     assert response.json()["errors"] == {"addressee": ["Name who gets the letter."]}
     too_long = oskar.put(path, {**LETTER, "addressee": "x" * 41})
@@ -82,7 +82,7 @@ def test_custom_executor_is_used_in_audit_log_statement_and_deployment(world, cl
     deployment = world.begun(request)
     assert deployment.state == "waiting"
     assert [step.title for step in deployment.steps.all()] == ["Write to the operators"]
-    response = client_of(world.omar).post(
+    response = create_api_client(world.omar).post(
         f"/api/v1/deployments/{deployment.pk}/attest/", {"result": "succeeded"}
     )
     assert response.json()["state"] == "succeeded"

@@ -14,12 +14,12 @@ from deployments.errors import InvalidCallbackToken, NotAwaitingResult
 from deployments.models import Deployment
 from deployments.tasks import sweep
 from tests import factories
-from tests.deployments.scenario import run, steps_of
+from tests.deployments.scenario import get_step_states, run
 
 
 @pytest.fixture
 def deployment(ground):
-    ground.reached_by("manual", timeout_seconds=7200)
+    ground.set_executor("manual", timeout_seconds=7200)
     return run(ground.request())
 
 
@@ -31,12 +31,12 @@ def omar(ground):
 
 def test_manual_deployment_waits_for_result(deployment):
     assert (deployment.state, deployment.change_request.state) == ("waiting", "deploying")
-    assert steps_of(deployment) == [("attest", "running")]
+    assert get_step_states(deployment) == [("attest", "running")]
 
 
 @pytest.mark.parametrize("given", [{}, {"timeout_seconds": 600}], ids=["default", "legacy default"])
 def test_default_timeout_is_seven_days(given, ground):
-    ground.reached_by("manual", **given)
+    ground.set_executor("manual", **given)
     deployment = run(ground.request())
     assert deployment.give_up_at - deployment.started_at > timedelta(days=6.9)
     Deployment.objects.filter(pk=deployment.pk).update(give_up_at=timezone.now())
@@ -64,7 +64,7 @@ def test_reported_failure_fails_deployment_with_reason(deployment, omar):
     assert deployment.reason == "A user reported a failure. the line was stopped"
     entries = Event.objects.values_list("entry", flat=True)
     assert not any(b"the line was stopped" in bytes(entry) for entry in entries)
-    assert steps_of(deployment) == [("attest", "failed")]
+    assert get_step_states(deployment) == [("attest", "failed")]
 
 
 @pytest.mark.parametrize("username", ["vera", "sofia", "tom", "olga"])

@@ -15,7 +15,7 @@ from deployments.actions.report import report_result
 from deployments.errors import InvalidCallbackToken, NotAwaitingResult
 from deployments.models import Deployment
 from deployments.tasks import sweep
-from tests.deployments.scenario import run, steps_of
+from tests.deployments.scenario import get_step_states, run
 from tests.deployments.webhook_receiver import Receiver
 
 SECRET = b"0123456789abcdef0123456789abcdef"
@@ -33,7 +33,7 @@ def payments(ground, receiver, settings, tmp_path):
     settings.WEBHOOK_SECRETS_DIR = str(tmp_path)
     encoded = base64.b64encode(SECRET).decode()
     (tmp_path / "payments").write_text(f"whsec_{encoded}\n")
-    ground.reached_by("webhook", webhook_url=receiver.url, webhook_secret="payments")
+    ground.set_executor("webhook", webhook_url=receiver.url, webhook_secret="payments")
     return ground
 
 
@@ -50,7 +50,7 @@ def test_webhook_receives_items_by_digest_and_deployment_waits(payments, receive
     change_request = payments.request(version)
     deployment = run(change_request)
     assert (change_request.state, deployment.state) == ("deploying", "waiting")
-    assert steps_of(deployment) == [("call", "done"), ("attest", "running")]
+    assert get_step_states(deployment) == [("call", "done"), ("attest", "running")]
     message = last_payload(receiver)
     assert message["change_request"] == change_request.label
     assert message["items"][0]["digest"] == version.digest
@@ -73,7 +73,7 @@ def test_success_report_completes_deployment(payments, receiver):
     change_request.refresh_from_db()
     deployment.refresh_from_db()
     assert (change_request.state, deployment.state) == ("deployed", "succeeded")
-    assert steps_of(deployment) == [("call", "done"), ("attest", "done")]
+    assert get_step_states(deployment) == [("call", "done"), ("attest", "done")]
     events = attach_descriptions(Event.objects.filter(type="deployments.reported"))
     assert "succeeded. all nodes done" in events[0].sentence
 
@@ -100,8 +100,8 @@ def test_report_can_arrive_before_call_returns(shared_ground, settings, tmp_path
         report_result(message["deployment"], message["callback"]["token"], result="succeeded")
         connection.close()
 
-    receiver.when_called.append(report_immediately)
-    shared_ground.reached_by("webhook", webhook_url=receiver.url, webhook_secret="payments")
+    receiver.on_request.append(report_immediately)
+    shared_ground.set_executor("webhook", webhook_url=receiver.url, webhook_secret="payments")
     change_request = shared_ground.request()
     deployment = run(change_request)
     receiver.stop()
@@ -119,7 +119,7 @@ def test_forged_token_changes_nothing(payments, receiver, token):
 
 
 def test_token_of_another_deployment_is_rejected(payments, receiver):
-    payments.reached_by(
+    payments.set_executor(
         "webhook",
         payments.production,
         webhook_url=receiver.url,

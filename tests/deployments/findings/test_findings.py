@@ -14,12 +14,12 @@ from deployments.actions.accept_finding import accept_finding
 from deployments.actions.claim import claim_deployment
 from deployments.actions.record_live_state import record_live_state
 from deployments.findings import sync
-from deployments.findings.pending import PendingProblems
+from deployments.findings.pending import ProblemGracePeriodTracker
 from deployments.findings.registry import get_finding_kinds
 from deployments.findings.remediation import adopt_live_state, revert_drift
-from deployments.observation.cache import Observation, ObservationResult
+from deployments.observation.cache import NamespaceObservation, ObservationResult
 from deployments.observation.namespace_watch import WatchIntervals
-from deployments.observation.objects import ObservedImage, ObservedWorkload, SpecifiedImage
+from deployments.observation.objects import ObservedImage, ObservedWorkload, WorkloadSpecImage
 from deployments.runner.dry_run import dry_run
 from deployments.runner.watcher import WatcherProcess, acquire_leadership
 from models_registry.models import Finding
@@ -28,19 +28,19 @@ from portal.change_requests.diff import build_diff_rows
 from portal.inbox.query import count_pending_tasks
 from tests import factories
 from tests.deployments.scenario import run
-from tests.support.api_clients import client_of
+from tests.support.api_clients import create_api_client
 from tests.support.wait import wait_for
 
 OTHER = f"sha256:{'e' * 64}"
 DRIFTED_IMAGE = f"registry.example.com/payments-api@{OTHER}"
 
 
-class Place:
+class SimulatedWatcher:
     """Feeds simulated watcher observations of staging into the live state."""
 
     def __init__(self, ground):
         self.ground = ground
-        self.waiting = PendingProblems()
+        self.waiting = ProblemGracePeriodTracker()
 
     @property
     def target(self):
@@ -55,13 +55,13 @@ class Place:
             key: since - timedelta(seconds=later) for key, since in self.waiting.since.items()
         }
         image = images[0].image if images else ""
-        specified = specified or SpecifiedImage(
+        specified = specified or WorkloadSpecImage(
             "Deployment", "api", "app", image, image.rpartition("@")[2]
         )
         workload = ObservedWorkload(
             "Deployment", "api", (specified,), is_degraded=short, is_stopped=not replicas
         )
-        observation = Observation(tuple(sorted(images)), (workload,) if workloads else ())
+        observation = NamespaceObservation(tuple(sorted(images)), (workload,) if workloads else ())
         record_live_state(self.target, ObservationResult(observation), self.waiting)
         return list(Finding.objects.unsettled().order_by("pk"))
 
@@ -81,12 +81,12 @@ def version(payments):
 
 @pytest.fixture
 def place(payments, version):
-    return Place(payments)
+    return SimulatedWatcher(payments)
 
 
-def by_hand(digest=OTHER):
+def drifted_spec(digest=OTHER):
     reference = f"registry.example.com/payments-api@{digest}"
-    return SpecifiedImage(
+    return WorkloadSpecImage(
         "Deployment", "api", "app", reference, digest, "kubectl-set", timezone.now()
     )
 
@@ -100,11 +100,11 @@ def test_approved_state_has_no_finding(place, version):
 
 
 def test_drift_is_detected_before_first_pod_starts(place, version):
-    (finding,) = place.see(image(version.digest), specified=by_hand())
+    (finding,) = place.see(image(version.digest), specified=drifted_spec())
     assert finding.kind == "changed_by_hand"
     assert "kubectl-set set api/app to" in finding.sentence
     assert finding.owner == factories.person("priya")
-    assert [finding] == place.see(image(OTHER), specified=by_hand(), later=60)
+    assert [finding] == place.see(image(OTHER), specified=drifted_spec(), later=60)
     assert place.see(image(version.digest)) == []
     finding.refresh_from_db()
     assert (finding.state, finding.comment) == ("settled", "The problem is no longer detected.")
@@ -123,7 +123,7 @@ def test_project_page_shows_in_sync_only_when_observed(place, version, client):
     acquire_leadership("a watcher")
     place.see(image(version.digest))
     assert "In sync" in page()
-    (finding,) = place.see(image(version.digest), specified=by_hand())
+    (finding,) = place.see(image(version.digest), specified=drifted_spec())
     assert "In sync" not in page()
     assert f'href="/findings/{finding.pk}/"' in page()
     place.see(image(version.digest))
@@ -140,20 +140,20 @@ def test_batch_limit_does_not_delay_drift_detection(place, version, monkeypatch)
     assert place.see(*images) == []
     assert kinds(place.see(*images, later=60)) == ["unbound"] * 2
     assert place.waiting.next_check_at <= timezone.now()
-    assert "changed_by_hand" in kinds(place.see(*images, specified=by_hand()))
-    assert len(place.see(*images, specified=by_hand())) == 5
+    assert "changed_by_hand" in kinds(place.see(*images, specified=drifted_spec()))
+    assert len(place.see(*images, specified=drifted_spec())) == 5
     assert place.waiting.next_check_at is None
 
 
 def test_new_drift_opens_new_finding(place, version):
-    (first,) = place.see(image(version.digest), specified=by_hand())
-    (second,) = place.see(image(version.digest), specified=by_hand(f"sha256:{'d' * 64}"))
+    (first,) = place.see(image(version.digest), specified=drifted_spec())
+    (second,) = place.see(image(version.digest), specified=drifted_spec(f"sha256:{'d' * 64}"))
     assert first.pk != second.pk
 
 
 def test_unapproved_pods_open_finding_after_grace_period(place, version):
     unapproved = image(OTHER)
-    specified = SpecifiedImage("Deployment", "api", "app", "", version.digest)
+    specified = WorkloadSpecImage("Deployment", "api", "app", "", version.digest)
     assert place.see(image(version.digest), unapproved, specified=specified) == []
     (finding,) = place.see(image(version.digest), unapproved, specified=specified, later=11)
     assert finding.kind == "not_approved"
@@ -168,7 +168,7 @@ def test_moved_tag_has_its_own_finding_kind(place, version):
 def test_rollout_between_tags_is_not_moved_tag(place, version):
     repository = "registry.example.com/payments-api"
     old_pod = image(f"sha256:{'d' * 64}", f"{repository}:hotfix-1")
-    specified = by_hand()
+    specified = drifted_spec()
     (finding,) = place.see(old_pod, image(OTHER, f"{repository}:hotfix-2"), specified=specified)
     assert finding.kind == "changed_by_hand"
 
@@ -215,23 +215,25 @@ def test_degraded_workload_opens_finding_after_a_minute(place, version):
 def test_no_findings_open_during_deployment(place, version):
     request = place.ground.request(place.ground.version())
     assert claim_deployment(request.number, worker="one")
-    assert place.see(image(version.digest), specified=by_hand()) == []
+    assert place.see(image(version.digest), specified=drifted_spec()) == []
 
 
 def test_accepted_finding_reopens_when_acceptance_expires(place, version):
-    (finding,) = place.see(image(version.digest), specified=by_hand())
+    (finding,) = place.see(image(version.digest), specified=drifted_spec())
     until = timezone.now() + timedelta(hours=1)
     accepted = accept_finding(finding, reason="A test.", until=until, by=factories.person("priya"))
     assert accepted.state == "accepted"
-    assert [finding.state for finding in place.see(image(OTHER), specified=by_hand())] == [
+    assert [finding.state for finding in place.see(image(OTHER), specified=drifted_spec())] == [
         "accepted"
     ]
     Finding.objects.update(accepted_until=timezone.now())
-    assert [finding.state for finding in place.see(image(OTHER), specified=by_hand())] == ["open"]
+    assert [finding.state for finding in place.see(image(OTHER), specified=drifted_spec())] == [
+        "open"
+    ]
 
 
 def test_accepting_requires_permission_reason_and_open_finding(place, version):
-    (finding,) = place.see(image(version.digest), specified=by_hand())
+    (finding,) = place.see(image(version.digest), specified=drifted_spec())
     with pytest.raises(NotPermitted):
         accept_finding(finding, reason="Why not.", by=factories.person("vera"))
     with pytest.raises(InvalidInput):
@@ -245,8 +247,8 @@ def test_accepting_requires_permission_reason_and_open_finding(place, version):
 
 
 def test_revert_drift_submits_rollback_request(place, version, api):
-    api.by_kubectl("api", DRIFTED_IMAGE, manager="kubectl-set")
-    (finding,) = place.see(image(version.digest), specified=by_hand())
+    api.kubectl_apply("api", DRIFTED_IMAGE, manager="kubectl-set")
+    (finding,) = place.see(image(version.digest), specified=drifted_spec())
     priya = factories.person("priya")
     request = revert_drift(finding, reason="Nobody asked for it.", by=priya)
     assert (request.kind, request.release.items.get().artifact_version) == ("rollback", version)
@@ -267,7 +269,7 @@ def test_revert_drift_submits_rollback_request(place, version, api):
 
 
 def test_adopt_live_state_submits_request_for_running_image(place, version):
-    (finding,) = place.see(image(OTHER), specified=by_hand())
+    (finding,) = place.see(image(OTHER), specified=drifted_spec())
     request = adopt_live_state(finding, reason="It mends the outage.", by=factories.admin())
     adopted = request.release.items.get().artifact_version
     assert (request.kind, adopted.digest) == ("promotion", OTHER)
@@ -277,21 +279,23 @@ def test_adopt_live_state_submits_request_for_running_image(place, version):
 
 
 def test_findings_api_lists_and_filters_by_visibility_and_kind(place, version):
-    (finding,) = place.see(image(version.digest), specified=by_hand())
-    vera = client_of(factories.person("vera"))
+    (finding,) = place.see(image(version.digest), specified=drifted_spec())
+    vera = create_api_client(factories.person("vera"))
     (row,) = vera.get("/api/v1/findings/?state=open&project=payments&kind=changed_by_hand").json()[
         "results"
     ]
     assert (row["id"], row["environment"], row["severity"]) == (finding.pk, "staging", "high")
     assert vera.get("/api/v1/findings/?kind=unbound").json()["results"] == []
-    assert client_of(factories.person("olga")).get("/api/v1/findings/").json()["results"] == []
+    assert (
+        create_api_client(factories.person("olga")).get("/api/v1/findings/").json()["results"] == []
+    )
     environment = vera.get("/api/v1/projects/payments/environments/staging/").json()
     assert [finding["id"] for finding in environment["findings"]] == [finding.pk]
     assert environment["observed"]["images"][0]["approved_by"]
 
 
 def test_adopt_form_warns_user_who_cannot_register_images(place, version, client):
-    (finding,) = place.see(image(version.digest), specified=by_hand())
+    (finding,) = place.see(image(version.digest), specified=drifted_spec())
     factories.member("olga", place.ground.project, "operator")
     pages = []
     for username in ("olga", "priya"):
@@ -303,7 +307,7 @@ def test_adopt_form_warns_user_who_cannot_register_images(place, version, client
 
 def test_finding_appears_in_operator_inbox_and_on_pages(place, version):
     before = count_pending_tasks(factories.person("priya"))
-    (finding,) = place.see(image(version.digest), specified=by_hand())
+    (finding,) = place.see(image(version.digest), specified=drifted_spec())
     assert count_pending_tasks(factories.person("priya")) == before + 1
     browser = Client()
     browser.force_login(factories.person("priya"))
@@ -322,7 +326,7 @@ def test_watcher_detects_drift_within_two_seconds(place, version, api):
         wait_for(
             lambda: watcher.run_once() or all(e.last_recorded for e in watcher._watched.values())
         )
-        api.by_kubectl("api", DRIFTED_IMAGE, manager="kubectl-set")
+        api.kubectl_apply("api", DRIFTED_IMAGE, manager="kubectl-set")
         started = timezone.now()
         wait_for(lambda: watcher.run_once() or Finding.objects.open().exists(), every=0.02)
         assert timezone.now() - started < timedelta(seconds=2)
@@ -344,9 +348,9 @@ def test_unknown_digest_opens_no_finding(place, version):
 
 
 def test_finding_page_shows_only_its_own_history(place, version, client):
-    place.see(image(version.digest), specified=by_hand(f"sha256:{'d' * 64}"))
+    place.see(image(version.digest), specified=drifted_spec(f"sha256:{'d' * 64}"))
     place.see(image(version.digest))
-    (finding,) = place.see(image(version.digest), specified=by_hand())
+    (finding,) = place.see(image(version.digest), specified=drifted_spec())
     accept_finding(finding, reason="Until Monday.", by=factories.person("priya"))
     place.see(image(version.digest))
     client.force_login(factories.person("vera"))

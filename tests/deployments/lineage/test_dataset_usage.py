@@ -8,11 +8,11 @@ from django.test.utils import CaptureQueriesContext
 from django.urls import reverse
 
 from catalog.models import User
-from deployments.lineage.dataset_usage import PAGE_LIMIT, get_dataset_usage
+from deployments.lineage.dataset_usage import MAX_PAGE_RESULTS, get_dataset_usage
 from deployments.lineage.dataset_versions import find_dataset_versions, get_digest_forms, is_digest
 from models_registry.models import Intake, ModelVersion
 from releases.actions.add_evidence import add_evidence
-from tests.releases.model_review.test_comparison import model, serve
+from tests.releases.model_review.test_comparison import mark_deployed, model
 from tests.releases.model_review.test_data_changes import ONE, TWO, lock
 
 THREE = "3" * 32
@@ -41,7 +41,7 @@ def train_model(scene, md5=ONE, artifact="credit"):
     return version
 
 
-def get_usage(scene, digest=BAD, limit=PAGE_LIMIT):
+def get_usage(scene, digest=BAD, limit=MAX_PAGE_RESULTS):
     return get_dataset_usage(digest, reader=scene.admin, limit=limit)
 
 
@@ -56,7 +56,7 @@ def deployed_to(usage):
 def test_deployed_model_is_found_by_dataset_digest(scene):
     version = train_model(scene)
     train_model(scene, TWO, "fraud")
-    deployment = serve(scene, version)
+    deployment = mark_deployed(scene, version)
     usage = get_usage(scene)
     assert names(usage) == [str(version)]
     (serving,) = usage.serving
@@ -67,8 +67,8 @@ def test_deployed_model_is_found_by_dataset_digest(scene):
 
 def test_replaced_version_is_listed_but_not_deployed(scene):
     old = train_model(scene)
-    serve(scene, old)
-    serve(scene, train_model(scene, TWO))
+    mark_deployed(scene, old)
+    mark_deployed(scene, train_model(scene, TWO))
     usage = get_usage(scene)
     assert (names(usage), deployed_to(usage)) == ([str(old)], [])
 
@@ -108,7 +108,7 @@ def test_derived_datasets_are_followed_across_pipelines(scene):
     scene.evidence(first, pipeline(ONE, TWO), kind="dvc")
     scene.evidence(second, pipeline(TWO, THREE, name="second"), kind="dvc")
     scene.evidence(third, lock(THREE, path="bought"), kind="dvc")
-    serve(scene, third)
+    mark_deployed(scene, third)
     usage = get_usage(scene)
     assert set(names(usage)) == {str(first), str(second), str(third)}
     assert deployed_to(usage) == [(str(third), "staging")]
@@ -131,15 +131,15 @@ def test_release_report_applies_only_within_that_release(scene):
     version, image = model(scene, datasets=[]), scene.version("api")
     bad = scene.release(version, image, tested=False)
     add_evidence(bad, kind="dvc", stream=io.BytesIO(lock(ONE)), by=scene.admin)
-    serve(scene, version)
+    mark_deployed(scene, version)
     assert (names(get_usage(scene)), deployed_to(get_usage(scene))) == ([str(version)], [])
-    serve(scene, release=bad)
+    mark_deployed(scene, release=bad)
     assert deployed_to(get_usage(scene)) == [(str(version), "staging")]
 
 
 def test_superseded_release_report_is_ignored(scene):
     version = model(scene, artifact="credit", datasets=[])
-    release = serve(scene, version).change_request.release
+    release = mark_deployed(scene, version).change_request.release
     scene.evidence(release, lock(ONE), kind="dvc")
     assert names(get_usage(scene)) == [str(version)]
     scene.evidence(release, lock(TWO), kind="dvc")
@@ -151,7 +151,7 @@ def test_superseded_release_report_is_ignored(scene):
 
 def test_pending_request_is_listed_until_it_ends(scene):
     version = train_model(scene)
-    scene.in_force(scene.production, gates=[], approvals=[])
+    scene.use_policy(scene.production, gates=[], approvals=[])
     request = scene.request(scene.release(version, tested=False), scene.production)
     (pending,) = get_usage(scene).coming
     assert (pending.label, pending.environment, pending.names) == (
@@ -165,7 +165,7 @@ def test_pending_request_is_listed_until_it_ends(scene):
 
 def test_limit_keeps_deployed_versions_and_reports_truncation(scene):
     oldest = train_model(scene)
-    serve(scene, oldest)
+    mark_deployed(scene, oldest)
     rest = [train_model(scene) for _ in range(3)]
     usage = get_usage(scene, limit=1)
     assert names(usage) == [str(rest[-1]), str(oldest)]
@@ -176,7 +176,7 @@ def test_limit_keeps_deployed_versions_and_reports_truncation(scene):
 
 def test_dataset_artifact_is_found_by_its_own_digest(scene):
     loans = scene.version("loans", kind="dataset")
-    serve(scene, loans)
+    mark_deployed(scene, loans)
     usage = get_usage(scene, loans.digest)
     assert usage.serving[0].use.through == ["the dataset itself, registered as an artifact"]
 
@@ -184,10 +184,10 @@ def test_dataset_artifact_is_found_by_its_own_digest(scene):
 def test_usage_is_limited_to_visible_projects(scene):
     version = model(scene, datasets=[])
     scene.evidence(version, pipeline(ONE, TWO), kind="dvc")
-    serve(scene, version)
+    mark_deployed(scene, version)
     assert get_usage(scene).prepared
     stranger = User.objects.create_user("olga", "olga@example.com", full_name="Olga")
-    usage = get_dataset_usage(BAD, reader=stranger, limit=PAGE_LIMIT)
+    usage = get_dataset_usage(BAD, reader=stranger, limit=MAX_PAGE_RESULTS)
     assert not (usage.versions or usage.serving or usage.coming or usage.prepared or usage.names)
     assert find_dataset_versions("data/loans.parquet", reader=stranger, limit=9) == []
 
@@ -205,11 +205,11 @@ def test_query_count_is_constant(scene):
             get_usage(scene)
         return len(queries)
 
-    serve(scene, train_model(scene))
+    mark_deployed(scene, train_model(scene))
     scene.request(scene.release(train_model(scene), tested=False))
     baseline = count_queries()
     for number in range(3):
-        serve(scene, train_model(scene, artifact=f"m{number}"))
+        mark_deployed(scene, train_model(scene, artifact=f"m{number}"))
         scene.request(scene.release(train_model(scene), tested=False))
     assert count_queries() == baseline
 
@@ -235,12 +235,12 @@ def test_page_lists_versions_for_name_that_looks_like_digest(scene, client):
 
 def test_request_in_unknown_state_is_listed_as_pending(scene, monkeypatch):
     from deployments.lineage import dataset_usage  # noqa: PLC0415 -- patched by this test
-    from deployments.live_state.deployed_versions import DeployedState, UnknownState  # noqa: PLC0415 -- patched by this test
+    from deployments.live_state.deployed_versions import DeployedState, UnknownDeploymentState  # noqa: PLC0415 -- patched by this test
 
     request = scene.request(scene.release(train_model(scene), tested=False))
     type(request).objects.filter(pk=request.pk).update(state="errored")
     assert get_usage(scene).coming == []
-    unknown = UnknownState(number=request.number, artifacts=("credit",))
+    unknown = UnknownDeploymentState(number=request.number, artifacts=("credit",))
     monkeypatch.setattr(
         dataset_usage,
         "get_deployed_states",
@@ -260,7 +260,7 @@ def test_digest_forms_do_not_mix_algorithms():
 
 def test_page_searches_by_digest_and_by_name(scene, client):
     version = train_model(scene)
-    serve(scene, version)
+    mark_deployed(scene, version)
     client.force_login(scene.admin)
     page = reverse("deployments:data")
     assert "Search for a dataset" in client.get(page).content.decode()

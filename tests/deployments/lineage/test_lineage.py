@@ -18,12 +18,12 @@ from deployments.lineage.graph import (
     ReleaseInfo,
     TrainingRun,
     VersionInfo,
+    build_dataset_node_id,
     build_graph,
-    dataset_id,
 )
 from deployments.lineage.layout import MAX_ROWS, layout_graph
 from deployments.lineage.queries import (
-    PAGE_LIMITS,
+    PAGE_GRAPH_LIMITS,
     GraphLimits,
     get_environment_lineage,
     get_model_version_lineage,
@@ -33,7 +33,7 @@ from deployments.models import DeploymentState
 from models_registry.models import Intake, ModelVersion
 from releases.actions.add_evidence import add_evidence
 from releases.model_review.comparison.datasets import Dataset, DatasetDigest
-from tests.releases.model_review.test_comparison import model, serve
+from tests.releases.model_review.test_comparison import mark_deployed, model
 from tests.releases.model_review.test_data_changes import ONE, TWO, lock
 
 NOW = "2026-11-01T00:00:00Z"
@@ -142,7 +142,7 @@ def test_same_dataset_version_is_one_node():
     other = version_info(data("loans"), id="version:2", name="fraud 2", pk=2)
     graph = build_graph(LineageData(versions=[credit, other]))
     assert len(graph.nodes_of_kind(NodeKind.DATASET)) == 1
-    assert dataset_id(data("loans")) != dataset_id(data("loans", digest=TWO))
+    assert build_dataset_node_id(data("loans")) != build_dataset_node_id(data("loans", digest=TWO))
 
 
 def test_other_release_items_are_not_marked_live():
@@ -208,7 +208,7 @@ def trained(scene, artifact="credit", md5=ONE):
     return version
 
 
-def get_lineage(scene, version, limits=PAGE_LIMITS):
+def get_lineage(scene, version, limits=PAGE_GRAPH_LIMITS):
     return get_version_lineage(version, limits=limits)
 
 
@@ -218,7 +218,7 @@ def states(graph):
 
 def test_version_links_its_data_to_its_deployment(scene):
     version, image = trained(scene), scene.version("api")
-    deployment = serve(scene, version, image)
+    deployment = mark_deployed(scene, version, image)
     graph = get_lineage(scene, version)
     run, loans = graph.nodes_of_kind(NodeKind.RUN)[0].name, "data/loans.parquet"
     release = deployment.change_request.release.version
@@ -234,8 +234,8 @@ def test_version_links_its_data_to_its_deployment(scene):
 
 def test_version_is_replaced_only_by_successful_deployment(scene):
     version = trained(scene)
-    first = serve(scene, version)
-    second = serve(scene, trained(scene))
+    first = mark_deployed(scene, version)
+    second = mark_deployed(scene, trained(scene))
     assert states(get_lineage(scene, version)) == {first.change_request.label: "replaced"}
     type(second).objects.filter(pk=second.pk).update(state=DeploymentState.FAILED)
     assert states(get_lineage(scene, version)) == {first.change_request.label: "serving"}
@@ -243,8 +243,8 @@ def test_version_is_replaced_only_by_successful_deployment(scene):
 
 def test_later_failed_attempt_does_not_hide_live_deployment(scene):
     version = trained(scene)
-    first = serve(scene, version)
-    again = serve(scene, release=first.change_request.release)
+    first = mark_deployed(scene, version)
+    again = mark_deployed(scene, release=first.change_request.release)
     type(again).objects.filter(pk=again.pk).update(state=DeploymentState.FAILED)
     assert states(get_lineage(scene, version)) == {first.change_request.label: "serving"}
 
@@ -252,20 +252,20 @@ def test_later_failed_attempt_does_not_hide_live_deployment(scene):
 def test_environment_lineage_covers_all_deployed_versions(scene):
     old, new = trained(scene), trained(scene, md5=TWO)
     other, image = trained(scene, "fraud"), scene.version("api")
-    serve(scene, old, other)
-    serve(scene, new, image)
-    graph = get_environment_lineage(scene.staging, limits=PAGE_LIMITS)
+    mark_deployed(scene, old, other)
+    mark_deployed(scene, new, image)
+    graph = get_environment_lineage(scene.staging, limits=PAGE_GRAPH_LIMITS)
     assert {node.name for node in graph.nodes_of_kind(NodeKind.VERSION)} == {str(new), str(image)}
     assert {node.digest for node in graph.nodes_of_kind(NodeKind.DATASET)} == {f"md5:{TWO}"}
     assert all(node.is_live for node in graph.nodes)
-    empty = get_environment_lineage(scene.production, limits=PAGE_LIMITS)
+    empty = get_environment_lineage(scene.production, limits=PAGE_GRAPH_LIMITS)
     assert empty.remarks == ["Nothing has been deployed to production yet."]
 
 
 def test_truncation_is_reported(scene):
     version = trained(scene)
     images = [scene.version(f"api-{n}") for n in range(3)]
-    deployed_release = serve(scene, version, *images).change_request.release.version
+    deployed_release = mark_deployed(scene, version, *images).change_request.release.version
     for _ in range(3):
         scene.release(version, tested=False)
     graph = get_lineage(
@@ -285,17 +285,17 @@ def test_truncation_is_reported(scene):
 
 def test_query_count_is_constant(scene):
     version = trained(scene)
-    serve(scene, version)
+    mark_deployed(scene, version)
 
     def count_queries():
         with CaptureQueriesContext(connection) as queries:
             get_lineage(scene, version)
-            get_environment_lineage(scene.staging, limits=PAGE_LIMITS)
+            get_environment_lineage(scene.staging, limits=PAGE_GRAPH_LIMITS)
         return len(queries)
 
     baseline = count_queries()
     for number in range(3):
-        serve(scene, version, trained(scene, f"m{number}"), scene.version(f"api-{number}"))
+        mark_deployed(scene, version, trained(scene, f"m{number}"), scene.version(f"api-{number}"))
     assert count_queries() == baseline
     assert baseline <= 20
 
@@ -307,7 +307,7 @@ def test_version_without_digest_shows_only_its_origin(scene):
         model=record.model, number=99, intake=Intake.WAITING, datasets=[], run_id="1" * 32
     )
     waiting.save()
-    graph = get_model_version_lineage(waiting, limits=PAGE_LIMITS)
+    graph = get_model_version_lineage(waiting, limits=PAGE_GRAPH_LIMITS)
     assert [node.kind for node in graph.nodes] == [NodeKind.RUN, NodeKind.VERSION]
     assert (
         graph.remarks[-1] == "The version cannot be added to a release until its digest is known."
@@ -323,7 +323,7 @@ def test_dataset_node_links_to_usage_page(scene):
 def test_release_report_links_dataset_to_release(scene):
     version = model(scene, datasets=[])
     version.artifact.project = scene.project
-    deployment = serve(scene, version)
+    deployment = mark_deployed(scene, version)
     release = deployment.change_request.release
     add_evidence(release, kind="dvc", stream=io.BytesIO(lock(ONE)), by=scene.admin)
     graph = get_lineage(scene, version)

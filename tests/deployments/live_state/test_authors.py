@@ -32,8 +32,8 @@ def scenario(ground):
     """Manual environments that need one engineer's approval. ``dana`` and ``tom`` are developers."""
     factories.member("omar", ground.project, "operator")
     factories.member("dana", ground.project, "developer")
-    ground.reached_by("manual")
-    ground.reached_by("manual", ground.production)
+    ground.set_executor("manual")
+    ground.set_executor("manual", ground.production)
     ground.policy("one-engineer", approvals=[ENGINEERING])
     return ground
 

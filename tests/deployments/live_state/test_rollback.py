@@ -10,7 +10,7 @@ from releases.actions.reevaluate import reevaluate
 from releases.actions.unpin import unpin_environment
 from tests import factories
 from tests.deployments.scenario import run
-from tests.support.api_clients import client_of
+from tests.support.api_clients import create_api_client
 
 PATH = "/api/v1/projects/payments/environments/staging/"
 
@@ -27,10 +27,10 @@ def two(payments):
 @pytest.fixture
 def rolled_back(payments, two):
     """The request that rolled staging back to the first version."""
-    priya = client_of(factories.person("priya"))
+    priya = create_api_client(factories.person("priya"))
     response = priya.post(f"{PATH}rollback/", {"reason": "It fails."})
     assert response.status_code == 201, response.json()
-    request = payments.looked_at(response.json()["number"])
+    request = payments.complete_dry_run(response.json()["number"])
     assert run(request).state == "succeeded"
     return request
 
@@ -40,7 +40,7 @@ def test_rollback_defaults_to_previous_release_and_pins_environment(
 ):
     assert rolled_back.kind == "rollback"
     assert api.digests() == {two[0].digest}
-    environment = client_of(factories.person("vera")).get(PATH).json()
+    environment = create_api_client(factories.person("vera")).get(PATH).json()
     assert environment["pinned"]["change_request"] == rolled_back.number
 
 
@@ -64,7 +64,7 @@ def test_rollback_can_have_its_own_approval_rules(payments, two):
     rule = {"name": "on-call", "title": "On call", "roles": ["release-manager"], "required": 1}
     payments.policy("one-signs-back", rollback={"approvals": [rule]})
     request = roll_back(payments.staging, reason="It fails.", by=factories.person("tom"))
-    request = payments.looked_at(request.number)
+    request = payments.complete_dry_run(request.number)
     assert request.state == "awaiting_approval"
     assert [rule["name"] for rule in request.rules] == ["on-call"]
     assert payments.asked().state in {"queued", "scheduled"}

@@ -14,16 +14,16 @@ from releases.actions.reevaluate import reevaluate
 from releases.actions.save_policy_version import save_policy_version
 from releases.models import ChangeRequest
 from tests import factories
-from tests.deployments.scenario import NOBODY_SIGNS, run
+from tests.deployments.scenario import NO_APPROVALS_POLICY, run
 
 
 @pytest.fixture
 def soaking(ground):
     """Production requires 24 hours of soak time in staging."""
     factories.member("omar", ground.project, "operator")
-    ground.reached_by("manual")
+    ground.set_executor("manual")
     admin = factories.admin()
-    document = {**NOBODY_SIGNS, "requires": {"verified_in": ["staging"], "soak_hours": 24}}
+    document = {**NO_APPROVALS_POLICY, "requires": {"verified_in": ["staging"], "soak_hours": 24}}
     draft = save_policy_version(create_policy(name="soak", by=admin), document=document, by=admin)
     activate_policy(ground.production, publish_policy(draft, by=admin), by=admin)
     return ground

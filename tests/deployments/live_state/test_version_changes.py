@@ -26,7 +26,7 @@ SECURITY = {"name": "security", "title": "Security", "roles": ["security"], "req
 def scenario(ground):
     """Manual staging where every change needs Sofia's approval."""
     factories.member("omar", ground.project, "operator")
-    ground.reached_by("manual")
+    ground.set_executor("manual")
     ground.policy("security-signs", approvals=[SECURITY])
     return ground
 
@@ -158,7 +158,7 @@ def test_statement_loaded_before_hotfix_cannot_be_approved(scenario):
 
 def test_older_release_without_approval_rules_is_blocked_until_resubmitted(ground):
     factories.member("omar", ground.project, "operator")
-    ground.reached_by("manual")
+    ground.set_executor("manual")
     older = ground.version(version="1.2")
     late = ground.asked(older, not_before=tonight())
     assert late.state == "scheduled"

@@ -13,7 +13,7 @@ from deployments.observation.objects import get_pod_owner
 from deployments.runner.watcher import WatcherProcess, acquire_leadership
 from tests import factories
 from tests.deployments.scenario import run
-from tests.support.api_clients import client_of
+from tests.support.api_clients import create_api_client
 from tests.support.wait import wait_for
 
 ONE = f"registry.example.com/api@sha256:{'1' * 64}"
@@ -44,22 +44,22 @@ def digests(state):
 
 
 def test_watcher_records_live_state_and_later_changes(payments, api, watcher):
-    api.by_kubectl("api", ONE)
+    api.kubectl_apply("api", ONE)
     state = wait_for_state(watcher, payments.staging, lambda state: digests(state) == {"1"})
     assert [(image.place, image.image) for image in state.images] == [("api/app", ONE)]
     assert state.is_known
-    api.by_kubectl("api", OTHER)
+    api.kubectl_apply("api", OTHER)
     wait_for_state(watcher, payments.staging, lambda state: digests(state) == {"2"})
     event = Event.objects.filter(type="deployments.seen_running").order_by("-id").first()
     assert event.stream == payments.staging.audit_stream
 
 
 def test_no_snapshot_is_written_while_images_are_unchanged(payments, api, watcher):
-    api.by_kubectl("api", ONE)
+    api.kubectl_apply("api", ONE)
     wait_for_state(watcher, payments.staging, lambda state: digests(state) == {"1"})
     count = Snapshot.objects.count()
     pods = api.running().containers
-    api.by_kubectl("api", ONE, replicas=4)
+    api.kubectl_apply("api", ONE, replicas=4)
     wait_for(lambda: len(api.running().containers) > len(pods))
     for _ in range(5):
         watcher.run_once()
@@ -78,7 +78,7 @@ def test_no_snapshot_is_written_while_images_are_unchanged(payments, api, watche
 
 
 def test_state_is_unknown_during_outage_and_recovers(payments, api, watcher):
-    api.by_kubectl("api", ONE)
+    api.kubectl_apply("api", ONE)
     wait_for_state(watcher, payments.staging, lambda state: digests(state) == {"1"})
     api.fault("error", status=500, message="etcd has no leader")
     unknown = wait_for_state(watcher, payments.staging, lambda state: not state.is_known)
@@ -92,7 +92,7 @@ def test_state_is_unknown_during_outage_and_recovers(payments, api, watcher):
     ("status", "expected"), [(403, "denied Gatehouse access"), (401, "credentials")]
 )
 def test_lost_access_during_watch_is_reported(payments, api, watcher, status, expected):
-    api.by_kubectl("api", ONE)
+    api.kubectl_apply("api", ONE)
     wait_for_state(watcher, payments.staging, lambda state: digests(state) == {"1"})
     api.fault("error", status=status, path="/pods")
     unknown = wait_for_state(watcher, payments.staging, lambda state: not state.is_known)
@@ -108,10 +108,10 @@ def test_hanging_api_server_makes_state_unknown(payments, api, watcher, settings
 
 
 def test_watcher_relists_after_history_is_compacted(payments, api, watcher):
-    api.by_kubectl("api", ONE)
+    api.kubectl_apply("api", ONE)
     wait_for_state(watcher, payments.staging, lambda state: digests(state) == {"1"})
     api.forget()
-    api.by_kubectl("api", OTHER)
+    api.kubectl_apply("api", OTHER)
     api.forget()
     wait_for_state(watcher, payments.staging, lambda state: digests(state) == {"2"})
 
@@ -136,7 +136,7 @@ def test_only_one_watcher_holds_leadership(db):
 
 
 def test_gap_between_watchers_is_recorded_as_unknown(payments, api, watcher):
-    api.by_kubectl("api", ONE)
+    api.kubectl_apply("api", ONE)
     wait_for_state(watcher, payments.staging, lambda state: digests(state) == {"1"})
     ended = timezone.now()
     Watcher.objects.update(lease_until=ended)
@@ -178,7 +178,7 @@ def test_pod_owner_is_top_level_workload(live, workload):
 
 
 def test_snapshots_can_be_queried_by_timestamp(payments):
-    vera = client_of(factories.person("vera"))
+    vera = create_api_client(factories.person("vera"))
     path = "/api/v1/projects/payments/environments/staging/snapshots/"
     now = timezone.now()
     for hours in (3, 2, 1):
@@ -190,4 +190,4 @@ def test_snapshots_can_be_queried_by_timestamp(payments):
     (snapshot,) = vera.get(path, {"at": timestamp}).json()["results"]
     assert snapshot["at"] == (now - timedelta(hours=2)).isoformat().replace("+00:00", "Z")
     assert vera.get(path, {"at": "yesterday"}).status_code == 400
-    assert client_of(factories.person("olga")).get(path).status_code == 404
+    assert create_api_client(factories.person("olga")).get(path).status_code == 404

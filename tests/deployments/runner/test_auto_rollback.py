@@ -13,11 +13,11 @@ from deployments.live_state.rollback import get_active_pin
 from deployments.models import Deployment
 from deployments.runner.auto_rollback import submit_auto_rollback
 from models_registry.models import Finding
-from releases.actions.create_period import create_period
+from releases.actions.create_period import create_calendar_period
 from releases.changes.list_rows import get_change_request_url
 from releases.models import ChangeRequest
 from tests import factories
-from tests.deployments.scenario import Ground, abandon, run
+from tests.deployments.scenario import DeploymentScenario, expire_lease, run
 from tests.deployments.webhook_receiver import Receiver
 
 AUTO_ROLLBACK = {"approvals": [], "after_failed_verification": True}
@@ -32,7 +32,7 @@ def health():
     receiver.stop()
 
 
-def enable_auto_rollback(ground: Ground, api, health) -> Ground:
+def enable_auto_rollback(ground: DeploymentScenario, api, health) -> DeploymentScenario:
     """Give staging a health check and a policy with automatic rollback."""
     check = {"kind": "http", "address": health.url, "name": "Health", "minutes": 0}
     ground.on_cluster(api.url, checks=[check])
@@ -74,7 +74,7 @@ def test_auto_rollback_is_submitted_once_deployed_and_pinned(payments, api, heal
         get_system_user(),
     )
     assert "Health: The check failed. The URL returned HTTP 503." in rollback.reason
-    assert run(payments.looked_at(rollback.number)).state == "succeeded"
+    assert run(payments.complete_dry_run(rollback.number)).state == "succeeded"
     assert api.digests() == {before.digest}
     assert get_active_pin(payments.staging).change_request == rollback
     assert resubmit_rollback(deployment) == [rollback]
@@ -121,9 +121,9 @@ def test_auto_rollback_is_superseded_by_earlier_deployment(payments, health):
         second.number, worker="celery@one"
     )  # a queued rollback would go first
     [rollback] = resubmit_rollback(deployment)
-    rollback = payments.looked_at(rollback.number)
+    rollback = payments.complete_dry_run(rollback.number)
     assert rollback.state == "queued"
-    abandon(started.deployment)
+    expire_lease(started.deployment)
     assert run(second).state == "succeeded"
     assert run(rollback) is None
     assert (rollback.state, get_active_pin(payments.staging)) == ("superseded", None)
@@ -159,9 +159,9 @@ def test_freeze_blocks_auto_rollback(payments, health):
     run(payments.request())
     deployment = deploy_unhealthy(payments, health)
     details = {"name": "Year end", "reason": "Stop.", "projects": [payments.project]}
-    create_period("freeze", **details, by=factories.person("priya"))
+    create_calendar_period("freeze", **details, by=factories.person("priya"))
     [rollback] = resubmit_rollback(deployment)
-    rollback = payments.looked_at(rollback.number)
+    rollback = payments.complete_dry_run(rollback.number)
     assert rollback.state == "scheduled"
     assert "Year end" in rollback.held_by[0]
 

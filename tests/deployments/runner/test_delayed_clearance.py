@@ -3,7 +3,7 @@
 import pytest
 
 from deployments.live_state.rollback import roll_back
-from releases.actions.create_period import create_period
+from releases.actions.create_period import create_calendar_period
 from tests import factories
 from tests.deployments.scenario import run
 from tests.deployments.webhook_receiver import Receiver
@@ -11,7 +11,7 @@ from tests.deployments.webhook_receiver import Receiver
 
 def start_freeze(ground):
     details = {"name": "Incident", "reason": "Stop.", "projects": [ground.project]}
-    create_period("freeze", **details, under_way="finish", by=factories.person("priya"))
+    create_calendar_period("freeze", **details, under_way="finish", by=factories.person("priya"))
 
 
 @pytest.fixture
@@ -19,7 +19,7 @@ def receiver(ground, settings, tmp_path):
     receiver = Receiver()
     settings.WEBHOOK_SECRETS_DIR = str(tmp_path)
     (tmp_path / "payments").write_text("0123456789abcdef0123456789abcdef")
-    ground.reached_by("webhook", webhook_url=receiver.url, webhook_secret="payments")
+    ground.set_executor("webhook", webhook_url=receiver.url, webhook_secret="payments")
     yield receiver
     receiver.stop()
 
@@ -40,7 +40,7 @@ def test_delayed_rollback_is_still_cleared(payments, api):
     for _ in range(2):
         run(payments.request())
     rollback = roll_back(payments.staging, reason="Errors.", by=factories.person("priya"))
-    rollback = payments.looked_at(rollback.number)
+    rollback = payments.complete_dry_run(rollback.number)
     api.fault("error", status=503, requests=1)
     assert run(rollback).tries == 1
     deployment = run(rollback)

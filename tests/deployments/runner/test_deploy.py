@@ -4,7 +4,7 @@ import pytest
 
 from audit.models import Event
 from deployments.models import Deployment
-from tests.deployments.scenario import abandon, run, steps_of
+from tests.deployments.scenario import expire_lease, get_step_states, run
 
 ALL_STEPS_DONE = [("plan", "done"), ("apply", "done"), ("roll_out", "done"), ("verify", "done")]
 
@@ -15,7 +15,7 @@ def test_approved_release_is_deployed_by_digest(payments, api):
     deployment = run(change_request)
     assert change_request.state == "deployed", deployment.reason
     assert deployment.state == "succeeded"
-    assert steps_of(deployment) == ALL_STEPS_DONE
+    assert get_step_states(deployment) == ALL_STEPS_DONE
     assert api.digests() == {version.digest}
 
 
@@ -81,7 +81,7 @@ def test_workloads_outside_release_are_unchanged(payments, api):
 
 
 def test_only_image_of_adopted_workload_is_changed(ground, api):
-    api.by_kubectl("api", "registry.example.com/payments-api:old", replicas=2)
+    api.kubectl_apply("api", "registry.example.com/payments-api:old", replicas=2)
     ground.on_cluster(api.url)
     ground.bind(adopt=True)
     version = ground.version()
@@ -122,10 +122,10 @@ def test_another_worker_resumes_after_any_step(payments, api, monkeypatch, step)
     assert (
         run(change_request, "celery@two").state == "running"
     )  # the first worker's lease is still valid
-    abandon(deployment)
+    expire_lease(deployment)
     deployment = run(change_request, "celery@two")
     assert deployment.state == "succeeded"
-    assert steps_of(deployment) == ALL_STEPS_DONE
+    assert get_step_states(deployment) == ALL_STEPS_DONE
     assert api.digests() == {version.digest}
     types = list(Event.objects.order_by("pk").values_list("type", flat=True))
     assert types.count("deployments.taken_over") == 1

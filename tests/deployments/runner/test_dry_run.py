@@ -9,7 +9,7 @@ from django.utils import timezone
 from deployments.actions.add_binding import BindingSpec, add_binding
 from deployments.actions.claim_dry_run import claim_dry_run
 from deployments.actions.record_dry_run import record_dry_run
-from deployments.lifecycle.queue import due_dry_runs
+from deployments.lifecycle.queue import find_due_dry_runs
 from deployments.runner.dry_run import dry_run
 from deployments.tasks import sweep
 from releases.actions.approve import approve
@@ -20,7 +20,7 @@ from releases.models import ChangeRequest
 from releases.tasks import reevaluate
 from tests import factories
 from tests.deployments.scenario import run
-from tests.support.api_clients import client_of
+from tests.support.api_clients import create_api_client
 
 ONE_APPROVAL = {
     "approvals": [{"name": "devs", "title": "Devs", "roles": ["developer"], "required": 1}]
@@ -182,7 +182,7 @@ def test_sweep_enqueues_dry_run_and_only_one_worker_claims_it(scenario, monkeypa
     assert enqueued == [change_request.number]
     assert claim_dry_run(change_request.number)
     assert claim_dry_run(change_request.number) is None
-    assert due_dry_runs() == []
+    assert find_due_dry_runs() == []
 
 
 def test_late_worker_does_not_overwrite_newer_result(scenario):
@@ -195,7 +195,7 @@ def test_late_worker_does_not_overwrite_newer_result(scenario):
 
 
 def test_manual_target_has_no_dry_run(ground):
-    ground.reached_by("manual")
+    ground.set_executor("manual")
     change_request = submitted(ground)
     assert (change_request.state, change_request.dry_run) == ("queued", {})
 
@@ -203,7 +203,7 @@ def test_manual_target_has_no_dry_run(ground):
 def test_missing_webhook_secret_blocks_request(ground, settings, tmp_path):
     settings.WEBHOOK_SECRETS_DIR = str(tmp_path)
     settings.OUTGOING_ALLOWED_HOSTS = ["127.0.0.1"]
-    ground.reached_by("webhook", webhook_url="http://127.0.0.1:1/x", webhook_secret="payments")
+    ground.set_executor("webhook", webhook_url="http://127.0.0.1:1/x", webhook_secret="payments")
     change_request = perform_dry_run(submitted(ground))
     assert change_request.state == "blocked"
     assert "cannot be signed" in change_request.blocking[0]
@@ -215,7 +215,7 @@ def test_approve_endpoint_waits_for_pending_dry_run(scenario, monkeypatch):
     change_request = submitted(scenario)
     path = f"/api/v1/change-requests/{change_request.number}/approve/"
     payload = {"statement_digest": change_request.statement.digest}
-    tom = client_of(factories.person("tom"))
+    tom = create_api_client(factories.person("tom"))
     monkeypatch.setattr(verdict, "DRY_RUN_WAIT_SECONDS", 0.1)
     assert tom.post(path, payload).status_code == 409
     # A worker performs the dry run while the API call waits.
@@ -225,7 +225,7 @@ def test_approve_endpoint_waits_for_pending_dry_run(scenario, monkeypatch):
 
 def test_dry_run_result_is_shown_in_api_and_on_page(scenario, client):
     change_request = perform_dry_run(submitted(scenario))
-    document = client_of(factories.person("vera")).get(
+    document = create_api_client(factories.person("vera")).get(
         f"/api/v1/change-requests/{change_request.number}/"
     )
     assert document.json()["dry_run"]["result"] == "accepted"

@@ -9,7 +9,7 @@ from deployments.executors.kubernetes import timeouts
 from deployments.live_state.deployed_versions import get_deployed_state
 from deployments.runner.deploy import run_deployment
 from releases.models import ChangeKind
-from tests.deployments.executors.kubernetes.test_workloads import make
+from tests.deployments.executors.kubernetes.test_workloads import create_workload
 from tests.deployments.scenario import NAMESPACE, call, run
 from tests.support.wait import wait_for
 
@@ -24,7 +24,7 @@ def deploy_good_release(ground, api, kind):
     else:
         ground.bind(workload_kind=kind, adopt=True)
         if kind != "Deployment":
-            make(api, kind)
+            create_workload(api, kind)
         version = ground.version()
     deployment = run(ground.request(version))
     assert deployment.state == "succeeded", deployment.reason

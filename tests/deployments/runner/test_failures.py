@@ -4,7 +4,7 @@ import pytest
 
 from audit.models import Event
 from deployments.actions.remove_binding import remove_binding
-from tests.deployments.scenario import abandon, run, steps_of
+from tests.deployments.scenario import expire_lease, get_step_states, run
 
 
 def deploy_good_version(ground):
@@ -46,7 +46,7 @@ def test_steps_show_failure_and_rollback(payments, api):
     bad = payments.version()
     api.fault("crash_loop", digest=bad.digest, exit_code=3)
     deployment = run(payments.request(bad))
-    assert steps_of(deployment) == [
+    assert get_step_states(deployment) == [
         ("plan", "done"),
         ("apply", "done"),
         ("roll_out", "failed"),
@@ -146,7 +146,7 @@ def test_pod_with_unapproved_digest_fails_verification(payments, api):
     deployment = run(change_request)
     assert change_request.state == "failed"
     assert f"{version.digest} was approved" in deployment.reason
-    assert dict(steps_of(deployment))["verify"] == "failed"
+    assert dict(get_step_states(deployment))["verify"] == "failed"
     assert api.digests() == {before.digest}
 
 
@@ -179,7 +179,7 @@ def test_workload_created_by_failed_deployment_is_scaled_to_zero(payments, api):
 
 
 def test_tagged_image_from_before_adoption_is_restored_by_tag(ground, api):
-    api.by_kubectl("api", "registry.example.com/payments-api:old")
+    api.kubectl_apply("api", "registry.example.com/payments-api:old")
     ground.on_cluster(api.url)
     ground.bind(adopt=True)
     bad = ground.version()
@@ -195,18 +195,18 @@ def test_field_of_another_manager_is_not_taken_without_adopt(ground, api):
     ground.on_cluster(api.url)
     ground.bind()
     change_request = ground.request()
-    api.by_kubectl("api", "registry.example.com/payments-api:old", manager="helm")
+    api.kubectl_apply("api", "registry.example.com/payments-api:old", manager="helm")
     deployment = run(change_request)
     assert change_request.state == "failed"
     assert "helm" in deployment.reason
-    assert steps_of(deployment)[0] == ("plan", "failed")
+    assert get_step_states(deployment)[0] == ("plan", "failed")
     assert api.workload().images["app"] == "registry.example.com/payments-api:old"
 
 
 def test_no_workload_is_applied_when_one_is_rejected(payments, api):
     payments.bind("payments-web", "web")
     change_request = payments.request(payments.version(), payments.version("payments-web"))
-    api.by_kubectl("web", "registry.example.com/payments-web:old", manager="helm")
+    api.kubectl_apply("web", "registry.example.com/payments-web:old", manager="helm")
     run(change_request)
     assert change_request.state == "failed"
     assert not api.workload("api").exists
@@ -246,7 +246,7 @@ def test_unknown_container_is_named_in_error(ground, api):
     ground.on_cluster(api.url)
     ground.bind(container="sidecar", adopt=True)
     change_request = ground.request()
-    api.by_kubectl("api", "registry.example.com/payments-api:old")
+    api.kubectl_apply("api", "registry.example.com/payments-api:old")
     deployment = run(change_request)
     assert change_request.state == "failed"
     assert (
@@ -267,7 +267,7 @@ def test_deleted_namespace_fails_deployment(ground, api):
     ground.bind()
     api.namespace("nowhere")
     change_request = ground.request()
-    api.without_namespace("nowhere")
+    api.delete_namespace("nowhere")
     deployment = run(change_request)
     assert change_request.state == "failed"
     assert "Namespace nowhere does not exist" in deployment.reason
@@ -288,14 +288,14 @@ def test_rollback_resumes_when_worker_dies(payments, api, monkeypatch):
         raise KilledError
 
     with monkeypatch.context() as patched:
-        patched.setattr(images, "require_restored", killed)
+        patched.setattr(images, "require_rollback_complete", killed)
         patched.setattr("deployments.runner.deploy.release_lease", lambda work: None)
         with pytest.raises(KilledError):
             run(change_request)
     deployment = change_request.deployments.get()
     assert deployment.state == "running"
     assert "crash" in deployment.reason.lower()
-    abandon(deployment)
+    expire_lease(deployment)
     deployment = run(change_request, "celery@two")
     assert (change_request.state, deployment.state) == ("failed", "failed")
     assert api.digests() == {before.digest}

@@ -6,7 +6,7 @@ from deployments.actions.claim import claim_deployment
 from deployments.executors.work import Work
 from deployments.models import Deployment
 from devkit.foreground import deploy_and_wait
-from tests.deployments.scenario import abandon, run
+from tests.deployments.scenario import expire_lease, run
 
 
 @pytest.mark.parametrize("verb", ["apply", "put_back"])
@@ -26,7 +26,7 @@ def test_worker_that_stalls_after_starting_step_does_not_change_cluster(
         begin(work, step)
         if step.verb == verb and not generations:
             generations.append(api.workload().generation)
-            abandon(work.deployment)
+            expire_lease(work.deployment)
             claim_deployment(change_request.number, worker="celery@awake")
 
     with monkeypatch.context() as patched:

@@ -4,9 +4,9 @@ import pytest
 
 from deployments.executors.work import Work
 from devkit.foreground import deploy_and_wait
-from releases.actions.create_period import create_period
+from releases.actions.create_period import create_calendar_period
 from tests import factories
-from tests.deployments.scenario import run, steps_of
+from tests.deployments.scenario import get_step_states, run
 
 
 @pytest.mark.parametrize(
@@ -24,7 +24,9 @@ def test_freeze_during_deployment_follows_its_in_progress_setting(
         begin(work, step)
         if step.verb == "roll_out":
             details = {"name": "Incident", "reason": "Stop.", "projects": [payments.project]}
-            create_period("freeze", **details, under_way=under_way, by=factories.person("priya"))
+            create_calendar_period(
+                "freeze", **details, under_way=under_way, by=factories.person("priya")
+            )
 
     monkeypatch.setattr(Work, "begin", begin_and_freeze)
     deploy_and_wait(change_request.number, worker="celery@one")
@@ -32,5 +34,5 @@ def test_freeze_during_deployment_follows_its_in_progress_setting(
     deployment = change_request.deployments.get()
     assert change_request.state == state
     assert deployment.by_freeze is (state == "aborted_by_freeze")
-    assert (("put_back", "done") in steps_of(deployment)) is deployment.by_freeze
+    assert (("put_back", "done") in get_step_states(deployment)) is deployment.by_freeze
     assert api.digests() == {(first if deployment.by_freeze else second).digest}

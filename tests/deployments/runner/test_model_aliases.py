@@ -9,9 +9,9 @@ from models_registry.actions.create_registry import RegistrySpec, create_registr
 from models_registry.models import AliasOrder, Finding, ModelVersion, Sync
 from models_registry.tasks import sweep
 from tests import factories
-from tests.deployments.scenario import Api
-from tests.support.fake_mlflow import StandIn
-from tests.support.mlflow_writer import Writer
+from tests.deployments.scenario import SandboxApi
+from tests.support.fake_mlflow import FakeMlflow
+from tests.support.mlflow_writer import MlflowWriter
 from tests.support.wait import wait_for
 
 pytestmark = pytest.mark.slow
@@ -21,21 +21,21 @@ MODEL = "fraud"
 
 @pytest.fixture
 def api(sandbox_cluster):
-    api = Api(sandbox_cluster.url)
+    api = SandboxApi(sandbox_cluster.url)
     api.namespace()
     return api
 
 
 @pytest.fixture
 def standin():
-    server = StandIn()
+    server = FakeMlflow()
     yield server
     server.stop()
 
 
 @pytest.fixture
 def anna(standin):
-    writer = Writer(standin.url)
+    writer = MlflowWriter(standin.url)
     writer.model(MODEL)
     yield writer
     writer.close()

@@ -6,7 +6,7 @@ from deployments.models import Deployment
 from devkit.foreground import deploy_and_wait
 from releases.actions.add_quarantine import add_quarantine
 from tests import factories
-from tests.deployments.scenario import abandon, run, steps_of
+from tests.deployments.scenario import expire_lease, get_step_states, run
 
 REASON = "It charges cards twice."
 
@@ -14,7 +14,7 @@ REASON = "It charges cards twice."
 def test_release_quarantined_before_takeover_is_not_applied(payments, api):
     change_request = payments.request()
     claim_deployment(change_request.number, worker="celery@dead")
-    abandon(Deployment.objects.get())
+    expire_lease(Deployment.objects.get())
     add_quarantine(change_request.release, reason=REASON, by=factories.person("priya"))
     deployment = run(change_request)
     assert change_request.state == "failed"
@@ -37,5 +37,5 @@ def test_version_quarantined_during_rollout_is_rolled_back(payments, api, monkey
     deploy_and_wait(change_request.number, worker="celery@one")
     change_request.refresh_from_db()
     assert change_request.state == "failed"
-    assert ("put_back", "done") in steps_of(change_request.deployments.get())
+    assert ("put_back", "done") in get_step_states(change_request.deployments.get())
     assert api.digests() == {first.digest}

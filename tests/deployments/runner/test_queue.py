@@ -13,7 +13,7 @@ from audit.models import Event
 from catalog.errors import DomainError
 from common.leases import LeaseLost
 from deployments.actions.claim import claim_deployment
-from deployments.actions.finish import end_as_succeeded
+from deployments.actions.finish import finish_deployment_as_succeeded
 from deployments.actions.release_lease import release_lease
 from deployments.executors.work import get_lease_expiry
 from deployments.lifecycle.queue import find_unclaimed_requests
@@ -25,7 +25,7 @@ from releases.actions.withdraw import withdraw
 from releases.changes.queue import DEPLOY_TASK
 from releases.models import ChangeRequest
 from tests import factories
-from tests.deployments.scenario import Api, abandon, run
+from tests.deployments.scenario import SandboxApi, expire_lease, run
 
 
 @pytest.fixture
@@ -44,7 +44,7 @@ def enqueued(monkeypatch):
 @pytest.fixture
 def manual(ground):
     """Manual staging, where a deployment occupies the environment until the test ends it."""
-    ground.reached_by("manual")
+    ground.set_executor("manual")
     return ground
 
 
@@ -78,7 +78,7 @@ def test_second_request_waits_while_first_is_deploying(manual):
 
 
 def test_other_environments_do_not_wait(manual):
-    manual.reached_by("manual", manual.production)
+    manual.set_executor("manual", manual.production)
     staging, production = manual.request(), manual.request(environment=manual.production)
     run(staging)
     run(production)
@@ -153,7 +153,7 @@ def test_finished_request_is_not_started_again(ground):
 def test_worker_without_lease_cannot_write(payments):
     change_request = payments.request()
     asleep = claim_deployment(change_request.number, worker="celery@asleep")
-    abandon(asleep.deployment)
+    expire_lease(asleep.deployment)
     awake = claim_deployment(change_request.number, worker="celery@awake")
     step = asleep.step(StepType.PLAN)
     for write in (
@@ -162,7 +162,7 @@ def test_worker_without_lease_cannot_write(payments):
         lambda: asleep.done(step, "done"),
         asleep.confirm,
         asleep.start_verification,
-        lambda: end_as_succeeded(asleep, what="nothing"),
+        lambda: finish_deployment_as_succeeded(asleep, what="nothing"),
     ):
         with pytest.raises(LeaseLost):
             write()
@@ -173,13 +173,13 @@ def test_worker_without_lease_cannot_write(payments):
 
 
 def test_worker_without_lease_does_not_change_cluster(payments, api, monkeypatch):
-    from deployments.executors.kubernetes import applying, executor  # noqa: PLC0415 -- patched by this test
+    from deployments.executors.kubernetes import apply_step, executor  # noqa: PLC0415 -- patched by this test
 
     change_request = payments.request()
-    real = applying.apply
+    real = apply_step.apply
 
     def apply_after_losing_lease(work, cluster, placements):
-        abandon(work.deployment)
+        expire_lease(work.deployment)
         claim_deployment(change_request.number, worker="celery@awake")
         real(work, cluster, placements)
 
@@ -212,7 +212,7 @@ def test_sweep_shortens_lease_after_clock_is_set_back(payments):
     sweep()
     deployment = Deployment.objects.get()
     assert deployment.lease_until <= get_lease_expiry()
-    abandon(deployment)
+    expire_lease(deployment)
     assert Deployment.objects.abandoned().get() == deployment
 
 
@@ -265,12 +265,12 @@ def test_database_outage_leaves_lease_to_expire(payments, api, monkeypatch):
             run(change_request)
     deployment = Deployment.objects.get()
     assert (deployment.worker, deployment.tries) == ("celery@one", 0)
-    abandon(deployment)
+    expire_lease(deployment)
     assert run(change_request, "celery@two").state == "succeeded"
 
 
 def test_concurrent_workers_deploy_request_once(shared_ground, sandbox_cluster):
-    api = Api(sandbox_cluster.url)
+    api = SandboxApi(sandbox_cluster.url)
     api.namespace()
     shared_ground.on_cluster(api.url)
     shared_ground.bind()
@@ -293,10 +293,10 @@ def test_concurrent_workers_deploy_request_once(shared_ground, sandbox_cluster):
 
 
 def test_only_one_worker_takes_over_expired_lease(shared_ground):
-    shared_ground.reached_by("manual")
+    shared_ground.set_executor("manual")
     change_request = shared_ground.request()
     work = claim_deployment(change_request.number, worker="celery@dead")
-    abandon(work.deployment)
+    expire_lease(work.deployment)
     claims = []
     run_concurrently(
         *(
@@ -309,7 +309,7 @@ def test_only_one_worker_takes_over_expired_lease(shared_ground):
 
 
 def test_concurrent_requests_for_one_environment_are_serialized(shared_ground):
-    shared_ground.reached_by("manual")
+    shared_ground.set_executor("manual")
     numbers = [shared_ground.request().number for _ in range(3)]
     run_concurrently(*(lambda n=n: run_deployment(n, worker=f"celery@{n}") for n in numbers))
     states = list(ChangeRequest.objects.filter(pk__in=numbers).values_list("state", flat=True))
@@ -318,7 +318,7 @@ def test_concurrent_requests_for_one_environment_are_serialized(shared_ground):
 
 
 def test_either_deploy_or_withdraw_wins_race(shared_ground):
-    shared_ground.reached_by("manual")
+    shared_ground.set_executor("manual")
     change_request = shared_ground.request()
     errors = []
 
@@ -338,7 +338,7 @@ def test_either_deploy_or_withdraw_wins_race(shared_ground):
 
 
 def test_database_rejects_finishing_deployment_without_audit_event(shared_ground):
-    shared_ground.reached_by("manual")
+    shared_ground.set_executor("manual")
     change_request = shared_ground.request()
     run(change_request)
     with pytest.raises(IntegrityError, match="left no audit event"):

@@ -13,7 +13,7 @@ from tests.support.database import name, server
 
 @pytest.fixture
 def manual(shared_ground):
-    shared_ground.reached_by("manual")
+    shared_ground.set_executor("manual")
     with connection.cursor() as cursor:
         cursor.execute("SET lock_timeout = '300ms'")
     yield shared_ground

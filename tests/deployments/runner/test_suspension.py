@@ -157,7 +157,7 @@ def test_stalled_cluster_does_not_starve_other_environments(live_worker, staging
     cluster = create_cluster("stalled", server=stalled_server.url, by=get_system_user())
     release = staging.sealed(staging.version())
     for environment in add_environments(staging, 3 * live_worker.concurrency):
-        staging.reached_by("kubernetes", environment, cluster=cluster, namespace=environment.name)
+        staging.set_executor("kubernetes", environment, cluster=cluster, namespace=environment.name)
         staging.bind(environment=environment)
         submit(release, environment, reason="starts a dry run", by=factories.person("priya"))
     wait_for(lambda: stalled_server.calls > live_worker.concurrency, 120)

@@ -8,23 +8,23 @@ from django.utils import timezone
 from audit.models import Event
 from deployments.actions.record_transient_error import get_retry_delay
 from deployments.clients.cluster import Workload
-from deployments.executors.kubernetes import rolling_out
+from deployments.executors.kubernetes import rollout_step
 from deployments.lifecycle.transitions import ROLLBACK_TIMEOUT
 from deployments.tasks import sweep
-from tests.deployments.scenario import NAMESPACE, abandon, run, steps_of
+from tests.deployments.scenario import NAMESPACE, expire_lease, get_step_states, run
 from tests.devkit.sandbox_cluster.support import eventually
 
 
 def run_while_pods_cannot_be_read(change_request, api, kind="close", **options):
     """Deploy while the cluster fails all pod reads after the apply step."""
-    roll_out = rolling_out.roll_out
+    roll_out = rollout_step.roll_out
 
     def with_outage(*args):
         api.fault(kind, method="GET", path="/pods", **options)
         return roll_out(*args)
 
     with pytest.MonkeyPatch.context() as patched:
-        patched.setattr(rolling_out, "roll_out", with_outage)
+        patched.setattr(rollout_step, "roll_out", with_outage)
         return run(change_request)
 
 
@@ -65,7 +65,7 @@ def test_outage_after_apply_does_not_repeat_apply(payments, api):
     change_request = payments.request()
     deployment = run_while_pods_cannot_be_read(change_request, api)
     assert deployment.state == "running"
-    assert ("apply", "done") in steps_of(deployment)
+    assert ("apply", "done") in get_step_states(deployment)
     api.lift()
     run(change_request)
     assert change_request.state == "deployed"
@@ -184,16 +184,16 @@ def test_outage_during_rollback_errors_with_both_messages(payments, api):
 
 
 def run_with_outage_during_rollback(change_request, api, status=503):
-    from deployments.executors.kubernetes.images import ImagePlacement  # noqa: PLC0415 -- patched by this test
+    from deployments.executors.kubernetes.images import ContainerWorkloadDeployer  # noqa: PLC0415 -- patched by this test
 
-    restore = ImagePlacement.restore
+    restore = ContainerWorkloadDeployer.restore
 
     def with_outage(*args):
         api.fault("error", status=status, method="PATCH")
         return restore(*args)
 
     with pytest.MonkeyPatch.context() as patched:
-        patched.setattr(ImagePlacement, "restore", with_outage)
+        patched.setattr(ContainerWorkloadDeployer, "restore", with_outage)
         return run(change_request)
 
 
@@ -213,7 +213,9 @@ def test_internal_exception_is_retried(payments, monkeypatch):
         raise ZeroDivisionError
 
     with monkeypatch.context() as patched:
-        patched.setattr("deployments.executors.kubernetes.images.ImagePlacement.apply", crash)
+        patched.setattr(
+            "deployments.executors.kubernetes.images.ContainerWorkloadDeployer.apply", crash
+        )
         with pytest.raises(ZeroDivisionError):
             run(change_request)
     deployment = change_request.deployments.get()
@@ -233,6 +235,6 @@ def test_sweep_enqueues_due_retries_but_not_finished_deployments(payments, api, 
     assert enqueued == [change_request.number]
     run(change_request)
     enqueued.clear()
-    abandon(deployment)
+    expire_lease(deployment)
     sweep()
     assert enqueued == []  # the deployment has finished

@@ -10,7 +10,7 @@ from audit.models import Event
 from catalog.workers import enqueue
 from deployments.models import Deployment, DeploymentStep
 from deployments.tasks import sweep
-from tests.deployments.scenario import Api
+from tests.deployments.scenario import SandboxApi
 from tests.support import database
 from tests.support.wait import wait_for
 from tests.support.worker import empty_queues
@@ -20,7 +20,7 @@ pytestmark = pytest.mark.slow
 
 @pytest.fixture
 def api(sandbox_cluster):
-    api = Api(sandbox_cluster.url)
+    api = SandboxApi(sandbox_cluster.url)
     api.namespace()
     return api
 

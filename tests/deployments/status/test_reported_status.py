@@ -7,16 +7,16 @@ from deployments.actions.record_live_state import record_live_state
 from deployments.actions.retire_environment import retire_environment
 from deployments.actions.submit_manual_result import submit_manual_result
 from deployments.models import Target
-from deployments.observation.cache import Observation, ObservationResult
+from deployments.observation.cache import NamespaceObservation, ObservationResult
 from deployments.observation.objects import ObservedImage
 from deployments.runner.watcher import acquire_leadership
 from deployments.status.summary import describe_deployment
 from models_registry.models import Finding
 from tests import factories
-from tests.deployments.executors.kubernetes.test_kserve import taken_in
-from tests.deployments.findings.test_findings import Place, by_hand, image
+from tests.deployments.executors.kubernetes.test_kserve import mark_imported
+from tests.deployments.findings.test_findings import SimulatedWatcher, drifted_spec, image
 from tests.deployments.scenario import run
-from tests.support.api_clients import client_of
+from tests.support.api_clients import create_api_client
 
 PROJECT = "/projects/payments/"
 STAGING = f"{PROJECT}environments/staging/"
@@ -24,7 +24,7 @@ DIGEST = f"sha256:{'a' * 64}"
 
 
 def read(path="", **params):
-    response = client_of(factories.person("audrey")).get(f"/api/v1{STAGING}{path}", params)
+    response = create_api_client(factories.person("audrey")).get(f"/api/v1{STAGING}{path}", params)
     assert response.status_code == 200, response.json()
     return response.json()
 
@@ -68,7 +68,7 @@ def test_chart_and_values_without_a_binding_are_not_shown_as_deployed(payments, 
 
 
 def test_comparison_of_one_artifact_does_not_vouch_for_a_manual_deployment(payments, api, html):
-    payments.reached_by("manual")
+    payments.set_executor("manual")
     manual = payments.request(payments.version("worker"))
     submit_manual_result(
         run(manual).pk, result="succeeded", comment="done", by=factories.person("priya")
@@ -84,17 +84,17 @@ def test_observation_ends_when_target_is_no_longer_watched(payments, api, html, 
     version = payments.version()
     deploy(payments, version)
     acquire_leadership("a watcher")
-    watcher, old_target = Place(payments), Target.objects.get()
-    assert watcher.see(image(version.digest), specified=by_hand())
+    watcher, old_target = SimulatedWatcher(payments), Target.objects.get()
+    assert watcher.see(image(version.digest), specified=drifted_spec())
     payments.on_cluster(api.url, timeout_seconds=300)
     assert read()["observed"]["is_known"]
     if change == "manual":
-        payments.reached_by("manual")
+        payments.set_executor("manual")
     elif change == "namespace":
         payments.on_cluster(api.url, namespace="payments-next")
     else:
         retire_environment(payments.staging, reason="Unused.", by=payments.oskar)
-    late = ObservationResult(Observation((image(version.digest),), ()))
+    late = ObservationResult(NamespaceObservation((image(version.digest),), ()))
     assert record_live_state(old_target, late) is None
     assert not read()["observed"]["is_known"]
     assert not read("snapshots/", at=timezone.now().isoformat())["results"][0]["is_known"]
@@ -104,7 +104,7 @@ def test_observation_ends_when_target_is_no_longer_watched(payments, api, html, 
 
 def test_observation_of_a_target_that_was_switched_before_the_upgrade_is_not_current(payments):
     acquire_leadership("a watcher")
-    Place(payments).see(image(DIGEST))
+    SimulatedWatcher(payments).see(image(DIGEST))
     Target.objects.update(executor="manual", cluster=None, namespace="")
     assert "not watched" in read()["observed"]["why_not"]
 
@@ -121,7 +121,9 @@ def serving(ground, api):
         observed = ObservedImage(
             "InferenceService", "fraud", "", address or model.uri, model.digest
         )
-        record_live_state(Target.objects.get(), ObservationResult(Observation((observed,), ())))
+        record_live_state(
+            Target.objects.get(), ObservationResult(NamespaceObservation((observed,), ()))
+        )
 
     return serve
 
@@ -151,7 +153,7 @@ def test_claimed_model_digest_is_verified_only_by_a_pinned_address(
 
 def test_model_whose_files_were_read_is_verified(ground, serving, html):
     model = ground.model()
-    serving(taken_in(model, download_uri=model.uri))
+    serving(mark_imported(model, download_uri=model.uri))
     assert read()["verification"][0]["status"] == "compared"
     assert "In sync" in html(STAGING)
 

@@ -23,7 +23,7 @@ def run_connection_test(environment):
 
 def test_existing_namespace_is_ready_and_lists_bindable_workloads(ground, api, client):
     ground.on_cluster(api.url)
-    api.by_kubectl("api", "registry.example/payments-api:1")
+    api.kubectl_apply("api", "registry.example/payments-api:1")
     ground.version()
     outcome = run_connection_test(ground.staging)
     assert outcome.result == "ready"

@@ -9,7 +9,7 @@ from deployments.actions.rename_environment import rename_environment
 from deployments.live_state.rollback import roll_back
 from models_registry.sync.aliases import get_environment_alias
 from releases.actions.activate_policy import activate_policy
-from releases.actions.create_period import create_period
+from releases.actions.create_period import create_calendar_period
 from releases.actions.create_policy import create_policy
 from releases.actions.publish_policy import publish_policy
 from releases.actions.save_policy_version import save_policy_version
@@ -31,7 +31,7 @@ def rename(world, name="rehearsal"):
 
 def period(kind, name):
     times = {"starts_at": timezone.now(), "ends_at": in_an_hour()}
-    return create_period(
+    return create_calendar_period(
         kind, name="Friday", reason="Rest.", environments=[name], **times, by=factories.admin()
     )
 

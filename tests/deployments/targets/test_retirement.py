@@ -55,7 +55,7 @@ def test_reinstated_environment_regains_its_permissions(scene):
         "user", "permission", "content_object"
     )
     assert set(permissions) == before
-    scene.in_force(approvals=[])
+    scene.use_policy(approvals=[])
     assert scene.request(environment=reinstated).number
     assert events(reinstated)[:2] == [
         "catalog.environment_retired",

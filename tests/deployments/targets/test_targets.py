@@ -14,7 +14,7 @@ from deployments.models import Cluster, Target
 from deployments.targets.approval_statement import get_statement_target
 from releases.tasks import reevaluate_environment
 from tests import factories
-from tests.deployments.scenario import Ground, run
+from tests.deployments.scenario import DeploymentScenario, run
 
 ADDRESS = "http://127.0.0.1:1"
 
@@ -64,7 +64,7 @@ def test_invalid_cluster_field_is_rejected(db, field, value):
 
 
 def test_setting_target_increments_revision_and_records_event(ground, cluster):
-    first = ground.reached_by("manual")
+    first = ground.set_executor("manual")
     second = ground.on_cluster(ADDRESS)
     assert (first.revision, second.revision) == (1, 2)
     assert Target.objects.count() == 1
@@ -142,16 +142,16 @@ def test_environments_of_one_project_can_share_namespace(ground, cluster):
 
 def test_target_drops_fields_of_other_executors(ground, cluster):
     ground.on_cluster(ADDRESS)
-    target = ground.reached_by("manual", cluster=cluster, namespace="payments", webhook_url="x")
+    target = ground.set_executor("manual", cluster=cluster, namespace="payments", webhook_url="x")
     assert (target.cluster, target.namespace, target.webhook_url) == (None, "", "")
 
 
 def test_target_cannot_change_during_deployment(ground):
-    ground.reached_by("manual")
+    ground.set_executor("manual")
     change_request = ground.request()
     run(change_request)
     with pytest.raises(DeploymentInProgress, match=change_request.label):
-        ground.reached_by("manual", timeout_seconds=900)
+        ground.set_executor("manual", timeout_seconds=900)
     with pytest.raises(DeploymentInProgress):
         ground.bind()
 
@@ -328,9 +328,9 @@ def test_binding_of_another_environment_is_not_found(ground, cluster):
 
 def test_each_target_configuration_has_distinct_canonical_document(ground, cluster):
     documents = [get_statement_target(ground.staging)]
-    ground.reached_by("manual")
+    ground.set_executor("manual")
     documents.append(get_statement_target(ground.staging))
-    ground.reached_by(
+    ground.set_executor(
         "webhook", webhook_url="https://example.com/x", webhook_secret="payments.deploy"
     )
     documents.append(get_statement_target(ground.staging))
@@ -364,15 +364,15 @@ def test_changing_target_enqueues_reevaluation(
     tasks = []
     monkeypatch.setattr("catalog.workers.enqueue._send", lambda *task: tasks.append(task[:2]))
     with django_capture_on_commit_callbacks(execute=True):
-        ground.reached_by("manual")
+        ground.set_executor("manual")
     assert tasks == [("releases.reevaluate_environment", ground.staging.pk)]
 
 
-def test_changing_target_changes_approval_statement(shared_ground: Ground):
-    shared_ground.reached_by("manual")
+def test_changing_target_changes_approval_statement(shared_ground: DeploymentScenario):
+    shared_ground.set_executor("manual")
     change_request = shared_ground.request()
     old_digest = change_request.statement.digest
-    shared_ground.reached_by("manual", timeout_seconds=900)
+    shared_ground.set_executor("manual", timeout_seconds=900)
     reevaluate_environment(shared_ground.staging.pk)
     change_request.refresh_from_db()
     assert change_request.statement.digest != old_digest

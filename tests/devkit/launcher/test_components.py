@@ -10,9 +10,14 @@ import pytest
 
 from devkit.launcher import binaries, instance, mlflow, ports, preparation, programs
 from devkit.launcher.demo_models import DemoModelSetup
-from devkit.launcher.environment import Installation, current_layout, read_env_file, write_env_file
+from devkit.launcher.environment import (
+    Installation,
+    get_current_layout,
+    read_env_file,
+    write_env_file,
+)
 from devkit.launcher.errors import StartupError
-from devkit.launcher.layout import ROOT, Layout
+from devkit.launcher.layout import ROOT, InstallationPaths
 from devkit.launcher.logs import LogFollower
 from devkit.launcher.postgres import PostgresServer
 from devkit.launcher.valkey import ValkeyServer
@@ -20,7 +25,7 @@ from devkit.launcher.valkey import ValkeyServer
 
 @pytest.fixture
 def layout(tmp_path):
-    layout = Layout(tmp_path / "home")
+    layout = InstallationPaths(tmp_path / "home")
     layout.create()
     return layout
 
@@ -32,7 +37,7 @@ def manage(tmp_path, monkeypatch):
     def manage(script: str) -> None:
         path = tmp_path / "manage.py"
         path.write_text(f"import os, sys\n{script}\n")
-        monkeypatch.setattr(preparation, "MANAGE", [sys.executable, str(path)])
+        monkeypatch.setattr(preparation, "MANAGE_COMMAND", [sys.executable, str(path)])
 
     return manage
 
@@ -90,9 +95,9 @@ def test_env_file_round_trips(tmp_path):
 
 def test_gatehouse_home_overrides_default_directory(monkeypatch, tmp_path):
     monkeypatch.delenv("GATEHOUSE_HOME", raising=False)
-    assert current_layout().home.name == ".gatehouse"
+    assert get_current_layout().home.name == ".gatehouse"
     monkeypatch.setenv("GATEHOUSE_HOME", str(tmp_path))
-    assert current_layout().home == tmp_path
+    assert get_current_layout().home == tmp_path
 
 
 # Installation lock
@@ -194,9 +199,9 @@ def test_load_demo_command_exists():
 def test_unsupported_platform_error_names_variable_to_set(monkeypatch, tmp_path):
     monkeypatch.setattr(binaries, "_find_package", lambda name: tmp_path)
     with pytest.raises(StartupError, match="set DATABASE_URL"):
-        binaries.postgres_binary("postgres")
+        binaries.find_postgres_binary("postgres")
     with pytest.raises(StartupError, match="set REDIS_URL"):
-        binaries.valkey_binary()
+        binaries.find_valkey_binary()
 
 
 def test_missing_package_error_names_install_command():

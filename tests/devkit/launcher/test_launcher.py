@@ -17,8 +17,8 @@ import psycopg
 import pytest
 
 from devkit.launcher import processes
-from devkit.launcher.environment import DATABASE, embedded_postgres, read_env_file
-from devkit.launcher.layout import ROOT, Layout
+from devkit.launcher.environment import DATABASE_NAME, embedded_postgres, read_env_file
+from devkit.launcher.layout import ROOT, InstallationPaths
 from devkit.launcher.ports import free_port
 from tests.support import database
 from tests.support.audit_log import insert
@@ -48,7 +48,7 @@ NAMES = MARKERS.keys()
 
 @dataclass
 class Launch:
-    layout: Layout
+    layout: InstallationPaths
     port: int
     out: Path
     started: list[subprocess.Popen] = field(default_factory=list)
@@ -120,7 +120,7 @@ def home(tmp_path_factory):
 
 @pytest.fixture
 def launch(home, tmp_path):
-    launch = Launch(Layout(home), free_port(), tmp_path / "out")
+    launch = Launch(InstallationPaths(home), free_port(), tmp_path / "out")
     yield launch
     for process in launch.started:
         if process.poll() is None:
@@ -188,12 +188,12 @@ def test_start_recovers_audit_log_of_restored_database(launch):
 
     def grow():
         """Record an event and wait until a checkpoint covers it."""
-        with psycopg.connect(postgres.url("gatehouse_app", DATABASE)) as connection:
+        with psycopg.connect(postgres.url("gatehouse_app", DATABASE_NAME)) as connection:
             insert(connection, "thing/1")
         size = (
             "SELECT (SELECT max(size) FROM audit_checkpoint) >= (SELECT count(*) FROM audit_event)"
         )
-        with postgres.superuser(DATABASE) as superuser:
+        with postgres.superuser(DATABASE_NAME) as superuser:
             wait_for(lambda: superuser.execute(size).fetchone()[0], 60)
 
     def replace(source, to):
@@ -208,14 +208,14 @@ def test_start_recovers_audit_log_of_restored_database(launch):
             superuser.execute(f"ALTER DATABASE {source} ALLOW_CONNECTIONS true")
 
     grow()
-    replace(DATABASE, "backup")
+    replace(DATABASE_NAME, "backup")
     grow()
-    replace("backup", DATABASE)
+    replace("backup", DATABASE_NAME)
     process.terminate()
     process.wait(timeout=60)
     process = launch.start_until_ready()
     assert "was restored from a backup; recovering its audit log" in launch.output
-    with postgres.superuser(DATABASE) as superuser:
+    with postgres.superuser(DATABASE_NAME) as superuser:
         cursor = superuser.execute("SELECT count(*) FROM audit_event WHERE stream = 'thing/1'")
         assert cursor.fetchone() == (2,)
         open_alerts = superuser.execute("SELECT kind FROM audit_alarm WHERE lifted_at IS NULL")
@@ -223,7 +223,7 @@ def test_start_recovers_audit_log_of_restored_database(launch):
 
 
 def test_external_database_and_broker_replace_embedded_ones(django_db_setup, launch, tmp_path):
-    launch.layout = Layout(tmp_path / "home")
+    launch.layout = InstallationPaths(tmp_path / "home")
     with database.server().superuser() as superuser:
         superuser.execute(
             f"CREATE DATABASE external TEMPLATE {database.TEMPLATE} OWNER gatehouse_owner"
@@ -277,7 +277,7 @@ def test_invalid_port_is_rejected(port):
 
 
 def test_reset_deletes_data_but_keeps_install_lock(launch, tmp_path):
-    launch.layout = Layout(tmp_path / "home")
+    launch.layout = InstallationPaths(tmp_path / "home")
     launch.layout.create()
     (launch.layout.home / "install.lock").touch()
     (launch.layout.evidence / "ab").mkdir(parents=True)

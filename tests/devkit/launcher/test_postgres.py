@@ -13,13 +13,13 @@ import pytest
 from devkit.launcher import layout as layouts
 from devkit.launcher.environment import embedded_postgres
 from devkit.launcher.errors import StartupError
-from devkit.launcher.layout import ROOT, Layout
+from devkit.launcher.layout import ROOT, InstallationPaths
 from devkit.launcher.postgres import PostgresServer
 
 
 @pytest.fixture
 def layout(tmp_path):
-    layout = Layout(tmp_path / "home")
+    layout = InstallationPaths(tmp_path / "home")
     layout.create()
     yield layout
     server = embedded_postgres(layout)
@@ -147,7 +147,7 @@ def test_server_does_not_listen_on_tcp(server, start):
 
 def test_long_checkout_path_gets_short_socket_directory(tmp_path, monkeypatch):
     monkeypatch.setattr(layouts.tempfile, "gettempdir", lambda: str(tmp_path))
-    deep = Layout(tmp_path / ("d" * 120))
+    deep = InstallationPaths(tmp_path / ("d" * 120))
     deep.create()
     assert len(f"{deep.sockets}/.s.PGSQL.5432.lock") <= layouts.MAX_SOCKET_PATH_BYTES + 40
     assert deep.sockets.parent == tmp_path
@@ -158,7 +158,7 @@ def test_symlinked_home_directory_is_rejected(tmp_path, monkeypatch):
     (tmp_path / "elsewhere").mkdir()
     (tmp_path / "home").symlink_to(tmp_path / "elsewhere")
     with pytest.raises(StartupError, match="belongs to another user"):
-        Layout(tmp_path / "home").create()
+        InstallationPaths(tmp_path / "home").create()
 
 
 def test_data_and_secrets_are_private(layout, server):

@@ -1,6 +1,6 @@
 import pytest
 
-from tests.devkit.sandbox_cluster.support import Bench, Sandbox
+from tests.devkit.sandbox_cluster.support import ControllerHarness, Sandbox
 
 
 @pytest.fixture
@@ -12,4 +12,4 @@ def sandbox():
 
 @pytest.fixture
 def bench():
-    return Bench()
+    return ControllerHarness()

@@ -11,9 +11,9 @@ import urllib.request
 from dataclasses import dataclass, field
 
 from devkit.sandbox_cluster import resources, verbs, writes
-from devkit.sandbox_cluster.cluster import Cluster, Timings
+from devkit.sandbox_cluster.cluster import Cluster, SimulationTimings
 from devkit.sandbox_cluster.controllers.loop import ControllerManager
-from devkit.sandbox_cluster.requests import Target, WriteOptions
+from devkit.sandbox_cluster.requests import RequestTarget, WriteOptions
 from devkit.sandbox_cluster.server import Server, Settings
 
 DIGEST = "sha256:" + "a" * 64
@@ -43,7 +43,7 @@ class Sandbox:
 
     def __init__(self, **settings):
         self.server = Server(
-            Settings(timings=Timings(start=0.05, stop=0.02, back_off=0.05), **settings)
+            Settings(timings=SimulationTimings(start=0.05, stop=0.02, back_off=0.05), **settings)
         )
         self.token = settings.get("token", "")
         ready = threading.Event()
@@ -106,11 +106,11 @@ def eventually(condition, seconds=10.0):
 
 
 @dataclass
-class Bench:
+class ControllerHarness:
     """The controllers with a clock that the test advances."""
 
     time: float = 0.0
-    pace: Timings = field(default_factory=Timings)
+    pace: SimulationTimings = field(default_factory=SimulationTimings)
 
     def __post_init__(self):
         self.cluster = Cluster(timings=self.pace, clock=lambda: self.time)
@@ -127,7 +127,7 @@ class Bench:
             self.controllers.settle()
 
     def apply(self, body, manager="tests", resource=resources.DEPLOYMENT, **options):
-        target = Target(resource, "default", body["metadata"]["name"])
+        target = RequestTarget(resource, "default", body["metadata"]["name"])
         response, _ = verbs.patch(
             self.store,
             target,
@@ -145,7 +145,7 @@ class Bench:
 
     @property
     def pods(self):
-        return [obj for obj in self.of(resources.POD) if not going(obj)]
+        return [obj for obj in self.of(resources.POD) if not is_terminating(obj)]
 
     @property
     def replica_sets(self):
@@ -159,10 +159,10 @@ class Bench:
         return next(condition for condition in conditions if condition["type"] == kind)
 
 
-def going(body):
+def is_terminating(body):
     return "deletionTimestamp" in body["metadata"]
 
 
-def waiting(pod, kind="containerStatuses"):
+def get_waiting_state(pod, kind="containerStatuses"):
     (status,) = pod["status"][kind]
     return status["state"].get("waiting", {})

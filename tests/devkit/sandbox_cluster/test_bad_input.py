@@ -7,7 +7,7 @@ import pytest
 
 from devkit.sandbox_cluster import resources, verbs
 from devkit.sandbox_cluster.errors import StatusError
-from devkit.sandbox_cluster.requests import Target, WriteOptions, read_body, read_options
+from devkit.sandbox_cluster.requests import RequestTarget, WriteOptions, read_body, read_options
 from tests.devkit.sandbox_cluster.support import deployment
 
 INVALID_VALUES = [None, True, 1, -1, 1.5, "", "x", "ß" * 300, [], [1], [None], [[]], {}, {"a": 1}]
@@ -58,7 +58,7 @@ PATHS = [path for path in iter_paths(FULL) if path[0] not in {"apiVersion", "kin
 
 @pytest.mark.parametrize("path", PATHS, ids=lambda path: ".".join(map(str, path)))
 def test_no_invalid_field_value_causes_internal_error(bench, path):
-    target = Target(resources.DEPLOYMENT, "default", "api")
+    target = RequestTarget(resources.DEPLOYMENT, "default", "api")
     for value in INVALID_VALUES:
         body = copy.deepcopy(FULL)
         put(body, path, value)
@@ -78,8 +78,10 @@ def is_handled(write, store, target, body):
 
 
 def send_create(store, target, body):
-    body = read_body(Target(target.resource, target.namespace), json.dumps(body).encode())
-    return verbs.create(store, Target(target.resource, "default"), body, WriteOptions("fuzz"))
+    body = read_body(RequestTarget(target.resource, target.namespace), json.dumps(body).encode())
+    return verbs.create(
+        store, RequestTarget(target.resource, "default"), body, WriteOptions("fuzz")
+    )
 
 
 def send_apply(store, target, body):
@@ -96,7 +98,7 @@ def send_merge(store, target, body):
 )
 def test_body_must_be_json_object(raw):
     with pytest.raises(StatusError) as error:
-        read_body(Target(resources.DEPLOYMENT, "default"), raw)
+        read_body(RequestTarget(resources.DEPLOYMENT, "default"), raw)
     assert error.value.code == 400
 
 
@@ -114,7 +116,7 @@ def test_body_must_be_json_object(raw):
 )
 def test_body_must_match_url(body, message):
     with pytest.raises(StatusError, match=message):
-        read_body(Target(resources.DEPLOYMENT, "default", "api"), json.dumps(body).encode())
+        read_body(RequestTarget(resources.DEPLOYMENT, "default", "api"), json.dumps(body).encode())
 
 
 @pytest.mark.parametrize(

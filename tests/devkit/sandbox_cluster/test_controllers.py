@@ -10,7 +10,13 @@ from devkit.sandbox_cluster import resources
 from devkit.sandbox_cluster.controllers import deployments, loop
 from devkit.sandbox_cluster.controllers.events import expire_events
 from devkit.sandbox_cluster.snapshot import Snapshot
-from tests.devkit.sandbox_cluster.support import IMAGE, OTHER, deployment, going, waiting
+from tests.devkit.sandbox_cluster.support import (
+    IMAGE,
+    OTHER,
+    deployment,
+    get_waiting_state,
+    is_terminating,
+)
 
 NEXT = f"registry.example/shop/api@{OTHER}"
 
@@ -18,7 +24,7 @@ NEXT = f"registry.example/shop/api@{OTHER}"
 def test_pods_run_after_start_delay(bench):
     bench.apply(deployment(replicas=2))
     bench.settle()
-    assert {waiting(pod)["reason"] for pod in bench.pods} == {"ContainerCreating"}
+    assert {get_waiting_state(pod)["reason"] for pod in bench.pods} == {"ContainerCreating"}
     assert {pod["status"]["phase"] for pod in bench.pods} == {"Pending"}
     bench.settle(0.4)
     assert {pod["status"]["phase"] for pod in bench.pods} == {"Running"}
@@ -169,7 +175,7 @@ def test_dependents_are_deleted_with_owner(bench):
     bench.store.remove(resources.DEPLOYMENT, "default", "api")
     bench.settle()
     assert bench.replica_sets == []
-    assert all(going(item) for item in bench.of(resources.POD))
+    assert all(is_terminating(item) for item in bench.of(resources.POD))
     bench.settle(1)
     assert bench.of(resources.POD) == []
 
@@ -182,8 +188,11 @@ def test_init_containers_run_first(bench):
     bench.apply(body)
     bench.settle(3)
     (pod,) = bench.pods
-    assert waiting(pod, "initContainerStatuses")["reason"] in {"ErrImagePull", "ImagePullBackOff"}
-    assert waiting(pod)["reason"] == "ContainerCreating"
+    assert get_waiting_state(pod, "initContainerStatuses")["reason"] in {
+        "ErrImagePull",
+        "ImagePullBackOff",
+    }
+    assert get_waiting_state(pod)["reason"] == "ContainerCreating"
     body["spec"]["template"]["spec"]["initContainers"][0]["image"] = IMAGE
     bench.apply(body)
     bench.settle(20)

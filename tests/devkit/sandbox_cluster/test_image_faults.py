@@ -4,7 +4,7 @@ import pytest
 
 from devkit.sandbox_cluster import images
 from devkit.sandbox_cluster.errors import StatusError
-from tests.devkit.sandbox_cluster.support import DIGEST, IMAGE, OTHER, deployment, waiting
+from tests.devkit.sandbox_cluster.support import DIGEST, IMAGE, OTHER, deployment, get_waiting_state
 
 
 def add_fault(bench, **body):
@@ -17,11 +17,11 @@ def test_pull_failure_alternates_between_error_and_backoff(bench):
     reasons = []
     for _ in range(60):
         bench.settle(0.05)
-        reason = waiting(bench.pods[0])["reason"]
+        reason = get_waiting_state(bench.pods[0])["reason"]
         if reason not in reasons[-1:]:
             reasons.append(reason)
     assert reasons[:4] == ["ContainerCreating", "ErrImagePull", "ImagePullBackOff", "ErrImagePull"]
-    assert "403 Forbidden" in waiting(bench.pods[0])["message"]
+    assert "403 Forbidden" in get_waiting_state(bench.pods[0])["message"]
     assert bench.pods[0]["status"]["phase"] == "Pending"
     assert any("403 Forbidden" in event["message"] for event in bench.events("Failed"))
     assert bench.events("BackOff")
@@ -100,7 +100,7 @@ def test_pod_recovers_when_fault_is_removed(bench, kind):
 def test_image_name_selects_fault(bench, name, reasons):
     bench.apply(deployment(image=f"registry.example/shop/{name}@{OTHER}"))
     bench.settle(3)
-    assert waiting(bench.pods[0]).get("reason") in reasons
+    assert get_waiting_state(bench.pods[0]).get("reason") in reasons
     assert "availableReplicas" not in bench.deployment()["status"]
 
 
@@ -121,7 +121,7 @@ def test_injected_fault_takes_precedence_over_image_name(bench):
 def test_malformed_reference_is_invalid_image_name(bench, image):
     bench.apply(deployment(image=image))
     bench.settle(1)
-    assert waiting(bench.pods[0])["reason"] == "InvalidImageName"
+    assert get_waiting_state(bench.pods[0])["reason"] == "InvalidImageName"
 
 
 @pytest.mark.parametrize(

@@ -4,13 +4,13 @@ from datetime import timedelta
 
 from hypothesis import strategies as st
 
-from releases.actions.create_period import create_period
+from releases.actions.create_period import create_calendar_period
 from releases.actions.lock_environment import lock_environment
 from releases.actions.override import override_restrictions
-from releases.actions.remove_period import remove_period
+from releases.actions.remove_period import remove_calendar_period
 from releases.actions.unlock_environment import unlock_environment
 from releases.actions.unpin import unpin_environment
-from releases.actions.update_period import update_period
+from releases.actions.update_period import update_calendar_period
 from tests.guarantees import oracle
 from tests.guarantees.ledger import Override, Period
 from tests.guarantees.rules.base import INDEXES, pick, step
@@ -39,7 +39,7 @@ class CalendarRules(ChangeRules):
             **({"allows": list(exempts)} if kind == "freeze" else {}),
         }
         user = oracle.COMPANY_CALENDAR_MANAGER if is_company_wide else "priya"
-        if row := self.act(user, create_period, kind, **fields):
+        if row := self.act(user, create_calendar_period, kind, **fields):
             self.period_rows[name] = row
             self.ledger.periods.append(period)
 
@@ -78,9 +78,9 @@ class CalendarRules(ChangeRules):
                 ]
             return
         row = self.period_rows[period.name]
-        if only_narrow and self.act(user, update_period, row, tiers=["testing"]):
+        if only_narrow and self.act(user, update_calendar_period, row, tiers=["testing"]):
             period.tiers = ("testing",)
-        elif not only_narrow and self.act(user, remove_period, row, reason="Done."):
+        elif not only_narrow and self.act(user, remove_calendar_period, row, reason="Done."):
             self.ledger.periods.remove(period)
         else:
             return

@@ -15,7 +15,7 @@ from catalog.protection.errors import ApprovalRequired
 from deployments.actions.archive_project import archive_project
 from deployments.actions.rename_environment import rename_environment
 from deployments.actions.retire_environment import retire_environment
-from models_registry.actions.choose_alias import choose_alias
+from models_registry.actions.set_environment_alias import set_environment_alias
 from releases.actions.add_trusted_signer import add_trusted_signer
 from tests.guarantees.rules.base import BaseRules, step
 
@@ -30,7 +30,7 @@ EDITS = {
     "retire": lambda c: (retire_environment, [c.environment], {"reason": "Moved."}),
     "archive": lambda c: (archive_project, [c.project], {"reason": "Moved."}),
     "risk tier": lambda c: (update_project, [c.project], {"risk_tier": "low"}),
-    "alias": lambda c: (choose_alias, [c.environment, "other"], {}),
+    "alias": lambda c: (set_environment_alias, [c.environment, "other"], {}),
     "signer": lambda c: (add_trusted_signer, [c.project], SIGNER),
     "team": lambda c: (add_team_member, [c.security_team, c.users["ines"]], {}),
     "reactivate": lambda c: (reactivate_user, [c.former_approver], {}),

@@ -13,7 +13,7 @@ from django.utils import timezone
 
 from catalog.errors import AlreadyExists, NotPermitted
 from deployments.actions.submit_manual_result import submit_manual_result
-from integrations.alerts.actions.close_stale_alert import STALE_AFTER, close_stale_alert
+from integrations.alerts.actions.close_stale_alert import STALE_ALERT_AGE, close_stale_alert
 from integrations.alerts.actions.create_source import create_alert_source
 from integrations.alerts.auto_response import react_to_alert
 from integrations.alerts.errors import InvalidAlertPayload, InvalidAlertSource
@@ -24,8 +24,8 @@ from models_registry.actions.set_trigger import TriggerSpec, create_trigger
 from models_registry.models import Finding, RegisteredModel, RetrainingRequest
 from releases.models import ChangeRequest
 from tests import factories
-from tests.deployments.scenario import Ground, run
-from tests.support.api_clients import client_of
+from tests.deployments.scenario import DeploymentScenario, run
+from tests.support.api_clients import create_api_client
 from tests.support.closed_port import CLOSED_URL
 
 LABELS = {"alertname": "Errors", "severity": "critical", "gatehouse_environment": "staging"}
@@ -44,7 +44,7 @@ def monitor(ground):
 class Monitor:
     """Posts alerts as Alertmanager does."""
 
-    def __init__(self, ground: Ground, **fields):
+    def __init__(self, ground: DeploymentScenario, **fields):
         fields = {"name": "prometheus", "kind": "alertmanager", **fields}
         self.source, self.token = create_alert_source(
             **fields, project=ground.project, by=factories.person("oskar")
@@ -83,7 +83,7 @@ def test_alert_opens_finding_and_resolving_it_closes_finding(ground, monitor):
     monitor.says(alert(status="resolved"))
     finding.refresh_from_db()
     assert finding.state == "settled"
-    vera = client_of(factories.person("vera"))
+    vera = create_api_client(factories.person("vera"))
     (row,) = vera.get("/api/v1/signals/?project=payments").json()["results"]
     assert (row["state"], row["environment"]) == ("closed", "staging")
 
@@ -151,7 +151,7 @@ def test_invalid_payload_is_rejected_and_recorded_on_source(monitor, body, expec
 
 def test_source_requires_its_own_active_token(monitor):
     assert monitor.post({}, token="gh_other").status_code == 403
-    oskar = client_of(factories.person("oskar"))
+    oskar = create_api_client(factories.person("oskar"))
     assert oskar.delete("/api/v1/signal-sources/prometheus/").status_code == 204
     assert monitor.says(alert()).status_code == 403
 
@@ -182,7 +182,7 @@ def test_rollback_reaction_does_nothing_without_earlier_release(ground):
 
 
 def test_rollback_reaction_goes_back_only_one_release(ground):
-    ground.reached_by("manual")
+    ground.set_executor("manual")
     priya, versions = factories.person("priya"), [ground.version() for _ in range(3)]
 
     def deploy(request):
@@ -194,7 +194,7 @@ def test_rollback_reaction_goes_back_only_one_release(ground):
     monitor.says(alert(started=timezone.now()))
     react_to_alert(Signal.objects.get().pk)
     rollback = ChangeRequest.objects.get(kind="rollback")
-    deploy(ground.looked_at(rollback.number))
+    deploy(ground.complete_dry_run(rollback.number))
     monitor.says(alert("f2", started=timezone.now(), alertname="Latency"))
     react_to_alert(Signal.objects.first().pk)
     assert f"CR-{rollback.number} was already a rollback" in Signal.objects.first().consequence
@@ -202,7 +202,7 @@ def test_rollback_reaction_goes_back_only_one_release(ground):
 
 
 def test_alert_on_deployed_model_requests_retraining(ground):
-    ground.reached_by("manual")
+    ground.set_executor("manual")
     priya, admin, version = factories.person("priya"), factories.admin(), ground.model()
     submit_manual_result(
         run(ground.request(version)).pk, result="succeeded", comment="done", by=priya
@@ -226,7 +226,7 @@ def test_stale_alert_is_closed(monitor):
     monitor.says(alert())
     signal = Signal.objects.get()
     assert not close_stale_alert(signal.pk)
-    Signal.objects.update(heard_at=timezone.now() - STALE_AFTER)
+    Signal.objects.update(heard_at=timezone.now() - STALE_ALERT_AGE)
     assert close_stale_alert(signal.pk)
     assert Finding.objects.get().state == "settled"
 

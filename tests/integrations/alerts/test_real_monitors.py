@@ -15,14 +15,14 @@ import pytest
 
 from deployments.checks.registry import get_check_kinds
 from devkit.launcher.layout import ROOT
-from devkit.launcher.monitors import RULES, Monitors, find_monitor_binaries
+from devkit.launcher.monitors import ALERT_RULES_FILE, MonitoringStack, find_monitor_binaries
 from devkit.launcher.ports import free_port
 from integrations.alerts.actions.create_source import create_alert_source
 from integrations.alerts.models import Signal
 from integrations.alerts.registry import get_source_types
 from models_registry.models import Finding
 from tests import factories
-from tests.deployments.scenario import Ground
+from tests.deployments.scenario import DeploymentScenario
 from tests.support.closed_port import CLOSED_URL
 from tests.support.wait import wait_for
 
@@ -53,7 +53,9 @@ def monitors(live_server, tmp_path_factory):
     """Run both against Gatehouse, with the documented Alertmanager config minus its delays."""
     ports = free_port(), free_port()
     home = tmp_path_factory.mktemp("monitors")
-    servers = Monitors(*find_monitor_binaries(), home, *ports, rules=[RULES], interval="1s")
+    servers = MonitoringStack(
+        *find_monitor_binaries(), home, *ports, rules=[ALERT_RULES_FILE], interval="1s"
+    )
     servers.configure({"gatehouse": live_server.url, "away": CLOSED_URL}, live_server.url)
     no_delays = "  group_wait: 0s\n  group_interval: 1s\n  repeat_interval: 1s\n"
     documented = re.search(r"```yaml\n(route:\n.*?)```", MANUAL, re.DOTALL)[1]
@@ -121,7 +123,7 @@ def test_prometheus_check_passes_only_for_values_in_range(
 
 
 def test_alertmanager_delivers_alerts_with_documented_config(transactional_db, monitors):
-    ground = Ground.make()
+    ground = DeploymentScenario.make()
     address = f"{EXAMPLE}/api/v1/signals/prometheus/"
     assert get_source_types()["alertmanager"].sample.replace("{address}", address) in MANUAL
     _, token = create_alert_source(

@@ -10,9 +10,9 @@ def world(kept_world):
 
 @pytest.fixture
 def fake_api():
-    from tests.support.fake_rest_api import Forge  # noqa: PLC0415 -- rarely needed
+    from tests.support.fake_rest_api import FakeRestApi  # noqa: PLC0415 -- rarely needed
 
-    fake_api = Forge()
+    fake_api = FakeRestApi()
     yield fake_api
     fake_api.stop()
 

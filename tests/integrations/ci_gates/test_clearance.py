@@ -17,18 +17,18 @@ from integrations.ci_gates.actions.check_gate import check_gate
 from integrations.ci_gates.models import GateConnection
 from integrations.ci_gates.processing import process_gate_connection
 from releases.actions.add_quarantine import add_quarantine
-from releases.actions.create_period import create_period
+from releases.actions.create_period import create_calendar_period
 from releases.actions.lock_environment import lock_environment
 from releases.actions.override import override_restrictions
 from releases.actions.reevaluate import reevaluate
-from releases.actions.remove_period import remove_period
+from releases.actions.remove_period import remove_calendar_period
 from releases.api.change_request_queries import fetch_request_status
-from releases.clearance import check_clearance
+from releases.clearance import run_pre_deployment_check
 from releases.models import ChangeRequest
 from releases.tasks import sweep
 from tests import factories
 from tests.portal.pages.sample_project import FAILED
-from tests.support.api_clients import client_of
+from tests.support.api_clients import create_api_client
 
 GATE = "/api/v1/projects/payments/environments/staging/gate/"
 
@@ -48,7 +48,7 @@ def gate(world, ci):
 
 @pytest.fixture
 def verdict(ci):
-    client = client_of(ci)
+    client = create_api_client(ci)
     return lambda request: client.get(f"/api/v1/change-requests/{request.number}/verdict/").json()
 
 
@@ -57,7 +57,7 @@ def approved(world, **fields):
 
 
 def freeze(**fields):
-    return create_period(
+    return create_calendar_period(
         "freeze", name="Year end", reason="Closing.", by=factories.admin(), **fields
     )
 
@@ -107,7 +107,7 @@ def test_gate_waits_for_the_end_of_a_freeze(world, gate, verdict, started):
     during = verdict(request)
     assert (during["decision"], during["may_deploy"]) == ("approved", False)
     assert "Year end" in during["reasons"][0]
-    remove_period(period, reason="Done.", by=factories.admin())
+    remove_calendar_period(period, reason="Done.", by=factories.admin())
     sweep()
     assert verdict(request)["may_deploy"] is True
     assert gate(request).decision == "approved"
@@ -167,7 +167,7 @@ def test_second_request_waits_and_names_its_blocker(world, ci, gate, verdict):
     assert gate(first).decision == "approved"
     assert gate(second, run="2").decision == "pending"
 
-    api, url = client_of(ci), f"/api/v1/change-requests/{second.number}/"
+    api, url = create_api_client(ci), f"/api/v1/change-requests/{second.number}/"
     for document in (verdict(second), api.get(url).json(), api.get(f"{url}clearance/").json()):
         assert document["blocked_by"] == first.number
         assert not document.get("may_deploy")
@@ -191,7 +191,7 @@ def test_urgent_request_goes_to_the_front(world, kind):
     urgent = approved(world, kind=kind, **fields)
     assert list(ChangeRequest.objects.queued()) == [urgent, promotion]
     assert list(find_unclaimed_requests()) == [urgent.number]
-    assert check_clearance(promotion).blocked_by == urgent.number
+    assert run_pre_deployment_check(promotion).blocked_by == urgent.number
     assert claim_deployment(promotion.number, worker="one") is None
     assert claim_deployment(urgent.number, worker="one") is not None
 
@@ -222,8 +222,8 @@ def test_only_the_cleared_run_reports_the_result(world, ci, gate):
     request = approved(world)
     run_deployment(request.number, worker="one")
     attest_url = f"/api/v1/deployments/{request.deployments.get().pk}/attest/"
-    own = client_of(ci)
-    other = client_of(factories.service_account(world.project, "other-ci").user)
+    own = create_api_client(ci)
+    other = create_api_client(factories.service_account(world.project, "other-ci").user)
     success = {"result": "succeeded"}
     assert own.post(attest_url, success).status_code == 403
     gate(request)
@@ -266,13 +266,13 @@ def test_slow_run_can_report_while_nothing_is_queued(world, ci, gate, settings):
 
 def test_location_repeats_the_request_for_the_same_token(world, ci):
     request = world.request()
-    api = client_of(ci)
+    api = create_api_client(ci)
     location = api.post(GATE, {"run": "1", "change_request": request.label})["Location"]
     assert api.get(location).json()["decision"] == "pending"
     world.signed(request)
-    assert client_of(ci, ["read"]).get(location).status_code == 403
+    assert create_api_client(ci, ["read"]).get(location).status_code == 403
     assert browser(world.priya).get(location).status_code == 403
-    assert client_of(world.priya).get(location).status_code == 404
+    assert create_api_client(world.priya).get(location).status_code == 404
     assert api.get(GATE).status_code == 400
     assert api.get(location).json()["decision"] == "approved"
     second_run = api.post(GATE, {"run": "2", "change_request": request.label})

@@ -14,7 +14,7 @@ from integrations.ci_gates.actions.connect import connect_ci_system
 from integrations.ci_gates.models import GateConnection, GateRequest
 from integrations.ci_gates.processing import process_gate_connection
 from tests import factories
-from tests.support.api_clients import client_of
+from tests.support.api_clients import create_api_client
 
 COMMIT = "9f31" * 10
 SECRET = "gatehouse-test"
@@ -147,7 +147,7 @@ def test_deployment_payload_can_name_change_request(world, gate, fake_api):
 
 def test_api_lists_gate_requests_without_secrets(world, gate, fake_api):
     send(gate, build_event(fake_api))
-    api = client_of(world.oskar)
+    api = create_api_client(world.oskar)
     (connection,) = api.get("/api/v1/projects/payments/gates/").json()["results"]
     assert str(gate.key) in connection["address"] and SECRET not in str(connection)
     (gate_request,) = api.get("/api/v1/projects/payments/gate-requests/").json()["results"]
@@ -195,7 +195,7 @@ def test_cancelled_run_does_not_use_up_the_approval(world, gate, fake_api):
     process_gate_connection(gate.pk)
     assert fake_api.said(f"POST {callback.format(5002)}")[-1]["state"] == "approved"
 
-    ci = client_of(factories.service_account(world.project).user)
+    ci = create_api_client(factories.service_account(world.project).user)
     url = "/api/v1/projects/payments/environments/staging/gate/result/"
     assert ci.post(url, {"run": "5001", "result": "succeeded"}).status_code == 403
     assert ci.post(url, {"run": "5002", "result": "succeeded"}).json()["state"] == "succeeded"

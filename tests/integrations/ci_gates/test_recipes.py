@@ -8,10 +8,10 @@ from urllib.parse import urlsplit
 import pytest
 import yaml
 
-from releases.actions.remove_period import remove_period
+from releases.actions.remove_period import remove_calendar_period
 from tests import factories
 from tests.integrations.ci_gates.test_clearance import freeze
-from tests.support.api_clients import client_of
+from tests.support.api_clients import create_api_client
 
 MANUAL = (Path(__file__).parents[3] / "docs/integrations/ci-gates.md").read_text(encoding="utf-8")
 
@@ -22,7 +22,7 @@ def recipe(heading):
 
 @pytest.fixture
 def api(world):
-    return client_of(factories.service_account(world.project).user, ["read", "changes"])
+    return create_api_client(factories.service_account(world.project).user, ["read", "changes"])
 
 
 @pytest.fixture
@@ -45,7 +45,7 @@ def test_spinnaker_waits_for_the_end_of_a_freeze_and_reports(api, change):
     assert (
         api.get(location).json()[status] not in gate["successStatuses"] + gate["terminalStatuses"]
     )
-    remove_period(period, reason="Done.", by=factories.admin())
+    remove_calendar_period(period, reason="Done.", by=factories.admin())
     assert api.get(location).json()[status] == gate["successStatuses"]
     assert post(api, result["url"], result["payload"], values).json()["state"] == "succeeded"
 
@@ -61,6 +61,6 @@ def test_argo_rollouts_waits_for_the_end_of_a_freeze(api, change):
 
     period = freeze()
     assert measure("5f7c") not in (metric["successCondition"], metric["failureCondition"])
-    remove_period(period, reason="Done.", by=factories.admin())
+    remove_calendar_period(period, reason="Done.", by=factories.admin())
     assert measure("5f7c") == metric["successCondition"]
     assert measure("9d2a") == metric["failureCondition"]

@@ -14,7 +14,7 @@ from integrations.ci_gates.actions.connect import connect_ci_system
 from integrations.ci_gates.actions.disconnect import disconnect_ci_system
 from integrations.ci_gates.models import GateRequest
 from integrations.ci_gates.processing import process_gate_connection
-from tests.support.api_clients import client_of
+from tests.support.api_clients import create_api_client
 
 COMMIT = "7d8fb2a2d601edebdb7a59ad2088a96673637d22"
 SECRET = "gatehouse-test"
@@ -105,7 +105,7 @@ def test_run_token_is_encrypted_hidden_and_deleted_after_decision(world, gate, f
     send(gate, build_payload(fake_api))
     gate_request = GateRequest.objects.get()
     assert gate_request.lent and TOKEN not in str(vars(gate_request))
-    api = client_of(world.oskar)
+    api = create_api_client(world.oskar)
     assert TOKEN not in api.get("/api/v1/projects/payments/gate-requests/").content.decode()
     world.signed(request)
     process_gate_connection(gate.pk)

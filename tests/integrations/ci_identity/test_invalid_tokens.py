@@ -9,7 +9,7 @@ import pytest
 
 from catalog.models import ApiToken
 from integrations.ci_identity import keys
-from integrations.ci_identity.actions.create_trust import create_trust
+from integrations.ci_identity.actions.create_trust import create_oidc_trust
 from tests import factories
 from tests.support.closed_port import CLOSED_URL
 from tests.support.oidc_issuer import Signer
@@ -26,7 +26,7 @@ JOB = {
 @pytest.fixture
 def trusted(world, issuer):
     """The payments service account trusts the repository's production jobs."""
-    return create_trust(
+    return create_oidc_trust(
         world.machine,
         issuer=issuer.url,
         kind="github",
@@ -154,7 +154,7 @@ def test_other_keys_and_issuers_cannot_use_trust(exchange, issuer, world):
     """Keys stored on one trust do not validate tokens for another trust."""
     thief = Signer()
     lending = factories.service_account(world.other_project, "lending-ci")
-    create_trust(
+    create_oidc_trust(
         lending, issuer=issuer.url, kind="github", claims={**REPOSITORY_IDS, "environment": "production"},
         keys={"keys": [thief.public]}, by=factories.admin(),
     )  # fmt: skip
@@ -192,7 +192,7 @@ def test_removed_trust_rejects_tokens(exchange, issuer, trusted, world):
 
 def test_project_is_required_when_several_accounts_trust_job(exchange, issuer, world):
     lending = factories.service_account(world.other_project, "lending-ci")
-    create_trust(
+    create_oidc_trust(
         lending, issuer=issuer.url, kind="github", claims=REPOSITORY_IDS, by=factories.admin()
     )
     assert exchange(issuer.token(**JOB)).status_code == 400
@@ -203,7 +203,7 @@ def test_project_is_required_when_several_accounts_trust_job(exchange, issuer, w
 
 def test_cached_keys_are_used_during_issuer_outage_and_refetch_is_limited(exchange, issuer):
     before = issuer.request_count
-    issuer.is_away = True
+    issuer.is_unavailable = True
     assert [exchange(issuer.token(**JOB)).status_code for _ in range(3)] == [201] * 3
     for _ in range(3):
         exchange(Signer("new").sign(issuer.claims(**JOB)))
@@ -211,6 +211,6 @@ def test_cached_keys_are_used_during_issuer_outage_and_refetch_is_limited(exchan
 
 
 def test_unavailable_issuer_without_cached_keys_returns_503(exchange, issuer):
-    issuer.is_away = True
+    issuer.is_unavailable = True
     keys._key_cache.clear()
     assert exchange(issuer.token(**JOB)).status_code == 503

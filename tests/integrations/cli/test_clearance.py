@@ -6,11 +6,11 @@ import pytest
 
 from deployments.actions.set_target import TargetSpec, set_target
 from releases.actions.approve import approve
-from releases.actions.remove_period import remove_period
+from releases.actions.remove_period import remove_calendar_period
 from releases.models import ChangeRequest
 from tests import factories
 from tests.integrations.ci_gates.test_clearance import freeze
-from tests.integrations.cli.test_client import API, checkout, git, run, shipped
+from tests.integrations.cli.test_client import API, checkout, git, run, ship
 
 __all__ = ["checkout", "run"]
 
@@ -23,7 +23,7 @@ def test_pipeline_waits_for_clearance_deploys_and_reports(run, world, checkout):
     staging = world.project.environments.get(name="staging")
     set_target(staging, TargetSpec(executor="manual"), by=factories.admin())
     git(checkout, "remote", "add", "origin", "git@git.example.com:acme/payments.git")
-    shipped(run)
+    ship(run)
     request = ChangeRequest.objects.get()
     for name in ("priya", "sofia"):
         approve(request.pk, statement_digest=request.statement.digest, by=factories.person(name))
@@ -38,7 +38,7 @@ def test_pipeline_waits_for_clearance_deploys_and_reports(run, world, checkout):
     assert (frozen.returncode, "Year end" in frozen.stdout) == (8, True), frozen.stderr
     assert run("wait", "--for", "approved").returncode == 0
 
-    remove_period(period, reason="Done.", by=factories.admin())
+    remove_calendar_period(period, reason="Done.", by=factories.admin())
     cleared = json.loads(run(*wait, "--output", "json", **GITLAB).stdout)
     assert (cleared["exit_status"], cleared["clearance"], cleared["run"]) == (0, "approved", "36")
     assert run("verify", API, "--environment", "staging").returncode == 0
@@ -49,7 +49,7 @@ def test_pipeline_waits_for_clearance_deploys_and_reports(run, world, checkout):
 
 
 def test_wait_without_a_number_does_not_guess(run):
-    shipped(run)
+    ship(run)
     run("request", "production")
     production, staging = ChangeRequest.objects.all()
     ambiguous = run("wait", "--timeout", "0")

@@ -13,10 +13,10 @@ from integrations.ci_gates.models import GateRequest
 from integrations.cli import gatehouse
 from releases.models import ChangeRequest, Evidence, Release
 from tests import factories
-from tests.support.api_clients import token_for
+from tests.support.api_clients import create_api_token
 from tests.support.api_scenario import JUNIT
 from tests.support.closed_port import CLOSED_URL
-from tests.support.flaky_proxy import bad_line
+from tests.support.flaky_proxy import flaky_proxy
 
 pytestmark = pytest.mark.django_db(transaction=True)
 
@@ -53,7 +53,7 @@ def checkout(tmp_path):
 def run(world, live_server, checkout):
     """Run the CLI with the CI service account's token."""
     world.policy()
-    token = token_for(world.machine.user, ["read", "artifacts", "releases", "changes"])
+    token = create_api_token(world.machine.user, ["read", "artifacts", "releases", "changes"])
 
     def run_cli(*args, at=checkout, **environment):
         defaults = {
@@ -72,7 +72,7 @@ def run(world, live_server, checkout):
     return run_cli
 
 
-def shipped(run, *extra, **environment):
+def ship(run, *extra, **environment):
     return run(
         "ship", "staging", "--artifact", API, "--report", "*.xml", "--artifact", WORKER,
         "--report", "report.xml", *extra, **environment,
@@ -80,7 +80,7 @@ def shipped(run, *extra, **environment):
 
 
 def test_ship_registers_two_images_and_submits_request(run, checkout, live_server):
-    result = shipped(run)
+    result = ship(run)
     assert result.returncode == 0, result.stdout + result.stderr
     api = ArtifactVersion.objects.get(artifact__name="payments-api")
     assert (api.commit, api.uri) == (
@@ -97,7 +97,7 @@ def test_ship_registers_two_images_and_submits_request(run, checkout, live_serve
 
 
 def test_ship_is_idempotent(run):
-    first, second = shipped(run), shipped(run)
+    first, second = ship(run), ship(run)
     assert (first.returncode, second.returncode) == (0, 0), second.stdout + second.stderr
     assert ChangeRequest.objects.count() == Release.objects.count() == 1
     assert Evidence.objects.count() == 2, (
@@ -106,8 +106,8 @@ def test_ship_is_idempotent(run):
 
 
 def test_retries_over_flaky_connection_create_no_duplicates(run, live_server):
-    with bad_line(live_server.url) as address:
-        result = shipped(run, GATEHOUSE_URL=address)
+    with flaky_proxy(live_server.url) as address:
+        result = ship(run, GATEHOUSE_URL=address)
     assert result.returncode == 0, result.stdout + result.stderr
     assert ChangeRequest.objects.count() == Release.objects.count() == 1
     assert Evidence.objects.count() == 2
@@ -151,13 +151,13 @@ def test_blocked_request_exits_with_1(run):
 
 
 def test_pending_approvals_exit_with_8(run):
-    result = shipped(run, "--wait", "--timeout", "1")
+    result = ship(run, "--wait", "--timeout", "1")
     assert result.returncode == 8, result.stdout + result.stderr
     assert result.stdout.count("missing") == 2, "each reason once"
 
 
 def test_json_output_is_one_object_on_stdout(run):
-    result = shipped(run, "--output", "json")
+    result = ship(run, "--output", "json")
     output = json.loads(result.stdout)
     assert (output["exit_status"], output["decision"]) == (0, "pending")
     assert output["change_request"] == ChangeRequest.objects.get().pk
@@ -167,7 +167,7 @@ def test_json_output_is_one_object_on_stdout(run):
 
 
 def test_withdrawn_request_exits_with_1_and_can_be_resubmitted(run):
-    shipped(run)
+    ship(run)
     number = ChangeRequest.objects.get().pk
     assert run("withdraw", f"CR-{number}", "--comment", "a newer one comes").returncode == 0
     waited = run("wait", f"CR-{number}")
@@ -177,7 +177,7 @@ def test_withdrawn_request_exits_with_1_and_can_be_resubmitted(run):
 
 
 def test_emergency_request_records_incident_and_ticket(run):
-    shipped(run)
+    ship(run)
     run("withdraw", ChangeRequest.objects.get().label)
     result = run(
         "request", "staging", "--change-kind=emergency", "--incident=INC-7", "--ticket=PAY-12"
@@ -244,7 +244,7 @@ def test_missing_token_error_explains_oidc_setup(run):
 
 
 def test_verify_fails_for_unregistered_and_unapproved_artifacts(run):
-    shipped(run)
+    ship(run)
     unknown = run("verify", API.replace("1" * 64, "4" * 64), "--environment", "staging")
     assert (unknown.returncode, "is not registered in this project" in unknown.stderr) == (1, True)
     pending = run("verify", API, "--environment", "staging")
@@ -266,7 +266,7 @@ def test_check_exits_with_4_for_inaccessible_project(run):
 def test_hold_option_creates_circleci_gate_request(run, world):
     circleci = {"system": "circleci", "url": CLOSED_URL, "credentials": "circleci"}
     connect_ci_system(world.project, **circleci, by=factories.person("oskar"))
-    result = shipped(run, "--hold", "hold", CIRCLE_WORKFLOW_ID="w-1")
+    result = ship(run, "--hold", "hold", CIRCLE_WORKFLOW_ID="w-1")
     assert result.returncode == 0, result.stdout + result.stderr
     gate_request = GateRequest.objects.get()
     assert (gate_request.run, gate_request.answer["job"]) == ("w-1", "hold")
@@ -274,7 +274,7 @@ def test_hold_option_creates_circleci_gate_request(run, world):
 
 
 def test_hold_option_fails_outside_circleci(run):
-    result = shipped(run, "--hold", "hold")
+    result = ship(run, "--hold", "hold")
     assert result.returncode == 2 and "only available in CircleCI; use --wait" in result.stderr
     assert not ChangeRequest.objects.exists()
 

@@ -5,10 +5,10 @@ import sys
 import pytest
 
 from catalog.models import TokenScope
-from releases.api.verdict import DECISIONS
+from releases.api.verdict import DECISION_BY_STATE
 from releases.models import ChangeRequest, Release
 from tests.integrations.cli.test_client import git
-from tests.support.api_clients import token_for
+from tests.support.api_clients import create_api_token
 from tests.support.api_scenario import JUNIT
 from tests.support.ci_guide import Guide, run
 
@@ -31,7 +31,9 @@ def test_guide_commands_create_change_request(world, live_server, tmp_path):
         cwd=tmp_path,
         GATEHOUSE_URL=live_server.url,
         GATEHOUSE_PROJECT="payments",
-        GATEHOUSE_TOKEN=token_for(world.machine.user, ["read", "artifacts", "releases", "changes"]),
+        GATEHOUSE_TOKEN=create_api_token(
+            world.machine.user, ["read", "artifacts", "releases", "changes"]
+        ),
         API_DIGEST=f"sha256:{'1' * 64}",
         WORKER_DIGEST=f"sha256:{'2' * 64}",
     )
@@ -42,7 +44,7 @@ def test_guide_commands_create_change_request(world, live_server, tmp_path):
 
 
 def test_guide_documents_every_decision_scope_and_exit_code():
-    for value in {*DECISIONS.values(), *TokenScope.values}:
+    for value in {*DECISION_BY_STATE.values(), *TokenScope.values}:
         assert f"| `{value}` |" in GUIDE.text
     for status in (0, 1, 2, 3, 4, 8):
         assert f"\n| {status} | " in GUIDE.text

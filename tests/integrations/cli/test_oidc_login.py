@@ -12,7 +12,7 @@ from urllib.parse import parse_qs, urlsplit
 import pytest
 
 from integrations.ci_identity import keys
-from integrations.ci_identity.actions.create_trust import create_trust
+from integrations.ci_identity.actions.create_trust import create_oidc_trust
 from integrations.cli import gatehouse
 from tests import factories
 from tests.support.oidc_issuer import AUDIENCE, Issuer
@@ -35,7 +35,7 @@ def issuer(settings):
 def run(world, live_server, issuer, tmp_path):
     """Run the CLI in a job that the service account trusts."""
     trust = {"issuer": issuer.url, "kind": "github", "claims": REPOSITORY_IDS}
-    create_trust(world.machine, **trust, by=factories.person("oskar"))
+    create_oidc_trust(world.machine, **trust, by=factories.person("oskar"))
 
     def run_cli(*args, **environment):
         defaults = {

@@ -14,7 +14,7 @@ from django.utils import timezone
 from audit.recording.record import record
 from catalog.models import ArtifactVersion, get_system_user
 from integrations.ci_identity import keys, pipelines
-from integrations.ci_identity.actions.create_trust import create_trust
+from integrations.ci_identity.actions.create_trust import create_oidc_trust
 from releases.audit_events import ReleaseEvent
 from releases.models import ChangeRequest
 from tests import factories
@@ -144,7 +144,7 @@ def test_sample_pipeline_behaves_as_documented(kind, world, live_server, issuer,
     text = file.read_text(encoding="utf-8")
     (page,) = DOCS.glob(f"{kind}*.md")
     assert text in page.read_text(encoding="utf-8"), "the page shows this pipeline"
-    create_trust(
+    create_oidc_trust(
         world.machine,
         issuer=issuer.url,
         kind="github",

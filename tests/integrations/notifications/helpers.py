@@ -14,27 +14,27 @@ from integrations.notifications.registry import get_types_by_event
 from integrations.notifications.sending import send_due_messages
 
 
-def read():
+def queue_all():
     """Queue deliveries for all events in the audit log."""
     events = Event.objects.filter(type__in=list(get_types_by_event())).order_by("pk")
     queue_deliveries(load_event_contexts(events))
 
 
-def send():
+def send_due():
     """Send all due messages."""
     for pk in Subscription.objects.due(timezone.now()).values_list("pk", flat=True):
         send_due_messages(pk, worker="test")
 
 
-def read_and_send():
+def queue_and_send():
     """Return the subjects of the newly sent emails by recipient."""
     mail.outbox.clear()
-    read()
-    send()
-    return mails()
+    queue_all()
+    send_due()
+    return get_email_subjects()
 
 
-def mails():
+def get_email_subjects():
     """Return email subjects by recipient, with change request labels replaced by CR-N."""
     subjects = {}
     for message in mail.outbox:
@@ -44,7 +44,7 @@ def mails():
     return subjects
 
 
-def later(**duration):
+def advance_time(**duration):
     """Simulate elapsed time for pending deliveries and subscription backoffs."""
     elapsed = timedelta(**duration)
     for row in Delivery.objects.all():

@@ -13,7 +13,12 @@ from integrations.notifications.actions.resend_delivery import resend_delivery
 from integrations.notifications.actions.subscribe import subscribe
 from integrations.notifications.models import Delivery
 from tests import factories
-from tests.integrations.notifications.helpers import later, read, read_and_send, send
+from tests.integrations.notifications.helpers import (
+    advance_time,
+    queue_all,
+    queue_and_send,
+    send_due,
+)
 from tests.support.closed_port import CLOSED_URL
 
 
@@ -36,7 +41,7 @@ def chat(world, channel, **extra):
 
 def test_webhook_is_signed_and_contains_cloud_event(world, webhook, receiver):
     request = world.request()
-    read_and_send()
+    queue_and_send()
     ((headers, body),) = receiver.received
     secret = base64.b64decode("Z2F0ZWhvdXNlLXRlc3QtdmVjdG9yLTI0Yg==")
     signed = f"{headers['webhook-id']}.{headers['webhook-timestamp']}.".encode() + body
@@ -53,7 +58,7 @@ def test_webhook_is_signed_and_contains_cloud_event(world, webhook, receiver):
 
 def test_webhook_contains_no_user_names(world, webhook, receiver):
     world.request()
-    read_and_send()
+    queue_and_send()
     body = receiver.received[0][1].decode()
     assert "priya" not in body.lower() and "raman" not in body.lower()
 
@@ -62,21 +67,21 @@ def test_webhook_matches_cdevents_custom_schema(world, webhook, receiver):
     import jsonschema  # noqa: PLC0415 -- only here
 
     world.request()
-    read_and_send()
+    queue_and_send()
     jsonschema.validate(json.loads(receiver.received[0][1]), CUSTOM_EVENT)
 
 
 def test_failed_delivery_is_retried_with_same_id(world, webhook, receiver):
     receiver.answers = [(503, {}, b"later"), (200, {}, b"")]
     world.request()
-    read_and_send()
+    queue_and_send()
     assert len(receiver.received) == 1
     webhook.refresh_from_db()
     assert webhook.trouble == "The server returned HTTP 503: later"
-    send()
+    send_due()
     assert len(receiver.received) == 1  # still backing off
-    later(minutes=1)
-    send()
+    advance_time(minutes=1)
+    send_due()
     first, second = receiver.received
     assert first[0]["webhook-id"] == second[0]["webhook-id"]
     assert Delivery.objects.get(subscription=webhook).state == "sent"
@@ -85,31 +90,31 @@ def test_failed_delivery_is_retried_with_same_id(world, webhook, receiver):
 def test_delivery_respects_retry_after(world, webhook, receiver):
     receiver.answers = [(429, {"retry-after": "600"}, b""), (200, {}, b"")]
     world.request()
-    read_and_send()
-    later(minutes=9)
-    send()
+    queue_and_send()
+    advance_time(minutes=9)
+    send_due()
     assert len(receiver.received) == 1
-    later(minutes=2)
-    send()
+    advance_time(minutes=2)
+    send_due()
     assert len(receiver.received) == 2
 
 
 def test_http_410_ends_subscription_and_records_event(world, webhook, receiver):
     receiver.answers = [(410, {}, b"")]
     world.request()
-    read_and_send()
+    queue_and_send()
     webhook.refresh_from_db()
     assert webhook.ended_at and "410" in webhook.ended_because
     assert Event.objects.filter(type="notifications.ended").count() == 1
     world.deployed()
-    read_and_send()
+    queue_and_send()
     assert len(receiver.received) == 1
 
 
 def test_redirect_is_not_followed(world, webhook, receiver):
     receiver.answers = [(302, {"location": f"{CLOSED_URL}/"}, b"")]
     world.request()
-    read_and_send()
+    queue_and_send()
     webhook.refresh_from_db()
     assert "does not follow redirects" in webhook.trouble
 
@@ -117,15 +122,15 @@ def test_redirect_is_not_followed(world, webhook, receiver):
 def test_delivery_is_abandoned_after_days_and_can_be_resent(world, webhook, receiver):
     receiver.answers = [(500, {}, b"")]
     world.request()
-    read_and_send()
+    queue_and_send()
     for _ in range(10):
-        later(days=1)
-        send()
+        advance_time(days=1)
+        send_due()
     delivery = Delivery.objects.get(subscription=webhook)
     assert delivery.state == "given_up"
     receiver.answers = [(200, {}, b"")]
     resend_delivery(delivery.pk, by=world.oskar)
-    send()
+    send_due()
     delivery.refresh_from_db()
     assert delivery.state == "sent"
     assert len({headers["webhook-id"] for headers, _ in receiver.received}) == 1
@@ -134,26 +139,26 @@ def test_delivery_is_abandoned_after_days_and_can_be_resent(world, webhook, rece
 def test_failing_receiver_does_not_delay_others(world, webhook, receiver):
     receiver.answers = [(500, {}, b"")]
     world.request()
-    assert set(read_and_send()) == {"tom", "sofia"}
+    assert set(queue_and_send()) == {"tom", "sofia"}
 
 
 def test_missing_secret_is_reported_and_delivery_is_retried(world, webhook, secrets, receiver):
     text = (secrets / "signing").read_text()
     (secrets / "signing").unlink()
     world.request()
-    read_and_send()
+    queue_and_send()
     webhook.refresh_from_db()
     assert "NOTIFICATION_SECRETS_DIR" in webhook.trouble
     (secrets / "signing").write_text(text)
-    later(minutes=1)
-    send()
+    advance_time(minutes=1)
+    send_due()
     assert len(receiver.received) == 1
 
 
 def test_slack_message_escapes_mentions_and_links(world, secrets, receiver):
     chat(world, "slack")
     request = world.request(reason="<!channel> please *approve* <https://evil.example.com|this>")
-    read_and_send()
+    queue_and_send()
     body = receiver.received[0][1].decode()
     assert "<!channel>" not in body and "&lt;!channel&gt;" in body
     assert "<https://evil" not in body
@@ -164,7 +169,7 @@ def test_slack_message_escapes_mentions_and_links(world, secrets, receiver):
 def test_teams_card_renders_user_text_literally(world, secrets, receiver):
     chat(world, "teams")
     request = world.request(reason="[click](https://evil.example.com) **now**")
-    read_and_send()
+    queue_and_send()
     card = json.loads(receiver.received[0][1])["attachments"][0]["content"]
     assert {block["type"] for block in card["body"]} == {
         "RichTextBlock"
@@ -176,7 +181,7 @@ def test_archived_slack_channel_ends_subscription(world, secrets, receiver):
     slack = chat(world, "slack")
     receiver.answers = [(404, {}, b"no_service")]
     world.request()
-    read_and_send()
+    queue_and_send()
     slack.refresh_from_db()
     assert slack.ended_at
     assert receiver.url not in slack.ended_because
@@ -186,13 +191,13 @@ def test_environment_subscription_ignores_other_environments(world, secrets, rec
     chat(world, "slack", environment=world.production)
     release = world.release()
     world.request(release)
-    read_and_send()
+    queue_and_send()
     assert receiver.received == []
 
 
 def test_email_escapes_html_and_line_breaks(world):
     world.request(reason="<b>now</b>\r\nBcc: everybody@example.com")
-    read_and_send()
+    queue_and_send()
     message = mail.outbox[0]
     page = message.alternatives[0].content
     assert "<b>now" not in page and "&lt;b&gt;now" in page
@@ -202,7 +207,7 @@ def test_email_escapes_html_and_line_breaks(world):
 def test_burst_of_messages_is_sent_as_one_digest(world):
     for _ in range(8):
         world.request()
-    subjects = read_and_send()
+    subjects = queue_and_send()
     assert subjects["tom"] == ["[payments] 8 messages from Gatehouse"]
     assert mail.outbox[0].body.count("needs approval for staging") == 8
 
@@ -210,16 +215,16 @@ def test_burst_of_messages_is_sent_as_one_digest(world):
 def test_message_after_burst_is_delayed_ten_minutes(world):
     for _ in range(5):
         world.request()
-        read_and_send()
+        queue_and_send()
     world.request()
-    assert read_and_send() == {}
-    later(minutes=11)
-    assert len(read_and_send()["tom"]) == 1
+    assert queue_and_send() == {}
+    advance_time(minutes=11)
+    assert len(queue_and_send()["tom"]) == 1
 
 
 def test_message_records_response(world, webhook, receiver):
     delivery = queue_test_message(webhook.pk, by=world.oskar)
-    send()
+    send_due()
     delivery.refresh_from_db()
     assert (delivery.state, delivery.answer) == ("sent", "Accepted with HTTP 202.")
 
@@ -227,10 +232,10 @@ def test_message_records_response(world, webhook, receiver):
 def test_queuing_many_events_has_bounded_query_count(world, webhook, django_assert_max_num_queries):
     for _ in range(4):
         world.request()
-    read()  # creates the personal subscriptions
+    queue_all()  # creates the personal subscriptions
     Delivery.objects.all().delete()
     with django_assert_max_num_queries(16):
-        read()
+        queue_all()
 
 
 def test_subscribing_a_channel_requires_admin_permission(world, secrets, receiver):

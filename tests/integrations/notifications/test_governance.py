@@ -7,22 +7,22 @@ from django.utils import timezone
 from releases.actions.comment import add_comment
 from releases.actions.waive import waive_gate
 from releases.models import Review
-from tests.integrations.notifications.helpers import later, read_and_send
+from tests.integrations.notifications.helpers import advance_time, queue_and_send
 from tests.portal.pages.sample_project import FAILED
 
 
 def test_question_and_requested_changes_notify_addressee(world):
     request = world.request()
-    read_and_send()
+    queue_and_send()
     question = add_comment(
         request.number, text="Is it warm?", kind="question", person=world.vera, by=world.sofia
     )
-    assert read_and_send() == {"vera": ["[payments] CR-N needs your reply"]}
+    assert queue_and_send() == {"vera": ["[payments] CR-N needs your reply"]}
     requested_changes = add_comment(
         request.number, text="Name it.", kind="changes_asked", by=world.sofia
     )
     add_comment(request.number, text="Yes.", answers=question.pk, by=world.vera)
-    assert read_and_send() == {"priya": ["[payments] CR-N needs your reply"]}
+    assert queue_and_send() == {"priya": ["[payments] CR-N needs your reply"]}
     assert requested_changes.is_unresolved
 
 
@@ -30,9 +30,9 @@ def test_review_owner_is_notified_and_reminded(world):
     world.deployed(world.request(kind="emergency"))
     owner = Review.objects.get().owner.username
     title = "[payments] CR-N needs a post-emergency review"
-    assert title in read_and_send()[owner]
-    later(hours=25)
-    assert title in read_and_send()[owner]
+    assert title in queue_and_send()[owner]
+    advance_time(hours=25)
+    assert title in queue_and_send()[owner]
 
 
 def test_waiver_expiry_is_announced_days_ahead(world):
@@ -42,6 +42,6 @@ def test_waiver_expiry_is_announced_days_ahead(world):
     until = timezone.now() + timedelta(days=10)
     waive_gate(request.number, gate="tests", reason="Unused.", expires_at=until, by=world.rashid)
     title = "[payments] CR-N has a waiver that expires soon"
-    assert title not in str(read_and_send())
-    later(days=8)
-    assert read_and_send()["rashid"] == [title]
+    assert title not in str(queue_and_send())
+    advance_time(days=8)
+    assert queue_and_send()["rashid"] == [title]

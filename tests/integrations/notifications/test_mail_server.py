@@ -8,7 +8,7 @@ from aiosmtpd.controller import Controller
 
 from devkit.launcher.ports import free_port
 from integrations.notifications.models import Delivery, Subscription
-from tests.integrations.notifications.helpers import read, send
+from tests.integrations.notifications.helpers import queue_all, send_due
 from tests.support.closed_port import CLOSED_PORT
 
 
@@ -47,8 +47,8 @@ def smtp_server(settings):
 
 def test_email_has_expected_headers_and_both_bodies(world, smtp_server):
     request = world.request(reason="Überweisungen in Echtzeit")
-    read()
-    send()
+    queue_all()
+    send_due()
     ((to, message),) = smtp_server.messages
     assert to == ["tom@example.com"]
     assert message["subject"] == f"[payments] {request.label} needs approval for staging"
@@ -60,8 +60,8 @@ def test_email_has_expected_headers_and_both_bodies(world, smtp_server):
 
 def test_rejected_recipient_is_recorded_and_not_retried(world, smtp_server):
     world.request()
-    read()
-    send()
+    queue_all()
+    send_due()
     delivery = Delivery.objects.get(subscription__owner__username="sofia", state="given_up")
     assert delivery.answer == "The mail server returned 550: 5.1.1 No such user here"
 
@@ -71,7 +71,7 @@ def test_email_is_retried_after_server_outage(world, smtp_server, settings):
 
     port, settings.EMAIL_PORT = settings.EMAIL_PORT, CLOSED_PORT
     world.request()
-    read()
+    queue_all()
     job = NotificationJob()
     run_job(job)
     assert (

@@ -4,7 +4,7 @@ import pytest
 from django.core import mail
 from django.test import Client
 
-from tests.integrations.notifications.helpers import read, send
+from tests.integrations.notifications.helpers import queue_all, send_due
 
 
 @pytest.fixture
@@ -22,8 +22,8 @@ def get_mailbox(user):
 
 def test_mailbox_shows_only_own_messages_and_sends_nothing(world, demo):
     request = world.request(reason="<script>alert(1)</script>")
-    read()
-    send()
+    queue_all()
+    send_due()
     assert mail.outbox == []
     page = get_mailbox(world.tom)
     assert f"{request.label} needs approval" in page

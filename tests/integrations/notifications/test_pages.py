@@ -4,8 +4,8 @@ import pytest
 from django.test import Client
 
 from integrations.notifications.models import Delivery, Subscription
-from tests.integrations.notifications.helpers import read_and_send, send
-from tests.support.api_clients import client_of
+from tests.integrations.notifications.helpers import queue_and_send, send_due
+from tests.support.api_clients import create_api_client
 
 PAGE = "/account/notifications/"
 
@@ -23,7 +23,7 @@ def signed_in(user):
 
 def test_page_lists_deliveries_and_saves_preferences(world, tom):
     request = world.request()
-    read_and_send()
+    queue_and_send()
     page = tom.get(PAGE).content.decode()
     assert request.label in page and "Sent" in page
     response = tom.post(PAGE, {"events": ["deployed"], "pace": "daily"})
@@ -43,12 +43,12 @@ def test_page_creates_tests_and_ends_subscription(world, secrets, receiver):
     created = oskar.post(f"{PAGE}new/slack/", fields)
     url = created["Location"]
     oskar.post(f"{url}test/")
-    send()
+    send_due()
     page = oskar.get(url).content.decode()
     assert "Accepted by Slack." in page and receiver.url not in page
     delivery = Delivery.objects.get()
     oskar.post(f"{url}deliveries/{delivery.pk}/again/")
-    send()
+    send_due()
     assert len(receiver.received) == 2
     oskar.post(f"{url}end/")
     assert "Subscription ended" in oskar.get(url).content.decode()
@@ -66,14 +66,14 @@ def test_url_as_secret_name_is_a_field_error(world, secrets):
 
 def test_other_users_subscription_returns_404(world, tom):
     world.request()
-    read_and_send()
+    queue_and_send()
     hers = Subscription.objects.get(owner=world.sofia)
     assert tom.get(f"{PAGE}{hers.pk}/").status_code == 404
-    assert client_of(world.tom).get(f"/api/v1/subscriptions/{hers.pk}/").status_code == 404
+    assert create_api_client(world.tom).get(f"/api/v1/subscriptions/{hers.pk}/").status_code == 404
 
 
 def test_api_manages_subscriptions_and_deliveries(world, secrets, receiver):
-    api = client_of(world.oskar)
+    api = create_api_client(world.oskar)
     body = {
         "channel": "webhook", "address": receiver.url, "secret": "signing", "events": ["deployed"],
         "project": "payments", "environment": "staging",
@@ -84,7 +84,7 @@ def test_api_manages_subscriptions_and_deliveries(world, secrets, receiver):
     assert created.json()["place"] == "127.0.0.1"
     test = api.post(f"/api/v1/subscriptions/{pk}/test/")
     assert test.status_code == 202
-    send()
+    send_due()
     deliveries = api.get("/api/v1/deliveries/", {"subscription": pk}).json()["results"]
     assert [delivery["state"] for delivery in deliveries] == ["sent"]
     again = api.post(f"/api/v1/deliveries/{deliveries[0]['id']}/send-again/")
@@ -96,7 +96,7 @@ def test_api_manages_subscriptions_and_deliveries(world, secrets, receiver):
 
 
 def test_api_rejects_invalid_fields(world, secrets, receiver):
-    api = client_of(world.oskar)
+    api = create_api_client(world.oskar)
     valid = {
         "channel": "webhook",
         "address": receiver.url,
@@ -119,6 +119,6 @@ def test_api_rejects_invalid_fields(world, secrets, receiver):
 def test_page_query_count_is_bounded(world, tom, django_assert_max_num_queries):
     for _ in range(3):
         world.request()
-        read_and_send()
+        queue_and_send()
     with django_assert_max_num_queries(14):
         tom.get(PAGE)

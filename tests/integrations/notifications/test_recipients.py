@@ -6,13 +6,19 @@ from integrations.notifications.actions.set_preferences import set_notification_
 from integrations.notifications.actions.subscribe import subscribe
 from integrations.notifications.models import Delivery, Subscription
 from releases.actions.withdraw import withdraw
-from tests.integrations.notifications.helpers import later, mails, read, read_and_send, send
+from tests.integrations.notifications.helpers import (
+    advance_time,
+    get_email_subjects,
+    queue_all,
+    queue_and_send,
+    send_due,
+)
 from tests.portal.pages.sample_project import FAILED
 
 
 def test_pending_approvers_are_notified(world):
     world.request()
-    subjects = read_and_send()
+    subjects = queue_and_send()
     assert subjects == {
         "tom": ["[payments] CR-N needs approval for staging"],
         "sofia": ["[payments] CR-N needs approval for staging"],
@@ -22,7 +28,7 @@ def test_pending_approvers_are_notified(world):
 def test_email_links_to_request_and_summarizes_it(world, settings):
     settings.PUBLIC_URL = "https://gatehouse.example.com"
     request = world.request(reason="Instant transfers.")
-    read_and_send()
+    queue_and_send()
     text = mail.outbox[0].body
     assert f"https://gatehouse.example.com/change-requests/{request.label}/" in text
     assert "Instant transfers." in text and "Priya Raman" in text
@@ -31,26 +37,26 @@ def test_email_links_to_request_and_summarizes_it(world, settings):
 
 def test_approver_who_already_approved_is_not_notified(world):
     request = world.request()
-    read()
+    queue_all()
     world.signed(request, "tom")
-    send()
-    assert mails() == {"sofia": ["[payments] CR-N needs approval for staging"]}
+    send_due()
+    assert get_email_subjects() == {"sofia": ["[payments] CR-N needs approval for staging"]}
 
 
 def test_approver_is_notified_once_and_reminded_once(world):
     request = world.request()
-    read_and_send()
+    queue_and_send()
     world.evidence(request.release.items.get().artifact_version)
-    assert read_and_send() == {}
-    later(hours=25)
-    assert set(read_and_send()) == {"tom", "sofia"}
-    later(days=2)
-    assert "tom" not in read_and_send()
+    assert queue_and_send() == {}
+    advance_time(hours=25)
+    assert set(queue_and_send()) == {"tom", "sofia"}
+    advance_time(days=2)
+    assert "tom" not in queue_and_send()
 
 
 def test_requester_is_notified_of_approval_and_deployment(world):
     world.deployed()
-    subjects = read_and_send()["priya"]
+    subjects = queue_and_send()["priya"]
     assert subjects == [
         "[payments] CR-N is approved for staging",
         "[payments] CR-N deployed 2026.2 to staging",
@@ -59,7 +65,7 @@ def test_requester_is_notified_of_approval_and_deployment(world):
 
 def test_requester_is_notified_of_failure(world):
     world.deployed(result="failed")
-    subjects = read_and_send()["priya"]
+    subjects = queue_and_send()["priya"]
     assert subjects[0] == "[payments] CR-N on staging: failed"
 
 
@@ -67,9 +73,9 @@ def test_requester_is_notified_if_still_blocked_after_a_minute(world):
     version = world.version()
     world.evidence(version, FAILED)
     world.request(world.release(version, tested=False))
-    assert read_and_send() == {}
-    later(minutes=2)
-    assert read_and_send() == {"priya": ["[payments] CR-N is blocked for staging"]}
+    assert queue_and_send() == {}
+    advance_time(minutes=2)
+    assert queue_and_send() == {"priya": ["[payments] CR-N is blocked for staging"]}
     assert "test" in mail.outbox[0].body.lower()
 
 
@@ -77,7 +83,7 @@ def test_approver_is_notified_of_rejection(world):
     request = world.request()
     world.signed(request, "tom")
     world.rejected(request)
-    subjects = read_and_send()
+    subjects = queue_and_send()
     assert subjects == {
         "priya": ["[payments] CR-N is rejected"],
         "tom": ["[payments] CR-N is rejected"],
@@ -88,31 +94,31 @@ def test_approver_is_notified_of_rejection(world):
 def test_user_is_not_notified_of_own_action(world):
     request = world.request()
     withdraw(request.number, comment="Wrong release.", by=world.priya)
-    assert read_and_send() == {}
+    assert queue_and_send() == {}
 
 
 def test_preferences_filter_notifications(world):
     set_notification_preferences(events=["rejected"], pace="at_once", by=world.tom)
     request = world.request()
-    assert set(read_and_send()) == {"sofia"}
+    assert set(queue_and_send()) == {"sofia"}
     world.signed(request, "tom")
     world.rejected(request)
-    assert set(read_and_send()) == {"tom", "priya"}
+    assert set(queue_and_send()) == {"tom", "priya"}
 
 
 def test_requester_is_notified_a_day_before_expiry(world):
     request = world.request()
-    read_and_send()
+    queue_and_send()
     lifetime = request.expires_at - request.requested_at
-    later(seconds=lifetime.total_seconds() - 23 * 3600)
-    subjects = read_and_send()
+    advance_time(seconds=lifetime.total_seconds() - 23 * 3600)
+    subjects = queue_and_send()
     assert any("expires on" in title for title in subjects["priya"])
 
 
 def test_delivery_fails_for_account_without_email(world):
     world.tom.__class__.objects.filter(username="tom").update(email="")
     world.request()
-    assert set(read_and_send()) == {"sofia"}
+    assert set(queue_and_send()) == {"sofia"}
     delivery = Delivery.objects.get(subscription__owner__username="tom", state="given_up")
     assert delivery.answer == "The account has no email address."
 
@@ -120,26 +126,26 @@ def test_delivery_fails_for_account_without_email(world):
 def test_user_who_lost_project_access_is_not_notified(world):
     subscribe(channel="email", events=["deployed"], project=world.project, by=world.vera)
     world.deployed()
-    read()
+    queue_all()
     world.project.memberships.filter(user=world.vera).delete()
     from catalog.grants import sync_grants  # noqa: PLC0415 -- only here
 
     sync_grants(world.project)
-    send()
-    assert "vera" not in mails()
+    send_due()
+    assert "vera" not in get_email_subjects()
 
 
 def test_overlapping_subscriptions_send_one_email(world):
     subscribe(channel="email", events=["deployed"], project=world.project, by=world.priya)
     world.deployed()
-    subjects = read_and_send()["priya"]
+    subjects = queue_and_send()["priya"]
     assert len([title for title in subjects if "deployed" in title]) == 1
 
 
 def test_event_read_twice_is_sent_once(world):
     world.request()
-    assert read_and_send()
-    assert read_and_send() == {}
+    assert queue_and_send()
+    assert queue_and_send() == {}
     assert Subscription.objects.filter(owner=world.tom).count() == 1
 
 
@@ -147,7 +153,7 @@ def test_emergency_notifies_operators_regardless_of_preferences(world):
     omar = world.omar
     set_notification_preferences(events=[], pace="daily", by=omar)
     world.request(kind="emergency", reason="Payments are down.")
-    subjects = read_and_send()
+    subjects = queue_and_send()
     assert subjects["omar"] == ["[payments] CR-N EMERGENCY change to staging"]
     assert "priya" not in subjects  # the requester already knows
 
@@ -156,9 +162,9 @@ def test_hourly_preference_batches_messages(world):
     set_notification_preferences(events=["signature_missing"], pace="hourly", by=world.tom)
     world.request()
     world.request()
-    assert set(read_and_send()) == {"sofia"}
-    later(hours=1)
-    assert read_and_send()["tom"] == ["[payments] 2 messages from Gatehouse"]
+    assert set(queue_and_send()) == {"sofia"}
+    advance_time(hours=1)
+    assert queue_and_send()["tom"] == ["[payments] 2 messages from Gatehouse"]
 
 
 def test_deliveries_are_pruned_after_retention_period(world):
@@ -166,10 +172,10 @@ def test_deliveries_are_pruned_after_retention_period(world):
     from audit.privacy.retention import get_retention_classes  # noqa: PLC0415 -- needs Django
 
     world.request()
-    read_and_send()
+    queue_and_send()
     retention_class = next(item for item in get_retention_classes() if item.name == "messages")
     assert prune_retention_class(retention_class) == 0
-    later(days=200)
+    advance_time(days=200)
     assert prune_retention_class(retention_class) == 2
 
 
@@ -183,6 +189,6 @@ def test_operators_are_notified_of_findings(world):
 
     description = "api runs sha256:0…, which nobody approved."
     record(Watching.FOUND, subject=world.staging, by=get_system_user(), what=description, finding=7)
-    subjects = read_and_send()
+    subjects = queue_and_send()
     assert "omar" in subjects and "vera" not in subjects
     assert description in mail.outbox[0].body and "/findings/7/" in mail.outbox[0].body

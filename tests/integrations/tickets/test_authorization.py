@@ -12,9 +12,9 @@ from integrations.tickets.notifier_job import JOB
 from integrations.tickets.polling import get_ticket_gate_channels
 from releases.actions.reevaluate import reevaluate
 from releases.models import ChangeKind
-from tests.integrations.notifications.helpers import send
+from tests.integrations.notifications.helpers import send_due
 from tests.integrations.tickets.conftest import CHANGES
-from tests.integrations.tickets.test_systems import connected
+from tests.integrations.tickets.test_systems import connect_channel
 
 LIST = "GET /api/now/table/change_request"
 
@@ -41,7 +41,7 @@ def set_ticket_state(servicenow, request, label, value="-1"):
 
 @pytest.fixture
 def ticket_gate(world, secrets, servicenow):
-    return connected(world, servicenow, "servicenow-gate", events=["failed"])
+    return connect_channel(world, servicenow, "servicenow-gate", events=["failed"])
 
 
 def test_approved_request_is_queued_when_servicenow_allows_it(
@@ -93,7 +93,7 @@ def test_http_410_does_not_remove_ticket_gate(world, servicenow, ticket_gate):
     servicenow.answers[LIST] = (410, {})
     poll()
     queue_test_message(ticket_gate.pk, by=world.oskar)
-    send()
+    send_due()
     ticket_gate.refresh_from_db()
     assert ticket_gate.ended_at is None
     reevaluate(request.number, by=get_system_user())
@@ -118,7 +118,7 @@ def test_emergency_request_skips_ticket_gate(world, ticket_gate):
 
 def test_start_state_is_configurable(world, secrets, servicenow):
     options = {"begins_in": "In Durchführung", "assignment_group": "Netz"}
-    connected(world, servicenow, "servicenow-gate", options=options, events=["failed"])
+    connect_channel(world, servicenow, "servicenow-gate", options=options, events=["failed"])
     request = world.request()
     poll()
     (created,) = servicenow.said(f"POST {CHANGES}/normal")
@@ -130,7 +130,9 @@ def test_start_state_is_configurable(world, secrets, servicenow):
 
 
 def test_ticket_gate_does_not_block_other_environments(world, secrets, servicenow):
-    connected(world, servicenow, "servicenow-gate", environment=world.production, events=["failed"])
+    connect_channel(
+        world, servicenow, "servicenow-gate", environment=world.production, events=["failed"]
+    )
     assert world.signed(world.request()).state == "queued"
 
 

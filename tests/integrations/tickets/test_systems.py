@@ -6,25 +6,25 @@ from catalog.errors import InvalidInput
 from integrations.notifications.actions.queue_test_message import queue_test_message
 from integrations.notifications.actions.subscribe import subscribe
 from integrations.notifications.models import Delivery
-from tests.integrations.notifications.helpers import read_and_send, send
+from tests.integrations.notifications.helpers import queue_and_send, send_due
 from tests.integrations.tickets.conftest import CHANGES
 
 ALL = ["signature_missing", "approved", "rejected", "deployed", "failed"]
 
 
-def connected(world, fake_api, channel, **extra):
+def connect_channel(world, fake_api, channel, **extra):
     fields = {"events": ALL, "project": world.project, "address": fake_api.url, **extra}
     return subscribe(channel=channel, secret="bot", by=world.oskar, **fields)
 
 
 def test_mentioned_jira_issues_get_link_with_request_status(world, secrets, fake_api):
-    connected(world, fake_api, "jira")
+    connect_channel(world, fake_api, "jira")
     call = "POST /rest/api/2/issue/PAY-12/remotelink"
     fake_api.answers[call] = (201, {"id": 1})
     request = world.request(reason="PAY-12: instant transfers, in UTF-8")
-    read_and_send()
+    queue_and_send()
     world.rejected(request)
-    read_and_send()
+    queue_and_send()
     first, last = fake_api.said(call)
     assert first["globalId"] == last["globalId"] == f"gatehouse:{request.label}"
     assert first["object"]["status"]["resolved"] is False
@@ -35,21 +35,21 @@ def test_mentioned_jira_issues_get_link_with_request_status(world, secrets, fake
 
 
 def test_request_ticket_is_in_approval_statement_and_linked(world, secrets, fake_api):
-    connected(world, fake_api, "jira")
+    connect_channel(world, fake_api, "jira")
     call = "POST /rest/api/2/issue/PAY-12/remotelink"
     fake_api.answers[call] = (201, {"id": 1})
     assert "ticket" not in world.request().statement.document
     ticket = "https://jira.example.com/browse/PAY-12"
     assert world.request(ticket=ticket).statement.document["ticket"] == ticket
-    read_and_send()
+    queue_and_send()
     assert len(fake_api.said(call)) == 1
 
 
 def test_servicenow_gets_one_change_with_configured_columns(world, secrets, servicenow):
     options = {"assignment_group": "Change management", "justification": "{reason} ({url})"}
-    connected(world, servicenow, "servicenow", options=options)
+    connect_channel(world, servicenow, "servicenow", options=options)
     request = world.request(reason="Instant transfers.")
-    read_and_send()
+    queue_and_send()
     (created,) = servicenow.said(f"POST {CHANGES}/normal")
     assert created["correlation_id"] == f"gatehouse:{request.label}"
     assert created["assignment_group"] == "Change management"
@@ -57,34 +57,34 @@ def test_servicenow_gets_one_change_with_configured_columns(world, secrets, serv
     existing = {"sys_id": "c0ffee", "number": "CHG0030001"}
     servicenow.answers["GET /api/now/table/change_request"] = (200, {"result": [existing]})
     world.deployed(request)
-    read_and_send()
+    queue_and_send()
     assert len(servicenow.said(f"POST {CHANGES}/normal")) == 1
     closed = servicenow.said(f"PATCH {CHANGES}/c0ffee")[-1]
     assert (closed["state"], closed["close_code"]) == (3, "successful")
 
 
 def test_servicenow_change_is_canceled_on_rejection(world, secrets, servicenow):
-    connected(world, servicenow, "servicenow")
+    connect_channel(world, servicenow, "servicenow")
     world.rejected(world.request())
-    read_and_send()
+    queue_and_send()
     assert servicenow.said(f"PATCH {CHANGES}/c0ffee")[-1]["state"] == 4
     sent = Delivery.objects.filter(subscription__channel="servicenow", kind="rejected").get()
     assert sent.answer == "CHG0030001 is canceled."
 
 
 def test_servicenow_403_on_close_is_recorded(world, secrets, servicenow):
-    connected(world, servicenow, "servicenow")
+    connect_channel(world, servicenow, "servicenow")
     servicenow.answers[f"PATCH {CHANGES}/c0ffee"] = (403, {"error": {"message": "Change Model"}})
     world.deployed()
-    read_and_send()
+    queue_and_send()
     delivery = Delivery.objects.filter(subscription__channel="servicenow", kind="deployed").get()
     assert "403" in delivery.answer
 
 
 def test_message_lists_servicenow_columns(world, secrets, servicenow):
-    created = connected(world, servicenow, "servicenow", options={"cmdb_ci": "{project}"})
+    created = connect_channel(world, servicenow, "servicenow", options={"cmdb_ci": "{project}"})
     delivery = queue_test_message(created.pk, by=world.oskar)
-    send()
+    send_due()
     delivery.refresh_from_db()
     assert delivery.answer.endswith("these columns: cmdb_ci, description, short_description.")
     assert servicenow.said(f"POST {CHANGES}/normal") == []
@@ -93,14 +93,14 @@ def test_message_lists_servicenow_columns(world, secrets, servicenow):
 def test_invalid_column_or_placeholder_is_rejected(world, secrets, fake_api):
     for options in ({"cmdb_ci": "{secret}"}, {"cmdb_ci": "{"}, {"Assignment group": "x"}):
         with pytest.raises(InvalidInput):
-            connected(world, fake_api, "servicenow", options=options)
+            connect_channel(world, fake_api, "servicenow", options=options)
 
 
 def test_pagerduty_gets_change_event(world, secrets, fake_api):
-    connected(world, fake_api, "pagerduty", events=["deployed"])
+    connect_channel(world, fake_api, "pagerduty", events=["deployed"])
     fake_api.answers["POST /v2/change/enqueue"] = (202, {"status": "success"})
     world.deployed()
-    read_and_send()
+    queue_and_send()
     (event,) = fake_api.said("POST /v2/change/enqueue")
     assert event["routing_key"] == "bot:password"
     assert "deployed 2026." in event["payload"]["summary"]
@@ -112,14 +112,14 @@ def test_github_commit_status_follows_request(world, secrets, fake_api):
     commit = "9f31" * 10
     call = f"POST /repos/acme/payments/statuses/{commit}"
     fake_api.answers[call] = (201, {})
-    connected(world, fake_api, "github", address=f"{fake_api.url}/repos/acme/payments")
+    connect_channel(world, fake_api, "github", address=f"{fake_api.url}/repos/acme/payments")
     request = world.request(world.release(world.version(commit=commit)))
-    read_and_send()
+    queue_and_send()
     (status,) = fake_api.said(call)
     assert (status["state"], status["context"]) == ("pending", "gatehouse/staging")
     assert "Awaiting approval from Engineering and Security" in status["description"]
     world.deployed(request)
-    read_and_send()
+    queue_and_send()
     assert fake_api.said(call)[-1]["state"] == "success"
 
 
@@ -129,12 +129,14 @@ def test_github_deployment_is_created_once_after_deployment(world, secrets, fake
     fake_api.answers[f"GET {path}"] = (200, existing)
     fake_api.answers[f"POST {path}"] = (201, {"id": 7})
     fake_api.answers[f"POST {path}/7/statuses"] = (201, {})
-    connected(world, fake_api, "github-deployment", address=f"{fake_api.url}/repos/acme/payments")
+    connect_channel(
+        world, fake_api, "github-deployment", address=f"{fake_api.url}/repos/acme/payments"
+    )
     request = world.request(world.release(world.version(commit=commit)))
-    read_and_send()
+    queue_and_send()
     assert fake_api.calls == []
     world.deployed(request)
-    read_and_send()
+    queue_and_send()
     created = {
         (item["ref"], item["auto_merge"], *item["required_contexts"])
         for item in fake_api.said(f"POST {path}")

@@ -5,7 +5,7 @@ import sys
 
 import pytest
 
-from tests.models_registry.retraining_scenario import fresh
+from tests.models_registry.retraining_scenario import reload_request
 from tests.support.wait import wait_for
 from tests.support.worker import CHECKOUT, environment
 
@@ -31,6 +31,6 @@ def test_killed_worker_does_not_cause_duplicate_run(make_bench, tokens):
     wait_for(lambda: bench.tool.begun, seconds=60)
     child.kill()
     child.wait()
-    assert fresh(request).called_at is not None
+    assert reload_request(request).called_at is not None
     assert bench.process(request).state == "triggered"
     assert bench.tool.begun == [request.own_id]

@@ -10,9 +10,9 @@ from audit.models import Event
 from models_registry.actions.withdraw_retraining import withdraw_retraining
 from models_registry.models import RetrainingRequest, RetrainingTrigger
 from tests import factories
-from tests.models_registry.retraining_scenario import fresh, hurry
-from tests.models_registry.scenario import model_of
-from tests.support.api_clients import client_of
+from tests.models_registry.retraining_scenario import make_requests_due, reload_request
+from tests.models_registry.scenario import create_model
+from tests.support.api_clients import create_api_client
 from tests.support.browser import axe_violations
 
 TRIGGER_FORM = {
@@ -29,7 +29,7 @@ TRIGGER_FORM = {
 @pytest.fixture
 def staffed(db, make_bench):
     """Return a retraining scenario in a project where every sample user has a role."""
-    return make_bench("airflow", model_of(factories.staffed_project("credit")))
+    return make_bench("airflow", create_model(factories.staffed_project("credit")))
 
 
 @pytest.fixture
@@ -104,7 +104,7 @@ def test_non_member_gets_404(staffed, client_for):
         url_for("project-trigger", "credit"),
     ):
         assert olga.get(address).status_code == 404
-    api = client_of(factories.person("olga"))
+    api = create_api_client(factories.person("olga"))
     for address in (
         f"retraining-requests/{request.pk}/",
         f"retraining-triggers/{staffed.trigger.pk}/",
@@ -131,7 +131,7 @@ def test_unauthorized_posts_change_nothing(staffed, client_for, username):
         response = client.post(url_for(name, *args), fields)
         assert (name, response.status_code) == (name, 403 if username == "vera" else 404)
     assert Event.objects.count() == before
-    assert fresh(request).state == "unclear"
+    assert reload_request(request).state == "unclear"
 
 
 def test_user_can_report_whether_run_started(staffed, client_for):
@@ -145,7 +145,7 @@ def test_user_can_report_whether_run_started(staffed, client_for):
     assert rejected.status_code == 422
     fields = {"has_begun": "no", "comment": "Nothing there."}
     assert tom.post(url_for("clear-retraining", request.pk), fields).status_code == 302
-    assert fresh(request).state == "requested"
+    assert reload_request(request).state == "requested"
 
 
 def test_live_status_polls_until_request_ends(staffed, client_for):
@@ -235,9 +235,9 @@ def test_service_account_requests_retraining_with_artifacts_scope(staffed):
     service_account = factories.service_account(staffed.model.registry.project, "drift-watch").user
     path = f"/api/v1/models/{staffed.model.pk}/retraining-requests/"
     body = {"reason": "PSI 0.31 in the north.", "origin": "monitor"}
-    rejected = client_of(service_account, ["read", "releases"]).post(path, body)
+    rejected = create_api_client(service_account, ["read", "releases"]).post(path, body)
     assert (rejected.status_code, rejected.json()["required_scope"]) == (403, "artifacts")
-    api = client_of(service_account, ["read", "artifacts"])
+    api = create_api_client(service_account, ["read", "artifacts"])
     created = api.post(path, body).json()
     assert (created["state"], created["origin"], created["requested_by"]) == (
         "requested",
@@ -247,7 +247,7 @@ def test_service_account_requests_retraining_with_artifacts_scope(staffed):
     again = api.post(path, body)
     assert (again.status_code, again.json()["code"]) == (409, "already_asked")
     assert again.json()["open_request"] == created["id"]
-    hurry()
+    make_requests_due()
     staffed.process(RetrainingRequest.objects.get())
     detail = api.get(f"/api/v1/retraining-requests/{created['id']}/").json()
     assert (detail["state"], detail["run_id"]) == ("triggered", created["own_id"])
@@ -265,7 +265,7 @@ def test_service_account_requests_retraining_with_artifacts_scope(staffed):
 
 
 def test_user_cannot_use_monitor_origin(staffed):
-    api = client_of(factories.person("tom"))
+    api = create_api_client(factories.person("tom"))
     path = f"/api/v1/models/{staffed.model.pk}/retraining-requests/"
     rejected = api.post(path, {"reason": "x", "origin": "monitor"})
     assert (rejected.status_code, list(rejected.json()["errors"])) == (400, ["origin"])
@@ -273,7 +273,7 @@ def test_user_cannot_use_monitor_origin(staffed):
 
 def test_api_updates_trigger_without_exposing_secret(staffed, tokens):
     (tokens / "credit.train").write_text("robot:very-secret")
-    api = client_of(factories.person("oskar"))
+    api = create_api_client(factories.person("oskar"))
     path = f"/api/v1/retraining-triggers/{staffed.trigger.pk}/"
     changed = api.patch(path, {"is_active": False, "cooldown_seconds": 0})
     assert (changed.json()["is_active"], changed.json()["secret"]) == (False, "credit.train")
@@ -288,7 +288,7 @@ def test_api_updates_trigger_without_exposing_secret(staffed, tokens):
 @pytest.mark.browser
 @pytest.mark.django_db(transaction=True)
 def test_pages_have_no_accessibility_violations(make_bench, page, live_server):
-    staffed = make_bench("gitlab_trigger", model_of(factories.staffed_project("credit")))
+    staffed = make_bench("gitlab_trigger", create_model(factories.staffed_project("credit")))
     withdraw_retraining(staffed.start_run(), comment="x", by=factories.admin())
     staffed.tool.faults = ["lost"]
     request = staffed.process(staffed.start_run(by="oskar", override="Now."))

@@ -8,7 +8,7 @@ from django.db import connection
 from django.utils import timezone
 
 from audit.models import Event
-from audit.reading.descriptions import ERASED, attach_descriptions
+from audit.reading.descriptions import ERASED_PLACEHOLDER, attach_descriptions
 from catalog.errors import AlreadyExists, InvalidInput, NotPermitted
 from models_registry.actions.set_trigger import create_trigger
 from models_registry.actions.verify_retraining_start import verify_retraining_start
@@ -18,16 +18,20 @@ from models_registry.errors import (
     CooldownActive,
     InvalidRetrainingState,
     InvalidTrigger,
-    NoTrigger,
     RetrainingAlreadyRequested,
+    RetrainingTriggerMissing,
 )
 from models_registry.models import Origin, RetrainingRequest, RetrainingTrigger
 from models_registry.retraining.rules import apply_retraining_transition
 from models_registry.states import OPEN_STATES, TRANSITIONS, RetrainingState, RetrainingTransition
 from models_registry.tasks import sweep_retraining
 from tests import factories
-from tests.models_registry.retraining_scenario import fresh, spec_of, told
-from tests.models_registry.scenario import model_of
+from tests.models_registry.retraining_scenario import (
+    build_trigger_spec,
+    get_event_descriptions,
+    reload_request,
+)
+from tests.models_registry.scenario import create_model
 
 # State machine
 
@@ -64,7 +68,9 @@ def test_ended_request_changes_only_for_late_version():
 def test_request_is_stored_and_audited_with_reason(bench):
     request = bench.request()
     assert (request.state, request.origin) == ("requested", Origin.PERSON)
-    assert told(request) == ["Tom Becker requested retraining of credit-risk: Drift in the north."]
+    assert get_event_descriptions(request) == [
+        "Tom Becker requested retraining of credit-risk: Drift in the north."
+    ]
     assert request.expires_at - request.requested_at == timedelta(hours=24)
 
 
@@ -131,20 +137,20 @@ def test_only_one_concurrent_request_succeeds(make_bench):
 
 def test_request_requires_enabled_trigger(bench):
     bench.change(is_active=False)
-    with pytest.raises(NoTrigger, match="is disabled"):
+    with pytest.raises(RetrainingTriggerMissing, match="is disabled"):
         bench.request()
-    bench.model = model_of(bench.model.registry.project, "fraud")
-    with pytest.raises(NoTrigger, match="fraud has no retraining trigger"):
+    bench.model = create_model(bench.model.registry.project, "fraud")
+    with pytest.raises(RetrainingTriggerMissing, match="fraud has no retraining trigger"):
         bench.request()
 
 
 def test_model_falls_back_to_project_trigger(bench):
     project = bench.model.registry.project
     default = create_trigger(
-        project, None, spec_of(bench.tool, "airflow", "credit"), by=factories.admin()
+        project, None, build_trigger_spec(bench.tool, "airflow", "credit"), by=factories.admin()
     )
     assert RetrainingTrigger.objects.get_for_model(bench.model) == bench.trigger
-    assert RetrainingTrigger.objects.get_for_model(model_of(project, "fraud")) == default
+    assert RetrainingTrigger.objects.get_for_model(create_model(project, "fraud")) == default
 
 
 def test_deleted_model_cannot_be_retrained(bench):
@@ -175,7 +181,10 @@ def test_new_trigger_does_not_reset_cooldown(bench):
     RetrainingTrigger.objects.update(model=None)
     project = bench.model.registry.project
     create_trigger(
-        project, bench.model, spec_of(bench.tool, "airflow", "credit"), by=factories.admin()
+        project,
+        bench.model,
+        build_trigger_spec(bench.tool, "airflow", "credit"),
+        by=factories.admin(),
     )
     with pytest.raises(CooldownActive):
         bench.request()
@@ -187,13 +196,13 @@ def test_project_admin_can_override_cooldown_with_audited_reason(bench):
     with pytest.raises(NotPermitted):
         bench.request(override="I am in a hurry.")
     request = bench.request(by="oskar", override="The data was wrong.")
-    assert "Cooldown override: The data was wrong." in told(request)[0]
+    assert "Cooldown override: The data was wrong." in get_event_descriptions(request)[0]
 
 
 def test_unneeded_override_is_not_recorded(bench):
     request = bench.request(by="admin", override="In case of need.")
     assert request.override == ""
-    assert "Cooldown override" not in told(request)[0]
+    assert "Cooldown override" not in get_event_descriptions(request)[0]
 
 
 def test_rejected_call_does_not_start_cooldown(bench, tokens):
@@ -214,9 +223,11 @@ def test_only_requester_or_project_admin_can_withdraw(bench):
     with pytest.raises(InvalidInput):
         withdraw_retraining(request, comment=" ", by=factories.person("tom"))
     withdraw_retraining(request, comment="Found the bug.", by=factories.person("tom"))
-    request = fresh(request)
+    request = reload_request(request)
     assert (request.state, request.sentence) == ("withdrawn", "The request was withdrawn.")
-    assert told(request)[-1].endswith(f"withdrew RT-{request.pk} of credit-risk: Found the bug.")
+    assert get_event_descriptions(request)[-1].endswith(
+        f"withdrew RT-{request.pk} of credit-risk: Found the bug."
+    )
     bench.process(request)
     assert bench.tool.begun == []
     with pytest.raises(InvalidRetrainingState, match="its status is withdrawn"):
@@ -237,8 +248,8 @@ def test_user_confirms_that_run_started(make_bench):
     with pytest.raises(InvalidInput):
         verify_retraining_start(request, has_begun=True, comment="", by=tom)
     verify_retraining_start(request, has_begun=True, comment="Pipeline 42.", by=tom)
-    assert fresh(request).state == "triggered"
-    assert "was begun: Pipeline 42." in told(request)[-1]
+    assert reload_request(request).state == "triggered"
+    assert "was begun: Pipeline 42." in get_event_descriptions(request)[-1]
     with pytest.raises(InvalidRetrainingState):
         verify_retraining_start(request, has_begun=True, comment="again", by=tom)
     request = bench.process(request)
@@ -257,17 +268,17 @@ def test_user_reporting_no_run_triggers_it_again(make_bench):
 def test_request_expires_without_new_version(bench):
     request = bench.start_run()
     sweep_retraining()
-    assert fresh(request).state == "triggered"
+    assert reload_request(request).state == "triggered"
     RetrainingRequest.objects.update(expires_at=timezone.now())
     sweep_retraining()
     sweep_retraining()
-    request = fresh(request)
+    request = reload_request(request)
     assert request.state == "expired"
-    assert told(request)[-1] == (
+    assert get_event_descriptions(request)[-1] == (
         f"RT-{request.pk} of credit-risk expired: no version tagged with the request ID "
         "appeared in MLflow before the timeout."
     )
-    assert len(told(request)) == 3
+    assert len(get_event_descriptions(request)) == 3
 
 
 def test_expired_request_explains_why_run_never_started(bench, tokens):
@@ -278,7 +289,7 @@ def test_expired_request_explains_why_run_never_started(bench, tokens):
     sweep_retraining()
     assert (
         "could not be started before the timeout. Cannot read the secret credit.train"
-        in told(request)[-1]
+        in get_event_descriptions(request)[-1]
     )
 
 
@@ -331,7 +342,10 @@ def test_invalid_trigger_settings_are_rejected_per_field(bench):
 
 
 def test_one_trigger_per_model_and_one_default_per_project(bench):
-    project, spec = bench.model.registry.project, spec_of(bench.tool, "airflow", "credit")
+    project, spec = (
+        bench.model.registry.project,
+        build_trigger_spec(bench.tool, "airflow", "credit"),
+    )
     with pytest.raises(AlreadyExists):
         create_trigger(project, bench.model, spec, by=factories.admin())
     create_trigger(project, None, spec, by=factories.admin())
@@ -343,7 +357,10 @@ def test_one_trigger_per_model_and_one_default_per_project(bench):
 
 
 def test_creating_trigger_requires_project_admin(bench):
-    project, spec = bench.model.registry.project, spec_of(bench.tool, "airflow", "credit")
+    project, spec = (
+        bench.model.registry.project,
+        build_trigger_spec(bench.tool, "airflow", "credit"),
+    )
     with pytest.raises(NotPermitted):
         create_trigger(project, None, spec, by=factories.person("tom"))
 
@@ -352,5 +369,5 @@ def test_erasure_removes_reasons_and_keeps_request(bench):
     request = bench.request(by="admin")
     RetrainingRequest.objects.update(override="In a hurry.")
     assert erase(factories.admin()).counts["reasons"] == 1
-    request = fresh(request)
-    assert (request.reason, request.override) == (ERASED, ERASED)
+    request = reload_request(request)
+    assert (request.reason, request.override) == (ERASED_PLACEHOLDER, ERASED_PLACEHOLDER)

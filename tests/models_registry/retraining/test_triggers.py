@@ -14,7 +14,12 @@ from models_registry.errors import CooldownActive
 from models_registry.models import RetrainingRequest
 from models_registry.workers import retraining_runs
 from tests.audit.sealed_log import SealedLog
-from tests.models_registry.retraining_scenario import KINDS, fresh, hurry, told
+from tests.models_registry.retraining_scenario import (
+    KINDS,
+    get_event_descriptions,
+    make_requests_due,
+    reload_request,
+)
 
 ALL_KINDS = list(KINDS)
 KINDS_WITH_RUN_LOOKUP = ["airflow", "airflow-2", "github", "gitlab", "gitlab_inputs", "jenkins"]
@@ -47,7 +52,7 @@ def test_request_starts_run_with_its_id(kind, make_bench):
     assert bench.tool.begun == [request.own_id]
     assert request.state == "triggered"
     assert request.run_id
-    assert "started in" in told(request)[-1]
+    assert "started in" in get_event_descriptions(request)[-1]
 
 
 @pytest.mark.parametrize("kind", RETRY_SAFE_KINDS)
@@ -158,7 +163,7 @@ def test_rejection_fails_request_with_tool_message(kind, make_bench, tokens):
     request = bench.start_run()
     assert request.state == "failed"
     assert messages.get(kind, "not you") in request.sentence
-    assert "failed:" in told(request)[-1]
+    assert "failed:" in get_event_descriptions(request)[-1]
 
 
 @pytest.mark.parametrize("kind", ["github", "gitlab_trigger", "webhook"])
@@ -178,7 +183,7 @@ def test_unavailable_tool_is_retried_with_backoff(kind, make_bench):
     assert bench.process(request).called_at is None
     assert bench.process(request).state == "triggered"
     assert len(bench.tool.begun) == 1
-    assert sum("A call to" in description for description in told(request)) == 1
+    assert sum("A call to" in description for description in get_event_descriptions(request)) == 1
 
 
 @pytest.mark.parametrize(
@@ -307,7 +312,7 @@ def test_worker_that_lost_its_lease_changes_nothing(bench, monkeypatch):
 
     monkeypatch.setattr(retraining_progress, "record_call_attempt", taken_over)
     assert not retraining_runs.process_retraining_request(request.pk)
-    assert fresh(request).state == "requested"
+    assert reload_request(request).state == "requested"
     monkeypatch.setattr(retraining_progress, "record_call_attempt", real)
     assert bench.process(request).state == "triggered"
     assert len(bench.tool.begun) == 1
@@ -495,7 +500,7 @@ def test_request_state_follows_run_status(kind, make_bench):
     set_state(bench.tool, running)
     request = bench.process(request)
     assert request.state == "running"
-    assert "is running in" in told(request)[-1]
+    assert "is running in" in get_event_descriptions(request)[-1]
     set_state(bench.tool, succeeded)
     request = bench.process(request)
     assert request.state == "running"
@@ -558,6 +563,6 @@ def test_unexpected_json_is_reported(make_bench):
     RetrainingRequest.objects.update(triggered_at=None, state="requested")
     for invalid_body in ([{"id": "x"}], [7], {"a": 1}):
         bench.tool.answer = lambda *args, body=invalid_body: (200, body)
-        hurry()
+        make_requests_due()
         retraining_runs.process_retraining_request(request.pk)
-        assert "JSON in an unexpected format" in fresh(request).sentence
+        assert "JSON in an unexpected format" in reload_request(request).sentence

@@ -18,8 +18,8 @@ from releases.actions.save_policy_version import save_policy_version
 from releases.actions.submit import submit
 from releases.errors import SelfApproval
 from tests import factories
-from tests.models_registry.retraining_scenario import fresh, told
-from tests.models_registry.scenario import trained
+from tests.models_registry.retraining_scenario import get_event_descriptions, reload_request
+from tests.models_registry.scenario import register_trained_version
 
 TWO_APPROVALS_POLICY = {
     "schema": "gatehouse.policy/v1",
@@ -50,13 +50,13 @@ def test_tagged_version_completes_request(tagged, back, lab, anna):
     request = back.start_run()
     tag = {RETRAINING_TAG: request.own_id}
     if tagged == "run":
-        trained(anna, tags=tag)
+        register_trained_version(anna, tags=tag)
     else:
         anna.version("credit-risk", tags=[{"key": RETRAINING_TAG, "value": request.own_id}])
     lab.sync()
-    request = fresh(request)
+    request = reload_request(request)
     assert (request.state, request.version) == ("returned", lab.version("credit-risk"))
-    assert told(request)[-1] == (
+    assert get_event_descriptions(request)[-1] == (
         f"RT-{request.pk} of credit-risk produced credit-risk 1, which needs approval like any other version."
     )
     assert lab.findings == []
@@ -64,12 +64,12 @@ def test_tagged_version_completes_request(tagged, back, lab, anna):
 
 def test_version_tag_set_later_links_request(back, lab, anna):
     request = back.start_run()
-    trained(anna)
+    register_trained_version(anna)
     lab.sync()
-    assert fresh(request).state == "triggered"
+    assert reload_request(request).state == "triggered"
     anna.tag("credit-risk", 1, RETRAINING_TAG, request.own_id)
     lab.sync()
-    assert fresh(request).version == lab.version("credit-risk")
+    assert reload_request(request).version == lab.version("credit-risk")
     anna.tag("credit-risk", 1, "reviewed", "yes")
     lab.sync()
     assert lab.findings == []
@@ -85,14 +85,14 @@ def test_run_tag_set_before_run_ends_links_request(back, lab, anna):
     anna.end(run_id)
     lab.make_due()
     lab.sync()
-    assert fresh(request).version == lab.version("credit-risk")
+    assert reload_request(request).version == lab.version("credit-risk")
 
 
 def test_version_can_arrive_before_call_is_recorded(back, lab, anna):
     request = back.request()
-    trained(anna, tags={RETRAINING_TAG: request.own_id})
+    register_trained_version(anna, tags={RETRAINING_TAG: request.own_id})
     lab.sync()
-    assert fresh(request).state == "returned"
+    assert reload_request(request).state == "returned"
     back.process(request)
     assert back.tool.begun == []
 
@@ -101,9 +101,9 @@ def test_version_can_arrive_before_call_is_recorded(back, lab, anna):
 def test_late_version_is_still_linked(state, back, lab, anna):
     request = back.start_run()
     RetrainingRequest.objects.update(state=state, ended_at=timezone.now())
-    trained(anna, tags={RETRAINING_TAG: request.own_id})
+    register_trained_version(anna, tags={RETRAINING_TAG: request.own_id})
     lab.sync()
-    assert fresh(request).state == "returned"
+    assert reload_request(request).state == "returned"
 
 
 @pytest.mark.parametrize(
@@ -112,9 +112,9 @@ def test_late_version_is_still_linked(state, back, lab, anna):
 )
 def test_unknown_request_id_creates_finding(request_id, back, lab, anna):
     request = back.start_run()
-    trained(anna, tags={RETRAINING_TAG: request_id})
+    register_trained_version(anna, tags={RETRAINING_TAG: request_id})
     lab.sync()
-    assert fresh(request).state == "triggered"
+    assert reload_request(request).state == "triggered"
     assert "but no request has that ID. The version was not linked." in only_finding()
     lab.sync()
     assert len(lab.findings) == 1  # The finding is not repeated.
@@ -123,38 +123,38 @@ def test_unknown_request_id_creates_finding(request_id, back, lab, anna):
 def test_request_id_of_another_model_creates_finding(back, lab, anna):
     other = back.start_run()
     anna.model("fraud")
-    trained(anna, "fraud", tags={RETRAINING_TAG: other.own_id})
+    register_trained_version(anna, "fraud", tags={RETRAINING_TAG: other.own_id})
     lab.sync()
-    assert fresh(other).state == "triggered"
+    assert reload_request(other).state == "triggered"
     assert "but that request is for another model." in only_finding()
 
 
 def test_version_older_than_request_is_not_linked(back, lab, anna):
-    trained(anna)
+    register_trained_version(anna)
     lab.sync()
     request = back.start_run()
     RetrainingRequest.objects.update(requested_at=timezone.now() + timedelta(hours=1))
     anna.tag("credit-risk", 1, RETRAINING_TAG, request.own_id)
     lab.sync()
-    assert fresh(request).state == "triggered"
+    assert reload_request(request).state == "triggered"
     assert f"was registered before RT-{request.pk} was created" in only_finding()
 
 
 def test_request_is_linked_to_only_one_version(back, lab, anna):
     request = back.start_run()
     for _ in range(2):
-        trained(anna, tags={RETRAINING_TAG: request.own_id})
+        register_trained_version(anna, tags={RETRAINING_TAG: request.own_id})
     lab.sync()
-    assert fresh(request).version.number == 1
+    assert reload_request(request).version.number == 1
     assert "is already linked to another version" in only_finding()
 
 
 def test_withdrawn_request_is_not_linked(back, lab, anna):
     request = back.start_run()
     withdraw_retraining(request, comment="no", by=factories.admin())
-    trained(anna, tags={RETRAINING_TAG: request.own_id})
+    register_trained_version(anna, tags={RETRAINING_TAG: request.own_id})
     lab.sync()
-    assert fresh(request).state == "withdrawn"
+    assert reload_request(request).state == "withdrawn"
     assert "was withdrawn" in only_finding()
 
 
@@ -183,7 +183,7 @@ def approve_as(change_request, username):
 
 def test_retraining_requester_cannot_approve_new_version(back, lab, anna):
     request = back.start_run(by="tom")
-    trained(anna, tags={RETRAINING_TAG: request.own_id})
+    register_trained_version(anna, tags={RETRAINING_TAG: request.own_id})
     lab.sync()
     change_request = submit_version(lab, lab.version("credit-risk").artifact_version)
     assert change_request.state == "awaiting_approval"

@@ -7,7 +7,7 @@ from django.utils import timezone
 
 from catalog.actions.create_environment import create_environment
 from catalog.errors import InvalidInput
-from models_registry.actions.choose_alias import choose_alias
+from models_registry.actions.set_environment_alias import set_environment_alias
 from models_registry.models import AliasOrder
 from models_registry.sync.aliases import (
     describe_pending_aliases,
@@ -17,16 +17,16 @@ from models_registry.sync.aliases import (
 from models_registry.workers import registry_sync
 from releases.actions.create_release import create_release
 from tests import factories
-from tests.models_registry.scenario import trained
-from tests.support.api_clients import client_of
+from tests.models_registry.scenario import register_trained_version
+from tests.support.api_clients import create_api_client
 
 
 @pytest.fixture
 def risk(lab, anna):
     """Import a model with two versions."""
     anna.model("credit-risk")
-    trained(anna)
-    trained(anna)
+    register_trained_version(anna)
+    register_trained_version(anna)
     lab.sync()
     return lab
 
@@ -48,8 +48,8 @@ def queue_updates(lab, number, environment="production", change_request=1):
 
 
 def apply_updates(lab):
-    count = registry_sync.set_waiting_aliases(lab.registry.pk)
-    registry_sync.process_hints(lab.registry.pk)
+    count = registry_sync.apply_pending_alias_updates(lab.registry.pk)
+    registry_sync.process_sync_hints(lab.registry.pk)
     return count
 
 
@@ -136,7 +136,7 @@ def test_update_for_deleted_version_is_rejected(risk, anna):
 
 
 def test_api_lists_pending_updates_until_applied(risk, standin):
-    vera = client_of(factories.person("vera"))
+    vera = create_api_client(factories.person("vera"))
 
     def get_pending():
         return vera.get(f"/api/v1/models/{risk.model('credit-risk').pk}/").json()["unsettled"]
@@ -174,7 +174,7 @@ def test_updates_of_one_alias_are_not_sent_concurrently(risk, standin, monkeypat
             if not late:
                 late.append(args)
                 queue_updates(risk, 2, change_request=2)
-                assert registry_sync.set_waiting_aliases(risk.registry.pk) == 0, (
+                assert registry_sync.apply_pending_alias_updates(risk.registry.pk) == 0, (
                     "the second worker must wait"
                 )
             set_alias(*args)
@@ -219,7 +219,7 @@ def test_rejected_update_for_deleted_version_is_not_retried(risk, anna):
 
 def choose(lab, alias, environment="production"):
     target = lab.project.environments.get(name=environment)
-    choose_alias(target, alias, by=factories.person("oskar"))
+    set_environment_alias(target, alias, by=factories.person("oskar"))
 
 
 def make_rejected_update(lab, standin):
@@ -306,8 +306,8 @@ def test_default_alias_is_champion_or_environment_name(lab):
         "staging",
         "champion",
     )
-    choose_alias(production, "live", by=factories.person("oskar"))
-    choose_alias(staging, "", by=factories.person("oskar"))
+    set_environment_alias(production, "live", by=factories.person("oskar"))
+    set_environment_alias(staging, "", by=factories.person("oskar"))
     assert (get_environment_alias(staging), get_environment_alias(production)) == ("", "live")
 
 
@@ -323,4 +323,4 @@ def test_two_production_environments_do_not_share_champion(db):
 def test_invalid_alias_is_rejected(lab, alias):
     production = lab.project.environments.get(name="production")
     with pytest.raises(InvalidInput):
-        choose_alias(production, alias, by=factories.person("oskar"))
+        set_environment_alias(production, alias, by=factories.person("oskar"))

@@ -8,7 +8,7 @@ from catalog.errors import InvalidInput
 from models_registry.errors import InvalidRegistry
 from models_registry.models import Intake, ModelVersion
 from models_registry.workers import registry_sync
-from tests.models_registry.scenario import trained
+from tests.models_registry.scenario import register_trained_version
 
 HTML = (200, b"<html><title>Sign in</title></html>", "text/html")
 SERVER_ERROR = (
@@ -48,7 +48,7 @@ def always(response, *calls):
 )  # fmt: skip
 def test_invalid_response_fails_sync_with_message(lab, anna, standin, fault, result, message):
     anna.model("credit-risk")
-    trained(anna)
+    register_trained_version(anna)
     standin.faults.append(fault)
     state = lab.sync()
     assert state.result == result
@@ -78,7 +78,7 @@ def test_unreachable_server_is_an_error(lab, standin):
 
 
 def test_slow_server_times_out(lab, standin, monkeypatch):
-    monkeypatch.setattr("models_registry.clients.transport.READ_SECONDS", 0.2)
+    monkeypatch.setattr("models_registry.clients.transport.READ_TIMEOUT_SECONDS", 0.2)
     standin.faults.append(lambda call, params: time.sleep(1))
     assert "timed out" in lab.sync().sentence
 
@@ -98,7 +98,7 @@ def test_repeated_page_token_ends_sync(lab, standin, call):
 
 def test_empty_search_results_do_not_mark_versions_deleted(lab, anna, standin):
     anna.model("credit-risk")
-    trained(anna)
+    register_trained_version(anna)
     lab.sync()
     standin.faults.append(
         always(
@@ -112,7 +112,7 @@ def test_empty_search_results_do_not_mark_versions_deleted(lab, anna, standin):
 
 def test_interrupted_file_download_is_retried(lab, anna, standin):
     anna.model("credit-risk")
-    trained(anna)
+    register_trained_version(anna)
     standin.faults.append(always("close", "artifacts"))
     lab.sync()
     version = lab.version("credit-risk")
@@ -129,7 +129,7 @@ def test_interrupted_file_download_is_retried(lab, anna, standin):
 @pytest.mark.parametrize("path", ["../../etc/passwd", "..", ""])
 def test_file_path_outside_model_directory_is_rejected(lab, anna, standin, path):
     anna.model("credit-risk")
-    trained(anna)
+    register_trained_version(anna)
     listing = f'{{"files": [{{"path": "{path}", "is_dir": false}}]}}'.encode()
     standin.faults.append(
         lambda call, params: (
@@ -144,7 +144,7 @@ def test_file_path_outside_model_directory_is_rejected(lab, anna, standin, path)
 
 def test_invalid_mlmodel_file_adds_warning(lab, anna, standin):
     anna.model("credit-risk")
-    trained(anna)
+    register_trained_version(anna)
     for path in standin.files:
         if path.endswith("MLmodel"):
             standin.files[path] = b"{[\xff"

@@ -31,8 +31,8 @@ from releases.actions.remove_quarantine import remove_quarantine
 from releases.actions.save_policy_version import save_policy_version
 from releases.actions.submit import submit
 from tests import factories
-from tests.deployments.scenario import NOBODY_SIGNS
-from tests.models_registry.scenario import trained
+from tests.deployments.scenario import NO_APPROVALS_POLICY
+from tests.models_registry.scenario import register_trained_version
 
 MODEL = "credit-risk"
 
@@ -42,12 +42,12 @@ def scored(lab, anna):
     """Import one model version and set up staging with manual deployments and no approvals."""
     admin = factories.admin()
     anna.model(MODEL)
-    trained(anna)
+    register_trained_version(anna)
     lab.sync()
     lab.staging = lab.project.environments.get(name="staging")
     set_target(lab.staging, TargetSpec(executor="manual"), by=factories.person("oskar"))
     draft = save_policy_version(
-        create_policy(name="free", by=admin), document=NOBODY_SIGNS, by=admin
+        create_policy(name="free", by=admin), document=NO_APPROVALS_POLICY, by=admin
     )
     activate_policy(lab.staging, publish_policy(draft, by=admin), by=admin)
     return lab
@@ -96,7 +96,7 @@ def test_version_deleted_after_approval_is_not_deployed(queued, anna):
 def test_different_version_with_same_name_and_number_is_not_deployed(queued, anna):
     anna.delete_model(MODEL)
     anna.model(MODEL)
-    assert trained(anna) == 1
+    assert register_trained_version(anna) == 1
     request = deploy(queued)
     assert request.state == "blocked"
     assert "another one has its name now" in request.blocking[0]
@@ -139,7 +139,9 @@ def test_version_with_failing_evidence_after_approval_is_not_deployed(scored):
     admin, version = factories.admin(), scored.version(MODEL).artifact_version
     gate = {"name": "quality", "evidence": "metrics", "expression": "evidence.f1 >= 0.8"}
     strict = save_policy_version(
-        create_policy(name="strict", by=admin), document={**NOBODY_SIGNS, "gates": [gate]}, by=admin
+        create_policy(name="strict", by=admin),
+        document={**NO_APPROVALS_POLICY, "gates": [gate]},
+        by=admin,
     )
     activate_policy(scored.staging, publish_policy(strict, by=admin), by=admin)
     add_metrics(version, 0.9)
@@ -203,7 +205,7 @@ def test_stale_worker_cannot_end_its_successors_check(scored):
 def apply_alias_updates(lab, standin):
     """Apply pending alias updates and return the model's aliases in MLflow."""
     AliasOrder.objects.update(try_at=timezone.now())
-    registry_sync.set_waiting_aliases(lab.registry.pk)
+    registry_sync.apply_pending_alias_updates(lab.registry.pk)
     return standin.models[MODEL]["aliases"]
 
 
@@ -211,7 +213,7 @@ def test_alias_is_not_set_on_different_version_with_same_name(queued, scored, an
     queue_alias_updates(scored.staging, queued.release_id, change_request=queued.number)
     anna.delete_model(MODEL)
     anna.model(MODEL)
-    trained(anna)
+    register_trained_version(anna)
     assert apply_alias_updates(scored, standin) == {}
     order = AliasOrder.objects.get()
     assert order.state == "refused"

@@ -11,13 +11,13 @@ from catalog.actions.add_identity import add_identity
 from catalog.models import ArtifactKind
 from common.canonical import canonical_event_bytes
 from models_registry.models import DigestBasis, Intake, ModelVersion
-from models_registry.sync.queue import READ_FILES
+from models_registry.sync.queue import READ_FILES_TASK
 from models_registry.sync.snapshot import compute_snapshot_digest
 from models_registry.workers import registry_sync
 from releases.contents.authorship import match_authors
 from releases.model_review.comparison.version_data import load_version_data
 from tests import factories
-from tests.models_registry.scenario import trained
+from tests.models_registry.scenario import register_trained_version
 
 GIT = {
     "mlflow.source.git.commit": "4f1c" * 10,
@@ -39,7 +39,7 @@ DATASET = {
 
 def test_registered_model_is_imported_as_artifact(lab, anna):
     anna.model("credit-risk")
-    trained(anna)
+    register_trained_version(anna)
     lab.sync()
     version = lab.version("credit-risk")
     assert version.intake == Intake.COMPLETE
@@ -56,7 +56,7 @@ def test_registered_model_is_imported_as_artifact(lab, anna):
 
 def test_import_stores_run_metadata(lab, anna):
     anna.model("credit-risk")
-    trained(
+    register_trained_version(
         anna,
         tags=GIT,
         params={"C": 0.5, "solver": "lbfgs"},
@@ -171,7 +171,7 @@ def test_forbidden_logged_model_does_not_block_import(lab, anna, standin):
 
 def test_file_digest_is_reproducible(lab, anna, standin):
     anna.model("credit-risk")
-    trained(anna)
+    register_trained_version(anna)
     lab.sync()
     version = lab.version("credit-risk")
     prefix = version.download_uri.removeprefix("mlflow-artifacts:/") + "/"
@@ -199,7 +199,7 @@ def test_unreadable_files_fall_back_to_metadata_digest(lab, anna):
 def test_files_over_size_limit_are_not_read(lab, anna, settings, standin):
     settings.MODEL_FILES_MAX_BYTES = 20
     anna.model("credit-risk")
-    trained(anna)
+    register_trained_version(anna)
     lab.sync()
     version = lab.version("credit-risk")
     assert version.digest_basis == DigestBasis.RECORD
@@ -212,7 +212,7 @@ def test_files_over_size_limit_are_not_read(lab, anna, settings, standin):
 def test_size_limit_applies_when_listed_size_is_wrong(lab, anna, settings, standin):
     settings.MODEL_FILES_MAX_BYTES = 20
     anna.model("credit-risk")
-    trained(anna)
+    register_trained_version(anna)
     listing = b'{"files": [{"path": "MLmodel", "is_dir": false, "file_size": 1}]}'
     standin.faults.append(
         lambda call, params: (
@@ -263,7 +263,7 @@ def test_import_waits_for_run_to_finish(lab, anna):
 )
 def test_any_valid_mlflow_name_is_imported(lab, anna, name):
     anna.model(name)
-    trained(anna, name)
+    register_trained_version(anna, name)
     lab.sync()
     assert lab.version(name).artifact_version.artifact.name
     assert lab.state.sentence == "Sync complete: 1 new versions."
@@ -303,14 +303,14 @@ def test_file_reading_runs_in_time_limited_batches(
         "catalog.workers.enqueue._send", lambda *message: enqueued.append(message[:2])
     )
     anna.model("credit-risk")
-    trained(anna)
-    trained(anna)
+    register_trained_version(anna)
+    register_trained_version(anna)
     registry_sync.sync(lab.registry.pk)
     waiting = ModelVersion.objects.filter(intake=Intake.WAITING)
     with django_capture_on_commit_callbacks(execute=True), monkeypatch.context() as patched:
-        patched.setattr("models_registry.workers.registry_sync.BATCH_SECONDS", 0)
+        patched.setattr("models_registry.workers.registry_sync.BATCH_TIME_LIMIT_SECONDS", 0)
         registry_sync.read_file_batch(lab.registry.pk)
-    assert enqueued == [(READ_FILES, lab.registry.pk)]
+    assert enqueued == [(READ_FILES_TASK, lab.registry.pk)]
     assert waiting.count() == 2
     cache.add(f"models_registry.reading_files.{lab.registry.pk}", 1)
     registry_sync.read_file_batch(lab.registry.pk)
@@ -324,8 +324,8 @@ def test_file_reading_runs_in_time_limited_batches(
 
 def test_trainer_is_an_author_of_the_version(lab, anna):
     anna.model("credit-risk")
-    trained(anna, user="anna.k")
-    trained(anna, user="tom@example.com")
+    register_trained_version(anna, user="anna.k")
+    register_trained_version(anna, user="tom@example.com")
     lab.sync()
     versions = [lab.version("credit-risk", number).artifact_version for number in (1, 2)]
     assert versions[0].authors == [{"mlflow": "anna.k"}]
@@ -344,7 +344,7 @@ def test_personal_names_are_not_stored_in_log_entries(lab, anna):
     from audit.models import Event  # noqa: PLC0415 -- needs Django
 
     anna.model("credit-risk")
-    trained(anna, user="anna.k")
+    register_trained_version(anna, user="anna.k")
     lab.sync()
     assert not [event for event in Event.objects.all() if b"anna.k" in bytes(event.entry)]
 

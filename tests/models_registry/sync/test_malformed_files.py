@@ -3,7 +3,7 @@
 import pytest
 
 from models_registry.models import Intake
-from tests.models_registry.scenario import trained
+from tests.models_registry.scenario import register_trained_version
 
 NESTED = "\n".join(f"l{n}: &l{n} [{', '.join([f'*l{n - 1}'] * 10)}]" for n in range(1, 12))
 MERGED = "\n".join(
@@ -29,7 +29,7 @@ READABLE = {
 
 def import_version(lab, anna, standin, mlmodel):
     anna.model("credit-risk")
-    trained(anna)
+    register_trained_version(anna)
     for path in standin.files:
         if path.endswith("MLmodel"):
             standin.files[path] = mlmodel.encode()
@@ -54,7 +54,7 @@ def test_unusual_mlmodel_values_are_truncated(lab, anna, standin, mlmodel):
 def test_endless_folder_listing_is_aborted(lab, anna, standin, monkeypatch):
     monkeypatch.setattr("models_registry.clients.files.MAX_FILES", 50)
     anna.model("credit-risk")
-    trained(anna)
+    register_trained_version(anna)
     listing = (
         b'{"files": [' + b",".join(b'{"path": "%d", "is_dir": true}' % n for n in range(9)) + b"]}"
     )

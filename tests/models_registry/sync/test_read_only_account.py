@@ -8,7 +8,7 @@ tests/mlflow/test_permissions.py).
 import pytest
 
 from models_registry.models import DigestBasis, Intake
-from tests.models_registry.scenario import trained
+from tests.models_registry.scenario import register_trained_version
 
 DENIED = (403, b"Permission denied", "text/html; charset=utf-8")
 MODEL_ENDPOINTS = (
@@ -35,7 +35,7 @@ def allow_only_models(call, params):
 def test_versions_are_imported_when_runs_are_forbidden(lab, anna, standin, count):
     anna.model("credit-risk")
     for _ in range(count):
-        trained(anna)
+        register_trained_version(anna)
     standin.faults.append(allow_only_models)
     assert lab.sync().sentence == f"Sync complete: {count} new versions."
     version = lab.version("credit-risk", count)
@@ -46,7 +46,7 @@ def test_versions_are_imported_when_runs_are_forbidden(lab, anna, standin, count
 
 def test_flavors_are_imported_when_file_listing_is_forbidden(lab, anna, standin):
     anna.model("credit-risk")
-    trained(anna)
+    register_trained_version(anna)
     standin.faults.append(allow_only_models)
     lab.sync()
     version = lab.version("credit-risk")
@@ -59,10 +59,10 @@ def test_flavors_are_imported_when_file_listing_is_forbidden(lab, anna, standin)
 def test_hidden_model_is_reported_and_sync_continues(lab, anna, standin):
     for name in ("credit-risk", "fraud"):
         anna.model(name)
-        trained(anna, name)
+        register_trained_version(anna, name)
     lab.sync()
     anna.delete_model("fraud")
-    trained(anna)
+    register_trained_version(anna)
     standin.faults.append(
         lambda call, params: (
             DENIED if call == "registered-models/get" and params["name"] == "fraud" else None
@@ -84,8 +84,8 @@ def test_hidden_model_is_reported_and_sync_continues(lab, anna, standin):
 
 def test_forbidden_version_is_not_marked_deleted(lab, anna, standin):
     anna.model("credit-risk")
-    trained(anna)
-    trained(anna)
+    register_trained_version(anna)
+    register_trained_version(anna)
     lab.sync()
     anna.delete_version("credit-risk", 1)
     standin.faults.append(denied("model-versions/get"))

@@ -8,15 +8,15 @@ from models_registry.clients.base import RegistryUnavailable
 from models_registry.models import Finding, Intake, ModelVersion, RegisteredModel, SyncPhase
 from models_registry.workers import registry_sync
 from tests.audit.conftest import connected_as
-from tests.models_registry.scenario import Lab, trained
+from tests.models_registry.scenario import RegistryScenario, register_trained_version
 
 
 @pytest.fixture
 def risk(lab, anna):
     """Import a model with two versions."""
     anna.model("credit-risk")
-    trained(anna)
-    trained(anna)
+    register_trained_version(anna)
+    register_trained_version(anna)
     lab.sync()
     return lab
 
@@ -57,7 +57,7 @@ def test_deleted_model_is_kept_and_creates_finding(risk, anna):
 def test_reused_model_name_becomes_new_artifact(risk, anna):
     anna.delete_model("credit-risk")
     anna.model("credit-risk")
-    trained(anna)
+    register_trained_version(anna)
     risk.sync()
     old, new = RegisteredModel.objects.order_by("pk")
     assert (old.gone_at is None, new.gone_at is None) == (False, True)
@@ -74,7 +74,7 @@ def test_renamed_model_keeps_its_artifact(risk, anna):
     assert (model.artifact, model.former_names) == (artifact, ["credit-risk"])
     assert risk.findings == ["model_renamed"]
     assert ModelVersion.objects.count() == 2
-    trained(anna, "credit-score")
+    register_trained_version(anna, "credit-score")
     risk.sync()
     assert risk.version("credit-score", 3).artifact_version.artifact == artifact
 
@@ -110,7 +110,7 @@ def test_alias_without_environment_creates_finding_for_model_only(risk, anna):
 
 def test_aliases_present_at_first_import_create_no_findings(lab, anna):
     anna.model("credit-risk")
-    trained(anna)
+    register_trained_version(anna)
     anna.alias("credit-risk", "champion", 1)
     lab.sync()
     assert lab.findings == []
@@ -153,7 +153,7 @@ def test_snapshot_ignores_later_changes(risk, anna):
 def test_version_deleted_during_sync_is_imported_completely(lab, anna, standin):
     anna.model("credit-risk")
     for _ in range(3):
-        trained(anna)
+        register_trained_version(anna)
 
     def delete(call, params):
         if call == "runs/get":
@@ -224,11 +224,11 @@ def test_full_sync_detects_revert_of_change_seen_by_webhook(risk, anna):
 
 
 def test_only_one_worker_syncs_a_registry(risk):
-    registry = lease.claim_sync(risk.registry.pk, holder="first")
+    registry = lease.claim_sync_lease(risk.registry.pk, holder="first")
     assert not registry_sync.sync(risk.registry.pk)
     lease.report_sync_progress(registry, SyncPhase.VERSIONS, done=1, total=2, holder="first")
     assert risk.state.is_running
-    lease.release_sync(registry, holder="first")
+    lease.release_sync_lease(registry, holder="first")
     assert registry_sync.sync(risk.registry.pk)
 
 
@@ -236,7 +236,7 @@ def test_sync_resumes_after_worker_crash(lab, anna, monkeypatch, standin):
     monkeypatch.setattr("models_registry.workers.reconcile.BATCH_SIZE", 2)
     anna.model("credit-risk")
     for _ in range(5):
-        trained(anna, files=False)
+        register_trained_version(anna, files=False)
 
     report_progress = registry_sync.RegistryReconciler._report_progress
 
@@ -260,7 +260,7 @@ def test_sync_resumes_after_worker_crash(lab, anna, monkeypatch, standin):
 
 def test_superseded_worker_writes_nothing(lab, anna, monkeypatch):
     anna.model("credit-risk")
-    trained(anna)
+    register_trained_version(anna)
 
     run = registry_sync.RegistryReconciler.sync_all
 
@@ -275,9 +275,9 @@ def test_superseded_worker_writes_nothing(lab, anna, monkeypatch):
 
 @pytest.mark.slow
 def test_no_transaction_is_open_during_mlflow_requests(transactional_db, standin, anna, settings):
-    lab = Lab.make(standin.url)
+    lab = RegistryScenario.make(standin.url)
     anna.model("credit-risk")
-    trained(anna)
+    register_trained_version(anna)
     open_counts = []
 
     def count_transactions(call, params):
@@ -336,7 +336,7 @@ def test_renamed_model_keeps_artifact_when_old_name_is_reused(risk, anna):
     artifact = risk.model("credit-risk").artifact
     anna.rename("credit-risk", "credit-score")
     anna.model("credit-risk")
-    trained(anna, "credit-risk")
+    register_trained_version(anna, "credit-risk")
     risk.sync()
     assert risk.model("credit-score").artifact == artifact
     assert risk.model("credit-risk").artifact != artifact
@@ -382,7 +382,7 @@ def unavailable(*_args, **_options):
 def test_lease_is_renewed_while_checking_many_deletions(risk, anna, monkeypatch):
     monkeypatch.setattr("models_registry.workers.reconcile.PROGRESS_INTERVAL", 2)
     for _ in range(3):
-        trained(anna, files=False)
+        register_trained_version(anna, files=False)
     risk.sync()
     for number in range(1, 6):
         anna.delete_version("credit-risk", number)

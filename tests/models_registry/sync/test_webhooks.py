@@ -12,11 +12,11 @@ from django.urls import reverse
 from django.utils import timezone
 
 from models_registry.actions import lease
-from models_registry.actions.purge_deliveries import purge_deliveries
+from models_registry.actions.purge_deliveries import purge_webhook_deliveries
 from models_registry.models import Hint, ModelVersion, WebhookDelivery
-from models_registry.sync.queue import SYNC_HINTED_MODELS
+from models_registry.sync.queue import SYNC_HINTED_MODELS_TASK
 from models_registry.sync.webhooks import signature
-from tests.models_registry.scenario import trained
+from tests.models_registry.scenario import register_trained_version
 
 SECRET = "portal-test-secret"
 CREATED = {
@@ -69,7 +69,7 @@ def test_signature_matches_mlflow_test_vector():
 @pytest.mark.slow
 def test_delivery_queues_sync_of_model(hooked, post, anna):
     anna.model("credit-risk")
-    trained(anna)
+    register_trained_version(anna)
     response = post()
     assert response.json() == {"detail": "Accepted: the model is queued for sync."}
     assert not ModelVersion.objects.exists()  # The payload itself is never imported.
@@ -83,19 +83,19 @@ def test_hint_arriving_at_end_of_sync_is_requeued(
 ):
     """The hint's own task found the registry locked, so the running sync must requeue it."""
     anna.model("credit-risk")
-    release, enqueued = lease.release_sync, []
+    release, enqueued = lease.release_sync_lease, []
 
     def late(registry, *, holder):
         Hint.objects.create(registry=registry, model_name="credit-risk")
         release(registry, holder=holder)
 
-    monkeypatch.setattr("models_registry.actions.lease.release_sync", late)
+    monkeypatch.setattr("models_registry.actions.lease.release_sync_lease", late)
     monkeypatch.setattr(
         "catalog.workers.enqueue._send", lambda *message: enqueued.append(message[:2])
     )
     with django_capture_on_commit_callbacks(execute=True):
         hooked.process_hints()
-    assert (SYNC_HINTED_MODELS, hooked.registry.pk) in enqueued
+    assert (SYNC_HINTED_MODELS_TASK, hooked.registry.pk) in enqueued
 
 
 def test_only_the_named_model_is_synced(hooked, post, anna, standin):
@@ -212,5 +212,5 @@ def test_old_deliveries_are_purged(post):
     post()
     WebhookDelivery.objects.update(received_at=timezone.now() - timedelta(days=2))
     post()
-    assert purge_deliveries() == 1
+    assert purge_webhook_deliveries() == 1
     assert WebhookDelivery.objects.count() == 1

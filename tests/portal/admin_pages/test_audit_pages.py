@@ -11,7 +11,7 @@ from audit.reading import pagination as log
 from catalog.actions.set_global_permissions import set_global_permissions
 from catalog.models import User
 from tests import factories
-from tests.support.erasure_events import say_pruned
+from tests.support.erasure_events import record_pruned
 
 LOG = "audit:events"
 
@@ -181,7 +181,7 @@ def test_an_event_shows_the_bytes_that_were_hashed(payments, browse):
 def test_erased_name_is_shown_as_erased(payments, browse):
     event = Event.objects.filter(type="catalog.membership_given").last()
     Disclosure.objects.filter(event_id=event.pk).delete()
-    say_pruned()
+    record_pruned()
     text = text_of(browse("audrey").get(reverse("audit:event", args=[event.pk])))
     assert "(erased) assigned (erased) the role" in text
     assert "member erased" in text
@@ -243,9 +243,9 @@ def test_actor_is_linked_except_for_system_user(payments, browse):
 
 @pytest.fixture
 def signing(payments, tmp_path, settings):
-    from tests.support.audit_log import Signing, sequence  # noqa: PLC0415 -- needs Django
+    from tests.support.audit_log import SignerFixture, sequence  # noqa: PLC0415 -- needs Django
 
-    log = Signing(tmp_path)
+    log = SignerFixture(tmp_path)
     settings.LOG_ROOT = log.root
     sequence()
     log.sign()

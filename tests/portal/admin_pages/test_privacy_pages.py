@@ -178,9 +178,9 @@ class TestPrivacyApi:
 @pytest.mark.django_db(transaction=True)
 def test_receipt_download_is_audited(client, settings, tmp_path):
     from assurance.privacy.erasure_receipts import issue_erasure_receipt  # noqa: PLC0415 -- only here
-    from tests.support.audit_log import Signing, sequence  # noqa: PLC0415 -- only here
+    from tests.support.audit_log import SignerFixture, sequence  # noqa: PLC0415 -- only here
 
-    signing = Signing(tmp_path)
+    signing = SignerFixture(tmp_path)
     settings.LOG_ROOT = signing.root
     admin = factories.admin()
     for username in ("vera", "dora"):

@@ -133,10 +133,10 @@ def test_revoke_form_omits_pending_work_choice_when_idle(service_account, browse
 
 
 def test_user_sees_history_of_own_token_only(payments, browse):
-    from tests.support.api_clients import client_of  # noqa: PLC0415 -- needs Django
+    from tests.support.api_clients import create_api_client  # noqa: PLC0415 -- needs Django
 
     tom = factories.person("tom")
-    client_of(tom).patch("/api/v1/people/tom/", {"job_title": "Engineer"})
+    create_api_client(tom).patch("/api/v1/people/tom/", {"job_title": "Engineer"})
     token = ApiToken.objects.get(user=tom)
     page = browse("tom").get(reverse("catalog:my-token", args=[token.pk])).content.decode()
     assert "changed the account of" in page
@@ -144,9 +144,9 @@ def test_user_sees_history_of_own_token_only(payments, browse):
 
 
 def test_token_page_query_count_is_constant(service_account, browse):
-    from tests.support.api_clients import client_of  # noqa: PLC0415 -- needs Django
+    from tests.support.api_clients import create_api_client  # noqa: PLC0415 -- needs Django
 
-    api = client_of(service_account.user)
+    api = create_api_client(service_account.user)
     url = reverse("catalog:token", args=["payments-ci", ApiToken.objects.get().pk])
     client, counts = browse("oskar"), []
     for number in range(2):

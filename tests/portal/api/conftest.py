@@ -11,9 +11,9 @@ def anybody(django_user_model, db):
 @pytest.fixture
 def api(anybody):
     """A client for a user who has no roles."""
-    from tests.support.api_clients import client_of  # noqa: PLC0415 -- needs Django
+    from tests.support.api_clients import create_api_client  # noqa: PLC0415 -- needs Django
 
-    return client_of(anybody)
+    return create_api_client(anybody)
 
 
 @pytest.fixture
@@ -27,6 +27,6 @@ def nobody(db):
 @pytest.fixture
 def world(kept_payments):
     """The payments project, with API clients for its users and its CI service account."""
-    from tests.support.api_scenario import ApiWorld  # noqa: PLC0415 -- needs Django
+    from tests.support.api_scenario import ApiScenario  # noqa: PLC0415 -- needs Django
 
-    return ApiWorld(kept_payments)
+    return ApiScenario(kept_payments)

@@ -10,7 +10,7 @@ from django.utils import timezone
 
 from audit.models import Event
 from audit.reading.descriptions import attach_descriptions
-from audit.recording.origin import Origin, use_origin
+from audit.recording.origin import RequestOrigin, use_request_origin
 from catalog.erasure import erase
 from catalog.models import ApiToken, get_system_user
 from catalog.tasks import sweep_revoked_tokens
@@ -20,8 +20,8 @@ from releases.actions.reevaluate import reevaluate
 from releases.actions.submit import submit
 from releases.models import ChangeRequest, Release
 from tests import factories
-from tests.models_registry.scenario import model_of
-from tests.support.api_clients import client_of
+from tests.models_registry.scenario import create_model
+from tests.support.api_clients import create_api_client
 
 NO_APPROVALS = {"approvals": []}
 
@@ -47,7 +47,7 @@ def get_descriptions(kind):
 
 def submit_with_token(world, release, *, token):
     """Submit as the service account, like a call that was authenticated before the revocation."""
-    with use_origin(Origin("api", token=token)):
+    with use_request_origin(RequestOrigin("api", token=token)):
         return submit(
             Release.objects.get(pk=release["id"]),
             world.project.environments.get(name="staging"),
@@ -113,7 +113,7 @@ def test_unauthorized_revocation_stops_nothing(world, scheduled, ci_token):
 
 
 def test_revoking_token_does_not_affect_work_of_other_tokens(world, scheduled, ci_token):
-    client_of(world.machine.user)
+    create_api_client(world.machine.user)
     other = get_latest_token(world.machine.user)
     world.as_("oskar").post(f"/api/v1/tokens/{other.pk}/revoke/")
     assert get_state(scheduled) == "scheduled"
@@ -174,7 +174,7 @@ def test_request_without_recorded_token_stops_with_any_token_of_the_account(worl
 def test_revoking_token_invalidates_its_approvals(world):
     world.policy()
     request = world.request()
-    priya = client_of(factories.person("priya"))
+    priya = create_api_client(factories.person("priya"))
     digest = priya.get(f"/api/v1/change-requests/{request['number']}/").json()["statement_digest"]
     response = priya.post(
         f"/api/v1/change-requests/{request['number']}/approve/", {"statement_digest": digest}
@@ -190,7 +190,7 @@ def test_revoking_token_invalidates_its_approvals(world):
 
 def test_revoking_token_revokes_tokens_it_issued(world):
     tom = factories.person("tom")
-    leaked = client_of(tom)
+    leaked = create_api_client(tom)
     first = get_latest_token(tom)
     expires_at = (timezone.now() + timedelta(days=30)).isoformat()
     payload = {"name": "spare", "scopes": ["read"], "expires_at": expires_at}
@@ -245,11 +245,11 @@ def test_pending_work_query_count_is_constant(world, ci_token):
 
 
 def test_revoking_token_withdraws_its_retraining_request(world):
-    model = model_of(world.project)
+    model = create_model(world.project)
     spec = TriggerSpec(kind="webhook", address="https://train.example.com/", secret="payments")
     create_trigger(world.project, model, spec, by=factories.admin())
     tom = factories.person("tom")
-    response = client_of(tom).post(
+    response = create_api_client(tom).post(
         f"/api/v1/models/{model.pk}/retraining-requests/", {"reason": "drift"}
     )
     assert response.status_code == 201, response.content

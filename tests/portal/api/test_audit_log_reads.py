@@ -11,9 +11,9 @@ from audit.reading import recent_reads
 from audit.reading.descriptions import attach_descriptions
 from catalog.models import ApiToken, User
 from tests import factories
-from tests.support.api_clients import client_of
-from tests.support.audit_log import Signing, connected, sequence
-from tests.support.unavailable_cache import take_the_cache_away
+from tests.support.api_clients import create_api_client
+from tests.support.audit_log import SignerFixture, connected, sequence
+from tests.support.unavailable_cache import make_cache_unavailable
 
 EVENTS = "/api/v1/audit/events/"
 PAGE = "/audit/"
@@ -46,7 +46,7 @@ def audrey(world):
 
 @pytest.fixture
 def without_cache(settings, monkeypatch):
-    take_the_cache_away(settings, monkeypatch)
+    make_cache_unavailable(settings, monkeypatch)
 
 
 def test_polling_is_recorded_once_an_hour(world):
@@ -68,7 +68,7 @@ def test_polling_is_recorded_once_an_hour(world):
 
 def test_service_account_reads_are_recorded(world):
     account = factories.service_account(world.project, "siem", role="auditor")
-    client = client_of(account.user, ["read"])
+    client = create_api_client(account.user, ["read"])
     assert client.get(f"{EVENTS}?project=payments").status_code == 200
     assert [read[0] for read in get_recorded_reads()] == [account.user.display_name]
     assert Event.objects.get(type="audit.log_read").facts["actor"]["kind"] == "service"
@@ -123,7 +123,7 @@ def test_point_in_time_view_is_recorded_as_read(world, browse):
 def test_reading_entry_tiles_is_recorded_but_hashes_and_checkpoints_are_not(
     world, tmp_path, settings
 ):
-    signing = Signing(tmp_path)
+    signing = SignerFixture(tmp_path)
     settings.LOG_ROOT = signing.root
     assert world.version()
     sequence()

@@ -8,7 +8,7 @@ from django.utils import timezone
 from catalog.accounts.tokens import TOKEN_PATTERN, generate_token
 from catalog.api.authentication import authenticate_bearer_token
 from catalog.models import ApiToken, TokenScope, User
-from tests.support.api_clients import client_of, token_for
+from tests.support.api_clients import create_api_client, create_api_token
 
 ME = "/api/v1/me/"
 
@@ -26,7 +26,7 @@ def test_generated_token_matches_pattern():
 
 
 def test_valid_token_authenticates_as_its_account(nobody, anybody):
-    response = get_me(nobody, token_for(anybody)).json()
+    response = get_me(nobody, create_api_token(anybody)).json()
     assert response["username"] == "anybody"
     assert response["name"] == "Any Body"
     assert response["token"]["scopes"] == list(TokenScope.values)
@@ -54,7 +54,7 @@ def test_missing_token_returns_401_with_challenge(nobody):
     ids=["expired", "revoked", "inactive account", "unknown"],
 )
 def test_unusable_tokens_get_the_same_error(nobody, anybody, invalidate):
-    token = token_for(anybody)
+    token = create_api_token(anybody)
     invalidate(token, anybody)
     response = get_me(nobody, token)
     assert response.status_code == 401
@@ -71,7 +71,7 @@ def test_malformed_token_returns_401(nobody, db, token):
 
 
 def test_the_token_and_its_account_take_one_query(nobody, anybody):
-    token = token_for(anybody, last_used_at=timezone.now())
+    token = create_api_token(anybody, last_used_at=timezone.now())
     with CaptureQueriesContext(
         connection,
     ) as queries:
@@ -80,7 +80,7 @@ def test_the_token_and_its_account_take_one_query(nobody, anybody):
 
 
 def test_last_use_is_recorded_at_most_once_a_minute(nobody, anybody):
-    token = token_for(anybody)
+    token = create_api_token(anybody)
     get_me(nobody, token)
     last_used_at = ApiToken.objects.get().last_used_at
     assert last_used_at is not None
@@ -92,7 +92,7 @@ def test_last_use_is_recorded_at_most_once_a_minute(nobody, anybody):
 
 
 def test_raw_sql_token_lookup_matches_orm(anybody):
-    token = token_for(anybody)
+    token = create_api_token(anybody)
     user, api_token = authenticate_bearer_token(f"Bearer {token}")
     row = ApiToken.objects.usable().select_related("user").get()
     assert vars(user).keys() == vars(row.user).keys()
@@ -105,7 +105,7 @@ def test_raw_sql_token_lookup_matches_orm(anybody):
 
 
 def test_token_without_read_scope_cannot_read(anybody):
-    response = client_of(anybody, [TokenScope.ARTIFACTS]).get(ME)
+    response = create_api_client(anybody, [TokenScope.ARTIFACTS]).get(ME)
     assert response.status_code == 403
     assert response.json()["required_scope"] == "read"
 

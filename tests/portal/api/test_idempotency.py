@@ -10,12 +10,12 @@ from django.utils import timezone
 from audit.models import Event
 from catalog.actions.create_project import create_project
 from catalog.models import ApiToken, ArtifactVersion, Project
-from portal.api import stored_responses
+from portal.api import idempotency_store
 from portal.models import IdempotencyKey
 from portal.tasks import forget_idempotency_keys
 from tests.portal.api.test_permissions import WRITES
 from tests.support.api_scenario import JUNIT, upload
-from tests.support.sample_objects import furnish
+from tests.support.sample_objects import create_sample_objects
 
 PROJECTS = "/api/v1/projects/"
 BODY = {"slug": "new", "name": "New", "risk_tier": "low"}
@@ -141,7 +141,7 @@ def in_a_thread(call):
 @pytest.mark.slow
 def test_change_and_key_are_stored_in_one_transaction(world):
     """If a process dies, either both the change and its key are stored, or neither is."""
-    names, admin = furnish(world), world.as_("admin")
+    names, admin = create_sample_objects(world), world.as_("admin")
     done = set()
     for name, (method, path, body) in reversed(WRITES.items()):  # runs destructive operations last
         if method != "POST":
@@ -236,7 +236,7 @@ def test_failure_to_store_response_rolls_back_change(world, monkeypatch):
         raise OperationalError("away")
 
     with monkeypatch.context() as broken:
-        broken.setattr(stored_responses, "store_response", fail)
+        broken.setattr(idempotency_store, "save_idempotent_response", fail)
         assert post(world.as_("admin"), PROJECTS, BODY).status_code == 503
     assert not Project.objects.filter(slug="new").exists()
     assert post(world.as_("admin"), PROJECTS, BODY).status_code == 201

@@ -7,9 +7,9 @@ import pytest
 from releases.actions.add_evidence import add_evidence
 from tests import factories
 from tests.portal.pages.sample_project import World
-from tests.releases.model_review.test_comparison import recorded
+from tests.releases.model_review.test_comparison import add_registry_record
 from tests.releases.model_review.test_data_changes import ONE, lock
-from tests.support.api_clients import client_of
+from tests.support.api_clients import create_api_client
 
 
 def paths(version, record):
@@ -28,7 +28,9 @@ def trained(world):
         project, admin, count = world.project, factories.admin(), 1
 
     version = factories.version(world.project, "credit", kind="model")
-    record = recorded(Stage, version, run_id="1" * 32, run_name="night run", git_commit="c0ffee")
+    record = add_registry_record(
+        Stage, version, run_id="1" * 32, run_name="night run", git_commit="c0ffee"
+    )
     add_evidence(version, kind="dvc", stream=io.BytesIO(lock(ONE)), by=factories.admin())
     return version, record
 
@@ -84,7 +86,7 @@ def test_environment_lineage_includes_data_of_deployed_models(db):
     version = sample.version("credit", kind="model")
     add_evidence(version, kind="dvc", stream=io.BytesIO(lock(ONE)), by=factories.admin())
     deployed = sample.deployed(sample.request(sample.release(version, sample.version())))
-    reader = client_of(factories.person("vera"))
+    reader = create_api_client(factories.person("vera"))
     graph = reader.get("/api/v1/projects/payments/environments/staging/lineage/").json()
     assert names(graph, "dataset") == ["data/loans.parquet"]
     assert len(names(graph, "version")) == 2
@@ -100,7 +102,7 @@ def test_dataset_lists_derived_versions_and_deployments(db):
     version = sample.version("credit", kind="model")
     add_evidence(version, kind="dvc", stream=io.BytesIO(lock(ONE)), by=factories.admin())
     deployed = sample.deployed(sample.request(sample.release(version, sample.version())))
-    reader = client_of(factories.person("vera"))
+    reader = create_api_client(factories.person("vera"))
     (state,) = reader.get("/api/v1/data/states/?name=data/loans.parquet").json()["states"]
     assert state == {"name": "data/loans.parquet", "digest": f"md5:{ONE}", "named": 1}
     uses = reader.get("/api/v1/data/uses/", {"digest": state["digest"]}).json()
@@ -111,7 +113,9 @@ def test_dataset_lists_derived_versions_and_deployments(db):
         deployed.label,
     )
     assert [item["artifact_version"] for item in uses["versions"]] == [version.pk]
-    hidden = client_of(factories.person("olga")).get(f"/api/v1/data/uses/?digest={ONE}").json()
+    hidden = (
+        create_api_client(factories.person("olga")).get(f"/api/v1/data/uses/?digest={ONE}").json()
+    )
     assert not (hidden["serving"] or hidden["versions"] or hidden["states"][1:])
 
 

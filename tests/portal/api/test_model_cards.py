@@ -5,7 +5,7 @@ import json
 import pytest
 
 from tests import factories
-from tests.releases.cyclonedx_schema import complaints
+from tests.releases.cyclonedx_schema import find_schema_errors
 from tests.releases.model_card_scenario import CONTENT
 from tests.support.api_scenario import upload
 
@@ -44,7 +44,7 @@ def test_card_can_be_saved_read_reviewed_and_exported(world, card):
     assert (
         export["Content-Disposition"] == 'attachment; filename="credit-model-1.0.0-card.cdx.json"'
     )
-    assert complaints(export.json()) == []
+    assert find_schema_errors(export.json()) == []
     assert world.as_("vera").get(f"{card}.md").content.startswith(b"---\nlicense: apache-2.0\n")
 
 

@@ -398,9 +398,9 @@ WRITES = PROJECT_WRITES | GLOBAL_WRITES
 @pytest.fixture
 def furnished(world):
     """Create one object of every kind and return the values for the URL placeholders."""
-    from tests.support.sample_objects import furnish  # noqa: PLC0415 -- only here
+    from tests.support.sample_objects import create_sample_objects  # noqa: PLC0415 -- only here
 
-    return furnish(world)
+    return create_sample_objects(world)
 
 
 def send(client, call, names):

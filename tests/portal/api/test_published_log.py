@@ -9,13 +9,13 @@ from tlog_scales import signing as scales
 from tlog_scales.tlog import Checkpoint, ConsistencyProof, InclusionProof
 
 from audit.models import Event, Leaf
-from audit.status.event_status import EventSealing, SealStatus, get_sealing_by_event
+from audit.status.event_status import EventSealStatus, SealStatus, get_sealing_by_event
 from audit.tlog.keys import SignatureType, SigningKey
 from audit.tlog.merkle import leaf_hash
 from audit.tlog.notes import Note, Signature
 from audit.tlog.proofs import InclusionProof as Proof
 from audit.tlog.tiles import decode_bundle
-from tests.support.audit_log import Signing, connected, sequence, write
+from tests.support.audit_log import SignerFixture, connected, sequence, write
 
 pytestmark = pytest.mark.django_db(transaction=True)
 
@@ -24,7 +24,7 @@ LOG = "/api/v1/audit/log"
 
 @pytest.fixture
 def log(world, tmp_path, settings):
-    signing = Signing(tmp_path)
+    signing = SignerFixture(tmp_path)
     settings.LOG_ROOT = signing.root
     assert world.version()
     sequence()
@@ -169,11 +169,13 @@ def test_an_event_is_recorded_then_sealed_then_witnessed(world, log):
     new = Event.objects.latest("pk")
     size = log.checkpoint.size
     assert get_sealing_by_event([old.pk, new.pk]) == {
-        old.pk: EventSealing(SealStatus.SEALED, old.leaf.idx, size),
-        new.pk: EventSealing(SealStatus.RECORDED),
+        old.pk: EventSealStatus(SealStatus.SEALED, old.leaf.idx, size),
+        new.pk: EventSealStatus(SealStatus.RECORDED),
     }
     sequence()
-    assert get_sealing_by_event([new.pk])[new.pk] == EventSealing(SealStatus.RECORDED, new.leaf.idx)
+    assert get_sealing_by_event([new.pk])[new.pk] == EventSealStatus(
+        SealStatus.RECORDED, new.leaf.idx
+    )
     log.sign()
     assert get_sealing_by_event([new.pk])[new.pk].seal is SealStatus.SEALED
     with connected("signer") as signer:

@@ -13,7 +13,7 @@ from django.db.models import F
 from catalog.models import ArtifactVersion
 from releases.actions.add_evidence import add_evidence
 from releases.evidence.current_reports import get_report_label, merge_reports
-from releases.evidence.replacement import Upload
+from releases.evidence.replacement import UploadMetadata
 from releases.models import Evidence, ReportRun
 from report_formats.errors import EvidenceRefused
 from tests import factories
@@ -169,7 +169,7 @@ def test_user_cannot_withdraw_report_from_ci(world, send):
     version = ArtifactVersion.objects.get()
     upload = partial(add_evidence, version, by=factories.person("tom"))
     with pytest.raises(EvidenceRefused, match="came from CI"):
-        upload(stream=BytesIO(trivy("web")), upload=Upload(replaces=[failing["id"]]))
+        upload(stream=BytesIO(trivy("web")), upload=UploadMetadata(replaces=[failing["id"]]))
     upload(stream=BytesIO(trivy("web")), name=get_report_label(Evidence.objects.get()))
     assert fact("critical") == 1
 

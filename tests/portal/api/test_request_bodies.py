@@ -6,7 +6,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from rest_framework.exceptions import ParseError
 
-from portal.api.parsers import MAX_BYTES, parse_strict_json
+from portal.api.parsers import MAX_JSON_BODY_BYTES, parse_strict_json
 from portal.api.renderers import dumps
 
 PROJECTS = "/api/v1/projects/"
@@ -44,7 +44,7 @@ def test_invalid_json_is_rejected_with_reason(api, raw, expected):
 
 
 def test_a_body_of_more_than_two_megabytes_is_413(api):
-    response = send(api, b'{"slug": "' + b"x" * MAX_BYTES + b'"}')
+    response = send(api, b'{"slug": "' + b"x" * MAX_JSON_BODY_BYTES + b'"}')
     assert (response.status_code, response.json()["code"]) == (413, "too_large")
 
 

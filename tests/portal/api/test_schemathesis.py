@@ -11,7 +11,7 @@ from schemathesis.specs.openapi import checks
 
 from portal.wsgi import application
 from tests import factories
-from tests.support.api_clients import token_for
+from tests.support.api_clients import create_api_token
 
 EXAMPLES = 3
 CHECKS = [
@@ -54,7 +54,7 @@ def _one_connection(real):
 @pytest.mark.usefixtures("_one_connection")
 def test_operations_conform_to_schema_without_server_errors(real):
     schema = schemathesis.openapi.from_wsgi("/api/v1/schema/", application)
-    headers = {"Authorization": f"Bearer {token_for(factories.admin())}"}
+    headers = {"Authorization": f"Bearer {create_api_token(factories.admin())}"}
     tried = []
     for result in schema.get_all_operations():
         operation = result.ok()

@@ -1,7 +1,7 @@
 import pytest
 from django.utils import timezone
 
-from deployments.executors.callback import callback_token, hash_token
+from deployments.executors.callback import build_callback_token, hash_token
 from deployments.models import Deployment, DeploymentState, DeploymentStep
 from releases.models import ChangeRequest
 from tests import factories
@@ -184,7 +184,7 @@ def test_callback_requires_only_deployment_token(waiting, nobody):
         "/api/v1/deployments/999999/report/", {"token": "x", "result": "succeeded"}
     )
     assert unknown.json()["detail"] == denied.json()["detail"]
-    token = callback_token(waiting)
+    token = build_callback_token(waiting)
     early = nobody.post(path, {"token": token, "result": "succeeded"})
     assert (early.status_code, early.json()["code"]) == (409, "not_waiting")
     Deployment.objects.filter(pk=waiting.pk).update(callback_digest=hash_token(token))

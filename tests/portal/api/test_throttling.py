@@ -7,7 +7,7 @@ import redis
 from common.circuit_breaker import CircuitBreaker
 from portal.api import throttling
 from portal.api.throttling import AccountThrottle
-from tests.support.api_clients import client_of
+from tests.support.api_clients import create_api_client
 
 ME = "/api/v1/me/"
 
@@ -20,7 +20,7 @@ def three_a_minute(monkeypatch):
 
 
 def test_rate_limit_applies_across_tokens_of_an_account(anybody, three_a_minute):
-    first, second = client_of(anybody), client_of(anybody)
+    first, second = create_api_client(anybody), create_api_client(anybody)
     assert [client.get(ME).status_code for client in (first, second, first, second)] == [
         200,
         200,
@@ -33,10 +33,12 @@ def test_rate_limit_applies_across_tokens_of_an_account(anybody, three_a_minute)
 
 
 def test_accounts_have_separate_rate_limits(anybody, django_user_model, three_a_minute):
-    busy = client_of(anybody)
+    busy = create_api_client(anybody)
     for _ in range(4):
         busy.get(ME)
-    assert client_of(django_user_model.objects.create_user("quiet")).get(ME).status_code == 200
+    assert (
+        create_api_client(django_user_model.objects.create_user("quiet")).get(ME).status_code == 200
+    )
 
 
 def test_unavailable_cache_allows_requests_and_opens_circuit_breaker(
@@ -44,7 +46,7 @@ def test_unavailable_cache_allows_requests_and_opens_circuit_breaker(
 ):
     unavailable = redis.Redis(port=1, socket_connect_timeout=0.2)
     monkeypatch.setattr(AccountThrottle, "_client", unavailable)
-    client = client_of(anybody)
+    client = create_api_client(anybody)
     assert [client.get(ME).status_code for _ in range(5)] == [200] * 5
     assert caplog.text.count("throttle_without_cache") == 1
 

@@ -27,7 +27,7 @@ def test_every_state_has_a_decision_and_only_final_ones_are_done(state):
         RequestStatusRow(state, ["why"], [], [], ["Sofia", "no"], "it crashed")
     )
     assert response.done == (state in FINAL_STATES)
-    assert state in verdicts.DECISIONS
+    assert state in verdicts.DECISION_BY_STATE
 
 
 def test_pending_verdict_lists_missing_approvals(world, ready):

@@ -49,9 +49,11 @@ def test_absence_is_shown_and_can_have_a_delegate(world, as_):
 
 def test_absences_can_be_managed_through_the_api(world):
     from tests import factories  # noqa: PLC0415 -- needs Django
-    from tests.support.api_clients import client_of  # noqa: PLC0415 -- needs Django
+    from tests.support.api_clients import create_api_client  # noqa: PLC0415 -- needs Django
 
-    sofia, oskar, olga = (client_of(factories.person(name)) for name in ("sofia", "oskar", "olga"))
+    sofia, oskar, olga = (
+        create_api_client(factories.person(name)) for name in ("sofia", "oskar", "olga")
+    )
     now = timezone.now()
     body = {"starts_at": now.isoformat(), "ends_at": (now + timedelta(days=3)).isoformat()}
     created = sofia.post("/api/v1/absences/", body)

@@ -11,7 +11,7 @@ from playwright.sync_api import expect
 from assurance.access.actions.open_review import open_access_review
 from deployments.actions.submit_manual_result import submit_manual_result
 from deployments.runner.deploy import run_deployment
-from releases.actions.create_period import create_period
+from releases.actions.create_period import create_calendar_period
 from releases.models import ChangeRequest
 from tests import factories
 from tests.support.browser import axe_violations
@@ -169,7 +169,9 @@ def test_filter_updates_the_list_in_place(shared_world, waiting, sign_in):
 def test_mobile_calendar_starts_with_today(shared_world, sign_in):
     details = {"name": "Year end", "reason": "The books are closed."}
     since, priya = timezone.now() - timedelta(days=40), factories.person("priya")
-    create_period("freeze", **details, starts_at=since, projects=[shared_world.project], by=priya)
+    create_calendar_period(
+        "freeze", **details, starts_at=since, projects=[shared_world.project], by=priya
+    )
     page = sign_in("priya", PHONE)
     page.goto("/calendar/")
     today = page.locator(".gh-day-today")
@@ -186,7 +188,7 @@ def test_long_window_name_does_not_overflow_the_calendar(shared_world, sign_in):
         "reason": "It is busy then.",
     }
     scope = {"projects": [shared_world.project], "by": factories.person("priya")}
-    create_period("window", **details, **times, **scope, recurrence="FREQ=DAILY")
+    create_calendar_period("window", **details, **times, **scope, recurrence="FREQ=DAILY")
     page = sign_in("priya")
     page.goto("/calendar/")
     assert page.evaluate("document.documentElement.scrollWidth - window.innerWidth") <= 0

@@ -10,8 +10,8 @@ from django.urls import reverse
 from django.utils import timezone
 
 from audit.models import Event
-from releases.actions.create_period import create_period
-from releases.actions.remove_period import remove_period
+from releases.actions.create_period import create_calendar_period
+from releases.actions.remove_period import remove_calendar_period
 from releases.models import Period
 from releases.views.calendar import MAX_PERIODS_PER_DAY
 
@@ -38,7 +38,7 @@ def page_text(response):
 def frozen(world):
     ends_at = timezone.now() + timedelta(hours=4)
     details = {"name": "Year end", "reason": REASON, "projects": [world.project]}
-    return create_period("freeze", **details, ends_at=ends_at, by=world.priya)
+    return create_calendar_period("freeze", **details, ends_at=ends_at, by=world.priya)
 
 
 def test_new_freeze_appears_in_every_calendar_view(world, as_):
@@ -62,7 +62,7 @@ def test_new_freeze_appears_in_every_calendar_view(world, as_):
 def test_day_with_many_freezes_shows_the_hidden_count(world, as_):
     for number in range(MAX_PERIODS_PER_DAY["month"] + 2):
         details = {"name": f"No. {number}", "reason": REASON, "projects": [world.project]}
-        create_period("freeze", **details, by=world.priya)
+        create_calendar_period("freeze", **details, by=world.priya)
     assert "+2 more" in page_text(as_("priya").get("/calendar/"))
 
 
@@ -75,7 +75,7 @@ def test_month_view_merges_two_occurrences_on_one_day(world, as_):
         "projects": [world.project],
         "recurrence": "FREQ=DAILY",
     }
-    create_period("window", **details, **times, by=world.priya)
+    create_calendar_period("window", **details, **times, by=world.priya)
     text = re.sub(r"<[^>]*>", "", page_text(as_("priya").get("/calendar/")))
     assert "Days until 03:00 UTC and from 07:00 UTC" in text
 
@@ -84,7 +84,7 @@ def test_request_waiting_for_a_new_window_is_listed_on_the_last_window(world, as
     now = timezone.now()
     details = {"name": "Nights", "reason": REASON, "projects": [world.project]}
     times = {"starts_at": now + timedelta(hours=1), "ends_at": now + timedelta(hours=2)}
-    window = create_period("window", **details, **times, by=world.priya)
+    window = create_calendar_period("window", **details, **times, by=world.priya)
     request = world.request(not_before=now + timedelta(hours=3))
     world.signed(request, "tom", "sofia")
     page = page_text(as_("priya").get(reverse("releases:period", args=[window.pk])))
@@ -175,8 +175,10 @@ def test_removed_recurring_freeze_ends_in_the_exported_calendar(world, as_):
     now = timezone.now()
     details = {"name": "Nights", "reason": REASON, "projects": [world.project]}
     times = {"starts_at": now - timedelta(days=3), "ends_at": now - timedelta(days=2, hours=23)}
-    nights = create_period("freeze", **details, **times, recurrence="FREQ=DAILY", by=world.priya)
-    remove_period(nights, reason="Done.", by=world.priya)
+    nights = create_calendar_period(
+        "freeze", **details, **times, recurrence="FREQ=DAILY", by=world.priya
+    )
+    remove_calendar_period(nights, reason="Done.", by=world.priya)
     feed = as_("tom").get("/api/v1/calendar.ics").content.decode()
     assert f"RRULE:FREQ=DAILY;UNTIL={now:%Y%m%d}" in feed
 

@@ -6,7 +6,7 @@ import pytest
 from django.urls import get_resolver
 
 from portal.help.manual import INDEX, load_navigation, load_pages, search
-from portal.help.places import HELP_TOPICS, help_for
+from portal.help.topics import HELP_TOPICS, get_help_topic
 from tests.support.browser import axe_violations
 
 LINK = re.compile(r'href="/help/(?:([^"#]+)/)?(?:#([^"]+))?"')
@@ -55,8 +55,8 @@ def test_help_topics_map_existing_routes_to_existing_sections():
         name, _, anchor = topic.partition("#")
         assert name in load_pages()
         assert not anchor or f'id="{anchor}"' in load_pages()[name].html, topic
-    assert help_for("deployments:findings") == "/help/guides/drift/#findings"
-    assert help_for("nothing") == "/help/"
+    assert get_help_topic("deployments:findings") == "/help/guides/drift/#findings"
+    assert get_help_topic("nothing") == "/help/"
 
 
 def test_search_ranks_the_explaining_page_first():

@@ -10,8 +10,8 @@ from playwright.sync_api import expect
 from releases.actions.add_evidence import add_evidence
 from tests import factories
 from tests.portal.pages.test_approval_in_browser import DESKTOP, PHONE, sign_in
-from tests.portal.pages.test_query_counts import cost
-from tests.releases.model_review.test_comparison import recorded
+from tests.portal.pages.test_query_counts import count_page_queries
+from tests.releases.model_review.test_comparison import add_registry_record
 from tests.releases.model_review.test_data_changes import ONE, lock
 from tests.support.browser import axe_violations
 
@@ -34,7 +34,7 @@ class ScenarioAdapter:
 
 def create_trained_model(world, **record):
     version = world.version("credit", kind="model")
-    model_version = recorded(
+    model_version = add_registry_record(
         ScenarioAdapter(world), version, run_id=f"{version.pk:032}", run_name="night run", **record
     )
     add_evidence(version, kind="dvc", stream=io.BytesIO(PIPELINE), by=world.priya)
@@ -80,10 +80,10 @@ def test_lineage_query_count_is_constant(world, as_):
     version, record = create_trained_model(world)
     client = as_("vera")
     world.deployed(world.request(world.release(version, world.version())))
-    few = [cost(client, url) for url in lineage_urls(version, record)]
+    few = [count_page_queries(client, url) for url in lineage_urls(version, record)]
     for number in range(3):
         world.deployed(world.request(world.release(version, world.version(f"part-{number}"))))
-    assert [cost(client, url) for url in lineage_urls(version, record)] == few
+    assert [count_page_queries(client, url) for url in lineage_urls(version, record)] == few
     assert max(few) <= 16
 
 

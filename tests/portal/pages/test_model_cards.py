@@ -10,7 +10,7 @@ from playwright.sync_api import expect
 
 from releases.models import CardRevision, ModelCard
 from tests import factories
-from tests.portal.pages.test_query_counts import cost
+from tests.portal.pages.test_query_counts import count_page_queries
 from tests.support.api_scenario import upload
 from tests.support.browser import axe_violations
 
@@ -376,9 +376,9 @@ def test_card_list_is_paginated_with_a_constant_query_count(world, as_, monkeypa
 
     client = as_("tom")
     grow(range(2))
-    few = cost(client, cards)
+    few = count_page_queries(client, cards)
     grow(range(2, 9))
-    assert cost(client, cards) == few <= 8
+    assert count_page_queries(client, cards) == few <= 8
     text = client.get(f"{cards}?project={world.project.slug}&page=2").content.decode()
     assert "page=3" in text
     assert "project=payments" in text
@@ -386,13 +386,13 @@ def test_card_list_is_paginated_with_a_constant_query_count(world, as_, monkeypa
 
 def test_card_page_query_count_is_constant(version_with_card, as_):
     client = as_("mei")
-    few = cost(client, card_url(version_with_card))
+    few = count_page_queries(client, card_url(version_with_card))
     for number in range(1, 5):
         client.post(
             card_url(version_with_card, "edit-card"),
             card_data(expected=number, users=f"People {number}"),
         )
-    assert cost(client, card_url(version_with_card)) == few <= 12
+    assert count_page_queries(client, card_url(version_with_card)) == few <= 12
 
 
 @pytest.mark.browser

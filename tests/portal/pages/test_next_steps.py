@@ -10,7 +10,7 @@ from deployments.findings.transitions import close_finding, open_finding
 from models_registry.models import Severity
 from tests import factories
 from tests.portal.pages.test_quarantine import page_text
-from tests.portal.pages.test_query_counts import cost
+from tests.portal.pages.test_query_counts import count_page_queries
 
 MESSAGE = "It keeps restarting."
 
@@ -67,10 +67,10 @@ def test_findings_can_be_filtered_by_state(world, as_, finding):
 
 def test_finding_list_query_count_is_constant(world, as_, finding):
     url = reverse("deployments:findings")
-    few = cost(as_("vera"), url)
+    few = count_page_queries(as_("vera"), url)
     for number in range(5):
         open_degraded_finding(world.staging, f"api/{number}")
-    assert cost(as_("vera"), url) == few
+    assert count_page_queries(as_("vera"), url) == few
 
 
 def test_audit_log_filter_resolves_users_by_name(world):

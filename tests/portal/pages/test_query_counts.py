@@ -10,7 +10,7 @@ MAX_QUERIES = 8
 _EXCLUDED = ("django_session", 'FROM "catalog_user" WHERE "catalog_user"."id" =', "SAVEPOINT")
 
 
-def cost(client, url, left_out=_EXCLUDED) -> int:
+def count_page_queries(client, url, left_out=_EXCLUDED) -> int:
     """Count a page's queries, by default excluding those for the session and current user."""
     client.get(url)  # warm the in-process caches
     with CaptureQueriesContext(connection) as queries:
@@ -25,9 +25,9 @@ def measure_queries(world, as_):
     def measure(username, pages):
         client = as_(username)
         add_requests(world, FEW)
-        few = {name: cost(client, url) for name, url in pages().items()}
+        few = {name: count_page_queries(client, url) for name, url in pages().items()}
         add_requests(world, MANY)
-        many = {name: cost(client, url) for name, url in pages().items()}
+        many = {name: count_page_queries(client, url) for name, url in pages().items()}
         return {name: (few[name], many[name]) for name in few}
 
     return measure
@@ -82,7 +82,7 @@ def test_change_request_query_count_is_constant(world, as_):
     world.signed(large, "sofia")
     world.deployed()
     urls = [reverse("portal:change-request", args=[request.number]) for request in (small, large)]
-    few, many = (cost(client, url) for url in urls)
+    few, many = (count_page_queries(client, url) for url in urls)
     assert few == many
     assert many <= MAX_QUERIES
 
@@ -94,4 +94,4 @@ def test_main_pages_use_at_most_eight_queries_including_session_and_user(world, 
     urls = ["/", "/change-requests/", reverse("portal:project", args=[world.project.slug])]
     urls += [reverse("portal:change-request", args=[request.number]) for request in (waiting, done)]
     for url in urls:
-        assert cost(client, url, left_out=()) <= MAX_QUERIES, url
+        assert count_page_queries(client, url, left_out=()) <= MAX_QUERIES, url

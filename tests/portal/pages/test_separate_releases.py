@@ -6,14 +6,14 @@ import pytest
 from django.db import connection, transaction
 
 from deployments.findings.transitions import open_finding
-from deployments.live_state.deployed_versions import deployments_in_effect, get_deployed_state
+from deployments.live_state.deployed_versions import get_deployed_state, get_effective_deployments
 from deployments.live_state.rollback import find_rollback_release, get_active_pin, roll_back
 from deployments.models import Deployment
 from models_registry.models import Severity
 from portal.change_requests.detail import ChangeRequestDetail
 from releases.history import DeploymentHistory
 from releases.models import ChangeRequest
-from tests.assurance.point_in_time.test_point_in_time import at, ran
+from tests.assurance.point_in_time.test_point_in_time import deployed_versions, get_state_at
 
 
 def deploy(world, *artifacts):
@@ -39,7 +39,7 @@ def test_rarely_released_artifact_stays_in_the_deployed_state(world):
         last = deploy(world, "payments-api")
     runs = {run.artifact: run.number for run in get_deployed_state(world.staging.pk).runs}
     assert runs == {"worker": rare.number, "payments-api": last.number}
-    assert set(ran(at(world))) == set(runs)
+    assert set(deployed_versions(get_state_at(world))) == set(runs)
     assert Deployment.objects.filter(replaced_by=None).count() == 2
 
 
@@ -105,4 +105,4 @@ def test_older_version_of_an_unbound_artifact_does_not_reappear(world):
     deployed = [deploy(world, *item) for item in (("worker", "old"), ("old",), ("payments-api",))]
     ids = [item.deployments.get().pk for item in deployed]
     bound = {"worker", "payments-api"}
-    assert deployments_in_effect(world.staging.pk, bound=bound, since=ids[-1]) == set(ids)
+    assert get_effective_deployments(world.staging.pk, bound=bound, since=ids[-1]) == set(ids)

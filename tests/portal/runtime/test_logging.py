@@ -6,7 +6,7 @@ from io import StringIO
 import pytest
 import structlog
 
-from portal.runtime.logging import REMOVED, remove_secrets
+from portal.runtime.logging import REDACTED_PLACEHOLDER, remove_secrets
 
 TOKEN = f"gh_{'a' * 43}"
 
@@ -33,7 +33,10 @@ def test_secret_patterns_are_removed_from_text(text, expected):
     "name", ["password", "new_password", "webhook_secret", "Authorization", "cookie", "api_key"]
 )
 def test_fields_with_secret_names_are_removed(name):
-    assert remove_secrets(None, "info", {name: "sesame", "user": 1}) == {name: REMOVED, "user": 1}
+    assert remove_secrets(None, "info", {name: "sesame", "user": 1}) == {
+        name: REDACTED_PLACEHOLDER,
+        "user": 1,
+    }
 
 
 def fail():

@@ -27,7 +27,7 @@ def refresh(scene, request):
 
 
 def test_absent_approver_is_marked_and_can_still_approve(scene):
-    scene.in_force()
+    scene.use_policy()
     absence = make_absence(scene.tom, -1, 3)
     request = scene.request()
     engineering = request.rules[0]["eligible"]
@@ -38,7 +38,7 @@ def test_absent_approver_is_marked_and_can_still_approve(scene):
 
 
 def test_request_warns_of_upcoming_absence_of_all_approvers(scene):
-    scene.in_force(approvals=[SECURITY])
+    scene.use_policy(approvals=[SECURITY])
     request = scene.request()
     assert request.notices == []
     make_absence(scene.sofia, 5, 9)
@@ -51,7 +51,7 @@ def test_request_warns_of_upcoming_absence_of_all_approvers(scene):
 
 
 def test_no_warning_if_another_approver_remains_or_absence_is_distant(scene):
-    scene.in_force(approvals=[SECURITY])
+    scene.use_policy(approvals=[SECURITY])
     scene.person("rashid", "security")
     make_absence(scene.sofia, 1, 9)
     make_absence(scene.rashid, 30, 40)
@@ -61,7 +61,7 @@ def test_no_warning_if_another_approver_remains_or_absence_is_distant(scene):
 def test_delegate_can_approve_except_for_the_absent_users_request(scene):
     security = Membership.objects.get(user=scene.sofia, role=Role.objects.get(slug="security"))
     vera = scene.person("vera", "viewer")
-    scene.in_force(approvals=[SECURITY])
+    scene.use_policy(approvals=[SECURITY])
     assign_delegate(make_absence(scene.sofia, -1, 3), security, person=vera, by=scene.admin)
     request = scene.request()
     approve(request.number, statement_digest=request.statement.digest, by=vera)

@@ -11,7 +11,7 @@ from releases.evaluation.evaluator import evaluate
 
 
 def approved_request(scene, *names):
-    scene.in_force(approval_ttl_hours=48)
+    scene.use_policy(approval_ttl_hours=48)
     request = scene.request()
     for name in names:
         approve(request.number, statement_digest=request.statement.digest, by=scene.people[name])
@@ -40,7 +40,7 @@ def test_queued_request_awaits_approval_again_when_approvals_expire(scene, monke
 
 
 def test_request_warns_if_start_is_beyond_approval_ttl(scene):
-    scene.in_force(approval_ttl_hours=48)
+    scene.use_policy(approval_ttl_hours=48)
     start = timezone.now() + timedelta(days=5)
     [notice] = scene.request(not_before=start).notices
     assert f"cannot start before {start:%Y-%m-%d %H:%M} UTC" in notice
@@ -48,7 +48,7 @@ def test_request_warns_if_start_is_beyond_approval_ttl(scene):
 
 
 def test_ttl_warning_is_shown_only_while_approval_would_be_too_early(scene, monkeypatch):
-    scene.in_force(approval_ttl_hours=48)
+    scene.use_policy(approval_ttl_hours=48)
     start = timezone.now() + timedelta(days=5)
     request = scene.request(not_before=start)
     assert approve(request.number, statement_digest=request.statement.digest, by=scene.tom).notices
@@ -58,5 +58,5 @@ def test_ttl_warning_is_shown_only_while_approval_would_be_too_early(scene, monk
 
 
 def test_no_warning_if_approvals_last_until_start(scene):
-    scene.in_force(approval_ttl_hours=48)
+    scene.use_policy(approval_ttl_hours=48)
     assert scene.request(not_before=timezone.now() + timedelta(hours=47)).notices == []

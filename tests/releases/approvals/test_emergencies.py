@@ -28,7 +28,7 @@ def emergency(scene, **options):
     return scene.request(**{"kind": "emergency", "incident": "INC-7", "by": scene.priya, **options})
 
 
-def carried_out(request, end=transitions.mark_deployed, **details):
+def finish_deployment(request, end=transitions.mark_deployed, **details):
     transitions.mark_deploying(request, by=get_system_user())
     transitions.mark_verifying(request, by=get_system_user())
     end(request, by=get_system_user(), **(details or {"what": "it runs"}))
@@ -38,12 +38,12 @@ def carried_out(request, end=transitions.mark_deployed, **details):
 @pytest.fixture
 def ended(scene):
     """A deployed emergency change."""
-    scene.in_force(approvals=[])
-    return carried_out(emergency(scene))
+    scene.use_policy(approvals=[])
+    return finish_deployment(emergency(scene))
 
 
 def test_emergency_uses_its_own_approval_rules(scene):
-    scene.in_force(approvals=[SECURITY], emergency=RULES)
+    scene.use_policy(approvals=[SECURITY], emergency=RULES)
     urgent, normal = emergency(scene), scene.request()
     assert [rule["name"] for rule in urgent.rules] == ["on-call"]
     assert [rule["name"] for rule in normal.rules] == ["security"]
@@ -55,49 +55,51 @@ def test_emergency_uses_its_own_approval_rules(scene):
 
 
 def test_emergency_rules_require_an_incident(scene):
-    scene.in_force(approvals=[])
+    scene.use_policy(approvals=[])
     assert emergency(scene, incident="").state == "queued"  # as in older policies
-    scene.in_force(approvals=[], emergency={})
+    scene.use_policy(approvals=[], emergency={})
     with pytest.raises(InvalidInput, match="requires an incident") as error:
         emergency(scene, incident="")
     assert list(error.value.fields) == ["incident"]
 
 
 def test_only_emergency_requires_review_even_if_it_failed(scene):
-    scene.in_force(approvals=[], emergency={"review_within_hours": 24})
-    carried_out(scene.request())
+    scene.use_policy(approvals=[], emergency={"review_within_hours": 24})
+    finish_deployment(scene.request())
     assert not Review.objects.exists()
     now = timezone.now()
     for end in (transitions.mark_failed, transitions.mark_errored):
-        request = carried_out(emergency(scene), end, why="the cluster said no")
+        request = finish_deployment(emergency(scene), end, why="the cluster said no")
         review = Review.objects.get(change_request=request)
         assert now + timedelta(hours=23) < review.due_at < now + timedelta(hours=25)
 
 
 def test_review_is_assigned_to_uninvolved_user_who_did_not_approve(scene):
-    scene.in_force(emergency={"approvals": [ON_CALL]})
+    scene.use_policy(emergency={"approvals": [ON_CALL]})
     request = emergency(scene)
     approve(request.number, statement_digest=request.statement.digest, by=scene.tom)
     request.refresh_from_db()
-    review = Review.objects.get(change_request=carried_out(request))
+    review = Review.objects.get(change_request=finish_deployment(request))
     assert review.owner in {scene.sofia, scene.rashid}
 
 
 def test_review_is_not_assigned_to_absent_user(scene):
-    scene.in_force(approvals=[])
+    scene.use_policy(approvals=[])
     now = timezone.now()
     for person in (scene.dana, scene.tom, scene.sofia):
         create_absence(person, starts_at=now, ends_at=now + timedelta(days=9), by=person)
-    assert Review.objects.get(change_request=carried_out(emergency(scene))).owner == scene.rashid
+    assert (
+        Review.objects.get(change_request=finish_deployment(emergency(scene))).owner == scene.rashid
+    )
 
 
 def test_review_is_created_without_owner_if_no_user_is_eligible(scene):
     from catalog.models import EnvironmentUserObjectPermission as Grant  # noqa: PLC0415 -- only here
 
-    scene.in_force(approvals=[])
+    scene.use_policy(approvals=[])
     request = emergency(scene)
     Grant.objects.filter(permission__codename="approve_change").delete()
-    assert Review.objects.get(change_request=carried_out(request)).owner is None
+    assert Review.objects.get(change_request=finish_deployment(request)).owner is None
 
 
 def test_overdue_review_blocks_normal_changes_but_not_emergencies(scene, ended):

@@ -9,8 +9,8 @@ from hypothesis import strategies as st
 
 from releases.policy.quorum import (
     Quorum,
-    Rule,
-    check_feasibility,
+    QuorumRule,
+    check_quorum_feasibility,
     find_needed_approvers,
     solve_quorum,
 )
@@ -19,14 +19,14 @@ PEOPLE = ["ann", "bob", "cyd", "dan", "eve", "fay"]
 
 
 def rule(name, required, *eligible):
-    return Rule(name, required, frozenset(eligible))
+    return QuorumRule(name, required, frozenset(eligible))
 
 
 @st.composite
 def rule_sets(draw, max_rules=4):
     count = draw(st.integers(0, max_rules))
     return [
-        Rule(
+        QuorumRule(
             f"rule-{n}", draw(st.integers(1, 3)), frozenset(draw(st.sets(st.sampled_from(PEOPLE))))
         )
         for n in range(count)
@@ -114,7 +114,7 @@ def test_rule_without_eligible_approvers_is_not_met():
 
 def test_quorum_without_rules_is_met():
     assert solve_quorum([], frozenset()) == Quorum(met=True, rules=(), assignment={})
-    assert check_feasibility([])
+    assert check_quorum_feasibility([])
 
 
 def test_approval_goes_to_rule_with_fewest_eligible_approvers():
@@ -129,7 +129,7 @@ def test_long_chain_of_reassignments_is_found():
 
 
 def test_approver_ids_can_be_integers():
-    assert solve_quorum([Rule("r", 1, frozenset({7}))], {7}).assignment == {7: "r"}
+    assert solve_quorum([QuorumRule("r", 1, frozenset({7}))], {7}).assignment == {7: "r"}
 
 
 def test_duplicate_rule_names_are_rejected():
@@ -201,7 +201,7 @@ def test_order_of_rules_and_approvals_does_not_matter(rules, approvers, order):
 @given(rule_sets())
 @settings(max_examples=300)
 def test_feasibility_matches_brute_force(rules):
-    feasibility = check_feasibility(rules)
+    feasibility = check_quorum_feasibility(rules)
     assert bool(feasibility) is can_be_met(rules, PEOPLE)
     if not feasibility:
         tight = [entry for entry in rules if entry.name in feasibility.rules]
@@ -240,7 +240,7 @@ def test_needed_approvers_are_those_who_increase_the_count(rules, approvers):
     ],
 )
 def test_infeasible_quorum_message_names_its_rules(rules, sentence):
-    assert check_feasibility(rules).message == sentence
+    assert check_quorum_feasibility(rules).message == sentence
 
 
 def test_all_competing_rules_are_reported():
@@ -251,7 +251,7 @@ def test_all_competing_rules_are_reported():
         rule("d", 1, "cyd"),
         rule("e", 1, "eve"),
     ]
-    feasibility = check_feasibility(rules)
+    feasibility = check_quorum_feasibility(rules)
     assert feasibility.rules == ("a", "b", "c", "d")
     assert (feasibility.needed, feasibility.available) == (4, 3)
 
@@ -259,6 +259,6 @@ def test_all_competing_rules_are_reported():
 def test_quorum_is_solved_for_many_rules_and_approvers():
     rng = random.Random(7)
     crowd = [f"p{n}" for n in range(2000)]
-    rules = [Rule(f"r{n}", 20, frozenset(rng.sample(crowd, 500))) for n in range(20)]
-    assert check_feasibility(rules)
+    rules = [QuorumRule(f"r{n}", 20, frozenset(rng.sample(crowd, 500))) for n in range(20)]
+    assert check_quorum_feasibility(rules)
     assert solve_quorum(rules, set(crowd)).met

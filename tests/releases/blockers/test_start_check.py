@@ -1,4 +1,4 @@
-"""``check_start()`` decides whether a change request can start, and every start goes through it."""
+"""``check_deployment_start()`` decides whether a change request can start, and every start goes through it."""
 
 from datetime import timedelta
 
@@ -10,7 +10,7 @@ from releases import blockers
 from releases.actions.approve import approve
 from releases.actions.reevaluate import reevaluate
 from releases.blockers import BlockerSource, StartBlocker
-from releases.blockers.start_check import check_start
+from releases.blockers.start_check import check_deployment_start
 from tests.releases.scenario import in_an_hour
 
 
@@ -24,7 +24,7 @@ def extra_blockers(monkeypatch):
 
 
 def approved_request(scene, **options):
-    scene.in_force()
+    scene.use_policy()
     request = scene.request(**options)
     for person in (scene.tom, scene.sofia):
         approve(request.number, statement_digest=request.statement.digest, by=person)
@@ -37,17 +37,17 @@ def make_blocker(until=None, message="Database maintenance is in progress."):
 
 
 def test_unscheduled_request_can_start_now(scene):
-    start = check_start(scene.request(), at=timezone.now())
+    start = check_deployment_start(scene.request(), at=timezone.now())
     assert (start.now, start.reasons, start.next_opening) == (True, [], None)
 
 
 def test_scheduled_request_is_blocked_until_its_start_time(scene):
     request = scene.request(not_before=in_an_hour())
-    start = check_start(request, at=timezone.now())
+    start = check_deployment_start(request, at=timezone.now())
     assert not start.now
     assert start.reasons == [f"Scheduled to start at {request.not_before:%Y-%m-%dT%H:%M:%SZ}."]
     assert start.next_opening == request.not_before
-    assert check_start(request, at=request.not_before).now
+    assert check_deployment_start(request, at=request.not_before).now
 
 
 def test_next_opening_is_end_of_last_blocker(scene, extra_blockers):
@@ -56,7 +56,7 @@ def test_next_opening_is_end_of_last_blocker(scene, extra_blockers):
         make_blocker(now + timedelta(hours=1)),
         make_blocker(now + timedelta(hours=3)),
     ]
-    start = check_start(scene.request(), at=now)
+    start = check_deployment_start(scene.request(), at=now)
     assert start.next_opening == now + timedelta(hours=3)
     assert start.next_check_at == now + timedelta(hours=1)
 
@@ -64,7 +64,7 @@ def test_next_opening_is_end_of_last_blocker(scene, extra_blockers):
 def test_next_opening_is_unknown_if_a_blocker_has_no_end(scene, extra_blockers):
     now = timezone.now()
     extra_blockers += [make_blocker(now + timedelta(hours=1)), make_blocker()]
-    assert check_start(scene.request(), at=now).next_opening is None
+    assert check_deployment_start(scene.request(), at=now).next_opening is None
 
 
 def test_blocked_request_is_scheduled_instead_of_queued(scene, extra_blockers):

@@ -7,18 +7,18 @@ from django.utils import timezone
 
 from catalog.errors import NotPermitted
 from releases.actions.override import override_restrictions
-from releases.actions.update_period import update_period
+from releases.actions.update_period import update_calendar_period
 from releases.calendar.environment_calendar import load_environment_calendar, load_request_calendar
 from releases.models import Override
 from tests import factories
-from tests.releases.calendar.test_restrictions import again, freeze, window
+from tests.releases.calendar.test_restrictions import freeze, refresh, window
 
 OPEN, LATER = timedelta(minutes=-5), timedelta(hours=2)
 
 
 @pytest.fixture(autouse=True)
 def _no_approvals(scene):
-    scene.in_force(approvals=[])
+    scene.use_policy(approvals=[])
 
 
 def company_window(scene, starts_in, **options):
@@ -72,7 +72,7 @@ def test_override_of_project_window_does_not_cover_company_window(scene):
     window(scene, LATER)
     request = scene.request()
     override_restrictions(request.number, reason="Customers cannot pay.", by=scene.priya)
-    assert again(request).state == "queued"
+    assert refresh(request).state == "queued"
     assert load_request_calendar(request, at=company.ends_at).get_restrictions(company.ends_at)
 
 
@@ -90,7 +90,7 @@ def test_override_stored_without_a_window_id_stays_valid(scene):
     request = scene.request()
     holds = [{"what": "window", "id": 0, "until": opens.isoformat()}]
     Override.objects.create(change_request=request, reason="Old", given_by=scene.priya, holds=holds)
-    assert again(request).state == "queued"
+    assert refresh(request).state == "queued"
 
 
 def test_editing_a_period_needs_permission_over_old_and_new_scope(scene):
@@ -104,4 +104,4 @@ def test_editing_a_period_needs_permission_over_old_and_new_scope(scene):
             (own, {"projects": projects}),
         ):
             with pytest.raises(NotPermitted):
-                update_period(period, **edit, by=scene.priya)
+                update_calendar_period(period, **edit, by=scene.priya)

@@ -7,7 +7,7 @@ import pytest
 
 from catalog.errors import InvalidInput
 from releases.calendar.ical_import import parse_freezes
-from releases.recurrence.rules import Span, get_series
+from releases.recurrence.rules import TimeSpan, get_series
 
 NOW = datetime(2026, 12, 23, tzinfo=UTC)
 HORIZON = datetime(2027, 7, 1, tzinfo=UTC)
@@ -30,7 +30,7 @@ def starts_of(name, content):
         if freeze["name"] != name:
             continue
         starts, ends, rule = freeze["starts_at"], freeze["ends_at"], freeze["recurrence"]
-        spans = [Span(starts, ends)]
+        spans = [TimeSpan(starts, ends)]
         if rule:
             spans = get_series(rule, freeze["time_zone"], starts, ends).between(starts, HORIZON)
         times += [f"{span.starts:%m-%d %H:%M}" for span in spans]

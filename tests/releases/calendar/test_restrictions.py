@@ -13,13 +13,13 @@ from catalog.actions.grant_membership import grant_membership
 from catalog.errors import InvalidInput, NotPermitted
 from catalog.models import Role, get_system_user
 from deployments.actions.claim import claim_deployment
-from releases.actions.create_period import create_period
+from releases.actions.create_period import create_calendar_period
 from releases.actions.lock_environment import lock_environment
 from releases.actions.override import override_restrictions
 from releases.actions.reevaluate import reevaluate
-from releases.actions.remove_period import remove_period
+from releases.actions.remove_period import remove_calendar_period
 from releases.actions.unlock_environment import unlock_environment
-from releases.actions.update_period import update_period
+from releases.actions.update_period import update_calendar_period
 from releases.calendar.permissions import get_calendar_access
 from releases.errors import AlreadyLocked, NothingToOverride, NotLocked, PeriodAlreadyRemoved
 from releases.evaluation.evaluator import MAX_EVALUATION_INTERVAL
@@ -34,11 +34,11 @@ REASON = "The books are closed."
 @pytest.fixture
 def free(scene):
     """The scenario with a staging policy that requires no approvals."""
-    scene.in_force(approvals=[])
+    scene.use_policy(approvals=[])
     return scene
 
 
-def again(request):
+def refresh(request):
     reevaluate(request.number, by=get_system_user())
     request.refresh_from_db()
     return request
@@ -53,14 +53,14 @@ def freeze(scene, **options):
         "by": scene.priya,
         **options,
     }
-    return create_period("freeze", **fields)
+    return create_calendar_period("freeze", **fields)
 
 
 def window(scene, starts_in, **options):
     starts = timezone.now() + starts_in
     fields = {"name": "Nights", "reason": "Few customers.", "projects": [scene.project]}
     times = {"starts_at": starts, "ends_at": starts + timedelta(hours=1)}
-    return create_period("window", **{**fields, **times, "by": scene.priya, **options})
+    return create_calendar_period("window", **{**fields, **times, "by": scene.priya, **options})
 
 
 def event_descriptions(stream):
@@ -90,15 +90,15 @@ def test_removing_freeze_queues_waiting_request(free):
     period = freeze(free, ends_at=None)
     request = free.request()
     assert (request.state, request.held_until) == ("scheduled", None)
-    remove_period(period, reason="The books are done.", by=free.priya)
-    assert again(request).state == "queued"
+    remove_calendar_period(period, reason="The books are done.", by=free.priya)
+    assert refresh(request).state == "queued"
 
 
 def test_sweep_handles_approved_requests_first(free):
     period = freeze(free)
     approved = free.request()
     other = free.request(free.release(free.version(), tested=False))
-    remove_period(period, reason="Done.", by=free.priya)
+    remove_calendar_period(period, reason="Done.", by=free.priya)
     long_ago = timezone.now() - timedelta(hours=1)
     ChangeRequest.objects.filter(pk=other.pk).update(expires_at=long_ago, check_again_at=long_ago)
     sweep()
@@ -137,7 +137,7 @@ def test_request_waits_outside_change_windows(free):
     request = free.request()
     assert (request.state, request.held_until) == ("scheduled", opens.starts_at)
     window(free, timedelta(minutes=-5))
-    assert again(request).state == "queued"
+    assert refresh(request).state == "queued"
 
 
 def test_freeze_takes_precedence_over_open_window(free):
@@ -172,7 +172,7 @@ def test_overridden_request_waits_only_for_its_start_time(free):
     request = free.request(not_before=timezone.now() + timedelta(minutes=30))
     assert request.held_until == period.ends_at
     override_restrictions(request.number, reason="Customers cannot pay.", by=free.priya)
-    assert again(request).held_until == request.not_before
+    assert refresh(request).held_until == request.not_before
 
 
 def test_lock_blocks_environment_until_unlocked(free):
@@ -182,7 +182,7 @@ def test_lock_blocks_environment_until_unlocked(free):
     with pytest.raises(AlreadyLocked, match="I look at the database"):
         lock_environment(free.staging, reason="Me too.", by=free.priya)
     unlock_environment(free.staging, by=free.priya)
-    assert again(request).state == "queued"
+    assert refresh(request).state == "queued"
     with pytest.raises(NotLocked):
         unlock_environment(free.staging, by=free.priya)
     assert event_descriptions(free.staging.audit_stream)[-2:] == [
@@ -202,14 +202,14 @@ def test_override_covers_one_request_and_current_restrictions_only(free):
     period = freeze(free)
     urgent, other = free.request(), free.request()
     override_restrictions(urgent.number, reason="Customers cannot pay.", by=free.priya)
-    assert again(urgent).state == "queued"
-    assert again(other).state == "scheduled"
+    assert refresh(urgent).state == "queued"
+    assert refresh(other).state == "scheduled"
     assert event_descriptions(urgent.audit_stream)[-2].startswith(
         f"Priya overrode the freeze Year end for {urgent.label}: Customers cannot pay."
     )
-    update_period(period, ends_at=period.ends_at + timedelta(hours=3), by=free.priya)
+    update_calendar_period(period, ends_at=period.ends_at + timedelta(hours=3), by=free.priya)
     freeze(free, name="Another")
-    assert again(urgent).state == "scheduled"
+    assert refresh(urgent).state == "scheduled"
 
 
 def test_override_requires_calendar_permission_in_all_frozen_projects(free):
@@ -222,7 +222,7 @@ def test_override_requires_calendar_permission_in_all_frozen_projects(free):
         other, role=Role.objects.get(slug="release-manager"), user=free.priya, by=free.admin
     )
     override_restrictions(request.number, reason="Customers cannot pay.", by=free.priya)
-    assert again(request).state == "queued"
+    assert refresh(request).state == "queued"
 
 
 def test_override_requires_restriction_and_reason(free):
@@ -240,8 +240,8 @@ def test_developer_cannot_manage_freezes_or_locks(free):
     request = free.request()
     for action in (
         lambda: freeze(free, by=free.dana),
-        lambda: remove_period(period, reason="Please.", by=free.dana),
-        lambda: update_period(period, name="Mine", by=free.dana),
+        lambda: remove_calendar_period(period, reason="Please.", by=free.dana),
+        lambda: update_calendar_period(period, name="Mine", by=free.dana),
         lambda: override_restrictions(request.number, reason="Please.", by=free.dana),
         lambda: lock_environment(free.staging, reason="Mine.", by=free.dana),
         lambda: unlock_environment(free.staging, by=free.dana),
@@ -289,14 +289,14 @@ def test_invalid_freeze_is_rejected(scene, fields, field, message):
 
 def test_freeze_update_records_old_and_new_values(free):
     period = freeze(free)
-    update_period(period, tiers=["production"], by=free.priya)
+    update_calendar_period(period, tiers=["production"], by=free.priya)
     event = Event.objects.filter(stream=period.audit_stream).last()
     assert event.facts["data"]["changed"] == {"tiers": [[], ["production"]]}
-    remove_period(period, reason="Done.", by=free.priya)
+    remove_calendar_period(period, reason="Done.", by=free.priya)
     with pytest.raises(PeriodAlreadyRemoved):
-        update_period(period, name="Other", by=free.priya)
+        update_calendar_period(period, name="Other", by=free.priya)
     with pytest.raises(PeriodAlreadyRemoved):
-        remove_period(period, reason="Done.", by=free.priya)
+        remove_calendar_period(period, reason="Done.", by=free.priya)
 
 
 def test_next_window_request_starts_when_window_opens(free):
@@ -305,7 +305,7 @@ def test_next_window_request_starts_when_window_opens(free):
     assert request.not_before == opens.starts_at
     with pytest.raises(InvalidInput, match="not both"):
         free.request(when="next_window", not_before=in_an_hour())
-    remove_period(opens, reason="Not this week.", by=free.priya)
+    remove_calendar_period(opens, reason="Not this week.", by=free.priya)
     with pytest.raises(InvalidInput, match="no upcoming change window"):
         free.request(when="next_window")
 
@@ -325,11 +325,11 @@ def test_request_warns_of_rollback_by_upcoming_freeze(free):
     ("policy", "state"), [({}, "queued"), ({"missed_start_hours": 2}, "expired")]
 )
 def test_missed_start_is_queued_or_expires_per_policy(scene, monkeypatch, policy, state):
-    scene.in_force(approvals=[], **policy)
+    scene.use_policy(approvals=[], **policy)
     request = scene.request(not_before=in_an_hour())
     later = timezone.now() + timedelta(hours=5)
     monkeypatch.setattr(timezone, "now", lambda: later)
-    assert again(request).state == state
+    assert refresh(request).state == state
 
 
 @pytest.fixture
@@ -366,10 +366,10 @@ def test_clock_jumps_start_change_once_and_only_in_its_window(free, clock):
 
 
 def test_request_is_reevaluated_after_clock_is_set_back(scene, clock):
-    scene.in_force()
+    scene.use_policy()
     request = scene.request()
     clock(days=1)
-    again(request)
+    refresh(request)
     clock(days=0)
     sweep()
     request.refresh_from_db()
@@ -379,10 +379,10 @@ def test_request_is_reevaluated_after_clock_is_set_back(scene, clock):
 def test_requests_start_in_submission_order_after_freeze(free):
     period = freeze(free)
     first, second = free.request(), free.request()
-    remove_period(period, reason="Done.", by=free.priya)
-    again(second)
+    remove_calendar_period(period, reason="Done.", by=free.priya)
+    refresh(second)
     assert claim_deployment(second.number, worker="celery@one") is None
-    again(first)
+    refresh(first)
     assert claim_deployment(second.number, worker="celery@one") is None
     assert claim_deployment(first.number, worker="celery@one") is not None
 
@@ -401,10 +401,10 @@ def fail_evaluation(request, error):
 def test_order_is_kept_when_sweep_is_interrupted(free):
     period = freeze(free)
     first, second = free.request(), free.request()
-    remove_period(period, reason="Done.", by=free.priya)
+    remove_calendar_period(period, reason="Done.", by=free.priya)
     with fail_evaluation(first, SoftTimeLimitExceeded()), pytest.raises(SoftTimeLimitExceeded):
         sweep()
-    again(second)
+    refresh(second)
     assert claim_deployment(second.number, worker="celery@one") is None
     sweep()
     assert claim_deployment(second.number, worker="celery@one") is None
@@ -414,7 +414,7 @@ def test_order_is_kept_when_sweep_is_interrupted(free):
 def test_evaluation_error_does_not_block_other_requests(free):
     period = freeze(free)
     first, second = free.request(), free.request()
-    remove_period(period, reason="Done.", by=free.priya)
+    remove_calendar_period(period, reason="Done.", by=free.priya)
     with fail_evaluation(first, RuntimeError("a gate of somebody's own")):
         sweep()
     states = [ChangeRequest.objects.get(pk=row.pk).state for row in (first, second)]
@@ -429,7 +429,7 @@ def test_calendar_access_takes_one_query(free, django_assert_num_queries):
 
 
 def test_newer_request_supersedes_older_one_per_policy(scene):
-    scene.in_force(approvals=[], newer_supersedes=True)
+    scene.use_policy(approvals=[], newer_supersedes=True)
     older, other = scene.request(), scene.request(scene.release(scene.version("worker")))
     newer = scene.request()
     for request in (older, other):

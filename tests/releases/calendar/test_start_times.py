@@ -10,7 +10,7 @@ from croniter import croniter
 from catalog.errors import InvalidInput
 from releases.calendar.environment_calendar import CalendarEntry, EnvironmentCalendar
 from releases.recurrence.descriptions import describe_recurrence
-from releases.recurrence.rules import Span, get_series, get_series_end, normalize_rule
+from releases.recurrence.rules import TimeSpan, get_series, get_series_end, normalize_rule
 
 ZONES = ("Europe/Berlin", "America/New_York", "Asia/Kolkata", "UTC")
 RULES = (
@@ -104,7 +104,7 @@ def test_occurrence_in_skipped_hour_is_shifted():
         2027, 3, 27, 1, 30, tzinfo=UTC
     )  # 02:30 in Berlin, which is skipped the next day
     rule = get_series("FREQ=DAILY", "Europe/Berlin", starts, starts + timedelta(minutes=15))
-    assert rule.after(starts) == Span(
+    assert rule.after(starts) == TimeSpan(
         datetime(2027, 3, 28, 1, 30, tzinfo=UTC), datetime(2027, 3, 28, 1, 45, tzinfo=UTC)
     )
 

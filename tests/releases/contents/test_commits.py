@@ -3,7 +3,7 @@
 import pytest
 
 from catalog.errors import InvalidInput
-from releases.contents.commits import Commit, commits_between
+from releases.contents.commits import Commit, get_commits_between
 from tests import factories
 
 
@@ -24,30 +24,30 @@ def titles(commits):
 
 def test_commits_include_skipped_versions_and_exclude_deployed_ones(built):
     first, _, third = built("1", "a"), built("2", "c", "b"), built("3", "d")
-    commits_diff = commits_between([(third, first.pk)])
+    commits_diff = get_commits_between([(third, first.pk)])
     assert titles(commits_diff.new) == ["d", "c", "b"]
     assert (commits_diff.taken_back, commits_diff.unlisted) == ([], [])
-    assert titles(commits_between([(third, None)]).new) == ["d", "c", "b", "a"]
-    assert commits_between([(third, third.pk)]).new == []
+    assert titles(get_commits_between([(third, None)]).new) == ["d", "c", "b", "a"]
+    assert get_commits_between([(third, third.pk)]).new == []
 
 
 def test_rollback_lists_reverted_commits(built):
     first, second = built("1", "a"), built("2", "b")
-    commits_diff = commits_between([(first, second.pk)])
+    commits_diff = get_commits_between([(first, second.pk)])
     assert (titles(commits_diff.new), titles(commits_diff.taken_back)) == ([], ["b"])
 
 
 def test_commit_shared_by_artifacts_is_listed_once(built):
     versions = [built("1", "a", artifact=name) for name in ("api", "worker")]
-    [commit] = commits_between([(version, None) for version in versions]).new
+    [commit] = get_commits_between([(version, None) for version in versions]).new
     assert sorted(commit.artifacts) == ["api", "worker"]
 
 
 def test_artifact_without_commit_list_is_reported(built):
     first, second = built("1"), built("2", "b")
-    commits_diff = commits_between([(second, None)])
+    commits_diff = get_commits_between([(second, None)])
     assert (titles(commits_diff.new), commits_diff.unlisted) == (["b"], ["api"])
-    assert commits_between([(second, first.pk)]).unlisted == []
+    assert get_commits_between([(second, first.pk)]).unlisted == []
 
 
 @pytest.mark.parametrize(

@@ -26,13 +26,13 @@ def running(scene):
     from catalog.models import get_system_user  # noqa: PLC0415 -- only here
 
     authors = [{"email": "dana@example.com"}]
-    scene.in_force(approvals=[])
+    scene.use_policy(approvals=[])
     first = scene.request(scene.release(make_version(scene, "1.4.1", authors=authors)))
     transitions.mark_deploying(first, by=get_system_user())
     transitions.mark_verifying(first, by=get_system_user())
     transitions.mark_deployed(first, by=get_system_user(), what="it runs")
     deployed(scene, first)
-    scene.in_force(standard=PATCH)
+    scene.use_policy(standard=PATCH)
     return first
 
 
@@ -109,7 +109,7 @@ def test_approval_is_required_when_risk_tier_changes(scene, running):
 
 
 def test_replay_counts_standard_changes(scene, running):
-    scene.in_force()
+    scene.use_policy()
     scene.request(scene.release(make_version(scene, "1.4.2")))
     scene.request(scene.release(make_version(scene, "1.5.0")))
     replay = replay_policy(Policy.from_document(policy_document(standard=PATCH)), scene.staging)

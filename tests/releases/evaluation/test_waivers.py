@@ -36,7 +36,7 @@ def approve_all(scene, request):
 @pytest.fixture
 def failing(scene):
     """A request that is blocked by one failing test."""
-    scene.in_force()
+    scene.use_policy()
     version = scene.version()
     scene.evidence(version, junit(failed=1))
     request = scene.request(scene.release(version, tested=False))
@@ -62,7 +62,7 @@ def test_waived_gate_passes_and_keeps_its_detail(scene, failing):
 
 def test_request_warns_if_waiver_expires_before_start(scene, failing):
     assert "before this change can start" not in waive(scene, failing).change_request.notices[0]
-    scene.in_force(scene.production)
+    scene.use_policy(scene.production)
     starts = in_an_hour() + timedelta(hours=1)
     later = scene.request(failing.release, scene.production, not_before=starts)
     waive(scene, later)
@@ -111,7 +111,7 @@ def test_version_waiver_applies_only_to_that_version_and_environment(scene, fail
     twin = scene.request(scene.release(version, tested=False))
     waive(scene, failing, artifact_version=version.pk)
     assert refresh(twin).state == "awaiting_approval"
-    scene.in_force(scene.production)
+    scene.use_policy(scene.production)
     elsewhere = scene.request(failing.release, scene.production)
     assert elsewhere.state == "blocked"
     other = scene.version()

@@ -41,7 +41,7 @@ def scan(tool, *, critical=0, category=""):
 
 @pytest.fixture
 def version(scene):
-    scene.in_force()
+    scene.use_policy()
     return scene.version()
 
 
@@ -51,7 +51,7 @@ def gate(scene, version):
 
     def evaluate(**policy):
         if policy:
-            scene.in_force(**policy)
+            scene.use_policy(**policy)
         request = scene.request(scene.release(version, tested=False))
         return request.gate_results.order_by("position").first()
 

@@ -10,7 +10,7 @@ from tests.releases.evidence.test_combined_reports import suite
 
 @pytest.fixture
 def labels(scene):
-    scene.in_force()
+    scene.use_policy()
     first, second = scene.version(), scene.version()
     ArtifactVersion.objects.filter(pk=second.pk).update(digest=first.digest)
     second.refresh_from_db()

@@ -41,7 +41,7 @@ def test_newest_report_of_each_kind_still_counts(scene):
 
 
 def test_upgrade_keeps_approvals_valid(scene):
-    scene.in_force()
+    scene.use_policy()
     request = scene.request(scene.release())
     statement = request.statement
     approve(request.number, statement_digest=statement.digest, by=scene.priya)

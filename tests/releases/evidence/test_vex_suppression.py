@@ -192,7 +192,7 @@ def test_ci_cannot_upload_vex_and_gate_links_the_document(scene):
         "excused_by": "vex",
         "expression": "evidence.critical == 0",
     }
-    scene.in_force(gates=[gate])
+    scene.use_policy(gates=[gate])
     change_request = scene.request(scene.release(version))
 
     def evaluate_scan_gate():

@@ -7,10 +7,10 @@ import pytest
 from releases.gates import (
     Gate,
     GateContext,
+    GateFailureAction,
     GateItem,
     GateOutcome,
     GateReport,
-    OnFail,
     evaluate_gate,
 )
 from releases.states import GateVerdict
@@ -210,7 +210,7 @@ def test_invalid_rule_is_an_error():
 
 
 def test_on_fail_warn_applies_only_to_failures():
-    gate = Gate("c", "evidence.coverage >= 80", evidence="metrics", on_fail=OnFail.WARN)
+    gate = Gate("c", "evidence.coverage >= 80", evidence="metrics", on_fail=GateFailureAction.WARN)
     failed = evaluate_gate(gate, API, report({"coverage": 1}), STAGING, NOW)
     assert failed.outcome is GateVerdict.WARN
     missing = evaluate_gate(gate, API, None, STAGING, NOW)

@@ -6,7 +6,7 @@ import pytest
 
 from releases.gates.checks import FairnessCheck, SmallSliceAction
 from releases.gates.fairness import evaluate_fairness
-from releases.gates.gate import Gate, GateItem, OnFail
+from releases.gates.gate import Gate, GateFailureAction, GateItem
 from releases.states import GateVerdict
 
 MODEL = GateItem("credit", "model", "8", f"sha256:{'a' * 64}")
@@ -26,7 +26,7 @@ def facts(*groups, attribute="sex", metric="selection_rate"):
     }
 
 
-def evaluate(report, on_fail=OnFail.BLOCK, **rule):
+def evaluate(report, on_fail=GateFailureAction.BLOCK, **rule):
     fairness = FairnessCheck(**rule)
     return evaluate_fairness(
         Gate("fair", fairness=fairness, on_fail=on_fail), fairness, MODEL, report
@@ -111,4 +111,7 @@ def test_max_difference_can_replace_ratio():
 def test_warning_for_one_attribute_does_not_hide_inconclusive_one():
     report = facts(("f", 500, 0.1), ("m", 500, 0.5))
     report["slices"] += facts(("old", 3, 0.5), ("young", 500, 0.5), attribute="age")["slices"]
-    assert evaluate(report, on_fail=OnFail.WARN, min_n=30).outcome is GateVerdict.INCONCLUSIVE
+    assert (
+        evaluate(report, on_fail=GateFailureAction.WARN, min_n=30).outcome
+        is GateVerdict.INCONCLUSIVE
+    )

@@ -6,8 +6,8 @@ import pytest
 
 from releases.gates.checks import ComparisonCheck, MetricThreshold, NoChampionAction
 from releases.gates.comparison import ComparisonInputs, evaluate_comparison
-from releases.gates.gate import Gate, GateItem, OnFail
-from releases.gates.measurements import Measurement, Measurements
+from releases.gates.gate import Gate, GateFailureAction, GateItem
+from releases.gates.measurements import MetricMeasurement, MetricMeasurementSet
 from releases.states import GateVerdict
 
 NEW = GateItem("credit", "model", "8", f"sha256:{'a' * 64}")
@@ -16,15 +16,15 @@ OLD = GateItem("credit", "model", "7", f"sha256:{'b' * 64}")
 
 def measure(metric, value, slice="", source="metrics report", raw_value=""):  # noqa: A002 -- the domain's word
     number = None if value is None else Decimal(value)
-    return Measurement(metric, slice, number, source, raw_value=raw_value)
+    return MetricMeasurement(metric, slice, number, source, raw_value=raw_value)
 
 
 def make_inputs(challenger, champion=None, **options):
     return ComparisonInputs(
-        challenger=Measurements.of(challenger),
+        challenger=MetricMeasurementSet.of(challenger),
         environment="production",
         champion=None if champion is None else OLD,
-        champion_measures=Measurements.of(champion or []),
+        champion_measures=MetricMeasurementSet.of(champion or []),
         **options,
     )
 
@@ -98,12 +98,12 @@ def test_failure_shows_values_and_required_value():
 
 def test_warn_gate_warns_instead_of_failing():
     compare = ComparisonCheck((threshold(threshold="0.9"),))
-    gate = Gate("champion", compare=compare, on_fail=OnFail.WARN)
+    gate = Gate("champion", compare=compare, on_fail=GateFailureAction.WARN)
     result = evaluate_comparison(gate, compare, NEW, make_inputs([measure("auc", "0.8")], []))
     assert result.outcome is GateVerdict.WARN
 
 
-@pytest.mark.parametrize("on_fail", list(OnFail))
+@pytest.mark.parametrize("on_fail", list(GateFailureAction))
 def test_warn_gate_does_not_pass_missing_metric(on_fail):
     brier = MetricThreshold("brier", greater_is_better=False, threshold=Decimal(1))
     compare = ComparisonCheck((threshold(threshold="0.9"), brier))

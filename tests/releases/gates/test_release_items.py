@@ -5,8 +5,8 @@ from datetime import UTC, datetime
 import pytest
 
 from releases.gates import (
-    AppliesTo,
     Gate,
+    GateArtifactSelector,
     GateContext,
     GateItem,
     GateOutcome,
@@ -31,12 +31,12 @@ def report(facts):
 @pytest.mark.parametrize(
     ("applies_to", "included"),
     [
-        (AppliesTo(), [API, MODEL]),
-        (AppliesTo(kinds=("model",)), [MODEL]),
-        (AppliesTo(artifacts=("payments-*",)), [API]),
-        (AppliesTo(artifacts=("x", "credit-*")), [MODEL]),
-        (AppliesTo(kinds=("model",), artifacts=("payments-*",)), []),
-        (AppliesTo(artifacts=("PAYMENTS-*",)), []),
+        (GateArtifactSelector(), [API, MODEL]),
+        (GateArtifactSelector(kinds=("model",)), [MODEL]),
+        (GateArtifactSelector(artifacts=("payments-*",)), [API]),
+        (GateArtifactSelector(artifacts=("x", "credit-*")), [MODEL]),
+        (GateArtifactSelector(kinds=("model",), artifacts=("payments-*",)), []),
+        (GateArtifactSelector(artifacts=("PAYMENTS-*",)), []),
     ],
 )
 def test_applies_to_filters_by_kind_and_glob(applies_to, included):
@@ -59,7 +59,7 @@ def test_every_item_that_does_not_pass_is_named():
 
 
 def test_gate_without_matching_items_passes():
-    gate = Gate("m", "true", applies_to=AppliesTo(kinds=("dataset",)))
+    gate = Gate("m", "true", applies_to=GateArtifactSelector(kinds=("dataset",)))
     outcome = evaluate_for_items(gate, [(API, None)], STAGING, NOW)
     assert outcome == GateOutcome(
         GateVerdict.PASS, "This gate does not apply to any item in the release."

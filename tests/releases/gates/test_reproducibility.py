@@ -4,9 +4,13 @@ import dataclasses
 
 import pytest
 
-from releases.gates.checks import CheckName, DigestStrength, ReproducibilityCheck
-from releases.gates.gate import Gate, GateItem, OnFail
-from releases.gates.reproducibility import Provenance, evaluate_reproducibility, run_checklist
+from releases.gates.checks import DigestStrength, ReproducibilityCheck, ReproducibilityCheckName
+from releases.gates.gate import Gate, GateFailureAction, GateItem
+from releases.gates.reproducibility import (
+    Provenance,
+    evaluate_reproducibility,
+    run_reproducibility_checks,
+)
 from releases.states import GateVerdict
 
 MODEL = GateItem("credit", "model", "8", f"sha256:{'a' * 64}")
@@ -24,7 +28,7 @@ COMPLETE = Provenance(
 )
 
 
-def evaluate(provenance, on_fail=OnFail.BLOCK, item=MODEL, **options):
+def evaluate(provenance, on_fail=GateFailureAction.BLOCK, item=MODEL, **options):
     check = ReproducibilityCheck(**options)
     gate = Gate("again", reproducibility=check, on_fail=on_fail)
     return evaluate_reproducibility(gate, check, item, provenance)
@@ -84,15 +88,18 @@ def test_policy_can_accept_weak_mlflow_digest():
 
 def test_policy_can_select_checks():
     result = evaluate(
-        provenance_with(image="", is_dirty=True), checks=(CheckName.COMMIT, CheckName.DATASET)
+        provenance_with(image="", is_dirty=True),
+        checks=(ReproducibilityCheckName.COMMIT, ReproducibilityCheckName.DATASET),
     )
     assert result.outcome is GateVerdict.PASS
 
 
 def test_warn_gate_does_not_pass_unknown_values():
-    assert evaluate(provenance_with(is_dirty=True), OnFail.WARN).outcome is GateVerdict.WARN
     assert (
-        evaluate(provenance_with(is_dirty=True, commit=""), OnFail.WARN).outcome
+        evaluate(provenance_with(is_dirty=True), GateFailureAction.WARN).outcome is GateVerdict.WARN
+    )
+    assert (
+        evaluate(provenance_with(is_dirty=True, commit=""), GateFailureAction.WARN).outcome
         is GateVerdict.INCONCLUSIVE
     )
 
@@ -107,7 +114,9 @@ def test_image_requires_only_commit_and_digest():
     image = GateItem("api", "image", "1.0", f"sha256:{'d' * 64}")
     provenance = Provenance(has_record=False, commit="5d1c" * 10, image=f"r/api@sha256:{'d' * 64}")
     assert evaluate(provenance, item=image).outcome is GateVerdict.PASS
-    assert [check.name for check in run_checklist(provenance, ReproducibilityCheck())] == [
+    assert [
+        check.name for check in run_reproducibility_checks(provenance, ReproducibilityCheck())
+    ] == [
         "commit",
         "image",
     ]

@@ -4,7 +4,7 @@ import pytest
 @pytest.fixture
 def ground(kept_ground):
     """Staging is deployed manually and needs no approvals."""
-    kept_ground.reached_by("manual")
+    kept_ground.set_executor("manual")
     return kept_ground
 
 

@@ -23,7 +23,7 @@ from releases.model_review.cards.review_schedule import get_default_review_date
 from releases.model_review.cards.revisions import get_current_revision
 from releases.models import CardRevision, Evidence, ModelCard
 from report_formats.errors import EvidenceRefused
-from tests.releases.cyclonedx_schema import complaints
+from tests.releases.cyclonedx_schema import find_schema_errors
 from tests.releases.model_card_scenario import CONTENT
 
 
@@ -207,7 +207,7 @@ def test_oversized_file_is_rejected(cards, settings):
 def test_cyclonedx_export_is_valid_and_round_trips(cards):
     revision = get_current_revision(cards.reviewed())
     exported = to_cyclonedx(revision)
-    assert complaints(exported) == []
+    assert find_schema_errors(exported) == []
     [model] = exported["components"]
     assert model["hashes"] == [
         {"alg": "SHA-256", "content": revision.card.artifact_version.digest[7:]}
@@ -227,7 +227,7 @@ def test_cyclonedx_export_is_valid_and_round_trips(cards):
 def test_minimal_export_is_valid(cards, content):
     revision = cards.saved(content=content, owner=None, risk_tier="")
     exported = to_cyclonedx(revision)
-    assert complaints(exported) == []
+    assert find_schema_errors(exported) == []
     assert exported == to_cyclonedx(revision)
 
 
@@ -358,7 +358,7 @@ def test_overdue_includes_only_latest_and_deployed_versions(cards):
     old, new = cards.reviewed(), cards.reviewed()
     ModelCard.objects.update(next_review_at=timezone.now())
     assert list(ModelCard.objects.overdue()) == [new]
-    cards.scene.in_force(
+    cards.scene.use_policy(
         cards.staging, gates=[{"name": "any", "expression": "item.kind == 'model'"}]
     )
     serve(cards, old)
@@ -385,7 +385,7 @@ GATE = {
 @pytest.fixture
 def card_gate(cards):
     """Return a function that evaluates the card gate for a version."""
-    cards.scene.in_force(cards.staging, gates=[GATE])
+    cards.scene.use_policy(cards.staging, gates=[GATE])
 
     def evaluate_card_gate(version, at=None):
         request = cards.scene.request(cards.scene.release(version, tested=False))

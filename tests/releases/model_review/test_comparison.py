@@ -11,11 +11,11 @@ from deployments.models import Deployment, DeploymentState
 from models_registry.actions.create_registry import RegistrySpec, create_registry
 from models_registry.models import DigestBasis, Intake, ModelVersion, RegisteredModel, Registry
 from releases.actions.reevaluate import reevaluate
-from releases.gates.measurements import Measurement
+from releases.gates.measurements import MetricMeasurement
 from releases.model_review.comparison.champion import load_champions
 from releases.model_review.comparison.comparison import (
     MetricChange,
-    MetricLine,
+    MetricComparisonRow,
     compare_versions,
     get_metric_direction,
 )
@@ -48,11 +48,11 @@ def model(scene, auc=None, *, artifact="credit", slices=(), **record):
         }
         scene.evidence(version, json.dumps(document).encode(), kind="fairness")
     if record:
-        recorded(scene, version, **record)
+        add_registry_record(scene, version, **record)
     return version
 
 
-def recorded(scene, version, **record):
+def add_registry_record(scene, version, **record):
     registry = Registry.objects.filter(project=scene.project).first() or create_registry(
         scene.project,
         "main",
@@ -74,10 +74,10 @@ def recorded(scene, version, **record):
     )
 
 
-def serve(scene, *versions, release=None):
+def mark_deployed(scene, *versions, release=None):
     """Mark the versions as deployed to staging."""
     environment = scene.staging
-    scene.in_force(environment, gates=[], approvals=[])
+    scene.use_policy(environment, gates=[], approvals=[])
     request = scene.request(release or scene.release(*versions, tested=False), environment)
     deployment = Deployment.objects.create(
         change_request=request,
@@ -96,16 +96,16 @@ def gate_of(request, name="champion"):
     return request.gate_results.get(name=name)
 
 
-def asked(scene, version, *gates, **options):
-    scene.in_force(scene.staging, gates=list(gates or [COMPARE]), approvals=[])
+def request_with_gates(scene, version, *gates, **options):
+    scene.use_policy(scene.staging, gates=list(gates or [COMPARE]), approvals=[])
     return scene.request(scene.release(version, tested=False), **options)
 
 
 def test_champion_is_last_deployed_version_of_the_artifact(scene):
     old, new = model(scene), model(scene)
-    serve(scene, old)
-    last = serve(scene, new)
-    serve(scene, scene.version("api"))
+    mark_deployed(scene, old)
+    last = mark_deployed(scene, new)
+    mark_deployed(scene, scene.version("api"))
     environment_ids = [scene.staging.pk, scene.production.pk]
     champions = load_champions(environment_ids, [old.artifact_id])
     assert {key: champion.version for key, champion in champions.items()} == {
@@ -117,14 +117,14 @@ def test_champion_is_last_deployed_version_of_the_artifact(scene):
 
 def test_finding_champions_takes_one_query(scene, django_assert_num_queries):
     versions = [model(scene, artifact=f"model-{n}") for n in range(4)]
-    serve(scene, *versions)
+    mark_deployed(scene, *versions)
     with django_assert_num_queries(1):
         load_champions([scene.staging.pk], {version.artifact_id for version in versions})
 
 
 def test_insufficient_improvement_is_blocked(scene):
-    serve(scene, model(scene, 0.8))
-    request = asked(scene, model(scene, 0.805))
+    mark_deployed(scene, model(scene, 0.8))
+    request = request_with_gates(scene, model(scene, 0.805))
     result = gate_of(request)
     assert request.state == "blocked"
     assert result.outcome == "fail"
@@ -134,33 +134,33 @@ def test_insufficient_improvement_is_blocked(scene):
 
 
 def test_first_version_passes_if_policy_allows(scene):
-    request = asked(scene, model(scene, 0.5))
+    request = request_with_gates(scene, model(scene, 0.5))
     assert gate_of(request).outcome == "pass"
 
 
 def test_deployed_version_is_not_compared_with_itself(scene):
     version = model(scene, 0.8)
-    serve(scene, version)
-    request = asked(scene, version)
+    mark_deployed(scene, version)
+    request = request_with_gates(scene, version)
     assert gate_of(request).outcome == "pass"
     assert "already deployed in staging" in gate_of(request).detail
 
 
 def test_rollback_is_not_compared_with_champion(scene):
-    scene.in_force(scene.staging, gates=[COMPARE], approvals=[])
+    scene.use_policy(scene.staging, gates=[COMPARE], approvals=[])
     old = scene.release(model(scene, 0.7), tested=False)
-    serve(scene, release=old)
-    serve(scene, model(scene, 0.8))
-    scene.in_force(scene.staging, gates=[COMPARE], approvals=[])
+    mark_deployed(scene, release=old)
+    mark_deployed(scene, model(scene, 0.8))
+    scene.use_policy(scene.staging, gates=[COMPARE], approvals=[])
     request = scene.request(old, kind="rollback")
     assert gate_of(request).outcome == "pass"
 
 
 def test_expired_report_is_not_used(scene):
-    serve(scene, model(scene, 0.8))
+    mark_deployed(scene, model(scene, 0.8))
     version = model(scene)
     report = scene.evidence(version, {"auc": 0.9}, valid_until=timezone.now() + timedelta(hours=1))
-    request = asked(scene, version)
+    request = request_with_gates(scene, version)
     assert gate_of(request).outcome == "pass"
     assert request.check_again_at <= report.valid_until
     type(report).objects.update(valid_until=timezone.now())
@@ -170,16 +170,16 @@ def test_expired_report_is_not_used(scene):
 
 def test_new_champion_changes_approval_statement(scene):
     """Approvals cover the comparison, so a new champion changes the approval statement."""
-    serve(scene, model(scene, 0.7))
+    mark_deployed(scene, model(scene, 0.7))
     version = model(scene, 0.9)
-    request = asked(scene, version)
+    request = request_with_gates(scene, version)
     entry = {gate["gate"]: gate for gate in request.statement.document["gates"]}["champion"]
     assert (
         len(entry["inputs"]) == 3
     )  # the challenger's report, the champion and the champion's report
     before = request.statement.digest
-    serve(scene, model(scene, 0.71))
-    scene.in_force(scene.staging, gates=[COMPARE], approvals=[])
+    mark_deployed(scene, model(scene, 0.71))
+    scene.use_policy(scene.staging, gates=[COMPARE], approvals=[])
     request = reevaluate(request.number, by=scene.admin)
     entry = {gate["gate"]: gate for gate in request.statement.document["gates"]}["champion"]
     assert request.statement.digest != before
@@ -189,7 +189,7 @@ def test_new_champion_changes_approval_statement(scene):
 def test_mlflow_metrics_and_slices_are_compared(scene):
     logged = [{"key": "auc", "value": 0.8}, {"key": "auc__age=young", "value": 0.7}]
     better = [{"key": "auc", "value": 0.82}, {"key": "auc__age=young", "value": 0.6}]
-    serve(scene, model(scene, metrics=logged))
+    mark_deployed(scene, model(scene, metrics=logged))
     result = compare_in_environment(with_project(scene, model(scene, metrics=better)))
     (whole,), (young,) = result.comparison.metrics, result.comparison.slices
     assert whole.change is MetricChange.BETTER
@@ -198,20 +198,20 @@ def test_mlflow_metrics_and_slices_are_compared(scene):
 
 
 def test_nan_is_displayed_and_blocks(scene):
-    serve(scene, model(scene, 0.8))
+    mark_deployed(scene, model(scene, 0.8))
     nan = [{"key": "auc", "value": None, "said": "NaN"}]
     version = model(scene, metrics=nan)
     assert compare_in_environment(with_project(scene, version)).panel.metrics[0].challenger == "NaN"
-    first = serve(scene, model(scene, metrics=[{"key": "auc", "value": 0.8}]))
+    first = mark_deployed(scene, model(scene, metrics=[{"key": "auc", "value": 0.8}]))
     assert first
-    request = asked(scene, version)
+    request = request_with_gates(scene, version)
     assert gate_of(request).outcome == "inconclusive"
     assert "is NaN in the MLflow run" in gate_of(request).detail
 
 
 def test_changed_parameters_and_datasets_are_listed(scene):
     loans = {"name": "loans", "context": "training", "strength": "strong"}
-    serve(
+    mark_deployed(
         scene,
         model(
             scene,
@@ -235,7 +235,7 @@ def test_changed_parameters_and_datasets_are_listed(scene):
 def test_reproducibility_gate_reads_mlflow_record(scene):
     gate = {"name": "again", "applies_to": {"kinds": ["model"]}, "reproducibility": {}}
     version = model(scene, 0.8, git_commit="5d1c" * 10, git_dirty=True, parameters={"seed": "1"})
-    request = asked(scene, version, gate)
+    request = request_with_gates(scene, version, gate)
     result = gate_of(request, "again")
     assert result.outcome == "fail"
     assert "had uncommitted changes" in result.detail
@@ -246,11 +246,11 @@ def test_fairness_gate_reads_fairness_report(scene):
     gate = {"name": "fair", "applies_to": {"kinds": ["model"]}, "fairness": {"min_n": 100}}
     fair = model(scene, slices=[("young", 0.4), ("old", 0.5)])
     unfair = model(scene, slices=[("young", 0.3), ("old", 0.5)])
-    assert gate_of(asked(scene, fair, gate), "fair").outcome == "pass"
-    failed = gate_of(asked(scene, unfair, gate), "fair")
+    assert gate_of(request_with_gates(scene, fair, gate), "fair").outcome == "pass"
+    failed = gate_of(request_with_gates(scene, unfair, gate), "fair")
     assert failed.outcome == "fail"
     assert failed.evidence.kind == "fairness"
-    missing = gate_of(asked(scene, model(scene), gate), "fair")
+    missing = gate_of(request_with_gates(scene, model(scene), gate), "fair")
     assert (missing.outcome, missing.satisfied_by) == (
         "inconclusive",
         "Upload a fairness report for credit 1.5.0 as evidence of kind fairness.",
@@ -274,9 +274,9 @@ def test_inconclusive_report_is_read_if_policy_allows(scene):
     ]
     version = model(scene)
     scene.evidence(version, {"metrics": metrics, "tests": []}, kind="evidently")
-    assert gate_of(asked(scene, version, gate), "drift").outcome == "pass"
+    assert gate_of(request_with_gates(scene, version, gate), "drift").outcome == "pass"
     del gate["on_inconclusive"]
-    reevaluated = asked(scene, model(scene), gate)
+    reevaluated = request_with_gates(scene, model(scene), gate)
     assert gate_of(reevaluated, "drift").outcome == "inconclusive"
     scene.evidence(
         reevaluated.release.items.get().artifact_version,
@@ -322,10 +322,10 @@ def with_project(scene, version):
 )
 def test_different_dataset_is_flagged_only_if_both_are_named(challenger, champion, expected):
     sides = [
-        Measurement("auc", "", Decimal("0.8"), "MLflow run", dataset=dataset)
+        MetricMeasurement("auc", "", Decimal("0.8"), "MLflow run", dataset=dataset)
         for dataset in (challenger, champion)
     ]
-    line = MetricLine(
+    line = MetricComparisonRow(
         metric="auc", slice="", challenger=sides[0], champion=sides[1], greater_is_better=True
     )
     assert line.on_other_data is expected

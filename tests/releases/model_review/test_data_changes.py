@@ -6,7 +6,7 @@ import pytest
 
 from releases.evidence.display import build_report_display
 from releases.gates.checks import ReproducibilityCheck
-from releases.gates.reproducibility import run_checklist
+from releases.gates.reproducibility import run_reproducibility_checks
 from releases.model_review.comparison.comparison import compare_versions
 from releases.model_review.comparison.dataset_changes import (
     compare_datasets,
@@ -16,7 +16,7 @@ from releases.model_review.comparison.datasets import Dataset, DatasetDigest
 from releases.model_review.comparison.pages import compare_in_environment
 from releases.model_review.comparison.panel import build_comparison_panel
 from releases.model_review.comparison.version_data import load_version_data
-from tests.releases.model_review.test_comparison import model, serve, with_project
+from tests.releases.model_review.test_comparison import mark_deployed, model, with_project
 
 ONE, TWO = "1" * 32, "2" * 32
 TABLE = "5fba94ed-9794-4965-ba6e-6ee3c0d22af9"
@@ -113,7 +113,7 @@ def test_run_inputs_with_same_name_stay_separate(scene):
     assert [dataset.strongest.digest for dataset in version_data.datasets] == ["0badc0de", ONE]
     checks = {
         check.name: check.outcome
-        for check in run_checklist(version_data.provenance, ReproducibilityCheck())
+        for check in run_reproducibility_checks(version_data.provenance, ReproducibilityCheck())
     }
     assert checks["dataset"] == "fail"
 
@@ -140,7 +140,7 @@ def with_lock(scene, digest, md5, **options):
 
 def test_dvc_lock_detects_change_that_mlflow_digest_misses(scene):
     """MLflow's weak digest is equal on both sides, but the digests in dvc.lock differ."""
-    serve(scene, with_lock(scene, "0badc0de", ONE))
+    mark_deployed(scene, with_lock(scene, "0badc0de", ONE))
     version = with_lock(scene, "0badc0de", TWO)
     result = compare_in_environment(with_project(scene, version))
     (line,) = result.comparison.data
@@ -170,7 +170,7 @@ def test_checklist_uses_strongest_digest_and_includes_lock_in_inputs(scene):
     version_data = compare_in_environment(with_project(scene, version)).comparison.challenger
     (dataset,) = (
         check
-        for check in run_checklist(version_data.provenance, ReproducibilityCheck())
+        for check in run_reproducibility_checks(version_data.provenance, ReproducibilityCheck())
         if check.name == "dataset"
     )
     assert dataset.outcome == "pass"

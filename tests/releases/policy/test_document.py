@@ -9,16 +9,16 @@ from hypothesis import strategies as st
 from jsonschema import Draft202012Validator
 
 from common.canonical import canonical_digest
-from releases.gates import AppliesTo, Gate, OnFail
+from releases.gates import Gate, GateArtifactSelector, GateFailureAction
 from releases.policy.document import (
     ApprovalRule,
     Policy,
     PolicyProblem,
     PromotionRequirement,
-    UnknownAuthors,
+    UnknownAuthorsAction,
     validate,
 )
-from releases.policy.document.schema import _MESSAGE_BUILDERS, policy_schema
+from releases.policy.document.schema import _MESSAGE_BUILDERS, load_policy_schema
 
 ROLES = frozenset({"engineering", "security", "product-owner", "risk-and-compliance"})
 KINDS = frozenset({"junit", "metrics", "sarif"})
@@ -76,19 +76,19 @@ def test_document_is_parsed_into_policy():
                 "tests",
                 "evidence.failed == 0 && evidence.errors == 0",
                 title="All tests passed",
-                applies_to=AppliesTo(("image",), ("payments-*",)),
+                applies_to=GateArtifactSelector(("image",), ("payments-*",)),
                 evidence="junit",
                 satisfied_by="Upload a JUnit report in which every test passed.",
                 max_age_hours=72,
             ),
-            Gate("pinned", 'item.digest.startsWith("sha256:")', on_fail=OnFail.WARN),
+            Gate("pinned", 'item.digest.startsWith("sha256:")', on_fail=GateFailureAction.WARN),
         ),
         approvals=(
             ApprovalRule("engineering", 2, title="Engineering", roles=("engineering",)),
             ApprovalRule("risk", 1, teams=("risk",), users=("rita", "remo")),
         ),
         requires=PromotionRequirement(("staging",), 24),
-        unknown_authors=UnknownAuthors.ALLOW,
+        unknown_authors=UnknownAuthorsAction.ALLOW,
         approval_ttl_hours=48,
         request_ttl_hours=168,
         description="For production.\nAsk Risk before you change it.",
@@ -97,10 +97,10 @@ def test_document_is_parsed_into_policy():
 
 def test_defaults_are_strict():
     policy = Policy.from_document(SMALLEST)
-    assert policy.unknown_authors is UnknownAuthors.BLOCK
+    assert policy.unknown_authors is UnknownAuthorsAction.BLOCK
     gate = Policy.from_document(with_gate()).gates[0]
-    assert gate.on_fail is OnFail.BLOCK
-    assert gate.applies_to == AppliesTo()
+    assert gate.on_fail is GateFailureAction.BLOCK
+    assert gate.applies_to == GateArtifactSelector()
 
 
 def test_unknown_schema_version_is_rejected():
@@ -256,7 +256,7 @@ def test_evidence_kinds_are_checked_only_when_known():
 
 
 def test_schema_is_valid_and_every_keyword_has_a_message():
-    Draft202012Validator.check_schema(policy_schema())
+    Draft202012Validator.check_schema(load_policy_schema())
     structure = {"$ref", "properties", "items", "additionalProperties", "required"}
     notes = {"$schema", "$id", "$defs", "title", "description"}
     used = set()
@@ -270,7 +270,7 @@ def test_schema_is_valid_and_every_keyword_has_a_message():
             if child:
                 walk(child)
 
-    walk(policy_schema())
+    walk(load_policy_schema())
     assert used - structure - notes <= set(_MESSAGE_BUILDERS)
 
 

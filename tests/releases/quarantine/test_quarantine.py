@@ -28,7 +28,7 @@ def refresh(request):
 @pytest.fixture
 def free(scene):
     """The scenario with a staging policy that requires no approvals."""
-    scene.in_force(approvals=[])
+    scene.use_policy(approvals=[])
     return scene
 
 
@@ -108,7 +108,7 @@ def test_removing_quarantine_queues_request_without_approval_rules(free):
 
 
 def test_approvals_must_be_renewed_after_quarantine(scene):
-    scene.in_force()
+    scene.use_policy()
     request = scene.request()
     for person in (scene.tom, scene.sofia):
         approve(request.number, statement_digest=request.statement.digest, by=person)

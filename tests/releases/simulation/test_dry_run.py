@@ -10,7 +10,7 @@ from tests.releases.scenario import junit
 
 
 def test_dry_run_matches_real_request_and_writes_nothing(scene):
-    scene.in_force()
+    scene.use_policy()
     release = scene.release()
     tables = (Event, ChangeRequest, GateResult, Statement, Release)
     before = [table.objects.count() for table in tables]
@@ -26,7 +26,7 @@ def test_dry_run_matches_real_request_and_writes_nothing(scene):
 
 
 def test_dry_run_accepts_versions_without_release(scene):
-    scene.in_force()
+    scene.use_policy()
     good, bad = scene.version(), scene.version("payments-worker")
     scene.evidence(good, junit())
     scene.evidence(bad, junit(failed=1))
@@ -39,6 +39,6 @@ def test_dry_run_accepts_versions_without_release(scene):
 
 
 def test_dry_run_excludes_requester_from_approvers(scene):
-    scene.in_force()
+    scene.use_policy()
     result = simulate_change_request(scene.release(), scene.staging, by=scene.tom)
     assert result.approvers.excluded[scene.tom.pk] == "requested this change"

@@ -24,7 +24,7 @@ def numbers(cases):
 @pytest.fixture
 def past(scene):
     """Two requests: one passed its gates, and one was blocked by a failing test."""
-    scene.in_force()
+    scene.use_policy()
     good = scene.request()
     version = scene.version()
     scene.evidence(version, junit(failed=1))
@@ -81,7 +81,7 @@ def test_replay_checks_promotion_requirements(scene, past):
 
 
 def test_replay_evaluates_unknown_authors_and_leaves_model_gates_undecided(scene):
-    scene.in_force()
+    scene.use_policy()
     unknown = scene.request(scene.release(scene.version(authors=[{"email": "x@example.com"}])))
     result = replay(scene, separation_of_duties={"unknown_authors": "block"})
     assert numbers(result.blocked) == [unknown.number]

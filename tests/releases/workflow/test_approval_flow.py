@@ -44,7 +44,7 @@ def event_types(request):
 
 
 def test_tested_release_awaits_approval(scene):
-    scene.in_force()
+    scene.use_policy()
     request = scene.request()
     assert request.state == "awaiting_approval"
     assert request.blocking == []
@@ -52,7 +52,7 @@ def test_tested_release_awaits_approval(scene):
 
 
 def test_missing_evidence_blocks_and_names_required_report(scene):
-    scene.in_force()
+    scene.use_policy()
     request = scene.request(scene.release(tested=False))
     assert request.state == "blocked"
     assert request.gate_results.get(name="tests").outcome == "inconclusive"
@@ -61,7 +61,7 @@ def test_missing_evidence_blocks_and_names_required_report(scene):
 
 
 def test_uploading_the_missing_evidence_unblocks(scene):
-    scene.in_force()
+    scene.use_policy()
     version = scene.version()
     request = scene.request(scene.release(version, tested=False))
     scene.evidence(version, junit())
@@ -71,7 +71,7 @@ def test_uploading_the_missing_evidence_unblocks(scene):
 
 
 def test_failing_report_blocks_and_shows_value(scene):
-    scene.in_force(gates=[COVERAGE])
+    scene.use_policy(gates=[COVERAGE])
     version = scene.version()
     scene.evidence(version, {"coverage": 71.2})
     request = scene.request(scene.release(version, tested=False))
@@ -80,7 +80,7 @@ def test_failing_report_blocks_and_shows_value(scene):
 
 
 def test_newest_report_counts_even_if_older_one_passed(scene):
-    scene.in_force()
+    scene.use_policy()
     version = scene.version()
     scene.evidence(version, junit())
     scene.evidence(version, junit(failed=1))
@@ -94,14 +94,14 @@ def test_request_is_blocked_without_active_policy(scene):
 
 
 def test_rule_without_eligible_approvers_blocks(scene):
-    scene.in_force(approvals=[{"name": "owner", "roles": ["product-owner"], "required": 1}])
+    scene.use_policy(approvals=[{"name": "owner", "roles": ["product-owner"], "required": 1}])
     request = scene.request()
     assert request.state == "blocked"
     assert "no user is eligible" in request.blocking[0]
 
 
 def test_request_is_queued_when_all_rules_are_met(scene):
-    scene.in_force()
+    scene.use_policy()
     request = scene.request()
     assert approve_as(request, scene.tom).state == "awaiting_approval"
     assert approve_as(request, scene.sofia, "scan is clean").state == "queued"
@@ -109,7 +109,7 @@ def test_request_is_queued_when_all_rules_are_met(scene):
 
 def test_order_of_approvals_does_not_matter(scene):
     scene.person("vera", "developer", "security")
-    scene.in_force()
+    scene.use_policy()
     request = scene.request()
     approve_as(request, scene.vera)
     assert approve_as(request, scene.sofia).state == "queued"
@@ -117,7 +117,7 @@ def test_order_of_approvals_does_not_matter(scene):
 
 def test_approver_counts_for_one_rule(scene):
     scene.person("vera", "developer", "security")
-    scene.in_force()
+    scene.use_policy()
     request = scene.request()
     approve_as(request, scene.vera)
     request.refresh_from_db()
@@ -126,21 +126,21 @@ def test_approver_counts_for_one_rule(scene):
 
 
 def test_requester_cannot_approve(scene):
-    scene.in_force()
+    scene.use_policy()
     request = scene.request(by=scene.priya)
     with pytest.raises(SelfApproval, match="you requested this change"):
         approve_as(request, scene.priya)
 
 
 def test_release_creator_cannot_approve(scene):
-    scene.in_force()
+    scene.use_policy()
     request = scene.request(scene.release(by=scene.priya))
     with pytest.raises(SelfApproval, match="you created this release"):
         approve_as(request, scene.priya)
 
 
 def test_commit_author_cannot_approve(scene):
-    scene.in_force()
+    scene.use_policy()
     request = scene.request()
     with pytest.raises(SelfApproval, match=r"you authored a commit in payments-api"):
         approve_as(request, scene.dana)
@@ -149,7 +149,7 @@ def test_commit_author_cannot_approve(scene):
 def test_author_is_matched_by_any_identity(scene):
     Identity.objects.create(user=scene.tom, kind="email", value="tom@Home.example")
     Identity.objects.create(user=scene.sofia, kind="scm_login", value="sofiasec")
-    scene.in_force()
+    scene.use_policy()
     authors = [{"name": "T", "email": "TOM@home.example"}, {"name": "S", "login": "SofiaSec"}]
     request = scene.request(scene.release(scene.version(authors=authors)))
     for author in (scene.tom, scene.sofia):
@@ -158,7 +158,7 @@ def test_author_is_matched_by_any_identity(scene):
 
 
 def test_user_who_registered_model_cannot_approve(scene):
-    scene.in_force(gates=[])
+    scene.use_policy(gates=[])
     model = scene.version("credit-model", kind="model", by=scene.tom)
     request = scene.request(scene.release(model, tested=False))
     with pytest.raises(SelfApproval, match="you registered the model"):
@@ -166,32 +166,32 @@ def test_user_who_registered_model_cannot_approve(scene):
 
 
 def test_superuser_cannot_approve_without_role(scene):
-    scene.in_force()
+    scene.use_policy()
     with pytest.raises(NotPermitted):
         approve_as(scene.request(), scene.admin)
 
 
 def test_service_account_cannot_approve(scene):
-    scene.in_force()
+    scene.use_policy()
     with pytest.raises((NotAnApprover, NotPermitted)):
         approve_as(scene.request(), scene.ci)
 
 
 def test_role_outside_approval_rules_cannot_approve(scene):
-    scene.in_force()
+    scene.use_policy()
     with pytest.raises(NotAnApprover, match="Engineering, Security"):
         approve_as(scene.request(), scene.rashid)
 
 
 def test_role_scoped_to_another_environment_cannot_approve(scene):
     scene.person("otto", "security", environments=[scene.production])
-    scene.in_force()
+    scene.use_policy()
     with pytest.raises(NotPermitted):
         approve_as(scene.request(), scene.otto)
 
 
 def test_denied_approval_is_recorded(scene):
-    scene.in_force()
+    scene.use_policy()
     request = scene.request(by=scene.priya)
     with pytest.raises(SelfApproval):
         approve_as(request, scene.priya)
@@ -200,21 +200,21 @@ def test_denied_approval_is_recorded(scene):
 
 
 def test_unknown_authors_block_if_policy_requires(scene):
-    scene.in_force(separation_of_duties={"unknown_authors": "block"})
+    scene.use_policy(separation_of_duties={"unknown_authors": "block"})
     request = scene.request(scene.release(scene.version(authors=[])))
     assert request.state == "blocked"
     assert "lists no author" in " ".join(request.blocking)
 
 
 def test_author_without_account_is_unknown(scene):
-    scene.in_force(separation_of_duties={"unknown_authors": "block"})
+    scene.use_policy(separation_of_duties={"unknown_authors": "block"})
     stranger = [{"name": "Stranger", "email": "x@elsewhere.example"}]
     request = scene.request(scene.release(scene.version(authors=stranger)))
     assert "x@elsewhere.example" in " ".join(request.blocking)
 
 
 def test_user_cannot_approve_twice(scene):
-    scene.in_force()
+    scene.use_policy()
     request = scene.request()
     approve_as(request, scene.tom)
     with pytest.raises(AlreadyDecided):
@@ -222,7 +222,7 @@ def test_user_cannot_approve_twice(scene):
 
 
 def test_stale_statement_is_rejected_with_changes(scene):
-    scene.in_force()
+    scene.use_policy()
     version = scene.version()
     request = scene.request(scene.release(version))
     old_digest = request.statement.digest
@@ -233,7 +233,7 @@ def test_stale_statement_is_rejected_with_changes(scene):
 
 
 def test_new_evidence_invalidates_approvals_with_reason(scene):
-    scene.in_force()
+    scene.use_policy()
     version = scene.version()
     request = scene.request(scene.release(version))
     approve_as(request, scene.tom)
@@ -246,10 +246,10 @@ def test_new_evidence_invalidates_approvals_with_reason(scene):
 
 
 def test_policy_change_invalidates_approvals(scene):
-    scene.in_force()
+    scene.use_policy()
     request = scene.request()
     approve_as(request, scene.tom)
-    scene.in_force(gates=[TESTS_PASS, COVERAGE])
+    scene.use_policy(gates=[TESTS_PASS, COVERAGE])
     refresh(request)
     assert request.approvals.filter(voided_at=None).count() == 0
     request.refresh_from_db()
@@ -257,7 +257,7 @@ def test_policy_change_invalidates_approvals(scene):
 
 
 def test_failing_evidence_blocks_queued_request(scene):
-    scene.in_force()
+    scene.use_policy()
     version = scene.version()
     request = scene.request(scene.release(version))
     approve_as(request, scene.tom)
@@ -267,7 +267,7 @@ def test_failing_evidence_blocks_queued_request(scene):
 
 
 def test_approval_is_invalidated_when_role_ends(scene):
-    scene.in_force()
+    scene.use_policy()
     request = scene.request()
     approve_as(request, scene.tom)
     scene.tom.memberships.update(ended_at=timezone.now())
@@ -277,7 +277,7 @@ def test_approval_is_invalidated_when_role_ends(scene):
 
 
 def test_unchanged_reevaluation_records_no_event(scene):
-    scene.in_force()
+    scene.use_policy()
     request = scene.request()
     approve_as(request, scene.tom)
     before = event_types(request)
@@ -287,7 +287,7 @@ def test_unchanged_reevaluation_records_no_event(scene):
 
 
 def test_rejection_requires_reason(scene):
-    scene.in_force()
+    scene.use_policy()
     request = scene.request()
     with pytest.raises(InvalidInput, match="Enter a reason for the rejection"):
         reject(
@@ -296,7 +296,7 @@ def test_rejection_requires_reason(scene):
 
 
 def test_rejection_is_final(scene):
-    scene.in_force()
+    scene.use_policy()
     request = scene.request()
     reject(
         request.number, statement_digest=request.statement.digest, comment="not now", by=scene.tom
@@ -310,7 +310,7 @@ def test_rejection_is_final(scene):
 
 
 def test_requester_can_withdraw_and_others_need_permission(scene):
-    scene.in_force()
+    scene.use_policy()
     request = scene.request()
     with pytest.raises(NotPermitted):
         withdraw(request.number, by=scene.tom)
@@ -318,14 +318,14 @@ def test_requester_can_withdraw_and_others_need_permission(scene):
 
 
 def test_request_expires(scene):
-    scene.in_force()
+    scene.use_policy()
     request = scene.request()
     ChangeRequest.objects.filter(pk=request.pk).update(expires_at=timezone.now())
     assert refresh(request).state == "expired"
 
 
 def test_approved_request_waits_for_start_time(scene):
-    scene.in_force()
+    scene.use_policy()
     request = scene.request(not_before=in_an_hour())
     approve_as(request, scene.tom)
     assert approve_as(request, scene.sofia).state == "scheduled"
@@ -335,7 +335,7 @@ def test_approved_request_waits_for_start_time(scene):
 
 
 def test_scheduled_request_is_queued_at_start_time(scene, monkeypatch):
-    scene.in_force()
+    scene.use_policy()
     request = scene.request(not_before=in_an_hour())
     approve_as(request, scene.tom)
     approve_as(request, scene.sofia)
@@ -346,7 +346,7 @@ def test_scheduled_request_is_queued_at_start_time(scene, monkeypatch):
 
 
 def test_duplicate_request_is_rejected(scene):
-    scene.in_force()
+    scene.use_policy()
     request = scene.request()
     with pytest.raises(AlreadyExists, match=request.label):
         scene.request(request.release)
@@ -354,29 +354,29 @@ def test_duplicate_request_is_rejected(scene):
 
 def test_policy_cannot_require_verification_in_own_environment(scene):
     with pytest.raises(InvalidPolicy, match="nothing new could be deployed"):
-        scene.in_force(scene.staging, name="strict", requires={"verified_in": ["staging"]})
+        scene.use_policy(scene.staging, name="strict", requires={"verified_in": ["staging"]})
 
 
 def test_production_requires_verification_in_staging(scene):
-    scene.in_force(scene.production, name="strict", requires={"verified_in": ["staging"]})
+    scene.use_policy(scene.production, name="strict", requires={"verified_in": ["staging"]})
     request = scene.request(environment=scene.production)
     assert request.state == "blocked"
     assert "has not been deployed to staging" in request.blocking[0]
 
 
 def test_rollback_requires_previously_verified_release(scene):
-    scene.in_force()
+    scene.use_policy()
     with pytest.raises(InvalidInput, match="never was"):
         scene.request(kind="rollback")
 
 
 def test_request_is_queued_without_approval_rules(scene):
-    scene.in_force(approvals=[])
+    scene.use_policy(approvals=[])
     assert scene.request().state == "queued"
 
 
 def test_each_step_is_recorded_in_order(scene):
-    scene.in_force()
+    scene.use_policy()
     request = scene.request()
     approve_as(request, scene.tom, "fine by me")
     approve_as(request, scene.sofia)
@@ -395,7 +395,7 @@ def test_each_step_is_recorded_in_order(scene):
 
 
 def test_inbox_lists_requests_that_need_users_approval(scene):
-    scene.in_force()
+    scene.use_policy()
     request = scene.request()
     assert ChangeRequest.objects.waiting_for(scene.tom).get() == request
     assert not ChangeRequest.objects.waiting_for(scene.dana).exists()
@@ -407,7 +407,7 @@ def test_inbox_lists_requests_that_need_users_approval(scene):
 
 def test_evaluation_query_count_is_constant(scene):
     """The count also stays low: each kind of blocker or input adds at most one query."""
-    scene.in_force(approvals=[ENGINEERING, SECURITY])
+    scene.use_policy(approvals=[ENGINEERING, SECURITY])
     counts = []
     for size in (2, 12):
         for number in range(size):

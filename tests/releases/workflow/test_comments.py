@@ -13,7 +13,7 @@ from releases.erasure import erase
 
 @pytest.fixture
 def request_(scene):
-    scene.in_force()
+    scene.use_policy()
     return scene.request(by=scene.priya)
 
 

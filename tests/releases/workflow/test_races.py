@@ -10,7 +10,7 @@ from catalog.errors import DomainError
 from deployments.actions.claim import claim_deployment
 from releases.actions.activate_policy import activate_policy
 from releases.actions.approve import approve
-from releases.actions.create_period import create_period
+from releases.actions.create_period import create_calendar_period
 from releases.actions.create_release import create_release
 from releases.actions.reevaluate import reevaluate
 from releases.actions.reject import reject
@@ -56,7 +56,7 @@ def count_events(request, kind):
 
 
 def test_concurrent_approvals_meet_quorum_once(shared_scene):
-    shared_scene.in_force()
+    shared_scene.use_policy()
     request = shared_scene.request()
     at_once(approval_call(request, shared_scene.tom), approval_call(request, shared_scene.sofia))
     request.refresh_from_db()
@@ -66,7 +66,7 @@ def test_concurrent_approvals_meet_quorum_once(shared_scene):
 
 
 def test_double_click_approves_once(shared_scene):
-    shared_scene.in_force()
+    shared_scene.use_policy()
     request = shared_scene.request()
     outcomes = at_once(*[approval_call(request, shared_scene.tom)] * 4)
     assert sum(isinstance(outcome, ChangeRequest) for outcome in outcomes) == 1
@@ -76,7 +76,7 @@ def test_double_click_approves_once(shared_scene):
 
 
 def test_withdrawal_wins_race_with_approval(shared_scene):
-    shared_scene.in_force()
+    shared_scene.use_policy()
     request = shared_scene.request()
     approve(request.number, statement_digest=request.statement.digest, by=shared_scene.tom)
     at_once(
@@ -90,7 +90,7 @@ def test_withdrawal_wins_race_with_approval(shared_scene):
 
 
 def test_rejection_wins_race_with_approval(shared_scene):
-    shared_scene.in_force()
+    shared_scene.use_policy()
     request = shared_scene.request()
     digest = request.statement.digest
     at_once(
@@ -104,7 +104,7 @@ def test_rejection_wins_race_with_approval(shared_scene):
 
 
 def test_evidence_added_during_approval_is_evaluated(shared_scene):
-    shared_scene.in_force()
+    shared_scene.use_policy()
     version = shared_scene.version()
     request = shared_scene.request(shared_scene.release(version))
     at_once(
@@ -119,7 +119,7 @@ def test_evidence_added_during_approval_is_evaluated(shared_scene):
 
 
 def test_policy_change_during_approval_is_evaluated(shared_scene):
-    shared_scene.in_force()
+    shared_scene.use_policy()
     stricter = shared_scene.policy(
         name="stricter", approvals=[{"name": "risk", "roles": ["risk"], "required": 1}]
     )
@@ -136,7 +136,7 @@ def test_policy_change_during_approval_is_evaluated(shared_scene):
 
 
 def test_concurrent_submissions_create_one_request(shared_scene):
-    shared_scene.in_force()
+    shared_scene.use_policy()
     release = shared_scene.release()
 
     def submit_request():
@@ -171,7 +171,7 @@ def test_concurrent_release_creation_creates_one_release(shared_scene):
     ],
 )
 def test_database_rejects_state_change_without_audit_event(shared_scene, model, change):
-    shared_scene.in_force()
+    shared_scene.use_policy()
     request = shared_scene.request()
     approve(request.number, statement_digest=request.statement.digest, by=shared_scene.tom)
     with pytest.raises(DatabaseError, match="left no audit event"), transaction.atomic():
@@ -180,7 +180,7 @@ def test_database_rejects_state_change_without_audit_event(shared_scene, model, 
 
 
 def test_database_rejects_deleting_approval_without_audit_event(shared_scene):
-    shared_scene.in_force()
+    shared_scene.use_policy()
     request = shared_scene.request()
     approve(request.number, statement_digest=request.statement.digest, by=shared_scene.tom)
     with pytest.raises(DatabaseError, match="left no audit event"), transaction.atomic():
@@ -189,12 +189,12 @@ def test_database_rejects_deleting_approval_without_audit_event(shared_scene):
 
 @pytest.mark.parametrize("_", range(3))
 def test_freeze_and_claim_are_serialized_in_audit_order(shared_scene, _):
-    shared_scene.in_force(approvals=[])
+    shared_scene.use_policy(approvals=[])
     request = shared_scene.request()
     fields = {"name": "Now", "reason": "An incident.", "projects": [shared_scene.project]}
     work, freeze = at_once(
         lambda: claim_deployment(request.number, worker="celery@one"),
-        lambda: create_period("freeze", **fields, by=shared_scene.priya),
+        lambda: create_calendar_period("freeze", **fields, by=shared_scene.priya),
     )
     request.refresh_from_db()
     assert request.state == ("deploying" if work else "scheduled")

@@ -11,7 +11,7 @@ pytestmark = pytest.mark.django_db(transaction=True)
 
 @pytest.mark.parametrize("tested", [True, False], ids=["waiting", "blocked"])
 def test_unchanged_request_is_reevaluated_without_event(shared_scene, tested):
-    shared_scene.in_force()
+    shared_scene.use_policy()
     request = shared_scene.request(shared_scene.release(tested=tested))
     assert request.state == ("awaiting_approval" if tested else "blocked")
     before = Event.objects.count()
@@ -21,7 +21,7 @@ def test_unchanged_request_is_reevaluated_without_event(shared_scene, tested):
 
 
 def test_new_evidence_updates_statement_of_blocked_request(shared_scene):
-    shared_scene.in_force()
+    shared_scene.use_policy()
     version = shared_scene.version()
     request = shared_scene.request(shared_scene.release(version, tested=False))
     first = request.statement.digest

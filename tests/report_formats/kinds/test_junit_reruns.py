@@ -2,7 +2,7 @@
 
 from report_formats.readers.junit.reruns import (
     MAX_RENAMED_TESTS,
-    RunRecord,
+    JUnitRunRecord,
     compute_test_id,
     remove_superseded_tests,
 )
@@ -12,7 +12,7 @@ OK, BAD = Verdict.PASSED, Verdict.FAILED
 
 
 def make_run(*, suite="", started=0, ended=0, **tests):
-    return RunRecord(
+    return JUnitRunRecord(
         started_at=started,
         ended_at=ended,
         suite=compute_test_id(suite) if suite else 0,
@@ -28,15 +28,15 @@ def remaining_tests(earlier, later):
 
 
 def test_run_record_round_trips():
-    runs = RunRecord(
+    runs = JUnitRunRecord(
         1.5,
         2.5,
         7,
         [CaseResult(1, OK, is_flaky=True), CaseResult(2**64 - 1, Verdict.ERROR)],
         {3, 4},
     )
-    assert RunRecord.deserialize(runs.serialize()) == runs
-    assert RunRecord.deserialize(b"") == RunRecord()
+    assert JUnitRunRecord.deserialize(runs.serialize()) == runs
+    assert JUnitRunRecord.deserialize(b"") == JUnitRunRecord()
 
 
 def test_rerun_supersedes_one_of_two_failed_jobs():

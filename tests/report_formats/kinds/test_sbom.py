@@ -6,7 +6,7 @@ import json
 import pytest
 
 from releases.gates.checks import LicenseCheck, UnknownLicenseAction
-from releases.gates.gate import Gate, GateItem, OnFail
+from releases.gates.gate import Gate, GateFailureAction, GateItem
 from releases.gates.licenses import evaluate_licenses
 from releases.states import GateVerdict
 from report_formats import EvidenceRejected
@@ -161,7 +161,7 @@ def check_licenses(*licenses, **rule):
     ]
     facts = parse({"bomFormat": "CycloneDX", "components": components}).facts
     check = LicenseCheck(**rule)
-    gate = Gate("licences", licenses=check, on_fail=OnFail(rule.pop("on_fail", "block")))
+    gate = Gate("licences", licenses=check, on_fail=GateFailureAction(rule.pop("on_fail", "block")))
     return evaluate_licenses(gate, check, IMAGE, facts)
 
 

@@ -5,10 +5,10 @@ from typing import Final
 
 from common.plugins import load_modules
 from deployments.clients.cluster import WorkloadKind
-from deployments.executors.kubernetes.workloads.base import BoundWorkload
+from deployments.executors.kubernetes.workloads.base import WorkloadBindingType
 
 
-def _load_workloads() -> dict[str, BoundWorkload]:
+def _load_workloads() -> dict[str, WorkloadBindingType]:
     modules = load_modules(sys.modules[__name__])
     workloads = [module.WORKLOAD for module in modules if hasattr(module, "WORKLOAD")]
     order = list(WorkloadKind)
@@ -18,6 +18,6 @@ def _load_workloads() -> dict[str, BoundWorkload]:
     }
 
 
-WORKLOADS: Final[dict[str, BoundWorkload]] = _load_workloads()
+WORKLOADS: Final[dict[str, WorkloadBindingType]] = _load_workloads()
 
-__all__ = ["WORKLOADS", "BoundWorkload"]
+__all__ = ["WORKLOADS", "WorkloadBindingType"]

@@ -5,18 +5,18 @@ from collections.abc import Mapping, Sequence
 
 from catalog.models import ArtifactKind, ArtifactVersion
 from deployments.clients.cluster import WorkloadKind
-from deployments.executors.kubernetes.placement import Placement
+from deployments.executors.kubernetes.workload_deployer import WorkloadDeployer
 from deployments.executors.port import Document
 from deployments.models import Target, WorkloadBinding
 from models_registry.models import ModelVersion
 
-Versions = Mapping[int, ArtifactVersion]
+ArtifactVersionsById = Mapping[int, ArtifactVersion]
 """Artifact versions by artifact ID."""
 ModelVersions = Mapping[int, ModelVersion]
 """Model versions by artifact version ID."""
 
 
-class BoundWorkload(ABC):
+class WorkloadBindingType(ABC):
     """A kind of workload that an artifact can be bound to.
 
     Attributes:
@@ -51,9 +51,9 @@ class BoundWorkload(ABC):
         self,
         target: Target,
         bindings: Sequence[WorkloadBinding],
-        versions: Versions,
+        versions: ArtifactVersionsById,
         model_versions: ModelVersions,
-    ) -> Placement:
+    ) -> WorkloadDeployer:
         """Return the desired state of one workload from its bindings.
 
         Raises:

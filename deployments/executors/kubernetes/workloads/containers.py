@@ -8,8 +8,12 @@ from catalog.models import ArtifactKind, ArtifactVersion
 from common.canonical import CanonicalizationError, canonical_bytes
 from deployments.clients.cluster import Workload
 from deployments.errors import InvalidTarget
-from deployments.executors.kubernetes.images import ImagePlacement
-from deployments.executors.kubernetes.workloads.base import BoundWorkload, ModelVersions, Versions
+from deployments.executors.kubernetes.images import ContainerWorkloadDeployer
+from deployments.executors.kubernetes.workloads.base import (
+    ArtifactVersionsById,
+    ModelVersions,
+    WorkloadBindingType,
+)
 from deployments.executors.port import Document, PermanentError
 from deployments.models import Target, WorkloadBinding
 
@@ -34,7 +38,7 @@ MAX_SECURITY_CONTEXT_BYTES: Final = 2000
 """The maximum size of a security context as JSON."""
 
 
-class ContainerWorkload(BoundWorkload):
+class ContainerWorkload(WorkloadBindingType):
     """A workload with one binding per container."""
 
     artifact_kind = ArtifactKind.IMAGE
@@ -61,13 +65,13 @@ class ContainerWorkload(BoundWorkload):
         self,
         target: Target,
         bindings: Sequence[WorkloadBinding],
-        versions: Versions,
+        versions: ArtifactVersionsById,
         model_versions: ModelVersions,
-    ) -> ImagePlacement:
-        return ImagePlacement(
+    ) -> ContainerWorkloadDeployer:
+        return ContainerWorkloadDeployer(
             workload=Workload(target.namespace, bindings[0].workload, self.kind),
             images={
-                binding.container: image_reference(versions[binding.artifact_id])
+                binding.container: build_image_reference(versions[binding.artifact_id])
                 for binding in bindings
             },
             digests={
@@ -86,7 +90,7 @@ class ContainerWorkload(BoundWorkload):
         )
 
 
-def image_reference(version: ArtifactVersion) -> str:
+def build_image_reference(version: ArtifactVersion) -> str:
     """Return the version's image reference as ``repository@sha256:…``.
 
     Raises:

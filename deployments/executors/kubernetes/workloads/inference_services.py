@@ -10,14 +10,18 @@ from catalog.models import ArtifactKind, ArtifactVersion
 from deployments.clients.cluster import Workload, WorkloadKind
 from deployments.clients.serving import ServingMode
 from deployments.errors import InvalidTarget
-from deployments.executors.kubernetes.model_placement import ModelPlacement
+from deployments.executors.kubernetes.inference_service_deployer import InferenceServiceDeployer
 from deployments.executors.kubernetes.storage_uris import get_storage_uri_error
-from deployments.executors.kubernetes.workloads.base import BoundWorkload, ModelVersions, Versions
+from deployments.executors.kubernetes.workloads.base import (
+    ArtifactVersionsById,
+    ModelVersions,
+    WorkloadBindingType,
+)
 from deployments.executors.port import Document, PermanentError
 from deployments.models import Target, WorkloadBinding
 from models_registry.models import ModelVersion
 
-SERVICE_NAME = re.compile(r"[a-z]([a-z0-9-]{0,38}[a-z0-9])?")
+SERVICE_NAME_PATTERN = re.compile(r"[a-z]([a-z0-9-]{0,38}[a-z0-9])?")
 """KServe derives longer names from it, which must fit in a 63-character DNS label."""
 MAX_CANARY_STEPS = 10
 FORMATS_BY_FLAVOR = {
@@ -32,7 +36,7 @@ FORMATS_BY_FLAVOR = {
 """KServe formats by MLflow flavor, in order of preference. The MLflow runtime loads any MLflow model."""
 
 
-class InferenceServiceWorkload(BoundWorkload):
+class InferenceServiceWorkload(WorkloadBindingType):
     """A workload that serves one model."""
 
     kind = WorkloadKind.INFERENCE_SERVICE
@@ -52,7 +56,7 @@ class InferenceServiceWorkload(BoundWorkload):
             raise InvalidTarget.for_field("serving_mode", f"Use one of {', '.join(ServingMode)}.")
         optional_fields = [name for name in ("model_format", "runtime") if getattr(binding, name)]
         check_fields(binding, "canary_hold_seconds", *optional_fields)
-        if not SERVICE_NAME.fullmatch(binding.workload):
+        if not SERVICE_NAME_PATTERN.fullmatch(binding.workload):
             raise InvalidTarget.for_field(
                 "workload",
                 "Use 1 to 40 lowercase letters, digits and hyphens, starting with a letter.",
@@ -73,13 +77,13 @@ class InferenceServiceWorkload(BoundWorkload):
         self,
         target: Target,
         bindings: Sequence[WorkloadBinding],
-        versions: Versions,
+        versions: ArtifactVersionsById,
         model_versions: ModelVersions,
-    ) -> ModelPlacement:
+    ) -> InferenceServiceDeployer:
         (binding,) = bindings
         version = versions[binding.artifact_id]
         model = model_versions.get(version.pk)
-        return ModelPlacement(
+        return InferenceServiceDeployer(
             workload=Workload(target.namespace, binding.workload, self.kind),
             storage_uri=get_storage_uri(version, model),
             digest=version.digest,

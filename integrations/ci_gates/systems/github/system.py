@@ -100,7 +100,7 @@ class GitHub(CiSystemAdapter):
         send_request(
             request.answer["url"],
             {"environment_name": request.named, **fields},
-            github.api_headers(token),
+            github.build_github_headers(token),
             final=(400, 404, 422),
             gone=gone,
             hidden=[token],
@@ -112,10 +112,12 @@ def _fetch_installation_token(connection: GateConnection, request: GateRequest) 
     installation, repository = request.answer["installation"], request.answer["repository"]
     if not isinstance(installation, int):
         raise EndpointGone("The GitHub webhook did not include an App installation ID.")
-    url, body = github.installation_token_request(
+    url, body = github.build_installation_token_request(
         connection.url, installation, repository, deployments="write"
     )
-    response = send_request(url, body, github.api_headers(_create_app_jwt(connection)), final=())
+    response = send_request(
+        url, body, github.build_github_headers(_create_app_jwt(connection)), final=()
+    )
     token: Any = parse_json_response(response).get("token")
     if not isinstance(token, str):
         raise TransientError("GitHub did not return an installation token.")
@@ -124,7 +126,7 @@ def _fetch_installation_token(connection: GateConnection, request: GateRequest) 
 
 def _create_app_jwt(connection: GateConnection) -> str:
     try:
-        return github.app_jwt(connection.account, load_credentials(connection))
+        return github.create_github_app_jwt(connection.account, load_credentials(connection))
     except github.InvalidAppKey as error:
         raise TransientError(
             f"The secret {connection.credentials} is not a valid GitHub App private key."

@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from typing import Any, Final
 
 from catalog.errors import InvalidInput
-from common.http.guard import OutgoingBlocked, check_url
+from common.http.guard import OutboundRequestBlocked, check_url
 from integrations.notifications.channel import Channel
 from integrations.notifications.message import Message, build_absolute_url, truncate_text
 from integrations.notifications.models import Subscription
@@ -43,7 +43,7 @@ class Jira(Channel):
         super().validate(subscription)
         try:
             check_url(subscription.address)
-        except OutgoingBlocked as error:
+        except OutboundRequestBlocked as error:
             raise InvalidInput.for_field("address", error.message) from error
 
     def describe_destination(self, subscription: Subscription) -> str:

@@ -12,7 +12,7 @@ from urllib.parse import urlsplit
 
 from catalog.errors import InvalidInput
 from catalog.secrets.reference import SecretRef
-from common.http.guard import OutgoingBlocked, check_url
+from common.http.guard import OutboundRequestBlocked, check_url
 from integrations.notifications.channel import Channel
 from integrations.notifications.message import Message, build_absolute_url, truncate_text
 from integrations.notifications.models import Subscription
@@ -41,7 +41,7 @@ class PagerDuty(Channel):
         super().validate(subscription)
         try:
             check_url(subscription.address or DEFAULT_EVENTS_URL)
-        except OutgoingBlocked as error:
+        except OutboundRequestBlocked as error:
             raise InvalidInput.for_field("address", error.message) from error
 
     def secret_ref(self, subscription: Subscription) -> SecretRef:

@@ -11,7 +11,7 @@ from string import Formatter
 from typing import Any, Final
 
 from catalog.errors import InvalidInput
-from common.http.guard import OutgoingBlocked, check_url
+from common.http.guard import OutboundRequestBlocked, check_url
 from integrations.notifications.channel import Channel
 from integrations.notifications.message import Message
 from integrations.notifications.models import Subscription
@@ -63,7 +63,7 @@ class ServiceNow(Channel):
         super().validate(subscription)
         try:
             check_url(subscription.address)
-        except OutgoingBlocked as error:
+        except OutboundRequestBlocked as error:
             raise InvalidInput.for_field("address", error.message) from error
         for column, value in subscription.options.items():
             if not _COLUMN.fullmatch(column):

@@ -4,8 +4,8 @@ import pytest
 from django.urls import reverse
 from django.utils import timezone
 
-from assurance.point_in_time.deployed import get_past_deployment
 from assurance.point_in_time.history import EventHistory
+from assurance.point_in_time.past_deployments import get_past_deployment
 from audit.models import Event
 from deployments.actions.remove_binding import remove_binding
 from deployments.clients.cluster import ClusterRejected, ClusterUnavailable
@@ -13,7 +13,7 @@ from deployments.live_state.deployed_versions import get_deployed_state
 from deployments.models import Deployment, DeploymentState, DeploymentStep, StepState
 from releases.models import ChangeRequest
 from tests import factories
-from tests.deployments.scenario import abandon, run
+from tests.deployments.scenario import expire_lease, run
 
 
 @pytest.fixture
@@ -54,7 +54,9 @@ def test_point_in_time_view_includes_model_after_image_only_deployment(bundle):
 
 
 def test_unbound_artifact_leaves_deployed_state_after_retention(bundle, monkeypatch):
-    monkeypatch.setattr("deployments.lifecycle.transitions.UNBOUND_RETENTION_DEPLOYMENTS", 1)
+    monkeypatch.setattr(
+        "deployments.lifecycle.transitions.MAX_DEPLOYMENTS_TO_KEEP_UNBOUND_ARTIFACT", 1
+    )
     deploy_bundle(bundle)
     run(bundle.request(bundle.version()))
     assert "fraud-model" in get_deployed_state(bundle.staging.pk).by_artifact
@@ -136,12 +138,12 @@ class KilledError(BaseException):
 
 
 def test_deployment_resumes_when_worker_dies_between_applies(bundle, api, monkeypatch):
-    from deployments.executors.kubernetes.model_placement import ModelPlacement  # noqa: PLC0415 -- patched by this test
+    from deployments.executors.kubernetes.inference_service_deployer import InferenceServiceDeployer  # noqa: PLC0415 -- patched by this test
 
     deploy_bundle(bundle)
     image, model = bundle.version(), bundle.model()
     change_request = bundle.request(image, model)
-    real_apply = ModelPlacement.apply
+    real_apply = InferenceServiceDeployer.apply
 
     def killed(self, *args, dry_run=False):
         if not dry_run:
@@ -149,13 +151,13 @@ def test_deployment_resumes_when_worker_dies_between_applies(bundle, api, monkey
         return real_apply(self, *args, dry_run=True)
 
     with monkeypatch.context() as patched:
-        patched.setattr(ModelPlacement, "apply", killed)
+        patched.setattr(InferenceServiceDeployer, "apply", killed)
         patched.setattr("deployments.runner.deploy.release_lease", lambda work: None)
         with pytest.raises(KilledError):
             run(change_request)
     assert api.workload().images["app"].endswith(image.digest), "the first apply was made"
     deployment = change_request.deployments.first()
-    abandon(deployment)
+    expire_lease(deployment)
     deployment = run(change_request, "celery@two")
     assert (change_request.state, deployment.state) == ("deployed", "succeeded")
     assert api.digests() == {image.digest}
@@ -170,9 +172,9 @@ def test_deployment_retries_when_cluster_fails_between_applies(bundle, api, monk
     deploy_bundle(bundle)
     image, model = bundle.version(), bundle.model()
     change_request = bundle.request(image, model)
-    from deployments.executors.kubernetes.model_placement import ModelPlacement  # noqa: PLC0415 -- patched by this test
+    from deployments.executors.kubernetes.inference_service_deployer import InferenceServiceDeployer  # noqa: PLC0415 -- patched by this test
 
-    real_apply = ModelPlacement.apply
+    real_apply = InferenceServiceDeployer.apply
 
     def apply_during_outage(self, *args, dry_run=False):
         if not dry_run:
@@ -180,14 +182,14 @@ def test_deployment_retries_when_cluster_fails_between_applies(bundle, api, monk
         return real_apply(self, *args, dry_run=dry_run)
 
     with monkeypatch.context() as patched:
-        patched.setattr(ModelPlacement, "apply", apply_during_outage)
+        patched.setattr(InferenceServiceDeployer, "apply", apply_during_outage)
         deployment = run(change_request)
     assert api.workload().images["app"].endswith(image.digest), "the first apply was made"
     assert deployment.state == "running"
     assert deployment.try_again_at is not None
     deployment.try_again_at = None
     deployment.save()
-    abandon(deployment)
+    expire_lease(deployment)
     deployment = run(change_request, "celery@two")
     assert (change_request.state, deployment.state) == ("deployed", "succeeded")
     assert api.digests() == {image.digest}
@@ -200,19 +202,19 @@ def test_deployment_retries_when_cluster_fails_between_applies(bundle, api, monk
 
 def fail_with_failed_rollback(ground, api, **fault):
     """Deploy a bundle whose model fails and whose image the cluster refuses to roll back."""
-    from deployments.executors.kubernetes.images import ImagePlacement  # noqa: PLC0415 -- patched by this test
+    from deployments.executors.kubernetes.images import ContainerWorkloadDeployer  # noqa: PLC0415 -- patched by this test
 
     bad = ground.model()
     api.fault("model_load", address=bad.uri)
     change_request = ground.request(ground.version(), bad)
-    restore = ImagePlacement.restore
+    restore = ContainerWorkloadDeployer.restore
 
     def refused(*args):
         api.fault("error", method="PATCH", path="/deployments/api", requests=1, **fault)
         return restore(*args)
 
     with pytest.MonkeyPatch.context() as patched:
-        patched.setattr(ImagePlacement, "restore", refused)
+        patched.setattr(ContainerWorkloadDeployer, "restore", refused)
         return change_request, run(change_request)
 
 
@@ -392,16 +394,16 @@ def test_image_is_rolled_back_when_model_apply_times_out(bundle, api):
     image, model = deploy_bundle(bundle)
     change_request = bundle.request(bundle.version(), bundle.model())
     inject_fault = api.fault  # KServe's admission webhook fails after the plan step
-    from deployments.executors.kubernetes import applying  # noqa: PLC0415 -- patched by this test
+    from deployments.executors.kubernetes import apply_step  # noqa: PLC0415 -- patched by this test
 
-    apply = applying.apply
+    apply = apply_step.apply
 
     def apply_during_outage(*args):
         inject_fault("error", status=500, method="PATCH", path="/inferenceservices/", requests=1)
         return apply(*args)
 
     with pytest.MonkeyPatch.context() as patched:
-        patched.setattr(applying, "apply", apply_during_outage)
+        patched.setattr(apply_step, "apply", apply_during_outage)
         deployment = run(change_request)
     deployment.give_up_at = timezone.now()
     deployment.save(update_fields=["give_up_at"])
@@ -415,11 +417,11 @@ def test_image_is_rolled_back_when_model_apply_times_out(bundle, api):
 
 
 def test_apply_with_lost_response_is_rolled_back(bundle, api, monkeypatch):
-    from deployments.executors.kubernetes.model_placement import ModelPlacement  # noqa: PLC0415 -- patched by this test
+    from deployments.executors.kubernetes.inference_service_deployer import InferenceServiceDeployer  # noqa: PLC0415 -- patched by this test
 
     image, model = deploy_bundle(bundle)
     change_request = bundle.request(bundle.version(), bundle.model())
-    real_apply, calls = ModelPlacement.apply, []
+    real_apply, calls = InferenceServiceDeployer.apply, []
 
     def lost_then_refused(self, *args, dry_run=False):
         if dry_run:
@@ -431,7 +433,7 @@ def test_apply_with_lost_response_is_rolled_back(bundle, api, monkeypatch):
         raise ClusterRejected("You may not do this any more.")
 
     with monkeypatch.context() as patched:
-        patched.setattr(ModelPlacement, "apply", lost_then_refused)
+        patched.setattr(InferenceServiceDeployer, "apply", lost_then_refused)
         run(change_request)
         deployment = run(change_request)
     assert deployment.state == "failed"
@@ -442,11 +444,11 @@ def test_apply_with_lost_response_is_rolled_back(bundle, api, monkeypatch):
 
 
 def test_rejected_apply_is_not_rolled_back(bundle, api, monkeypatch):
-    from deployments.executors.kubernetes.model_placement import ModelPlacement  # noqa: PLC0415 -- patched by this test
+    from deployments.executors.kubernetes.inference_service_deployer import InferenceServiceDeployer  # noqa: PLC0415 -- patched by this test
 
     deploy_bundle(bundle)
     change_request = bundle.request(bundle.version(), bundle.model())
-    real_apply = ModelPlacement.apply
+    real_apply = InferenceServiceDeployer.apply
 
     def refused(self, *args, dry_run=False):
         if not dry_run:
@@ -454,7 +456,7 @@ def test_rejected_apply_is_not_rolled_back(bundle, api, monkeypatch):
         return real_apply(self, *args, dry_run=True)
 
     with monkeypatch.context() as patched:
-        patched.setattr(ModelPlacement, "apply", refused)
+        patched.setattr(InferenceServiceDeployer, "apply", refused)
         deployment = run(change_request)
     rolled_back = deployment.steps.filter(verb="put_back").values_list("workload", flat=True)
     assert list(rolled_back) == ["api"]

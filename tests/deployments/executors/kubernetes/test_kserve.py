@@ -7,14 +7,14 @@ import pytest
 from django.utils import timezone
 
 from audit.models import Event
-from deployments.executors.kubernetes.placement_builder import build_placements
+from deployments.executors.kubernetes.deployer_factory import build_workload_deployers
 from deployments.executors.port import PermanentError
 from deployments.live_state.deployed_versions import get_deployed_state
 from deployments.models import WorkloadBinding
 from models_registry.actions.create_registry import RegistrySpec, create_registry
 from models_registry.models import DigestBasis, Intake, ModelVersion, RegisteredModel
 from tests import factories
-from tests.deployments.scenario import abandon, run, steps_of
+from tests.deployments.scenario import expire_lease, get_step_states, run
 
 MODES = ["Standard", "Knative"]
 
@@ -27,7 +27,7 @@ def fraud(ground, api):
     return ground
 
 
-def taken_in(model_version, **snapshot):
+def mark_imported(model_version, **snapshot):
     """Mark the artifact version as imported from MLflow with the given metadata."""
     registry = create_registry(
         model_version.artifact.project,
@@ -50,7 +50,7 @@ def taken_in(model_version, **snapshot):
     return model_version
 
 
-def canary(ground, api, mode, *percents, **options):
+def deploy_with_canary(ground, api, mode, *percents, **options):
     """Bind the model with canary steps, deploy a first version and return it."""
     ground.on_cluster(api.url, **options)
     ground.bind_model(serving_mode=mode, canary_percents=percents)
@@ -87,7 +87,7 @@ def test_approved_model_is_served_with_its_uri_and_digest(fraud, api):
         if entry["operation"] == "Apply"
     }
     assert manager == "gatehouse"
-    assert steps_of(deployment) == [
+    assert get_step_states(deployment) == [
         ("plan", "done"),
         ("apply", "done"),
         ("roll_out", "done"),
@@ -100,7 +100,7 @@ def test_approved_model_is_served_with_its_uri_and_digest(fraud, api):
 
 @pytest.mark.parametrize("mode", MODES)
 def test_new_model_goes_through_canary_steps_and_is_promoted(ground, api, mode):
-    canary(ground, api, mode, 10, 50)
+    deploy_with_canary(ground, api, mode, 10, 50)
     model = ground.model()
     change_request = ground.request(model)
     deployment = run(change_request)
@@ -109,7 +109,11 @@ def test_new_model_goes_through_canary_steps_and_is_promoted(ground, api, mode):
     spec = api.service()["spec"]
     assert "canary" not in spec
     assert "canaryTrafficPercent" not in spec["predictor"]
-    assert steps_of(deployment)[3:6] == [("shift", "done"), ("shift", "done"), ("promote", "done")]
+    assert get_step_states(deployment)[3:6] == [
+        ("shift", "done"),
+        ("shift", "done"),
+        ("promote", "done"),
+    ]
     shifted = Event.objects.filter(type="deployments.shifted").order_by("id")
     assert [event.facts["data"]["percent"] for event in shifted] == [10, 50]
     assert Event.objects.filter(type="deployments.promoted").count() == 1
@@ -117,7 +121,7 @@ def test_new_model_goes_through_canary_steps_and_is_promoted(ground, api, mode):
 
 @pytest.mark.parametrize("mode", MODES)
 def test_challenger_that_fails_to_load_gets_no_traffic(ground, api, mode):
-    first = canary(ground, api, mode, 10)
+    first = deploy_with_canary(ground, api, mode, 10)
     bad = ground.model()
     api.fault("model_load", address=bad.uri, message="NoSuchKey: the object is gone")
     change_request = ground.request(bad)
@@ -127,14 +131,14 @@ def test_challenger_that_fails_to_load_gets_no_traffic(ground, api, mode):
     assert "The previous version was restored." in deployment.reason
     assert api.serves() == {first.uri}
     assert "shifted" not in " ".join(event_types())
-    assert dict(steps_of(deployment))["put_back"] == "done"
+    assert dict(get_step_states(deployment))["put_back"] == "done"
 
 
 @pytest.mark.parametrize("mode", MODES)
 def test_canary_resumes_when_worker_dies(ground, api, mode, monkeypatch):
     from deployments.executors.kubernetes import canary as shifting  # noqa: PLC0415 -- patched by this test
 
-    canary(ground, api, mode, 10, 50)
+    deploy_with_canary(ground, api, mode, 10, 50)
     model = ground.model()
     change_request = ground.request(model)
 
@@ -150,7 +154,7 @@ def test_canary_resumes_when_worker_dies(ground, api, mode, monkeypatch):
         with pytest.raises(KilledError):
             run(change_request)
     deployment = change_request.deployments.first()
-    abandon(deployment)
+    expire_lease(deployment)
     deployment = run(change_request, "celery@two")
     assert deployment.state == "succeeded", deployment.reason
     assert api.serves() == {model.uri}
@@ -162,7 +166,7 @@ def test_canary_hold_survives_handover_and_restarts_after_long_gap(ground, api, 
     from deployments.executors.kubernetes import canary as shifting  # noqa: PLC0415 -- patched by this test
 
     settings.CARRY_OUT_LEASE_SECONDS = 30
-    canary(ground, api, "Standard", 10)
+    deploy_with_canary(ground, api, "Standard", 10)
     WorkloadBinding.objects.update(canary_hold_seconds=1)
     change_request = ground.request(ground.model())
 
@@ -182,7 +186,7 @@ def test_canary_hold_survives_handover_and_restarts_after_long_gap(ground, api, 
     hold_start = (timezone.now() - timedelta(minutes=5)).isoformat()
     step.record |= {"since": hold_start, "seen": (timezone.now() - gap).isoformat()}
     step.save()
-    abandon(change_request.deployments.get())
+    expire_lease(change_request.deployments.get())
     assert run(change_request, "celery@two").state == "succeeded"
     step.refresh_from_db()
     assert (step.record["since"] == hold_start) == watched
@@ -192,9 +196,9 @@ def test_canary_hold_survives_handover_and_restarts_after_long_gap(ground, api, 
 
 def test_canary_hold_starts_at_target_traffic_and_restarts_after_drop(ground, api):
     from deployments.executors.kubernetes import canary as shifting  # noqa: PLC0415 -- patched by this test
-    from deployments.executors.kubernetes.model_placement import ModelPlacement  # noqa: PLC0415 -- patched by this test
+    from deployments.executors.kubernetes.inference_service_deployer import InferenceServiceDeployer  # noqa: PLC0415 -- patched by this test
 
-    canary(ground, api, "Standard", 10)
+    deploy_with_canary(ground, api, "Standard", 10)
     WorkloadBinding.objects.update(canary_hold_seconds=2)
     shares, hold_starts = iter([None, None, 10, 3]), []
     is_held = shifting._is_held
@@ -208,7 +212,7 @@ def test_canary_hold_starts_at_target_traffic_and_restarts_after_drop(ground, ap
 
     change_request = ground.request(model := ground.model())
     with pytest.MonkeyPatch.context() as patched:
-        patched.setattr(ModelPlacement, "get_traffic_percent", next_traffic_percent)
+        patched.setattr(InferenceServiceDeployer, "get_traffic_percent", next_traffic_percent)
         patched.setattr(shifting, "_is_held", record_hold_start)
         deployment = run(change_request)
     assert deployment.state == "succeeded", deployment.reason
@@ -245,12 +249,12 @@ def test_unloadable_uri_blocks_request_before_approval(fraud, api, uri, expected
     assert expected in message
     assert not api.service()
     with pytest.raises(PermanentError, match=re.escape(expected)):
-        build_placements(change_request.release, fraud.staging.target)
+        build_workload_deployers(change_request.release, fraud.staging.target)
 
 
 def test_uri_and_format_come_from_mlflow_metadata(fraud, api):
     WorkloadBinding.objects.update(model_format="")
-    version = taken_in(
+    version = mark_imported(
         fraud.model(uri=""),
         source="models:/m-1",
         download_uri="s3://mlflow/1/models/m-1/artifacts",
@@ -275,21 +279,21 @@ def test_unloadable_uri_found_after_approval_fails_plan_step(fraud, monkeypatch)
     assert change_request.state == "failed"
     assert deployment.reason.startswith("KServe cannot load fraud-model")
     assert deployment.reason.count("KServe cannot load") == 1
-    assert steps_of(deployment) == [("plan", "failed")]
+    assert get_step_states(deployment) == [("plan", "failed")]
 
 
 @pytest.mark.parametrize("mode", MODES)
 def test_previous_model_is_restored_after_promotion(ground, api, mode, monkeypatch):
-    from deployments.executors.kubernetes.model_placement import ModelPlacement  # noqa: PLC0415 -- patched by this test
+    from deployments.executors.kubernetes.inference_service_deployer import InferenceServiceDeployer  # noqa: PLC0415 -- patched by this test
 
-    first = canary(ground, api, mode, 10)
+    first = deploy_with_canary(ground, api, mode, 10)
 
     def fail_comparison(*args):
         raise PermanentError("Another model serves.")
 
     change_request = ground.request(ground.model())
     with monkeypatch.context() as patched:
-        patched.setattr(ModelPlacement, "compare", fail_comparison)
+        patched.setattr(InferenceServiceDeployer, "compare", fail_comparison)
         deployment = run(change_request)
     assert change_request.state == "failed"
     assert deployment.reason == "Another model serves. The previous version was restored."
@@ -311,7 +315,7 @@ def test_model_is_replaced_directly_without_canary_steps(fraud, api):
 
 
 def test_redeploying_same_model_skips_canary(ground, api):
-    first = canary(ground, api, "Standard", 10)
+    first = deploy_with_canary(ground, api, "Standard", 10)
     deployment = run(ground.request(first))
     assert deployment.state == "succeeded", deployment.reason
     assert not Event.objects.filter(type="deployments.shifted").exists()

@@ -8,7 +8,7 @@ from deployments.clients.cluster import Workload, WorkloadKind
 from deployments.clients.serving import Predictor, ServingMode, ServingSpec
 from deployments.models import WorkloadBinding
 from devkit.sandbox_cluster import crds
-from tests.deployments.executors.kubernetes.test_kserve import canary
+from tests.deployments.executors.kubernetes.test_kserve import deploy_with_canary
 from tests.deployments.scenario import run
 
 FRAUD = Workload("payments", "fraud", WorkloadKind.INFERENCE_SERVICE)
@@ -82,7 +82,7 @@ def test_mlflow_model_uses_runtime_chosen_by_kserve(ground, api):
 
 def test_canary_that_receives_no_traffic_fails(ground, api):
     """KServe 0.20.0 reports the canary as ready with its percentage but routes no traffic to it."""
-    first = canary(ground, api, "Standard", 10)
+    first = deploy_with_canary(ground, api, "Standard", 10)
     api.fault("unsplit_routes")
     deployment = run(ground.request(ground.model()))
     assert deployment.state == "failed"
@@ -94,7 +94,7 @@ def test_canary_that_receives_no_traffic_fails(ground, api):
 
 def test_cluster_without_traffic_splitting_blocks_request(ground, api):
     api.fault("no_routes")
-    first = canary(ground, api, "Standard", 10)
+    first = deploy_with_canary(ground, api, "Standard", 10)
     generation = api.service()["metadata"]["generation"]
     change_request = ground.asked(ground.model())
     assert change_request.state == "blocked"
@@ -105,7 +105,7 @@ def test_cluster_without_traffic_splitting_blocks_request(ground, api):
 
 def test_canary_creation_failure_reports_controller_message(ground, api):
     """The service's status does not report a canary that cannot be created."""
-    first = canary(ground, api, "Standard", 10)
+    first = deploy_with_canary(ground, api, "Standard", 10)
     WorkloadBinding.objects.update(model_format="xgboost")
     deployment = run(ground.request(ground.model()))
     assert deployment.state == "failed"
@@ -115,7 +115,7 @@ def test_canary_creation_failure_reports_controller_message(ground, api):
 
 def test_new_model_at_same_uri_is_deployed_in_place(ground, api):
     """KServe renames a predictor only when its storage URI also changes."""
-    first = canary(ground, api, "Standard", 10)
+    first = deploy_with_canary(ground, api, "Standard", 10)
     deployment = run(ground.request(ground.model(uri=first.uri)))
     assert deployment.state == "succeeded", deployment.reason
     assert "canary" not in api.service()["spec"]

@@ -9,7 +9,7 @@ import yaml
 from deployments.clients.kubernetes import KubernetesCluster
 from deployments.observation.namespace_watch import WatchIntervals
 from deployments.runner.watcher import WatcherProcess
-from tests.deployments.executors.kubernetes.test_workloads import PATHS, make
+from tests.deployments.executors.kubernetes.test_workloads import PATHS, create_workload
 from tests.deployments.scenario import run
 from tests.support.wait import wait_for
 
@@ -56,7 +56,7 @@ def permissions_used(monkeypatch):
 
 def test_documented_role_covers_deploying_and_watching(ground, api, permissions_used):
     ground.on_cluster(api.url)
-    make(api, "StatefulSet")
+    create_workload(api, "StatefulSet")
     ground.bind(workload_kind="StatefulSet", adopt=True)
     ground.bind("web", workload="web")
     versions = [ground.version(), ground.version("web")]

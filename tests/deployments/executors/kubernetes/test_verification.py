@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from deployments.executors.kubernetes import executor, images
-from tests.deployments.scenario import run, steps_of
+from tests.deployments.scenario import get_step_states, run
 
 OTHER = "sha256:" + "0" * 64
 
@@ -99,7 +99,7 @@ def test_terminating_pod_is_ignored(payments, misreport, api):
 
 
 def test_workload_scaled_to_zero_fails_verification(ground, api):
-    api.by_kubectl("api", "registry.example.com/payments-api:old", replicas=0)
+    api.kubectl_apply("api", "registry.example.com/payments-api:old", replicas=0)
     ground.on_cluster(api.url)
     ground.bind(adopt=True)
     change_request = ground.request()
@@ -113,7 +113,7 @@ def test_concurrent_change_by_another_manager_is_reported_and_kept(payments, api
     real = executor.rolling_out.roll_out
 
     def roll_out_after_helm_change(*args):
-        api.by_kubectl("api", "registry.example.com/payments-api:hotfix", manager="helm")
+        api.kubectl_apply("api", "registry.example.com/payments-api:hotfix", manager="helm")
         real(*args)
 
     run(payments.request())
@@ -123,7 +123,7 @@ def test_concurrent_change_by_another_manager_is_reported_and_kept(payments, api
     assert change_request.state == "failed"
     assert "could not be rolled back" in deployment.reason
     assert "helm" in deployment.reason
-    assert steps_of(deployment)[-1] == ("put_back", "failed")
+    assert get_step_states(deployment)[-1] == ("put_back", "failed")
     assert api.workload().images["app"] == "registry.example.com/payments-api:hotfix"
 
 

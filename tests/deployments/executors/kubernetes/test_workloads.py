@@ -29,7 +29,7 @@ def template(image):
     }
 
 
-def make(api, kind, image=BEFORE):
+def create_workload(api, kind, image=BEFORE):
     """Create the workload as a Helm chart would, and return its URL."""
     path = f"{api.url}/apis/{PATHS[kind].format(NAMESPACE)}"
     version = path.partition("/apis/")[2].partition("/namespaces")[0]
@@ -56,7 +56,7 @@ def images_of(path):
 def test_workload_runs_approved_image(ground, api, kind):
     ground.on_cluster(api.url)
     ground.bind(workload_kind=kind, adopt=True)
-    path = make(api, kind)
+    path = create_workload(api, kind)
     version = ground.version(uri="oci://registry.example.com/payments-api")
     deployment = run(ground.request(version))
     assert deployment.state == "succeeded", deployment.reason

@@ -14,10 +14,10 @@ from catalog.actions.expire_memberships import expire_memberships
 from catalog.models import Absence, Membership
 from releases.actions.review_emergency import review_emergency
 from releases.errors import AlreadyDecided, SelfApproval, SelfReview
-from releases.policy.quorum import Rule, solve_quorum
-from tests.integrations.notifications.helpers import read_and_send
+from releases.policy.quorum import QuorumRule, solve_quorum
+from tests.integrations.notifications.helpers import queue_and_send
 from tests.releases.approvals.duties.helpers import approve_as, delegate, refresh, waive_as
-from tests.releases.approvals.test_emergencies import carried_out, emergency
+from tests.releases.approvals.test_emergencies import emergency, finish_deployment
 from tests.releases.scenario import ENGINEERING, SECURITY
 
 TWO_FROM_SECURITY = {**SECURITY, "required": 2}
@@ -31,7 +31,7 @@ def vera(scene):
 
 @pytest.mark.parametrize("order", [("sofia", "vera"), ("vera", "sofia")])
 def test_approver_and_delegate_count_once(scene, vera, order, client):
-    scene.in_force(approvals=[TWO_FROM_SECURITY])
+    scene.use_policy(approvals=[TWO_FROM_SECURITY])
     sam = scene.person("sam", "security")
     delegate(scene, scene.sofia, "security", to=vera)
     first, second = (scene.people[name] for name in order)
@@ -45,13 +45,13 @@ def test_approver_and_delegate_count_once(scene, vera, order, client):
 
 
 def test_request_is_blocked_if_only_a_delegate_could_complete_the_quorum(scene, vera):
-    scene.in_force(approvals=[TWO_FROM_SECURITY])
+    scene.use_policy(approvals=[TWO_FROM_SECURITY])
     delegate(scene, scene.sofia, "security", to=vera)
     assert "and their delegate count once" in scene.request().blocking[0]
 
 
 def test_ending_the_absence_does_not_give_a_second_vote(scene, vera):
-    scene.in_force(approvals=[TWO_FROM_SECURITY])
+    scene.use_policy(approvals=[TWO_FROM_SECURITY])
     scene.person("sam", "security")
     absence = delegate(scene, scene.sofia, "security", to=vera)
     request = approve_as(scene.request(), vera)
@@ -61,7 +61,7 @@ def test_ending_the_absence_does_not_give_a_second_vote(scene, vera):
 
 
 def test_two_delegates_of_one_user_count_once(scene, vera):
-    scene.in_force(approvals=[SECURITY, RISK])
+    scene.use_policy(approvals=[SECURITY, RISK])
     scene.person("sofia", "risk")
     walt = scene.person("walt", "viewer")
     delegate(scene, scene.sofia, "security", to=vera)
@@ -72,14 +72,14 @@ def test_two_delegates_of_one_user_count_once(scene, vera):
 
 
 def test_two_users_with_the_same_delegate_count_separately(scene, vera):
-    scene.in_force(approvals=[SECURITY, RISK])
+    scene.use_policy(approvals=[SECURITY, RISK])
     delegate(scene, scene.sofia, "security", to=vera)
     delegate(scene, scene.rashid, "risk", to=vera)
     assert approve_as(scene.request(), scene.sofia, scene.rashid).state == "queued"
 
 
 def test_early_approval_by_a_delegate_does_not_make_the_request_impossible(scene, vera):
-    scene.in_force(approvals=[SECURITY, {"name": "ciso", "roles": ["operator"], "required": 1}])
+    scene.use_policy(approvals=[SECURITY, {"name": "ciso", "roles": ["operator"], "required": 1}])
     scene.person("sofia", "operator")
     sam = scene.person("sam", "security")
     delegate(scene, scene.sofia, "security", to=vera)
@@ -98,8 +98,8 @@ people = st.frozensets(st.integers(0, 5))
     people,
 )
 def test_quorum_equals_the_best_subset_without_a_pair(shapes, pairs, approvers):
-    plain = [Rule(str(index), *shape) for index, shape in enumerate(shapes)]
-    paired = [Rule(rule.name, rule.required, rule.eligible, pairs) for rule in plain]
+    plain = [QuorumRule(str(index), *shape) for index, shape in enumerate(shapes)]
+    paired = [QuorumRule(rule.name, rule.required, rule.eligible, pairs) for rule in plain]
     best = max(
         len(solve_quorum(plain, set(group)).assignment)
         for size in range(len(approvers) + 1)
@@ -111,7 +111,7 @@ def test_quorum_equals_the_best_subset_without_a_pair(shapes, pairs, approvers):
 
 @pytest.mark.parametrize("ends", ["early", "on time"])
 def test_approval_stays_valid_after_the_absence(scene, vera, ends):
-    scene.in_force()
+    scene.use_policy()
     absence = delegate(scene, scene.sofia, "security", to=vera)
     request = approve_as(scene.request(), vera)
     if ends == "early":
@@ -127,7 +127,7 @@ def test_approval_stays_valid_after_the_absence(scene, vera, ends):
 
 @pytest.mark.parametrize("holder", ["vera", "sofia"])
 def test_approval_is_invalidated_when_the_role_is_removed(scene, vera, holder):
-    scene.in_force()
+    scene.use_policy()
     scene.person("sam", "security")
     delegate(scene, scene.sofia, "security", to=vera)
     request = approve_as(scene.request(), vera)
@@ -137,7 +137,7 @@ def test_approval_is_invalidated_when_the_role_is_removed(scene, vera, holder):
 
 
 def test_approval_given_before_the_delegation_keeps_its_own_role_only(scene):
-    scene.in_force()
+    scene.use_policy()
     request = approve_as(scene.request(), scene.tom)
     delegate(scene, scene.sofia, "security", to=scene.tom)
     assert approve_as(request, scene.sofia).state == "queued"
@@ -145,7 +145,7 @@ def test_approval_given_before_the_delegation_keeps_its_own_role_only(scene):
 
 @pytest.mark.parametrize("has_the_role", [False, True])
 def test_delegate_can_approve_when_rule_names_the_absent_user(scene, has_the_role):
-    scene.in_force(approvals=[{"name": "ciso", "users": ["sofia"], "required": 1}])
+    scene.use_policy(approvals=[{"name": "ciso", "users": ["sofia"], "required": 1}])
     sam = scene.person("sam", "security" if has_the_role else "viewer")
     request = scene.request()
     assert request.waiting_for == [scene.sofia.pk]
@@ -154,23 +154,23 @@ def test_delegate_can_approve_when_rule_names_the_absent_user(scene, has_the_rol
 
 
 def test_delegated_role_without_approve_permission_does_not_satisfy_named_rule(scene):
-    scene.in_force(approvals=[{"name": "ciso", "users": ["sofia"], "required": 1}])
+    scene.use_policy(approvals=[{"name": "ciso", "users": ["sofia"], "required": 1}])
     scene.person("sofia", "auditor")
     delegate(scene, scene.sofia, "auditor", to=scene.tom)
     assert scene.request().waiting_for == [scene.sofia.pk]
 
 
 def test_delegate_is_notified_of_a_request_that_is_already_waiting(scene, vera):
-    scene.in_force(approvals=[SECURITY])
+    scene.use_policy(approvals=[SECURITY])
     request = scene.request()
-    assert set(read_and_send()) == {"sofia"}
+    assert set(queue_and_send()) == {"sofia"}
     delegate(scene, scene.sofia, "security", to=vera)
     refresh(request)
-    assert read_and_send() == {"vera": ["[payments] CR-N needs approval for staging"]}
+    assert queue_and_send() == {"vera": ["[payments] CR-N needs approval for staging"]}
 
 
 def test_requesters_delegate_cannot_waive_or_approve_with_their_own_role(scene):
-    scene.in_force(approvals=[SECURITY])
+    scene.use_policy(approvals=[SECURITY])
     scene.person("sam", "security")
     delegate(scene, scene.priya, "release-manager", to=scene.sofia)
     with pytest.raises(SelfApproval, match="are a delegate of someone involved"):
@@ -180,7 +180,7 @@ def test_requesters_delegate_cannot_waive_or_approve_with_their_own_role(scene):
 
 
 def test_delegate_of_a_delegate_is_excluded_too(scene, vera):
-    scene.in_force(approvals=[ENGINEERING])
+    scene.use_policy(approvals=[ENGINEERING])
     walt = scene.person("walt", "viewer")
     delegate(scene, scene.dana, "developer", to=vera)
     delegate(scene, vera, "developer", to=walt)
@@ -189,7 +189,7 @@ def test_delegate_of_a_delegate_is_excluded_too(scene, vera):
 
 
 def test_absent_user_cannot_approve_their_delegates_request_until_they_return(scene, vera):
-    scene.in_force(approvals=[ENGINEERING])
+    scene.use_policy(approvals=[ENGINEERING])
     absence = delegate(scene, scene.priya, "release-manager", to=vera)
     request = scene.request(by=vera)
     with pytest.raises(SelfApproval, match="delegated a role"):
@@ -199,7 +199,7 @@ def test_absent_user_cannot_approve_their_delegates_request_until_they_return(sc
 
 
 def test_version_waiver_by_a_delegate_does_not_count_in_the_principals_request(scene):
-    scene.in_force()
+    scene.use_policy()
     delegate(scene, scene.priya, "release-manager", to=scene.rashid)
     version = scene.version()
     request = scene.request(scene.release(version, tested=False))
@@ -209,9 +209,9 @@ def test_version_waiver_by_a_delegate_does_not_count_in_the_principals_request(s
 
 
 def test_requesters_delegate_cannot_review_the_emergency(scene):
-    scene.in_force(approvals=[])
+    scene.use_policy(approvals=[])
     delegate(scene, scene.priya, "release-manager", to=scene.tom)
-    request = carried_out(emergency(scene))
+    request = finish_deployment(emergency(scene))
     assert request.review.owner == scene.sofia
     with pytest.raises(SelfApproval, match="are a delegate of someone involved"):
         review_emergency(request.number, outcome="accepted", notes="Fine.", by=scene.tom)
@@ -231,7 +231,7 @@ def test_model_card_is_not_reviewed_by_the_trainer_or_the_authors_delegate(cards
 
 
 def test_trainer_stays_excluded_when_the_model_gets_a_new_label(scene):
-    scene.in_force(approvals=[ENGINEERING])
+    scene.use_policy(approvals=[ENGINEERING])
     original = scene.version("credit", kind="model", by=scene.tom)
     relabelled = scene.version("credit", kind="model")
     relabelled.digest = original.digest
@@ -241,7 +241,7 @@ def test_trainer_stays_excluded_when_the_model_gets_a_new_label(scene):
 
 
 def test_future_delegate_is_not_excluded_yet(scene):
-    scene.in_force(approvals=[SECURITY])
+    scene.use_policy(approvals=[SECURITY])
     delegate(scene, scene.priya, "release-manager", to=scene.sofia)
     Absence.objects.update(starts_at=timezone.now() + timedelta(days=1))
     assert approve_as(scene.request(by=scene.priya), scene.sofia).state == "queued"

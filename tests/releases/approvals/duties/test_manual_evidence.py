@@ -19,11 +19,11 @@ from tests.releases.approvals.duties.helpers import (
     waive_as,
 )
 from tests.releases.scenario import COVERAGE, TESTS_PASS, junit, policy_document
-from tests.support.api_clients import token_for
+from tests.support.api_clients import create_api_token
 
 
 def request_with_typed_coverage(scene, by, **gate):
-    scene.in_force(gates=[{**COVERAGE, **gate}])
+    scene.use_policy(gates=[{**COVERAGE, **gate}])
     version = scene.version()
     upload(version, {"coverage": 99}, kind="metrics", name="coverage", by=by)
     return scene.request(scene.release(version)), version
@@ -44,7 +44,7 @@ def test_uploader_can_approve_once_ci_has_replaced_the_report(scene):
 
 
 def test_report_that_no_gate_reads_excludes_nobody(scene):
-    scene.in_force()
+    scene.use_policy()
     version = scene.version()
     upload(version, {"notes": 1}, kind="metrics", by=scene.sofia)
     request = scene.request(scene.release(version))
@@ -52,7 +52,7 @@ def test_report_that_no_gate_reads_excludes_nobody(scene):
 
 
 def test_uploader_cannot_waive_another_gate(scene):
-    scene.in_force(gates=[COVERAGE, TESTS_PASS])
+    scene.use_policy(gates=[COVERAGE, TESTS_PASS])
     version = scene.version()
     upload(version, {"coverage": 99}, kind="metrics", by=scene.sofia)
     with pytest.raises(SelfApproval, match="manually uploaded evidence"):
@@ -61,7 +61,7 @@ def test_uploader_cannot_waive_another_gate(scene):
 
 def test_uploader_of_compared_metrics_cannot_approve(scene):
     metric = {"metric": "auc", "greater_is_better": True, "threshold": "0.8"}
-    scene.in_force(gates=[{"name": "quality", "compare": {"metrics": [metric]}}])
+    scene.use_policy(gates=[{"name": "quality", "compare": {"metrics": [metric]}}])
     version = scene.version("credit", kind="model")
     upload(version, {"auc": 0.9}, kind="metrics", by=scene.tom)
     with pytest.raises(SelfApproval, match="manually uploaded evidence"):
@@ -70,7 +70,7 @@ def test_uploader_of_compared_metrics_cannot_approve(scene):
 
 def test_pages_and_api_name_the_uploader(scene, client):
     request, version = request_with_typed_coverage(scene, scene.tom)
-    headers = {"Authorization": f"Bearer {token_for(scene.sofia, ['read'])}"}
+    headers = {"Authorization": f"Bearer {create_api_token(scene.sofia, ['read'])}"}
     gates = client.get(f"/api/v1/change-requests/{request.number}/", headers=headers).json()[
         "gates"
     ]
@@ -93,7 +93,7 @@ def test_gate_can_require_evidence_from_ci(scene):
 
 
 def test_manual_report_cannot_displace_a_failing_one_from_ci(scene):
-    scene.in_force(gates=[{**TESTS_PASS, "require_ci": True}])
+    scene.use_policy(gates=[{**TESTS_PASS, "require_ci": True}])
     version = scene.version()
     scene.evidence(version, junit(), name="unit")
     scene.evidence(version, junit(failed=1), name="integration")
@@ -121,7 +121,7 @@ def test_editor_switches_require_ci(scene, client):
 
 @pytest.fixture
 def vulnerable(scene):
-    scene.in_force(gates=[NO_CRITICALS])
+    scene.use_policy(gates=[NO_CRITICALS])
     version = scene.version()
     upload(version, trivy("CVE-1"), by=scene.ci)
     return version

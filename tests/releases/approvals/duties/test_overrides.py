@@ -8,7 +8,7 @@ from django.utils import timezone
 
 from catalog.models import Environment
 from releases.actions.override import override_restrictions
-from releases.actions.update_period import update_period
+from releases.actions.update_period import update_calendar_period
 from releases.approvals.duties.involvement import require_independent_verifier
 from releases.errors import SelfApproval
 from releases.models import Override
@@ -21,7 +21,7 @@ REASON = "The fix cannot wait."
 @pytest.fixture
 def frozen(scene):
     """A request by the release manager that only a freeze blocks."""
-    scene.in_force(approvals=[])
+    scene.use_policy(approvals=[])
     scene.person("max", "release-manager")
     scene.period = freeze(scene, starts_at=timezone.now() - timedelta(days=1), ends_at=None)
     return scene.request(by=scene.priya)
@@ -54,7 +54,9 @@ def test_override_does_not_cover_a_rescheduled_freeze(scene, frozen):
     now = timezone.now()
     Override.objects.update(given_at=now - timedelta(hours=1))
     assert refresh(frozen).state == "queued"
-    update_period(scene.period, starts_at=now, ends_at=now + timedelta(days=1), by=scene.max)
+    update_calendar_period(
+        scene.period, starts_at=now, ends_at=now + timedelta(days=1), by=scene.max
+    )
     assert refresh(frozen).state == "scheduled"
 
 

@@ -19,7 +19,7 @@ DANA, TOM, FORMER = ({"email": f"{name}@example.com"} for name in ("dana", "tom"
 @pytest.mark.parametrize("account", ["bot", "person"])
 def test_new_address_unblocks_requests_without_a_sweep(shared_scene, live_worker, account):
     scene = shared_scene
-    scene.in_force(separation_of_duties=STRICT)
+    scene.use_policy(separation_of_duties=STRICT)
     bot = create_service_account(scene.project, username="renovate", by=scene.admin).user
     request = scene.request(scene.release(scene.version(authors=[FORMER])))
     live_worker.wait_until_idle()
@@ -50,7 +50,7 @@ def register(scene, label="1", **fields):
 
 
 def test_former_author_does_not_block_and_known_authors_stay_excluded(scene):
-    scene.in_force(separation_of_duties=STRICT)
+    scene.use_policy(separation_of_duties=STRICT)
     request = scene.request(scene.release(register(scene)))
     assert request.state == "awaiting_approval"
     for author in (scene.dana, scene.tom):
@@ -59,14 +59,14 @@ def test_former_author_does_not_block_and_known_authors_stay_excluded(scene):
 
 
 def test_former_author_does_not_block_a_later_version_either(scene):
-    scene.in_force(separation_of_duties=STRICT)
+    scene.use_policy(separation_of_duties=STRICT)
     register(scene)
     later = register(scene, "2", starting_commit="", earlier_authors=[], authors_since="1" * 40)
     assert scene.request(scene.release(later)).state == "awaiting_approval"
 
 
 def test_unknown_author_after_the_starting_commit_blocks(scene):
-    scene.in_force(separation_of_duties=STRICT)
+    scene.use_policy(separation_of_duties=STRICT)
     assert scene.request(scene.release(register(scene, authors=[FORMER]))).state == "blocked"
 
 

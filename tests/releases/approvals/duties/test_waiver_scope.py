@@ -48,7 +48,7 @@ def waived(scene):
     """Return a request whose gate was waived for a report, and a function that uploads a rerun."""
 
     def make(gate, report):
-        scene.in_force(gates=[gate])
+        scene.use_policy(gates=[gate])
         version = scene.version()
 
         def rerun(document):
@@ -111,7 +111,7 @@ def test_stored_waiver_keeps_pending_approvals_valid(scene, waived):
 
 
 def test_waiver_does_not_cover_an_item_that_fails_later(scene):
-    scene.in_force()
+    scene.use_policy()
     api, worker = scene.version(), scene.version("worker")
     scene.evidence(api, junit(failed=1))
     scene.evidence(worker, junit(), name="unit")
@@ -125,7 +125,7 @@ def test_waiver_does_not_cover_an_item_that_fails_later(scene):
 def test_waiver_does_not_cover_a_stricter_rule_with_the_same_name(scene, waived):
     request, _ = waived(COVERAGE, {"coverage": 78, "mutation": 1})
     stricter = "evidence.coverage >= 80 && evidence.mutation >= 50"
-    scene.in_force(gates=[{**COVERAGE, "expression": stricter}])
+    scene.use_policy(gates=[{**COVERAGE, "expression": stricter}])
     assert refresh(request).state == "blocked"
 
 

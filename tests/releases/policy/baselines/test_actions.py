@@ -43,7 +43,7 @@ def test_only_policy_editors_manage_baselines(scene):
 
 def test_one_action_rolls_a_stricter_version_out_everywhere(scene):
     for environment in (scene.staging, scene.production):
-        scene.in_force(environment, approvals=[])
+        scene.use_policy(environment, approvals=[])
     add_baseline(scene, scope={"risk_tiers": ["high"]}, **DOCUMENT)
     requests = [
         scene.request(environment=environment_row)
@@ -113,7 +113,7 @@ def test_proposer_and_project_admin_cannot_approve_a_removal(scene, reviewer):
 
 
 def test_approved_removal_ends_the_baseline(scene):
-    scene.in_force(approvals=[SECURITY])
+    scene.use_policy(approvals=[SECURITY])
     baseline = add_baseline(scene, **DOCUMENT)
     request = scene.request()
     approved(lambda: remove_baseline(baseline.policy, by=scene.admin), by=make_editor("erin"))

@@ -5,16 +5,16 @@ from django.urls import reverse
 
 from catalog.models import Project, User
 from releases.models import BaselinePolicy
-from tests.portal.pages.test_query_counts import cost
+from tests.portal.pages.test_query_counts import count_page_queries
 from tests.releases.policy.baselines.helpers import RISK, add_baseline, make_editor
 from tests.releases.scenario import COVERAGE
-from tests.support.api_clients import client_of
+from tests.support.api_clients import create_api_client
 
 API = "/api/v1/baseline-policies/"
 
 
 def post(user, path=API, **body):
-    return client_of(user).post(path, body, format="json")
+    return create_api_client(user).post(path, body, format="json")
 
 
 def test_activate_weaken_and_remove(scene):
@@ -26,19 +26,19 @@ def test_activate_weaken_and_remove(scene):
     assert (
         created.json().items() >= (body | {"risk_tiers": [], "require_protection": False}).items()
     )
-    assert client_of(scene.tom).get(API).json()["results"] == [created.json()]
+    assert create_api_client(scene.tom).get(API).json()["results"] == [created.json()]
 
     scene.policy("org", approvals=[])
     weakened = post(scene.admin, policy="org", version=2)
     assert weakened.status_code == 202
     approve = f"/api/v1/config-changes/{weakened.json()['config_change']}/approve/"
     assert post(scene.admin, approve).status_code == 403
-    assert client_of(scene.tom).get(f"{API}org/").json()["version"] == 1
+    assert create_api_client(scene.tom).get(f"{API}org/").json()["version"] == 1
     assert post(make_editor("erin"), approve).status_code == 200
-    assert client_of(scene.tom).get(f"{API}org/").json()["version"] == 2
+    assert create_api_client(scene.tom).get(f"{API}org/").json()["version"] == 2
 
-    assert client_of(scene.tom).delete(f"{API}org/").status_code == 403
-    assert client_of(scene.admin).delete(f"{API}org/").status_code == 202
+    assert create_api_client(scene.tom).delete(f"{API}org/").status_code == 403
+    assert create_api_client(scene.admin).delete(f"{API}org/").status_code == 202
 
 
 @pytest.mark.parametrize(
@@ -60,7 +60,7 @@ def test_invalid_field_is_named(scene, field, value):
 
 
 def test_replay_reports_blocked_requests_and_changes_nothing(scene):
-    scene.in_force()
+    scene.use_policy()
     request = scene.request()
     scene.policy("org", gates=[COVERAGE])
     assert post(scene.tom, f"{API}org/replay/", version=1).status_code == 403
@@ -76,16 +76,16 @@ def test_replay_reports_blocked_requests_and_changes_nothing(scene):
 
 
 def test_hidden_projects_are_never_named(scene, client):
-    scene.in_force()
+    scene.use_policy()
     scene.request()
     add_baseline(scene, scope={"projects": [scene.project]})
     editor = make_editor("erin")
     client.force_login(editor)
-    removal = client_of(scene.admin).delete(f"{API}org/").json()["config_change"]
+    removal = create_api_client(scene.admin).delete(f"{API}org/").json()["config_change"]
     version = BaselinePolicy.objects.get().policy_version_id
     responses = [
-        client_of(editor).get(API),
-        client_of(editor).get(f"/api/v1/config-changes/{removal}/"),
+        create_api_client(editor).get(API),
+        create_api_client(editor).get(f"/api/v1/config-changes/{removal}/"),
         post(editor, f"{API}org/replay/", version=1),
         client.get(reverse("releases:baselines")),
         client.get(reverse("releases:baseline-edit"), {"policy_version": version}),
@@ -97,11 +97,11 @@ def test_hidden_projects_are_never_named(scene, client):
     assert responses[0].json()["results"][0]["hidden_projects"] == 1
     assert "in 1 selected project" in responses[4].text
     outsider = User.objects.create_user("olga")
-    assert client_of(outsider).get(API).json()["results"] == []
+    assert create_api_client(outsider).get(API).json()["results"] == []
 
 
 def test_replay_then_activate_on_the_page(scene, client):
-    scene.in_force()
+    scene.use_policy()
     request = scene.request()
     version = scene.policy("org", gates=[COVERAGE])
     url = f"{reverse('releases:baseline-edit')}?policy_version={version.pk}&tiers=staging"
@@ -129,5 +129,5 @@ def test_list_has_a_constant_number_of_queries(scene, client):
     costs = []
     for name in ("first", "second", "third"):
         add_baseline(scene, name, scope={"projects": list(Project.objects.all())})
-        costs.append(cost(client, reverse("releases:baselines")))
+        costs.append(count_page_queries(client, reverse("releases:baselines")))
     assert len(set(costs)) == 1

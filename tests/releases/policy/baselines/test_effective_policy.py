@@ -12,7 +12,7 @@ from deployments.models import Deployment
 from releases.actions.waive import waive_gate
 from releases.errors import NotAnApprover
 from releases.models import BaselinePolicy
-from releases.policy.baselines.effective import effective_policy, evaluated_policy
+from releases.policy.baselines.effective import get_effective_policy, get_evaluated_policy
 from releases.policy.document import Policy
 from releases.simulation.dry_run import simulate_change_request
 from releases.simulation.policy_replay import replay_policy
@@ -65,12 +65,12 @@ def release_of(scene, label):
 @pytest.fixture
 def live(scene):
     """1.4.1 runs on staging under a policy without gates or approvers."""
-    scene.in_force(gates=[], approvals=[])
+    scene.use_policy(gates=[], approvals=[])
     return deploy(scene, scene.request(release_of(scene, "1.4.1")))
 
 
 def test_baseline_adds_gates_and_rules(scene):
-    scene.in_force(gates=[], approvals=[ENGINEERING])
+    scene.use_policy(gates=[], approvals=[ENGINEERING])
     add_baseline(scene, gates=[TESTS_PASS], approvals=[SECURITY])
     assert scene.request(scene.release(tested=False)).state == "blocked"
     request = scene.request()
@@ -89,7 +89,7 @@ def test_baseline_adds_gates_and_rules(scene):
     ],
 )
 def test_baseline_is_in_the_statement_only_where_it_applies(scene, scope, applies):
-    scene.in_force(approvals=[ENGINEERING, SECURITY])
+    scene.use_policy(approvals=[ENGINEERING, SECURITY])
     request = approve_as(scene.request(), scene.tom)
     digest = request.statement.digest
     baseline = add_baseline(scene, scope=scope, approvals=[RISK])
@@ -101,7 +101,7 @@ def test_baseline_is_in_the_statement_only_where_it_applies(scene, scope, applie
 
 
 def test_equal_names_do_not_shadow_the_baseline(scene):
-    scene.in_force(
+    scene.use_policy(
         gates=[{"name": "tests", "expression": "true"}],
         approvals=[{**ENGINEERING, "name": "security"}],
     )
@@ -112,13 +112,13 @@ def test_equal_names_do_not_shadow_the_baseline(scene):
 
 
 def test_rules_with_the_same_approvers_merge_to_the_larger_count(scene):
-    scene.in_force(approvals=[{**ENGINEERING, "required": 2}, SECURITY])
+    scene.use_policy(approvals=[{**ENGINEERING, "required": 2}, SECURITY])
     add_baseline(scene, approvals=[ENGINEERING, SECURITY])
     assert rules_of(scene.request()) == {"org/engineering": 2, "org/security": 1}
 
 
 def test_baseline_rule_absorbs_only_one_rule_of_the_project(scene):
-    scene.in_force(approvals=[ENGINEERING, {**ENGINEERING, "name": "second"}])
+    scene.use_policy(approvals=[ENGINEERING, {**ENGINEERING, "name": "second"}])
     add_baseline(scene, approvals=[ENGINEERING])
     assert rules_of(scene.request()) == {"org/engineering": 1, "second": 1}
 
@@ -133,14 +133,14 @@ def test_baseline_alone_does_not_unblock_an_environment_without_a_policy(scene):
 @pytest.mark.parametrize("kind", ["emergency", "rollback"])
 def test_project_shortcut_keeps_the_baseline_rules(scene, live, kind):
     deploy(scene, scene.request(release_of(scene, "1.4.2")))
-    scene.in_force(gates=[], **{kind: {"approvals": []}})
+    scene.use_policy(gates=[], **{kind: {"approvals": []}})
     add_baseline(scene, approvals=[RISK])
     request = scene.request(live.release, kind=kind, incident="INC-1")
     assert (request.state, rules_of(request)) == ("awaiting_approval", {"org/risk": 1})
 
 
 def test_baseline_emergency_rules_replace_only_its_own(scene):
-    scene.in_force(approvals=[ENGINEERING])
+    scene.use_policy(approvals=[ENGINEERING])
     add_baseline(scene, approvals=[RISK], emergency={"approvals": [SECURITY]})
     with pytest.raises(InvalidInput, match="incident"):
         scene.request(kind="emergency")
@@ -149,7 +149,7 @@ def test_baseline_emergency_rules_replace_only_its_own(scene):
 
 
 def test_standard_change_of_the_project_keeps_the_baseline_rules(scene, live):
-    scene.in_force(standard=PATCHES)
+    scene.use_policy(standard=PATCHES)
     add_baseline(scene, approvals=[SECURITY])
     request = scene.request(release_of(scene, "1.4.2"))
     assert (request.state, rules_of(request)) == ("awaiting_approval", {"org/security": 1})
@@ -160,17 +160,17 @@ def test_standard_change_of_the_project_keeps_the_baseline_rules(scene, live):
 
 
 def test_standard_change_of_the_baseline_keeps_the_project_rules(scene, live):
-    scene.in_force(approvals=[SECURITY])
+    scene.use_policy(approvals=[SECURITY])
     add_baseline(scene, approvals=[SECURITY], standard=PATCHES)
     request = scene.request(release_of(scene, "1.4.2"))
     assert rules_of(request) == {"security": 1}
-    scene.in_force(approvals=[SECURITY], standard=PATCHES)
+    scene.use_policy(approvals=[SECURITY], standard=PATCHES)
     request = refreshed(scene, request)
     assert (request.state, request.statement.document["standard"]["result"]) == ("queued", True)
 
 
 def test_waiving_a_baseline_gate_needs_permission_over_policies(scene):
-    scene.in_force(gates=[COVERAGE])
+    scene.use_policy(gates=[COVERAGE])
     add_baseline(scene, gates=[COVERAGE])
     request = scene.request()
     arguments = {"reason": "accepted", "expires_at": in_an_hour(), "by": scene.sofia}
@@ -189,19 +189,19 @@ def test_shortest_time_limits_apply(scene):
         names = ("approval_ttl_hours", "request_ttl_hours", "missed_start_hours")
         return dict.fromkeys(names, hours) | {"emergency": {"review_within_hours": hours}}
 
-    scene.in_force(**limits(100))
+    scene.use_policy(**limits(100))
     add_baseline(scene, **limits(2))
     add_baseline(scene, "other")
     request = scene.request()
-    policy = evaluated_policy(request)
-    assert policy == effective_policy(scene.staging).policy
+    policy = get_evaluated_policy(request)
+    assert policy == get_effective_policy(scene.staging).policy
     assert (policy.approval_ttl_hours, policy.missed_start_hours) == (2, 2)
     assert policy.emergency.review_within_hours == 2
     assert request.expires_at < timezone.now() + timedelta(hours=2)
 
 
 def test_project_cannot_allow_unknown_authors(scene):
-    scene.in_force()
+    scene.use_policy()
     add_baseline(scene, separation_of_duties={"unknown_authors": "block"})
     request = scene.request(scene.release(scene.version(authors=[])))
     assert gates_of(request)["known authors"] == "fail"
@@ -209,7 +209,7 @@ def test_project_cannot_allow_unknown_authors(scene):
 
 def test_baseline_soak_time_is_checked_separately(scene, live):
     requires = {"verified_in": ["staging"]}
-    scene.in_force(scene.production, requires=requires)
+    scene.use_policy(scene.production, requires=requires)
     add_baseline(scene, scope={"tiers": ["production"]}, requires={**requires, "soak_hours": 4})
     gates = gates_of(scene.request(live.release, scene.production))
     assert (gates["verified in staging"], gates["org/verified in staging"]) == (
@@ -219,7 +219,7 @@ def test_baseline_soak_time_is_checked_separately(scene, live):
 
 
 def test_unprotected_environment_is_blocked_when_protection_is_required(scene):
-    scene.in_force()
+    scene.use_policy()
     add_baseline(scene, scope={"require_protection": True})
     Environment.objects.update(protected=False)
     request = scene.request()
@@ -229,7 +229,7 @@ def test_unprotected_environment_is_blocked_when_protection_is_required(scene):
 
 
 def test_dry_run_includes_the_baseline(scene):
-    scene.in_force(gates=[], approvals=[])
+    scene.use_policy(gates=[], approvals=[])
     add_baseline(scene, gates=[COVERAGE])
     assert not simulate_change_request(scene.release(), scene.staging, by=scene.tom).is_approved
 
@@ -241,7 +241,7 @@ def test_replay_of_a_project_policy_includes_the_baseline(scene, live):
 
 
 def test_live_version_is_checked_against_the_baseline_it_was_approved_under(scene):
-    scene.in_force(gates=[], approvals=[])
+    scene.use_policy(gates=[], approvals=[])
     add_baseline(scene, gates=[TESTS_PASS])
     request = deploy(scene, scene.request())
     BaselinePolicy.objects.update(ended_at=timezone.now())

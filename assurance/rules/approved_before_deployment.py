@@ -1,0 +1,55 @@
+"""Rule: a change is deployed only after all approval rules of its policy are met.
+
+This includes emergency changes. Their policy can define fewer approval rules, and
+``emergency_reviewed`` requires a review afterward.
+"""
+
+from typing import Final
+
+from assurance.controls.check import ControlCheck
+from deployments.audit_events import DeploymentEvent
+from releases.audit_events import ReleaseEvent
+
+TITLE: Final = "Every deployment started after its approval rules were met"
+RULES_MET_EVENT: Final = ReleaseEvent.ALL_RULES_MET
+RULES_UNMET_EVENT: Final = ReleaseEvent.CHECKING
+"""Losing a required approval records this event. Losing a surplus approval does not."""
+DEPLOYMENT_STARTED_EVENT: Final = DeploymentEvent.STARTED
+
+
+def was_approved_before_deployment(event: str, *, before: bool) -> bool:
+    """Return whether the rules are met after ``event``, given whether they were met before."""
+    return event == RULES_MET_EVENT or (before and event != RULES_UNMET_EVENT)
+
+
+RULES_MET_SQL: Final = f"""coalesce((
+    SELECT last.type = '{RULES_MET_EVENT}' FROM audit_event last
+    WHERE last.stream = {{0}}.stream AND last.stream_seq < {{0}}.stream_seq
+        AND last.type IN ('{RULES_MET_EVENT}', '{RULES_UNMET_EVENT}')
+    ORDER BY last.stream_seq DESC LIMIT 1), false)"""
+"""The SQL equivalent of ``was_approved_before_deployment``, evaluated at the event with alias {0}."""
+
+CASES_SQL: Final = f"""
+SELECT began.stream || ' #' || began.stream_seq, {RULES_MET_SQL.format("began")}
+FROM audit_event began WHERE began.type = '{DEPLOYMENT_STARTED_EVENT}'
+"""
+"""SQL that lists every deployment in the log and whether it satisfies the rule."""
+
+APPROVED_BEFORE_DEPLOYMENT_CHECK: Final = ControlCheck(
+    name="approved-before-deployment",
+    title=TITLE,
+    cases="deployments",
+    source=("deployments_deployment", "releases_changerequest", "audit_event"),
+    needs=("carried",),
+    sql=f"""
+SELECT 'change-request' AS about, c.number::text AS id, 'CR-' || c.number AS label, c.started_at AS at,
+    coalesce(b.holds, false) AS holds,
+    'The change was deployed before all approval rules of its policy were met.' AS why, 1::bigint AS cases
+FROM carried c LEFT JOIN LATERAL (
+    SELECT {RULES_MET_SQL.format("began")} AS holds FROM audit_event began
+    WHERE began.stream = c.stream AND began.type = '{DEPLOYMENT_STARTED_EVENT}'
+        AND began.facts #>> '{{object,id}}' = c.deployment::text
+    LIMIT 1
+) b ON true
+""",
+)

@@ -1,0 +1,88 @@
+"""Map a release to workloads through the target's bindings."""
+
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from functools import partial
+
+from catalog.models import ArtifactKind, ArtifactVersion
+from deployments.executors.kubernetes.workload_deployer import WorkloadDeployer
+from deployments.executors.kubernetes.workloads import WORKLOADS
+from deployments.executors.port import PermanentError
+from deployments.models import Target, WorkloadBinding
+from models_registry.models import ModelVersion
+from releases.models import Release
+
+
+def build_workload_deployers(release: Release, target: Target) -> list[WorkloadDeployer]:
+    """Return the desired state of each bound workload, ordered by name.
+
+    Workloads bound to artifacts that are not in the release are left unchanged.
+
+    Raises:
+        PermanentError: an image has no binding or URI, a model has an unsupported URI or no format, or
+            nothing is bound.
+    """
+    items = release.items.select_related("artifact_version__artifact")
+    return [
+        factory() for factory in _get_factories([item.artifact_version for item in items], target)
+    ]
+
+
+def find_workload_binding_errors(
+    versions: Sequence[ArtifactVersion], target: Target
+) -> Iterator[str]:
+    """Yield an error for each workload that cannot run its version. Two queries and no external calls."""
+    try:
+        factories = _get_factories(versions, target)
+    except PermanentError as error:
+        yield error.sentence
+        return
+    for factory in factories:
+        try:
+            factory()
+        except PermanentError as error:
+            yield error.sentence
+
+
+def _get_factories(
+    versions: Sequence[ArtifactVersion], target: Target
+) -> list[Callable[[], WorkloadDeployer]]:
+    """Return a placement factory for each bound workload. Calling a factory may raise PermanentError.
+
+    Raises:
+        PermanentError: an image has no binding, or nothing is bound.
+    """
+    by_artifact = {version.artifact_id: version for version in versions}
+    bindings = list(target.bindings.filter(artifact_id__in=by_artifact).select_related("artifact"))
+    _require_bindings(versions, bindings)
+    model_versions = {
+        model.artifact_version_id: model
+        for model in ModelVersion.objects.filter(artifact_version__in=versions)
+        if model.artifact_version_id is not None
+    }
+    by_workload: dict[tuple[str, str], list[WorkloadBinding]] = defaultdict(list)
+    for binding in bindings:
+        by_workload[binding.workload, binding.workload_kind].append(binding)
+    return [
+        partial(WORKLOADS[kind].build_placement, target, group, by_artifact, model_versions)
+        for (_, kind), group in sorted(by_workload.items())
+    ]
+
+
+def _require_bindings(versions: Iterable[ArtifactVersion], bindings: list[WorkloadBinding]) -> None:
+    bound = {binding.artifact_id for binding in bindings}
+    unbound = sorted(
+        version.artifact.name
+        for version in versions
+        if version.artifact.kind == ArtifactKind.IMAGE and version.artifact_id not in bound
+    )
+    if unbound:
+        raise PermanentError(
+            f"The deployment target has no binding for {', '.join(unbound)}. Add a binding for "
+            "every image in the release."
+        )
+    if not bindings:
+        raise PermanentError(
+            "No artifact in this release is bound to a workload, so there is nothing to deploy "
+            "or verify. Add a binding to the deployment target."
+        )

@@ -1,0 +1,177 @@
+"""Finish importing a model version: store its digest and register it as an artifact version."""
+
+from collections.abc import Sequence
+from datetime import timedelta
+
+from django.conf import settings
+from django.db import transaction
+from django.utils import timezone
+
+from audit.recording.record import record
+from catalog.artifacts.authors import format_authors
+from catalog.audit_events import CatalogEvent
+from catalog.models import ArtifactVersion, User
+from common.leases import Lease
+from common.retries import backoff
+from models_registry.audit_events import ModelEvent
+from models_registry.clients.base import RemoteRun
+from models_registry.models import DigestBasis, Intake, ModelVersion
+from models_registry.retraining.version_linking import get_retraining_tag, link_retraining_request
+from models_registry.sync.digests import (
+    FileScan,
+    compute_files_digest,
+    compute_metadata_digest,
+    parse_flavors,
+    parse_model_signature,
+)
+from models_registry.sync.snapshot import Metric, merge_logged_metrics, snapshot_run
+
+LoggedMetrics = tuple[Sequence[Metric], str]
+NO_LOGGED_METRICS: LoggedMetrics = ((), "")
+MAX_URI_LENGTH = 500
+MAX_BACKOFF_SECONDS = 3600
+
+
+@transaction.atomic(durable=True)
+def claim_version_import(registry_id: int) -> ModelVersion | None:
+    """Lease the oldest version whose files are due to be read, or return None."""
+    waiting = ModelVersion.objects.waiting_for_files().filter(model__registry=registry_id)
+    related = waiting.select_related("model__registry__project")
+    version = related.select_for_update(of=("self",), no_key=True, skip_locked=True).first()
+    if version is not None:
+        _lease(version).acquire(intake_tries=version.intake_tries + 1)
+    return version
+
+
+@transaction.atomic(durable=True)
+def renew_import_lease(version: ModelVersion) -> None:
+    """Renew the lease while large files are being read."""
+    _lease(version).renew()
+
+
+@transaction.atomic(durable=True)
+def postpone_version_import(
+    version: ModelVersion, sentence: str, *, seconds: int | None = None
+) -> None:
+    """Schedule another import attempt. The message appears on the version's page.
+
+    Args:
+        seconds: A fixed delay that does not count as a failure. The default is exponential backoff.
+    """
+    tries = version.intake_tries if seconds is None else 0
+    delay = backoff(tries, initial=10, maximum=MAX_BACKOFF_SECONDS) if seconds is None else seconds
+    _lease(version).held().filter(intake=Intake.WAITING).update(
+        intake_due_at=timezone.now() + timedelta(seconds=delay),
+        intake_tries=tries,
+        digest_sentence=sentence,
+    )
+
+
+@transaction.atomic(durable=True)
+def complete_version_import(
+    version: ModelVersion,
+    read: FileScan,
+    run: RemoteRun | None = None,
+    *,
+    logged: LoggedMetrics = NO_LOGGED_METRICS,
+    by: User,
+) -> ModelVersion:
+    """Store the file digests and register the artifact version. Idempotent.
+
+    Args:
+        run: The current run data, if the run was unfinished when the version was discovered.
+        logged: The logged model's metrics, and a warning if they could not be fetched.
+    """
+    row = (
+        ModelVersion.objects.select_for_update(of=("self",), no_key=True)
+        .select_related("model__registry__project", "model__artifact")
+        .get(pk=version.pk)
+    )
+    if row.intake == Intake.COMPLETE:
+        return row
+    previous_tag = get_retraining_tag(row)
+    if run is not None:
+        snapshot_run(row, run)
+    merge_logged_metrics(row, *logged)
+    digest = _apply_file_scan(row, read)
+    row.artifact_version = _register(row, digest, by=by)
+    row.save()
+    record(
+        ModelEvent.VERSION_COMPLETED,
+        subject=row,
+        by=by,
+        digest=digest,
+        basis=row.digest_sentence,
+        artifact_version=row.artifact_version.pk,
+        snapshot=row.snapshot_digest,
+        files=len(row.files),
+    )
+    if get_retraining_tag(row) != previous_tag:
+        link_retraining_request(row, by=by)
+    return row
+
+
+def get_version_authors(row: ModelVersion) -> list[dict[str, str]]:
+    """Return the users who trained and registered the version, for separation of duties.
+
+    An empty list means that the authors are unknown, not that there are none.
+    """
+    names = dict.fromkeys(name for name in (row.trained_by, row.registered_by) if name)
+    return [{"email": name} if "@" in name else {"mlflow": name} for name in names]
+
+
+def _apply_file_scan(row: ModelVersion, scan: FileScan) -> str:
+    """Copy the file data to the row and return the digest."""
+    row.intake = Intake.COMPLETE
+    row.download_uri = scan.uri
+    row.files, row.size = scan.files or [], scan.size
+    row.flavours, row.signature = (
+        parse_flavors(scan.description),
+        parse_model_signature(scan.description),
+    )
+    row.remarks = [*row.remarks, *scan.remarks]
+    if scan.files:
+        row.digest_basis, row.digest_sentence = DigestBasis.FILES, scan.sentence
+        return compute_files_digest(scan.files)
+    row.digest_basis = DigestBasis.RECORD
+    row.digest_sentence = (
+        f"{scan.sentence} The digest covers the version's MLflow metadata only, so it does not "
+        "detect changes to the files."
+    )
+    return compute_metadata_digest(row)
+
+
+def _register(row: ModelVersion, digest: str, *, by: User) -> ArtifactVersion:
+    artifact = row.model.artifact
+    artifact.project = row.model.registry.project
+    uri = row.download_uri or row.source
+    version = ArtifactVersion(
+        artifact=artifact,
+        version=str(row.number),
+        digest=digest,
+        uri=uri if len(uri) <= MAX_URI_LENGTH else "",
+        repository=row.git_repository,
+        commit=row.git_commit,
+        authors=get_version_authors(row),
+        registered_by=by,
+    )
+    version.save(force_insert=True)
+    record(
+        CatalogEvent.ARTIFACT_VERSION_REGISTERED,
+        subject=version,
+        by=by,
+        private={"authors": format_authors(version.authors)} if version.authors else {},
+        kind=artifact.kind,
+        digest=version.digest,
+        uri=version.uri,
+        repository=version.repository,
+        commit=version.commit,
+        build_url="",
+        number_of_authors=len(version.authors),
+    )
+    return version
+
+
+def _lease(version: ModelVersion) -> Lease[ModelVersion]:
+    duration = timedelta(seconds=settings.MODELS_LEASE_SECONDS)
+    return Lease(version, duration, expiry_field="intake_due_at", holder_field=None)

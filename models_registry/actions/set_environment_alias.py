@@ -1,0 +1,56 @@
+"""Configure the MLflow alias that is set after a verified deployment to an environment."""
+
+from audit.recording.record import record
+from catalog.db.locking import lock_row
+from catalog.db.validation import check_fields
+from catalog.models import Environment, User
+from catalog.permissions import Permission, require_permission
+from catalog.protection.review import require_second_approver, reviewed_action
+from models_registry.audit_events import ModelEvent
+from models_registry.models import AliasOrder, EnvironmentAlias
+from models_registry.sync.aliases import get_environment_alias, supersede_alias_update
+
+
+@reviewed_action("choose_alias")
+def set_environment_alias(environment: Environment, alias: str, *, by: User) -> EnvironmentAlias:
+    """Set the environment's alias, or disable it with an empty string.
+
+    Aliases already set in MLflow are unchanged. Pending orders move to the new alias or are
+    dropped.
+
+    Raises:
+        NotPermitted: The user lacks ``manage_project``.
+        InvalidInput: The alias is not valid in MLflow.
+        ApprovalRequired: The change needs a second approver and was saved as a proposal.
+    """
+    environment = lock_row(environment)
+    require_permission(Permission.MANAGE_PROJECT, by, environment.project)
+    row = EnvironmentAlias.objects.filter(environment=environment).first()
+    if row is not None and row.alias == alias:
+        return row
+    row = row or EnvironmentAlias(environment=environment)
+    row.alias = alias
+    check_fields(row, "alias")
+    protected = environment.project.environments.protected()
+    if affected := [
+        other
+        for other in protected
+        if other == environment or (alias and get_environment_alias(other) == alias)
+    ]:
+        # Any client that loads a model by this alias serves the version deployed to the
+        # environment.
+        require_second_approver(
+            summary=f"Change the model alias of {environment}",
+            before={"alias": get_environment_alias(environment)},
+            after={"alias": alias},
+            permission=Permission.MANAGE_PROJECT,
+            project=environment.project,
+            environments=affected,
+        )
+    row.save()
+    record(ModelEvent.ALIAS_CHOSEN, subject=environment, by=by, alias=alias or "none")
+    orders = AliasOrder.objects.idle().filter(environment=environment).exclude(alias=alias)
+    related = orders.select_related("model__registry__project", "version", "environment")
+    for order in related.select_for_update(of=("self",), no_key=True).order_by("pk"):
+        supersede_alias_update(order, alias)
+    return row
