@@ -87,7 +87,7 @@ class EventFilter(forms.Form):
         super().__init__(*args, **options)
         project = self.fields["project"]
         if isinstance(project, forms.ChoiceField):
-            all_label = "All" if reach.is_global else "All that you can read"
+            all_label = "All" if reach.is_global else "All readable projects"
             project.choices = [("", all_label), *((slug, slug) for slug in reach.projects)]
 
     def clean_text(self) -> str:

@@ -32,7 +32,7 @@ def build_visible_project_ids_sql(*, user_id: str = "%(caller)s", now: str = "no
 
 
 def build_project_is_visible_sql(project_id: str) -> str:
-    """Return the SQL condition that the project in a column is visible. Needs ``get_visibility_parameters``."""
+    """Return the SQL condition for a visible project column. Needs ``get_visibility_parameters``."""
     has_role = f"{build_visible_project_ids_sql()} AND view_grant.content_object_id = {project_id}"
     return f"(%(sees_everything)s OR EXISTS ({has_role}))"
 

@@ -19,8 +19,8 @@ from releases.actions.reevaluate import recheck_before_start
 from releases.calendar.advisory_lock import lock_calendar_shared
 from releases.changes.locking import lock_change_request
 from releases.changes.queue import enqueue_reevaluation
-from releases.clearance import PreDeploymentCheckResult, run_pre_deployment_check
-from releases.clearance.tracking import store_pre_deployment_check
+from releases.clearance import Clearance, check_clearance
+from releases.clearance.tracking import store_clearance
 from releases.models import ChangeRequest
 from releases.states import ChangeRequestState
 from releases.workflow import transitions
@@ -47,7 +47,7 @@ def claim_deployment(number: int, *, worker: str) -> Work | None:
     if change_request.state != ChangeRequestState.QUEUED:
         return None
     return start_deployment_if_allowed(
-        change_request, run_pre_deployment_check(change_request), holder=holder
+        change_request, check_clearance(change_request), holder=holder
     )
 
 
@@ -66,7 +66,7 @@ def lock_for_deployment_start(number: int) -> ChangeRequest | None:
 
 
 def start_deployment_if_allowed(
-    change_request: ChangeRequest, clearance: PreDeploymentCheckResult, *, holder: str = ""
+    change_request: ChangeRequest, clearance: Clearance, *, holder: str = ""
 ) -> Work | None:
     """Start the deployment of a queued request, or update its state and enqueue the request ahead of it.
 
@@ -86,7 +86,7 @@ def start_deployment_if_allowed(
         return None
     work = _start_deployment(change_request, holder)
     if is_deployed_manually(change_request):
-        store_pre_deployment_check(change_request, clearance)
+        store_clearance(change_request, clearance)
     if not holder:
         enqueue_deployment(change_request.number)
     return work

@@ -28,7 +28,7 @@ from deployments.models import (
     Target,
 )
 from releases.calendar.environment_calendar import load_request_calendar
-from releases.clearance import run_pre_deployment_check
+from releases.clearance import check_clearance
 from releases.models import ChangeRequest
 from releases.quarantine.lookup import find_release_quarantines, get_active_quarantines
 from releases.states import ChangeRequestState
@@ -189,7 +189,7 @@ class Work:
         if not self.is_resumed:
             return
         self.confirm()
-        if reasons := run_pre_deployment_check(self.change_request).reasons:
+        if reasons := check_clearance(self.change_request).reasons:
             raise DeploymentBlocked(
                 f"The deployment was delayed and is no longer cleared. {' '.join(reasons)} "
                 "Submit a new change request."

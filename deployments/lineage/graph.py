@@ -128,7 +128,7 @@ class Node:
     strength: str = ""
     """The strength of a dataset's digest: strong, weak or none."""
     algorithm: str = ""
-    """The algorithm of a dataset's digest, a key of ``report_formats.facts.dataset_versions.DIGEST_ALGORITHMS``."""
+    """The algorithm of a dataset's digest, a key of ``DIGEST_ALGORITHMS``."""
     state: str = ""
     at: datetime | None = None
     url: str = ""

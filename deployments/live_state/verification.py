@@ -32,14 +32,17 @@ _REASONS: Final = {
         "change. Import it from a model registry with readable files, or pin the URI."
     ),
     DigestVerificationStatus.NOT_COMPARED: "The deployed content was not compared with the approved digest.",
-    DigestVerificationStatus.NOT_APPLIED: "The target had no binding for this artifact, so it was not deployed.",
+    DigestVerificationStatus.NOT_APPLIED: (
+        "The target had no binding for this artifact, so it was not deployed."
+    ),
 }
 
 # A model server reports no digest: the one on its pods is Gatehouse's own annotation. It proves something
 # only if the files were read at deployment time or the address cannot change. hf://owner/model:revision
 # accepts a branch, tag or commit (kserve_storage.py in kserve/kserve), and only a commit is immutable.
 MODEL_VERIFICATION_SQL: Final = f"""CASE
-    WHEN a.kind <> 'model' OR v.uri ~ ('^oci.+@' || v.digest || '$') THEN '{DigestVerificationStatus.COMPARED.value}'
+    WHEN a.kind <> 'model' OR v.uri ~ ('^oci.+@' || v.digest || '$')
+        THEN '{DigestVerificationStatus.COMPARED.value}'
     WHEN EXISTS (
         SELECT FROM models_registry_modelversion m
         WHERE m.artifact_version_id = v.id AND m.digest_basis = 'files' AND m.mismatch = ''

@@ -44,7 +44,7 @@ class ReinstateEnvironment(RetireEnvironment):
 
     def perform_action(self, fields: dict[str, Any]) -> str:
         reinstate_environment(self.environment, by=self.caller)
-        return f"{self.environment.name} was reinstated."
+        return f"{self.environment.name} was restored."
 
 
 class RenameEnvironment(RetireEnvironment):

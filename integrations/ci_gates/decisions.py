@@ -19,7 +19,7 @@ from models_registry.workers.pre_deployment_check import MAX_RESULT_AGE
 from releases.actions.reevaluate import reevaluate
 from releases.changes.list_rows import get_change_request_url
 from releases.changes.locking import lock_change_request
-from releases.clearance import run_pre_deployment_check
+from releases.clearance import check_clearance
 from releases.models import ChangeRequest
 from releases.states import APPROVED_STATES, OPEN_STATES, STARTED_STATES, ChangeRequestState
 
@@ -64,7 +64,7 @@ def decide_gate_request(gate_request: GateRequest) -> GateMatch:
 
 
 def _apply_clearance(gate_request: GateRequest, request: ChangeRequest) -> GateMatch:
-    clearance = run_pre_deployment_check(request, is_retry=gate_request.has_claimed)
+    clearance = check_clearance(request, is_retry=gate_request.has_claimed)
     if request.state == ChangeRequestState.QUEUED:
         unverified = get_models_to_deploy(request.pk).exclude(
             confirmed_at__gt=timezone.now() - MAX_RESULT_AGE
@@ -75,7 +75,7 @@ def _apply_clearance(gate_request: GateRequest, request: ChangeRequest) -> GateM
         if (
             clearance.granted and request.state not in STARTED_STATES
         ):  # superseded instead of started
-            clearance = run_pre_deployment_check(request)
+            clearance = check_clearance(request)
     if not clearance.granted:
         text = " ".join(clearance.reasons)
         if clearance.blocked_by:

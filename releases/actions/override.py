@@ -20,7 +20,7 @@ from releases.calendar.environment_calendar import (
 )
 from releases.calendar.permissions import get_calendar_access
 from releases.changes.locking import lock_change_request
-from releases.clearance.tracking import refresh_pre_deployment_check
+from releases.clearance.tracking import refresh_clearance
 from releases.errors import NothingToOverride, SelfApproval, StaleStatement
 from releases.models import ChangeRequest, Override, PeriodKind
 from releases.states import REEVALUATED_STATES
@@ -92,7 +92,7 @@ def override_restrictions(
     if change_request.state in REEVALUATED_STATES:
         apply_evaluation(change_request, by=by, why="a restriction was overridden")
     else:
-        refresh_pre_deployment_check(change_request)
+        refresh_clearance(change_request)
     return change_request
 
 

@@ -9,7 +9,7 @@ from django.utils import timezone
 from catalog.models import User
 from releases.audit_events import ReleaseEvent
 from releases.changes.locking import lock_change_request
-from releases.clearance.tracking import refresh_pre_deployment_check
+from releases.clearance.tracking import refresh_clearance
 from releases.evaluation.evaluator import ChangeRequestEvaluation
 from releases.history.superseding import find_superseding_request
 from releases.models import ChangeKind, ChangeRequest
@@ -32,7 +32,7 @@ def reevaluate(number: int, *, why: str = "one of its inputs changed", by: User)
     """
     change_request = lock_change_request(number)
     if change_request.state not in OPEN_STATES:
-        refresh_pre_deployment_check(change_request)
+        refresh_clearance(change_request)
         return change_request
     now = timezone.now()
     if change_request.expires_at and change_request.expires_at <= now:

@@ -1,5 +1,5 @@
 """Clearance: the one decision that a change request may be deployed right now."""
 
-from releases.clearance.check import PreDeploymentCheckResult, run_pre_deployment_check
+from releases.clearance.check import Clearance, check_clearance
 
-__all__ = ["PreDeploymentCheckResult", "run_pre_deployment_check"]
+__all__ = ["Clearance", "check_clearance"]

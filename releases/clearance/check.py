@@ -17,7 +17,7 @@ from releases.states import FINAL_STATES, OPEN_STATES, STARTED_STATES, ChangeReq
 
 
 @dataclass(frozen=True)
-class PreDeploymentCheckResult:
+class Clearance:
     """The result of one check.
 
     Attributes:
@@ -38,9 +38,7 @@ class PreDeploymentCheckResult:
         return not self.reasons
 
 
-def run_pre_deployment_check(
-    change_request: ChangeRequest, *, is_retry: bool = False
-) -> PreDeploymentCheckResult:
+def check_clearance(change_request: ChangeRequest, *, is_retry: bool = False) -> Clearance:
     """Evaluate gates, quarantine, approvals, calendar, lock, pin and queue position at this moment.
 
     This only reads, and trusts no stored result. To act on it, lock the request first
@@ -54,13 +52,11 @@ def run_pre_deployment_check(
     now = timezone.now()
     if state in FINAL_STATES and not (is_retry and _is_current(change_request)):
         ended = f"{label} is {state.label.lower()}. Submit a new change request."
-        return PreDeploymentCheckResult((ended,), is_final=True)
+        return Clearance((ended,), is_final=True)
     if state in OPEN_STATES and change_request.expires_at and change_request.expires_at <= now:
-        return PreDeploymentCheckResult(
-            (f"{label} has expired. Submit a new change request.",), is_final=True
-        )
+        return Clearance((f"{label} has expired. Submit a new change request.",), is_final=True)
     if state in OPEN_STATES and (newer := find_superseding_request(change_request)):
-        return PreDeploymentCheckResult((f"{label} is superseded by {newer}.",), is_final=True)
+        return Clearance((f"{label} is superseded by {newer}.",), is_final=True)
 
     evaluation = evaluate(change_request, at=now)
     reasons = [*evaluation.blocking, *evaluation.start.reasons]
@@ -69,7 +65,7 @@ def run_pre_deployment_check(
             f"The approvals of {label} are no longer valid, and it cannot be approved again because its "
             "deployment has started. Mark the deployment as failed and submit a new change request."
         )
-        return PreDeploymentCheckResult((*reasons, lost), is_final=True, evaluation=evaluation)
+        return Clearance((*reasons, lost), is_final=True, evaluation=evaluation)
     if state in OPEN_STATES:
         reasons += _describe_missing_approvals(evaluation)
         if not reasons and state != ChangeRequestState.QUEUED:
@@ -77,7 +73,7 @@ def run_pre_deployment_check(
     blocker = find_request_ahead_in_queue(change_request, at=now)
     if blocker is not None:
         reasons.append(describe_request_ahead_in_queue(blocker))
-    return PreDeploymentCheckResult(tuple(reasons), blocked_by=blocker, evaluation=evaluation)
+    return Clearance(tuple(reasons), blocked_by=blocker, evaluation=evaluation)
 
 
 def _is_current(change_request: ChangeRequest) -> bool:

@@ -4,14 +4,12 @@ Such a request keeps ``held_by`` and ``check_again_at`` up to date, like an open
 request's page read them; nothing is ever deployed because of them.
 """
 
-from releases.clearance.check import PreDeploymentCheckResult, run_pre_deployment_check
+from releases.clearance.check import Clearance, check_clearance
 from releases.models import ChangeRequest
 from releases.states import ChangeRequestState
 
 
-def store_pre_deployment_check(
-    change_request: ChangeRequest, clearance: PreDeploymentCheckResult
-) -> None:
+def store_clearance(change_request: ChangeRequest, clearance: Clearance) -> None:
     """Store the result on a locked request, with the time at which to check again."""
     change_request.held_by = list(clearance.reasons)
     if evaluation := clearance.evaluation:
@@ -20,7 +18,7 @@ def store_pre_deployment_check(
     change_request.save(update_fields=["held_by", "check_again_at"])
 
 
-def refresh_pre_deployment_check(change_request: ChangeRequest) -> None:
+def refresh_clearance(change_request: ChangeRequest) -> None:
     """Check a locked request again if it waits for its deployer; do nothing for any other."""
     if change_request.state == ChangeRequestState.DEPLOYING and change_request.check_again_at:
-        store_pre_deployment_check(change_request, run_pre_deployment_check(change_request))
+        store_clearance(change_request, check_clearance(change_request))

@@ -1,4 +1,4 @@
-"""Guarantees G1 to G5, written from docs/internals/guarantees.md and independent of the code that enforces them.
+"""Guarantees G1 to G5, written from the manual, independently of the code that enforces them.
 
 The oracle states what must be true whenever a change is cleared to deploy. Gatehouse may be stricter.
 """

@@ -17,11 +17,11 @@ from tests.support import database
 FACTORIES = {
     "kept_payments": "tests.factories:staffed_project",
     "kept_world": "tests.portal.pages.sample_project:World.make",
-    "kept_ground": "tests.deployments.scenario:Ground.make",
+    "kept_ground": "tests.deployments.scenario:DeploymentScenario.make",
     "kept_scene": "tests.releases.scenario:make_scene",
     "kept_cards": "tests.releases.model_card_scenario:make_card_scene",
     "kept_site": "tests.catalog.protection.site:Site",
-    "kept_credit": "tests.models_registry.scenario:Lab.make_project",
+    "kept_credit": "tests.models_registry.scenario:RegistryScenario.make_project",
 }
 """The factory for each fixture name."""
 

@@ -35,4 +35,5 @@ def build_check_rows_sql(check: ControlCheck) -> str:
     """Return standalone SQL that lists all of the check's records in time order."""
     parts = get_shared_ctes([check])
     with_clause = f"WITH {', '.join(parts)}\n" if parts else ""
-    return f'{with_clause}SELECT {", ".join(CHECK_RESULT_COLUMNS)} FROM ({check.sql}) c ORDER BY at, id COLLATE "C"'
+    columns = ", ".join(CHECK_RESULT_COLUMNS)
+    return f'{with_clause}SELECT {columns} FROM ({check.sql}) c ORDER BY at, id COLLATE "C"'

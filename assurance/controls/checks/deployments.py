@@ -173,7 +173,8 @@ SELECT m.about, m.key AS id, m.label, m.at,
     EXISTS (SELECT FROM models_registry_modelversion v WHERE v.artifact_version_id = m.version_id
         AND jsonb_array_length(v.datasets) > 0)
     OR EXISTS (SELECT FROM releases_evidence e
-        WHERE (e.artifact_version_id = ANY ({build_labels_sql("m.version_id")}) OR e.release_id = m.release_id)
+        WHERE (e.artifact_version_id = ANY ({build_labels_sql("m.version_id")})
+            OR e.release_id = m.release_id)
         AND e.kind IN ('datasets', 'dvc') AND e.outcome IN ('pass', 'fail') AND e.added_at <= m.at) AS holds,
     'No run or evidence identifies the data on which ' || m.model || ' was trained.' AS why,
     1::bigint AS cases

@@ -32,7 +32,7 @@ from integrations.ci_gates.api.serializers import (
 )
 from integrations.ci_gates.errors import WebhookRejected
 from integrations.ci_gates.models import GateConnection, GateRequest
-from releases.clearance import run_pre_deployment_check
+from releases.clearance import check_clearance
 from releases.models import ChangeRequest
 
 MAX_BODY_BYTES: Final = 1024 * 1024
@@ -192,7 +192,7 @@ class ClearanceView(BaseApiView):
         """Evaluated at request time. Unlike `gate/`, this does not use up the approval."""
         rows = ChangeRequest.objects.visible_to(self.caller).filter(pk=number)
         change_request = get_or_not_found(rows, f"no change request CR-{number}")
-        return Response(ClearanceSerializer(run_pre_deployment_check(change_request)).data)
+        return Response(ClearanceSerializer(check_clearance(change_request)).data)
 
 
 @extend_schema_serializer(component_name="GateCall")

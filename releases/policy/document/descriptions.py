@@ -259,8 +259,10 @@ def _describe_inputs(gate: Gate) -> list[str]:
         ]
     age = f", at most {_format_hours(gate.max_age_hours)} old" if gate.max_age_hours else ""
     lines = [
-        f"Reads the newest {format_report_name(gate.evidence)} of each check{age}, and blocks "
-        "if there is none."
+        (
+            f"Reads the newest {format_report_name(gate.evidence)} of each check{age}, and blocks "
+            "if there is none."
+        )
     ]
     if gate.on_inconclusive == InconclusiveReportAction.READ:
         lines.append("The values of an inconclusive report are evaluated anyway.")

@@ -23,7 +23,7 @@ from releases.actions.override import override_restrictions
 from releases.actions.reevaluate import reevaluate
 from releases.actions.remove_period import remove_calendar_period
 from releases.api.change_request_queries import fetch_request_status
-from releases.clearance import run_pre_deployment_check
+from releases.clearance import check_clearance
 from releases.models import ChangeRequest
 from releases.tasks import sweep
 from tests import factories
@@ -191,7 +191,7 @@ def test_urgent_request_goes_to_the_front(world, kind):
     urgent = approved(world, kind=kind, **fields)
     assert list(ChangeRequest.objects.queued()) == [urgent, promotion]
     assert list(find_unclaimed_requests()) == [urgent.number]
-    assert run_pre_deployment_check(promotion).blocked_by == urgent.number
+    assert check_clearance(promotion).blocked_by == urgent.number
     assert claim_deployment(promotion.number, worker="one") is None
     assert claim_deployment(urgent.number, worker="one") is not None
 

@@ -36,7 +36,7 @@ def test_environment_can_be_retired_and_restored(world, as_):
     overview = page_text(as_("tom").get(reverse("portal:project", args=url_args[:1])))
     assert "Retired:" in overview
     restored = as_("oskar").post(reverse("deployments:reinstate", args=url_args), follow=True)
-    assert "staging was reinstated." in page_text(restored)
+    assert "staging was restored." in page_text(restored)
     assert "This environment is retired" not in page_text(client.get(page))
 
 

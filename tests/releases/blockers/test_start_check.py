@@ -1,4 +1,4 @@
-"""``check_deployment_start()`` decides whether a change request can start, and every start goes through it."""
+"""``check_deployment_start()`` decides whether a change request can start."""
 
 from datetime import timedelta
 
