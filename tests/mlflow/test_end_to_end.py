@@ -246,7 +246,7 @@ def test_model_is_deployed_from_mlflow_to_kserve_and_alias_is_updated(
         page.get_by_role("link", name=re.compile("Review")).first.click()
         expect(page).to_have_url(re.compile(f"CR-{number}/"))
         expect(page.get_by_text(re.compile("auc")).first).to_be_visible()
-        page.get_by_label("Comment").fill(f"{name} has read it.")
+        page.locator("#decision").get_by_label("Comment").fill(f"{name} has read it.")
         page.get_by_role("button", name="Approve").click()
         expect(page.get_by_text(f"{name} has read it.").first).to_be_visible()
 
