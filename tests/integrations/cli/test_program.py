@@ -96,7 +96,9 @@ def other_server():
     ("args", "path", "status", "message"),
     [
         (["status", "staging"], "/page", 3, "is not from the Gatehouse API"),
-        (["status", "staging"], "/moved", 2, f"redirects to {CLOSED_URL}/"),
+        pytest.param(
+            ["status", "staging"], "/moved", 2, f"redirects to {CLOSED_URL}/", id="redirect"
+        ),
         (["status", "staging"], "/list", 3, "Unexpected error"),
         (["status", "staging"], "/broken", 3, "attempts. Last error"),
         (["check", "staging", "--version", "1"], "/old", 3, "does not support the check command"),
