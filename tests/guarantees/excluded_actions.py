@@ -1,0 +1,147 @@
+"""Write actions that the state machine does not call, by reason. A new action needs a step or an entry."""
+
+EXCLUDED = {
+    "Steps of an action that the model calls; they have no other caller that skips its checks.": """
+        deployments.actions.claim.claim_deployment
+        deployments.actions.submit_manual_result.record_manual_result deployments.actions.wait_for_result
+        integrations.ci_gates.actions.receive_webhook.receive_gate_webhook
+        integrations.ci_gates.actions.record_gate_request releases.actions.add_mixed_reports
+        releases.actions.approve.check_can_approve releases.actions.create_period.insert_calendar_period
+        releases.actions.import_freezes releases.actions.reevaluate.recheck_before_start
+        releases.actions.submit.open_change_request releases.actions.update_period.apply_period_edit
+    """,
+    "Worker steps of a deployment that has already been cleared.": """
+        deployments.actions.fail.finish_deployment_as_errored
+        deployments.actions.fail.finish_deployment_as_failed
+        deployments.actions.finish.finish_deployment_as_succeeded deployments.actions.record_transient_error
+        deployments.actions.release_lease deployments.actions.report.report_result
+        deployments.actions.report_rollback_unavailable deployments.actions.start_rollback
+        deployments.actions.suspend.resume_deployment_now deployments.actions.suspend.suspend_deployment
+        deployments.actions.time_out_deployment
+    """,
+    "They observe a target or handle its findings, and start no deployment.": """
+        deployments.actions.accept_finding deployments.actions.claim_dry_run
+        deployments.actions.recheck_gates deployments.actions.record_dry_run
+        deployments.actions.record_live_state deployments.actions.record_observation_gap
+        deployments.actions.request_connection_test
+    """,
+    "They only remove access or trust. Evaluation reads both at the time of clearance.": """
+        catalog.actions.add_authors catalog.actions.deactivate_service_account
+        catalog.actions.deactivate_user catalog.actions.protect_production
+        catalog.actions.remove_team_member catalog.actions.revoke_token
+        catalog.actions.stop_revoked_token_work.stop_work_from_revoked_tokens
+        integrations.alerts.actions.close_stale_alert integrations.alerts.actions.disable_source
+        integrations.ci_gates.actions.disconnect.disconnect_ci_system
+        integrations.ci_identity.actions.revoke_trust.revoke_oidc_trust releases.actions.remove_trusted_signer
+    """,
+    "They create something that has no effect until an action in the model uses it.": """
+        catalog.actions.create_environment catalog.actions.create_project catalog.actions.create_role
+        catalog.actions.create_service_account catalog.actions.create_team catalog.actions.create_user
+        catalog.actions.declare_artifact deployments.actions.create_cluster
+        integrations.alerts.actions.create_source.create_alert_source
+        integrations.ci_gates.actions.connect.connect_ci_system releases.actions.create_policy
+        releases.actions.publish_policy releases.actions.save_policy_version
+    """,
+    "They restore the previous state of a whole installation, project or environment, with its "
+    "protection.": """
+        deployments.actions.confirm_live_state deployments.actions.reinstate_environment
+        deployments.actions.unarchive_project
+    """,
+    "Authentication and global administration, which the guarantees assume to be trusted.": """
+        catalog.actions.issue_token catalog.actions.record_sign_in
+        catalog.actions.record_sign_in.record_failed_sign_in catalog.actions.record_sign_in.record_sign_out
+        catalog.actions.set_global_permissions catalog.actions.set_password
+        integrations.ci_identity.actions.create_trust.create_oidc_trust
+        integrations.ci_identity.actions.exchange_token.exchange_identity_token
+    """,
+    "They need a Kubernetes target or a custom evidence kind, which the model lacks. "
+    "tests/catalog/protection/ checks G3 for them.": """
+        deployments.actions.add_binding deployments.actions.remove_binding
+        releases.actions.save_evidence_kind
+    """,
+    "Model registries, cards and retraining. The model has only images; tests/models_registry/ "
+    "and tests/releases/duties/ cover these.": """
+        models_registry.actions.apply_alias_update.claim_alias_update
+        models_registry.actions.apply_alias_update.finish_alias_update
+        models_registry.actions.apply_alias_update.mark_alias_update_rejected
+        models_registry.actions.apply_alias_update.postpone_alias_update
+        models_registry.actions.change_registry
+        models_registry.actions.complete_version_import
+        models_registry.actions.complete_version_import.claim_version_import
+        models_registry.actions.complete_version_import.postpone_version_import
+        models_registry.actions.complete_version_import.renew_import_lease
+        models_registry.actions.confirm_version.abort_version_check
+        models_registry.actions.confirm_version.claim_version_check
+        models_registry.actions.confirm_version.finish_version_check
+        models_registry.actions.confirm_version.renew_version_check models_registry.actions.create_registry
+        models_registry.actions.expire_retraining
+        models_registry.actions.import_models.import_registered_models
+        models_registry.actions.import_models.rename_model
+        models_registry.actions.import_models.swap_model_names
+        models_registry.actions.import_versions models_registry.actions.lease.claim_sync_lease
+        models_registry.actions.lease.record_sync_failure models_registry.actions.lease.record_sync_success
+        models_registry.actions.lease.release_sync_lease models_registry.actions.lease.report_sync_progress
+        models_registry.actions.pop_sync_hints
+        models_registry.actions.purge_deliveries.purge_webhook_deliveries
+        models_registry.actions.receive_webhook.receive_mlflow_webhook
+        models_registry.actions.record_deletions.mark_model_deleted
+        models_registry.actions.record_deletions.mark_versions_deleted
+        models_registry.actions.request_retraining
+        models_registry.actions.request_retraining.open_retraining_request
+        models_registry.actions.request_sync models_registry.actions.resolve_finding.resolve_model_finding
+        models_registry.actions.retraining_progress.claim_retraining
+        models_registry.actions.retraining_progress.fail_retraining
+        models_registry.actions.retraining_progress.mark_start_unknown
+        models_registry.actions.retraining_progress.postpone_retraining
+        models_registry.actions.retraining_progress.record_call_attempt
+        models_registry.actions.retraining_progress.record_failed_attempt
+        models_registry.actions.retraining_progress.record_run_started
+        models_registry.actions.retraining_progress.record_run_status
+        models_registry.actions.set_trigger.update_retraining_trigger
+        models_registry.actions.set_trigger.create_trigger models_registry.actions.update_versions
+        models_registry.actions.verify_retraining_start models_registry.actions.withdraw_retraining
+        models_registry.actions.withdraw_retraining.withdraw_locked_retraining
+        releases.actions.import_card.import_model_card releases.actions.review_card.review_model_card
+        releases.actions.save_card.save_model_card
+    """,
+    "Secrets and outgoing messages, which clearance does not read. tests/isolation/ checks G8 for"
+    " them.": """
+        catalog.secrets.actions.create_secret_binding catalog.secrets.actions.revoke_secret_binding
+        integrations.git_providers.actions.add_repository
+        integrations.git_providers.actions.remove_repository
+        integrations.notifications.actions.confirm_subscription.confirm_subscription
+        integrations.notifications.actions.end_subscription.end_subscription
+        integrations.notifications.actions.queue_test_message
+        integrations.notifications.actions.resend_delivery
+        integrations.notifications.actions.set_preferences.set_notification_preferences
+        integrations.notifications.actions.subscribe
+        integrations.notifications.actions.update_subscription.update_subscription
+        releases.actions.calendar_feed.create_calendar_feed
+        releases.actions.calendar_feed.revoke_calendar_feed
+    """,
+    "Comments and reviews after the fact, which approve nothing.": """
+        releases.actions.comment.add_comment releases.actions.review_emergency
+    """,
+    "The audit log, its exports and privacy, which clearance does not read.": """
+        assurance.access.actions.decide.record_access_decisions
+        assurance.access.actions.open_review.open_access_review
+        assurance.access.actions.sign.sign_access_review assurance.actions.request_verification
+        assurance.actions.verify_log.run_log_verification
+        assurance.destinations.actions.create.create_destination
+        assurance.destinations.actions.dismiss.dismiss_dead_letters
+        assurance.destinations.actions.pause.pause_destination
+        assurance.destinations.actions.locking.lock_destination
+        assurance.destinations.actions.remove.remove_destination
+        assurance.destinations.actions.replay.replay_destination
+        assurance.destinations.actions.request_test.request_test_event
+        assurance.destinations.actions.resume.resume_destination
+        assurance.destinations.actions.retry.retry_dead_letters
+        assurance.destinations.actions.update.update_destination assurance.packs.request.request_pack
+        assurance.saved_views.actions.delete_view audit.actions.announce_key.announce_verifier_key
+        audit.actions.record_log_access
+        audit.actions.resolve_rejected.resolve_rejected_entries audit.recovery.reimport.reimport_entries
+        catalog.actions.confirm_erasure catalog.actions.download_erasure_receipt catalog.actions.erase_user
+        catalog.actions.place_legal_hold catalog.actions.release_legal_hold catalog.actions.request_erasure
+        catalog.actions.set_retention catalog.actions.withdraw_erasure
+    """,
+}

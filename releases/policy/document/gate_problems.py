@@ -71,7 +71,7 @@ def _check_vex(path: str, gate: Gate) -> Iterator[PolicyProblem]:
 
 def _check_non_expression_gate(path: str, gate: Gate) -> Iterator[PolicyProblem]:
     if gate.on_inconclusive is not InconclusiveReportAction.BLOCK:
-        message = "Only a gate with an expression can read an inconclusive report."
+        message = "To evaluate inconclusive reports, add an expression to this gate."
         yield PolicyProblem(f"{path}.on_inconclusive", message)
     implied_kind = "fairness" if gate.fairness else "sbom" if gate.licenses else None
     if gate.compare and gate.evidence:
