@@ -65,10 +65,10 @@ class PrivacyEvent(EventName):
         "audit.erased",
         "The personal data of {subject_id} was erased: {commitments} names and texts are no longer readable.",
     )
-    ERASURE_PROVEN = "audit.erasure_proven", "The receipt for the {object} was issued."
+    ERASURE_PROVEN = "audit.erasure_proven", "The receipt for {object} was issued."
     RECEIPT_DOWNLOADED = (
         "audit.erasure_receipt_downloaded",
-        "{actor} downloaded the receipt for the {object}.",
+        "{actor} downloaded the receipt for {object}.",
     )
     HOLD_PLACED = "audit.hold_placed", "{actor} placed a legal hold on {what}: {reason}"
     HOLD_LIFTED = "audit.hold_lifted", "{actor} removed the legal hold on {what}."

@@ -158,8 +158,8 @@ def _require_visible(permission: Permission, user: User, on: Project | Environme
     project = on.project if isinstance(on, Environment) else on
     if not has_permission(user, Permission.VIEW_PROJECT, project):
         raise NotPermitted(
-            f"You do not have permission to {PERMISSION_LABELS[permission]} in a project where you have no "
-            "role. Ask an administrator for access.",
+            f"You do not have permission to {PERMISSION_LABELS[permission]}, because you have "
+            "no role in the project. Ask an administrator for access.",
             extra={"permission": permission.codename},
         )
 

@@ -14,7 +14,7 @@ class AbsenceForm(forms.Form):
     """The start and end of an absence."""
 
     starts_at = MomentField(label="Start")
-    ends_at = MomentField(label="End", help_text="No reason is required.")
+    ends_at = MomentField(label="End")
 
 
 class DelegateForm(forms.Form):

@@ -99,7 +99,9 @@ class EnvironmentForm(forms.Form):
         choices=Tier, help_text="Policies and freezes can apply to environments by tier."
     )
     position = forms.IntegerField(
-        min_value=0, max_value=999, help_text="Position in the promotion order."
+        min_value=0,
+        max_value=999,
+        help_text="Position in the promotion order. If it is taken, the other environments shift.",
     )
 
 

@@ -252,7 +252,7 @@ class EnvironmentSettingsPage(FormPage, BaseEnvironmentPage):
         return {
             **super().get_context(),
             "title": f"Settings for {self.environment.name}",
-            "lead": "If the position is already taken, the other environments shift to make room.",
+            "lead": "Changes are recorded in the audit log.",
             "submit_label": "Save changes",
             "cancel_url": self.environment_url,
             "closing_form": ArchiveReasonForm(),

@@ -394,6 +394,6 @@ def _remarks(states: Sequence[DatasetVersion], reader: User, *, found_any: bool)
     known = DIGEST_ALGORITHMS[detect_digest_algorithm(states[0].digest)]
     if found_any and known.strength != STRONG:
         yield (
-            f"The digest is {known.label}, {known.guarantee}. Different content can have the "
+            f"Digest type: {known.label} ({known.guarantee}). Different content can have the "
             "same digest, so some of these results may not be affected."
         )

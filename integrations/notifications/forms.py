@@ -11,6 +11,13 @@ from integrations.notifications.models import MAX_ADDRESS_LENGTH, Frequency
 from integrations.notifications.registry import get_notification_types
 
 
+class _EnvironmentField(forms.ModelChoiceField):  # type: ignore[type-arg]  # not subscriptable at run time
+    """An environment choice field whose labels include the project."""
+
+    def label_from_instance(self, obj: Environment) -> str:
+        return f"{obj.project.name}, {obj.name}"
+
+
 class PreferencesForm(forms.Form):
     """A user's personal notification events and frequency."""
 
@@ -53,7 +60,7 @@ class SubscriptionForm(forms.Form):
     project = forms.ModelChoiceField(
         Project.objects.none(), label="Project", required=False, empty_label="All projects"
     )
-    environment = forms.ModelChoiceField(
+    environment = _EnvironmentField(
         Environment.objects.none(), required=False, empty_label="All environments"
     )
     events = forms.MultipleChoiceField(label="Events", widget=forms.CheckboxSelectMultiple)

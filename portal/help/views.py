@@ -30,7 +30,7 @@ class HelpPage(Page):
         query = self.request.GET.get("q", "").strip()[:200]
         return {
             "page": page,
-            "navigation": load_navigation().items(),
+            "manual_sections": load_navigation().items(),
             "crumbs": [("Help", page_url(INDEX))],
             "is_index": page.name == INDEX,
             "query": query,

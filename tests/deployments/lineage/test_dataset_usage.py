@@ -87,7 +87,8 @@ def test_mlflow_digest_matches_with_weak_digest_warning(scene):
     usage = get_usage(scene, "c4cf349b")
     assert names(usage) == [str(version)]
     assert (
-        "covers only the first rows. Different content can have the same digest" in usage.remarks[0]
+        "covers only the first rows). Different content can have the same digest"
+        in usage.remarks[0]
     )
     assert get_usage(scene, "delta:t@3").remarks == []
 

@@ -109,6 +109,13 @@ def test_navigation_marks_the_current_page_and_markers_are_hidden(world, as_):
 
 
 @pytest.mark.django_db
+def test_help_pages_keep_the_main_and_account_menus(world, as_):
+    html = as_("tom").get("/help/").content.decode()
+    assert 'href="/projects/"' in html
+    assert 'action="/accounts/logout/"' in html
+
+
+@pytest.mark.django_db
 def test_former_pages_redirect_to_existing_pages(world, as_):
     client = as_("tom")
     current_urls = {page.url for page in load_pages().values()}
