@@ -134,7 +134,7 @@ def _warn_auto_rollback(evaluation: ChangeRequestEvaluation) -> Iterator[str]:
     if evaluation.policy is not None and evaluation.policy.rolls_back_automatically:
         yield (
             "If this change fails verification after deployment to a cluster, Gatehouse "
-            "restores the previous state and submits a rollback request to keep it."
+            "restores the previous state and submits a rollback request for the previous release."
         )
 
 

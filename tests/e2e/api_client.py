@@ -13,6 +13,8 @@ class ApiClient:
             base_url=f"{server}/api/v1/",
             headers={"Authorization": f"Bearer {token}"},
             timeout=40,
+            # Below gunicorn's two seconds, so that no request races with the server closing the connection.
+            limits=httpx.Limits(keepalive_expiry=0.5),
         )
 
     def get(self, path: str, status: int = 200, **query: Any) -> Any:

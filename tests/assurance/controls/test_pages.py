@@ -47,7 +47,7 @@ def test_auditor_sees_controls_of_each_framework(world, username):
         .content.decode()
     )
     assert "A.8.32" in html
-    assert "Changes are managed" in html
+    assert "Change management" in html
     assert "Not covered" in client_for(username).get(reverse("audit:compliance")).content.decode()
 
 

@@ -99,10 +99,10 @@ def test_another_worker_resumes_after_any_step(payments, api, monkeypatch, step)
     version = payments.version()
     change_request = payments.request(version)
     module, name = {
-        "plan": (kubernetes.applying, "apply"),
-        "apply": (kubernetes.rolling_out, "roll_out"),
-        "roll_out": (kubernetes.verifying, "verify"),
-        "verify": (kubernetes.verifying, "summarize_verification"),
+        "plan": (kubernetes.apply_step, "apply"),
+        "apply": (kubernetes.rollout_step, "roll_out"),
+        "roll_out": (kubernetes.verify_step, "verify"),
+        "verify": (kubernetes.verify_step, "summarize_verification"),
     }[step]
 
     class KilledError(BaseException):

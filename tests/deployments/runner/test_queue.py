@@ -183,7 +183,7 @@ def test_worker_without_lease_does_not_change_cluster(payments, api, monkeypatch
         claim_deployment(change_request.number, worker="celery@awake")
         real(work, cluster, placements)
 
-    monkeypatch.setattr(executor.applying, "apply", apply_after_losing_lease)
+    monkeypatch.setattr(executor.apply_step, "apply", apply_after_losing_lease)
     run_deployment(change_request.number, worker="celery@asleep")
     assert not api.workload().exists
     assert Deployment.objects.get().worker == "celery@awake"
@@ -241,7 +241,7 @@ def test_interrupted_task_releases_lease_and_requeues(
 
     change_request = payments.request()
     with monkeypatch.context() as patched:
-        patched.setattr(kubernetes.rolling_out, "roll_out", interrupted)
+        patched.setattr(kubernetes.rollout_step, "roll_out", interrupted)
         with (
             django_capture_on_commit_callbacks(execute=True),
             nullcontext() if signal is SoftTimeLimitExceeded else pytest.raises(signal),
@@ -260,7 +260,7 @@ def test_database_outage_leaves_lease_to_expire(payments, api, monkeypatch):
 
     change_request = payments.request()
     with monkeypatch.context() as patched:
-        patched.setattr(kubernetes.rolling_out, "roll_out", lose_database)
+        patched.setattr(kubernetes.rollout_step, "roll_out", lose_database)
         with pytest.raises(OperationalError):
             run(change_request)
     deployment = Deployment.objects.get()

@@ -110,14 +110,14 @@ def test_workload_scaled_to_zero_fails_verification(ground, api):
 
 
 def test_concurrent_change_by_another_manager_is_reported_and_kept(payments, api, monkeypatch):
-    real = executor.rolling_out.roll_out
+    real = executor.rollout_step.roll_out
 
     def roll_out_after_helm_change(*args):
         api.kubectl_apply("api", "registry.example.com/payments-api:hotfix", manager="helm")
         real(*args)
 
     run(payments.request())
-    monkeypatch.setattr(executor.rolling_out, "roll_out", roll_out_after_helm_change)
+    monkeypatch.setattr(executor.rollout_step, "roll_out", roll_out_after_helm_change)
     change_request = payments.request()
     deployment = run(change_request)
     assert change_request.state == "failed"
