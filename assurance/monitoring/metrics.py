@@ -95,7 +95,9 @@ def _collect_samples() -> Iterator[MetricSample]:
 def _collect_tree_samples() -> Iterator[MetricSample]:
     tree = Tree.objects.get()
     yield MetricSample("audit_tree_size", "Entries in the tree.", tree.size)
-    yield MetricSample("audit_pending", "Events not yet added to the transparency log.", Pending.objects.count())
+    yield MetricSample(
+        "audit_pending", "Events not yet added to the transparency log.", Pending.objects.count()
+    )
     oldest = get_oldest_pending_time()
     lag = max((timezone.now() - oldest).total_seconds(), 0) if oldest else 0
     yield MetricSample("audit_seal_lag_seconds", "Age of the oldest unsealed event.", lag)
