@@ -21,7 +21,7 @@ THIRD_PARTY_VARIABLES = re.compile(
 def get_read_variables():
     """Return the variables that the settings modules and the audit log services read."""
     call = re.compile(
-        r"""\b(?:env_(?:str|bool|int|list|choice)|read_variable)\(\s*"([A-Z0-9_]+)\""""
+        r"""\b(?:env_(?:str|bool|int|list|choice)|read_environment_variable)\(\s*"([A-Z0-9_]+)\""""
     )
     names = {name for path in SOURCE_FILES for name in call.findall(path.read_text())}
     return names | {"DJANGO_SETTINGS_MODULE"}
