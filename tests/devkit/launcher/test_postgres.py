@@ -102,8 +102,8 @@ def test_second_server_on_same_data_is_rejected(layout, server, start, monkeypat
     first = start()
     command = (
         "from pathlib import Path; from devkit.launcher import serve_postgres as s;"
-        "from devkit.launcher.layout import Layout; s._LOCK_TIMEOUT_SECONDS = 0.3;"
-        f"s.serve_postgres(Layout(Path({str(layout.home)!r})))"
+        "from devkit.launcher.layout import InstallationPaths; s._LOCK_TIMEOUT_SECONDS = 0.3;"
+        f"s.serve_postgres(InstallationPaths(Path({str(layout.home)!r})))"
     )
     second = subprocess.run(
         [sys.executable, "-c", command], cwd=ROOT, capture_output=True, text=True, check=False
