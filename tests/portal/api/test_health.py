@@ -32,7 +32,7 @@ def test_readiness_passes_with_all_dependencies(client, live_worker):
 def test_workers_are_pinged_at_most_every_five_seconds(monkeypatch):
     pings = []
     worker = health.WorkerCheck()
-    monkeypatch.setattr(worker, "_ask", lambda: pings.append(1) or "ok")
+    monkeypatch.setattr(worker, "_ping", lambda: pings.append(1) or "ok")
     assert [worker() for _ in range(3)] == ["ok"] * 3
     assert len(pings) == 1
     later = time.monotonic() + 6
