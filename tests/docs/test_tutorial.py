@@ -11,6 +11,7 @@ The test reads its steps from the page:
 import os
 import re
 import subprocess
+import tempfile
 from pathlib import Path
 
 import pytest
@@ -117,7 +118,14 @@ def port():
 
 
 @pytest.fixture
-def reader(browser, tmp_path, port):
+def directory():
+    """A short path: `tmp_path` is too long for the launcher's Unix sockets under pytest-xdist."""
+    with tempfile.TemporaryDirectory(prefix="gh-") as path:
+        yield Path(path)
+
+
+@pytest.fixture
+def reader(browser, directory, port):
     context = browser.new_context(
         viewport={"width": 1440, "height": 900},
         color_scheme="light",
@@ -125,7 +133,7 @@ def reader(browser, tmp_path, port):
         timezone_id="UTC",
     )
     context.set_default_timeout(90_000)
-    reader = Reader(context.new_page(), tmp_path, port)
+    reader = Reader(context.new_page(), directory, port)
     yield reader
     context.close()
     reader.close()
