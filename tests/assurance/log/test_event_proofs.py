@@ -120,7 +120,7 @@ def test_checkpoint_signed_by_unknown_key_is_not_trusted(log):
 
 def test_unreadable_witness_policy_is_reported(log, settings):
     settings.WITNESS_POLICY_FILE = str(log.root / "nothing")
-    assert "The witness policy" in verify_event(event_at(7)).failures[0]
+    assert "Cannot load the witness policy" in verify_event(event_at(7)).failures[0]
 
 
 def test_unreadable_tiles_are_an_error(log):

@@ -69,7 +69,7 @@ def test_proof_of_unsealed_event_returns_409_with_retry_after(world, log):
         prepare()
         response = world.as_("audrey").get(f"/api/v1/audit/events/{waiting.uid}/proof")
         assert response.status_code == 409
-        assert "about a second" in response.json()["detail"]
+        assert "not yet covered by a signed checkpoint" in response.json()["detail"]
         assert response["Retry-After"] == "1"
     log.sign()
     assert world.as_("audrey").get(f"/api/v1/audit/events/{waiting.uid}/proof").status_code == 200
