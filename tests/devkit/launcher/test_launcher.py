@@ -10,11 +10,14 @@ import sys
 import time
 import urllib.request
 from dataclasses import dataclass, field
+from http.client import HTTPException
 from pathlib import Path
+from xmlrpc.client import Fault, ServerProxy
 
 import psutil
 import psycopg
 import pytest
+from supervisor.xmlrpc import SupervisorTransport
 
 from devkit.launcher import processes
 from devkit.launcher.environment import DATABASE_NAME, embedded_postgres, read_env_file
@@ -24,26 +27,15 @@ from tests.support import database
 from tests.support.audit_log import insert
 from tests.support.wait import wait_for
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(400)]
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
 RUN = [sys.executable, "-m", "devkit.launcher", "run"]
-# A substring that identifies each process in its command line.
-MARKERS = {
-    "postgres": "bin/postgres",
-    "valkey": "valkey-server",
-    "web": "gunicorn",
-    "worker": " worker ",
-    "beat": " beat ",
-    "cluster": "sandbox_cluster",
-    "sequencer": "audit.sequencer",
-    "signer": "audit.signer",
-    "courier": "portal.manage courier",
-    "witness": "audit.witness",
-    "streamer": "portal.manage streamer",
-    "notifier": "portal.manage notifier",
-    "watcher": "portal.manage watcher",
-}
-NAMES = MARKERS.keys()
+NAMES = {
+    "postgres", "valkey", "web", "worker", "beat", "cluster", "sequencer", "signer", "courier",
+    "witness", "streamer", "notifier", "watcher",
+}  # fmt: skip
+STARTUP_SECONDS = 240
+"""Also applies to restarts, when all processes load Django at once on a busy machine."""
 
 
 @dataclass
@@ -67,6 +59,8 @@ class Launch:
                 cwd=ROOT,
                 env=environment
                 | {"GATEHOUSE_HOME": str(self.layout.home)}
+                # Start the same processes whether or not MLflow is installed in this checkout.
+                | {"MLFLOW_PYTHON": str(self.layout.home / "not-installed")}
                 | self.extra_environment,
                 stdin=subprocess.DEVNULL,
                 stdout=out,
@@ -78,7 +72,9 @@ class Launch:
 
     def start_until_ready(self) -> subprocess.Popen:
         process = self.start()
-        wait_for(lambda: "is ready after" in self.output or process.poll() is not None, 180)
+        wait_for(
+            lambda: "is ready after" in self.output or process.poll() is not None, STARTUP_SECONDS
+        )
         assert process.poll() is None, self.output
         return process
 
@@ -93,20 +89,24 @@ class Launch:
         return False
 
     def pids(self) -> dict[str, int]:
-        """Return the PIDs of the supervised processes by name."""
-        text = (self.layout.home / "supervisord.pid").read_text()
-        children = []
-        with contextlib.suppress(psutil.Error):
-            children = psutil.Process(int(text)).children()
-        pids = {}
-        for child in children:
-            # Skip a child that has just exited.
-            with contextlib.suppress(psutil.Error):
-                command_line = " ".join(child.cmdline())
-                pids |= {
-                    name: child.pid for name, marker in MARKERS.items() if marker in command_line
-                }
-        return pids
+        """Return the PIDs of the running supervised processes by name."""
+        transport = SupervisorTransport(None, None, f"unix://{self.layout.sockets}/supervisor.sock")
+        with contextlib.suppress(OSError, HTTPException, Fault):  # supervisord is restarting
+            programs = ServerProxy("http://127.0.0.1", transport).supervisor.getAllProcessInfo()
+            return {
+                item["name"]: item["pid"] for item in programs if item["statename"] == "RUNNING"
+            }
+        return {}
+
+    def wait_until_running(self, names=NAMES, killed=()) -> dict[str, int]:
+        """Wait until exactly ``names`` run, none of them with a PID in ``killed``."""
+
+        def get_pids():
+            pids = self.pids()
+            is_running = pids.keys() == names and set(pids.values()).isdisjoint(killed)
+            return is_running and self.is_live() and pids
+
+        return wait_for(get_pids, STARTUP_SECONDS, every=0.5)
 
     def find_leftovers(self) -> list[psutil.Process]:
         return processes.find_leftovers(self.layout, embedded_postgres(self.layout))
@@ -129,20 +129,15 @@ def launch(home, tmp_path):
     processes.terminate_all(launch.find_leftovers())
 
 
-def all_restarted(before: dict[str, int], now: dict[str, int]) -> bool:
-    return now.keys() == NAMES and all(now[name] != before[name] for name in NAMES)
-
-
 def test_all_processes_start_restart_and_stop_cleanly(launch):
     process = launch.start_until_ready()
     assert launch.is_live()
-    assert launch.pids().keys() == NAMES
     # Each killed process is restarted.
-    before = launch.pids()
+    before = launch.wait_until_running()
     # Kill the servers last, because some processes exit when they lose one.
     for name in sorted(NAMES, key={"postgres", "valkey"}.__contains__):
         os.kill(before[name], signal.SIGKILL)
-    wait_for(lambda: all_restarted(before, launch.pids()) and launch.is_live(), 60)
+    launch.wait_until_running(killed=before.values())
     # A second launcher reports the first one's URL.
     other = Launch(launch.layout, free_port(), launch.out.with_name("other"))
     assert other.start().wait(timeout=60) == 1
@@ -158,15 +153,13 @@ def test_all_processes_start_restart_and_stop_cleanly(launch):
 
 def test_next_start_cleans_up_killed_run_and_keeps_data(launch):
     process = launch.start_until_ready()
+    before = launch.wait_until_running()
     url = read_env_file(launch.layout.environment)["DATABASE_OWNER_URL"]
     with psycopg.connect(url, autocommit=True) as connection:
         connection.execute("CREATE TABLE kept AS SELECT 42 AS answer")
         process.kill()
     process.wait()
-    leftovers = [" ".join(item.cmdline()) for item in launch.find_leftovers()]
-    assert [
-        name for name, marker in MARKERS.items() if not any(marker in item for item in leftovers)
-    ] == []
+    assert set(before.values()) <= {item.pid for item in launch.find_leftovers()}
     again = launch.start_until_ready()
     assert "an earlier run was killed" in launch.output
     with psycopg.connect(
@@ -174,9 +167,10 @@ def test_next_start_cleans_up_killed_run_and_keeps_data(launch):
     ) as connection:
         assert connection.execute("SELECT answer FROM kept").fetchone() == (42,)
     # The launcher also recovers when the supervisor is killed.
+    before = launch.wait_until_running()
     os.kill(int((launch.layout.home / "supervisord.pid").read_text()), signal.SIGKILL)
     wait_for(lambda: "the supervisor died" in launch.output, 30)
-    wait_for(lambda: launch.pids().keys() == NAMES and launch.is_live(), 90)
+    launch.wait_until_running(killed=before.values())
     again.terminate()
     assert again.wait(timeout=60) == 0
     assert launch.find_leftovers() == []
@@ -236,8 +230,7 @@ def test_external_database_and_broker_replace_embedded_ones(django_db_setup, lau
         "CACHE_URL": f"{os.environ['TEST_VALKEY_URL']}/63",
     }
     process = launch.start_until_ready()
-    wait_for(lambda: launch.pids().keys() == NAMES - {"postgres", "valkey"}, 30)
-    assert launch.is_live()
+    launch.wait_until_running(NAMES - {"postgres", "valkey"})
     assert not (launch.layout.home / "postgres").exists()
     process.terminate()
     assert process.wait(timeout=60) == 0
