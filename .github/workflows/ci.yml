@@ -28,3 +28,5 @@ jobs:
         with:
           init-shell: none
       - run: .ci/run
+        env:
+          PYTHON: python3
