@@ -2,7 +2,8 @@
 
 A full run takes twenty minutes. `make bench ARGS=--quick` takes one minute with a tenth of the
 data, and `make bench ARGS="verdict reads"` runs only the named benchmarks. ``--size`` and
-``--entries`` set the amount of data.
+``--entries`` set the amount of data. ``--projects 1000`` runs the portfolio benchmarks with that many
+projects.
 """
 
 import argparse
@@ -31,10 +32,12 @@ _AUDIT_LOG_BENCHMARKS = (
     "exports",
 )
 """Audit log benchmarks, which need no web server. ``packs`` must run before the log is filled."""
+_PORTFOLIO_BENCHMARKS = ("portfolio", "inventory", "controls")
+"""Benchmarks of pages that span all projects. They work with any number of projects."""
 BENCHMARKS = (
     "verdict", "reads", "writes", "permissions", "pages", "calendar", "carry_out", "worker", "models",
     "server", "watching", "messages", "replay", "gates", "rollouts", "readers",
-    *_AUDIT_LOG_BENCHMARKS,
+    *_PORTFOLIO_BENCHMARKS, *_AUDIT_LOG_BENCHMARKS,
 )  # fmt: skip
 _QUICK_BENCHMARKS = (*BENCHMARKS[:5], "events")
 """The benchmarks that need no worker, which would take longer to start than to measure."""
@@ -55,8 +58,15 @@ def main() -> None:
     parser.add_argument(
         "--entries", type=int, help=f"number of audit log entries (default: {_DEFAULT_ENTRIES})"
     )
+    parser.add_argument(
+        "--projects", type=int, help="number of projects, for the portfolio benchmarks only"
+    )
     options = parser.parse_args()
     names = options.benchmarks or (_QUICK_BENCHMARKS if options.quick else BENCHMARKS)
+    if options.projects:
+        names = options.benchmarks or _PORTFOLIO_BENCHMARKS
+        if not set(names) <= set(_PORTFOLIO_BENCHMARKS):
+            parser.error(f"--projects applies only to: {', '.join(_PORTFOLIO_BENCHMARKS)}")
     if unknown := [name for name in names if name not in BENCHMARKS]:
         parser.error(
             f"unknown benchmark {', '.join(unknown)}; choose from: {', '.join(BENCHMARKS)}"
@@ -88,7 +98,7 @@ def _set_up(host: Machine, options: argparse.Namespace, *, serving: bool) -> Ben
     divisor = 10 if options.quick else 1
     size = options.size or _DEFAULT_SIZE // divisor
     with _report_progress(f"loading {size:,} change requests"):
-        dataset = load_dataset(host, size)
+        dataset = load_dataset(host, size, options.projects)
         start_database(host)
     ours = small = baseline = 0
     if serving:

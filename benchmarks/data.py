@@ -29,14 +29,19 @@ class Dataset:
     """The dataset's size, and the plaintext tokens and session keys of its users."""
 
     size: int
+    projects: int
     tokens: Mapping[str, str]
     sessions: Mapping[str, str]
     baseline_token: str
     baseline_session: str
 
 
-def load_dataset(machine: Machine, size: int) -> Dataset:
-    """Load ``size`` change requests into the main database and a tenth of them into the small one."""
+def load_dataset(machine: Machine, size: int, projects: int | None = None) -> Dataset:
+    """Load ``size`` change requests into the main database and a tenth of them into the small one.
+
+    By default, both have the same projects. With ``projects``, the small one has a tenth of those
+    too, and `AWAITING` and `DEPLOYED` do not apply.
+    """
     with run_fast_database(machine):
         machine.postgres.prepare(DATABASE)
         machine.manage("migrate", "--verbosity", "0")
@@ -44,11 +49,14 @@ def load_dataset(machine: Machine, size: int) -> Dataset:
             "migrate", "--verbosity", "0", "--run-syncdb",
             DJANGO_SETTINGS_MODULE="benchmarks.baseline.settings",
         )  # fmt: skip
-        seeded = _run_seed(machine, "benchmarks.seed", "benchmarks.settings")
+        seeded = _run_seed(
+            machine, "benchmarks.seed", "benchmarks.settings", 1, _count_first_projects(projects)
+        )
         baseline = _run_seed(machine, "benchmarks.baseline.seed", "benchmarks.baseline.settings")
-        _multiply(machine, seeded["pattern"], size)
+        _multiply(machine, seeded["pattern"], size, projects)
     return Dataset(
         size=size,
+        projects=projects or PROJECTS,
         tokens=seeded["tokens"],
         sessions=seeded["sessions"],
         baseline_token=baseline["token"],
@@ -56,35 +64,49 @@ def load_dataset(machine: Machine, size: int) -> Dataset:
     )
 
 
-def _run_seed(machine: Machine, module: str, settings: str) -> dict[str, Any]:
+def _run_seed(machine: Machine, module: str, settings: str, *arguments: int) -> dict[str, Any]:
     """Run a seed module and return the JSON that it prints."""
     environment = os.environ | machine.environment(DJANGO_SETTINGS_MODULE=settings)
     result = subprocess.run(
-        [sys.executable, "-m", module],
+        [sys.executable, "-m", module, *map(str, arguments)],
         cwd=ROOT, env=environment, check=True, stdout=subprocess.PIPE,
     )  # fmt: skip
     output: dict[str, Any] = json.loads(result.stdout)
     return output
 
 
-def _multiply(machine: Machine, pattern: int, size: int) -> None:
-    _copy_range(machine, DATABASE, pattern, 1, size // 10)
+def _multiply(machine: Machine, pattern: int, size: int, projects: int | None) -> None:
+    tenth, first_projects = size // 10, _count_first_projects(projects)
+    layout = {"projects": first_projects, "skipped_projects": 0, "skipped_changes": 0}
+    _copy_range(machine, pattern=pattern, first=1, last=tenth, **layout)
     with machine.postgres.superuser() as superuser:
         copy = sql.SQL("CREATE DATABASE {} TEMPLATE {} OWNER gatehouse_owner")
         superuser.execute(copy.format(sql.Identifier(SMALL_DATABASE), sql.Identifier(DATABASE)))
-    _copy_range(machine, DATABASE, pattern, size // 10 + 1, size)
+    if projects:
+        _run_seed(machine, "benchmarks.seed", "benchmarks.settings", first_projects + 1, projects)
+        layout = {
+            "projects": projects - first_projects,
+            "skipped_projects": first_projects,
+            "skipped_changes": tenth,
+        }
+    _copy_range(machine, pattern=pattern, first=tenth + 1, last=size, **layout)
     for database in (DATABASE, SMALL_DATABASE):
         with machine.postgres.superuser(database) as superuser:
             superuser.execute("VACUUM ANALYZE")
 
 
-def _copy_range(machine: Machine, database: str, pattern: int, first: int, last: int) -> None:
-    with psycopg.connect(machine.postgres.url("postgres", database)) as superuser:
-        for name, value in (("first", first), ("last", last), ("pattern", pattern)):
-            superuser.execute(f"SET bench.{name} = {value:d}")
-        superuser.execute((_HERE / "data.sql").read_bytes())
+def _count_first_projects(projects: int | None) -> int:
+    """Return the number of projects in the small database."""
+    return projects // 10 if projects else PROJECTS
 
 
-def read_projects_sql() -> bytes:
-    """Return the SQL that creates the projects."""
-    return (_HERE / "projects.sql").read_bytes()
+def _copy_range(machine: Machine, **variables: int) -> None:
+    with psycopg.connect(machine.postgres.url("postgres", DATABASE)) as superuser:
+        run_sql(superuser, "data.sql", **variables)
+
+
+def run_sql(connection: psycopg.Connection, file_name: str, **variables: int) -> None:
+    """Run an SQL file of this package, which reads ``variables`` as ``bench.<name>`` settings."""
+    for name, value in variables.items():
+        connection.execute(f"SET bench.{name} = {value:d}")
+    connection.execute((_HERE / file_name).read_bytes())

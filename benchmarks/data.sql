@@ -1,14 +1,16 @@
 -- Generate a long history by copying one change request that was created through the actions.
 -- A superuser runs this in batches: bench.first to bench.last are the numbers to create, and bench.pattern
--- is the change request to copy. Rows are copied whole, so they keep every column of the model.
+-- is the change request to copy. They are spread over bench.projects projects, skipping the first
+-- bench.skipped_projects, which own the first bench.skipped_changes requests.
+-- Rows are copied whole, so they keep every column of the model.
 
 SET session_replication_role = replica;  -- skip foreign keys and deferred triggers; the rows are valid by construction
 ALTER TABLE audit_event DISABLE TRIGGER audit_event_is_composed_here;
 
 CREATE TEMP TABLE part AS
-SELECT n, 1000 + n AS id, 1000 + 1 + (n - 1) % 200 AS project,
-       -- Each round of 200 covers every project once. Rounds alternate between the environments.
-       2 * (1000 + 1 + (n - 1) % 200) + ((n - 1) / 200) % 2 AS environment,
+SELECT n, 1000 + n AS id, project,
+       -- Each generation covers every project once. Generations alternate between the environments.
+       2 * project + generation % 2 AS environment,
        CASE WHEN generation = 1 THEN 'awaiting_approval'
             WHEN generation = 2 THEN 'blocked'
             WHEN generation % 20 = 7 THEN 'failed'
@@ -16,8 +18,11 @@ SELECT n, 1000 + n AS id, 1000 + 1 + (n - 1) % 200 AS project,
             ELSE 'deployed' END AS state,
        now() - interval '1 minute' * (100001 - n) AS at,
        'sha256:' || encode(sha256(('release ' || n)::bytea), 'hex') AS digest
-FROM (SELECT n, (n - 1) / 200 AS generation
-      FROM generate_series(current_setting('bench.first')::int, current_setting('bench.last')::int) n) numbers;
+FROM generate_series(current_setting('bench.first')::int, current_setting('bench.last')::int) n,
+LATERAL (SELECT n - 1 - current_setting('bench.skipped_changes')::int AS place,
+                current_setting('bench.projects')::int AS projects) layout,
+LATERAL (SELECT place / projects AS generation,
+                1001 + current_setting('bench.skipped_projects')::int + place % projects AS project) numbers;
 ANALYZE part;
 
 CREATE TEMP TABLE pattern AS

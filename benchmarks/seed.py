@@ -1,6 +1,7 @@
 """Create users, a policy and one change request through the actions.
 
-Prints the users' tokens and session keys as JSON.
+Usage: ``python -m benchmarks.seed FIRST LAST``, the numbers of the projects to create. If FIRST is 1,
+also creates the users and prints their tokens and session keys as JSON.
 """
 
 import io
@@ -20,7 +21,7 @@ from django.contrib.auth import BACKEND_SESSION_KEY, HASH_SESSION_KEY, SESSION_K
 from django.contrib.sessions.backends.cached_db import SessionStore  # noqa: E402 -- Django has to be set up first
 from django.db import transaction  # noqa: E402 -- Django has to be set up first
 
-from benchmarks.data import read_projects_sql  # noqa: E402 -- Django has to be set up first
+from benchmarks.data import run_sql  # noqa: E402 -- Django has to be set up first
 from catalog.grants import sync_grants  # noqa: E402 -- Django has to be set up first
 from catalog.models import Project, User  # noqa: E402 -- Django has to be set up first
 from devkit.demo.policies import POLICY_DOCUMENTS  # noqa: E402 -- Django has to be set up first
@@ -43,8 +44,13 @@ def main() -> None:
     """Create the data and print the credentials."""
     # No worker is running, so warnings about unqueued tasks are expected.
     logging.disable(logging.WARNING)
+    first, last = map(int, sys.argv[1:])
+    if first > 1:
+        _create_projects(first, last)
+        sys.stdout.write("{}")
+        return
     request = _create_template_request()
-    _create_projects()
+    _create_projects(first, last)
     users = {name: User.objects.get(username=name) for name in USERNAMES}
     output: dict[str, Any] = {
         "pattern": request.number,
@@ -91,12 +97,12 @@ def _approve_as(request: ChangeRequest, username: str) -> None:
     )
 
 
-def _create_projects() -> None:
+def _create_projects(first: int, last: int) -> None:
     owner = os.environ["DATABASE_URL"].replace("//gatehouse_app@", "//postgres@")
     with psycopg.connect(owner) as superuser:
-        superuser.execute(read_projects_sql())
+        run_sql(superuser, "projects.sql", first=first, last=last)
     with transaction.atomic():
-        sync_grants(*Project.objects.filter(pk__gt=1000))
+        sync_grants(*Project.objects.filter(pk__gte=1000 + first))
 
 
 def create_session(user: Any, store: Callable[[], Any] = SessionStore) -> str:
