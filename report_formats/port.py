@@ -1,10 +1,11 @@
 """The minimal interface of an evidence parser."""
 
 from collections.abc import Collection, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import BinaryIO, Protocol, TypeAlias
 
 from common.canonical import Json
+from report_formats.inventory import Inventory
 from report_formats.outcomes import EvidenceOutcome
 
 Facts: TypeAlias = Mapping[str, Json]
@@ -28,6 +29,7 @@ class Parsed:
         tools: the programs that wrote the report (for VEX, the authors); empty if unknown.
         subjects: the items checked, such as a directory or resource addresses; empty if unknown.
             A report replaces another only if tools and subjects match.
+        inventory: all packages and vulnerabilities that the report lists.
     """
 
     outcome: EvidenceOutcome
@@ -40,6 +42,7 @@ class Parsed:
     also: tuple[str, ...] = ()
     tools: Collection[str] = ()
     subjects: Collection[str] = ()
+    inventory: Inventory = field(default_factory=Inventory, repr=False, compare=False)
 
 
 class Parser(Protocol):

@@ -11,6 +11,7 @@ from typing import BinaryIO, Final, TypeAlias, cast
 
 from releases.evidence.storage import hash_stream
 from report_formats.errors import EvidenceRefused, EvidenceRejected
+from report_formats.inventory import Inventory
 from report_formats.kind import Kind
 from report_formats.port import Parsed
 
@@ -58,6 +59,10 @@ def parse_report_files(
         holds_secrets=any(part.holds_secrets for part in parsed),
         tools={tool for report in parsed for tool in report.tools},
         subjects={subject for report in parsed for subject in report.subjects},
+        inventory=Inventory(
+            [package for report in parsed for package in report.inventory.packages],
+            [finding for report in parsed for finding in report.inventory.findings],
+        ),
     )
     if others:
         raise EvidenceRejected(

@@ -9,9 +9,11 @@ from catalog.models import ArtifactVersion, User
 from releases.audit_events import ReleaseEvent
 from releases.changes.queue import enqueue_version_recheck
 from releases.changes.reevaluation import mark_for_evaluation
+from releases.evidence.indexing import index_report, remove_from_index
 from releases.evidence.replacement import SINGLE_UPLOAD, UploadMetadata, replace_earlier_reports
 from releases.models import Evidence, Release, ReleaseItem, ReportNameSource
 from releases.models.evidence import MAX_REPORT_NAME_LENGTH
+from releases.models.inventory import INDEXED_KINDS
 from report_formats.port import Parsed
 
 
@@ -32,6 +34,9 @@ def record_evidence(
         )
     evidence.save(force_insert=True)
     replaced = [report.pk for report in replace_earlier_reports(evidence, parsed, upload)]
+    if evidence.kind in INDEXED_KINDS:
+        index_report(evidence, parsed.inventory)
+        remove_from_index(replaced)
     signers = [signature["trust"] for signature in evidence.signatures]
     signed: dict[str, Any] = {"signed_by": signers} if signers else {}
     record(

@@ -14,6 +14,7 @@ from report_formats.facts.licenses import (
     is_spdx_license,
 )
 from report_formats.gate_presets import Preset
+from report_formats.inventory import Inventory, ListedPackage
 from report_formats.kind import (
     Kind,
     as_list,
@@ -29,6 +30,7 @@ from report_formats.parsing.json_or_xml import read_document
 from report_formats.port import Facts, Parsed
 from report_formats.readers.sbom import cyclonedx, is_bom, read_bom
 from report_formats.readers.sbom.base import Bom, Component
+from report_formats.readers.vulnerabilities.cyclonedx import READER as CYCLONEDX_SCAN
 from report_formats.sniffing import ReportPreview
 
 MAX_REPORT_BYTES: Final = 32 * 1024 * 1024
@@ -115,6 +117,10 @@ class Sbom(Kind):
             about=bom.about,
             subjects=(strip_tag_and_digest(bom.name),) if bom.name else (),
             also=("vulnerabilities",) if bom.vulnerabilities else (),
+            inventory=Inventory(
+                [ListedPackage(entry.name, entry.version, entry.purl) for entry in bom.components],
+                CYCLONEDX_SCAN.read(document).list_findings() if bom.vulnerabilities else (),
+            ),
         )
 
     def together(self, reports: Sequence[Parsed]) -> Sequence[Parsed]:

@@ -8,6 +8,7 @@ from common.canonical import Json
 from report_formats.errors import EvidenceRejected
 from report_formats.facts.severity import SEVERITIES, parse_severity
 from report_formats.gate_presets import Preset
+from report_formats.inventory import Inventory
 from report_formats.kind import (
     Kind,
     Row,
@@ -142,6 +143,7 @@ class Vulnerabilities(Kind):
             also=scan.also,
             tools=(scan.tool,),
             subjects=scan.subjects,
+            inventory=Inventory(findings=scan.list_findings()),
         )
 
     def together(self, reports: Sequence[Parsed]) -> Sequence[Parsed]:

@@ -4,6 +4,7 @@ The hidden project is created first, so its objects have the lowest primary keys
 """
 
 import io
+import json
 from dataclasses import dataclass
 from datetime import timedelta
 from uuid import uuid4
@@ -91,6 +92,7 @@ URL = f"https://{MARKER}.example.com"
 
 NEIGHBOR = "lending"
 SHARED_DIGEST = factories.digest("a base image that both projects ship")
+SHARED_CVE = "CVE-2021-44228"
 SHARED_DATA = f"md5:{ONE}"
 
 
@@ -145,6 +147,13 @@ def create_marked_release(world, label, report=PASSED, **fields):
     version = factories.version(world.project, ARTIFACT, label, commits=commits, **fields)
     stream = io.BytesIO(report.replace(b'classname="t"', f'classname="{MARKER}"'.encode()))
     add_evidence(version, kind="junit", stream=stream, file_name=f"{MARKER}.xml", by=world.priya)
+    package = {"bom-ref": "1", "name": f"shared-{MARKER}", "version": f"1.0-{MARKER}"}
+    finding = {"id": SHARED_CVE, "references": [{"id": MARKER}], "affects": [{"ref": "1"}]}
+    bom = {"bomFormat": "CycloneDX", "components": [package], "vulnerabilities": [finding]}
+    for kind in ("sbom", "vulnerabilities"):
+        add_evidence(
+            version, kind=kind, stream=io.BytesIO(json.dumps(bom).encode()), by=world.priya
+        )
     return create_release(
         world.project,
         version=label,

@@ -6,6 +6,7 @@ from typing import NamedTuple
 
 from common.canonical import Json
 from report_formats.facts.severity import parse_severity
+from report_formats.inventory import ListedFinding, ListedPackage
 
 UNKNOWN_SEVERITY = "unknown"
 """The severity of a finding with no rating or score. It is not the same as `low`."""
@@ -17,6 +18,8 @@ class PackageFinding(NamedTuple):
     Attributes:
         is_exploited: whether the scanner lists it as exploited in the wild.
         epss: probability of exploitation within 30 days, from 0 to 1.
+        other_ids: further aliases, which only the inventory uses.
+        ecosystem: the package URL type, for formats that have no package URL.
     """
 
     id: str
@@ -29,6 +32,8 @@ class PackageFinding(NamedTuple):
     fixed_in: str = ""
     is_exploited: bool = False
     epss: float | None = None
+    other_ids: tuple[str, ...] = ()
+    ecosystem: str = ""
 
 
 @dataclass(slots=True)
@@ -47,6 +52,8 @@ class VulnerabilityScan:
         secrets: number of secrets found in files; None if the scanner does not look for them.
         also: other kinds that can read the same report.
         about: digests of the scanned image.
+        ignored: the findings that the scanner ignored, if the format lists them.
+        ecosystem: the package URL type of all packages, for scanners of a single ecosystem.
     """
 
     tool: str
@@ -63,6 +70,29 @@ class VulnerabilityScan:
     about: tuple[str, ...] = ()
     secrets: int | None = None
     also: tuple[str, ...] = ()
+    ignored: Sequence[PackageFinding] = ()
+    ecosystem: str = ""
+
+    def list_findings(self) -> list[ListedFinding]:
+        """Return all findings for the inventory, including ignored ones."""
+        return [
+            ListedFinding(
+                finding.id,
+                ListedPackage(
+                    finding.package,
+                    finding.version,
+                    finding.purl,
+                    finding.ecosystem or self.ecosystem,
+                ),
+                finding.severity,
+                (*finding.aliases, *finding.other_ids),
+                finding.fixed_in,
+                finding.is_exploited,
+                is_ignored,
+            )
+            for findings, is_ignored in ((self.findings, False), (self.ignored, True))
+            for finding in findings
+        ]
 
 
 @dataclass(frozen=True, slots=True)

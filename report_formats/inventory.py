@@ -1,0 +1,40 @@
+"""The complete package and vulnerability lists of a report. Stored facts keep only the first entries."""
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+
+class ListedPackage(NamedTuple):
+    """A package that a report names.
+
+    Attributes:
+        ecosystem: the package URL type, for formats that have no package URL.
+    """
+
+    name: str
+    version: str = ""
+    purl: str = ""
+    ecosystem: str = ""
+
+
+class ListedFinding(NamedTuple):
+    """A vulnerability in a package.
+
+    Attributes:
+        is_ignored: whether the scanner's own rules suppress it.
+    """
+
+    id: str
+    package: ListedPackage
+    severity: str
+    aliases: tuple[str, ...] = ()
+    fixed_in: str = ""
+    is_exploited: bool = False
+    is_ignored: bool = False
+
+
+class Inventory(NamedTuple):
+    """Everything that a report contributes to the inventory."""
+
+    packages: Sequence[ListedPackage] = ()
+    findings: Sequence[ListedFinding] = ()
