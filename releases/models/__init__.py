@@ -22,6 +22,13 @@ from releases.models.comment import Comment, CommentKind
 from releases.models.contributor import Contributor
 from releases.models.custom_kind import CustomKind
 from releases.models.evidence import DATA_KINDS, Evidence, ReportNameSource, ReportRun
+from releases.models.inventory import (
+    IndexedReport,
+    Package,
+    ReportComponent,
+    ReportFinding,
+    Vulnerability,
+)
 from releases.models.pin import Pin
 from releases.models.policy import Policy, PolicyActivation, PolicyVersion
 from releases.models.release import Release, ReleaseItem
@@ -47,9 +54,11 @@ __all__ = [
     "Evidence",
     "GateResult",
     "InProgressAction",
+    "IndexedReport",
     "Lock",
     "ModelCard",
     "Override",
+    "Package",
     "Period",
     "PeriodKind",
     "Pin",
@@ -58,11 +67,14 @@ __all__ = [
     "PolicyVersion",
     "Release",
     "ReleaseItem",
+    "ReportComponent",
+    "ReportFinding",
     "ReportNameSource",
     "ReportRun",
     "Review",
     "ReviewOutcome",
     "Statement",
     "TrustedSigner",
+    "Vulnerability",
     "Waiver",
 ]

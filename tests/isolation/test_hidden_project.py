@@ -44,6 +44,7 @@ MODELS_WITHOUT_MARKER = {
     "deployments.Deployment": LINKS_ONLY,
     "releases.BaselinePolicy": LINKS_ONLY,
     "releases.Contributor": LINKS_ONLY,
+    "releases.IndexedReport": LINKS_ONLY,
     "releases.ModelCard": "its text is in its revisions",
     "releases.Pin": LINKS_ONLY,
     "releases.PolicyActivation": LINKS_ONLY,
