@@ -76,6 +76,7 @@ AUDITED_TABLES = (
     "releases_review",
     "releases_trustedsigner",
     "releases_waiver",
+    "releases_waiverrequest",
     "secrets_secretbinding",
 )
 

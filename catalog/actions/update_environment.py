@@ -1,4 +1,4 @@
-"""Change an environment's tier, promotion order or protection."""
+"""Change an environment's tier, promotion order, auto-promotion or protection."""
 
 from typing import Any
 
@@ -29,6 +29,7 @@ def update_environment(
     tier: str | None = None,
     position: int | None = None,
     protected: bool | None = None,
+    auto_promote: bool | None = None,
     by: User,
 ) -> Environment:
     """Change the given fields. If the position is taken, the other environments shift as in a list.
@@ -46,11 +47,13 @@ def update_environment(
         _describe_settings(environment),
         load_rule_source().find_rules(environment),
     )
-    changed = apply_changes(environment, {"tier": tier, "position": position})
+    changed = apply_changes(
+        environment, {"tier": tier, "position": position, "auto_promote": auto_promote}
+    )
     check_position(environment.position)
     if "position" in changed:
         move_environment(environment, environment.position)
-    environment.save(update_fields=["tier"])
+    environment.save(update_fields=["tier", "auto_promote"])
     rules = load_rule_source().find_rules(environment)
     escaped = authorize_rule_scope_change(rules_before, rules, by=by)
     required_by = next((rule for rule in rules if rule.requires_protection), None)
@@ -89,6 +92,7 @@ def _describe_settings(environment: Environment) -> dict[str, Any]:
         "tier": environment.tier,
         "protected": environment.protected,
         "promotion order": _get_promotion_order(environment.project),
+        **({"auto-promotion": True} if environment.auto_promote else {}),
     }
 
 
@@ -106,7 +110,9 @@ def _require_review(
         - set(new_order[: new_order.index(other.name)])
     ]
     lowered = Tier.values.index(after["tier"]) < Tier.values.index(before["tier"])
-    if environment.protected and (lowered or escaped or not after["protected"]):
+    # Auto-promotion lets users who deploy to the previous environment open requests in this one.
+    automated = "auto-promotion" in after and "auto-promotion" not in before
+    if environment.protected and (lowered or escaped or automated or not after["protected"]):
         affected.append(environment)
     if affected or any(rule.is_baseline for rule in escaped):
         require_second_approver(

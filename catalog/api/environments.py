@@ -38,6 +38,9 @@ class EnvironmentSerializer(serializers.Serializer[Any]):
     protected = serializers.BooleanField(
         help_text="Changes that could weaken this environment need approval from a second person."
     )
+    auto_promote = serializers.BooleanField(
+        help_text="Whether a release verified in the previous environment is requested here automatically."
+    )
     created_at = serializers.DateTimeField()
     retired_at = serializers.DateTimeField(
         allow_null=True, help_text="When the environment was retired."

@@ -117,9 +117,15 @@ def apply_changes(row: models.Model, values: Mapping[str, Any]) -> dict[str, lis
 def format_field_changes(changed: Mapping[str, list[Any]]) -> str:
     """Format the changes for an audit event."""
     return ", ".join(
-        f"{name.replace('_', ' ')} from {before or 'nothing'} to {after or 'nothing'}"
+        f"{name.replace('_', ' ')} from {_format_value(before)} to {_format_value(after)}"
         for name, (before, after) in changed.items()
     )
+
+
+def _format_value(value: object) -> object:
+    if isinstance(value, bool):
+        return "on" if value else "off"
+    return value or "nothing"
 
 
 def _find_type_errors(field: "models.Field[Any, Any]", value: object) -> list[str]:

@@ -103,6 +103,12 @@ class EnvironmentForm(forms.Form):
         max_value=999,
         help_text="Position in the promotion order. If it is taken, the other environments shift.",
     )
+    auto_promote = forms.BooleanField(
+        required=False,
+        label="Promote releases to this environment automatically",
+        help_text="Opens a change request when a release is verified in the previous environment. "
+        "Gates and approvals still apply.",
+    )
 
 
 class ArchiveReasonForm(forms.Form):

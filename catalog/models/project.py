@@ -195,6 +195,11 @@ class Environment(models.Model):
         db_default=False,
         help_text="Changes that could weaken this environment need approval from a second person.",
     )
+    auto_promote = models.BooleanField(
+        default=False,
+        db_default=False,
+        help_text="Open a change request here when a release is verified in the previous environment.",
+    )
     protect_after_setup = models.BooleanField(default=False, db_default=False, editable=False)
     """Set by the setup wizard: if the tier is production, the project's first deployment protects it."""
     position = models.PositiveSmallIntegerField()

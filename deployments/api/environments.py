@@ -139,6 +139,10 @@ class EnvironmentChangesSerializer(StrictSerializer):
     tier = StrictChoiceField(Tier.choices, required=False)
     position = StrictIntegerField(min_value=0, max_value=MAX_POSITION_VALUE, required=False)
     protected = serializers.BooleanField(required=False)
+    auto_promote = serializers.BooleanField(
+        required=False,
+        help_text="Turning it on in a protected environment needs approval from a second person.",
+    )
 
 
 class EnvironmentView(BaseApiView):

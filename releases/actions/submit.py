@@ -1,6 +1,5 @@
 """Submit a change request to deploy a release to an environment."""
 
-from datetime import datetime, timedelta
 from typing import Any
 
 from django.db import transaction
@@ -12,7 +11,7 @@ from catalog.errors import AlreadyExists, InvalidInput
 from catalog.models import Environment, User
 from catalog.permissions import Permission, require_permission
 from releases.audit_events import ReleaseEvent
-from releases.calendar.environment_calendar import load_environment_calendar
+from releases.calendar.start_times import get_request_expiry, resolve_start_time
 from releases.history import check_rollback
 from releases.models import ChangeKind, ChangeRequest, Release
 from releases.policy.baselines.effective import get_effective_policy
@@ -20,10 +19,6 @@ from releases.policy.document import Policy
 from releases.quarantine.lookup import check_not_quarantined
 from releases.states import ACTIVE_STATES, ChangeRequestState
 from releases.workflow.apply_evaluation import apply_evaluation
-
-MAX_START_DELAY = timedelta(days=90)
-DEFAULT_CHANGE_REQUEST_TTL = timedelta(days=14)
-NEXT_CHANGE_WINDOW = "next_window"
 
 
 @transaction.atomic(durable=True)
@@ -71,20 +66,16 @@ def open_change_request(
         .get(pk=environment.pk)
     )
     require_permission(Permission.SUBMIT_CHANGE, by, locked)
-    if when == NEXT_CHANGE_WINDOW:
-        fields["not_before"] = _get_next_window_start(locked, fields.get("not_before"))
+    fields["not_before"] = resolve_start_time(locked, fields.get("not_before"), when)
     change_request = _build_change_request(release, locked, fields)
     policy = get_effective_policy(locked).policy
     _validate_request(change_request, policy)
     _check_no_duplicate(release, locked, takes_back)
     check_not_quarantined(release)
-    now = timezone.now()
     change_request.takes_back = takes_back
     change_request.requested_by = by
-    change_request.state_since = now
-    change_request.expires_at = max(now, change_request.not_before or now) + _get_request_ttl(
-        policy
-    )
+    change_request.state_since = timezone.now()
+    change_request.expires_at = get_request_expiry(change_request.not_before, policy)
     change_request.save(force_insert=True)
     record(
         ReleaseEvent.SUBMITTED,
@@ -100,18 +91,6 @@ def open_change_request(
     )
     apply_evaluation(change_request, by=by, why="it was submitted")
     return change_request
-
-
-def _get_next_window_start(environment: Environment, not_before: datetime | None) -> datetime:
-    if not_before is not None:
-        raise InvalidInput.for_field(
-            "when", "Specify either a start time or the next change window, not both."
-        )
-    now = timezone.now()
-    opens = load_environment_calendar(environment, at=now).find_next_window(now)
-    if opens is None:
-        raise InvalidInput.for_field("when", f"{environment.name} has no upcoming change window.")
-    return opens
 
 
 def _build_change_request(
@@ -136,12 +115,6 @@ def _validate_request(change_request: ChangeRequest, policy: Policy | None) -> N
     if release.project_id != environment.project_id:
         raise InvalidInput.for_field("release", "The release belongs to another project.")
     check_fields(change_request, *ChangeRequest.REQUESTER_FIELDS)
-    now, not_before = timezone.now(), change_request.not_before
-    if not_before is not None and not now < not_before < now + MAX_START_DELAY:
-        raise InvalidInput.for_field(
-            "not_before",
-            f"The start time must be in the future and at most {MAX_START_DELAY.days} days from now.",
-        )
     is_emergency = change_request.kind == ChangeKind.EMERGENCY
     if is_emergency and policy and policy.emergency.needs_incident and not change_request.incident:
         raise InvalidInput.for_field(
@@ -170,8 +143,3 @@ def _check_no_duplicate(
             "Use that request, or withdraw it first.",
             extra={"change_request": other.number},
         )
-
-
-def _get_request_ttl(policy: Policy | None) -> timedelta:
-    hours = policy.request_ttl_hours if policy else None
-    return timedelta(hours=hours) if hours else DEFAULT_CHANGE_REQUEST_TTL

@@ -7,7 +7,7 @@ from rest_framework import serializers
 
 from catalog.api.model_fields import build_request_fields, build_response_fields
 from catalog.api.strict import MAX_ID, StrictCharField, StrictChoiceField, StrictSerializer
-from releases.actions.submit import NEXT_CHANGE_WINDOW
+from releases.calendar.start_times import NEXT_CHANGE_WINDOW
 from releases.evaluation.target_dry_run import DryRunResult
 from releases.models import ChangeKind, ChangeRequest, CommentKind, ReviewOutcome
 from releases.models.change_request import ApprovalDecision

@@ -16,9 +16,10 @@ from catalog.permissions import Permission, require_permission
 from catalog.views.page import FormPage, Page
 from catalog.views.pagination import KeysetPage, paginate
 from catalog.views.projects import ProjectPage
-from releases.actions.submit import NEXT_CHANGE_WINDOW, submit
+from releases.actions.submit import submit
 from releases.blockers.calendar import find_calendar_blockers
 from releases.calendar.environment_calendar import load_environment_calendars
+from releases.calendar.start_times import NEXT_CHANGE_WINDOW
 from releases.changes import list_rows
 from releases.changes.list_rows import build_request_row, summarize_blockers
 from releases.forms.changes import NewRequestForm, RequestFilter
