@@ -29,6 +29,7 @@ from deployments.models import (
 )
 from models_registry.models import Finding
 from models_registry.sync.aliases import queue_alias_updates
+from releases.changes.auto_promotion import queue_auto_promotion
 from releases.changes.reevaluation import mark_for_evaluation
 from releases.policy.baselines.effective import get_evaluated_policy
 from releases.states import ChangeRequestState
@@ -56,6 +57,7 @@ def mark_succeeded(deployment: Deployment, *, summary: str) -> None:
         deployment.environment, change_request.release_id, change_request=change_request.number
     )
     protect_after_setup(change_request.project_id)
+    queue_auto_promotion(change_request)
     mark_for_evaluation(
         Q(environment=deployment.environment_id)
     )  # the environment has a new champion

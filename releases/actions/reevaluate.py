@@ -70,7 +70,7 @@ def _expire_if_start_missed(change_request: ChangeRequest, now: datetime, *, by:
 
 
 def _supersede_if_obsolete(change_request: ChangeRequest, *, by: User) -> bool:
-    """Supersede an automatic rollback if another change has been deployed since."""
+    """Supersede an automatic rollback or promotion that a later change has made obsolete."""
     newer = find_superseding_request(change_request)
     if newer is None:
         return False

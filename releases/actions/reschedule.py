@@ -8,9 +8,12 @@ from django.utils import timezone
 from audit.recording.record import record
 from catalog.errors import InvalidState
 from catalog.models import User
-from catalog.permissions import Permission, require_permission
 from releases.audit_events import ReleaseEvent
-from releases.calendar.start_times import get_request_expiry, resolve_start_time
+from releases.calendar.start_times import (
+    get_request_expiry,
+    require_may_reschedule,
+    resolve_start_time,
+)
 from releases.changes.locking import lock_change_request
 from releases.errors import IllegalTransition
 from releases.models import ChangeRequest
@@ -53,9 +56,7 @@ def set_start_time(
 ) -> ChangeRequest:
     """Do the work of ``reschedule`` on a locked request, inside the transaction of another action."""
     environment, now = change_request.environment, timezone.now()
-    require_permission(Permission.SUBMIT_CHANGE, by, environment)
-    if change_request.requested_by_id != by.pk:
-        require_permission(Permission.DEPLOY, by, environment)
+    require_may_reschedule(change_request, by)
     comment = clean_comment(comment)
     if change_request.state not in REEVALUATED_STATES:
         raise IllegalTransition(

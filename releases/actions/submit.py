@@ -13,7 +13,7 @@ from catalog.permissions import Permission, require_permission
 from releases.audit_events import ReleaseEvent
 from releases.calendar.start_times import get_request_expiry, resolve_start_time
 from releases.history import check_rollback
-from releases.models import ChangeKind, ChangeRequest, Release
+from releases.models import AutoPromotion, ChangeKind, ChangeRequest, Release
 from releases.policy.baselines.effective import get_effective_policy
 from releases.policy.document import Policy
 from releases.quarantine.lookup import check_not_quarantined
@@ -55,10 +55,15 @@ def open_change_request(
     *,
     when: str = "",
     takes_back: ChangeRequest | None = None,
+    promotion: AutoPromotion | None = None,
     by: User,
     **fields: Any,
 ) -> ChangeRequest:
-    """Do the work of ``submit`` inside the transaction of another action."""
+    """Do the work of ``submit`` inside the transaction of another action.
+
+    Args:
+        promotion: the automatic promotion to link, because the evaluation reads its initiator.
+    """
     # Locking the environment serializes concurrent requests for the same release.
     locked = (
         Environment.objects.select_for_update(of=("self",), no_key=True)
@@ -77,6 +82,9 @@ def open_change_request(
     change_request.state_since = timezone.now()
     change_request.expires_at = get_request_expiry(change_request.not_before, policy)
     change_request.save(force_insert=True)
+    if promotion is not None:
+        promotion.change_request = change_request
+        promotion.save()
     record(
         ReleaseEvent.SUBMITTED,
         subject=change_request,
@@ -85,6 +93,7 @@ def open_change_request(
         after=str(ChangeRequestState.SUBMITTED),
         kind=change_request.kind,
         **({"incident": change_request.incident} if change_request.incident else {}),
+        **({"promoted_from": promotion.source_id} if promotion else {}),
         release=release.version,
         content_digest=release.content_digest,
         environment=locked.name,

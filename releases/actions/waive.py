@@ -19,7 +19,7 @@ from releases.errors import SelfApproval
 from releases.evaluation.evaluator import ChangeRequestEvaluation, evaluate
 from releases.evaluation.gate_results import GateFinding
 from releases.evaluation.waivers import NON_WAIVABLE_GATES, build_waiver_scope
-from releases.models import ChangeRequest, Waiver
+from releases.models import ChangeRequest, Waiver, WaiverRequest, WaiverRequestState
 from releases.policy.baselines.scope import require_baseline_gate_permission
 from releases.states import REEVALUATED_STATES, GateVerdict
 from releases.workflow.apply_evaluation import apply_evaluation
@@ -77,7 +77,7 @@ def waive_gate(
             "ended. Waivers must be added before deployment starts."
         )
     evaluation = evaluate(change_request, at=now)
-    findings = _get_blocking_findings(evaluation, gate, artifact_version)
+    findings = get_blocking_findings(evaluation, gate, artifact_version)
     finding = findings[0]
     require_baseline_gate_permission(gate, by)
     _check_not_involved(evaluation, findings, by)
@@ -108,7 +108,9 @@ def waive_gate(
         until=f"{expires_at:%Y-%m-%d %H:%M} UTC",
         what=_describe_scope(waiver, finding),
     )
-    apply_evaluation(change_request, by=by, why=f"the gate {gate} was waived")
+    evaluation = apply_evaluation(change_request, by=by, why=f"the gate {gate} was waived")
+    if all(result.is_passing for result in evaluation.gates if result.gate == gate):
+        _grant_pending_request(waiver)
     if artifact_version is not None:
         mark_for_evaluation(find_requests_affected_by_waiver(waiver) & ~Q(pk=change_request.pk))
     return waiver
@@ -124,19 +126,27 @@ def find_requests_affected_by_waiver(waiver: Waiver) -> Q:
     )
 
 
-def get_waivable_gates(change_request: ChangeRequest) -> dict[str, str]:
+def get_waivable_gates(
+    change_request: ChangeRequest, *, include_waived: bool = True
+) -> dict[str, str]:
     """Return the message of each gate that can be waived, as of the last evaluation."""
     messages: dict[str, str] = {}
     for result in change_request.gate_results.all():
-        blocks = not GateVerdict(result.outcome).is_passing or result.outcome == GateVerdict.WAIVED
+        is_renewable = include_waived and result.outcome == GateVerdict.WAIVED
+        blocks = is_renewable or not GateVerdict(result.outcome).is_passing
         if blocks and result.name not in NON_WAIVABLE_GATES:
             messages[result.name] = f"{messages.get(result.name, '')} {result.detail}".strip()
     return messages
 
 
-def _get_blocking_findings(
+def get_blocking_findings(
     evaluation: ChangeRequestEvaluation, gate: str, version: int | None
 ) -> list[GateFinding]:
+    """Return the failed or waived findings of the gate, or only the one for an artifact version.
+
+    Raises:
+        InvalidInput: there is none, or the gate cannot be waived.
+    """
     if gate in NON_WAIVABLE_GATES:
         raise InvalidInput.for_field(
             "gate",
@@ -162,6 +172,22 @@ def _get_blocking_findings(
     raise InvalidInput.for_field(
         "artifact_version", f"The gate {gate} does not block this artifact version."
     )
+
+
+def _grant_pending_request(waiver: Waiver) -> None:
+    pending = WaiverRequest.objects.pending()
+    for request in pending.filter(change_request=waiver.change_request, gate=waiver.gate):
+        request.state, request.waiver = WaiverRequestState.GRANTED, waiver
+        request.decided_by, request.decided_at = waiver.waived_by, waiver.waived_at
+        request.save()
+        record(
+            ReleaseEvent.WAIVER_REQUEST_GRANTED,
+            subject=waiver.change_request,
+            by=waiver.waived_by,
+            waiver_request=request.pk,
+            waiver=waiver.pk,
+            gate=waiver.gate,
+        )
 
 
 def _check_not_involved(

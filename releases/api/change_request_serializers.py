@@ -69,6 +69,27 @@ class WithdrawalSerializer(StrictSerializer):
     comment = StrictCharField(max_length=4000, required=False, allow_blank=True)
 
 
+class RescheduleSerializer(StrictSerializer):
+    """The new start. Send either `not_before` or `when`."""
+
+    when = StrictChoiceField(
+        [NEXT_CHANGE_WINDOW], required=False, help_text="Start when the next change window opens."
+    )
+    comment = StrictCharField(max_length=4000, required=False, allow_blank=True)
+
+    def get_fields(self) -> dict[str, serializers.Field[Any, Any, Any, Any]]:
+        """Add the start time, as on a new request."""
+        return super().get_fields() | build_request_fields(ChangeRequest, ["not_before"])
+
+    def validate(self, attrs: dict[str, Any]) -> dict[str, Any]:
+        """Keep an empty body from removing the start time."""
+        if "not_before" not in attrs and "when" not in attrs:
+            raise serializers.ValidationError(
+                {"not_before": ["Enter a start time, or null to start as soon as it is approved."]}
+            )
+        return attrs
+
+
 class ReviewSerializer(StrictSerializer):
     """The result of an emergency change's post-implementation review."""
 

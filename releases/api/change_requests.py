@@ -17,6 +17,7 @@ from catalog.models import TokenScope as Scope
 from releases.actions.approve import approve
 from releases.actions.override import override_restrictions
 from releases.actions.reject import reject
+from releases.actions.reschedule import reschedule
 from releases.actions.review_emergency import review_emergency
 from releases.actions.submit import submit
 from releases.actions.withdraw import withdraw
@@ -29,6 +30,7 @@ from releases.api.change_request_serializers import (
     NewChangeRequestSerializer,
     OverrideSerializer,
     RejectionSerializer,
+    RescheduleSerializer,
     ReviewSerializer,
     VerdictSerializer,
     WithdrawalSerializer,
@@ -205,6 +207,27 @@ class WithdrawView(ChangeRequestEndpoint):
         self.ensure_visible(number)
         comment = self.validate_body(WithdrawalSerializer).get("comment", "")
         withdraw(number, comment=comment, by=self.caller)
+        return self.read(number)
+
+
+class RescheduleView(ChangeRequestEndpoint):
+    """``change-requests/{number}/reschedule/``."""
+
+    @api_operation(
+        "change requests",
+        "Reschedule a change request",
+        name="change_requests_reschedule",
+        body=RescheduleSerializer,
+        response=ChangeRequestSerializer,
+        scope=Scope.CHANGES,
+    )
+    def post(self, request: Request, number: int) -> HttpResponse:
+        """Requires ``submit_change``, and ``deploy_to_environment`` unless you are the requester.
+
+        The start time is part of the approval statement, so a new time invalidates the approvals.
+        """
+        self.ensure_visible(number)
+        reschedule(number, **self.validate_body(RescheduleSerializer), by=self.caller)
         return self.read(number)
 
 

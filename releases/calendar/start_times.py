@@ -5,8 +5,10 @@ from datetime import UTC, datetime, timedelta
 from django.utils import timezone
 
 from catalog.errors import InvalidInput
-from catalog.models import Environment
+from catalog.models import Environment, User
+from catalog.permissions import Permission, require_permission
 from releases.calendar.environment_calendar import load_environment_calendar
+from releases.models import ChangeRequest
 from releases.policy.document import Policy
 
 MAX_START_DELAY = timedelta(days=90)
@@ -33,6 +35,13 @@ def resolve_start_time(
             f"The start time must be in the future and at most {MAX_START_DELAY.days} days from now.",
         )
     return not_before.astimezone(UTC)
+
+
+def require_may_reschedule(change_request: ChangeRequest, user: User) -> None:
+    """Require ``submit_change`` and, for another account's request, ``deploy_to_environment``."""
+    require_permission(Permission.SUBMIT_CHANGE, user, change_request.environment)
+    if change_request.requested_by_id != user.pk:
+        require_permission(Permission.DEPLOY, user, change_request.environment)
 
 
 def get_request_expiry(not_before: datetime | None, policy: Policy | None) -> datetime:

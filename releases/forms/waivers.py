@@ -1,9 +1,10 @@
-"""Forms that create and revoke waivers."""
+"""Forms that request, create and revoke waivers."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 from django import forms
+from django.utils.text import Truncator
 
 from catalog.forms.moments import MomentField
 
@@ -40,14 +41,14 @@ class WaiveGateForm(forms.Form):
         self,
         data: Any = None,
         *,
-        gates: Iterable[tuple[str, str]],
+        gates: Mapping[str, str],
         versions: Iterable[tuple[int, str]],
         label: str,
-        statement_digest: str = "",
+        initial: dict[str, Any],
     ) -> None:
-        super().__init__(data, initial={"statement_digest": statement_digest})
+        super().__init__(data, initial=initial)
         for name, choices in (
-            ("gate", list(gates)),
+            ("gate", _build_gate_choices(gates)),
             ("artifact_version", [("", f"{label} only"), *versions]),
         ):
             field = self.fields[name]
@@ -62,3 +63,32 @@ class RevokeWaiverForm(forms.Form):
         widget=forms.Textarea(attrs={"rows": 3}),
         help_text="The gate blocks again immediately, and approvals given under the waiver are invalidated.",
     )
+
+
+class RequestWaiverForm(forms.Form):
+    gate = forms.ChoiceField()
+    reason = forms.CharField(
+        max_length=2000,
+        label="Reason",
+        widget=forms.Textarea(attrs={"rows": 3}),
+        help_text="Explain why the change cannot wait for a fix, and why the risk is acceptable.",
+    )
+
+    def __init__(self, data: Any, *, gates: Mapping[str, str], initial: dict[str, Any]) -> None:
+        super().__init__(data, initial=initial)
+        field = self.fields["gate"]
+        if isinstance(field, forms.ChoiceField):
+            field.choices = _build_gate_choices(gates)
+
+
+class DeclineWaiverRequestForm(forms.Form):
+    reason = forms.CharField(
+        max_length=2000,
+        label="Reason",
+        widget=forms.Textarea(attrs={"rows": 3}),
+        help_text="Shown to the user who requested the waiver.",
+    )
+
+
+def _build_gate_choices(gates: Mapping[str, str]) -> list[tuple[str, str]]:
+    return [(name, f"{name}: {Truncator(message).chars(200)}") for name, message in gates.items()]

@@ -1,12 +1,17 @@
-"""Detect when a later deployment makes an automatic rollback obsolete."""
+"""Detect when a later deployment makes an automatic rollback or promotion obsolete."""
 
 from audit.recording.log_subject import SYSTEM_USERNAME
+from releases.changes.auto_promotion import get_auto_promotion
+from releases.history.promotions import find_promotion_conflict, load_version_changes
 from releases.history.timeline import DeploymentHistory
 from releases.models import ChangeKind, ChangeRequest
+from releases.states import ChangeRequestState
 
 
 def find_superseding_request(change_request: ChangeRequest) -> str | None:
-    """Return the label of the deployed change request that makes an automatic rollback obsolete."""
+    """Return the change request that makes an automatic request obsolete."""
+    if change_request.kind == ChangeKind.PROMOTION:
+        return _find_for_promotion(change_request)
     if change_request.takes_back is not None:
         later = ChangeRequest.objects.deployed_since(change_request.takes_back)
         newest = later.order_by("deployed_at").last()
@@ -19,3 +24,16 @@ def find_superseding_request(change_request: ChangeRequest) -> str | None:
     artifact_ids = change_request.release.artifact_versions.values_list("artifact", flat=True)
     change = DeploymentHistory.load(change_request.environment_id, list(artifact_ids)).last_change()
     return change.label if change and change.deployed_at > change_request.requested_at else None
+
+
+def _find_for_promotion(change_request: ChangeRequest) -> str | None:
+    """An automatic promotion ends if its source is rolled back, or it would no longer be opened."""
+    promotion = get_auto_promotion(change_request)
+    if promotion is None:
+        return None
+    source, environment = promotion.source, change_request.environment
+    if source.state == ChangeRequestState.ROLLED_BACK:
+        return f"the rollback of {source.label}"
+    changes = load_version_changes(change_request.release, environment)
+    conflict = find_promotion_conflict(changes, environment)
+    return f"CR-{conflict.number}" if conflict else None

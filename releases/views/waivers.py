@@ -7,21 +7,21 @@ from django.http import HttpResponse
 from django.shortcuts import get_object_or_404
 from django.urls import reverse
 from django.utils.functional import cached_property
-from django.utils.text import Truncator
 
 from audit.errors import InvalidAuditEvent
 from catalog.errors import DomainError
 from catalog.models import get_system_user
 from catalog.permissions import Permission, has_permission, require_permission
-from catalog.views.page import FormPage, Page, PageAction
+from catalog.views.page import Page, PageAction
 from catalog.views.pagination import paginate
 from releases.actions.reevaluate import reevaluate
 from releases.actions.revoke_waiver import revoke_waiver
 from releases.actions.waive import get_waivable_gates, waive_gate
 from releases.errors import StaleStatement
 from releases.forms.waivers import RevokeWaiverForm, WaiveGateForm
-from releases.models import ChangeRequest, Waiver
+from releases.models import Waiver
 from releases.models.waiver import WaiverQuerySet
+from releases.views.request_form_page import ChangeRequestFormPage
 
 PAGE_SIZE = 25
 
@@ -74,19 +74,8 @@ class RevokeWaiver(PageAction, WaiverPage):
         return "Waiver revoked."
 
 
-class WaiveGate(FormPage):
-    """``/change-requests/CR-12/waive/``."""
-
-    template_name = "catalog/project_form.html"
-
-    @cached_property
-    def change_request(self) -> ChangeRequest:
-        """The change request in the URL. Raises 404 if the user cannot view it."""
-        visible = ChangeRequest.objects.visible_to(self.caller)
-        return get_object_or_404(
-            visible.select_related("environment__project", "release", "statement"),
-            pk=self.kwargs["number"],
-        )
+class WaiveGate(ChangeRequestFormPage):
+    """``/change-requests/CR-12/waive/``. ``?gate=`` selects a gate."""
 
     def get_form(self, data: Any = None) -> forms.Form:
         """Return the form, listing the gates that block the request."""
@@ -94,16 +83,16 @@ class WaiveGate(FormPage):
         versions = request.release.artifact_versions.select_related("artifact")
         return WaiveGateForm(
             data,
-            gates=[
-                (name, f"{name}: {Truncator(message).chars(200)}")
-                for name, message in get_waivable_gates(request).items()
-            ],
+            gates=get_waivable_gates(request),
             versions=[
                 (version.pk, f"{version}, in every request for this environment")
                 for version in versions
             ],
             label=request.label,
-            statement_digest=request.statement.digest if request.statement else "",
+            initial={
+                "statement_digest": request.statement.digest if request.statement else "",
+                "gate": self.request.GET.get("gate"),
+            },
         )
 
     def render_error(
@@ -124,23 +113,16 @@ class WaiveGate(FormPage):
         request = self.change_request
         require_permission(Permission.WAIVE_GATE, self.caller, request.environment)
         return {
+            **super().get_context(),
             "title": f"Waive a gate on {request.label}",
             "lead": "The waiver covers the gate's current findings until it expires. New or worse findings "
             "block again. Approvers see the waiver and approve it with the change.",
             "submit_label": "Waive gate",
-            "cancel_url": self.get_success_url(),
-            "crumbs": [
-                ("Change requests", "/change-requests/"),
-                (request.label, self.get_success_url()),
-            ],
         }
 
     def perform_action(self, fields: dict[str, Any]) -> str:
         waiver = waive_gate(self.change_request.number, **fields, by=self.caller)
         return f"Gate {waiver.gate} waived."
-
-    def get_success_url(self) -> str:
-        return reverse("portal:change-request", args=[self.kwargs["number"]])
 
 
 def _get_visible_waivers(page: Page) -> WaiverQuerySet:

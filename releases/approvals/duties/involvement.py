@@ -1,7 +1,8 @@
 """Who is involved in a change. Approvals, waivers, VEX statements, overrides and reviews all check here.
 
 Involved are the requester, the release creator, commit authors, model trainers, people whose manually
-uploaded evidence a gate reads, and their delegates. No role or superuser flag is exempt.
+uploaded evidence a gate reads, and their delegates. No role or superuser flag is exempt. In an
+automatic promotion, the user who submitted the first request of the chain counts as a requester.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -16,9 +17,10 @@ from django.utils import timezone
 from catalog.models import ArtifactKind, ArtifactVersion, User
 from models_registry.models import RetrainingRequest
 from releases.approvals.duties.delegations import Delegations, load_delegations
+from releases.changes.auto_promotion import get_auto_promotion
 from releases.contents.authorship import ReleaseAuthors, match_authors
 from releases.errors import SelfApproval
-from releases.models import ChangeKind, ChangeRequest
+from releases.models import AutoPromotion, ChangeKind, ChangeRequest
 
 # Reasons complete the phrase "you …".
 _UPLOADED: Final = "manually uploaded evidence that a gate reads"
@@ -97,10 +99,15 @@ def find_involvement(
         if person not in earlier_approvers or person in authors.legacy_known
     }
     direct |= _find_trainers(versions)
+    promotion = get_auto_promotion(change_request)
+    if promotion is not None:
+        direct[promotion.initiator_id] = "requested the change that this one promotes automatically"
     direct[release.sealed_by_id] = "created this release"
     direct[change_request.requested_by_id] = "requested this change"
     return ChangeInvolvement(
-        direct, load_delegations(change_request.project_id), _get_requester_actions(change_request)
+        direct,
+        load_delegations(change_request.project_id),
+        _get_requester_actions(change_request, promotion),
     )
 
 
@@ -110,7 +117,7 @@ def get_recorded_involvement(change_request: ChangeRequest) -> ChangeInvolvement
     return ChangeInvolvement(
         dict.fromkeys(people, "were involved in this change"),
         load_delegations(change_request.project_id),
-        _get_requester_actions(change_request),
+        _get_requester_actions(change_request, get_auto_promotion(change_request)),
     )
 
 
@@ -135,12 +142,15 @@ def require_independent_verifier(change_request: ChangeRequest, user: User) -> N
         )
 
 
-def _get_requester_actions(change_request: ChangeRequest) -> list[tuple[int, datetime]]:
+def _get_requester_actions(
+    change_request: ChangeRequest, promotion: AutoPromotion | None
+) -> list[tuple[int, datetime]]:
     release = change_request.release
     sealed_at: datetime | None = release.sealed_at  # None in a dry run, whose release is not saved
     return [
         (change_request.requested_by_id, change_request.requested_at),
         (release.sealed_by_id, sealed_at or change_request.requested_at),
+        *([(promotion.initiator_id, promotion.source.requested_at)] if promotion else []),
     ]
 
 

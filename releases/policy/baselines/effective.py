@@ -56,6 +56,11 @@ class EffectivePolicy:
         """All gates, rules and time limits as one policy; None if there is no policy at all."""
         return combine_policies(list(self._layers.values())) if self.baselines else self.own
 
+    @property
+    def always_requires_approval(self) -> bool:
+        """Whether every promotion needs an approval, even if it is a standard change."""
+        return any(layer.approvals and not layer.standard for layer in self._layers.values())
+
     @cached_property
     def _layers(self) -> dict[str, Policy]:
         """The baselines by name, then the environment's own policy under the empty name."""

@@ -213,6 +213,21 @@ PROJECT_WRITES = {
         "change-requests/{number}/waivers/",
         {"gate": "tests", "reason": "The runner is down.", "expires_at": DAY},
     ),
+    "change_requests_reschedule": (
+        "POST",
+        "change-requests/{number}/reschedule/",
+        {"not_before": DAY},
+    ),
+    "waiver_requests_create": (
+        "POST",
+        "change-requests/{number}/waiver-requests/",
+        {"gate": "tests", "reason": "The runner is down."},
+    ),
+    "waiver_requests_decline": (
+        "POST",
+        "waiver-requests/{waiver_request}/decline/",
+        {"reason": "Fix the runner."},
+    ),
     "waivers_end": ("POST", "waivers/{waiver}/end/", {"reason": "mended"}),
     "change_windows_change": ("PATCH", "change-windows/{window}/", {"name": "Night"}),
     "change_windows_lift": ("POST", "change-windows/{window}/lift/", {"reason": "over"}),

@@ -8,7 +8,7 @@ class Migration(migrations.Migration):
 
     dependencies = [
         ('catalog', '0024_auto_promotion'),
-        ('releases', '0034_reword_labels'),
+        ('releases', '0035_inventory_index'),
         migrations.swappable_dependency(settings.AUTH_USER_MODEL),
     ]
 

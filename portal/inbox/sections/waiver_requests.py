@@ -1,0 +1,44 @@
+"""Inbox section: waiver requests that the user can grant."""
+
+from typing import Final
+
+from catalog.models import User
+from portal.inbox.section import InboxSection
+from releases.changes.list_rows import RequestSummary
+
+
+class WaiverRequestsSection(InboxSection):
+    """Pending requests whose gate still blocks, oldest first. Superusers need the role too."""
+
+    name = "waiver_requests"
+    title = "Waiver requests"
+    position = 19
+    source = """(
+        SELECT wr.change_request_id AS number, min(wr.id) AS id FROM releases_waiverrequest wr
+        JOIN releases_changerequest blocked ON blocked.number = wr.change_request_id
+        WHERE wr.state = 'pending' AND blocked.state = 'blocked' AND %(caller)s <> ALL(wr.excluded_ids)
+          AND EXISTS (SELECT FROM releases_gateresult g
+            WHERE g.change_request_id = blocked.number AND g.name = wr.gate
+              AND g.outcome IN ('fail', 'error', 'inconclusive'))
+          AND EXISTS (SELECT FROM catalog_environmentuserobjectpermission held
+            JOIN auth_permission perm ON perm.id = held.permission_id AND perm.codename = 'waive_gate'
+            WHERE held.content_object_id = blocked.environment_id AND held.user_id = %(caller)s
+              AND (held.expires_at IS NULL OR held.expires_at > now()))
+          AND NOT EXISTS (SELECT FROM releases_contributor own
+            WHERE own.change_request_id = blocked.number AND own.person_id = %(caller)s)
+        GROUP BY wr.change_request_id
+    ) oldest JOIN releases_changerequest cr USING (number) WHERE true"""
+    order = "oldest.id"
+    note_sql = """(
+        SELECT coalesce(nullif(u.full_name, ''), u.username) || ' requested a waiver of the gate '
+            || wr.gate || ': ' || wr.reason
+        FROM releases_waiverrequest wr JOIN catalog_user u ON u.id = wr.requested_by_id
+        WHERE wr.id = oldest.id)"""
+    needs_action = True
+    action_label = "Review"
+
+    def describe(self, row: RequestSummary, note: str, user: User) -> str:
+        return note
+
+
+SECTION: Final = WaiverRequestsSection()

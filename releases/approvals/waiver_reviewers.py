@@ -1,0 +1,49 @@
+"""Who can request a waiver, and who can grant the request."""
+
+from django.db.models import QuerySet
+from django.utils import timezone
+
+from catalog.models import EnvironmentUserObjectPermission, User, UserKind
+from catalog.permissions import (
+    GlobalPermission,
+    Permission,
+    has_global_permission,
+    require_permission,
+)
+from releases.approvals.duties.involvement import ChangeInvolvement
+from releases.models import ChangeRequest, WaiverRequest
+from releases.policy.document import is_baseline_name
+
+
+def require_may_request_waiver(change_request: ChangeRequest, user: User) -> None:
+    """Require ``submit_change``, unless the user is a project member who contributed to the change."""
+    if change_request.contributors.filter(person=user).exists():
+        require_permission(Permission.VIEW_PROJECT, user, change_request.project)
+    else:
+        require_permission(Permission.SUBMIT_CHANGE, user, change_request.environment)
+
+
+def get_users_who_may_waive(environment_id: int) -> QuerySet[User]:
+    """Return the people with ``waive_gate`` in the environment."""
+    grants = EnvironmentUserObjectPermission.objects.with_permission(
+        Permission.WAIVE_GATE.codename
+    ).filter(content_object_id=environment_id)
+    return User.objects.filter(pk__in=grants.values("user"), kind=UserKind.PERSON)
+
+
+def can_grant_waiver(user: User, gate: str, involvement: ChangeInvolvement) -> bool:
+    """Return whether a user with ``waive_gate`` also meets the other conditions for this gate."""
+    return not involvement.reason(user.pk, timezone.now()) and (
+        not is_baseline_name(gate) or has_global_permission(user, GlobalPermission.EDIT_POLICIES)
+    )
+
+
+def get_waiver_reviewer_ids(request: WaiverRequest) -> set[int]:
+    """Return the users to notify. The inbox selects the same users in SQL."""
+    change_request = request.change_request
+    users = (
+        get_users_who_may_waive(change_request.environment_id)
+        .exclude(pk__in=request.excluded_ids)
+        .exclude(pk__in=change_request.contributors.values("person"))
+    )
+    return set(users.values_list("pk", flat=True))

@@ -1,0 +1,28 @@
+"""Find open promotions that a newer release has overtaken."""
+
+from typing import Final
+
+OVERTAKEN_BY_SQL: Final = """CASE WHEN cr.kind = 'promotion'
+    AND cr.state IN ('checking', 'blocked', 'awaiting_approval', 'approved', 'scheduled', 'queued')
+THEN coalesce(
+    (SELECT max((deployed ->> 'change_request')::bigint) FROM jsonb_array_elements(cr.running) deployed
+     WHERE (deployed ->> 'is_newer')::boolean),
+    (SELECT max(ahead.number) FROM releases_changerequest ahead
+     WHERE ahead.environment_id = cr.environment_id AND ahead.release_id > cr.release_id
+       AND ahead.kind <> 'rollback'
+       AND (ahead.state IN ('deploying', 'verifying')
+         OR ahead.state IN ('approved', 'scheduled', 'queued')
+           AND cr.state IN ('checking', 'blocked', 'awaiting_approval'))
+       AND EXISTS (
+         SELECT FROM releases_releaseitem own_item
+         JOIN catalog_artifactversion own ON own.id = own_item.artifact_version_id
+         JOIN releases_releaseitem later_item ON later_item.release_id = ahead.release_id
+         JOIN catalog_artifactversion later ON later.id = later_item.artifact_version_id
+         WHERE own_item.release_id = cr.release_id AND later.artifact_id = own.artifact_id
+           AND later.id > own.id AND later.digest <> own.digest))
+) END"""
+"""SQL for the number of the request that overtook ``cr``, or null.
+
+That request has deployed a newer version of one of its artifacts, or has a later build of one and is
+further along: approved while ``cr`` is not, or deploying.
+"""

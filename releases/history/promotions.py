@@ -1,0 +1,63 @@
+"""What an environment's history holds against promoting a release there automatically."""
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from django.db.models import Count
+
+from catalog.models import Environment
+from releases.contents.deployed_versions import present_in
+from releases.contents.version_changes import VersionChange, build_version_changes
+from releases.history.outcomes import VersionOutcomes
+from releases.models import ChangeRequest, Release
+from releases.states import ChangeRequestState
+
+
+class PromotionConflict(NamedTuple):
+    """An earlier change request that an automatic promotion must not overrule."""
+
+    number: int
+    message: str
+
+
+def load_version_changes(release: Release, environment: Environment) -> list[VersionChange]:
+    """Return the changes that the release would make, without artifacts that are already deployed."""
+    versions = list(release.artifact_versions.select_related("artifact"))
+    present = present_in([environment.pk], [version.artifact_id for version in versions])
+    changes = build_version_changes(versions, present)
+    return [change for change in changes if change.replaced or not change.present]
+
+
+def find_promotion_conflict(
+    changes: Sequence[VersionChange], environment: Environment
+) -> PromotionConflict | None:
+    """Return a newer deployment, or an earlier outcome of the same digests under any label."""
+    history = VersionOutcomes(environment.pk, [change.to for change in changes])
+    for change in changes:
+        for outcome in history.of(change.to)[:1]:
+            state = ChangeRequestState(outcome.state).label.lower()
+            result = state if outcome.is_adverse else "deployed and later replaced"
+            return PromotionConflict(
+                outcome.number, f"The content of {change.to} was in CR-{outcome.number} ({result})."
+            )
+        for deployed in change.undone:
+            return PromotionConflict(
+                deployed.number, f"The newer {deployed.version} is deployed to {environment.name}."
+            )
+    return None
+
+
+def find_request_with_content(
+    changes: Sequence[VersionChange], environment: Environment, states: Sequence[str]
+) -> ChangeRequest | None:
+    """Return the newest request in one of the states that contains all of the changed digests."""
+    digests, column = {change.to.digest for change in changes}, "release__artifact_versions__digest"
+    return (
+        ChangeRequest.objects.filter(
+            environment=environment, state__in=states, **{f"{column}__in": digests}
+        )
+        .alias(matched=Count(column, distinct=True))
+        .filter(matched=len(digests))
+        .order_by("-number")
+        .first()
+    )
