@@ -17,6 +17,8 @@ from portal.views import (
     system,
 )
 from releases.views.converters import ChangeRequestConverter
+from releases.views.reschedule import Reschedule
+from releases.views.waiver_requests import DeclineWaiverRequest, RequestWaiver
 from releases.views.waivers import WaiveGate
 
 register_converter(ChangeRequestConverter, "change_request")
@@ -81,6 +83,11 @@ urlpatterns: list[URLPattern | URLResolver] = [
         f"{CHANGE_REQUEST_PREFIX}review/", change_requests.ReviewEmergency.as_view(), name="review"
     ),
     path(f"{CHANGE_REQUEST_PREFIX}waive/", WaiveGate.as_view(), name="waive"),
+    path(f"{CHANGE_REQUEST_PREFIX}request-waiver/", RequestWaiver.as_view(), name="request-waiver"),
+    path(
+        "waiver-requests/<int:pk>/decline/", DeclineWaiverRequest.as_view(), name="decline-waiver"
+    ),
+    path(f"{CHANGE_REQUEST_PREFIX}reschedule/", Reschedule.as_view(), name="reschedule"),
     path(
         f"{CHANGE_REQUEST_PREFIX}override/",
         change_requests.OverrideCalendar.as_view(),

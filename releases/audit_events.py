@@ -59,6 +59,21 @@ class ReleaseEvent(EventName):
         "{actor} waived the gate {gate} {what} until {until}: {reason} {control}",
         "waived",
     )
+    WAIVER_REQUESTED = (
+        "releases.waiver_requested",
+        "{actor} requested a waiver of the gate {gate}: {reason}",
+        "asked",
+    )
+    WAIVER_REQUEST_GRANTED = (
+        "releases.waiver_request_granted",
+        "{actor} granted the request to waive the gate {gate}.",
+        "waived",
+    )
+    WAIVER_REQUEST_DECLINED = (
+        "releases.waiver_request_declined",
+        "{actor} declined the request to waive the gate {gate}: {comment}",
+        "rejected",
+    )
     WAIVER_ENDED = (
         "releases.waiver_ended",
         "{actor} revoked the waiver of the gate {gate}: {reason}",
@@ -78,6 +93,16 @@ class ReleaseEvent(EventName):
     ALL_RULES_MET = "releases.all_rules_met", "{object} has all required approvals.", "approved"
     REJECTED = "releases.rejected", "{actor} rejected {object}: {comment}", "rejected"
     WITHDRAWN = "releases.withdrawn", "{actor} withdrew {object}. {comment}", "withdrawn"
+    RESCHEDULED = (
+        "releases.rescheduled",
+        "{actor} rescheduled {object} to start {start}. {comment}",
+        "scheduled",
+    )
+    AUTO_PROMOTION_SKIPPED = (
+        "releases.auto_promotion_skipped",
+        "{release} was not promoted to {environment} automatically. {why}",
+        "skipped",
+    )
     EXPIRED = (
         "releases.expired",
         "{object} expired before it was deployed.",

@@ -19,6 +19,7 @@ from releases.models import (
     Period,
     Review,
     Waiver,
+    WaiverRequest,
 )
 
 
@@ -55,14 +56,20 @@ def _erase_in_quarantines(person: User) -> int:
 
 
 def _erase_in_waivers(person: User) -> int:
-    """Erase the reasons for granting and revoking waivers. Their scope and expiry remain."""
+    """Erase the reasons for requesting, granting, declining and revoking waivers."""
     granted = Waiver.objects.filter(waived_by=person).exclude(reason=ERASED_PLACEHOLDER)
     controls = Waiver.objects.filter(waived_by=person).exclude(
         compensating_control__in=["", ERASED_PLACEHOLDER]
     )
     ended = Waiver.objects.filter(ended_by=person).exclude(why_ended__in=["", ERASED_PLACEHOLDER])
+    requested = WaiverRequest.objects.filter(requested_by=person).exclude(reason=ERASED_PLACEHOLDER)
+    declined = WaiverRequest.objects.filter(decided_by=person).exclude(
+        comment__in=["", ERASED_PLACEHOLDER]
+    )
     return (
-        controls.update(compensating_control=ERASED_PLACEHOLDER)
+        requested.update(reason=ERASED_PLACEHOLDER)
+        + declined.update(comment=ERASED_PLACEHOLDER)
+        + controls.update(compensating_control=ERASED_PLACEHOLDER)
         + granted.update(reason=ERASED_PLACEHOLDER)
         + ended.update(why_ended=ERASED_PLACEHOLDER)
     )

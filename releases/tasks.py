@@ -1,4 +1,4 @@
-"""Celery tasks that re-evaluate change requests."""
+"""Celery tasks that re-evaluate change requests and open automatic promotions."""
 
 from datetime import timedelta
 
@@ -11,9 +11,11 @@ from django.utils import timezone
 
 from audit.recording.origin import RequestOrigin, use_request_origin
 from catalog.models import Environment, get_system_user
+from releases.actions.auto_promote import auto_promote
 from releases.actions.reevaluate import reevaluate as reevaluate_change_request
+from releases.changes.auto_promotion import AUTO_PROMOTE_TASK, enqueue_auto_promotion
 from releases.evaluation.evaluator import MAX_EVALUATION_INTERVAL
-from releases.models import ChangeRequest
+from releases.models import AutoPromotion, ChangeRequest
 from releases.models.change_request import AWAITS_DEPLOYER, ChangeRequestQuerySet
 from releases.states import APPROVED_STATES, OPEN_STATES
 
@@ -53,14 +55,24 @@ def reevaluate_project(project_id: int) -> None:
         reevaluate_environment(environment_id)
 
 
+@shared_task(name=AUTO_PROMOTE_TASK, soft_time_limit=60)
+def run_auto_promotion(promotion_id: int) -> None:
+    """Open an automatic promotion. Duplicate and late messages are harmless."""
+    with use_request_origin(RequestOrigin("worker")):
+        auto_promote(promotion_id)
+
+
 @shared_task(name="releases.sweep", soft_time_limit=120)
 def sweep() -> None:
     """Evaluate the requests that are due: marked, scheduled or expired.
 
     Approved requests go first, because they may start immediately. They stay due until evaluated,
     which keeps later requests from starting before them. Overlapping sweeps share the remaining
-    requests.
+    requests. Automatic promotions whose message was lost are enqueued again.
     """
+    pending = AutoPromotion.objects.pending().order_by("pk").values_list("pk", flat=True)
+    for promotion_id in pending[:SWEEP_BATCH_SIZE]:
+        enqueue_auto_promotion(promotion_id)
     now = timezone.now()
     # A due time beyond the maximum interval means that the system clock was set back.
     is_due = Q(check_again_at__lte=now) | Q(check_again_at__gt=now + MAX_EVALUATION_INTERVAL)

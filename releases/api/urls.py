@@ -20,6 +20,7 @@ from releases.api.change_requests import (
     OverrideView,
     ProjectChangeRequestsView,
     RejectView,
+    RescheduleView,
     ReviewView,
     VerdictView,
     WithdrawView,
@@ -56,6 +57,7 @@ from releases.api.quarantines import (
 )
 from releases.api.releases import ReleasesView, ReleaseView
 from releases.api.signers import SignersView, SignerView
+from releases.api.waiver_requests import DeclineWaiverRequestView, WaiverRequestsView
 from releases.api.waivers import ChangeRequestWaiversView, RevokeWaiverView, WaiversView, WaiverView
 
 register_converter(ChangeRequestConverter, "api_number")
@@ -111,6 +113,9 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path("projects/<slug:slug>/check/", DryRunView.as_view()),
     path(f"{CHANGE_REQUEST_PATH}review/", ReviewView.as_view()),
     path(f"{CHANGE_REQUEST_PATH}waivers/", ChangeRequestWaiversView.as_view()),
+    path(f"{CHANGE_REQUEST_PATH}reschedule/", RescheduleView.as_view()),
+    path(f"{CHANGE_REQUEST_PATH}waiver-requests/", WaiverRequestsView.as_view()),
+    path("waiver-requests/<int:pk>/decline/", DeclineWaiverRequestView.as_view()),
     path("waivers/", WaiversView.as_view()),
     path("waivers/<int:pk>/", WaiverView.as_view()),
     path("waivers/<int:pk>/end/", RevokeWaiverView.as_view()),

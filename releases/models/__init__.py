@@ -1,5 +1,6 @@
 """Models of the releases app."""
 
+from releases.models.auto_promotion import AutoPromotion
 from releases.models.baseline import BaselinePolicy
 from releases.models.calendar import (
     CalendarAddress,
@@ -35,11 +36,13 @@ from releases.models.release import Release, ReleaseItem
 from releases.models.review import Review, ReviewOutcome
 from releases.models.trusted_signer import TrustedSigner
 from releases.models.waiver import Waiver
+from releases.models.waiver_request import WaiverRequest, WaiverRequestState
 
 __all__ = [
     "DATA_KINDS",
     "Approval",
     "ApprovalDecision",
+    "AutoPromotion",
     "BaselinePolicy",
     "CalendarAddress",
     "CardReview",
@@ -77,4 +80,6 @@ __all__ = [
     "TrustedSigner",
     "Vulnerability",
     "Waiver",
+    "WaiverRequest",
+    "WaiverRequestState",
 ]

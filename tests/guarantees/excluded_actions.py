@@ -8,6 +8,7 @@ EXCLUDED = {
         integrations.ci_gates.actions.record_gate_request releases.actions.add_mixed_reports
         releases.actions.approve.check_can_approve releases.actions.create_period.insert_calendar_period
         releases.actions.import_freezes releases.actions.reevaluate.recheck_before_start
+        releases.actions.reschedule.set_start_time
         releases.actions.submit.open_change_request releases.actions.update_period.apply_period_edit
     """,
     "Worker steps of a deployment that has already been cleared.": """
@@ -121,6 +122,9 @@ EXCLUDED = {
     """,
     "Comments and reviews after the fact, which approve nothing.": """
         releases.actions.comment.add_comment releases.actions.review_emergency
+    """,
+    "Waiver requests, which no evaluation reads. Only waive_gate, which the model calls, grants one.": """
+        releases.actions.decline_waiver_request releases.actions.request_waiver
     """,
     "The audit log, its exports and privacy, which clearance does not read.": """
         assurance.access.actions.decide.record_access_decisions

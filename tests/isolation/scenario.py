@@ -68,8 +68,10 @@ from releases.actions.approve import approve
 from releases.actions.comment import add_comment
 from releases.actions.create_period import create_calendar_period
 from releases.actions.create_release import create_release
+from releases.actions.decline_waiver_request import decline_waiver_request
 from releases.actions.lock_environment import lock_environment
 from releases.actions.override import override_restrictions
+from releases.actions.request_waiver import request_waiver
 from releases.actions.review_card import review_model_card
 from releases.actions.save_card import get_model_card, save_model_card
 from releases.actions.waive import waive_gate
@@ -171,6 +173,9 @@ def plant_changes(world):
     Review.objects.update(notes=TEXT)
     roll_back(world.staging, reason=TEXT, by=admin)
     request = world.request(create_marked_release(world, f"1.2.0-{MARKER}", FAILED), reason=TEXT)
+    declined = request_waiver(request.number, gate="tests", reason=TEXT, by=world.priya)
+    decline_waiver_request(declined, reason=TEXT, by=world.rashid)
+    request_waiver(request.number, gate="tests", reason=TEXT, by=world.priya)
     waive_gate(request.number, gate="tests", reason=TEXT, expires_at=in_days(9), by=world.rashid)
     add_comment(request.number, text=TEXT, kind="question", person=world.tom, by=world.sofia)
     request.refresh_from_db()

@@ -42,6 +42,7 @@ MODELS_WITHOUT_MARKER = {
     "catalog.ProjectUserObjectPermission": LINKS_ONLY,
     "catalog.ServiceAccount": "its name is on its user, which has the marker",
     "deployments.Deployment": LINKS_ONLY,
+    "releases.AutoPromotion": LINKS_ONLY,
     "releases.BaselinePolicy": LINKS_ONLY,
     "releases.Contributor": LINKS_ONLY,
     "releases.IndexedReport": LINKS_ONLY,

@@ -61,9 +61,11 @@ api/v1/change-requests/<api_number:number>/commits/
 api/v1/change-requests/<api_number:number>/comparisons/
 api/v1/change-requests/<api_number:number>/override/
 api/v1/change-requests/<api_number:number>/reject/
+api/v1/change-requests/<api_number:number>/reschedule/
 api/v1/change-requests/<api_number:number>/review/
 api/v1/change-requests/<api_number:number>/verdict/
 api/v1/change-requests/<api_number:number>/clearance/
+api/v1/change-requests/<api_number:number>/waiver-requests/
 api/v1/change-requests/<api_number:number>/waivers/
 api/v1/change-requests/<api_number:number>/withdraw/
 api/v1/change-windows/<int:pk>/
@@ -149,6 +151,7 @@ api/v1/service-accounts/<api_name:username>/trusts/
 api/v1/service-accounts/<api_name:username>/trusts/<int:pk>/end/
 api/v1/tokens/<int:pk>/
 api/v1/tokens/<int:pk>/revoke/
+api/v1/waiver-requests/<int:pk>/decline/
 api/v1/waivers/<int:pk>/
 api/v1/waivers/<int:pk>/end/
 artifact-versions/<int:pk>/
@@ -176,6 +179,8 @@ change-requests/<change_request:number>/comment/
 change-requests/<change_request:number>/live/
 change-requests/<change_request:number>/override/
 change-requests/<change_request:number>/reject/
+change-requests/<change_request:number>/request-waiver/
+change-requests/<change_request:number>/reschedule/
 change-requests/<change_request:number>/review/
 change-requests/<change_request:number>/waive/
 change-requests/<change_request:number>/withdraw/
@@ -272,6 +277,7 @@ service-accounts/<username:username>/tokens/<int:pk>/revoke/
 service-accounts/<username:username>/trusts/
 service-accounts/<username:username>/trusts/<int:pk>/end/
 service-accounts/<username:username>/trusts/<slug:kind>/
+waiver-requests/<int:pk>/decline/
 waivers/<int:pk>/
 waivers/<int:pk>/end/
 """

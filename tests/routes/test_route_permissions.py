@@ -24,6 +24,7 @@ PKS = {
     "calendar": "freeze",
     "bars": "bar", "waivers": "waiver", "absences": "absence", "trusts": "trust",
     "findings": "found", "config-changes": "config_change",
+    "waiver-requests": "waiver_request",
     "trusted-signers": "signer", "repositories": "repository",
 }  # fmt: skip
 MISSING = {

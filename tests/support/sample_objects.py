@@ -35,6 +35,7 @@ from models_registry.sync.findings import open_model_finding
 from releases.actions.add_quarantine import add_quarantine
 from releases.actions.add_trusted_signer import add_trusted_signer
 from releases.actions.create_period import create_calendar_period
+from releases.actions.request_waiver import request_waiver
 from releases.actions.save_card import save_model_card
 from releases.actions.waive import waive_gate
 from releases.models import Evidence
@@ -98,7 +99,8 @@ def create_sample_objects(world: ApiScenario) -> dict[str, object]:
             world.project, address="https://github.com/acme/payments", by=admin
         ).pk,
         "of_machine": _identity_of(world.machine.user).pk,
-        "waiver": _waiver(world).pk,
+        "waiver": (waiver := _waiver(world)).pk,
+        "waiver_request": waiver.change_request.waiver_requests.get().pk,
         "freeze": _period(world.project, "freeze").pk,
         "window": _period(world.project, "window").pk,
         "carded": _model_with_card(world.project).pk,
@@ -151,6 +153,7 @@ def _trust(world):
 def _waiver(world):
     """Create a waiver for a gate that has no evidence."""
     untested = world.request(world.release(tested=False))
+    request_waiver(untested["number"], gate="tests", reason="No runner.", by=world.machine.user)
     until = timezone.now() + timedelta(days=1)
     by = factories.person("sofia")
     return waive_gate(untested["number"], gate="tests", reason="payments", expires_at=until, by=by)
