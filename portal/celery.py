@@ -76,6 +76,7 @@ app.conf.update(
             "task": "signals.sweep",
             "schedule": 30.0,
         },
+        "add older reports to the inventory": {"task": "releases.index_reports", "schedule": 15.0},
         "update the audit log search index": {"task": "audit.index_words", "schedule": 5.0},
         "record the audit log heartbeat": {
             "task": "audit.heartbeat",

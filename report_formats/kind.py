@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, BinaryIO, ClassVar, Final, NamedTuple
 
 from common.canonical import Json
 from report_formats.gate_presets import Preset
+from report_formats.inventory import Inventory
 from report_formats.outcomes import EvidenceOutcome
 from report_formats.parsing.gc_pause import without_garbage_collection
 from report_formats.port import Facts, Parsed, Parser
@@ -175,6 +176,10 @@ class Kind:
     def flaws(self, facts: Facts) -> Sequence[ScanFinding]:
         """Return the scanner's findings, most severe first."""
         return ()
+
+    def recover_inventory(self, facts: Facts) -> tuple[Inventory, bool]:
+        """Return the inventory entries that stored facts name, and whether those are all."""
+        return Inventory(), False
 
     def _flatten_fact(self, name: str, value: Json) -> Iterator[tuple[str, Json]]:
         if name in self.facts_for_rules:

@@ -4,22 +4,17 @@ A report is replaced only by a rerun of the same tool on the same subject, and n
 client call.
 """
 
-import zipfile
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import timedelta
 from hashlib import blake2b
-from io import BytesIO
-from typing import BinaryIO, Final, cast
-
-from django.conf import settings
+from typing import Final
 
 from releases.errors import EvidenceLost
 from releases.evidence.current_reports import get_effective_results, get_report_label
-from releases.evidence.multi_file import ReportFile, parse_report_files
 from releases.evidence.report_names import is_rerun_name, parse_shard_name
-from releases.evidence.storage import open_evidence_file
+from releases.evidence.stored_reports import parse_stored_report
 from releases.models import Evidence, ReportNameSource, ReportRun
 from releases.models.evidence import MAX_REPORT_NAME_LENGTH, EvidenceQuerySet
 from report_formats.discovery import get_evidence_kind
@@ -98,7 +93,7 @@ def backfill_report_identity(evidence: Evidence) -> None:
     )
     for report in unidentified.select_related("run"):
         try:
-            parsed = _read_stored(report)
+            parsed = parse_stored_report(report)
         except (EvidenceLost, EvidenceRejected):
             continue
         if not report.named_by:
@@ -113,17 +108,6 @@ def backfill_report_identity(evidence: Evidence) -> None:
         # Of a report that was rerun in part, `ran` holds only the rest.
         unchanged = ReportRun.objects.filter(pk=report.pk, evidence__remainder__isnull=True)
         unchanged.filter(tools=None).update(**values)
-
-
-def _read_stored(report: Evidence) -> Parsed:
-    with open_evidence_file(report.sha256) as stored:
-        files = [ReportFile(cast("BinaryIO", stored))]
-        if report.files:
-            with zipfile.ZipFile(stored) as archive:
-                files = [ReportFile(BytesIO(archive.read(name))) for name in archive.namelist()]
-        return parse_report_files(
-            files, get_evidence_kind(report.kind), limit=settings.EVIDENCE_MAX_BYTES
-        )
 
 
 def _get_sibling_reports(evidence: Evidence) -> EvidenceQuerySet:

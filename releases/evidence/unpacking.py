@@ -82,6 +82,16 @@ def unpack_reports(
     )
 
 
+def extract_reports(files: Sequence[ReportFile], kind: Kind) -> list[ReportFile]:
+    """Return the reports of an upload that was already accepted, without verifying its signatures."""
+    statements = [(file, read_attestations(file.stream)) for file in files]
+    return [file for file, signed in statements if not signed] or [
+        ReportFile(BytesIO(_extract_report(kind, attestation)), file.name)
+        for file, signed in statements
+        for attestation in signed
+    ]
+
+
 def _verify_signers(signed: Sequence[SignedStatement], project: Project) -> list[VerifiedSigner]:
     trusts = get_project_signer_trusts(project)
     try:

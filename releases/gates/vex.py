@@ -105,13 +105,19 @@ def find_suppressing_statement(
     Each author's latest statement counts, and all authors must agree.
     """
     by_author = defaultdict(list)
-    for statement in statements:
-        if _applies_to(statement, finding, item):
-            by_author[str(statement.get("author", ""))].append(statement)
+    for statement in find_applicable_statements(finding, statements, item):
+        by_author[str(statement.get("author", ""))].append(statement)
     # Anonymous statements may be of different authors, so none supersedes another.
     current = by_author.pop("", [])
     current += [statement for own in by_author.values() for statement in _not_superseded(own)]
     return current[0] if current and all(map(_suppresses, current)) else None
+
+
+def find_applicable_statements(
+    finding: Facts, statements: Sequence[Facts], item: GateItem
+) -> list[Facts]:
+    """Return the statements about this finding, whatever their status."""
+    return [statement for statement in statements if _applies_to(statement, finding, item)]
 
 
 def _not_superseded(statements: Sequence[Facts]) -> list[Facts]:

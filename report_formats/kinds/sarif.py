@@ -11,6 +11,7 @@ from report_formats.errors import EvidenceRejected
 from report_formats.facts.image_digests import strip_tag_and_digest
 from report_formats.facts.severity import SEVERITIES
 from report_formats.gate_presets import Preset
+from report_formats.inventory import VULNERABILITY_ID, Inventory, ListedFinding, ListedPackage
 from report_formats.kind import (
     Kind,
     Row,
@@ -43,6 +44,7 @@ from report_formats.readers.sarif.gitlab import (
     convert_to_sarif,
     is_gitlab_code_scan,
 )
+from report_formats.readers.sarif.vulnerabilities import iter_vulnerabilities
 from report_formats.sniffing import ReportPreview
 
 MAX_REPORT_BYTES: Final = 16 * 1024 * 1024
@@ -195,7 +197,21 @@ class SarifParser(Kind):
             holds_secrets=quotes_secrets,
             tools=log.tool_names,
             subjects=log.subjects,
+            inventory=Inventory(findings=list(iter_vulnerabilities(findings))),
         )
+
+    def recover_inventory(self, facts: Facts) -> tuple[Inventory, bool]:
+        listed = [as_mapping(finding) for finding in as_list(facts.get("findings"))]
+        findings = [
+            ListedFinding(
+                identifier,
+                ListedPackage(""),
+                str(finding["severity"]).replace(UNGRADED_SEVERITY, "unknown"),
+            )
+            for finding in listed
+            for identifier in VULNERABILITY_ID.findall(str(finding.get("id")))
+        ]
+        return Inventory(findings=findings), len(listed) == facts.get("total")
 
     def together(self, reports: Sequence[Parsed]) -> Sequence[Parsed]:
         facts = sum_facts(reports, (*_COUNTED_SEVERITIES, "total", SUPPRESSED))

@@ -123,6 +123,22 @@ class Sbom(Kind):
             ),
         )
 
+    def recover_inventory(self, facts: Facts) -> tuple[Inventory, bool]:
+        """Return the components listed under license expressions. The labels may be truncated."""
+        labels = [
+            str(label)
+            for expression in as_list(facts.get("expressions"))
+            for label in as_list(as_mapping(expression).get("packages"))
+        ]
+        packages = []
+        for label in labels:
+            name, _, version = label.rpartition("@")
+            is_whole = label.startswith("pkg:") or not name
+            packages.append(
+                ListedPackage(label, purl=label) if is_whole else ListedPackage(name, version)
+            )
+        return Inventory(packages), len(labels) == facts.get("components")
+
     def together(self, reports: Sequence[Parsed]) -> Sequence[Parsed]:
         """Add up the SBOMs. A component that appears in several of them counts each time."""
         facts = sum_facts(reports, _COUNT_FACTS)

@@ -8,7 +8,7 @@ from common.canonical import Json
 from report_formats.errors import EvidenceRejected
 from report_formats.facts.severity import SEVERITIES, parse_severity
 from report_formats.gate_presets import Preset
-from report_formats.inventory import Inventory
+from report_formats.inventory import Inventory, ListedFinding, ListedPackage
 from report_formats.kind import (
     Kind,
     Row,
@@ -182,6 +182,23 @@ class Vulnerabilities(Kind):
             )
             for finding in map(as_mapping, as_list(facts["findings"]))
         ]
+
+    def recover_inventory(self, facts: Facts) -> tuple[Inventory, bool]:
+        findings = [
+            ListedFinding(
+                str(finding.get("id", "")),
+                ListedPackage(
+                    *(str(finding.get(key, "")) for key in ("package", "version", "purl"))
+                ),
+                str(finding["severity"]),
+                tuple(map(str, as_list(finding.get("aliases")))),
+                str(finding.get("fixed_in", "")),
+                bool(finding.get("known_exploited")),
+            )
+            for finding in map(as_mapping, as_list(facts.get("findings")))
+        ]
+        is_complete = len(findings) == facts.get("total") and not facts.get("suppressed")
+        return Inventory(findings=findings), is_complete
 
     def remark(self, facts: Facts, names: Collection[str]) -> str:
         """Return the number of findings without a severity as a note, unless the gate reads it."""

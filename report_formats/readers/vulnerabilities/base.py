@@ -11,6 +11,39 @@ from report_formats.inventory import ListedFinding, ListedPackage
 UNKNOWN_SEVERITY = "unknown"
 """The severity of a finding with no rating or score. It is not the same as `low`."""
 
+_SCANNER_ECOSYSTEMS = {
+    "bundler-audit": "gem",
+    "cargo-audit": "cargo",
+    "Composer": "composer",
+    "govulncheck": "golang",
+    "npm audit": "npm",
+    "NuGet": "nuget",
+    "pip-audit": "pypi",
+    "yarn audit": "npm",
+}
+_PURL_TYPES = {
+    name: purl_type
+    for purl_type, names in {
+        "apk": "alpine wolfi chainguard apk",
+        "cargo": "cargo crates.io rustbinary",
+        "composer": "composer packagist",
+        "deb": "debian ubuntu deb",
+        "gem": "bundler gemspec rubygems",
+        "golang": "go gobinary gomod golang gomodules",
+        "maven": "gradle jar maven pom sbt",
+        "npm": "node-pkg npm pnpm yarn",
+        "nuget": "dotnet-core nuget",
+        "pypi": "pip pipenv poetry pypi python-pkg uv",
+        "rpm": "alma almalinux amazon centos oracle redhat rocky rpm",
+    }.items()
+    for name in names.split()
+}
+
+
+def get_purl_type(ecosystem: str) -> str:
+    """Return the package URL type for a scanner's name of an ecosystem, such as `Debian:12`; else empty."""
+    return _PURL_TYPES.get(ecosystem.partition(":")[0].lower(), "")
+
 
 class PackageFinding(NamedTuple):
     """One known vulnerability in one package.
@@ -53,7 +86,6 @@ class VulnerabilityScan:
         also: other kinds that can read the same report.
         about: digests of the scanned image.
         ignored: the findings that the scanner ignored, if the format lists them.
-        ecosystem: the package URL type of all packages, for scanners of a single ecosystem.
     """
 
     tool: str
@@ -71,7 +103,6 @@ class VulnerabilityScan:
     secrets: int | None = None
     also: tuple[str, ...] = ()
     ignored: Sequence[PackageFinding] = ()
-    ecosystem: str = ""
 
     def list_findings(self) -> list[ListedFinding]:
         """Return all findings for the inventory, including ignored ones."""
@@ -82,7 +113,7 @@ class VulnerabilityScan:
                     finding.package,
                     finding.version,
                     finding.purl,
-                    finding.ecosystem or self.ecosystem,
+                    finding.ecosystem or _SCANNER_ECOSYSTEMS.get(self.tool, ""),
                 ),
                 finding.severity,
                 (*finding.aliases, *finding.other_ids),

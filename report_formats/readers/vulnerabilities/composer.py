@@ -27,6 +27,7 @@ def _read(document: Json) -> VulnerabilityScan:
         "Composer",
         list(map(_parse_finding, _iter_advisories(report.get("advisories")))),
         suppressed=len(list(_iter_advisories(report.get("ignored-advisories")))),
+        ignored=list(map(_parse_finding, _iter_advisories(report.get("ignored-advisories")))),
         reports_fixes=False,
         failure=f"Composer could not reach {unreachable[0]}." if unreachable else "",
     )

@@ -45,6 +45,12 @@ def _read(document: Json) -> VulnerabilityScan:
             for finding in _iter_findings(vulnerability, components)
         ],
         suppressed=len(vulnerabilities) - len(active),
+        ignored=[
+            finding
+            for vulnerability in vulnerabilities
+            if get_text(vulnerability, "analysis", "state") in _SUPPRESSED_STATES
+            for finding in _iter_findings(vulnerability, components)
+        ],
         packages=len(components) or None,
         inconclusive_reason=""
         if components or vulnerabilities

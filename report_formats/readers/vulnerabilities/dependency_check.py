@@ -40,6 +40,11 @@ def _read(document: Json) -> VulnerabilityScan:
         suppressed=sum(
             len(as_list(package.get("suppressedVulnerabilities"))) for package in packages
         ),
+        ignored=[
+            finding
+            for package in packages
+            for finding in _iter_findings(package, "suppressedVulnerabilities")
+        ],
         packages=len(packages),
         reports_fixes=False,
         subjects=[name] if (name := get_text(report, "projectInfo", "name")) else [],
@@ -51,11 +56,11 @@ def _read(document: Json) -> VulnerabilityScan:
     )
 
 
-def _iter_findings(package: Facts) -> Iterator[PackageFinding]:
+def _iter_findings(package: Facts, key: str = "vulnerabilities") -> Iterator[PackageFinding]:
     purl = next(
         (get_text(identifier, "id") for identifier in iter_objects(package.get("packages"))), ""
     )
-    for vulnerability in iter_objects(package.get("vulnerabilities")):
+    for vulnerability in iter_objects(package.get(key)):
         scores = [
             to_float(as_mapping(vulnerability.get(name)).get(field))
             for name, field in (
@@ -117,7 +122,7 @@ def _convert_dependency(dependency: Element) -> Json:
             for element in vulnerabilities.iter_children("vulnerability")
         ],
         "suppressedVulnerabilities": [
-            element.find_text("name")
+            _convert_vulnerability(element)
             for element in vulnerabilities.iter_children("suppressedVulnerability")
         ],
     }

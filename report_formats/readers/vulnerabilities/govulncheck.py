@@ -33,13 +33,19 @@ def _read(document: Json) -> VulnerabilityScan:
     findings = [as_mapping(message["finding"]) for message in messages if "finding" in message]
     is_symbol_scan = get_text(config, "scan_level") in {"", "symbol"}
     reachable = [finding for finding in findings if not is_symbol_scan or _is_called(finding)]
+    reachable_ids = _get_vulnerability_ids(reachable)
     return VulnerabilityScan(
         "govulncheck",
         [
             _parse_finding(finding, aliases.get(get_text(finding, "osv"), ()))
             for finding in reachable
         ],
-        suppressed=len(_get_vulnerability_ids(findings) - _get_vulnerability_ids(reachable)),
+        suppressed=len(_get_vulnerability_ids(findings) - reachable_ids),
+        ignored=[
+            _parse_finding(finding, aliases.get(get_text(finding, "osv"), ()))
+            for finding in findings
+            if get_text(finding, "osv") not in reachable_ids
+        ],
         database_at=get_text(config, "db_last_modified"),
         # The config message is written before the scan starts, so it alone proves nothing.
         inconclusive_reason=""

@@ -46,6 +46,7 @@ def _read(document: Json) -> VulnerabilityScan:
         "Grype",
         list(map(_parse_finding, matches)),
         suppressed=len(as_list(report.get("ignoredMatches"))),
+        ignored=list(map(_parse_finding, iter_objects(report.get("ignoredMatches")))),
         inconclusive_reason=empty_reason,
         database_at=_get_database_date(as_mapping(report.get("descriptor"))),
         reports_exploited=not matches or _has_kev_data(report, matches),

@@ -16,6 +16,7 @@ from report_formats.readers.vulnerabilities.base import (
     PackageFinding,
     ScannerReader,
     VulnerabilityScan,
+    get_purl_type,
     pick_severity,
 )
 
@@ -104,6 +105,13 @@ def _iter_findings(package: Facts) -> Iterator[PackageFinding]:
             "critical" if is_malicious else pick_severity(score, *severities),
             aliases=ids[1:],
             fixed_in=", ".join(dict.fromkeys(fixes)),
+            other_ids=tuple(
+                alias
+                for id_ in ids
+                for field in ("aliases", "upstream")
+                for alias in get_text_list(advisories.get(id_, {}).get(field))
+            ),
+            ecosystem=get_purl_type(get_text(package_info, "ecosystem")),
         )
 
 

@@ -14,6 +14,7 @@ from report_formats.readers.vulnerabilities.base import (
     PackageFinding,
     ScannerReader,
     VulnerabilityScan,
+    get_purl_type,
     pick_severity,
 )
 
@@ -42,10 +43,21 @@ def _read(document: Json) -> VulnerabilityScan:
     )
     return VulnerabilityScan(
         "Snyk",
-        [finding for project in projects for finding in _iter_findings(project)],
+        [
+            finding
+            for project in projects
+            for finding in _iter_findings(project, project.get("vulnerabilities"))
+        ],
         suppressed=sum(
             len(as_list(as_mapping(project.get("filtered")).get("ignore"))) for project in projects
         ),
+        ignored=[
+            finding
+            for project in projects
+            for finding in _iter_findings(
+                project, as_mapping(project.get("filtered")).get("ignore")
+            )
+        ],
         packages=dependency_count,
         subjects=list(filter(None, subjects)),
         inconclusive_reason="" if dependency_count else "Snyk scanned no dependencies.",
@@ -62,8 +74,8 @@ def _fails_without_findings(project: Facts) -> bool:
     return project.get("ok") is False and not any(part.get("vulnerabilities") for part in parts)
 
 
-def _iter_findings(project: Facts) -> Iterator[PackageFinding]:
-    for vulnerability in iter_objects(project.get("vulnerabilities")):
+def _iter_findings(project: Facts, entries: Json) -> Iterator[PackageFinding]:
+    for vulnerability in iter_objects(entries):
         if vulnerability.get("type") == "license":
             continue
         yield PackageFinding(
@@ -76,6 +88,8 @@ def _iter_findings(project: Facts) -> Iterator[PackageFinding]:
             score=to_float(vulnerability.get("cvssScore")),
             fixed_in=", ".join(get_text_list(vulnerability.get("fixedIn"))),
             epss=to_float(as_mapping(vulnerability.get("epssDetails")).get("probability")),
+            other_ids=get_text_list(as_mapping(vulnerability.get("identifiers")).get("GHSA")),
+            ecosystem=get_purl_type(get_text(project, "packageManager")),
         )
 
 

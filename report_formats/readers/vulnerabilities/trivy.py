@@ -7,19 +7,25 @@ from common.canonical import Json
 from report_formats.errors import EvidenceRejected
 from report_formats.facts.image_digests import extract_image_digests, strip_tag_and_digest
 from report_formats.kind import as_list, as_mapping
-from report_formats.parsing.json_values import get_text, get_text_fields, iter_objects
+from report_formats.parsing.json_values import (
+    get_text,
+    get_text_fields,
+    get_text_list,
+    iter_objects,
+)
 from report_formats.port import Facts
 from report_formats.readers.vulnerabilities.base import (
     PackageFinding,
     ScannerReader,
     VulnerabilityScan,
+    get_purl_type,
     pick_severity,
 )
 
 # Result classes that contain packages. The others contain secrets or misconfigurations.
 _PACKAGE_CLASSES: Final = frozenset({"os-pkgs", "lang-pkgs"})
 _FINDING_FIELDS: Final = (
-    "VulnerabilityID", "PkgName", "InstalledVersion", "Severity", "FixedVersion", "Status",
+    "VulnerabilityID", "PkgName", "InstalledVersion", "Severity", "FixedVersion",
 )  # fmt: skip
 _CLUSTER_REPORT_FIELDS: Final = ("Resources", "Findings", "Vulnerabilities")
 
@@ -59,6 +65,7 @@ def _read(document: Json) -> VulnerabilityScan:
         suppressed=sum(
             len(as_list(result.get("ExperimentalModifiedFindings"))) for result in results
         ),
+        ignored=[finding for result in package_results for finding in _iter_ignored(result)],
         packages=sum(len(as_list(result.get("Packages"))) for result in package_results) or None,
         inconclusive_reason=empty_reason,
         secrets=sum(len(as_list(result.get("Secrets"))) for result in results),
@@ -89,19 +96,34 @@ def _is_package_result(result: Facts) -> bool:
 
 def _iter_findings(result: Facts) -> Iterator[PackageFinding]:
     for entry in iter_objects(result.get("Vulnerabilities")):
-        vulnerability_id, package, version, rating, fixed_in, status = get_text_fields(
-            entry, *_FINDING_FIELDS
-        )
-        if status != "not_affected":
-            purl = get_text(entry, "PkgIdentifier", "PURL")
-            yield PackageFinding(
-                vulnerability_id,
-                package,
-                version,
-                pick_severity(rating),
-                purl=purl,
-                fixed_in=fixed_in,
-            )
+        if entry.get("Status") != "not_affected":
+            yield _parse_finding(entry, result)
+
+
+def _iter_ignored(result: Facts) -> Iterator[PackageFinding]:
+    """Yield the suppressed vulnerabilities, which Trivy lists only with `--show-suppressed`."""
+    for modified in iter_objects(result.get("ExperimentalModifiedFindings")):
+        if "VulnerabilityID" in (entry := as_mapping(modified.get("Finding"))):
+            yield _parse_finding(entry, result)
+
+
+def _parse_finding(entry: Facts, result: Facts) -> PackageFinding:
+    vulnerability_id, package, version, rating, fixed_in = get_text_fields(entry, *_FINDING_FIELDS)
+    return PackageFinding(
+        vulnerability_id,
+        package,
+        version,
+        pick_severity(rating),
+        purl=get_text(entry, "PkgIdentifier", "PURL"),
+        fixed_in=fixed_in,
+        other_ids=_get_github_ids(entry) if "VendorIDs" in entry else (),
+        ecosystem=get_purl_type(get_text(result, "Type")),
+    )
+
+
+def _get_github_ids(entry: Facts) -> tuple[str, ...]:
+    """Other vendor IDs are advisories of distributions, each of which covers several CVEs."""
+    return tuple(name for name in get_text_list(entry["VendorIDs"]) if name.startswith("GHSA-"))
 
 
 READER: Final = ScannerReader("Trivy", _recognizes, _read)

@@ -1,0 +1,1 @@
+"""The inventory: which deployed artifacts contain a package or vulnerability."""

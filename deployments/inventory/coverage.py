@@ -1,0 +1,57 @@
+"""Why the reports of a running artifact cannot rule out a package or vulnerability."""
+
+from collections.abc import Iterator
+from datetime import datetime
+from typing import Final
+
+from deployments.inventory.running import Doubt, Report, RunningArtifact
+from releases.evidence.report_names import find_missing_shards
+from releases.models import ReportNameSource
+from report_formats.outcomes import EvidenceOutcome
+
+SBOM: Final = "sbom"
+SCAN: Final = "vulnerabilities"
+_NOUNS: Final = {SBOM: "SBOM", SCAN: "vulnerability scan", "sarif": "SARIF report"}
+_MISSING: Final = {
+    SBOM: Doubt("no_sbom", "No SBOM was uploaded."),
+    SCAN: Doubt("no_scan", "No vulnerability scan was uploaded."),
+}
+_USABLE_OUTCOMES: Final = frozenset({EvidenceOutcome.PASS.value, EvidenceOutcome.FAIL.value})
+
+
+def find_gaps(item: RunningArtifact, kind: str, now: datetime) -> list[Doubt]:
+    """Return what is missing or unusable among the artifact's reports of one kind."""
+    if item.version_id is None:
+        return []
+    reports = [report for report in item.reports if report.kind == kind]
+    if not reports:
+        return [_MISSING[kind]]
+    gaps = [gap for report in reports for gap in _iter_report_gaps(report, now)]
+    shards = [
+        report.name
+        for report in reports
+        if "/" in report.name and report.named_by == ReportNameSource.SENDER
+    ]
+    if shards and find_missing_shards(shards):
+        gaps.append(Doubt("incomplete", f"Some shards of the {_NOUNS[kind]} are missing."))
+    return gaps
+
+
+def find_unindexed(item: RunningArtifact) -> list[Doubt]:
+    """Return a doubt for each kind of report that the backfill has not reached."""
+    return [
+        Doubt("not_indexed", f"The {_NOUNS[report.kind]} is not indexed yet.")
+        for report in item.reports
+        if report.is_complete is None and report.kind in _NOUNS
+    ]
+
+
+def _iter_report_gaps(report: Report, now: datetime) -> Iterator[Doubt]:
+    noun = _NOUNS[report.kind]
+    if report.is_complete is False:
+        message = f"The file of the {noun} is no longer readable, so only part of it is indexed."
+        yield Doubt("incomplete", f"{message} Upload it again.")
+    if report.outcome not in _USABLE_OUTCOMES:
+        yield Doubt("inconclusive", f"The {noun} is empty or inconclusive.")
+    if report.valid_until is not None and report.valid_until <= now:
+        yield Doubt("expired", f"The {noun} has expired.")

@@ -1,0 +1,208 @@
+"""The details of one page of matches: packages, time in the environment, approvers and exceptions."""
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import datetime
+from typing import Final
+
+from common.db.raw_sql import fetch_rows
+from deployments.inventory.findings import (
+    SEVERITY_ORDER,
+    IndexedFinding,
+    apply_statements,
+    load_findings,
+    load_statements,
+    load_waivers,
+    waiver_covers,
+)
+from deployments.inventory.matching import PackageMatch
+from deployments.inventory.running import RunningArtifact
+from deployments.inventory.search import SearchResult
+from deployments.models import UNFINISHED
+from releases.models import Waiver
+from report_formats.port import Facts
+
+# Redeploying the same digest does not restart the time in the environment.
+_HISTORY_SQL: Final = """
+SELECT (
+    WITH earlier AS NOT MATERIALIZED (
+        SELECT d.id, d.finished_at, (
+            SELECT other.digest FROM releases_changerequest cr
+            JOIN releases_releaseitem i ON i.release_id = cr.release_id
+            JOIN catalog_artifactversion other ON other.id = i.artifact_version_id
+            WHERE cr.number = d.change_request_id AND other.artifact_id + 0 = v.artifact_id
+        ) AS digest
+        FROM deployments_deployment d
+        WHERE d.environment_id = own.environment_id AND d.state = 'succeeded' AND d.id <= own.id
+    )
+    SELECT finished_at FROM earlier
+    WHERE digest = v.digest
+        AND id > coalesce((SELECT id FROM earlier WHERE digest <> v.digest ORDER BY id DESC LIMIT 1), 0)
+    ORDER BY id LIMIT 1
+), r.version, ARRAY(
+    SELECT a.person_name FROM releases_approval a
+    WHERE a.change_request_id = own.change_request_id AND a.decision = 'approved' AND a.voided_at IS NULL
+    ORDER BY a.id
+), EXISTS (
+    SELECT FROM catalog_bar b
+    WHERE b.lifted_at IS NULL AND b.digest IN (v.digest, r.content_digest)
+        AND (b.everywhere OR b.project_id = item.project_id)
+)
+FROM unnest(%(projects)s::bigint[], %(versions)s::bigint[], %(deployments)s::bigint[], %(releases)s::bigint[])
+    WITH ORDINALITY AS item (project_id, version_id, deployment_id, release_id, position)
+JOIN catalog_artifactversion v ON v.id = item.version_id
+LEFT JOIN deployments_deployment own ON own.id = item.deployment_id
+LEFT JOIN releases_release r ON r.id = item.release_id
+ORDER BY item.position
+"""
+
+
+@dataclass
+class FoundVulnerability:
+    """A vulnerability in a package version. Reports that agree on its name are merged."""
+
+    id: str
+    severity: str
+    fixed_in: str
+    known_exploited: bool
+    suppressed_by: str
+    """``vex`` or ``scanner``; empty if any report counts it."""
+
+
+@dataclass
+class FoundPackage:
+    """A matching package version."""
+
+    name: str
+    ecosystem: str
+    version: str
+    uncertain: bool
+    vulnerabilities: list[FoundVulnerability] = field(default_factory=list)
+
+
+@dataclass
+class Match:
+    """A running artifact that contains the package or vulnerability."""
+
+    item: RunningArtifact
+    since: datetime | None
+    release: str | None
+    approved_by: list[str]
+    is_quarantined: bool
+    packages: list[FoundPackage] = field(default_factory=list)
+    vex: list[Facts] = field(default_factory=list)
+    waivers: list[Waiver] = field(default_factory=list)
+    is_from_release_report: bool = False
+
+    @property
+    def vulnerabilities(self) -> list[FoundVulnerability]:
+        return [entry for package in self.packages for entry in package.vulnerabilities]
+
+    @property
+    def severity(self) -> str | None:
+        """The highest severity, preferring findings that are not suppressed."""
+        entries = [entry for entry in self.vulnerabilities if not entry.suppressed_by]
+        severities = [entry.severity for entry in entries or self.vulnerabilities]
+        return min(severities, key=SEVERITY_ORDER.index, default=None)
+
+    @property
+    def is_suppressed(self) -> bool:
+        """Whether it has findings and all of them are suppressed."""
+        entries = self.vulnerabilities
+        return bool(entries) and all(entry.suppressed_by for entry in entries)
+
+    @property
+    def uncertain(self) -> list[str]:
+        """The reasons why this may not be a match."""
+        reasons = [
+            f"The version of {package.name} ({package.version or 'not stated'}) cannot be compared "
+            "with the range."
+            for package in self.packages
+            if package.uncertain
+        ]
+        if self.item.state in UNFINISHED:
+            reasons.append(f"CR-{self.item.number} is still deploying this version.")
+        if self.is_from_release_report:
+            reasons.append("The report describes the whole release, not only this artifact.")
+        return [*reasons, *(doubt.message for doubt in self.item.doubts)]
+
+
+def describe_matches(result: SearchResult, running: Sequence[RunningArtifact]) -> list[Match]:
+    """Return the details of some of the result's matches. Runs at most four queries."""
+    if result.aliases:
+        findings = load_findings(running, "vulnerability_id", result.aliases.rows)
+    else:
+        packages = {match.package_id for matches in result.by_report.values() for match in matches}
+        findings = load_findings(running, "package_id", packages)
+    statements, waivers = load_statements(running), load_waivers(running)
+    matches = _load_history(running)
+    for match in matches:
+        item = match.item
+        reports = [report for report in item.reports if report.id in result.by_report]
+        match.is_from_release_report = all(report.is_about_release for report in reports)
+        packages_by_key = _merge_packages(
+            package for report in reports for package in result.by_report[report.id]
+        )
+        match.packages = sorted(
+            {id(package): package for package in packages_by_key.values()}.values(),
+            key=lambda package: (package.name, package.version),
+        )
+        for finding in (entry for report in reports for entry in findings.get(report.id, ())):
+            if package := packages_by_key.get((finding.package_id, finding.version)):
+                _add_finding(match, package, finding, statements.get(item, ()))
+                match.waivers += [
+                    waiver
+                    for waiver in waivers.get(item.location.id, ())
+                    if waiver not in match.waivers and waiver_covers(waiver, finding, item)
+                ]
+    return matches
+
+
+def _load_history(running: Sequence[RunningArtifact]) -> list[Match]:
+    parameters = {
+        "projects": [item.location.project_id for item in running],
+        "versions": [item.version_id for item in running],
+        "deployments": [item.deployment_id for item in running],
+        "releases": [item.release_id for item in running],
+    }
+    rows = fetch_rows(_HISTORY_SQL, parameters)
+    return [
+        Match(item, since or item.arrived_at, *others)
+        for item, (since, *others) in zip(running, rows, strict=True)
+    ]
+
+
+def _merge_packages(matches: Iterable[PackageMatch]) -> Mapping[tuple[int, str], FoundPackage]:
+    """Return packages by ID and version. One without an ecosystem joins its namesake that has one."""
+    by_name: dict[tuple[str, str], FoundPackage] = {}
+    by_key = {}
+    for match in sorted(matches, key=lambda match: not match.ecosystem):
+        package = FoundPackage(match.name, match.ecosystem, match.version, match.is_uncertain)
+        by_key[match.package_id, match.version] = by_name.setdefault(
+            (match.name, match.version), package
+        )
+    return by_key
+
+
+def _add_finding(
+    match: Match, package: FoundPackage, finding: IndexedFinding, statements: Sequence[Facts]
+) -> None:
+    applicable, is_suppressed = apply_statements(finding, statements, match.item)
+    match.vex += [statement for statement in applicable if statement not in match.vex]
+    suppressed_by = "vex" if is_suppressed else "scanner" if finding.is_ignored else ""
+    known = next((entry for entry in package.vulnerabilities if entry.id == finding.name), None)
+    if known is None:
+        package.vulnerabilities.append(
+            FoundVulnerability(
+                finding.name,
+                finding.severity,
+                finding.fixed_in,
+                finding.is_exploited,
+                suppressed_by,
+            )
+        )
+        return
+    known.severity = min(known.severity, finding.severity, key=SEVERITY_ORDER.index)
+    known.fixed_in = known.fixed_in or finding.fixed_in
+    known.known_exploited |= finding.is_exploited
+    known.suppressed_by = suppressed_by and known.suppressed_by

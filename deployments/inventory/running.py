@@ -1,0 +1,259 @@
+"""Everything that runs, or may run, in the environments that a user can see, with its current reports."""
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from itertools import groupby
+from operator import itemgetter
+from typing import Any, Final, NamedTuple
+
+from catalog.models import Tier, User
+from catalog.models.visibility import build_visible_project_ids_sql, get_visibility_parameters
+from common.db.raw_sql import fetch_rows
+from deployments.executors.registry import get_executors
+from deployments.live_state.deployed_versions import (
+    LEFT_UNKNOWN_STATE_SQL,
+    UnknownDeploymentState,
+)
+from deployments.models import UNFINISHED, DeploymentState
+from deployments.observation.display import NO_WATCHER_MESSAGE, NOT_OBSERVED_YET_MESSAGE
+from releases.models.inventory import INDEXED_KINDS
+
+# The subqueries with OFFSET 0 keep each lookup on its index, so that history does not slow it.
+_ENVIRONMENTS_SQL: Final = f"""
+SELECT e.id, p.id, p.slug, e.name, e.tier, CASE WHEN t.executor = ANY(%(watched)s) THEN coalesce(
+    (SELECT CASE WHEN NOT s.is_known THEN s.why_not
+                 WHEN EXISTS (SELECT FROM deployments_watcher WHERE lease_until > now()) THEN ''
+                 ELSE %(no_watcher)s END
+     FROM deployments_snapshot s WHERE s.environment_id = e.id ORDER BY s.seen_at DESC, s.id DESC LIMIT 1),
+    %(not_observed)s) END
+FROM catalog_environment e
+JOIN catalog_project p ON p.id = e.project_id
+LEFT JOIN deployments_target t ON t.environment_id = e.id
+WHERE e.retired_at IS NULL AND %(tier)s IN ('', e.tier) AND %(project)s IN ('', p.slug)
+    AND (%(sees_everything)s OR p.id IN ({build_visible_project_ids_sql()}))
+ORDER BY array_position(%(tiers)s::text[], e.tier::text) DESC, p.slug, e.position
+"""  # noqa: S608 -- composed of constants
+
+_ITEMS_SQL: Final = f"""
+SELECT env.id, item.* FROM unnest(%(environments)s::bigint[]) AS env (id)
+CROSS JOIN LATERAL (
+    SELECT a.name, v.id, v.version, v.digest, bad.id, cr.number, cr.release_id,
+        coalesce(bad.finished_at, bad.started_at), bad.state
+    FROM deployments_deployment bad
+    JOIN releases_changerequest cr ON cr.number = bad.change_request_id
+    JOIN releases_releaseitem i ON i.release_id = cr.release_id
+    JOIN catalog_artifactversion v ON v.id = i.artifact_version_id
+    JOIN catalog_artifact a ON a.id = v.artifact_id
+    WHERE bad.environment_id = env.id AND bad.replaced_by IS NULL
+        AND (bad.state NOT IN ('failed', 'errored') OR {LEFT_UNKNOWN_STATE_SQL})
+        -- Not an artifact that the target had no binding for.
+        AND (a.kind = 'image' OR coalesce((
+            SELECT bool_or(s.record -> 'artifacts' ? a.name) FROM deployments_deploymentstep s
+            WHERE s.deployment_id = bad.id AND s.verb = 'verify'
+        ), true))
+    ORDER BY a.name, bad.id DESC OFFSET 0
+) item
+"""  # noqa: S608 -- composed of constants
+
+_DRIFT_SQL: Final = """
+SELECT f.environment_id, coalesce(f.facts ->> 'artifact', ''), f.sentence, f.found_at, (
+    SELECT json_agg(json_build_array(known.id, known.version, known.digest)) FROM (
+        SELECT DISTINCT ON (v.digest) v.id, v.version, v.digest
+        FROM catalog_artifact a JOIN catalog_artifactversion v ON v.artifact_id = a.id
+        WHERE a.project_id = f.project_id AND a.name = f.facts ->> 'artifact'
+            AND v.digest = ANY(ARRAY(SELECT jsonb_array_elements_text(f.facts -> 'digests')))
+        ORDER BY v.digest, v.id
+    ) known
+)
+FROM models_registry_finding f
+WHERE f.environment_id = ANY(%(environments)s::bigint[]) AND f.state <> 'settled' AND f.model_id IS NULL
+    AND (f.facts ? 'artifact' OR f.kind = 'unbound')
+ORDER BY f.id
+"""
+
+_REPORT_COLUMNS: Final = """e.id, e.kind, e.name, e.named_by, e.added_at, e.valid_until, e.outcome,
+    (SELECT is_complete FROM releases_indexedreport WHERE evidence_id = e.id), e.release_id IS NOT NULL"""
+# The first part selects the same reports as ``releases.evidence.current_reports.group_by_version``.
+_REPORTS_SQL: Final = f"""
+SELECT wanted.id, report.* FROM unnest(%(versions)s::bigint[]) AS wanted (id)
+CROSS JOIN LATERAL (
+    SELECT {_REPORT_COLUMNS} FROM catalog_artifactversion v
+    JOIN catalog_artifactversion label ON label.digest = v.digest AND label.artifact_id + 0 = v.artifact_id
+    JOIN releases_evidence e ON e.artifact_version_id = label.id
+    WHERE v.id = wanted.id AND e.replaced_by_id IS NULL AND e.kind = ANY(%(kinds)s)
+        AND (label.id = v.id OR e.spans_labels OR NOT EXISTS (
+            SELECT FROM releases_evidence own
+            WHERE own.artifact_version_id = v.id AND own.kind = e.kind AND own.replaced_by_id IS NULL
+                AND NOT own.spans_labels
+        ))
+    OFFSET 0
+) report
+UNION ALL
+SELECT e.release_id, {_REPORT_COLUMNS} FROM releases_evidence e
+WHERE e.release_id = ANY(%(releases)s::bigint[]) AND e.replaced_by_id IS NULL AND e.kind = ANY(%(kinds)s)
+"""  # noqa: S608 -- composed of constants
+
+
+class Doubt(NamedTuple):
+    """A reason why the inventory cannot be certain."""
+
+    code: str
+    message: str
+
+
+class Location(NamedTuple):
+    """An environment."""
+
+    id: int
+    project_id: int
+    project: str
+    name: str
+    tier: str
+    why_unobserved: str | None
+    """Empty if the live state is known, and None if the target cannot be watched."""
+
+
+class Report(NamedTuple):
+    """A current report about a running artifact."""
+
+    id: int
+    kind: str
+    name: str
+    named_by: str
+    added_at: datetime
+    valid_until: datetime | None
+    outcome: str
+    is_complete: bool | None
+    """None until the report is indexed."""
+    is_about_release: bool
+
+
+@dataclass(slots=True, eq=False)
+class RunningArtifact:
+    """An artifact version in an environment. Without a version, it stands for an unidentified workload."""
+
+    location: Location
+    artifact: str = ""
+    version_id: int | None = None
+    version: str = ""
+    digest: str = ""
+    deployment_id: int | None = None
+    """None if it was observed in the cluster without having been deployed."""
+    number: int | None = None
+    release_id: int | None = None
+    arrived_at: datetime | None = None
+    state: str = ""
+    doubts: tuple[Doubt, ...] = ()
+    """Why something else may be running."""
+    reports: Sequence[Report] = ()
+
+    @property
+    def scanned_at(self) -> datetime | None:
+        """When the newest vulnerability scan was uploaded."""
+        return self._get_newest("vulnerabilities")
+
+    @property
+    def sbom_at(self) -> datetime | None:
+        """When the newest SBOM was uploaded."""
+        return self._get_newest("sbom")
+
+    def _get_newest(self, kind: str) -> datetime | None:
+        times = [report.added_at for report in self.reports if report.kind == kind]
+        return max(times) if times else None
+
+
+def get_running_artifacts(
+    user: User, *, tier: str = "", project: str = ""
+) -> list[RunningArtifact]:
+    """Return what runs in the user's projects, production first. Runs four queries."""
+    parameters = {
+        **get_visibility_parameters(user),
+        "tier": tier,
+        "project": project,
+        "tiers": Tier.values,
+        "watched": [kind for kind, executor in get_executors().items() if executor.binds_workloads],
+        "no_watcher": NO_WATCHER_MESSAGE,
+        "not_observed": NOT_OBSERVED_YET_MESSAGE,
+    }
+    locations = list(map(Location._make, fetch_rows(_ENVIRONMENTS_SQL, parameters, binary=True)))
+    environments = {"environments": format_ids(location.id for location in locations)}
+    items = _group(fetch_rows(_ITEMS_SQL, environments, binary=True))
+    drift = _group(fetch_rows(_DRIFT_SQL, environments))
+    running = []
+    for location in locations:
+        deployed = list(_iter_deployed(location, items.get(location.id, ())))
+        running += _apply_drift(location, deployed, drift.get(location.id, ()))
+    _attach_reports(running)
+    return running
+
+
+def format_ids(ids: Iterable[int | None]) -> str:
+    """Return an array literal. For thousands of IDs, this is much faster than adapting a list."""
+    return f"{{{','.join(map(str, set(ids) - {None}))}}}"
+
+
+def _group(rows: Sequence[tuple[Any, ...]]) -> Mapping[int, Sequence[tuple[Any, ...]]]:
+    groups = defaultdict(list)
+    for row in rows:
+        groups[row[0]].append(row[1:])
+    return groups
+
+
+def _iter_deployed(
+    location: Location, items: Sequence[tuple[Any, ...]]
+) -> Iterator[RunningArtifact]:
+    """Yield each artifact's last deployed version, and later ones that may have replaced it."""
+    for name, attempts in groupby(items, itemgetter(0)):
+        by_digest: dict[str, RunningArtifact] = {}
+        doubts: tuple[Doubt, ...] = ()
+        if location.why_unobserved:
+            doubts = (
+                Doubt("live_state_unknown", f"Live state unknown: {location.why_unobserved}"),
+            )
+        for row in attempts:
+            item = RunningArtifact(location, *row)
+            by_digest[item.digest] = item
+            if item.state == DeploymentState.SUCCEEDED:
+                break
+            if item.state not in UNFINISHED:
+                unknown = UnknownDeploymentState(number=item.number or 0, artifacts=(name,))
+                doubts += (Doubt("deployment_state_unknown", unknown.sentence),)
+        for item in by_digest.values():
+            item.doubts = doubts
+            yield item
+
+
+def _apply_drift(
+    location: Location, running: list[RunningArtifact], findings: Sequence[tuple[Any, ...]]
+) -> list[RunningArtifact]:
+    """Add the watcher's findings as doubts, and the registered versions that it saw running."""
+    for artifact, sentence, found_at, observed in findings:
+        digests = {item.digest for item in running if item.artifact == artifact}
+        running += [
+            RunningArtifact(location, artifact, pk, version, digest, arrived_at=found_at)
+            for pk, version, digest in observed or ()
+            if digest not in digests
+        ]
+        if not digests and not observed:
+            running.append(RunningArtifact(location, artifact))
+        for item in running:
+            if item.artifact == artifact:
+                item.doubts += (Doubt("drift", sentence),)
+    return running
+
+
+def _attach_reports(running: Sequence[RunningArtifact]) -> None:
+    parameters = {
+        "versions": format_ids(item.version_id for item in running),
+        "releases": format_ids(item.release_id for item in running),
+        "kinds": [*INDEXED_KINDS, "vex"],
+    }
+    of_version: dict[int | None, list[Report]] = defaultdict(list)
+    of_release: dict[int | None, list[Report]] = defaultdict(list)
+    for row in fetch_rows(_REPORTS_SQL, parameters, binary=True):
+        report = Report._make(row[1:])
+        (of_release if report.is_about_release else of_version)[row[0]].append(report)
+    for item in running:
+        item.reports = of_version[item.version_id] + of_release[item.release_id]

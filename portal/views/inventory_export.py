@@ -1,0 +1,28 @@
+"""The CSV export of an inventory search."""
+
+from http import HTTPStatus
+from typing import Any
+
+from django.http import HttpRequest, HttpResponse
+
+from assurance.packs.csv_text import build_csv
+from deployments.inventory.export import CSV_COLUMNS, iter_csv_rows
+from deployments.inventory.query_form import MISSING_QUERY_MESSAGE
+from deployments.views.inventory import InventoryPage
+
+
+class InventoryExport(InventoryPage):
+    """``/inventory/export.csv``: all pages of a result."""
+
+    def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
+        """Return the CSV file, or the page with the errors of the query."""
+        result = self.search()
+        if result is None:
+            if not self.form.errors:
+                self.form.add_error("vulnerability", MISSING_QUERY_MESSAGE)
+            return self.render_page(HTTPStatus.BAD_REQUEST)
+        return HttpResponse(
+            build_csv(CSV_COLUMNS, iter_csv_rows(result)),
+            content_type="text/csv; charset=utf-8",
+            headers={"Content-Disposition": 'attachment; filename="inventory.csv"'},
+        )
