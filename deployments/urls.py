@@ -2,7 +2,15 @@
 
 from django.urls import URLPattern, URLResolver, path
 
-from deployments.views import environments, findings, lineage, metrics, retirement, targets
+from deployments.views import (
+    environments,
+    findings,
+    inventory,
+    lineage,
+    metrics,
+    retirement,
+    targets,
+)
 
 app_name = "deployments"
 
@@ -35,6 +43,7 @@ urlpatterns: list[URLPattern | URLResolver] = [
         lineage.ModelVersionLineage.as_view(),
         name="model-version-lineage",
     ),
+    path("inventory/", inventory.InventoryPage.as_view(), name="inventory"),
     path("data/", lineage.DatasetPage.as_view(), name="data"),
     path(f"{ENVIRONMENT_PATH}lock/", environments.LockEnvironment.as_view(), name="lock"),
     path(f"{ENVIRONMENT_PATH}unlock/", environments.UnlockEnvironment.as_view(), name="unlock"),

@@ -9,6 +9,7 @@ from portal.views import (
     dry_run,
     health,
     inbox,
+    inventory_export,
     project,
     quarantines,
     restore_recovery,
@@ -42,6 +43,9 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path("bars/<int:pk>/", quarantines.QuarantineDetailPage.as_view(), name="bar"),
     path("bars/<int:pk>/lift/", quarantines.RemoveQuarantine.as_view(), name="lift-bar"),
     path("inbox/", inbox.InboxLiveFragment.as_view(), name="live-inbox"),
+    path(
+        "inventory/export.csv", inventory_export.InventoryExport.as_view(), name="inventory-export"
+    ),
     path("system/", system.SystemPage.as_view(), name="system"),
     path("help/", HelpPage.as_view(), name="help"),
     path("help/images/<slug:name>.png", HelpImage.as_view(), name="help-image"),

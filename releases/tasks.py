@@ -15,6 +15,7 @@ from releases.actions.auto_promote import auto_promote
 from releases.actions.reevaluate import reevaluate as reevaluate_change_request
 from releases.changes.auto_promotion import AUTO_PROMOTE_TASK, enqueue_auto_promotion
 from releases.evaluation.evaluator import MAX_EVALUATION_INTERVAL
+from releases.evidence.index_backfill import backfill_index
 from releases.models import AutoPromotion, ChangeRequest
 from releases.models.change_request import AWAITS_DEPLOYER, ChangeRequestQuerySet
 from releases.states import APPROVED_STATES, OPEN_STATES
@@ -86,6 +87,12 @@ def sweep() -> None:
         )
         if due.filter(number=number).update(check_again_at=later):
             _reevaluate_logging_errors(number)
+
+
+@shared_task(name="releases.index_reports", soft_time_limit=300)
+def index_reports() -> None:
+    """Add reports that an earlier version stored to the inventory index."""
+    backfill_index()
 
 
 def _reevaluate_logging_errors(number: int) -> None:

@@ -17,6 +17,7 @@ from deployments.api.findings import (
     FindingsView,
     RevertDriftView,
 )
+from deployments.api.inventory import InventoryView
 from deployments.api.lineage import (
     EnvironmentLineageView,
     ModelVersionLineageView,
@@ -50,6 +51,7 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path(f"{ENVIRONMENT_PATH}lineage/", EnvironmentLineageView.as_view()),
     path("artifact-versions/<int:pk>/lineage/", VersionLineageView.as_view()),
     path("model-versions/<int:pk>/lineage/", ModelVersionLineageView.as_view()),
+    path("inventory/", InventoryView.as_view()),
     path("data/states/", DatasetVersionsView.as_view()),
     path("data/uses/", DatasetUsageView.as_view()),
     path(f"{ENVIRONMENT_PATH}target/", TargetView.as_view()),

@@ -66,6 +66,7 @@ HELP_TOPICS: Final = {
     "deployments:environment": "guides/drift",
     "deployments:finding": "guides/drift#findings",
     "deployments:measured": "guides/drift#metrics-history",
+    "deployments:inventory": "guides/inventory",
     "deployments:data": "guides/lineage",
     "deployments:environment-lineage": "guides/lineage",
     "deployments:version-lineage": "guides/lineage",

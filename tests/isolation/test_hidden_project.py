@@ -208,6 +208,14 @@ def check_routes(values, olga, lena):
     assert admin.find_leak("get", "/api/v1/projects/"), "the crawler finds a marker that is there"
 
 
+def check_inventory(*outsiders):
+    admin = Visitor(factories.admin())
+    for path in ("/inventory/", "/inventory/export.csv", "/api/v1/inventory/"):
+        for query in (f"vulnerability={scenario.SHARED_CVE}", "package=shared"):
+            assert admin.find_leak("get", f"{path}?{query}"), "the inventory lists the marker"
+            yield from (user.find_leak("get", f"{path}?{query}") for user in outsiders)
+
+
 @pytest.mark.timeout(600)
 @pytest.mark.django_db(transaction=True)
 @pytest.mark.usefixtures("secrets")
@@ -242,6 +250,7 @@ def test_outsiders_never_see_a_marker(settings, tmp_path, server, caplog):
         *check_models(),
         *check_messages(server),
         *check_pack(pack),
+        *check_inventory(Visitor(olga), Visitor(lena)),
         *check_routes(values, Visitor(olga), Visitor(lena)),
     ]
 

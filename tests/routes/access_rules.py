@@ -428,6 +428,7 @@ config-changes/
 api/v1/data/states/
 api/v1/evidence-kinds/
 api/v1/data/uses/
+api/v1/inventory/
 api/v1/deliveries/
 api/v1/deliveries/<int:pk>/send-again/
 api/v1/delivery/
@@ -470,6 +471,8 @@ calendar/new-window/
 change-requests/
 change-requests/export.csv
 data/
+inventory/
+inventory/export.csv
 delivery/
 findings/
 help/
