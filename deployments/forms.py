@@ -10,16 +10,18 @@ from django.db.models import QuerySet
 from catalog.forms.conditional_fields import show_field_when
 from catalog.forms.moments import MomentField
 from catalog.models import Artifact, Project
+from catalog.models.project import RiskTier
 from catalog.templatetags.ui import duration
 from deployments.actions.accept_finding import MAX_REASON_LENGTH
 from deployments.clients.serving import ServingMode
 from deployments.executors.fields import PLAIN_TEXT_ATTRS
 from deployments.executors.kubernetes.workloads import WORKLOADS
 from deployments.executors.registry import get_executors, target_fields
+from deployments.findings.registry import get_finding_titles
 from deployments.lifecycle.results import MAX_COMMENT_LENGTH
 from deployments.lineage.dataset_versions import MAX_QUERY_LENGTH
 from deployments.states import ReportedDeploymentResult
-from models_registry.models import FindingState
+from models_registry.models import FindingState, Severity
 from models_registry.models.finding import FindingQuerySet
 
 RESTRICTED_SECURITY_CONTEXT: Final = (
@@ -49,6 +51,11 @@ class FindingFilterForm(forms.Form):
     state = forms.ChoiceField(
         required=False, choices=[("", "Open"), ("over", "Resolved"), ("any", "Any")]
     )
+    severity = forms.ChoiceField(required=False, choices=[("", "Any"), *Severity.choices])
+    risk = forms.ChoiceField(required=False, choices=[("", "Any"), *RiskTier.choices])
+    kind = forms.ChoiceField(
+        required=False, choices=lambda: [("", "Any"), *get_finding_titles().items()]
+    )
 
     def __init__(self, data: Any, *, visible: "QuerySet[Project]") -> None:
         super().__init__(data, auto_id="filter_%s")
@@ -60,9 +67,14 @@ class FindingFilterForm(forms.Form):
         """Return the matching findings, or none if the filter is invalid."""
         if not self.is_valid():
             return findings.none()
-        project, state = self.cleaned_data["project"], self.cleaned_data["state"]
-        if project:
-            findings = findings.filter(project=project)
+        data, state = self.cleaned_data, self.cleaned_data["state"]
+        conditions = {
+            "project": data["project"],
+            "severity": data["severity"],
+            "project__risk_tier": data["risk"],
+            "kind": data["kind"],
+        }
+        findings = findings.filter(**{name: value for name, value in conditions.items() if value})
         if state == "any":
             return findings
         return findings.filter(state=FindingState.SETTLED) if state else findings.unsettled()

@@ -3,12 +3,23 @@
 from typing import TYPE_CHECKING
 
 from django.db.models import Q, Value
-from django.db.models.functions import Concat
+from django.db.models.functions import Coalesce, Concat, NullIf, Trim
 
 from catalog.models import User
 
 if TYPE_CHECKING:
     from django.db.models import QuerySet
+
+
+def build_display_name(relation: str) -> Coalesce:
+    """Return ``User.display_name`` of a related user as an expression; empty if there is no user."""
+    parts = Trim(Concat(f"{relation}__first_name", Value(" "), f"{relation}__last_name"))
+    return Coalesce(
+        NullIf(f"{relation}__full_name", Value("")),
+        NullIf(parts, Value("")),
+        f"{relation}__username",
+        Value(""),
+    )
 
 
 def find_users_by_name(name: str) -> "QuerySet[User]":

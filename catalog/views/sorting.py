@@ -6,6 +6,7 @@ newest first, so the order is total and no row repeats or disappears between pag
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from datetime import UTC, datetime
 from typing import Any, Final
 from urllib.parse import urlencode
 
@@ -14,6 +15,7 @@ from django.contrib.postgres.fields import ArrayField
 from django.db.models import (
     BigIntegerField,
     Case,
+    DateTimeField,
     Expression,
     F,
     Func,
@@ -38,7 +40,7 @@ class SortColumn:
     """A sortable column.
 
     Attributes:
-        value: a text or integer expression that is never null. None sorts by primary key.
+        value: a text, integer or datetime expression that is never null. None sorts by primary key.
         descending_first: the direction of the first click.
     """
 
@@ -149,16 +151,23 @@ class Sorting:
     def _parse_cursor(self, ordered: QuerySet[Any], name: str) -> tuple[int, Any] | None:
         """Return the cursor's ID and sort value, or None if it is missing or invalid."""
         pk, separator, value = self._request.GET.get(name, "").partition(_CURSOR_SEPARATOR)
-        is_number = isinstance(ordered.query.annotations["sort_value"].output_field, IntegerField)
-        field = _ID_FIELD if is_number else forms.CharField(required=False, strip=False)
+        field = ordered.query.annotations["sort_value"].output_field
         try:
-            return (_ID_FIELD.clean(pk), field.clean(value)) if separator else None
-        except forms.ValidationError:
+            return (_ID_FIELD.clean(pk), _parse_value(field, value)) if separator else None
+        except (forms.ValidationError, ValueError, OverflowError):
             return None
 
     def _build_page_url(self, name: str, key: tuple[int, Any]) -> str:
         # The cursor includes the value, so the page stays in place when that row changes.
         return build_list_url(self._request, **{name: f"{key[0]}{_CURSOR_SEPARATOR}{key[1]}"})
+
+
+def _parse_value(field: object, text: str) -> Any:
+    if isinstance(field, IntegerField):
+        return _ID_FIELD.clean(text)
+    if isinstance(field, DateTimeField):
+        return datetime.fromisoformat(text).astimezone(UTC)
+    return forms.CharField(required=False, strip=False).clean(text)
 
 
 def _select_in_order(queryset: QuerySet[Any], ids: Sequence[int]) -> QuerySet[Any]:

@@ -73,8 +73,8 @@ class FindingRow:
     @property
     def tone(self) -> str:
         """The badge color."""
-        is_accepted = self.finding.state == FindingState.ACCEPTED
-        return "neutral" if is_accepted else _TONES[Severity(self.finding.severity)]
+        is_open = self.finding.state == FindingState.OPEN
+        return _TONES[Severity(self.finding.severity)] if is_open else "neutral"
 
     @property
     def is_accepted(self) -> bool:

@@ -1,4 +1,4 @@
-"""The findings list, and the finding page with its actions."""
+"""The finding page with its actions."""
 
 from typing import Any
 
@@ -9,30 +9,14 @@ from django.urls import reverse
 from django.utils.functional import cached_property
 
 from catalog.access.project_permissions import get_project_permissions
-from catalog.models import Project
 from catalog.permissions import Permission
 from catalog.views.page import Page, PageAction
-from catalog.views.pagination import paginate
 from deployments.actions.accept_finding import accept_finding
 from deployments.findings.display import FindingRow, get_finding_history
 from deployments.findings.registry import get_finding_kinds
 from deployments.findings.remediation import adopt_live_state, revert_drift
-from deployments.forms import AcceptRiskForm, FindingFilterForm, ReasonForm
+from deployments.forms import AcceptRiskForm, ReasonForm
 from models_registry.models import Finding, FindingState
-
-
-class FindingsPage(Page):
-    """``/findings/``."""
-
-    template_name = "deployments/findings.html"
-
-    def get_context(self) -> dict[str, Any]:
-        """List the findings, newest first. Shows unresolved findings by default."""
-        form = FindingFilterForm(self.request.GET, visible=Project.objects.visible_to(self.caller))
-        related = ("project", "environment", "model", "owner")
-        visible = Finding.objects.visible_to(self.caller).select_related(*related)
-        page = paginate(form.filter_findings(visible), self.request, descending=True)
-        return {"filter": form, "shown": page, "rows": [FindingRow(row) for row in page.rows]}
 
 
 class FindingPage(Page):

@@ -1,1 +1,1 @@
-"""Filtering and CSV export for the cross-project list of change requests."""
+"""Filtering, CSV export and board review for the cross-project list of change requests."""

@@ -6,28 +6,26 @@ from typing import Any, Final
 from django.db.models import Prefetch, QuerySet
 
 from assurance.packs.csv_text import format_csv_row
+from catalog.views.sorting import Sorting
 from releases.changes.list_rows import LIST_RELATED_FIELDS
 from releases.models import Approval, ChangeRequest
 
-BATCH_SIZE: Final = 500
 COLUMNS: Final = (
     "number", "project", "environment", "tier", "release", "kind", "state", "state_since", "requested_by",
-    "requested_at", "reason", "approved_by", "rejected_by", "not_before", "deployed_at",
+    "requested_at", "reason", "approved_by", "rejected_by", "not_before", "deployed_at", "risk",
 )  # fmt: skip
 
 
-def iter_csv_lines(requests: "QuerySet[ChangeRequest]") -> Iterator[str]:
-    """Yield the header and the rows, newest first, loading them in batches."""
+def iter_csv_lines(requests: "QuerySet[ChangeRequest]", sorting: Sorting) -> Iterator[str]:
+    """Yield the header and the rows, in the list's order, loading them in batches."""
     yield format_csv_row(COLUMNS)
     decisions = Approval.objects.filter(voided_at=None).order_by("given_at")
     rows = requests.select_related(*LIST_RELATED_FIELDS).prefetch_related(
         Prefetch("approvals", decisions)
     )
-    rows = rows.defer("blocking", "rules", "running", "notices", "dry_run").order_by("-number")
-    batch = list(rows[:BATCH_SIZE])
-    while batch:
+    rows = rows.defer("blocking", "rules", "running", "notices", "dry_run")
+    for batch in sorting.iter_batches(rows):
         yield "".join(format_csv_row(_get_cells(request)) for request in batch)
-        batch = list(rows.filter(number__lt=batch[-1].number)[:BATCH_SIZE])
 
 
 def _get_cells(request: ChangeRequest) -> Sequence[Any]:
@@ -36,7 +34,7 @@ def _get_cells(request: ChangeRequest) -> Sequence[Any]:
         request.release.version, request.kind, request.state, request.state_since,
         request.requested_by.display_name, request.requested_at, request.reason,
         _format_reviewers(request, "approved"), _format_reviewers(request, "rejected"),
-        request.not_before, request.deployed_at,
+        request.not_before, request.deployed_at, request.project.risk_tier,
     ]  # fmt: skip
 
 

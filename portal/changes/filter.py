@@ -9,7 +9,8 @@ from django.db.models import Q, QuerySet
 from audit.days import DayField, end_of_day, start_of_day
 from catalog.accounts.lookup import find_users_by_name
 from catalog.models import Project, Tier, User
-from releases.models import Approval, ChangeRequest, Contributor
+from catalog.models.project import RiskTier
+from releases.models import Approval, ChangeKind, ChangeRequest, Contributor
 from releases.states import FINAL_STATES, ChangeRequestState
 
 MAX_PROJECT_CHOICES: Final = 500
@@ -29,6 +30,8 @@ class ChangesFilter(forms.Form):
     state = forms.ChoiceField(
         required=False, choices=[("", "Any"), ("open", "Open"), *ChangeRequestState.choices]
     )
+    risk = forms.ChoiceField(required=False, choices=[("", "Any"), *RiskTier.choices])
+    kind = forms.ChoiceField(required=False, choices=[("", "Any"), *ChangeKind.choices])
     person = forms.CharField(
         label="User",
         required=False,
@@ -85,6 +88,8 @@ class ChangesFilter(forms.Form):
         data = self.cleaned_data
         columns = {
             "project__slug": data["project"],
+            "project__risk_tier": data["risk"],
+            "kind": data["kind"],
             "environment__tier": data["tier"],
             "environment__name__now_or_formerly": data["environment"],
             "state__in": _OPEN_STATES

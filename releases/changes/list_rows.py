@@ -27,7 +27,7 @@ _LIST_SQL: Final = """
 SELECT cr.number, cr.state, cr.kind, cr.requested_at, cr.blocking, cr.rules,
     r.version, p.name, p.risk_tier, e.name,
     coalesce(nullif(u.full_name, ''), nullif(btrim(u.first_name || ' ' || u.last_name), ''), u.username),
-    u.kind, cr.held_until
+    u.kind, cr.held_until, left(cr.reason, 200)
 FROM unnest({chosen}) WITH ORDINALITY AS chosen (number, place)
 JOIN releases_changerequest cr ON cr.number = chosen.number
 JOIN catalog_project p ON p.id = cr.project_id
@@ -54,6 +54,7 @@ class RequestSummary(NamedTuple):
     requested_by: str
     account_kind: str
     held_until: datetime | None
+    reason: str
 
     @classmethod
     def of(cls, request: ChangeRequest) -> Self:
@@ -72,6 +73,7 @@ class RequestSummary(NamedTuple):
             requested_by=request.requested_by.display_name,
             account_kind=request.requested_by.kind,
             held_until=request.held_until,
+            reason=request.reason,
         )
 
 
@@ -113,6 +115,7 @@ class RequestRow:
     when: datetime
     kind: str
     risk: str
+    reason: str
     ask: str = ""
     action_label: str = ""
 
@@ -144,6 +147,7 @@ def build_request_row(
         when=summary.requested_at,
         kind=summary.kind,
         risk=summary.risk if with_risk else "",
+        reason=summary.reason,
         ask=ask,
         action_label=action_label,
     )

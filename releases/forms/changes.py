@@ -164,16 +164,17 @@ class RequestFilter(forms.Form):
     """Filter a project's change requests."""
 
     state = forms.ChoiceField(
-        required=False, choices=[("", "All states"), ("open", "Open"), *ChangeRequestState.choices]
+        required=False, choices=[("", "Any"), ("open", "Open"), *ChangeRequestState.choices]
     )
     environment = forms.ChoiceField(required=False)
+    kind = forms.ChoiceField(required=False, choices=[("", "Any"), *ChangeKind.choices])
 
     def __init__(self, data: Any, *, environments: Iterable[Environment]) -> None:
         super().__init__(data, auto_id="filter_%s")
         field = self.fields["environment"]
         if isinstance(field, forms.ChoiceField):
             field.choices = [
-                ("", "All environments"),
+                ("", "Any"),
                 *((environment.name, environment.name) for environment in environments),
             ]
 

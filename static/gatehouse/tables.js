@@ -35,6 +35,12 @@
     if (Object.hasOwn(steps, event.key)) moveFocus(event);
   });
 
+  // Keeps the shareable URL short.
+  document.addEventListener("htmx:configRequest", (event) => {
+    if (!event.detail.elt.hasAttribute("data-omit-empty")) return;
+    for (const [name, value] of [...event.detail.formData]) if (!value) event.detail.formData.delete(name);
+  });
+
   document.addEventListener("click", (event) => {
     const link = event.target.closest("[data-row-keys] > tbody > tr")?.querySelector("[data-row-link]");
     if (!link || event.target.closest("a, button, input, label, summary, dialog") || String(window.getSelection())) return;

@@ -160,9 +160,9 @@ def test_user_can_approve_with_the_keyboard(waiting, sign_in):
 def test_filter_updates_the_list_in_place(shared_world, waiting, sign_in):
     page = sign_in("sofia")
     page.goto("/projects/payments/change-requests/")
-    expect(page.get_by_role("heading", level=2)).to_have_count(2)
+    expect(page.get_by_role("rowheader")).to_have_count(2)
     page.get_by_label("State").select_option("awaiting_approval")
-    expect(page.get_by_role("heading", level=2)).to_have_count(1)
+    expect(page.get_by_role("rowheader")).to_have_count(1)
     expect(page).to_have_url(re.compile("state=awaiting_approval"))
 
 
