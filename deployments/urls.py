@@ -4,6 +4,7 @@ from django.urls import URLPattern, URLResolver, path
 
 from deployments.views import (
     environments,
+    finding_list,
     findings,
     inventory,
     lineage,
@@ -56,7 +57,7 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path(
         "projects/<slug:slug>/unarchive/", retirement.UnarchiveProject.as_view(), name="unarchive"
     ),
-    path("findings/", findings.FindingsPage.as_view(), name="findings"),
+    path("findings/", finding_list.FindingsPage.as_view(), name="findings"),
     path("findings/<int:pk>/", findings.FindingPage.as_view(), name="finding"),
     path("findings/<int:pk>/accept/", findings.AcceptFinding.as_view(), name="accept-finding"),
     path("findings/<int:pk>/restore/", findings.RevertDrift.as_view(), name="restore-finding"),

@@ -4,9 +4,11 @@ from django.urls import URLPattern, URLResolver, path, register_converter
 
 from portal.help.views import HelpImage, HelpPage
 from portal.views import (
+    board,
     change_requests,
     changes,
     dry_run,
+    finding_export,
     health,
     inbox,
     inventory_export,
@@ -61,6 +63,18 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path("projects/<slug:slug>/check/", dry_run.DryRunPage.as_view(), name="check"),
     path("change-requests/", changes.ChangesPage.as_view(), name="changes"),
     path("change-requests/export.csv", changes.ChangesExport.as_view(), name="changes-file"),
+    path("change-requests/board/", board.StartBoardReview.as_view(), name="board"),
+    path("change-requests/board/summary/", board.BoardSummaryPage.as_view(), name="board-summary"),
+    path("change-requests/board/decisions.csv", board.BoardExport.as_view(), name="board-file"),
+    path(f"{CHANGE_REQUEST_PREFIX}board/", board.BoardItemPage.as_view(), name="board-item"),
+    path(
+        f"{CHANGE_REQUEST_PREFIX}board/approve/", board.BoardApprove.as_view(), name="board-approve"
+    ),
+    path(f"{CHANGE_REQUEST_PREFIX}board/reject/", board.BoardReject.as_view(), name="board-reject"),
+    path(
+        f"{CHANGE_REQUEST_PREFIX}board/comment/", board.BoardComment.as_view(), name="board-comment"
+    ),
+    path("findings/export.csv", finding_export.FindingsExport.as_view(), name="findings-file"),
     path(CHANGE_REQUEST_PREFIX, change_requests.ChangeRequestPage.as_view(), name="change-request"),
     path(
         f"{CHANGE_REQUEST_PREFIX}live/",

@@ -13,20 +13,17 @@ from django.utils.functional import cached_property
 from catalog.errors import InvalidInput
 from catalog.models import Environment
 from catalog.permissions import Permission, require_permission
-from catalog.views.page import FormPage, Page
-from catalog.views.pagination import KeysetPage, paginate
+from catalog.views.page import FormPage
 from catalog.views.projects import ProjectPage
 from releases.actions.submit import submit
 from releases.blockers.calendar import find_calendar_blockers
 from releases.calendar.environment_calendar import load_environment_calendars
 from releases.calendar.start_times import NEXT_CHANGE_WINDOW
-from releases.changes import list_rows
-from releases.changes.list_rows import build_request_row, summarize_blockers
 from releases.forms.changes import NewRequestForm, RequestFilter
 from releases.models import ChangeRequest, Release
 from releases.states import ACTIVE_STATES
+from releases.views.change_table import build_change_table
 
-PAGE_SIZE = 25
 MAX_RELEASES = 50
 """Releases listed in the form. Older releases are submitted from their own page."""
 
@@ -43,49 +40,27 @@ class ChangeRequestsPage(ProjectPage):
     def get_context(self) -> dict[str, Any]:
         environments = list(self.project.environments.order_by("position"))
         filter_form = RequestFilter(self.request.GET or None, environments=environments)
-        requests = ChangeRequest.objects.filter(project=self.project)
+        filters = filter_form.cleaned_data if filter_form.is_valid() else {}
+        requests = _filter_requests(ChangeRequest.objects.filter(project=self.project), filters)
         return {
             **super().get_context(),
-            **build_request_list_context(self, requests, filter_form),
+            **build_change_table(self.request, requests, {"project": self.project.slug, **filters}),
+            "filter": filter_form,
+            "is_filtered": any(filters.values()),
             "may_submit": self.permissions.has_in_any_environment(Permission.SUBMIT_CHANGE),
         }
 
 
-def build_request_list_context(
-    page: Page, requests: "QuerySet[ChangeRequest]", filter_form: RequestFilter
-) -> dict[str, Any]:
-    result_page: KeysetPage[Any] = paginate(
-        _filter_requests(requests, filter_form),
-        page.request,
-        key="number",
-        descending=True,
-        size=PAGE_SIZE,
-        load_rows=list_rows.load_request_summaries,
-    )
-    return {
-        "shown": result_page,
-        "requests": [
-            build_request_row(row, ask=summarize_blockers(row), with_risk=False)
-            for row in result_page.rows
-        ],
-        "filter": filter_form,
-        "reset_url": page.request.path,
-    }
-
-
 def _filter_requests(
-    requests: "QuerySet[ChangeRequest]", filter_form: RequestFilter
+    requests: "QuerySet[ChangeRequest]", filters: dict[str, str]
 ) -> "QuerySet[ChangeRequest]":
-    if not filter_form.is_bound or not filter_form.is_valid():
-        return requests
-    state, environment = filter_form.cleaned_data["state"], filter_form.cleaned_data["environment"]
-    if state == "open":
-        requests = requests.filter(state__in=ACTIVE_STATES)
-    elif state:
-        requests = requests.filter(state=state)
-    return (
-        requests.filter(environment__name__now_or_formerly=environment) if environment else requests
-    )
+    state = filters.get("state")
+    conditions = {
+        "state__in": ACTIVE_STATES if state == "open" else state and [state],
+        "environment__name__now_or_formerly": filters.get("environment"),
+        "kind": filters.get("kind"),
+    }
+    return requests.filter(**{name: value for name, value in conditions.items() if value})
 
 
 class NewChangeRequest(FormPage, ProjectPage):

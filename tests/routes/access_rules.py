@@ -175,6 +175,10 @@ calendar/<int:pk>/lift/
 change-requests/<change_request:number>/
 change-requests/<change_request:number>/approve/
 change-requests/<change_request:number>/attest/
+change-requests/<change_request:number>/board/
+change-requests/<change_request:number>/board/approve/
+change-requests/<change_request:number>/board/comment/
+change-requests/<change_request:number>/board/reject/
 change-requests/<change_request:number>/comment/
 change-requests/<change_request:number>/live/
 change-requests/<change_request:number>/override/
@@ -469,12 +473,16 @@ calendar/import/
 calendar/new-freeze/
 calendar/new-window/
 change-requests/
+change-requests/board/
+change-requests/board/decisions.csv
+change-requests/board/summary/
 change-requests/export.csv
 data/
 inventory/
 inventory/export.csv
 delivery/
 findings/
+findings/export.csv
 help/
 help/<path:name>/
 help/images/<slug:name>.png
