@@ -9,53 +9,88 @@ from django.db.models import Exists, OuterRef, QuerySet, Subquery
 from django.db.models.functions import JSONObject, Now
 
 from catalog.models import Environment
-from deployments.executors.registry import get_executor
 from deployments.findings.display import SEVERITY_ORDER
-from deployments.models import Snapshot, Target, Watcher
+from deployments.models import UNFINISHED, Deployment, Snapshot, Watcher
 from deployments.observation.display import NO_WATCHER_MESSAGE, NOT_OBSERVED_YET_MESSAGE
+from deployments.observation.location import NOT_WATCHED_MESSAGE, get_watched_location
 from models_registry.models import Finding
+from releases.models import Pin
 
-_ARTIFACT_FINDINGS: Final = Finding.objects.unsettled().filter(
-    environment=OuterRef("pk"), model=None, facts__has_key="artifact"
-)
 _LIVE_STATUS: Final = JSONObject(
     is_watched=Exists(Watcher.objects.filter(lease_until__gt=Now())),
-    newest=Subquery(
+    snapshot=Subquery(
         Snapshot.objects.filter(environment=OuterRef("pk")).values(
-            told=JSONObject(is_known="is_known", why_not="why_not")
+            json=JSONObject(is_known="is_known", why_not="why_not")
         )[:1]
     ),
-    astray=ArraySubquery(
-        _ARTIFACT_FINDINGS.order_by(SEVERITY_ORDER, "-pk").values(
-            told=JSONObject(pk="pk", sentence="sentence", artifact="facts__artifact")
+    findings=ArraySubquery(
+        Finding.objects.unsettled()
+        .filter(environment=OuterRef("pk"))
+        .order_by(SEVERITY_ORDER, "-pk")
+        .values(
+            json=JSONObject(
+                pk="pk",
+                kind="kind",
+                state="state",
+                severity="severity",
+                sentence="sentence",
+                model="model",
+                artifact="facts__artifact",
+            )
         )
+    ),
+    # The newest deployment is never replaced, so this reads only a few rows of a long history.
+    last_deployment=Subquery(
+        Deployment.objects.filter(environment=OuterRef("pk"), replaced_by=None)
+        .exclude(state__in=UNFINISHED)
+        .order_by("-replaced_by", "-pk")
+        .values(json=JSONObject(number="change_request", state="state", reason="reason"))[:1]
+    ),
+    pinned_by=Subquery(
+        Pin.objects.active().filter(environment=OuterRef("pk")).values("change_request")
     ),
 )
 
 
 @dataclass(frozen=True)
 class LiveStatus:
-    """The watcher's current knowledge of an environment."""
+    """What is currently known about an environment, apart from its deployed versions.
+
+    Attributes:
+        why_not: the reason why the live state is unknown. Empty if it is known.
+        findings: the open and accepted findings, most severe first.
+        last_deployment: ``number``, ``state`` and ``reason`` of the last finished deployment.
+        pinned_by: the number of the rollback that pinned the environment.
+    """
 
     why_not: str
-    """The reason why the live state is unknown. Empty if it is known."""
-    astray: Sequence[Mapping[str, Any]]
-    """Findings about artifacts that are not running as approved: ``pk``, ``sentence`` and ``artifact``."""
+    findings: Sequence[Mapping[str, Any]]
+    last_deployment: Mapping[str, Any] | None
+    pinned_by: int | None
 
 
 def with_live_status(environments: "QuerySet[Environment]") -> "QuerySet[Environment]":
-    """Add the annotation that ``get_live_status`` reads."""
-    return environments.annotate(sight=_LIVE_STATUS)
+    """Add the target and the annotation that ``get_live_status`` reads."""
+    return environments.select_related("target").annotate(live_status=_LIVE_STATUS)
 
 
-def get_live_status(environment: Environment) -> LiveStatus | None:
-    """Return the environment's live status, or None if its target cannot be watched."""
-    target: Target | None = getattr(environment, "target", None)
-    if target is None or not get_executor(target).binds_workloads:
-        return None
-    status = vars(environment)["sight"]
-    newest = status["newest"] or {"is_known": False, "why_not": NOT_OBSERVED_YET_MESSAGE}
-    reason = newest["why_not"] if not newest["is_known"] else ""
+def get_live_status(environment: Environment) -> LiveStatus:
+    """Return the live status of an environment from ``with_live_status``."""
+    status = vars(environment)["live_status"]
+    location = get_watched_location(getattr(environment, "target", None))
+    is_watchable = location is not None and environment.retired_at is None
     return LiveStatus(
-        reason or ("" if status["is_watched"] else NO_WATCHER_MESSAGE), status["astray"]
+        why_not=_explain_missing_observation(status) if is_watchable else NOT_WATCHED_MESSAGE,
+        findings=status["findings"],
+        last_deployment=status["last_deployment"],
+        pinned_by=status["pinned_by"],
     )
+
+
+def _explain_missing_observation(status: Mapping[str, Any]) -> str:
+    snapshot = status["snapshot"]
+    if snapshot is None:
+        return NOT_OBSERVED_YET_MESSAGE
+    if not snapshot["is_known"]:
+        return snapshot["why_not"] or NOT_OBSERVED_YET_MESSAGE
+    return "" if status["is_watched"] else NO_WATCHER_MESSAGE

@@ -6,7 +6,7 @@ from typing import Any
 from urllib.parse import urlencode
 from zlib import crc32
 
-from django.db.models import Exists, FilteredRelation, OuterRef, Q, QuerySet
+from django.db.models import FilteredRelation, Q, QuerySet
 from django.http import HttpRequest, HttpResponse
 from django.shortcuts import redirect, render
 from django.urls import reverse
@@ -17,18 +17,17 @@ from catalog.permissions import Permission
 from catalog.views.page import PageAction
 from catalog.views.projects import BaseEnvironmentPage
 from deployments.executors.registry import get_executor
-from deployments.findings.display import FindingRow, get_unresolved_findings
 from deployments.forms import ReasonForm
 from deployments.live_state.deployed_versions import DeployedState, get_deployed_state
 from deployments.live_state.quarantined_environments import get_quarantines_by_environment
 from deployments.live_state.rollback import find_rollback_release, roll_back
 from deployments.models import Deployment, DeploymentState, Target, TargetTest
 from deployments.observation.display import compare_with_approved, get_live_states
-from models_registry.models import Finding
+from deployments.status.health import assess_health, find_restrictions
+from deployments.status.live_status import with_live_status
 from releases.actions.lock_environment import lock_environment
 from releases.actions.unlock_environment import unlock_environment
 from releases.actions.unpin import unpin_environment
-from releases.blockers.calendar import find_calendar_blockers
 from releases.calendar.environment_calendar import load_environment_calendar
 from releases.changes.list_rows import (
     LIST_RELATED_FIELDS,
@@ -68,7 +67,6 @@ class EnvironmentPage(BaseEnvironmentPage):
         environment = self.environment
         state = get_deployed_state(environment.pk)
         past = list(self._get_recent_deployments())
-        quarantines = get_quarantines_by_environment([(environment, state)])[environment.pk]
         waiting, pinned = self._get_open_requests()
         may_submit = self._has_permission(Permission.SUBMIT_CHANGE)
         may_deploy = self._has_permission(Permission.DEPLOY)
@@ -87,7 +85,6 @@ class EnvironmentPage(BaseEnvironmentPage):
             if state.release or environment.retired_at
             else list(self._get_setup_steps(target_context, policy)),
             "now": state,
-            "barred": quarantines,
             **self._live_state_context(state),
             "pinned": pinned,
             "way_back": find_rollback_release(timeline, loaded=loaded),
@@ -130,38 +127,28 @@ class EnvironmentPage(BaseEnvironmentPage):
         return [request for request in rows if request != pinned], pinned
 
     def _live_state_context(self, state: DeployedState) -> dict[str, Any]:
-        """Return the live state and findings. The live state is None for a target that cannot be watched."""
+        """Return the health and the live state, which is None for a target that cannot be watched."""
+        environment = self.environment
+        quarantines = get_quarantines_by_environment([(environment, state)])[environment.pk]
+        health = assess_health(environment, state, quarantines)
         if self.target is None or not get_executor(self.target).binds_workloads:
-            has_any = self.environment.has_findings  # type: ignore[attr-defined]  # annotated
-            rows = get_unresolved_findings(self.environment) if has_any else ()
-            return {"seen": None, "findings": [FindingRow(row) for row in rows]}
-        live_state = get_live_states([self.environment.pk])[self.environment.pk]
+            return {"seen": None, "health": health}
+        live_state = get_live_states([environment.pk])[environment.pk]
         images = compare_with_approved(live_state, state)
-        finding_rows = [
-            FindingRow(finding) for finding in get_unresolved_findings(self.environment)
-        ]
-        fingerprint = (
-            live_state,
-            images,
-            [(row.finding.pk, row.finding.state) for row in finding_rows],
-        )
-        version = f"{crc32(repr(fingerprint).encode()):08x}"
+        fingerprint = (live_state, images, health.badge, health.issues, health.notes)
         return {
             "seen": live_state,
             "seen_images": images,
-            "seen_version": version,
-            "findings": finding_rows,
+            "seen_version": f"{crc32(repr(fingerprint).encode()):08x}",
+            "health": health,
         }
 
     def get_environment_queryset(self) -> "QuerySet[Environment]":
         """Return the visible environments with their targets and active policies."""
-        findings = Finding.objects.unsettled().filter(environment=OuterRef("pk"))
         return (
-            super()
-            .get_environment_queryset()
+            with_live_status(super().get_environment_queryset())
             .select_related("target__cluster", "target__last_test")
             .annotate(
-                has_findings=Exists(findings),
                 baselines=build_baselines_annotation(),
                 activation=FilteredRelation(
                     "policy_activations", condition=Q(policy_activations__ended_at=None)
@@ -197,8 +184,10 @@ class EnvironmentPage(BaseEnvironmentPage):
     def _calendar_context(self, *, may_lock: bool) -> dict[str, Any]:
         now = timezone.now()
         calendar = load_environment_calendar(self.environment, at=now)
+        restrictions = find_restrictions(self.environment, calendar, now)
         return {
-            "holds": [blocker.message for blocker in find_calendar_blockers(calendar, now)],
+            "restriction_badges": list(dict.fromkeys(item.style for item in restrictions)),
+            "holds": [item.message for item in restrictions if item.kind != "pin"],
             "lock": calendar.lock,
             "may_unlock": may_lock and calendar.lock is not None,
             "lock_form": LockForm() if may_lock and calendar.lock is None else None,
@@ -323,7 +312,7 @@ def _get_image_name(image: str) -> str:
 class LiveStateFragment(EnvironmentPage):
     """``/projects/<slug>/environments/<name>/seen/``: the live state fragment that htmx polls."""
 
-    template_name = "deployments/live_state.html"
+    template_name = "deployments/live_state_update.html"
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
         """Return 204 if nothing has changed."""

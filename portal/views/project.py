@@ -12,16 +12,13 @@ from django.utils import timezone
 
 from catalog.models import Environment, Project
 from catalog.permissions import Permission
+from catalog.templatetags.status_styles import StatusStyle
 from catalog.views.projects import ProjectPage
-from deployments.executors.registry import get_executor
 from deployments.live_state.deployed_versions import DeployedState, get_deployed_states
 from deployments.live_state.quarantined_environments import get_quarantines_by_environment
-from deployments.models import Target
-from deployments.observation.location import NOT_WATCHED_MESSAGE
-from deployments.status.live_status import LiveStatus, get_live_status, with_live_status
+from deployments.status.health import Condition, Health, assess_health, find_restrictions
+from deployments.status.live_status import with_live_status
 from portal.change_requests.next_step import get_next_environment, is_newer_release
-from releases.blockers import StartBlocker
-from releases.blockers.calendar import find_calendar_blockers
 from releases.calendar.environment_calendar import load_environment_calendars
 from releases.changes.list_rows import (
     build_request_row,
@@ -30,7 +27,6 @@ from releases.changes.list_rows import (
     summarize_blockers,
 )
 from releases.models import ChangeKind, ChangeRequest, Release
-from releases.quarantine.lookup import QuarantineMatch
 from releases.states import ACTIVE_STATES, ChangeRequestState
 
 MAX_RECENT_REQUESTS: Final = 6
@@ -58,7 +54,7 @@ class EnvironmentCard:
     name: str
     tier: str
     url: str
-    verdict: str
+    badge: StatusStyle | None = None
     release: str = ""
     release_url: str = ""
     since: datetime | None = None
@@ -85,7 +81,7 @@ class OverviewPage(ProjectPage):
     def get_context(self) -> dict[str, Any]:
         """Show the environments and recent activity."""
         environments = Environment.objects.filter(project=self.project).order_by("position")
-        all_environments = list(with_live_status(environments.select_related("target")))
+        all_environments = list(with_live_status(environments))
         states = get_deployed_states(
             environment for environment in all_environments if environment.retired_at is None
         )
@@ -100,15 +96,11 @@ class OverviewPage(ProjectPage):
         return {
             **super().get_context(),
             "environments": [
-                add_restriction_notices(
-                    add_quarantine_notices(
-                        apply_live_state(
-                            self._build_card(environment, states, state, in_progress),
-                            get_live_status(environment),
-                        ),
-                        quarantines[environment.pk],
-                    ),
-                    find_calendar_blockers(calendars[environment.pk], now),
+                _add_health(
+                    self._build_card(environment, states, state, in_progress),
+                    state,
+                    assess_health(environment, state, quarantines[environment.pk]),
+                    find_restrictions(environment, calendars[environment.pk], now),
                 )
                 for environment, state in states
             ],
@@ -162,14 +154,11 @@ class OverviewPage(ProjectPage):
             name=environment.name,
             tier=environment.get_tier_display(),
             url=reverse("deployments:environment", args=[slug, environment.name]),
-            verdict=get_environment_status(state),
             release=state.release,
             release_url=reverse("releases:release", args=[slug, state.release])
             if state.release
             else "",
             since=state.since,
-            artifacts=build_artifact_rows(state),
-            notices=build_environment_notices(environment, state),
             open_requests=in_progress[environment.pk][:MAX_REQUESTS_PER_CARD],
             hidden_count=max(0, len(in_progress[environment.pk]) - MAX_REQUESTS_PER_CARD),
             more_url=f"{reverse('portal:changes')}?{urlencode(open_filter)}",
@@ -262,104 +251,42 @@ def _describe_emergency(request: ChangeRequest) -> str:
     return f"{subject} must be reviewed by {reviewer} by {review.due_at:%Y-%m-%d %H:%M} UTC{overdue_note}."
 
 
-def get_environment_status(state: DeployedState) -> str:
-    """Return the environment's status key, based on how well its deployment was verified."""
-    if state.doubts:
-        return "in_doubt"
-    if not state.release:
-        return "empty"
-    if not state.verified:
-        return "not_seen"
-    is_complete = all(run.verification.is_verified for run in state.runs)
-    return "as_approved" if is_complete else "partly_verified"
-
-
-def build_artifact_rows(state: DeployedState) -> list[dict[str, Any]]:
-    """Return the deployed artifacts for the environment card."""
-    return [
-        {
-            "name": deployed.artifact,
-            "version": deployed.version,
-            "digest": deployed.digest,
-            "is_approved": deployed.verification.is_verified,
-            "is_unseen": not deployed.verification.is_verified,
-            "url": reverse("releases:artifact-version", args=[deployed.version_id]),
-        }
-        for deployed in state.applied
-    ]
-
-
-def apply_live_state(card: EnvironmentCard, observation: LiveStatus | None) -> EnvironmentCard:
-    """Update the card with the observed live state, which overrides the deployment record."""
-    observation = observation or LiveStatus(NOT_WATCHED_MESSAGE, ())
-    drifted = set() if observation.why_not else {drift["artifact"] for drift in observation.astray}
-    for run in card.artifacts:
-        run["is_approved"] = (
-            run["is_approved"] and not observation.why_not and run["name"] not in drifted
+def _build_artifact_rows(state: DeployedState, health: Health) -> list[dict[str, Any]]:
+    """Return the deployed artifacts. The observed live state overrides the deployment record."""
+    rows = []
+    for deployed in state.applied:
+        is_drifted = deployed.artifact in health.drifted
+        is_approved = health.is_observed and deployed.verification.is_verified and not is_drifted
+        rows.append(
+            {
+                "name": deployed.artifact,
+                "version": deployed.version,
+                "digest": deployed.digest,
+                "is_approved": is_approved,
+                "is_unseen": not is_approved and not is_drifted,
+                "url": reverse("releases:artifact-version", args=[deployed.version_id]),
+            }
         )
-        run["is_unseen"] = not run["is_approved"] and run["name"] not in drifted
-    if card.verdict not in {"as_approved", "partly_verified"}:
-        return card
-    if observation.why_not:
-        card.verdict = "not_seen"
-        card.notices.append({"tone": "unknown", "text": observation.why_not})
-    elif observation.astray:
-        card.verdict = "astray"
-        card.notices += [
-            {
-                "tone": "bad",
-                "text": drift["sentence"],
-                "url": reverse("deployments:finding", args=[drift["pk"]]),
-                "label": "View finding",
-            }
-            for drift in observation.astray
-        ]
-    return card
+    return rows
 
 
-def add_quarantine_notices(
-    card: EnvironmentCard, quarantines: Sequence[QuarantineMatch]
+def _add_health(
+    card: EnvironmentCard, state: DeployedState, health: Health, restrictions: Sequence[Condition]
 ) -> EnvironmentCard:
-    """Add quarantine warnings to the card and remove its promote action."""
-    if quarantines:
+    """Add the health and the restrictions to the card. Quarantined content cannot be promoted."""
+    card.badge = health.badge
+    card.artifacts = _build_artifact_rows(state, health)
+    card.notices = [
+        {
+            "tone": condition.style.tone,
+            "icon": condition.style.icon,
+            "title": condition.style.label if condition.url else "",
+            "text": condition.message,
+            "url": condition.url,
+            "label": condition.action,
+        }
+        for condition in (*health.issues, *health.notes, *restrictions)
+    ]
+    if state.barred:
         card.action_url = ""
-        title = "Quarantined content is deployed"
-        card.notices[:0] = [
-            {"tone": "bad", "title": title, "text": match.sentence} for match in quarantines
-        ]
     return card
-
-
-def add_restriction_notices(
-    card: EnvironmentCard, restrictions: Iterable[StartBlocker]
-) -> EnvironmentCard:
-    """Add the active deployment restrictions to the card."""
-    card.notices += [
-        {"tone": "warn", "icon": "snowflake", "text": restriction.message}
-        for restriction in restrictions
-    ]
-    return card
-
-
-def build_environment_notices(
-    environment: Environment, state: DeployedState
-) -> list[dict[str, str]]:
-    target: Target | None = getattr(environment, "target", None)
-    if target is None:
-        return [
-            {
-                "tone": "warn",
-                "text": "No deployment target is configured, so releases cannot be deployed here.",
-            }
-        ]
-    if state.doubts:
-        return [{"tone": "bad", "text": unknown_state.sentence} for unknown_state in state.doubts]
-    executor = get_executor(target)
-    if state.release and not state.verified and not executor.compares_digests:
-        text = f"Deployed {executor.adverb}. Digests were not verified."
-        return [{"tone": "neutral", "text": text}]
-    return [
-        {"tone": "unknown", "text": f"{run.artifact}: {run.verification.reason}"}
-        for run in state.runs
-        if state.verified and not run.verification.is_verified
-    ]

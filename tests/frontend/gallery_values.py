@@ -7,7 +7,7 @@ from typing import Any
 
 from django import forms
 
-from catalog.templatetags.status_styles import STATUS_STYLES
+from catalog.templatetags.status_styles import STATUS_STYLES, get_status_style
 
 NOW = datetime.now(UTC) - timedelta(hours=3)
 DIGEST = "sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08"
@@ -339,7 +339,7 @@ def project() -> dict[str, Any]:
                 name="dev",
                 tier="Development",
                 release="4.13.0",
-                verdict="as_approved",
+                badge=get_status_style("as_approved"),
                 artifacts=[
                     run(name="payments-api", version="4.13.0"),
                     run(name="payments-worker", version="4.13.0"),
@@ -351,7 +351,7 @@ def project() -> dict[str, Any]:
                 name="staging",
                 tier="Staging",
                 release="4.12.0",
-                verdict="astray",
+                badge=get_status_style("astray"),
                 artifacts=[
                     run(name="payments-api", version="4.12.0"),
                     run(name="payments-worker", version="unknown", digest=OTHER, is_approved=False),
@@ -369,7 +369,7 @@ def project() -> dict[str, Any]:
                 name="production",
                 tier="Production",
                 release="4.11.2",
-                verdict="as_approved",
+                badge=get_status_style("as_approved"),
                 artifacts=[run(name="payments-api", version="4.11.2")],
                 notices=[
                     Thing(
@@ -387,7 +387,7 @@ def project() -> dict[str, Any]:
                 release="",
                 release_url="",
                 since=None,
-                verdict="empty",
+                badge=get_status_style("empty"),
                 artifacts=[],
             ),
         ],
@@ -456,11 +456,14 @@ class SignInForm(forms.Form):
 def navigation() -> Thing:
     places = [
         ("Inbox", "inbox"),
-        ("Projects", "stack-2"),
-        ("Policies", "scale"),
-        ("Audit log", "history"),
-        ("Users", "users"),
-        ("Service accounts", "robot"),
+        ("Dashboard", "layout-dashboard"),
+        ("Changes", "git-pull-request"),
+        ("Models", "brain"),
+        ("Findings", "eye"),
+        ("Calendar", "calendar"),
+        ("Insights", "chart-line"),
+        ("Audit", "history"),
+        ("Settings", "settings"),
     ]
     return Thing(
         main=[

@@ -167,9 +167,9 @@ def test_mobile_menu_works_with_the_keyboard(page, gallery_url):
     page.set_viewport_size({"width": 390, "height": 800})
     page.goto(f"{gallery_url}/inbox/")
     page.get_by_role("button", name="Menu", exact=True).press("Enter")
-    assert page.get_by_role("link", name="Policies").is_visible()
+    assert page.get_by_role("link", name="Insights").is_visible()
     page.keyboard.press("Escape")
-    assert page.get_by_role("link", name="Policies").is_hidden()
+    assert page.get_by_role("link", name="Insights").is_hidden()
 
 
 def test_changing_a_filter_replaces_results_without_csp_errors(page, gallery_url, console_errors):

@@ -1,0 +1,201 @@
+"""The one definition of an environment's health, for its page, the project page and the dashboard.
+
+``deployments.status.problems`` finds the environments whose status is ``problem`` in bulk.
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Any, Final
+
+from django.db.models import TextChoices
+from django.urls import reverse
+
+from catalog.models import Environment
+from catalog.templatetags.status_styles import StatusStyle, get_status_style
+from deployments.executors.registry import get_executor
+from deployments.findings.registry import get_finding_kinds
+from deployments.live_state.deployed_versions import DeployedState
+from deployments.models import DeploymentState
+from deployments.status.live_status import LiveStatus, get_live_status
+from models_registry.models import FindingState, Severity
+from models_registry.models.finding import FindingKind as ModelFindingKind
+from releases.blockers.calendar import find_calendar_blockers
+from releases.calendar.environment_calendar import EnvironmentCalendar
+from releases.changes.list_rows import get_change_request_url
+from releases.quarantine.lookup import QuarantineMatch
+
+PROBLEM_SEVERITIES: Final = (Severity.CRITICAL, Severity.HIGH)
+"""An open finding of these severities is a problem. Other open findings are warnings."""
+
+_TONE_ORDER: Final = ("bad", "warn", "neutral")
+_MODEL_FINDING_TITLES: Final = dict(ModelFindingKind.choices)
+_RESTRICTION_STYLES: Final = {
+    "freeze": get_status_style("frozen"),
+    "lock": get_status_style("locked"),
+    "closed_window": StatusStyle("warn", "calendar-x", "Outside change window"),
+}
+
+
+class HealthStatus(TextChoices):
+    """The overall status of an environment."""
+
+    PROBLEM = "problem", "Something is wrong now"
+    WARNING = "warning", "Needs attention"
+    UNVERIFIED = "unverified", "The live state is not verified"
+    IN_SYNC = "in_sync", "The approved content is observed running"
+    EMPTY = "empty", "Nothing is deployed"
+
+
+@dataclass(frozen=True)
+class Condition:
+    """One fact about an environment, with the page on which to act on it."""
+
+    kind: str
+    style: StatusStyle
+    message: str
+    url: str = ""
+    action: str = ""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Health:
+    """An environment's health.
+
+    Attributes:
+        badge: the worst problem or warning, or else how far the live state is verified.
+        issues: problems, then warnings, then accepted risks.
+        notes: why the live state is not, or not fully, verified.
+        drifted: the artifacts that do not run as approved, even if the risk was accepted.
+    """
+
+    status: HealthStatus
+    badge: StatusStyle
+    issues: Sequence[Condition]
+    notes: Sequence[Condition]
+    drifted: frozenset[str]
+    is_observed: bool
+
+
+def assess_health(
+    environment: Environment, state: DeployedState, quarantines: Sequence[QuarantineMatch]
+) -> Health:
+    """Return the health of an environment from ``with_live_status``. Runs no queries."""
+    live = get_live_status(environment)
+    issues = sorted(
+        _find_issues(state, quarantines, live),
+        key=lambda issue: _TONE_ORDER.index(issue.style.tone),
+    )
+    drifted = frozenset(finding["artifact"] for finding in live.findings if finding["artifact"])
+    if issues and issues[0].style.tone != "neutral":
+        badge = issues[0].style
+        status = HealthStatus.PROBLEM if badge.tone == "bad" else HealthStatus.WARNING
+    elif drifted:
+        status, badge = HealthStatus.WARNING, StatusStyle("warn", "shield-x", "Drift accepted")
+    else:
+        status, badge = _assess_verification(state, live)
+    return Health(
+        status=status,
+        badge=badge,
+        issues=issues,
+        notes=list(_explain_verification(environment, state, live)),
+        drifted=drifted,
+        is_observed=not live.why_not,
+    )
+
+
+def find_restrictions(
+    environment: Environment, calendar: EnvironmentCalendar, at: datetime
+) -> list[Condition]:
+    """Return the freezes, locks, closed change windows and the pin that block promotions."""
+    restrictions = [
+        Condition(blocker.name, _RESTRICTION_STYLES[blocker.name], blocker.message)
+        for blocker in find_calendar_blockers(calendar, at)
+    ]
+    if rollback := get_live_status(environment).pinned_by:
+        message = (
+            f"{environment.name} is pinned by the rollback CR-{rollback}. Only rollbacks and "
+            "emergency changes can be deployed."
+        )
+        restrictions.append(Condition("pin", StatusStyle("warn", "hand-stop", "Pinned"), message))
+    return restrictions
+
+
+def _find_issues(
+    state: DeployedState, quarantines: Sequence[QuarantineMatch], live: LiveStatus
+) -> Iterator[Condition]:
+    for match in quarantines:
+        style = StatusStyle("bad", "ban", "Quarantined content is deployed")
+        url = reverse("portal:bar", args=[match.bar.pk])
+        yield Condition("quarantine", style, match.sentence, url, "View quarantine")
+    for doubt in state.doubts:
+        style = StatusStyle("bad", "help-octagon", "Unknown state")
+        url = get_change_request_url(doubt.number)
+        yield Condition("unknown_state", style, doubt.sentence, url, "View deployment")
+    yield from map(_describe_finding, live.findings)
+    last = live.last_deployment
+    if (
+        last is not None
+        and last["state"] != DeploymentState.SUCCEEDED
+        and all(doubt.number != last["number"] for doubt in state.doubts)
+    ):
+        yield Condition(
+            "failed_deployment",
+            StatusStyle("warn", "alert-triangle", f"Last deployment {last['state']}"),
+            f"CR-{last['number']}: {last['reason']}",
+            get_change_request_url(last["number"]),
+            "View deployment",
+        )
+
+
+def _describe_finding(finding: Mapping[str, Any]) -> Condition:
+    kind = get_finding_kinds().get(finding["kind"])
+    title = kind.title if kind else str(_MODEL_FINDING_TITLES.get(finding["kind"], "Open finding"))
+    is_drift = bool(finding["artifact"])
+    if finding["state"] == FindingState.ACCEPTED:
+        style, action = StatusStyle("neutral", "eye", f"{title} (risk accepted)"), "View finding"
+    else:
+        tone = "bad" if finding["severity"] in PROBLEM_SEVERITIES else "warn"
+        style = StatusStyle(tone, "shield-x" if is_drift else "alert-triangle", title)
+        action = "Review drift" if is_drift else "Review finding"
+    url = (
+        reverse("models_registry:model", args=[finding["model"]])
+        if finding["model"]
+        else reverse("deployments:finding", args=[finding["pk"]])
+    )
+    return Condition("drift" if is_drift else "finding", style, finding["sentence"], url, action)
+
+
+def _assess_verification(
+    state: DeployedState, live: LiveStatus
+) -> tuple[HealthStatus, StatusStyle]:
+    if not state.release:
+        return HealthStatus.EMPTY, get_status_style("empty")
+    if live.why_not or not state.verified:
+        return HealthStatus.UNVERIFIED, get_status_style("not_seen")
+    if not all(run.verification.is_verified for run in state.runs):
+        return HealthStatus.UNVERIFIED, get_status_style("partly_verified")
+    return HealthStatus.IN_SYNC, get_status_style("as_approved")
+
+
+def _explain_verification(
+    environment: Environment, state: DeployedState, live: LiveStatus
+) -> Iterator[Condition]:
+    target = getattr(environment, "target", None)
+    if target is None:
+        message = "No deployment target is configured, so releases cannot be deployed here."
+        yield Condition("no_target", StatusStyle("warn", "server", "No target"), message)
+        return
+    if not state.release or state.doubts:
+        return
+    executor = get_executor(target)
+    if not state.verified and not executor.compares_digests:
+        message = f"Deployed {executor.adverb}. Digests were not verified."
+        yield Condition("not_compared", StatusStyle("neutral", "eye-off", "Not compared"), message)
+        return
+    if live.why_not:
+        yield Condition("not_observed", get_status_style("not_seen"), live.why_not)
+    for run in state.runs:
+        if not run.verification.is_verified:
+            message = f"{run.artifact}: {run.verification.reason}"
+            yield Condition("not_verified", get_status_style("partly_verified"), message)
