@@ -1,4 +1,4 @@
-"""Context processor for the navigation bar: menus, inbox count and account menu."""
+"""Context processor for the navigation bar: menus, section tabs, inbox count and account menu."""
 
 from dataclasses import dataclass
 from functools import cache
@@ -15,11 +15,18 @@ from portal.inbox.query import count_pending_tasks
 
 @dataclass(frozen=True, slots=True)
 class MenuEntry:
-    """The definition of a navigation link."""
+    """The definition of a navigation link.
+
+    Attributes:
+        tabs: the pages of a section, shown below the top bar on each of them.
+        paths: further URL prefixes that belong to the section.
+    """
 
     route: str
     label: str
-    icon: str
+    icon: str = ""
+    tabs: tuple["MenuEntry", ...] = ()
+    paths: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,19 +53,67 @@ class AccountMenu:
 INBOX_MENU_ENTRY: Final = MenuEntry("portal:inbox", "Inbox", "inbox")
 MAIN_MENU: Final = (
     INBOX_MENU_ENTRY,
-    MenuEntry("catalog:projects", "Projects", "stack-2"),
+    MenuEntry(
+        "portal:dashboard",
+        "Dashboard",
+        "layout-dashboard",
+        tabs=(
+            MenuEntry("portal:dashboard", "Environments"),
+            MenuEntry("catalog:projects", "Projects"),
+        ),
+        paths=("/new-project/", "/artifact-versions/"),
+    ),
+    MenuEntry(
+        "portal:changes",
+        "Changes",
+        "git-pull-request",
+        tabs=(
+            MenuEntry("portal:changes", "Change requests"),
+            MenuEntry("releases:waivers", "Waivers"),
+            MenuEntry("catalog:config-changes", "Configuration changes"),
+        ),
+    ),
+    MenuEntry(
+        "portal:models",
+        "Models",
+        "brain",
+        tabs=(
+            MenuEntry("portal:models", "All models"),
+            MenuEntry("releases:cards", "Model cards"),
+            MenuEntry("deployments:data", "Datasets"),
+        ),
+        paths=("/model-", "/retraining-requests/"),
+    ),
+    MenuEntry(
+        "deployments:findings",
+        "Findings",
+        "eye",
+        tabs=(
+            MenuEntry("deployments:findings", "All findings"),
+            MenuEntry("deployments:inventory", "Inventory"),
+            MenuEntry("portal:bars", "Quarantine"),
+            MenuEntry("signals:signals", "Alerts"),
+        ),
+    ),
     MenuEntry("releases:calendar", "Calendar", "calendar"),
-    MenuEntry("releases:policies", "Policies", "scale"),
-    MenuEntry("audit:events", "Audit log", "history"),
-    MenuEntry("signals:signals", "Alerts", "eye"),
-    MenuEntry("catalog:people", "Users", "users"),
-    MenuEntry("catalog:service-accounts", "Service accounts", "robot"),
+    MenuEntry("audit:delivery", "Insights", "chart-line"),
+    MenuEntry("audit:events", "Audit", "history", paths=("/access-reviews/",)),
+    MenuEntry(
+        "portal:settings",
+        "Settings",
+        "settings",
+        paths=(
+            "/people/",
+            "/service-accounts/",
+            "/policies/",
+            "/baseline-policies/",
+            "/evidence-kinds/",
+            "/secrets/",
+            "/system/",
+        ),
+    ),
 )
-SYSTEM: Final = MenuEntry("portal:system", "System status", "heart-rate-monitor")
-SECRETS_MENU_ENTRY: Final = MenuEntry("secrets:bindings", "Secrets", "lock")
-ADMIN_ONLY_MENU_ENTRIES: Final = (SYSTEM, SECRETS_MENU_ENTRY)
 ACCOUNT_MENU: Final = (
-    *ADMIN_ONLY_MENU_ENTRIES,
     MenuEntry("notifications:mine", "Notifications", "bell"),
     MenuEntry("catalog:my-absences", "Absences", "calendar-time"),
     MenuEntry("catalog:time-zone", "Time zone", "world"),
@@ -79,15 +134,19 @@ class Navigation:
         return tuple(self._build_item(entry) for entry in MAIN_MENU)
 
     @cached_property
+    def tabs(self) -> tuple[MenuItem, ...]:
+        """The tabs of the current section. Empty unless the current page is one of them."""
+        for section in MAIN_MENU:
+            if any(_get_url(tab) == self._request.path for tab in section.tabs):
+                return tuple(self._build_item(tab) for tab in section.tabs)
+        return ()
+
+    @cached_property
     def account(self) -> AccountMenu:
         return AccountMenu(
             name=self._user.display_name or self._user.username,
             username=self._user.username,
-            items=tuple(
-                self._build_item(entry)
-                for entry in ACCOUNT_MENU
-                if entry not in ADMIN_ONLY_MENU_ENTRIES or self._user.is_superuser
-            ),
+            items=tuple(self._build_item(entry) for entry in ACCOUNT_MENU),
             logout_url=reverse("account_logout"),
         )
 
@@ -108,7 +167,8 @@ class Navigation:
     def _build_item(self, entry: MenuEntry) -> MenuItem:
         url = _get_url(entry)
         path = self._request.path
-        is_current = path == url if url == "/" else path.startswith(url)
+        prefixes = (url, *entry.paths, *map(_get_url, entry.tabs))
+        is_current = path == url if url == "/" else path.startswith(prefixes)
         return MenuItem(
             url, entry.label, entry.icon, is_current=is_current, is_inbox=entry is INBOX_MENU_ENTRY
         )

@@ -46,10 +46,10 @@ _AUDITOR_LINKS: Final = (
 )
 _COMMON_LINKS: Final = (
     QuickLink(
-        "catalog:projects",
-        "Projects",
+        "portal:dashboard",
+        "Dashboard",
         "Deployed releases and open requests in each environment.",
-        "stack-2",
+        "layout-dashboard",
     ),
     QuickLink(
         "portal:changes",

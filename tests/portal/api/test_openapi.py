@@ -96,6 +96,7 @@ READS = {
     "audit_events_list": "audit/events/",
     "members_list": "projects/payments/members/",
     "people_read": "people/tom/",
+    "dashboard": "dashboard/",
     "me": "me/",
 }
 

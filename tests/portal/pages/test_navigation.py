@@ -1,0 +1,61 @@
+"""The main menu, the section tabs, the Settings page and the list of all models."""
+
+import re
+
+import pytest
+from django.template.loader import render_to_string
+from django.urls import reverse
+
+from portal.context_processors import MAIN_MENU
+from portal.views.settings_index import SETTINGS_GROUPS
+from tests import factories
+
+
+def test_menu_is_ordered_by_daily_use(world, as_):
+    assert [item.label for item in as_("vera").get("/").context["navigation"].main] == [
+        *("Inbox", "Dashboard", "Changes", "Models", "Findings", "Calendar", "Insights", "Audit"),
+        "Settings",
+    ]
+
+
+def test_each_menu_item_and_tab_opens_and_is_marked_as_current(world, as_):
+    client = as_("vera")
+    for section in MAIN_MENU:
+        for page in section.tabs or [section]:
+            response = client.get(reverse(page.route))
+            assert response.status_code == 200, page.route
+            navigation = response.context["navigation"]
+            current = [item.label for item in navigation.main + navigation.tabs if item.is_current]
+            assert current == [section.label, *([page.label] if section.tabs else [])]
+
+
+@pytest.mark.parametrize("username", ["vera", "admin"])
+def test_settings_lists_exactly_the_pages_that_the_user_can_open(world, as_, username):
+    client = as_(username)
+    content = client.get("/settings/").content.decode().partition("<main")[2]
+    for links in SETTINGS_GROUPS.values():
+        for url in (reverse(link.route) for link in links if link.route != "api-docs"):
+            assert (f'href="{url}"' in content) == (client.get(url).status_code == 200), url
+
+
+def test_model_list_shows_visible_models_and_where_they_are_deployed(world, as_):
+    deployed = world.version("scorer", kind="model")
+    world.deployed(world.request(world.release(deployed)))
+    latest = world.version("scorer", kind="model")
+    world.version()
+    factories.version(factories.project("hidden"), "secret", kind="model", by=factories.admin())
+    [(model, deployments)] = as_("vera").get("/models/").context["rows"]
+    assert (model.name, model.latest_version) == ("scorer", latest.version)
+    assert deployments == [
+        {"environment": "staging", "version": deployed.version, "is_unknown": False}
+    ]
+
+
+@pytest.mark.parametrize(
+    "folder",
+    ["assurance/audit_log", "assurance/packs", "assurance/streaming", "integrations/notifications"],
+)
+def test_breadcrumbs_do_not_end_with_a_separator(folder):
+    context = {"stream": "project/1", "destination": {"pk": 1, "name": "SIEM"}}
+    html = render_to_string(f"{folder}/breadcrumbs.html", context)
+    assert re.fullmatch("a(sa)*", "".join(re.findall("<(a(?= )|s(?=vg))", html)))
