@@ -2,6 +2,7 @@
 
 from django.urls import URLPattern, URLResolver, path, register_converter
 
+from portal.dashboard.views import DashboardLiveFragment, DashboardPage
 from portal.help.views import HelpImage, HelpPage
 from portal.views import (
     board,
@@ -12,10 +13,12 @@ from portal.views import (
     health,
     inbox,
     inventory_export,
+    model_list,
     project,
     quarantines,
     restore_recovery,
     search,
+    settings_index,
     setup,
     system,
 )
@@ -48,6 +51,10 @@ urlpatterns: list[URLPattern | URLResolver] = [
     path(
         "inventory/export.csv", inventory_export.InventoryExport.as_view(), name="inventory-export"
     ),
+    path("dashboard/", DashboardPage.as_view(), name="dashboard"),
+    path("dashboard/live/", DashboardLiveFragment.as_view(), name="dashboard-live"),
+    path("models/", model_list.ModelListPage.as_view(), name="models"),
+    path("settings/", settings_index.SettingsPage.as_view(), name="settings"),
     path("system/", system.SystemPage.as_view(), name="system"),
     path("help/", HelpPage.as_view(), name="help"),
     path("help/images/<slug:name>.png", HelpImage.as_view(), name="help-image"),

@@ -6,6 +6,7 @@ from portal.api import reference
 from portal.api.commits import ChangeRequestCommitsView
 from portal.api.comparisons import ChangeRequestComparisonsView
 from portal.api.me import MeView
+from portal.dashboard.api import DashboardView
 
 urlpatterns: list[URLPattern | URLResolver] = [
     path("schema/", reference.schema_view, name="api-schema"),
@@ -18,5 +19,6 @@ urlpatterns: list[URLPattern | URLResolver] = [
         "change-requests/<api_number:number>/commits/",
         ChangeRequestCommitsView.as_view(),
     ),
+    path("dashboard/", DashboardView.as_view()),
     path("me/", MeView.as_view(), name="api-me"),
 ]

@@ -477,6 +477,11 @@ change-requests/board/
 change-requests/board/decisions.csv
 change-requests/board/summary/
 change-requests/export.csv
+api/v1/dashboard/
+dashboard/
+dashboard/live/
+models/
+settings/
 data/
 inventory/
 inventory/export.csv

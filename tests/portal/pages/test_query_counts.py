@@ -51,6 +51,8 @@ def test_page_query_counts_are_constant(username, world, measure_queries):
         return {
             "inbox": "/",
             "live-inbox": "/inbox/?version=old",
+            "dashboard": "/dashboard/?group=team",
+            "models": "/models/",
             "projects": "/projects/",
             "changes": f"/change-requests/?project={slug}&person=me&tier=staging",
             "search": "/search/?q=2026",
