@@ -12,7 +12,7 @@ from integrations.cli import gatehouse as client
 
 def main() -> int:
     """Dispatch to the CLI client, Django or the launcher, and return the exit status."""
-    if sys.argv[1:2] and sys.argv[1] in (*client.COMMANDS, "--version"):
+    if sys.argv[1:2] and sys.argv[1] in (*client.COMMANDS, *client.COMMAND_GROUPS, "--version"):
         return client.main()
     if sys.argv[1:2] == ["manage"]:
         from portal.manage import main as manage  # noqa: PLC0415 -- the CLI client does not need this

@@ -1,6 +1,7 @@
 """Pages for configuration changes: the list and the diff."""
 
-from typing import Any
+import re
+from typing import Any, Final
 
 from django import forms
 from django.contrib import messages
@@ -15,10 +16,15 @@ from catalog.actions.decide_config_change import (
     reject_config_change,
 )
 from catalog.models import ConfigChange, ConfigChangeState
+from catalog.permissions import PERMISSION_LABELS
 from catalog.protection.errors import ConfigChangeOutdated
 from catalog.protection.reviewers import can_reject, find_reviewers, get_approval_denial
 from catalog.views.page import Page, PageAction
 from catalog.views.pagination import paginate
+
+_LABEL_BY_CODENAME: Final = {
+    permission.codename: label.capitalize() for permission, label in PERMISSION_LABELS.items()
+}
 
 
 class DecisionForm(forms.Form):
@@ -109,4 +115,16 @@ def _build_table_row(row: dict[str, str | None]) -> dict[str, str | None]:
         change = "added"
     else:
         change = "removed" if after is None else "changed"
-    return {"name": row["field"], "change": change, "old": before, "new": after}
+    name = row["field"] or ""
+    if name == "permissions":
+        before, after = _label_permissions(before), _label_permissions(after)
+    elif name.startswith("permissions / "):
+        name = f"permissions / {_label_permissions(name.removeprefix('permissions / '))}"
+    return {"name": name, "change": change, "old": before, "new": after}
+
+
+def _label_permissions(codenames: str | None) -> str | None:
+    """Turn one codename, or a JSON list of them, into labels. The stored diff keeps the codenames."""
+    if codenames is None:
+        return None
+    return ", ".join(_LABEL_BY_CODENAME.get(name, name) for name in re.findall(r"\w+", codenames))

@@ -39,6 +39,7 @@ class ApiClient:
         self.url = validate_base_url(args.url)
         self.ca_file: str = args.ca_file
         self.console = console
+        self.timeout = 60.0
         self.authenticator = Authenticator(args, self)
         self._project: str = args.project
 
@@ -110,7 +111,12 @@ class ApiClient:
             try:
                 url = f"{self.url}/api/v1/{path}"
                 response = send_http_request(
-                    method, url, body=body, headers=headers, ca_file=self.ca_file
+                    method,
+                    url,
+                    body=body,
+                    headers=headers,
+                    ca_file=self.ca_file,
+                    timeout=self.timeout,
                 )
             except (OSError, HTTPException) as error:
                 if "CERTIFICATE" in str(error):

@@ -32,7 +32,9 @@ def read_bytes(path: str, max_bytes: int = -1) -> bytes:
         raise CommandError(EXIT_USAGE, f"Cannot read {path}: {error}.") from error
 
 
-def expand_file_patterns(patterns: Sequence[str]) -> list[str]:
+def expand_file_patterns(
+    patterns: Sequence[str], hint: str = "Check that the report was generated."
+) -> list[str]:
     """Return the files that match the patterns, expanding globs that the shell did not."""
     from glob import glob
 
@@ -41,8 +43,6 @@ def expand_file_patterns(patterns: Sequence[str]) -> list[str]:
         matches = [pattern] if os.path.isfile(pattern) else sorted(glob(pattern, recursive=True))
         matches = [path for path in matches if os.path.isfile(path)]
         if not matches:
-            raise CommandError(
-                EXIT_USAGE, f"No file matches {pattern}. Check that the report was generated."
-            )
+            raise CommandError(EXIT_USAGE, f"No file matches {pattern}. {hint}")
         paths += [path for path in matches if path not in paths]
     return paths

@@ -6,6 +6,8 @@
 
     gatehouse ship production --artifact IMAGE@sha256:… --report report.xml --wait       all three steps
 
+    gatehouse config export|plan|apply FILE                      manage the configuration as YAML
+
 Set GATEHOUSE_URL and GATEHOUSE_PROJECT. Authenticate with GATEHOUSE_TOKEN, or with the CI
 system's OIDC token if Gatehouse trusts it. The version, commit, authors and build URL are read
 from Git and the CI environment. All commands are safe to repeat.
@@ -49,6 +51,14 @@ from integrations.cli.src.commands import (
     handle_wait,
     handle_withdraw,
 )
+from integrations.cli.src.configuration import (
+    add_config_apply_arguments,
+    add_config_export_arguments,
+    add_config_plan_arguments,
+    handle_config_apply,
+    handle_config_export,
+    handle_config_plan,
+)
 from integrations.cli.src.errors import EXIT_UNKNOWN, CommandError
 from integrations.cli.src.output import Console
 
@@ -66,12 +76,18 @@ def parse_arguments(argv: Sequence[str] | None) -> argparse.Namespace:
     )
     parser.add_argument("--version", action="version", version=f"gatehouse {VERSION}")
     commands = parser.add_subparsers(dest="command", required=True, metavar="COMMAND")
+    groups = {"": commands}
     common = build_common_parser()
-    for name, (handler, add_arguments) in COMMANDS.items():
+    for command, (handler, add_arguments) in COMMANDS.items():
+        group, _, name = command.rpartition(" ")
+        if group not in groups:
+            parent = commands.add_parser(group, help=COMMAND_GROUPS[group])
+            groups[group] = parent.add_subparsers(dest="command", required=True, metavar="COMMAND")
         description = handler.__doc__
-        subparser = commands.add_parser(
+        subparser = groups[group].add_parser(
             name, parents=[common], help=description, description=description
         )
+        subparser.set_defaults(command=command)
         if add_arguments:
             add_arguments(subparser)
     args = parser.parse_args(argv)
@@ -94,8 +110,12 @@ COMMANDS: dict[str, tuple[Callable[[ApiClient, argparse.Namespace], int], Any]] 
     "status": (handle_status, add_environment_argument),
     "withdraw": (handle_withdraw, add_withdraw_arguments),
     "doctor": (handle_doctor, None),
+    "config export": (handle_config_export, add_config_export_arguments),
+    "config plan": (handle_config_plan, add_config_plan_arguments),
+    "config apply": (handle_config_apply, add_config_apply_arguments),
 }
 """The handler of each command, and the function that adds its arguments."""
+COMMAND_GROUPS = {"config": "Export, plan and apply the configuration as YAML."}
 
 
 def main(argv: Sequence[str] | None = None) -> int:

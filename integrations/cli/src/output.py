@@ -27,11 +27,13 @@ class Console:
         self.quiet = quiet
         self.result: dict[str, Any] = {}
 
-    def info(self, text: object) -> None:
+    def info(self, text: object, *, indent: int = 0) -> None:
         """Print a progress message."""
         if not self.quiet:
             print(
-                sanitize_log_line(text), file=sys.stderr if self.as_json else sys.stdout, flush=True
+                " " * indent + sanitize_log_line(text),
+                file=sys.stderr if self.as_json else sys.stdout,
+                flush=True,
             )
 
     def item(self, text: object) -> None:
@@ -46,6 +48,10 @@ class Console:
     def warn(self, text: object) -> None:
         """Print a warning to standard error, even in quiet mode."""
         print(f"gatehouse: {sanitize_log_line(text)}", file=sys.stderr, flush=True)
+
+    def diagnostic(self, text: object) -> None:
+        """Print a message that starts with a file and line to standard error, even in quiet mode."""
+        print(sanitize_log_line(text), file=sys.stderr, flush=True)
 
     def finish(self, status: int) -> int:
         """Print the JSON result if requested, and return the exit code."""

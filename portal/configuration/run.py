@@ -1,0 +1,179 @@
+"""One pass over a configuration file: calls actions, and collects their outcomes."""
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+from typing import Any, Literal, TypeVar
+
+from django.db import transaction
+from django.db.models import Max, Model, QuerySet
+
+from audit.errors import InvalidAuditEvent
+from catalog.errors import DomainError
+from catalog.models import ConfigChange, User
+from catalog.protection.diff import build_diff
+from catalog.protection.errors import ApprovalRequired
+from portal.configuration.credentials import redact
+from portal.configuration.schema import Entry
+from portal.configuration.source import Message, Path, Source
+
+T = TypeVar("T")
+ModelT = TypeVar("ModelT", bound=Model)
+
+
+@dataclass
+class Change:
+    """A difference between the file and the database.
+
+    Attributes:
+        status: ``immediate``; ``needs_approval`` from a second person; or ``deferred`` to a later
+            run, for the reason in ``note``.
+        config_change: the proposal, if it exists after the run.
+    """
+
+    action: Literal["create", "update", "remove"]
+    type: str
+    name: str
+    path: Path
+    before: Mapping[str, Any] = field(default_factory=dict)
+    after: Mapping[str, Any] = field(default_factory=dict)
+    status: Literal["immediate", "needs_approval", "deferred"] = "immediate"
+    note: str = ""
+    config_change: ConfigChange | None = None
+
+    @property
+    def diff(self) -> list[dict[str, str | None]]:
+        """The fields that change, without credentials."""
+        old, new = (
+            {row["field"]: row["after"] for row in build_diff({}, redact(dict(values)))}
+            for values in (self.before, self.after)
+        )
+        return [
+            {"field": row["field"], "before": old.get(row["field"]), "after": new.get(row["field"])}
+            for row in build_diff(self.before, self.after)
+            if row["before"] != row["after"]
+        ]
+
+
+@dataclass
+class Run:
+    """The state of a plan or apply. It runs inside a transaction that its caller may roll back."""
+
+    source: Source
+    root: Entry
+    user: User
+    prune: bool
+    is_plan: bool
+    changes: list[Change] = field(default_factory=list)
+    warnings: list[Message] = field(default_factory=list)
+    _proposals: list[tuple[Change, Callable[[], object]]] = field(default_factory=list)
+
+    def perform(self, change: Change, action: Callable[[], T]) -> T | None:
+        """Call the action, and return its result unless it was rejected or needs a second person."""
+        try:
+            # The savepoint also discards a proposal, which ``propose`` makes again at the end.
+            with transaction.atomic():
+                result = call_nested(action)
+        except ApprovalRequired:
+            change.status = "needs_approval"
+            self._proposals.append((change, action))
+            self.changes.append(change)
+        except (DomainError, InvalidAuditEvent) as error:
+            self._reject(change, error)
+        else:
+            self.changes.append(change)
+            return result
+        return None
+
+    def propose(self) -> None:
+        """Store the changes that need a second person.
+
+        A proposal is bound to the state that it starts from. Made any earlier, the rest of the
+        file could outdate it, and the next run would propose it again.
+        """
+        newest = ConfigChange.objects.aggregate(newest=Max("pk"))["newest"] or 0
+        for change, action in self._proposals:
+            try:
+                call_nested(action)
+            except ApprovalRequired as required:
+                is_new = required.config_change.pk > newest
+                if not (is_new and self.is_plan):
+                    change.config_change = required.config_change
+                if not is_new:
+                    change.note = "Already proposed."
+            except DomainError as error:
+                self._reject(change, error)
+            else:
+                change.status = "immediate"
+
+    def defer(self, change: Change, reason: str) -> None:
+        """Report a change that cannot be made in this run."""
+        change.status, change.note = "deferred", reason
+        self.changes.append(change)
+
+    def warn(self, path: Path, message: str) -> None:
+        self.warnings.append(self.source.build_message(path, message, "warning"))
+
+    def should_remove(self, path: Path, label: str) -> bool:
+        """Return whether to remove an object that the list at the path omits. If not, warn."""
+        if not self.prune:
+            self.warn(path, f"{label} is not in the file. It is kept unless you use --prune.")
+        # An entry with an error may be the one that seems to be missing.
+        return self.prune and not self.source.has_errors_in(path)
+
+    def require_unchanged(self, entry: Entry, label: str, stored: Mapping[str, Any]) -> None:
+        """Reject new values for fields that no action can change."""
+        for key, value in entry.pick(*stored).items():
+            if value not in (stored[key], redact(stored[key])):
+                self.source.reject(
+                    (*entry.path, key),
+                    f"The {key} of {label} cannot be changed. Use {redact(stored[key])!r}.",
+                )
+
+    def find(self, rows: QuerySet[ModelT], key: str, name: str, path: Path) -> ModelT | None:
+        """Return the shared object that a value refers to, or record that there is none."""
+        row = rows.filter(**{key: name}).first()
+        if row is None:
+            section = str(rows.model._meta.verbose_name_plural)
+            message = (
+                f"No {rows.model._meta.verbose_name} is named {name!r}. Add it under {section}."
+            )
+            self.reject_reference(path, message, self.root.children.get(section, []), key, name)
+        return row
+
+    def reject_reference(
+        self, path: Path, message: str, declared: list[Entry], key: str, name: object
+    ) -> None:
+        """Reject a reference, unless it leads to an entry that has an error of its own."""
+        if not (self.source.errors and any(entry.values.get(key) == name for entry in declared)):
+            self.source.reject(path, message)
+
+    def _reject(self, change: Change, error: DomainError | InvalidAuditEvent) -> None:
+        fields = getattr(error, "fields", None)
+        for key, messages in (fields or {}).items():
+            self.source.reject((*change.path, key), " ".join(messages), error.code)
+        if not fields:
+            message = f"Cannot {change.action} the {change.type} {change.name}. {error.message}"
+            self.source.errors.append(self.source.build_message(change.path, message, error.code))
+
+
+def call_nested(action: Callable[[], T]) -> T:
+    """Call an action inside the current transaction, where its durable block becomes a savepoint.
+
+    Django has no public way to nest a durable block. It is safe here because actions have no side
+    effects before the commit, and nothing is reported before then.
+    """
+    connection: Any = transaction.get_connection()
+    outer_blocks, connection.atomic_blocks = connection.atomic_blocks, []
+    try:
+        return action()
+    finally:
+        connection.atomic_blocks = outer_blocks
+
+
+def find_differences(stored: Mapping[str, Any], entry: Entry) -> dict[str, Any]:
+    """Return the values that the entry sets and that differ, ignoring surrounding whitespace."""
+    return {
+        key: value
+        for key, value in entry.pick(*stored).items()
+        if value != (stored[key].strip() if isinstance(stored[key], str) else stored[key])
+    }

@@ -1,0 +1,243 @@
+"""The structure of a configuration file. Its fields are those of the REST API."""
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
+from functools import cache
+from typing import Any, Final
+
+from rest_framework import serializers
+
+from catalog.api.environments import NewEnvironmentSerializer
+from catalog.api.members import NewMembershipSerializer
+from catalog.api.projects import NewProjectSerializer
+from catalog.api.roles import NewRoleSerializer
+from catalog.api.strict import StrictCharField, StrictChoiceField, StrictIntegerField
+from catalog.api.teams import NewTeamSerializer
+from catalog.models import ArtifactKind
+from deployments.api.clusters import NewClusterSerializer
+from deployments.api.environments import EnvironmentChangesSerializer
+from deployments.api.targets import MAX_INT32, NewBindingSerializer, WantedTargetSerializer
+from portal.configuration.credentials import is_secret_name
+from portal.configuration.source import Path, Source
+from releases.api.policies import NewPolicySerializer
+from releases.policy.document.problems import suggest_similar_name
+
+SCHEMA: Final = "gatehouse.config/v1"
+
+Field = serializers.Field[Any, Any, Any, Any]
+
+
+@dataclass(frozen=True)
+class Section:
+    """A kind of mapping in the file.
+
+    Attributes:
+        fields: its values.
+        identity: the fields that no two entries of a list may share.
+        lists: its keys that hold a list of entries.
+        mappings: its keys that hold one entry.
+    """
+
+    fields: Mapping[str, Field]
+    identity: tuple[str, ...] = ()
+    lists: Mapping[str, "Section"] = field(default_factory=dict)
+    mappings: Mapping[str, "Section"] = field(default_factory=dict)
+
+
+@dataclass
+class Entry:
+    """The valid part of a mapping. An omitted key is absent from ``values`` and ``children``."""
+
+    path: Path
+    values: dict[str, Any] = field(default_factory=dict)
+    children: dict[str, list["Entry"]] = field(default_factory=dict)
+    is_usable: bool = True
+    """False if a required value is missing or invalid."""
+
+    def __getitem__(self, key: str) -> Any:
+        return self.values[key]
+
+    def get_children(self, key: str) -> list["Entry"]:
+        """Return the usable entries under the key."""
+        return [child for child in self.children.get(key, ()) if child.is_usable]
+
+    def pick(self, *keys: str) -> dict[str, Any]:
+        """Return those of the values that the file sets."""
+        return {key: self.values[key] for key in keys if key in self.values}
+
+
+def read_entries(source: Source) -> Entry:
+    """Validate the documents and merge them into one entry. Errors are recorded in ``source``."""
+    section, merged = _get_root_section(), Entry(())
+    for index, document in enumerate(source.documents):
+        if document is not None:
+            for key, entries in _read_entry(source, section, document, (index,)).children.items():
+                merged.children.setdefault(key, []).extend(entries)
+    for key, entries in merged.children.items():
+        _reject_duplicates(source, section.lists[key], entries)
+    return merged
+
+
+def _names(**options: Any) -> Field:
+    return serializers.ListField(child=StrictCharField(max_length=150), required=False, **options)
+
+
+@cache
+def _get_root_section() -> Section:
+    version = Section(
+        {"version": StrictIntegerField(max_value=MAX_INT32), "document": serializers.DictField()},
+        ("version",),
+    )
+    team = {**NewTeamSerializer().fields, "members": _names()}
+    return Section(
+        {"schema": StrictChoiceField([SCHEMA], required=False)},
+        lists={
+            "roles": Section(dict(NewRoleSerializer().fields), ("slug",)),
+            "teams": Section(team, ("slug",)),
+            "clusters": Section(dict(NewClusterSerializer().fields), ("name",)),
+            "policies": Section(
+                dict(NewPolicySerializer().fields), ("name",), {"versions": version}
+            ),
+            "projects": _build_project_section(),
+        },
+    )
+
+
+def _build_project_section() -> Section:
+    artifact = {
+        "name": StrictCharField(max_length=200),
+        "kind": StrictChoiceField(ArtifactKind.choices),
+    }
+    account = {
+        "username": StrictCharField(max_length=63),
+        "description": StrictCharField(max_length=300, required=False, allow_blank=True),
+    }
+    member = {
+        **NewMembershipSerializer().fields,
+        "environments": _names(
+            allow_empty=False,
+            error_messages={"empty": "List at least one environment, or omit the key for all."},
+        ),
+    }
+    return Section(
+        dict(NewProjectSerializer().fields),
+        ("slug",),
+        {
+            "artifacts": Section(artifact, ("name",)),
+            "service_accounts": Section(account, ("username",)),
+            "environments": _build_environment_section(),
+            "members": Section(member, ("user", "team", "role")),
+        },
+    )
+
+
+def _build_environment_section() -> Section:
+    fields = {**EnvironmentChangesSerializer().fields, **NewEnvironmentSerializer().fields}
+    del fields["position"]  # the order of the list
+    binding = Section(dict(NewBindingSerializer().fields), ("workload", "container"))
+    # The API's cluster field looks the name up, but the file may be about to create the cluster.
+    target = {
+        **WantedTargetSerializer().fields,
+        "cluster": StrictCharField(max_length=63, required=False),
+    }
+    policy = {
+        "name": StrictCharField(max_length=63),
+        "version": StrictIntegerField(max_value=MAX_INT32),
+    }
+    return Section(
+        fields,
+        ("name",),
+        mappings={
+            "policy": Section(policy),
+            "target": Section(target, lists={"bindings": binding}),
+        },
+    )
+
+
+def _read_entry(source: Source, section: Section, data: Any, path: Path) -> Entry:
+    entry = Entry(path)
+    known = [*section.fields, *section.mappings, *section.lists]
+    if not isinstance(data, dict):
+        source.reject(path, f"Expected a mapping with the keys {', '.join(known)}.")
+        entry.is_usable = False
+        return entry
+    for key, value in data.items():
+        if key in known:
+            _read_key(source, section, entry, key, value)
+        else:
+            source.reject((*path, key), _describe_unknown_key(key[:80], known))
+    for key, definition in section.fields.items():
+        if definition.required and key not in entry.values:
+            source.reject((*path, key), f"The key {key} is required.")
+            entry.is_usable = False
+    return entry
+
+
+def _read_key(source: Source, section: Section, entry: Entry, key: str, value: Any) -> None:
+    path = (*entry.path, key)
+    if key in section.mappings:
+        entry.children[key] = [_read_entry(source, section.mappings[key], value, path)]
+    elif key in section.lists:
+        entry.children[key] = _read_list(source, section.lists[key], value, path)
+    else:
+        try:
+            entry.values[key] = _read_field(source, section.fields[key], value, path)
+        except serializers.ValidationError as error:
+            for error_path, message in _flatten(error.detail, path):
+                source.reject(error_path, message)
+
+
+def _describe_unknown_key(key: str, known: list[str]) -> str:
+    if is_secret_name(key):
+        return (
+            f"Unknown key {key!r}. Credentials do not belong in this file. Refer to a secret by "
+            "the name of its mounted file."
+        )
+    return f"Unknown key {key!r}; {suggest_similar_name(key, known)}"
+
+
+def _read_list(source: Source, section: Section, data: Any, path: Path) -> list[Entry]:
+    if not isinstance(data, list):
+        source.reject(path, "Expected a list. Start each entry with '- ', or write [] for none.")
+        return []
+    entries = [_read_entry(source, section, item, (*path, i)) for i, item in enumerate(data)]
+    _reject_duplicates(source, section, entries)
+    return entries
+
+
+def _read_field(source: Source, definition: Field, value: Any, path: Path) -> Any:
+    if value is None and not definition.allow_null:
+        raise serializers.ValidationError("The value is missing. Enter one, or remove the key.")
+    if isinstance(definition, serializers.CharField | serializers.ChoiceField):
+        if isinstance(value, dict | list):
+            raise serializers.ValidationError("Expected text, but got a list or mapping.")
+        value = source.spellings.get(path, value)
+    elif isinstance(getattr(definition, "child", None), StrictCharField) and isinstance(
+        value, list
+    ):
+        value = [source.spellings.get((*path, index), item) for index, item in enumerate(value)]
+    return definition.run_validation(value)
+
+
+def _flatten(detail: Any, path: Path) -> Iterator[tuple[Path, str]]:
+    if isinstance(detail, dict):
+        for key, child in detail.items():
+            yield from _flatten(child, (*path, key))
+    else:
+        yield path, " ".join(map(str, detail))
+
+
+def _reject_duplicates(source: Source, section: Section, entries: list[Entry]) -> None:
+    first_by_identity: dict[tuple[Any, ...], Entry] = {}
+    for entry in entries:
+        identity = tuple(entry.values.get(key) or None for key in section.identity)
+        if not entry.is_usable:
+            continue
+        first = first_by_identity.setdefault(identity, entry)
+        if first is not entry:
+            label = ", ".join(
+                f"{key} {value}" for key, value in entry.pick(*section.identity).items()
+            )
+            file, line = source.locate(first.path)
+            source.reject(entry.path, f"Duplicate entry ({label}). The first is at {file}:{line}.")
+            entry.is_usable = False

@@ -1,0 +1,125 @@
+"""Load the stored configuration, and describe it in the terms of the file."""
+
+from collections.abc import Iterable
+from dataclasses import dataclass, field
+from datetime import UTC, datetime
+from typing import Any, Final
+
+from django.db.models import Q
+
+from catalog.models import Artifact, Environment, Membership, Project, Role, ServiceAccount
+from deployments.actions.add_binding import BindingSpec
+from deployments.executors.kubernetes.workloads import WORKLOADS
+from deployments.models import Target, WorkloadBinding
+from releases.models import PolicyActivation, PolicyVersion
+
+PROJECT_SETTINGS: Final = ("name", "description", "risk_tier")
+ENVIRONMENT_SETTINGS: Final = ("tier", "protected", "auto_promote")
+
+
+@dataclass
+class ProjectState:
+    """The objects of one project. ``targets`` and ``policies`` are keyed by environment ID."""
+
+    project: Project
+    environments: list[Environment] = field(default_factory=list)
+    targets: dict[int, Target] = field(default_factory=dict)
+    policies: dict[int, PolicyVersion] = field(default_factory=dict)
+    artifacts: dict[str, Artifact] = field(default_factory=dict)
+    service_accounts: dict[str, ServiceAccount] = field(default_factory=dict)
+    memberships: list[Membership] = field(default_factory=list)
+
+    def find_environment(self, name: str) -> Environment | None:
+        """Return the environment that has or had the name."""
+        return next((row for row in self.environments if name in row.names), None)
+
+
+def load_projects(projects: Iterable[Project]) -> dict[str, ProjectState]:
+    """Return the state of each project by slug, in a constant number of queries."""
+    states = {project.pk: ProjectState(project) for project in projects}
+    for environment in Environment.objects.filter(project__in=states).order_by("position"):
+        environment.project = states[environment.project_id].project
+        states[environment.project_id].environments.append(environment)
+    targets = Target.objects.filter(environment__project__in=states)
+    for target in targets.select_related("environment", "cluster").prefetch_related(
+        "bindings__artifact"
+    ):
+        states[target.environment.project_id].targets[target.environment_id] = target
+    active = PolicyActivation.objects.filter(environment__project__in=states, ended_at=None)
+    for row in active.select_related("environment", "policy_version__policy"):
+        states[row.environment.project_id].policies[row.environment_id] = row.policy_version
+    for artifact in Artifact.objects.filter(project__in=states):
+        states[artifact.project_id].artifacts[artifact.name] = artifact
+    accounts = ServiceAccount.objects.filter(project__in=states, user__is_active=True)
+    for account in accounts.select_related("user"):
+        states[account.project_id].service_accounts[account.user.username] = account
+    for membership in load_memberships(states):
+        states[membership.project_id].memberships.append(membership)
+    return {state.project.slug: state for state in states.values()}
+
+
+def load_memberships(project_ids: Iterable[int]) -> list[Membership]:
+    """Return the memberships that a file manages.
+
+    That excludes the temporary roles of delegates, and the roles of deactivated accounts or in
+    retired environments only, which grant nothing and could not be assigned again.
+    """
+    rows = (
+        Membership.objects.active()
+        .filter(Q(user=None) | Q(user__is_active=True), project__in=project_ids, as_deputy=None)
+        .select_related("user", "team", "role")
+        .prefetch_related("environments")
+        .order_by("role__slug", "team__slug", "user__username")
+    )
+    return [row for row in rows if not row.environments.all() or _get_environment_names(row)]
+
+
+def describe(row: object, names: Iterable[str]) -> dict[str, Any]:
+    """Return the named attributes."""
+    return {name: getattr(row, name) for name in names}
+
+
+def without_empty(values: dict[str, Any]) -> dict[str, Any]:
+    """Return the values that are set."""
+    return {key: value for key, value in values.items() if value not in (None, "", [], {})}
+
+
+def describe_role(role: Role) -> dict[str, Any]:
+    return describe(role, ("title", "description", "permissions"))
+
+
+def describe_activation(version: PolicyVersion) -> dict[str, Any]:
+    return {"name": version.policy.name, "version": version.number}
+
+
+def describe_membership(membership: Membership) -> dict[str, Any]:
+    return without_empty(
+        {
+            "user": membership.user.username if membership.user else None,
+            "team": membership.team.slug if membership.team else None,
+            "role": membership.role.slug,
+            "environments": _get_environment_names(membership),
+            "expires_at": format_time(membership.expires_at),
+        }
+    )
+
+
+def describe_binding(artifact: str, binding: WorkloadBinding | BindingSpec) -> dict[str, Any]:
+    """Return the settings that apply to the workload kind and differ from their defaults."""
+    kind = WORKLOADS.get(binding.workload_kind)
+    names = ["workload", "workload_kind", *(kind.columns if kind else ()), "replicas", "adopt"]
+    defaults = BindingSpec(workload="", canary_percents=[])
+    values = {
+        name: value
+        for name, value in describe(binding, names).items()
+        if value not in (getattr(defaults, name), ())
+    }
+    return {"artifact": artifact, **values}
+
+
+def format_time(moment: datetime | None) -> str | None:
+    return moment.astimezone(UTC).isoformat().replace("+00:00", "Z") if moment else None
+
+
+def _get_environment_names(membership: Membership) -> list[str]:
+    return sorted(row.name for row in membership.environments.all() if row.retired_at is None)

@@ -1,0 +1,113 @@
+"""Policies, their published versions, and the version that is active in an environment."""
+
+import re
+from functools import partial
+from typing import Any
+
+from catalog.models import Environment, User
+from portal.configuration.run import Change, Run
+from portal.configuration.schema import Entry
+from portal.configuration.state import ProjectState, describe_activation
+from releases.actions.activate_policy import activate_policy
+from releases.actions.create_policy import create_policy
+from releases.actions.publish_policy import publish_policy
+from releases.actions.save_policy_version import find_policy_errors, save_policy_version
+from releases.models import Policy, PolicyVersion
+
+
+def apply_policy(run: Run, entry: Entry) -> None:
+    """Create a policy and publish its new versions."""
+    name = entry["name"]
+    policy = Policy.objects.filter(name=name).first()
+    if policy is None:
+        change = Change("create", "policy", name, entry.path, after=entry.pick("title"))
+        policy = run.perform(change, partial(create_policy, **entry.values, by=run.user))
+    elif entry.values.get("title"):
+        run.require_unchanged(entry, f"the policy {name}", {"title": policy.title})
+    stored = {version.number: version for version in policy.versions.all()} if policy else {}
+    for version in sorted(entry.get_children("versions"), key=lambda version: version["version"]):
+        current = stored.get(version["version"])
+        if current and current.state == PolicyVersion.State.PUBLISHED:
+            if current.document != version["document"]:
+                run.source.reject(
+                    (*version.path, "document"),
+                    f"{current} is published and cannot be changed. Restore it, and add the new "
+                    f"document as version {_get_next_number(stored)}.",
+                )
+        elif _validate_document(run, version) and policy:
+            _add_version(run, entry, version, policy, stored)
+
+
+def apply_activation(run: Run, state: ProjectState, environment: Environment, entry: Entry) -> None:
+    """Activate the policy version that an environment names."""
+    active = state.policies.get(environment.pk)
+    before = describe_activation(active) if active else {}
+    if before == entry.values:
+        return
+    policy = run.find(Policy.objects.all(), "name", entry["name"], (*entry.path, "name"))
+    if policy is None:
+        return
+    version = policy.versions.filter(number=entry["version"]).first()
+    if version is None:
+        declared = [
+            version
+            for other in run.root.children.get("policies", ())
+            if other.values.get("name") == policy.name
+            for version in other.children.get("versions", ())
+        ]
+        message = f"The policy {policy.name} has no version {entry['version']}."
+        run.reject_reference(
+            (*entry.path, "version"), message, declared, "version", entry["version"]
+        )
+        return
+    name = f"{state.project.slug}/{environment.name}"
+    action = "update" if active else "create"
+    change = Change(action, "policy activation", name, entry.path, before, entry.values)
+    run.perform(change, partial(activate_policy, environment, version, by=run.user))
+
+
+def _get_next_number(stored: dict[int, PolicyVersion]) -> int:
+    published = (
+        row.number for row in stored.values() if row.state == PolicyVersion.State.PUBLISHED
+    )
+    return max(published, default=0) + 1
+
+
+def _validate_document(run: Run, version: Entry) -> bool:
+    errors = find_policy_errors(version["document"])
+    for error in errors:
+        json_path, _, message = error.partition(": ")
+        keys = re.findall(r"\[(\d+)\]|\.([^.\[]+)", json_path)
+        path = (*version.path, "document", *(key or int(index) for index, key in keys))
+        run.source.errors.append(run.source.build_message(path, message))
+    return not errors
+
+
+def _add_version(
+    run: Run, entry: Entry, version: Entry, policy: Policy, stored: dict[int, PolicyVersion]
+) -> None:
+    number, expected = version["version"], _get_next_number(stored)
+    path = (*version.path, "version")
+    if number != expected:
+        message = (
+            f"Versions are numbered consecutively. The next one of {policy.name} is {expected}."
+        )
+        run.reject_reference(path, message, entry.children["versions"], "version", expected)
+        return
+    draft = stored.get(number)
+    if draft and draft.document != version["document"]:
+        run.source.reject(
+            path,
+            f"{draft} is a draft with a different document. Publish the draft and use the next "
+            "number, or copy its document into the file.",
+        )
+        return
+    previous = stored[number - 1].document if number - 1 in stored else {}
+    name = f"{policy.name} v{number}"
+    change = Change("create", "policy version", name, version.path, previous, version["document"])
+    if published := run.perform(change, partial(_publish, policy, version["document"], run.user)):
+        stored[number] = published
+
+
+def _publish(policy: Policy, document: Any, by: User) -> PolicyVersion:
+    return publish_policy(save_policy_version(policy, document=document, by=by), by=by)

@@ -1,0 +1,104 @@
+"""Projects, and the order in which their parts are applied."""
+
+from functools import partial
+
+from catalog.actions.create_project import create_project
+from catalog.actions.create_service_account import create_service_account
+from catalog.actions.declare_artifact import declare_artifact
+from catalog.actions.update_project import update_project
+from catalog.models import Project
+from portal.configuration.run import Change, Run, find_differences
+from portal.configuration.schema import Entry
+from portal.configuration.state import PROJECT_SETTINGS, ProjectState, describe, load_projects
+from portal.configuration.steps.environments import (
+    apply_order,
+    apply_settings,
+    ensure_environments,
+    retire_unlisted,
+)
+from portal.configuration.steps.members import apply_members, remove_unlisted_members
+from portal.configuration.steps.policies import apply_activation
+from portal.configuration.steps.targets import apply_target
+
+
+def apply_projects(run: Run) -> None:
+    """Apply each project. A hidden project is treated like one that does not exist."""
+    entries = run.root.get_children("projects")
+    slugs = [entry["slug"] for entry in entries]
+    states = load_projects(Project.objects.visible_to(run.user).filter(slug__in=slugs))
+    for entry in entries:
+        state = states.get(entry["slug"])
+        if state and state.project.archived_at:
+            message = (
+                f"The project {entry['slug']} is archived. Restore it, or remove it from the file."
+            )
+            run.source.reject(entry.path, message)
+        elif state:
+            _apply_contents(run, state, entry, is_new=False)
+        elif state := _create(run, entry):
+            _apply_contents(run, state, entry, is_new=True)
+
+
+def _create(run: Run, entry: Entry) -> ProjectState | None:
+    change = Change(
+        "create", "project", entry["slug"], entry.path, after=entry.pick(*PROJECT_SETTINGS)
+    )
+    project = run.perform(change, partial(create_project, **entry.values, by=run.user))
+    return load_projects([project])[project.slug] if project else None
+
+
+def _apply_contents(run: Run, state: ProjectState, entry: Entry, *, is_new: bool) -> None:
+    """Protection is turned on after the rest, so that a new environment needs no approvals.
+
+    No order can skip a review: turning protection off needs a second person, so an environment that
+    is protected at the start stays protected for every step.
+    """
+    _add_artifacts(run, state, entry)
+    _add_service_accounts(run, state, entry)
+    environments = ensure_environments(run, state, entry)
+    apply_order(run, state, entry, environments)
+    kept = apply_members(run, state, entry)
+    for environment, child in environments.items():
+        for policy in child.get_children("policy"):
+            apply_activation(run, state, environment, policy)
+    for environment, child in environments.items():
+        for target in child.get_children("target"):
+            apply_target(run, state, entry, environment, target)
+    stored = describe(state.project, PROJECT_SETTINGS)
+    if changed := find_differences(stored, entry):
+        change = Change("update", "project", entry["slug"], entry.path, stored, stored | changed)
+        run.perform(change, partial(update_project, state.project, **changed, by=run.user))
+    for environment, child in environments.items():
+        apply_settings(run, environment, child)
+    retire_unlisted(run, state, entry, environments)
+    remove_unlisted_members(run, state, entry, kept, is_new=is_new)
+
+
+def _add_artifacts(run: Run, state: ProjectState, project: Entry) -> None:
+    for entry in project.get_children("artifacts"):
+        name = entry["name"]
+        if name in state.artifacts:
+            run.require_unchanged(
+                entry, f"the artifact {name}", {"kind": state.artifacts[name].kind}
+            )
+            continue
+        label = f"{state.project.slug}/{name}"
+        change = Change("create", "artifact", label, entry.path, after=entry.pick("kind"))
+        action = partial(declare_artifact, state.project, **entry.values, by=run.user)
+        if artifact := run.perform(change, action):
+            state.artifacts[name] = artifact
+
+
+def _add_service_accounts(run: Run, state: ProjectState, project: Entry) -> None:
+    for entry in project.get_children("service_accounts"):
+        name = entry["username"]
+        if account := state.service_accounts.get(name):
+            stored = {"description": account.description}
+            run.require_unchanged(entry, f"the service account {name}", stored)
+        else:
+            change = Change(
+                "create", "service account", name, entry.path, after=entry.pick("description")
+            )
+            run.perform(
+                change, partial(create_service_account, state.project, **entry.values, by=run.user)
+            )

@@ -1,0 +1,90 @@
+"""Roles, teams and clusters. All projects share them, so they are never pruned."""
+
+from functools import partial
+
+from catalog.access.role_permissions import clean_role_permissions
+from catalog.actions.add_team_member import add_team_member
+from catalog.actions.create_role import create_role
+from catalog.actions.create_team import create_team
+from catalog.actions.update_role import update_role
+from catalog.errors import InvalidInput
+from catalog.models import Role, Team, User
+from catalog.permissions import is_administrator
+from deployments.actions.create_cluster import create_cluster
+from deployments.models import Cluster
+from portal.configuration.run import Change, Run, find_differences
+from portal.configuration.schema import Entry
+from portal.configuration.state import describe, describe_role
+
+UNKNOWN_USER = "No user is named {!r}. Correct the username, or create the account first."
+
+
+def apply_role(run: Run, entry: Entry) -> None:
+    """Create or update a custom role."""
+    slug = entry["slug"]
+    try:
+        entry.values["permissions"] = clean_role_permissions(entry["permissions"])
+    except InvalidInput as error:
+        run.source.reject((*entry.path, "permissions"), error.message)
+        return
+    role = Role.objects.filter(slug=slug).first()
+    if role is None:
+        after = entry.pick("title", "description", "permissions")
+        change = Change("create", "role", slug, entry.path, after=after)
+        run.perform(change, partial(create_role, **entry.values, by=run.user))
+        return
+    stored = describe_role(role)
+    changed = find_differences(stored, entry)
+    if set(role.permissions) == set(entry["permissions"]):
+        changed.pop("permissions", None)
+    if changed:
+        change = Change("update", "role", slug, entry.path, stored, stored | changed)
+        run.perform(change, partial(update_role, role, **changed, by=run.user))
+
+
+def apply_team(run: Run, entry: Entry) -> None:
+    """Create a team and add its missing members."""
+    slug = entry["slug"]
+    team = Team.objects.filter(slug=slug).first()
+    if team is None:
+        change = Change("create", "team", slug, entry.path, after=entry.pick("name"))
+        team = run.perform(change, partial(create_team, slug=slug, name=entry["name"], by=run.user))
+    else:
+        run.require_unchanged(entry, f"the team {slug}", {"name": team.name})
+    if team and "members" in entry.values:
+        _add_members(run, team, entry)
+
+
+def _add_members(run: Run, team: Team, entry: Entry) -> None:
+    slug = team.slug
+    members = {member.username: member for member in team.members.all()}
+    for index, username in enumerate(entry["members"]):
+        path = (*entry.path, "members", index)
+        if username in entry["members"][:index]:
+            run.source.reject(path, f"The user {username} is listed twice.")
+        elif username in members:
+            continue
+        elif person := User.objects.filter(username=username).first():
+            change = Change("create", "team member", f"{slug}/{username}", path)
+            run.perform(change, partial(add_team_member, team, person, by=run.user))
+        else:
+            run.source.reject(path, UNKNOWN_USER.format(username))
+    for username in sorted(members.keys() - set(entry["members"])):
+        if members[username].is_active:
+            run.warn(
+                (*entry.path, "members"),
+                f"{username} is not in the file, but stays in the team {slug}, because other "
+                "projects may use the team. Remove the member on the team's page.",
+            )
+
+
+def apply_cluster(run: Run, entry: Entry) -> None:
+    """Register a cluster."""
+    name = entry["name"]
+    if cluster := Cluster.objects.filter(name=name).first():
+        visible = ["server", *(["credentials"] if is_administrator(run.user) else [])]
+        run.require_unchanged(entry, f"the cluster {name}", describe(cluster, visible))
+    else:
+        after = entry.pick("server", "credentials")
+        change = Change("create", "cluster", name, entry.path, after=after)
+        run.perform(change, partial(create_cluster, **entry.values, by=run.user))
