@@ -427,6 +427,9 @@ api/v1/change-requests/
 api/v1/change-windows/
 api/v1/clusters/
 api/v1/clusters/<slug:name>/
+api/v1/config/
+api/v1/config/apply/
+api/v1/config/plan/
 api/v1/config-changes/
 config-changes/
 api/v1/data/states/

@@ -384,6 +384,11 @@ GLOBAL_WRITES = {
     "audit_views_replace": ("PUT", "audit/views/{view}/", {"name": "Other", "filter": {}}),
     "audit_views_rename": ("PATCH", "audit/views/{view}/", {"name": "Other"}),
     "audit_views_delete": ("DELETE", "audit/views/{view}/", None),
+    "configuration_apply": (
+        "POST",
+        "config/apply/",
+        {"files": [{"name": "a.yaml", "content": "teams: [{slug: new, name: New}]"}]},
+    ),
     "clusters_create": ("POST", "clusters/", {"name": "east"}),
     "audit_packs_request": ("POST", "audit/packs/", {"project": "payments"}),
 }
@@ -399,6 +404,7 @@ OWNER_ONLY = {
 WITHOUT_ROLE = {
     "change_requests_comment": "any user who can view the request can comment",
     "change_requests_check": "a dry run stores nothing",
+    "configuration_plan": "a plan stores nothing",
     "absences_announce": "users record their own absences",
     "gate_calls_take": "authenticated by the CI system's signature",
     "ci_tokens_exchange": "authenticated by the OIDC token's signature",
