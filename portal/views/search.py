@@ -1,26 +1,22 @@
-"""Search by change request number, release, artifact, project, commit or digest."""
+"""The search results page."""
 
-import re
-from typing import Any, Final
+from typing import Any
+from urllib.parse import urlencode
 
-from django.db.models import Q, QuerySet
 from django.http import HttpRequest, HttpResponse
 from django.shortcuts import redirect
 
-from catalog.models import ArtifactVersion, Project
 from catalog.views.page import Page
 from deployments.lineage.dataset_versions import get_dataset_url, is_digest
-from releases.changes.list_rows import LIST_RELATED_FIELDS, build_request_row
-from releases.models import ChangeRequest, Release
-
-MAX_QUERY_LENGTH: Final = 200
-MAX_RESULTS: Final = 20
-_NUMBER_PATTERN: Final = re.compile(r"(?:cr-?)?(\d{1,18})", re.IGNORECASE)
-_DIGEST_PATTERN: Final = re.compile(r"(?:sha256:)?([0-9a-f]{7,64})", re.IGNORECASE)
+from portal.search.engine import search
+from portal.search.registry import get_sources
+from portal.search.sources.change_requests import NUMBER_PATTERN
+from portal.search.words import MAX_QUERY_LENGTH
+from releases.models import ChangeRequest
 
 
 class SearchPage(Page):
-    """``/search/?q=``."""
+    """``/search/?q=&type=``."""
 
     template_name = "portal/search.html"
 
@@ -31,52 +27,32 @@ class SearchPage(Page):
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
         """Redirect to the change request if the term is a label such as CR-12."""
-        number = _NUMBER_PATTERN.fullmatch(self.term)
+        number = NUMBER_PATTERN.fullmatch(self.term)
         if number and not self.term.isdigit():
-            change_request = self._get_visible_requests().filter(number=int(number[1])).first()
-            if change_request is not None:
-                return redirect("portal:change-request", change_request.number)
+            visible = ChangeRequest.objects.visible_to(self.caller)
+            if visible.filter(number=int(number[1])).exists():
+                return redirect("portal:change-request", int(number[1]))
         return super().get(request, **kwargs)
 
     def get_context(self) -> dict[str, Any]:
-        """Return up to 20 results of each type."""
-        term = self.term
-        if not term:
-            return {"words": ""}
-        digest = _DIGEST_PATTERN.fullmatch(term)
-        number = _NUMBER_PATTERN.fullmatch(term)
-        requests = self._get_visible_requests().filter(number=int(number[1])) if number else None
-        results = {
-            "requests": [build_request_row(request) for request in requests[:MAX_RESULTS]]
-            if requests is not None
-            else [],
-            "releases": list(self._search_releases(term, digest)[:MAX_RESULTS]),
-            "versions": list(self._search_versions(term, digest)[:MAX_RESULTS]),
-            "projects": list(
-                Project.objects.visible_to(self.caller).filter(
-                    Q(slug__istartswith=term) | Q(name__istartswith=term)
-                )[:MAX_RESULTS]
-            ),
+        """Return the ranked results, and a tab for each type that has any."""
+        term, sources = self.term, get_sources()
+        selected = sources.get(self.request.GET.get("type", ""))
+        found = search(term, self.caller, only=selected.type if selected else "")
+        tabs = [{"label": "All", "url": self._get_url(), "is_current": selected is None}]
+        tabs += [
+            {"label": each.plural, "url": self._get_url(type=name), "is_current": each is selected}
+            for name, each in sources.items()
+            if each in found.matching or each is selected
+        ]
+        return {
+            "words": term,
+            "found": found,
+            "selected": selected,
+            "tabs": tabs,
+            "more": [(each.plural, self._get_url(type=each.type)) for each in found.truncated],
+            "data_url": get_dataset_url(term) if is_digest(term) else "",
         }
-        data_url = get_dataset_url(term) if is_digest(term) else ""
-        return {"words": term, "found_any": any(results.values()), "data_url": data_url, **results}
 
-    def _get_visible_requests(self) -> "QuerySet[ChangeRequest]":
-        return ChangeRequest.objects.visible_to(self.caller).select_related(*LIST_RELATED_FIELDS)
-
-    def _search_releases(self, term: str, digest: re.Match[str] | None) -> "QuerySet[Release]":
-        condition = Q(version__istartswith=term)
-        if digest:
-            condition |= Q(content_digest__startswith=f"sha256:{digest[1].lower()}")
-        visible = Release.objects.visible_to(self.caller).select_related("project")
-        return visible.filter(condition).order_by("-id")
-
-    def _search_versions(
-        self, term: str, digest: re.Match[str] | None
-    ) -> "QuerySet[ArtifactVersion]":
-        condition = Q(artifact__name__istartswith=term) | Q(version__istartswith=term)
-        if digest:
-            condition |= Q(digest__startswith=f"sha256:{digest[1].lower()}")
-            condition |= Q(commit__startswith=digest[1].lower())
-        visible = ArtifactVersion.objects.visible_to(self.caller)
-        return visible.filter(condition).select_related("artifact__project").order_by("-id")
+    def _get_url(self, **parameters: str) -> str:
+        return f"?{urlencode({'q': self.term, **parameters})}"

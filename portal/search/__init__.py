@@ -1,0 +1,1 @@
+"""Search across projects with PostgreSQL full text and trigrams. Start at ``engine.search``."""
