@@ -152,7 +152,7 @@ def test_every_search_runs_four_queries(world):
 @pytest.mark.parametrize("kind", get_sources())
 def test_conditions_and_order_have_indexes(kind, world):
     source, parameters = get_sources()[kind], Parameters()
-    select = f"EXPLAIN SELECT * FROM {source.table} t"
+    select = f"EXPLAIN SELECT * FROM {source.table} t"  # noqa: S608 -- a constant
     conditions = [
         condition.candidates or condition.check
         for text in ("payments", "12", SHA)
