@@ -166,6 +166,7 @@ kept_scene = _define_cached_fixture("kept_scene")
 kept_cards = _define_cached_fixture("kept_cards")
 kept_site = _define_cached_fixture("kept_site")
 kept_credit = _define_cached_fixture("kept_credit")
+kept_company = _define_cached_fixture("kept_company")
 
 
 @pytest.fixture(autouse=True)

@@ -7,6 +7,7 @@ from portal.api.commits import ChangeRequestCommitsView
 from portal.api.comparisons import ChangeRequestComparisonsView
 from portal.api.me import MeView
 from portal.dashboard.api import DashboardView
+from portal.search.api import SearchView
 
 urlpatterns: list[URLPattern | URLResolver] = [
     path("schema/", reference.schema_view, name="api-schema"),
@@ -21,4 +22,5 @@ urlpatterns: list[URLPattern | URLResolver] = [
     ),
     path("dashboard/", DashboardView.as_view()),
     path("me/", MeView.as_view(), name="api-me"),
+    path("search/", SearchView.as_view(), name="api-search"),
 ]

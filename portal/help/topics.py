@@ -12,6 +12,8 @@ HELP_TOPICS: Final = {
     "portal:reject": "guides/approvals",
     "portal:changes": "guides/change-lists",
     "portal:board": "guides/change-lists#board-review",
+    "portal:changes": "guides/change-requests",
+    "portal:search": "guides/search",
     "portal:check": "guides/change-requests",
     "releases:change-requests": "guides/change-requests",
     "releases:new-change-request": "guides/change-requests",

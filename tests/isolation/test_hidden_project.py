@@ -22,6 +22,7 @@ from integrations.notifications.actions.subscribe import subscribe
 from integrations.notifications.models import Delivery
 from integrations.notifications.registry import get_notification_types
 from models_registry.models import Registry
+from portal.search.registry import get_sources
 from releases.actions.calendar_feed import create_calendar_feed
 from releases.models import ChangeRequest, ModelCard, Period
 from tests import factories
@@ -184,6 +185,19 @@ def check_pack(pack):
                 yield f"evidence pack, {name}: {context}"
 
 
+def check_search(admin, *outsiders):
+    """Search for hidden objects without sending the marker, which a response may echo."""
+    queries = (MARKER[:-1], f"{MARKER[:-1]}i", "text", "shared", "staging", "a" * 7)
+    for query in (*queries, scenario.SHARED_DIGEST, scenario.SHARED_CVE):
+        for url in (f"/search/?q={query}", f"/api/v1/search/?q={query}"):
+            assert admin.find_leak("get", url), f"{url} finds a hidden object"
+            yield from (outsider.find_leak("get", url) for outsider in outsiders)
+    _, found = admin.request("get", f"/api/v1/search/?q={MARKER}")
+    for name in get_sources():
+        if f'"type":"{name}"' not in found:
+            yield f"search finds no {name} with a marker"
+
+
 def check_routes(values, olga, lena):
     admin = Visitor(factories.admin())
     for route in all_routes():
@@ -202,7 +216,7 @@ def check_routes(values, olga, lena):
             yield from (olga.find_leak("get", url) for url in urls if NEIGHBOR not in url)
         if "get" in route.methods and "<" not in route.pattern:
             yield from (lena.find_leak("get", f"{urls[0]}{query}") for query in QUERIES)
-    yield lena.find_leak("get", f"/search/?q={scenario.SHARED_DIGEST}")
+    yield from check_search(admin, olga, lena)
     for export_format in ("csv", "jsonl"):
         yield lena.find_leak("post", "/audit/export/", {"format": export_format})
     assert admin.find_leak("get", "/api/v1/projects/"), "the crawler finds a marker that is there"

@@ -445,6 +445,7 @@ api/v1/freezes/import/
 api/v1/findings/
 api/v1/me/
 api/v1/me/tokens/
+api/v1/search/
 api/v1/model-cards/
 api/v1/people/
 api/v1/people/<api_name:username>/

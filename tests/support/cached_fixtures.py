@@ -22,6 +22,7 @@ FACTORIES = {
     "kept_cards": "tests.releases.model_card_scenario:make_card_scene",
     "kept_site": "tests.catalog.protection.site:Site",
     "kept_credit": "tests.models_registry.scenario:RegistryScenario.make_project",
+    "kept_company": "tests.portal.search.company:make_company",
 }
 """The factory for each fixture name."""
 

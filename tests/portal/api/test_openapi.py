@@ -98,6 +98,7 @@ READS = {
     "people_read": "people/tom/",
     "dashboard": "dashboard/",
     "me": "me/",
+    "search": "search/?q=payments",
 }
 
 
