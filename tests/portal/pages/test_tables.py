@@ -153,6 +153,7 @@ def test_project_list_exports_its_own_filtered_requests(world, admin_client):
     page = admin_client.get(url, {"kind": "emergency", "sort": "number"})
     expected = [requests[0].number, requests[4].number]
     assert get_ids(page) == expected
+    assert '<option value="emergency" selected>' in page.text
     assert [int(row["number"]) for row in read_export(admin_client, page)] == expected
 
 
@@ -198,7 +199,9 @@ def test_finding_export_applies_filters_and_permissions_and_escapes_formulas(wor
     findings = create_findings(world, 8)
     params = {"severity": "critical", "kind": "changed_by_hand", "risk": world.project.risk_tier}
     client = as_("vera")
-    [row] = read_export(client, client.get(FINDINGS, params))
+    page = client.get(FINDINGS, params)
+    assert all(f'<option value="{value}" selected>' in page.text for value in params.values())
+    [row] = read_export(client, page)
     assert (row["id"], row["message"]) == (str(findings[3].pk), "'=The workload keeps restarting.")
     assert get_ids(client.get(FINDINGS, {**params, "risk": "critical"})) == []
     assert read_export(as_("olga"), client.get(FINDINGS, params)) == []
