@@ -64,6 +64,10 @@ def _retraining_url(subject: Facts) -> str:
     return reverse("models_registry:retraining", args=[subject["id"]])
 
 
+def _release_train_url(subject: Facts) -> str:
+    return reverse("deployments:train", args=[subject["id"]])
+
+
 def _team_url(subject: Facts) -> str:
     return reverse("catalog:team", args=[subject["label"]])
 
@@ -100,6 +104,7 @@ URL_BUILDERS: Final[Mapping[str, Callable[[Facts], str]]] = {
     "model-version": _model_version_url,
     "model-registry": _model_registry_url,
     "retraining-request": _retraining_url,
+    "release-train": _release_train_url,
     "team": _team_url,
     "role": _role_url,
     "account": _account_url,

@@ -23,6 +23,7 @@ from releases.calendar.agenda import (
     PeriodOccurrence,
     load_agenda,
 )
+from releases.calendar.events import CalendarEvent, EventQuery, find_events
 from releases.calendar.permissions import CalendarAccess, get_calendar_access
 from releases.forms.calendar import CalendarFilter
 from releases.models import Lock, Period, PeriodKind
@@ -55,6 +56,7 @@ class CalendarDay:
     """Whether the day belongs to the previous or next month."""
     periods: list[CalendarDayEntry] = field(default_factory=list)
     locks: list[Lock] = field(default_factory=list)
+    events: list[CalendarEvent] = field(default_factory=list)
     changes: list[CalendarChange] = field(default_factory=list)
     hidden_occurrences: Counter[int] = field(default_factory=Counter)
     """The number of hidden occurrences, by period ID."""
@@ -88,7 +90,7 @@ class CalendarDay:
 
     @property
     def is_empty(self) -> bool:
-        return not (self.periods or self.locks or self.changes)
+        return not (self.periods or self.locks or self.events or self.changes)
 
 
 class CalendarPage(Page):
@@ -111,12 +113,16 @@ class CalendarPage(Page):
             self.caller, since=_midnight(first), until=_midnight(last), agenda_filter=agenda_filter,
             zone=timezone.get_current_timezone_name(), max_per_day=MAX_CHANGES_PER_DAY[view],
         )  # fmt: skip
+        project_ids = agenda_filter.get_project_ids(self.caller)
+        events = find_events(
+            EventQuery(self.caller, agenda.since, agenda.until, project_ids, agenda_filter.tier)
+        )
         before, after = _get_adjacent_dates(view, on)
         return {
             "view": view,
             "on": on,
             "title": _format_title(view, on),
-            "days": self._build_days(agenda, first, last, view, on),
+            "days": self._build_days(agenda, events, first, last, view, on),
             "views": [
                 {
                     "label": view_name.capitalize(),
@@ -151,7 +157,13 @@ class CalendarPage(Page):
         return f"{self.request.path}?{urlencode({'view': view, 'on': on.isoformat(), **filters})}"
 
     def _build_days(
-        self, agenda: CalendarAgenda, first: date, last: date, view: str, on: date
+        self,
+        agenda: CalendarAgenda,
+        events: list[CalendarEvent],
+        first: date,
+        last: date,
+        view: str,
+        on: date,
     ) -> list[CalendarDay]:
         today, zone = timezone.localdate(), timezone.get_current_timezone()
         days = {
@@ -170,6 +182,9 @@ class CalendarPage(Page):
             ends = min(filter(None, (lock.until, lock.unlocked_at)), default=None)
             for day in _get_overlapping_days(TimeSpan(lock.locked_at, ends), first, last, zone):
                 days[day].locks.append(lock)
+        for event in events:
+            for day in _get_overlapping_days(event.span, first, last, zone):
+                days[day].events.append(event)
         for change in agenda.changes:
             days[timezone.localdate(change.moment)].changes.append(change)
         return list(days.values())

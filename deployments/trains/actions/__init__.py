@@ -1,0 +1,1 @@
+"""Write actions for release trains. Lock order: train, environments, change requests."""

@@ -1,0 +1,1 @@
+"""The REST API for release trains and their templates."""

@@ -1,0 +1,239 @@
+"""API views to create, read, approve and operate release trains."""
+
+from collections.abc import Callable
+from typing import Any, Final
+
+from django_filters import rest_framework as filters
+from rest_framework.request import Request
+from rest_framework.response import Response
+
+from catalog.api.endpoint import BaseApiView, get_or_not_found
+from catalog.api.openapi import api_operation
+from catalog.api.strict import StrictSerializer
+from catalog.errors import InvalidInput, NotFound
+from catalog.models import Environment
+from catalog.models import TokenScope as Scope
+from deployments.trains.actions import control, members
+from deployments.trains.actions.approve_members import approve_members
+from deployments.trains.actions.create_train import NewRequest, StageSpec, create_train
+from deployments.trains.api import serializers
+from deployments.trains.models import MAX_MEMBERS, ReleaseTrain
+from deployments.trains.overview import load_overviews
+from deployments.trains.states import TrainState
+from releases.models import Release
+
+TAG: Final = "release trains"
+
+
+class TrainEndpoint(BaseApiView):
+    """Base class for views that read or return trains."""
+
+    required_scope = Scope.CHANGES
+
+    def get_train(self, pk: int) -> ReleaseTrain:
+        trains = ReleaseTrain.objects.visible_to(self.caller).select_related("created_by")
+        return get_or_not_found(trains.filter(pk=pk), f"no release train {pk}")
+
+    def respond(self, train: ReleaseTrain, status: int = 200) -> Response:
+        [overview] = load_overviews([train], self.caller)
+        return Response(serializers.ReleaseTrainSerializer(overview).data, status=status)
+
+    def perform(
+        self, action: Callable[..., ReleaseTrain], pk: int, body: type[StrictSerializer]
+    ) -> Response:
+        """Call the action with the validated body and return the train."""
+        train = self.get_train(pk)
+        return self.respond(action(train, **self.validate_body(body), by=self.caller))
+
+
+def find_release(environment: Environment, version: str, *, field: str) -> Release:
+    """Return the project's release, or raise ``InvalidInput`` for the field."""
+    release = Release.objects.filter(project=environment.project_id, version=version).first()
+    if release is None:
+        message = f"{environment.project.slug} has no release {version!r:.80}."
+        raise InvalidInput.for_field(field, message)
+    return release
+
+
+class TrainFilter(filters.FilterSet):
+    state = filters.ChoiceFilter(choices=TrainState.choices)
+
+
+class TrainsView(TrainEndpoint):
+    """``release-trains/``."""
+
+    queryset = ReleaseTrain.objects.none()
+    filterset_class = TrainFilter
+
+    @api_operation(
+        TAG,
+        "List release trains",
+        name="release_trains_list",
+        response=serializers.ReleaseTrainSerializer(many=True),
+    )
+    def get(self, request: Request) -> Response:
+        """Returns the trains in which you can view at least one change request, newest first."""
+        trains = ReleaseTrain.objects.visible_to(self.caller).select_related("created_by")
+        overviews = load_overviews(
+            self.paginate_queryset(self.filter_queryset(trains)) or [], self.caller
+        )
+        return self.get_paginated_response(
+            serializers.ReleaseTrainSerializer(overviews, many=True).data
+        )
+
+    @api_operation(
+        TAG,
+        "Create a release train",
+        name="release_trains_create",
+        body=serializers.NewTrainSerializer,
+        response=serializers.ReleaseTrainSerializer,
+        status=201,
+        scope=Scope.CHANGES,
+    )
+    def post(self, request: Request) -> Response:
+        """The first stage starts as soon as its change requests are approved.
+
+        For each change request, you must be its requester or have `deploy_to_environment`.
+        """
+        fields = self.validate_body(serializers.NewTrainSerializer)
+        stages = fields.pop("stages")
+        if sum(len(stage.get("releases", ())) for stage in stages) > MAX_MEMBERS:
+            raise InvalidInput.for_field("stages", f"List at most {MAX_MEMBERS} releases.")
+        specs = [
+            StageSpec(
+                change_requests=stage.get("change_requests", ()),
+                new_requests=[self._resolve(entry) for entry in stage.get("releases", ())],
+                bake_seconds=stage["bake_seconds"],
+            )
+            for stage in stages
+        ]
+        return self.respond(create_train(**fields, stages=specs, by=self.caller), 201)
+
+    def _resolve(self, entry: dict[str, Any]) -> NewRequest:
+        try:
+            environment = self.get_environment(entry["project"], entry["environment"])
+        except NotFound as error:
+            raise InvalidInput.for_field("stages", error.message) from error
+        return NewRequest(find_release(environment, entry["release"], field="stages"), environment)
+
+
+class TrainView(TrainEndpoint):
+    """``release-trains/{id}/``."""
+
+    @api_operation(
+        TAG,
+        "Get a release train",
+        name="release_trains_retrieve",
+        response=serializers.ReleaseTrainSerializer,
+    )
+    def get(self, request: Request, pk: int) -> Response:
+        """Change requests in projects that you cannot view are only counted."""
+        return self.respond(self.get_train(pk))
+
+
+class ApproveTrainView(TrainEndpoint):
+    """``release-trains/{id}/approve/``."""
+
+    required_scope = Scope.APPROVE
+
+    @api_operation(
+        TAG,
+        "Approve members of a release train",
+        name="release_trains_approve",
+        body=serializers.TrainApprovalsSerializer,
+        response=serializers.TrainApprovalResultsSerializer,
+        scope=Scope.APPROVE,
+    )
+    def post(self, request: Request, pk: int) -> Response:
+        """Records an ordinary approval for each listed change request.
+
+        Some may succeed while others fail, so check `approved` in each result.
+        """
+        train = self.get_train(pk)
+        fields = self.validate_body(serializers.TrainApprovalsSerializer)
+        approvals = fields.pop("approvals")
+        digests = {entry["change_request"]: entry["statement_digest"] for entry in approvals}
+        if len(digests) < len(approvals):
+            raise InvalidInput.for_field("approvals", "List each change request only once.")
+        results = approve_members(train, statement_digests=digests, **fields, by=self.caller)
+        return Response(serializers.TrainApprovalResultsSerializer({"results": results}).data)
+
+
+def _train_operation(name: str, summary: str, body: type[StrictSerializer]) -> Callable[[Any], Any]:
+    return api_operation(
+        TAG,
+        summary,
+        name=f"release_trains_{name}",
+        body=body,
+        response=serializers.ReleaseTrainSerializer,
+        scope=Scope.CHANGES,
+    )
+
+
+class PauseTrainView(TrainEndpoint):
+    """``release-trains/{id}/pause/``."""
+
+    @_train_operation("pause", "Pause a release train", serializers.TrainReasonSerializer)
+    def post(self, request: Request, pk: int) -> Response:
+        """Holds the change requests that have not started. Deployments in progress continue."""
+        return self.perform(control.pause_train, pk, serializers.TrainReasonSerializer)
+
+
+class ResumeTrainView(TrainEndpoint):
+    """``release-trains/{id}/resume/``."""
+
+    @_train_operation("resume", "Resume a release train", serializers.TrainReasonSerializer)
+    def post(self, request: Request, pk: int) -> Response:
+        """Continues a paused or stopped train. Returns 409 while a member still fails a check."""
+        return self.perform(control.resume_train, pk, serializers.TrainReasonSerializer)
+
+
+class RescheduleTrainView(TrainEndpoint):
+    """``release-trains/{id}/reschedule/``."""
+
+    @_train_operation(
+        "reschedule", "Reschedule a release train", serializers.TrainScheduleSerializer
+    )
+    def post(self, request: Request, pk: int) -> Response:
+        """Sets the earliest start of the waiting change requests. Their approvals stay valid."""
+        return self.perform(control.reschedule_train, pk, serializers.TrainScheduleSerializer)
+
+
+class CancelTrainView(TrainEndpoint):
+    """``release-trains/{id}/cancel/``."""
+
+    @_train_operation("cancel", "Cancel a release train", serializers.TrainReasonSerializer)
+    def post(self, request: Request, pk: int) -> Response:
+        """Withdraws the change requests that have not started. Deployed ones stay deployed."""
+        return self.perform(control.cancel_train, pk, serializers.TrainReasonSerializer)
+
+
+class RollBackTrainView(TrainEndpoint):
+    """``release-trains/{id}/rollback/``."""
+
+    @_train_operation("rollback", "Roll back a release train", serializers.TrainRollbackSerializer)
+    def post(self, request: Request, pk: int) -> Response:
+        """Withdraws the waiting change requests and submits rollbacks in your name, last stage first."""
+        return self.perform(control.roll_back_train, pk, serializers.TrainRollbackSerializer)
+
+
+class SkipTrainView(TrainEndpoint):
+    """``release-trains/{id}/skip/``."""
+
+    @_train_operation(
+        "skip", "Skip a member of a release train", serializers.TrainMemberNumberSerializer
+    )
+    def post(self, request: Request, pk: int) -> Response:
+        """Lets the train or its rollback continue without the member. A waiting one is withdrawn."""
+        return self.perform(members.skip_member, pk, serializers.TrainMemberNumberSerializer)
+
+
+class RetryTrainView(TrainEndpoint):
+    """``release-trains/{id}/retry/``."""
+
+    @_train_operation(
+        "retry", "Retry a member of a release train", serializers.TrainMemberNumberSerializer
+    )
+    def post(self, request: Request, pk: int) -> Response:
+        """Replaces a member that ended with a new change request for the same release."""
+        return self.perform(members.retry_member, pk, serializers.TrainMemberNumberSerializer)

@@ -1,0 +1,104 @@
+"""Describe a train's status and its next step, without naming hidden members."""
+
+from dataclasses import dataclass, field
+from typing import Final
+
+from catalog.zones import format_local_time
+from deployments.trains.models import TrainMember
+from deployments.trains.overview import StageOverview, TrainOverview
+from deployments.trains.states import TrainState
+from deployments.trains.styles import is_scheduled
+from releases.changes.list_rows import summarize_blockers
+from releases.states import ChangeRequestState
+
+_MESSAGES: Final = {
+    TrainState.PAUSED: (
+        "The train is paused",
+        "Nothing else starts until the train is resumed. Deployments in progress continue.",
+    ),
+    TrainState.STOPPED: (
+        "The train has stopped",
+        "Nothing else starts. Roll back the train, or resolve the problem and resume it.",
+    ),
+    TrainState.COMPLETED: ("The train has completed", "All stages have passed their checks."),
+    TrainState.CANCELED: (
+        "The train was canceled",
+        "Its waiting change requests were withdrawn. Deployed releases were not changed.",
+    ),
+    TrainState.ROLLING_BACK: (
+        "The train is rolling back",
+        "Stages are rolled back in reverse order. Each rollback follows its environment's policy.",
+    ),
+    TrainState.ROLLBACK_STOPPED: (
+        "The rollback has stopped",
+        "Earlier stages are still deployed. Resolve or skip the problem, then roll back again.",
+    ),
+    TrainState.ROLLED_BACK: (
+        "The rollback has finished",
+        "Each environment that was rolled back stays pinned until it is unpinned.",
+    ),
+}
+
+
+@dataclass(frozen=True)
+class TrainStatus:
+    """Context for ``components/notice.html``."""
+
+    title: str
+    text: str
+    details: list[str] = field(default_factory=list)
+
+
+def describe_train(overview: TrainOverview) -> TrainStatus:
+    train, stage = overview.train, overview.current_stage
+    details = [f"{_name(m)}: {m.problem}" for m in overview.members if m.problem]
+    details += [
+        f"{_name(m)} was not rolled back." for m in overview.members if m.is_rollback_skipped
+    ]
+    if train.state == TrainState.RUNNING and stage is not None:
+        return TrainStatus(*_describe_progress(overview, stage), details)
+    is_stopped = train.state in {TrainState.STOPPED, TrainState.ROLLBACK_STOPPED}
+    if is_stopped and not details and overview.hidden_count:
+        details = ["The cause is in a project that you cannot view."]
+    return TrainStatus(*_MESSAGES[TrainState(train.state)], details)
+
+
+def _describe_progress(overview: TrainOverview, stage: StageOverview) -> tuple[str, str]:
+    name, starts_at = (
+        f"Stage {stage.stage.position} of {len(overview.stages)}",
+        overview.train.starts_at,
+    )
+    if starts_at and is_scheduled(overview.train):
+        return (
+            "The train is scheduled",
+            f"{name} starts on {format_local_time(starts_at)}, once approved.",
+        )
+    if stage.bake_ends_at:
+        ends_at = format_local_time(stage.bake_ends_at)
+        return f"{name} is baking", f"It passes on {ends_at} if its environments stay healthy."
+    states = [member.change_request.state for member in stage.members]
+    if ChangeRequestState.AWAITING_APPROVAL in states:
+        return (
+            f"{name} is awaiting approval",
+            "Each change request starts as soon as it is approved.",
+        )
+    return (
+        f"{name} is in progress",
+        "It passes when all its change requests are deployed and healthy.",
+    )
+
+
+def _name(member: TrainMember) -> str:
+    request = member.change_request
+    return f"{request.label} ({request.project.name}, {request.environment.name})"
+
+
+def describe_member(overview: TrainOverview, member: TrainMember) -> str:
+    """Return what the member is waiting for, other than its train."""
+    request = member.change_request
+    if member.problem:
+        return member.problem
+    if request.state == ChangeRequestState.SCHEDULED:
+        own_prefix = f"Release train {overview.train.label} "
+        return " ".join(reason for reason in request.held_by if not reason.startswith(own_prefix))
+    return summarize_blockers(request)

@@ -1,0 +1,134 @@
+"""The page on which an approver reviews a train and approves several members at once."""
+
+from collections import defaultdict
+from http import HTTPStatus
+from typing import Any, NamedTuple
+
+from django.contrib import messages
+from django.db.models import Prefetch, prefetch_related_objects
+from django.http import HttpRequest, HttpResponse
+from django.shortcuts import redirect
+from django.urls import reverse
+
+from catalog.models import User
+from catalog.views.page import FormPage
+from deployments.trains.actions.approve_members import approve_members
+from deployments.trains.forms import ApproveMembersForm
+from deployments.trains.models import TrainMember
+from deployments.trains.views.trains import BaseTrainPage
+from releases.changes.list_rows import get_approvable_rules, join_with_and, summarize_blockers
+from releases.models import ChangeRequest, GateResult, ReleaseItem
+from releases.states import ChangeRequestState, GateVerdict
+
+
+class ArtifactChange(NamedTuple):
+    """An artifact's deployed version and its version in the release."""
+
+    artifact: str
+    old: str
+    new: str
+    is_unchanged: bool
+
+
+class MemberReview(NamedTuple):
+    """A member as its approver sees it. Everything comes from the evaluation that made its statement."""
+
+    member: TrainMember
+    changes: list[ArtifactChange]
+    passed_count: int
+    gates: list[GateResult]
+    """The gates that did not simply pass."""
+    can_approve: bool
+    note: str
+
+
+class ReviewTrainPage(FormPage, BaseTrainPage):
+    """``/release-trains/3/review/``. It does not poll, so the digests stay those that the user read."""
+
+    template_name = "trains/review.html"
+    form_class = ApproveMembersForm
+
+    def get_context(self) -> dict[str, Any]:
+        overview = self.load_overview()
+        items = ReleaseItem.objects.select_related("artifact_version__artifact")
+        prefetch_related_objects(
+            [member.change_request for member in overview.members],
+            "gate_results",
+            Prefetch("release__items", items),
+        )
+        stages = [
+            (stage, [_build_review(member, self.caller) for member in stage.members])
+            for stage in overview.stages
+        ]
+        return {
+            "train": self.train,
+            "overview": overview,
+            "stages": stages,
+            "approvable_count": sum(row.can_approve for _, rows in stages for row in rows),
+            "crumbs": [
+                ("Release trains", reverse("deployments:trains")),
+                (self.train.name, self.train.get_absolute_url()),
+            ],
+        }
+
+    def post(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
+        self.get_success_url()  # Check visibility first.
+        return super().post(request, **kwargs)
+
+    def perform_action(self, fields: dict[str, Any]) -> HttpResponse:
+        """Return to the train, or show the page again with the reason for each failed approval."""
+        results = approve_members(self.train, **fields, by=self.caller)
+        approved = [result for result in results if result.approved]
+        if approved:
+            labels = join_with_and([f"CR-{result.change_request}" for result in approved])
+            messages.success(self.request, f"You approved {labels}.")
+        errors = [
+            f"CR-{result.change_request}: {result.error.message}"
+            for result in results
+            if result.error is not None
+        ]
+        if errors:
+            form = ApproveMembersForm(initial={"comment": fields["comment"]})
+            return self.render_page(HTTPStatus.CONFLICT, form=form, errors=errors)
+        return redirect(self.get_success_url())
+
+
+def _build_review(member: TrainMember, user: User) -> MemberReview:
+    request = member.change_request
+    gates = list(request.gate_results.all())
+    notable = [gate for gate in gates if gate.outcome != GateVerdict.PASS]
+    is_awaiting = request.state == ChangeRequestState.AWAITING_APPROVAL
+    can_approve = is_awaiting and user.pk in request.waiting_for
+    if can_approve:
+        rules = " or ".join(get_approvable_rules(request.rules, user))
+        note = f"Your approval counts toward {rules}." if rules else ""
+    else:
+        note = _explain_not_approvable(request, user)
+    return MemberReview(
+        member, _compare_versions(request), len(gates) - len(notable), notable, can_approve, note
+    )
+
+
+def _explain_not_approvable(request: ChangeRequest, user: User) -> str:
+    for group in ("signed_by", "excluded"):
+        for entry in (entry for rule in request.rules for entry in rule[group]):
+            if entry["username"] == user.username:
+                why = entry.get("why")
+                return f"You cannot approve: you {why}." if why else "You approved this request."
+    return summarize_blockers(request)
+
+
+def _compare_versions(request: ChangeRequest) -> list[ArtifactChange]:
+    deployed = defaultdict(list)
+    for entry in request.running or ():
+        deployed[entry["artifact"]].append(entry)
+    versions = (item.artifact_version for item in request.release.items.all())
+    return [
+        ArtifactChange(
+            version.artifact.name,
+            " or ".join(entry["version"] for entry in deployed[version.artifact.name]),
+            version.version,
+            {entry["digest"] for entry in deployed[version.artifact.name]} == {version.digest},
+        )
+        for version in versions
+    ]

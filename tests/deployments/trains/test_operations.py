@@ -1,0 +1,153 @@
+"""Pausing, rescheduling, canceling, retrying and rolling back a train."""
+
+from datetime import timedelta
+
+import pytest
+from django.utils import timezone
+
+from audit.reading.descriptions import ERASED_PLACEHOLDER
+from catalog.errors import InvalidInput, InvalidState
+from deployments.live_state.deployed_versions import get_deployed_state
+from deployments.live_state.rollback import roll_back
+from deployments.trains.actions.control import (
+    cancel_train,
+    pause_train,
+    reschedule_train,
+    resume_train,
+    roll_back_train,
+)
+from deployments.trains.actions.members import retry_member, skip_member
+from deployments.trains.erasure import erase
+from deployments.trains.tasks import sweep
+from releases.actions.withdraw import withdraw
+from releases.models import ChangeRequest
+from tests.deployments.trains.scenario import (
+    blockers_of,
+    deploy,
+    deploy_and_sweep,
+    state_of,
+    try_to_start,
+)
+
+
+def open_rollbacks():
+    return list(ChangeRequest.objects.open().filter(kind="rollback"))
+
+
+def test_a_paused_train_starts_nothing_until_it_is_resumed(fleet):
+    first, train = fleet.requests[0], fleet.create()
+    pause_train(train, by=fleet.omar)
+    assert not try_to_start(first)
+    assert "is paused" in blockers_of(first)
+    with pytest.raises(InvalidState, match="its state is paused"):
+        pause_train(train, by=fleet.omar)
+    resume_train(train, by=fleet.omar)
+    assert try_to_start(first)
+
+
+def test_rescheduling_holds_the_members_and_keeps_their_approvals(fleet):
+    first, tomorrow = fleet.requests[0], timezone.now() + timedelta(days=1)
+    train = fleet.create(starts_at=tomorrow)
+    assert (try_to_start(first), state_of(first), first.held_until) == (
+        False,
+        "scheduled",
+        tomorrow,
+    )
+    for days, message in [(-2, "in the future"), (30, f"{first.label} expires on")]:
+        with pytest.raises(InvalidInput, match=message):
+            reschedule_train(train, starts_at=tomorrow + timedelta(days=days), by=fleet.priya)
+    reschedule_train(train, starts_at=None, by=fleet.priya)
+    assert try_to_start(first)
+
+
+def test_canceling_withdraws_the_waiting_members_and_lets_a_started_one_finish(fleet):
+    train = fleet.create()
+    assert try_to_start(fleet.requests[0])
+    cancel_train(train, reason="Postponed.", by=fleet.priya)
+    assert [state_of(row) for row in fleet.requests] == ["deploying", "withdrawn", "withdrawn"]
+    assert blockers_of(fleet.requests[0]) == ""
+
+
+def test_a_stopped_train_resumes_only_after_the_member_is_retried_or_skipped(fleet):
+    first, second, third = fleet.requests
+    train = fleet.create()
+    deploy(first, "failed")
+    withdraw(second.pk, by=fleet.priya)
+    sweep()
+    retry_member(train, change_request=first.pk, by=fleet.priya)
+    with pytest.raises(InvalidState, match="only once"):
+        retry_member(train, change_request=first.pk, by=fleet.priya)
+    with pytest.raises(
+        InvalidState, match=f"{second.label}: The change request ended as withdrawn"
+    ):
+        resume_train(train, by=fleet.priya)
+    skip_member(train, change_request=second.pk, by=fleet.priya)
+    resume_train(train, by=fleet.priya)
+    sweep()
+    retried = train.members.last().change_request
+    assert (retried.state, try_to_start(third)) == ("awaiting_approval", False)
+    deploy_and_sweep(fleet.payments.signed(retried, "sofia"))
+    sweep()
+    assert try_to_start(third)
+
+
+def test_skipping_withdraws_a_waiting_member_and_cannot_shorten_a_bake(fleet):
+    first, second, _ = fleet.requests
+    train = fleet.create(bake_seconds=3600)
+    deploy_and_sweep(first)
+    with pytest.raises(InvalidState, match="Cannot skip"):
+        skip_member(train, change_request=first.pk, by=fleet.priya)
+    skip_member(train, change_request=second.pk, by=fleet.priya)
+    sweep()
+    assert (state_of(second), state_of(train)) == ("withdrawn", "running")
+
+
+def test_rollback_goes_through_the_stages_in_reverse_and_each_needs_approval(fleet):
+    first, second, third = fleet.requests
+    before = [get_deployed_state(request.environment_id).release for request in fleet.requests]
+    train = fleet.create()
+    with pytest.raises(InvalidState, match="nothing has been deployed"):
+        roll_back_train(train, reason="Errors.", by=fleet.omar)
+    deploy_and_sweep(first, second)
+    deploy(third, "failed")
+    sweep()
+    roll_back_train(train, reason="Errors.", by=fleet.omar)
+    for member in (second, first):
+        sweep()
+        [rollback] = open_rollbacks()
+        assert (rollback.environment, rollback.requested_by) == (member.environment, fleet.omar)
+        assert not try_to_start(rollback)
+        deploy_and_sweep(fleet.payments.signed(rollback, "sofia"))
+        assert state_of(member) == "rolled_back"
+    assert state_of(train) == "rolled_back"
+    assert [get_deployed_state(row.environment_id).release for row in fleet.requests] == before
+    erase(fleet.omar)
+    train.refresh_from_db()
+    assert train.rollback_reason == ERASED_PLACEHOLDER
+
+
+def test_rollback_adopts_an_open_rollback_and_stops_if_it_is_rejected(fleet):
+    first, second, third = fleet.requests
+    train = fleet.create()
+    deploy_and_sweep(first, second)
+    own = roll_back(second.environment, reason="On call.", by=fleet.omar)
+    roll_back_train(train, reason="Errors.", by=fleet.omar)
+    assert (open_rollbacks(), state_of(third)) == ([own], "withdrawn")
+    fleet.payments.rejected(own)
+    sweep()
+    assert (state_of(train), open_rollbacks()) == ("rollback_stopped", [])
+    roll_back_train(train, reason="Try again.", by=fleet.omar)
+    assert [row.environment for row in open_rollbacks()] == [second.environment]
+
+
+def test_rollback_does_not_undo_a_later_deployment(fleet):
+    (first, second, _), world = fleet.requests, fleet.payments
+    train = fleet.create([first], [second])
+    deploy_and_sweep(first, second)
+    deploy(world.signed(world.request(environment=world.production), "sofia"))
+    roll_back_train(train, reason="Errors.", by=fleet.omar)
+    assert (state_of(train), open_rollbacks()) == ("rollback_stopped", [])
+    assert "A later deployment" in train.members.get(change_request=second).problem
+    skip_member(train, change_request=second.pk, by=fleet.omar)
+    roll_back_train(train, reason="Errors.", by=fleet.omar)
+    assert [row.environment for row in open_rollbacks()] == [first.environment]
