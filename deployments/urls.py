@@ -1,6 +1,6 @@
 """Page routes for deployments."""
 
-from django.urls import URLPattern, URLResolver, path
+from django.urls import URLPattern, URLResolver, include, path
 
 from deployments.views import (
     environments,
@@ -18,6 +18,7 @@ app_name = "deployments"
 ENVIRONMENT_PATH = "projects/<slug:slug>/environments/<slug:name>/"
 
 urlpatterns: list[URLPattern | URLResolver] = [
+    path("", include("deployments.trains.urls")),
     path(ENVIRONMENT_PATH, environments.EnvironmentPage.as_view(), name="environment"),
     path(
         f"{ENVIRONMENT_PATH}rollback/", environments.RollBackEnvironment.as_view(), name="roll-back"

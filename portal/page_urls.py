@@ -21,6 +21,7 @@ from portal.views import (
     settings_index,
     setup,
     system,
+    vulnerability_summary,
 )
 from releases.views.converters import ChangeRequestConverter
 from releases.views.reschedule import Reschedule
@@ -43,6 +44,11 @@ urlpatterns: list[URLPattern | URLResolver] = [
         "after-restore/confirm/",
         restore_recovery.ConfirmLiveState.as_view(),
         name="confirm-what-runs",
+    ),
+    path(
+        f"{CHANGE_REQUEST_PREFIX}vulnerabilities/",
+        vulnerability_summary.VulnerabilitySummaryFragment.as_view(),
+        name="vulnerability-summary",
     ),
     path("bars/", quarantines.QuarantineListPage.as_view(), name="bars"),
     path("bars/<int:pk>/", quarantines.QuarantineDetailPage.as_view(), name="bar"),

@@ -164,6 +164,7 @@ def _define_cached_fixture(name: str):
 
 kept_scene = _define_cached_fixture("kept_scene")
 kept_cards = _define_cached_fixture("kept_cards")
+kept_fleet = _define_cached_fixture("kept_fleet")
 kept_site = _define_cached_fixture("kept_site")
 kept_credit = _define_cached_fixture("kept_credit")
 kept_company = _define_cached_fixture("kept_company")

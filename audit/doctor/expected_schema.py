@@ -58,6 +58,8 @@ AUDITED_TABLES = (
     "catalog_bar",
     "deployments_deployment",
     "deployments_target",
+    "trains_releasetrain",
+    "trains_trainstage",
     "models_registry_finding",
     "models_registry_registry",
     "models_registry_retrainingrequest",

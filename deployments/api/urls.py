@@ -1,6 +1,6 @@
 """API routes for deployments, under /api/v1/."""
 
-from django.urls import URLPattern, URLResolver, path
+from django.urls import URLPattern, URLResolver, include, path
 
 from deployments.api.clusters import ClustersView, ClusterView
 from deployments.api.datasets import DatasetUsageView, DatasetVersionsView
@@ -38,6 +38,7 @@ from deployments.api.targets import BindingsView, BindingView, TargetView
 ENVIRONMENT_PATH = "projects/<slug:slug>/environments/<slug:name>/"
 
 urlpatterns: list[URLPattern | URLResolver] = [
+    path("", include("deployments.trains.api.urls")),
     path(ENVIRONMENT_PATH, EnvironmentView.as_view()),
     path(f"{ENVIRONMENT_PATH}retire/", RetireEnvironmentView.as_view()),
     path(f"{ENVIRONMENT_PATH}rename/", RenameEnvironmentView.as_view()),

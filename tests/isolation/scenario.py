@@ -35,6 +35,10 @@ from deployments.actions.set_target import TargetSpec, set_target
 from deployments.audit_events import DeploymentEvent
 from deployments.live_state.rollback import roll_back
 from deployments.models import DeploymentStep, Snapshot, TargetTest
+from deployments.trains.actions.advance_train import advance_train
+from deployments.trains.actions.control import cancel_train
+from deployments.trains.actions.create_train import StageSpec, create_train
+from deployments.trains.actions.templates import save_template
 from integrations.alerts.actions.create_source import create_alert_source
 from integrations.alerts.actions.receive_alerts import receive_alerts
 from integrations.alerts.models import SignalSource
@@ -75,6 +79,7 @@ from releases.actions.request_waiver import request_waiver
 from releases.actions.review_card import review_model_card
 from releases.actions.save_card import get_model_card, save_model_card
 from releases.actions.waive import waive_gate
+from releases.actions.withdraw import withdraw
 from releases.models import PolicyVersion, Review
 from tests import factories
 from tests.models_registry.scenario import create_model
@@ -141,6 +146,7 @@ class Scenario:
         plant_settings(self.hidden)
         plant_integrations(self.hidden)
         share(self.hidden, self.neighbor)
+        plant_trains(self.hidden, self.neighbor)
         plant_controls(self.hidden, self.neighbor)
 
 
@@ -345,6 +351,22 @@ def share(hidden, neighbor):
     absence = create_absence(hidden.sofia, starts_at=in_days(0), ends_at=in_days(1), by=admin)
     membership = Membership.objects.get(project=hidden.project, user=hidden.sofia)
     assign_delegate(absence, membership, person=factories.person("dana"), by=admin)
+
+
+def plant_trains(hidden, neighbor):
+    """Add a train in the hidden project, and a shared train that a hidden member has stopped."""
+    admin, release = factories.admin(), hidden.project.releases.get(version=RELEASE)
+    request = hidden.request(release, hidden.production, reason=TEXT)
+    own = create_train(name=TEXT, stages=[StageSpec(change_requests=[request.pk])], by=admin)
+    save_template(own, name=TEXT, by=admin)
+    cancel_train(own, reason=TEXT, by=admin)
+    first = hidden.request(release, hidden.production, reason=TEXT)
+    stages = [StageSpec(change_requests=[row.pk]) for row in (first, neighbor.request())]
+    shared = create_train(name="Spring", stages=stages, by=admin)
+    save_template(shared, name=TEXT, by=admin)
+    withdraw(first.pk, comment=TEXT, by=admin)
+    advance_train(shared.pk)
+    shared.members.filter(change_request=first).update(problem=TEXT)
 
 
 def plant_controls(hidden, neighbor):

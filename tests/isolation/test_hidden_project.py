@@ -103,6 +103,8 @@ def parameter_values(calendar_secrets):
         "change-windows/pk": periods,
         "events/pk": [event.pk],
         "freezes/pk": periods,
+        "release-trains/pk": [1, 2],
+        "release-train-templates/pk": [1, 2],
         "model-findings/pk": [2],
         "change-requests/number": [1, *own_requests.values_list("number", flat=True)],
         "versions/number": [1],

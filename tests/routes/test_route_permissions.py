@@ -22,6 +22,7 @@ PKS = {
     "destinations": "destination", "events": "event", "views": "view", "packs": "pack",
     "freezes": "freeze", "change-windows": "window",
     "calendar": "freeze",
+    "release-trains": "train", "release-train-templates": "train_template",
     "bars": "bar", "waivers": "waiver", "absences": "absence", "trusts": "trust",
     "findings": "found", "config-changes": "config_change",
     "waiver-requests": "waiver_request",

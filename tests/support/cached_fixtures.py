@@ -20,6 +20,7 @@ FACTORIES = {
     "kept_ground": "tests.deployments.scenario:DeploymentScenario.make",
     "kept_scene": "tests.releases.scenario:make_scene",
     "kept_cards": "tests.releases.model_card_scenario:make_card_scene",
+    "kept_fleet": "tests.deployments.trains.scenario:Fleet.make",
     "kept_site": "tests.catalog.protection.site:Site",
     "kept_credit": "tests.models_registry.scenario:RegistryScenario.make_project",
     "kept_company": "tests.portal.search.company:make_company",

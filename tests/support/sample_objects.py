@@ -22,6 +22,8 @@ from catalog.actions.update_environment import update_environment
 from catalog.models import ApiToken, Identity, Membership, get_system_user
 from deployments.audit_events import DeploymentEvent
 from deployments.models import Deployment
+from deployments.trains.actions.create_train import StageSpec, create_train
+from deployments.trains.actions.templates import save_template
 from integrations.alerts.actions.create_source import create_alert_source
 from integrations.ci_gates.actions.connect import connect_ci_system
 from integrations.ci_identity.actions.create_trust import create_oidc_trust
@@ -103,6 +105,8 @@ def create_sample_objects(world: ApiScenario) -> dict[str, object]:
         "waiver_request": waiver.change_request.waiver_requests.get().pk,
         "freeze": _period(world.project, "freeze").pk,
         "window": _period(world.project, "window").pk,
+        "train": (train := _train(waiver.change_request)).pk,
+        "train_template": save_template(train, name="For payments", by=admin).pk,
         "carded": _model_with_card(world.project).pk,
         "evidence": Evidence.objects.first().pk,
         "release": change_request["release"]["id"],
@@ -157,6 +161,11 @@ def _waiver(world):
     until = timezone.now() + timedelta(days=1)
     by = factories.person("sofia")
     return waive_gate(untested["number"], gate="tests", reason="payments", expires_at=until, by=by)
+
+
+def _train(change_request):
+    stages = [StageSpec(change_requests=[change_request.number])]
+    return create_train(name="For payments", stages=stages, by=factories.admin())
 
 
 def _period(project, kind):

@@ -25,6 +25,30 @@ PROJECT_WRITES = {
         "service-accounts/payments-ci/trusts/",
         {"issuer": "https://gitlab.com", "claims": {"project_id": "1", "namespace_id": "2"}},
     ),
+    **{
+        f"release_trains_{action.replace('-', '_')}": (
+            "POST",
+            f"release-trains/{{train}}/{action}/",
+            body,
+        )
+        for action, body in {
+            "approve": {"approvals": [{"change_request": 1, "statement_digest": "sha256:0"}]},
+            "pause": {"reason": "x"},
+            "resume": {"reason": "x"},
+            "reschedule": {"starts_at": DAY},
+            "cancel": {"reason": "x"},
+            "rollback": {"reason": "x"},
+            "skip": {"change_request": 1},
+            "retry": {"change_request": 1},
+            "save-template": {"name": "x"},
+        }.items()
+    },
+    "release_train_templates_start": (
+        "POST",
+        "release-train-templates/{train_template}/start/",
+        {"name": "x"},
+    ),
+    "release_train_templates_delete": ("DELETE", "release-train-templates/{train_template}/", None),
     "trusts_end": ("POST", "service-accounts/payments-ci/trusts/{trust}/end/", None),
     "projects_change": ("PATCH", "projects/payments/", {"name": "Pay"}),
     "environments_create": (
@@ -402,6 +426,7 @@ OWNER_ONLY = {
 }
 """Objects visible only to their owner and to project administrators."""
 WITHOUT_ROLE = {
+    "release_trains_create": "tests/deployments/trains/test_api.py checks each member",
     "change_requests_comment": "any user who can view the request can comment",
     "change_requests_check": "a dry run stores nothing",
     "configuration_plan": "a plan stores nothing",
