@@ -12,7 +12,6 @@ HELP_TOPICS: Final = {
     "portal:reject": "guides/approvals",
     "portal:changes": "guides/change-lists",
     "portal:board": "guides/change-lists#board-review",
-    "portal:changes": "guides/change-requests",
     "portal:search": "guides/search",
     "portal:check": "guides/change-requests",
     "releases:change-requests": "guides/change-requests",
