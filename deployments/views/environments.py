@@ -135,7 +135,7 @@ class EnvironmentPage(BaseEnvironmentPage):
             return {"seen": None, "health": health}
         live_state = get_live_states([environment.pk])[environment.pk]
         images = compare_with_approved(live_state, state)
-        fingerprint = (live_state, images, health.badge, health.issues, health.notes)
+        fingerprint = (live_state, images, state.number, health.badge, health.issues, health.notes)
         return {
             "seen": live_state,
             "seen_images": images,
@@ -316,10 +316,11 @@ class LiveStateFragment(EnvironmentPage):
 
     def get(self, request: HttpRequest, **kwargs: Any) -> HttpResponse:
         """Return 204 if nothing has changed."""
-        context = self._live_state_context(get_deployed_state(self.environment.pk))
+        state = get_deployed_state(self.environment.pk)
+        context = self._live_state_context(state)
         if context["seen"] is None or request.GET.get("version") == context["seen_version"]:
             return HttpResponse(status=HTTPStatus.NO_CONTENT)
-        page = {"project": self.project, "environment": self.environment}
+        page = {"project": self.project, "environment": self.environment, "now": state}
         return render(request, self.template_name, {**page, **context})
 
 

@@ -18,7 +18,7 @@ class DashboardFilterForm(forms.Form):
     )
     team = forms.SlugField(label="Team", required=False, max_length=63, widget=forms.Select)
     kind = forms.ChoiceField(
-        label="Kind", required=False, choices=[("", "Software and models"), *ProjectKind.choices]
+        label="Kind", required=False, choices=[("", "All kinds"), *ProjectKind.choices]
     )
     problems = forms.BooleanField(label="Only problems", required=False)
 

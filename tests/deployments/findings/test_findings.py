@@ -123,7 +123,11 @@ def test_project_page_shows_in_sync_only_when_observed(place, version, client):
     acquire_leadership("a watcher")
     place.see(image(version.digest))
     assert "In sync" in page()
+    assert "In sync" in client.get("/dashboard/").content.decode()
     (finding,) = place.see(image(version.digest), specified=drifted_spec())
+    update = client.get("/projects/payments/environments/staging/seen/").content.decode()
+    assert 'id="health-summary"' in update
+    assert "Review drift" in update
     assert "In sync" not in page()
     assert f'href="/findings/{finding.pk}/"' in page()
     place.see(image(version.digest))

@@ -5,7 +5,9 @@ import re
 from datetime import timedelta
 
 import pytest
+from django.db import transaction
 from django.utils import timezone
+from playwright.sync_api import expect
 
 from catalog.actions.create_environment import create_environment
 from catalog.actions.create_team import create_team
@@ -23,6 +25,7 @@ from releases.models import Pin
 from tests import factories
 from tests.portal.pages.test_query_counts import count_page_queries
 from tests.support.api_clients import create_api_client
+from tests.support.browser import axe_violations
 
 API = "/api/v1/dashboard/"
 STAGING = "/projects/payments/environments/staging/"
@@ -242,3 +245,23 @@ def test_invalid_filters_are_reported(world, as_):
 @pytest.mark.parametrize(("hours", "expected"), [(5, "5h"), (75, "3d"), (9000, "1y"), (-1, "now")])
 def test_age_uses_the_largest_unit(hours, expected):
     assert format_age(timezone.now() - timedelta(hours=hours)) == expected
+
+
+@pytest.mark.browser
+@pytest.mark.slow
+def test_grid_filters_updates_and_promotes_in_the_browser(shared_world, as_, page, live_server):
+    release = shared_world.deployed().release
+    cookie = as_("priya").cookies["sessionid"].value
+    page.context.add_cookies([{"name": "sessionid", "value": cookie, "url": live_server.url}])
+    page.goto("/dashboard/")
+    page.get_by_label("Only problems").check()
+    expect(page.get_by_text("No matching projects")).to_be_visible(timeout=60_000)
+    assert "problems=on" in page.url
+    with transaction.atomic():
+        add_finding(shared_world.staging)
+    expect(page.get_by_role("link", name="Drift detected", exact=True)).to_be_visible(
+        timeout=60_000
+    )
+    assert axe_violations(page) == []
+    page.get_by_role("link", name=f"Promote {release.version}").click()
+    page.wait_for_url(f"**/new/?release={release.pk}&environment={shared_world.production.pk}")
