@@ -20,6 +20,7 @@ from portal.change_requests.gates_and_approvals import (
     summarize_gates,
 )
 from portal.change_requests.next_step import get_next_step
+from portal.change_requests.options import can_reschedule, get_options, get_waiver_request_rows
 from portal.change_requests.progress import (
     build_phases,
     build_step_rows,
@@ -27,6 +28,7 @@ from portal.change_requests.progress import (
     format_announcement,
 )
 from portal.change_requests.request_fields import format_request_fields
+from portal.change_requests.risks import collect_risks
 from portal.change_requests.statement import format_statement_fields, format_statement_json
 from portal.change_requests.vulnerabilities import summarize_vulnerabilities
 from releases.actions.override import get_self_override_error
@@ -34,6 +36,7 @@ from releases.calendar.environment_calendar import load_request_calendar
 from releases.calendar.permissions import get_calendar_access
 from releases.changes.list_rows import get_avatar_kind
 from releases.contents.bundles import describe_bundle
+from releases.evaluation.gate_results import KNOWN_AUTHORS_GATE
 from releases.forms.calendar import OverrideForm
 from releases.forms.changes import CommentForm, ReviewForm, WithdrawForm
 from releases.models import ChangeRequest
@@ -69,6 +72,10 @@ def build_page_context(detail: ChangeRequestDetail) -> dict[str, Any]:
         "flaws": summarize_vulnerabilities(detail),
         "comparisons": build_comparison_panels(detail),
         "items": [item.artifact_version for item in detail.items],
+        "has_unknown_authors": any(
+            gate.name == KNOWN_AUTHORS_GATE and not GateVerdict(gate.outcome).is_passing
+            for gate in detail.gates
+        ),
         "bundle": describe_bundle(item.artifact_version for item in detail.items),
         "request_fields": list(
             format_request_fields(vars(detail.change_request), besides=("kind", "reason"))
@@ -80,7 +87,8 @@ def build_page_context(detail: ChangeRequestDetail) -> dict[str, Any]:
 
 def build_live_context(detail: ChangeRequestDetail) -> dict[str, Any]:
     """Return the context of the sections that polling updates."""
-    request, decision = detail.change_request, build_decision_panel(detail)
+    request, risks, gates = detail.change_request, collect_risks(detail), get_gate_rows(detail)
+    decision = build_decision_panel(detail, has_risks=bool(risks))
     return {
         "change_request": request,
         "project": request.project,
@@ -89,7 +97,11 @@ def build_live_context(detail: ChangeRequestDetail) -> dict[str, Any]:
         "phases": build_phases(detail),
         "steps": build_step_rows(detail),
         "deployment": detail.deployment,
-        "gates": get_gate_rows(detail),
+        "risks": risks,
+        "options": get_options(detail),
+        "waiver_requests": get_waiver_request_rows(detail),
+        "gates": [gate for gate in gates if gate.outcome != GateVerdict.PASS],
+        "passed_gates": [gate for gate in gates if gate.outcome == GateVerdict.PASS],
         "gates_summary": summarize_gates(detail),
         "rules": get_rule_rows(detail),
         "approvals_summary": summarize_approvals(detail),
@@ -103,7 +115,7 @@ def build_live_context(detail: ChangeRequestDetail) -> dict[str, Any]:
         "upcoming_restrictions": _get_upcoming_restrictions(request),
         **_build_override_context(detail),
         "may_read_audit": detail.permissions.has(Permission.VIEW_AUDIT),
-        "may_waive": _can_waive(detail),
+        "may_reschedule": can_reschedule(detail),
         "comments": detail.data.comments,
         "comment_form": build_comment_form(detail),
         "review": detail.data.review,
@@ -124,7 +136,8 @@ def compute_page_version(detail: ChangeRequestDetail) -> str:
     request = detail.change_request
     steps = "".join(step.state[0] for step in detail.steps)
     statement = request.statement_id or 0
-    return f"{request.state}-{detail.last_event}-{statement}-{steps}-{len(detail.data.quarantine_messages)}"
+    external = f"{len(detail.data.quarantine_messages)}-{detail.data.overtaken_by or 0}"
+    return f"{request.state}-{detail.last_event}-{statement}-{steps}-{external}"
 
 
 def _build_breadcrumbs(detail: ChangeRequestDetail) -> list[tuple[str, str]]:
@@ -176,14 +189,6 @@ def _can_withdraw(detail: ChangeRequestDetail) -> bool:
         return False
     is_requester = request.requested_by_id == detail.viewer.pk
     return is_requester or detail.permissions.has(Permission.DEPLOY, request.environment_id)
-
-
-def _can_waive(detail: ChangeRequestDetail) -> bool:
-    """Return whether to offer a waiver. The action also enforces separation of duties."""
-    request = detail.change_request
-    is_blocked = any(not GateVerdict(gate.outcome).is_passing for gate in detail.gates)
-    has_permission = detail.permissions.has(Permission.WAIVE_GATE, request.environment_id)
-    return is_blocked and has_permission and request.state in REEVALUATED_STATES
 
 
 def build_comment_form(detail: ChangeRequestDetail, data: Any = None) -> CommentForm:

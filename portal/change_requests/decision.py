@@ -30,6 +30,17 @@ from releases.states import (
 
 _State = ChangeRequestState
 _UNEVALUATED_STATES: Final = frozenset({_State.SUBMITTED, _State.CHECKING})
+_CLOSED_PHRASES: Final = {
+    _State.FAILED: "failed",
+    _State.ERRORED: "ended with an unknown result",
+    _State.EXPIRED: "has expired",
+    _State.REJECTED: "was rejected",
+    _State.WITHDRAWN: "was withdrawn",
+    _State.SUPERSEDED: "was superseded",
+    _State.ROLLED_BACK: "was rolled back",
+    _State.ABORTED_BY_FREEZE: "was stopped by a freeze",
+    _State.VERIFYING: "is being verified",
+}
 
 
 @dataclass(kw_only=True)
@@ -43,7 +54,7 @@ class DecisionPanel:
     approve_url: str = ""
     reject_url: str = ""
     approver_groups: list[str] = field(default_factory=list)
-    notices: list[str] = field(default_factory=list)
+    has_risks: bool = False
     approval_effect: str = ""
     """The effect of approving. Polling updates it while the user types a comment."""
     title: str = ""
@@ -56,7 +67,7 @@ class DecisionPanel:
     def key(self) -> str:
         """A fingerprint of the panel. Polling renders the panel again when it changes."""
         flags = f"{self.may_decide:d}{self.may_reject:d}{self.may_report_result:d}{bool(self.own_approval):d}"
-        text = "".join([self.unavailable_reason, *self.notices])
+        text = f"{self.unavailable_reason}{self.has_risks}"
         return f"{flags}-{self.statement_digest[-12:]}-{compute_checksum(text)}"
 
 
@@ -64,7 +75,7 @@ def compute_checksum(text: str) -> str:
     return f"{crc32(text.encode()):08x}"
 
 
-def build_decision_panel(detail: ChangeRequestDetail) -> DecisionPanel:
+def build_decision_panel(detail: ChangeRequestDetail, *, has_risks: bool = False) -> DecisionPanel:
     """Return the review panel for the viewer."""
     request = detail.change_request
     digest = request.statement.digest if request.statement else ""
@@ -76,8 +87,10 @@ def build_decision_panel(detail: ChangeRequestDetail) -> DecisionPanel:
         approve_url=reverse("portal:approve", args=[request.number]),
         reject_url=reverse("portal:reject", args=[request.number]),
         approver_groups=get_approvable_rules(detail.rules, detail.viewer),
-        notices=request.notices,
-        own_approval=build_approval_row(detail.own_approval) if detail.own_approval else None,
+        has_risks=has_risks,
+        own_approval=build_approval_row(detail.own_approval, detail)
+        if detail.own_approval
+        else None,
     )
     initial = {"statement_digest": digest}
     if decision.may_decide:
@@ -172,7 +185,10 @@ def _explain_cannot_approve(detail: ChangeRequestDetail) -> tuple[str, str]:
     """Return a title and the main reason why the viewer cannot approve."""
     request, state = detail.change_request, ChangeRequestState(detail.change_request.state)
     if state in FINAL_STATES or state in {_State.DEPLOYING, _State.VERIFYING}:
-        return "Review closed", f"{request.label} is {state.label.lower()}."
+        return (
+            "Review closed",
+            f"{request.label} {_CLOSED_PHRASES.get(state) or f'is {state.label.lower()}'}.",
+        )
     if detail.own_approval and detail.own_approval.decision == ApprovalDecision.APPROVED:
         return (
             "You approved this request",

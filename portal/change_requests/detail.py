@@ -50,7 +50,17 @@ class ChangeRequestDetail:
     def is_in_progress(self) -> bool:
         """Whether the request can still change state, so the page should poll."""
         is_rollback_pending = self.deployment is not None and self.deployment.is_to_take_back
-        return self.change_request.state in ACTIVE_STATES or is_rollback_pending
+        return (
+            self.change_request.state in ACTIVE_STATES
+            or is_rollback_pending
+            or self.is_promotion_pending
+        )
+
+    @property
+    def is_promotion_pending(self) -> bool:
+        """Whether a worker is about to open the request for the next environment."""
+        promotion = self.data.auto_promotion
+        return promotion is not None and promotion.handled_at is None
 
     @property
     def items(self) -> list[ReleaseItem]:

@@ -41,7 +41,23 @@ SELECT json_build_object(
         WHERE g.change_request_id = cr.number
     ),
     'approvals', (
-        SELECT json_agg(json_build_object('approval', to_json(ap), 'person', {account}) ORDER BY ap.id)
+        SELECT json_agg(json_build_object(
+            'approval', to_json(ap), 'person', {account},
+            -- The absent users whose approver role the person held at that time.
+            'principals', ARRAY(
+                SELECT DISTINCT coalesce(nullif(away.full_name, ''), away.username)
+                FROM catalog_deputy dp JOIN catalog_absence ab ON ab.id = dp.absence_id
+                JOIN catalog_user away ON away.id = ab.person_id
+                JOIN catalog_membership m ON m.id = dp.stands_for_id
+                JOIN catalog_role ro ON ro.id = m.role_id
+                LEFT JOIN catalog_membership own ON own.id = dp.membership_id
+                WHERE dp.person_id = ap.person_id AND m.project_id = cr.project_id
+                  AND ro.slug = ANY(ap.roles) AND 'approve_change' = ANY(ro.permissions)
+                  AND ap.given_at >= greatest(ab.starts_at, coalesce(dp.named_at, own.created_at))
+                  AND ap.given_at < least(ab.ends_at, ab.ended_at, m.expires_at, m.ended_at, own.ended_at)
+                ORDER BY 1
+            )
+        ) ORDER BY ap.id)
         FROM releases_approval ap JOIN catalog_user u ON u.id = ap.person_id
         WHERE ap.change_request_id = cr.number
     ),
@@ -95,6 +111,22 @@ SELECT json_build_object(
         WHERE e.project_id = cr.project_id AND e.position > here.position AND e.retired_at IS NULL
         ORDER BY e.position LIMIT 1
     ) END,
+    'auto_promotion', CASE WHEN cr.state = 'deployed' THEN (
+        SELECT to_json(pr) FROM releases_autopromotion pr WHERE pr.source_id = cr.number
+    ) END,
+    'overtaken_by', {overtaken_by},
+    'is_contributor', EXISTS (
+        SELECT FROM releases_contributor co
+        WHERE co.change_request_id = cr.number AND co.person_id = %(caller)s
+    ),
+    'waiver_requests', (
+        SELECT json_agg(json_build_object(
+            'request', to_json(wr),
+            'requested_by', (SELECT {account} FROM catalog_user u WHERE u.id = wr.requested_by_id),
+            'decided_by', (SELECT {account} FROM catalog_user u WHERE u.id = wr.decided_by_id)
+        ) ORDER BY wr.id)
+        FROM releases_waiverrequest wr WHERE wr.change_request_id = cr.number
+    ),
     'comments', (
         SELECT json_agg(json_build_object(
             'comment', to_json(c),

@@ -60,6 +60,7 @@ class ApprovalRow:
     name: str
     decision: str
     created_at: datetime
+    principals: Sequence[str] = ()
     comment: str = ""
     invalidation_reason: str = ""
 
@@ -118,7 +119,7 @@ def summarize_gates(detail: ChangeRequestDetail) -> str:
 def get_rule_rows(detail: ChangeRequestDetail) -> list[RuleRow]:
     """Return the approval rules with their approvals, eligible approvers and excluded users."""
     valid_approvals = {
-        approval.person.username: approval
+        approval.person.username: build_approval_row(approval, detail)
         for approval in detail.approvals
         if approval.voided_at is None and approval.decision == ApprovalDecision.APPROVED
     }
@@ -126,7 +127,7 @@ def get_rule_rows(detail: ChangeRequestDetail) -> list[RuleRow]:
 
 
 def build_rule_rows(
-    rules: Sequence[Mapping[str, Any]], valid_approvals: Mapping[str, Approval]
+    rules: Sequence[Mapping[str, Any]], valid_approvals: Mapping[str, ApprovalRow]
 ) -> list[RuleRow]:
     """Return a row for each rule, given the valid approvals by username."""
     return [_build_rule_row(rule, valid_approvals) for rule in rules]
@@ -136,7 +137,7 @@ def get_other_reviews(detail: ChangeRequestDetail) -> list[ApprovalRow]:
     """Return reviews that count toward no rule: rejections, and invalidated or extra approvals."""
     counted = {approver["username"] for rule in detail.rules for approver in rule["signed_by"]}
     return [
-        build_approval_row(approval)
+        build_approval_row(approval, detail)
         for approval in detail.approvals
         if approval.voided_at
         or approval.decision == ApprovalDecision.REJECTED
@@ -150,11 +151,12 @@ def summarize_approvals(detail: ChangeRequestDetail) -> str:
     return f"{given} of {required} {'approval' if required == 1 else 'approvals'}"
 
 
-def build_approval_row(approval: Approval) -> ApprovalRow:
+def build_approval_row(approval: Approval, detail: ChangeRequestDetail) -> ApprovalRow:
     return ApprovalRow(
         name=approval.person_name,
         decision=approval.decision,
         created_at=approval.given_at,
+        principals=detail.data.principals[approval.pk],
         comment=approval.comment,
         invalidation_reason=_describe_invalidation(approval),
     )
@@ -224,7 +226,7 @@ def _get_report_url(report: int, artifact_version: int | None, release: Release)
     return f"{page}#evidence-{report}"
 
 
-def _build_rule_row(rule: Mapping[str, Any], valid_approvals: Mapping[str, Approval]) -> RuleRow:
+def _build_rule_row(rule: Mapping[str, Any], valid_approvals: Mapping[str, ApprovalRow]) -> RuleRow:
     names = [entry["username"] for entry in rule["signed_by"]]
     approvals = [valid_approvals[name] for name in names if name in valid_approvals]
     return RuleRow(
@@ -236,7 +238,7 @@ def _build_rule_row(rule: Mapping[str, Any], valid_approvals: Mapping[str, Appro
             _format_approver(entry)
             for entry in sorted(rule["eligible"], key=lambda entry: "away_until" in entry)
         ],
-        signatures=[build_approval_row(entry) for entry in approvals],
+        signatures=approvals,
         excluded=[
             ExcludedApprover(
                 name=entry["name"], reason=f"{entry['why'][:1].upper()}{entry['why'][1:]}."

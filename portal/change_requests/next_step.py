@@ -250,9 +250,14 @@ def _suggest_promotion(detail: ChangeRequestDetail, title: str) -> NextStep | No
             action_url=get_change_request_url(detail.data.next_request_number),
             action_label=f"View CR-{detail.data.next_request_number}",
         )  # fmt: skip
+    if detail.is_promotion_pending:
+        text = f"Opening the request for {following.name} automatically."
+        return NextStep(tone="good", title=title, text=text)
     if not is_newer_release(request.release_id, detail.data.next_deployed_release_id):
         return None
     text = f"The next environment is {following.name}."
+    if detail.data.auto_promotion and (reason := detail.data.auto_promotion.skip_reason):
+        text = f"It was not promoted to {following.name} automatically. {reason}"
     if not detail.permissions.has(Permission.SUBMIT_CHANGE, following.pk):
         return NextStep(tone="good", title=title, text=text)
     return NextStep(

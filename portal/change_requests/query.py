@@ -17,8 +17,10 @@ from common.db.from_json import build_instance
 from common.db.raw_sql import fetch_rows
 from deployments.models import Deployment, DeploymentStep
 from integrations.git_providers.models import Repository
+from releases.changes.overtaking import OVERTAKEN_BY_SQL
 from releases.models import (
     Approval,
+    AutoPromotion,
     ChangeRequest,
     Comment,
     Evidence,
@@ -31,6 +33,7 @@ from releases.models import (
     Review,
     Statement,
     Waiver,
+    WaiverRequest,
 )
 from releases.states import ACTIVE_STATES
 
@@ -43,6 +46,7 @@ _DETAIL_SQL: Final = (
     .read_text(encoding="utf-8")
     .format(
         account=_ACCOUNT_SQL,
+        overtaken_by=OVERTAKEN_BY_SQL,
         permissions=PROJECT_PERMISSIONS_SQL,
         visible=build_project_is_visible_sql("cr.project_id"),
     )
@@ -65,6 +69,11 @@ class ChangeRequestData:
         next_deployed_release_id: The latest release in the next environment, once this request
             is deployed.
         next_request_number: An existing request for this release in the next environment.
+        auto_promotion: The automatic promotion to the next environment, once this request is deployed.
+        overtaken_by: The number of a request for a newer release that is ahead of this one.
+        is_contributor: Whether the viewer is involved in the change.
+        principals: The names of the users for whom a delegate approved, by approval ID.
+        waiver_requests: All waiver requests, oldest first.
         drift: Descriptions of drift in the environment, by artifact name.
         comments: The discussion, oldest first.
         review: The post-incident review of an emergency change.
@@ -87,6 +96,11 @@ class ChangeRequestData:
     environments: list[Environment]
     next_deployed_release_id: int | None
     next_request_number: int | None
+    auto_promotion: AutoPromotion | None
+    overtaken_by: int | None
+    is_contributor: bool
+    principals: dict[int, list[str]]
+    waiver_requests: list[WaiverRequest]
     quarantine_messages: list[str]
     drift: dict[str, str]
     comments: list[Comment]
@@ -127,6 +141,12 @@ def _build_data(data: dict[str, Any], user: User) -> ChangeRequestData:
         environments=environments,
         next_deployed_release_id=next_environment_data.get("runs"),
         next_request_number=next_environment_data.get("asked"),
+        auto_promotion=data["auto_promotion"]
+        and build_instance(AutoPromotion, data["auto_promotion"]),
+        overtaken_by=data["overtaken_by"],
+        is_contributor=data["is_contributor"],
+        principals={row["approval"]["id"]: row["principals"] for row in data["approvals"] or ()},
+        waiver_requests=[_build_waiver_request(row) for row in data["waiver_requests"] or ()],
         quarantine_messages=data["barred"] or [],
         drift=data["astray"] or {},
         comments=[_build_comment(row, request) for row in data["comments"] or ()],
@@ -181,6 +201,12 @@ def _build_review(data: dict[str, Any]) -> Review:
         name: build_instance(User, data[name]) for name in ("owner", "reviewed_by") if data[name]
     }
     return build_instance(Review, data["review"], **users)
+
+
+def _build_waiver_request(data: dict[str, Any]) -> WaiverRequest:
+    names = ("requested_by", "decided_by")
+    users = {name: build_instance(User, data[name]) for name in names if data[name]}
+    return build_instance(WaiverRequest, data["request"], **users)
 
 
 def _build_item(data: dict[str, Any], release: Release) -> ReleaseItem:

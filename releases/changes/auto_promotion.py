@@ -29,11 +29,7 @@ def queue_auto_promotion(deployed: ChangeRequest) -> None:
         environment=following,
         initiator_id=earlier.initiator_id if earlier else deployed.requested_by_id,
     )
-    enqueue_auto_promotion(promotion.pk)
-
-
-def enqueue_auto_promotion(promotion_id: int) -> None:
-    enqueue_task(AUTO_PROMOTE_TASK, promotion_id)
+    enqueue_task(AUTO_PROMOTE_TASK, promotion.pk)
 
 
 def get_auto_promotion(change_request: ChangeRequest) -> AutoPromotion | None:

@@ -11,6 +11,7 @@ THEN coalesce(
      WHERE ahead.environment_id = cr.environment_id AND ahead.release_id > cr.release_id
        AND ahead.kind <> 'rollback'
        AND (ahead.state IN ('deploying', 'verifying')
+         OR ahead.state = 'deployed' AND ahead.deployed_at > cr.requested_at
          OR ahead.state IN ('approved', 'scheduled', 'queued')
            AND cr.state IN ('checking', 'blocked', 'awaiting_approval'))
        AND EXISTS (
@@ -24,5 +25,5 @@ THEN coalesce(
 """SQL for the number of the request that overtook ``cr``, or null.
 
 That request has deployed a newer version of one of its artifacts, or has a later build of one and is
-further along: approved while ``cr`` is not, or deploying.
+further along: approved while ``cr`` is not, deploying, or deployed since ``cr`` was submitted.
 """

@@ -1,11 +1,13 @@
 """The project, users and policies that every run of the state machine starts with."""
 
 from catalog.actions.add_identity import add_identity
+from catalog.actions.create_environment import create_environment
 from catalog.actions.create_role import create_role
 from catalog.actions.create_team import create_team
 from catalog.actions.deactivate_user import deactivate_user
 from catalog.actions.grant_membership import grant_membership
 from catalog.actions.set_global_permissions import set_global_permissions
+from catalog.actions.update_environment import update_environment
 from catalog.models import Role
 from catalog.permissions import GlobalPermission
 from deployments.actions.set_target import TargetSpec, set_target
@@ -80,9 +82,19 @@ class Company:
         self.versions = {policy: _publish(policy) for policy in [*POLICIES.values(), BASELINE]}
         activate_policy(self.environment, self.versions[POLICIES["no-approvers"]], by=admin)
         set_target(self.environment, TargetSpec(executor="manual"), by=admin)
+        self._add_staging()
         self.alert_source, _ = create_alert_source(
             name="monitor", kind="alertmanager", project=self.project, reaction="rollback", by=admin
         )
+
+    def _add_staging(self) -> None:
+        """Add the source of automatic promotions. The ledger does not follow it."""
+        admin = factories.admin()
+        self.staging = create_environment(self.project, name="staging", tier="staging", by=admin)
+        update_environment(self.staging, position=self.environment.position, by=admin)
+        activate_policy(self.staging, self.versions[POLICIES["no-approvers"]], by=admin)
+        set_target(self.staging, TargetSpec(executor="manual"), by=admin)
+        self.environment = update_environment(self.environment, auto_promote=True, by=admin)
 
     def _add_indirect_approvers(self) -> None:
         """Add what an edit could turn into an approver: a team, a role, a deactivated account."""

@@ -83,6 +83,9 @@ class Request:
     requester: str
     release_creator: str
     alert: Alert | None = None
+    is_auto_promoted: bool = False
+    """Its requester is then the user who requested the build for staging."""
+    not_before: datetime | None = None
     approvals: list[Approval] = field(default_factory=list)
     waivers: list[Waiver] = field(default_factory=list)
     overrides: list[Override] = field(default_factory=list)
@@ -123,6 +126,7 @@ class Ledger:
     tier: str = "production"
     target: int = 0
     is_protected: bool = False
+    auto_promotes: bool = True
     requests: dict[int, Request] = field(default_factory=dict)
     periods: list[Period] = field(default_factory=list)
     delegations: list[Delegation] = field(default_factory=list)

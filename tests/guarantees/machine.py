@@ -12,12 +12,12 @@ from tests.guarantees import oracle
 from tests.guarantees.company import POLICIES, ROLES
 from tests.guarantees.rules.alerts import AlertRules
 from tests.guarantees.rules.base import STEPS, step
-from tests.guarantees.rules.configuration import ConfigurationRules
 from tests.guarantees.rules.delegation import DelegationRules
+from tests.guarantees.rules.promotion import PromotionRules
 from tests.guarantees.rules.protected_edits import ProtectedEditRules
 
 
-class GuaranteeMachine(AlertRules, ConfigurationRules, DelegationRules, ProtectedEditRules):
+class GuaranteeMachine(AlertRules, PromotionRules, DelegationRules, ProtectedEditRules):
     @initialize(
         policy=st.sampled_from(["two-from-security", "patches"]),
         is_protected=st.booleans(),
@@ -105,6 +105,7 @@ class GuaranteeMachine(AlertRules, ConfigurationRules, DelegationRules, Protecte
             "overridden": request.overrides,
             "delegated": any(approval.delegated_roles for approval in request.approvals),
             "automatic": request.alert,
+            "auto-promoted": request.is_auto_promoted,
             "baseline": len(ledger.policies) > 1,
             "protected": ledger.is_protected,
         }

@@ -32,11 +32,22 @@ def find_calendar_violations(ledger: Ledger, number: int) -> list[str]:
 
 def find_approval_violations(ledger: Ledger, number: int) -> list[str]:
     request = ledger.requests[number]
-    violations = list(_check_alert(ledger, request))
+    violations = [*_check_alert(ledger, request), *_check_promoted_content(ledger, request)]
     for policy in ledger.policies:
         violations += _check_gates(ledger, request, policy)
         violations += _check_approvals(ledger, request, policy)
     return violations
+
+
+def find_promotion_violations(ledger: Ledger, request: Request) -> list[str]:
+    """Return the reasons why the request must not have been opened automatically."""
+    reasons = {
+        "G3: auto-promotion is off": not ledger.auto_promotes,
+        "G4: the environment is pinned": ledger.is_pinned,
+        "G4: the content is quarantined": request.build in ledger.quarantined,
+    }
+    violations = [reason for reason, applies in reasons.items() if applies]
+    return [*violations, *_check_promoted_content(ledger, request)]
 
 
 def get_effective_kind(ledger: Ledger, request: Request) -> str:
@@ -131,6 +142,8 @@ def _check_calendar(ledger: Ledger, request: Request) -> Iterator[str]:
     }
     for name in sorted(find_restrictions(ledger, kind) - overridden):
         yield f"G1: {name} blocks a {kind}"
+    if request.not_before and ledger.now < request.not_before:
+        yield "G1: it is scheduled for later"
     if ledger.is_pinned and kind == "promotion":
         yield "G1: the environment is pinned"
     if request.build in ledger.quarantined:
@@ -172,6 +185,15 @@ def _check_alert(ledger: Ledger, request: Request) -> Iterator[str]:
         yield "G4: the alert is about another artifact"
     if request.alert.started_under is not ledger.running:
         yield "G4: the alert started under other content"
+
+
+def _check_promoted_content(ledger: Ledger, request: Request) -> Iterator[str]:
+    if not request.is_auto_promoted or request.build is ledger.running:
+        return
+    if request.build in ledger.rejected | ledger.rolled_back:
+        yield "G4: rejected or rolled-back content is promoted automatically"
+    if ledger.running and ledger.running.number > request.build.number:
+        yield "G4: an older build is promoted automatically"
 
 
 def _check_approvals(ledger: Ledger, request: Request, policy: Policy) -> Iterator[str]:

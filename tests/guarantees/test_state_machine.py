@@ -23,7 +23,7 @@ RUNS = int(os.environ.get("SOAK_RUNS", "6"))
 SEED = int(os.environ.get("SOAK_SEED", "1"))
 FEATURES = {
     "promotion", "emergency", "rollback", "standard", "waived", "overridden", "delegated", "automatic",
-    "baseline", "protected", "query_ci_gate", "start_worker", "second approver",
+    "baseline", "protected", "query_ci_gate", "start_worker", "second approver", "auto-promoted",
 }  # fmt: skip
 
 

@@ -27,6 +27,15 @@ class BlockedRequestsSection(InboxSection):
         WHEN cr.state IN ('failed', 'errored', 'aborted_by_freeze') THEN (
             SELECT d.reason FROM deployments_deployment d
             WHERE d.change_request_id = cr.number ORDER BY d.id DESC LIMIT 1)
+        WHEN cr.state = 'blocked' THEN (
+            SELECT (cr.blocking ->> 0) || CASE wr.state
+                WHEN 'pending' THEN ' A waiver is requested.'
+                WHEN 'declined' THEN ' The waiver request was declined: ' || wr.comment END
+            FROM releases_waiverrequest wr
+            WHERE wr.change_request_id = cr.number AND EXISTS (SELECT FROM releases_gateresult g
+                WHERE g.change_request_id = cr.number AND g.name = wr.gate
+                  AND g.outcome IN ('fail', 'error', 'inconclusive'))
+            ORDER BY wr.id DESC LIMIT 1)
         END"""
 
     def get_parameters(self) -> Mapping[str, Any]:

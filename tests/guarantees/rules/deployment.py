@@ -60,7 +60,7 @@ class DeploymentRules(BaseRules):
             request = reevaluate(number, by=get_system_user())
             if request.state == "awaiting_approval":
                 self.collect_approvals(request)
-        closed = ChangeRequest.objects.filter(state__in=FINAL_STATES)
+        closed = self.company.environment.change_requests.filter(state__in=FINAL_STATES)
         for number in closed.values_list("number", flat=True):
             self.ledger.requests[number].is_closed = True
             if self.ledger.in_progress == number:  # its run did not report in time
