@@ -45,6 +45,7 @@ def test_approver_reviews_approves_and_follows_deployment(firm, page, width):
 
     expect(page).to_have_url(re.compile(f"/change-requests/(CR-)?{number}/"))
     expect(page.get_by_text("payments-api", exact=False).first).to_be_visible()
+    page.locator("#passed-gates > summary").click()
     expect(page.get_by_text("All tests passed").first).to_be_visible()
     assert axe_violations(page) == []
 

@@ -67,7 +67,7 @@ def test_finding_links_to_the_requests_that_resolve_it(world, as_):
 
 
 def test_approval_names_whom_a_delegate_acts_for(world, as_):
-    vera, now = factories.member("vera", world.project, "viewer"), timezone.now()
+    vera, now = world.vera, timezone.now()
     absence = create_absence(
         world.sofia, starts_at=now, ends_at=now + timedelta(days=3), by=world.sofia
     )

@@ -6,7 +6,7 @@ import pytest
 from django.utils import timezone
 
 from catalog.errors import AlreadyExists, InvalidInput, InvalidState, NotPermitted
-from catalog.models import get_system_user
+from catalog.models import User, get_system_user
 from releases.actions.decline_waiver_request import decline_waiver_request
 from releases.actions.reevaluate import reevaluate
 from releases.actions.request_waiver import request_waiver
@@ -88,7 +88,7 @@ def test_invalid_requests_are_rejected(world, blocked):
         request_waiver(number, **{"gate": "tests", "reason": REASON, "by": world.priya, **changes})
 
     with pytest.raises(NotPermitted):
-        ask(by=factories.member("vera", world.project, "viewer"))
+        ask(by=world.vera)
     for changes in ({"gate": "coverage"}, {"reason": " "}, {"reason": "a\x00"}):
         with pytest.raises(InvalidInput):
             ask(**changes)
@@ -97,7 +97,7 @@ def test_invalid_requests_are_rejected(world, blocked):
         ask()
     with pytest.raises(InvalidState, match="already started or ended"):
         ask(world.rejected(world.request()).number)
-    type(world.sofia).objects.filter(username__in=["sofia", "rashid"]).update(is_active=False)
+    User.objects.filter(username__in=["sofia", "rashid"]).update(is_active=False)
     with pytest.raises(InvalidState, match="No other user can waive"):
         ask(world.request(world.release(tested=False)).number)
 
