@@ -1,5 +1,6 @@
 """Celery tasks that re-evaluate change requests and open automatic promotions."""
 
+from collections.abc import Callable
 from datetime import timedelta
 
 import structlog
@@ -13,7 +14,7 @@ from audit.recording.origin import RequestOrigin, use_request_origin
 from catalog.models import Environment, get_system_user
 from releases.actions.auto_promote import auto_promote
 from releases.actions.reevaluate import reevaluate as reevaluate_change_request
-from releases.changes.auto_promotion import AUTO_PROMOTE_TASK, enqueue_auto_promotion
+from releases.changes.auto_promotion import AUTO_PROMOTE_TASK
 from releases.evaluation.evaluator import MAX_EVALUATION_INTERVAL
 from releases.evidence.index_backfill import backfill_index
 from releases.models import AutoPromotion, ChangeRequest
@@ -69,11 +70,8 @@ def sweep() -> None:
 
     Approved requests go first, because they may start immediately. They stay due until evaluated,
     which keeps later requests from starting before them. Overlapping sweeps share the remaining
-    requests. Automatic promotions whose message was lost are enqueued again.
+    requests. Automatic promotions whose message was lost are opened here too.
     """
-    pending = AutoPromotion.objects.pending().order_by("pk").values_list("pk", flat=True)
-    for promotion_id in pending[:SWEEP_BATCH_SIZE]:
-        enqueue_auto_promotion(promotion_id)
     now = timezone.now()
     # A due time beyond the maximum interval means that the system clock was set back.
     is_due = Q(check_again_at__lte=now) | Q(check_again_at__gt=now + MAX_EVALUATION_INTERVAL)
@@ -86,7 +84,10 @@ def sweep() -> None:
             When(is_approved, then="check_again_at"), default=timezone.now() + SWEEP_CLAIM_DURATION
         )
         if due.filter(number=number).update(check_again_at=later):
-            _reevaluate_logging_errors(number)
+            _run_logging_errors(reevaluate, number, "not_evaluated", change_request=number)
+    pending = AutoPromotion.objects.pending().order_by("pk").values_list("pk", flat=True)
+    for pk in pending[:SWEEP_BATCH_SIZE]:
+        _run_logging_errors(run_auto_promotion, pk, "not_promoted", auto_promotion=pk)
 
 
 @shared_task(name="releases.index_reports", soft_time_limit=300)
@@ -95,13 +96,13 @@ def index_reports() -> None:
     backfill_index()
 
 
-def _reevaluate_logging_errors(number: int) -> None:
+def _run_logging_errors(task: Callable[[int], None], key: int, event: str, **fields: int) -> None:
     try:
-        reevaluate(number)
+        task(key)
     except (InterfaceError, OperationalError, SoftTimeLimitExceeded):
         raise  # the other requests would fail the same way
     except Exception:  # one failing request must not stop the others; it becomes due again
-        log.exception("not_evaluated", change_request=number)
+        log.exception(event, **fields)
 
 
 def _get_tracked_requests() -> ChangeRequestQuerySet:

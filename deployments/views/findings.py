@@ -13,6 +13,7 @@ from catalog.permissions import Permission
 from catalog.views.page import Page, PageAction
 from deployments.actions.accept_finding import accept_finding
 from deployments.findings.display import FindingRow, get_finding_history
+from deployments.findings.fixes import find_pending_fixes
 from deployments.findings.registry import get_finding_kinds
 from deployments.findings.remediation import adopt_live_state, revert_drift
 from deployments.forms import AcceptRiskForm, ReasonForm
@@ -53,6 +54,7 @@ class FindingPage(Page):
             "entries": get_finding_history(
                 finding, may_read_log=permissions.has(Permission.VIEW_AUDIT)
             ),
+            "pending_fixes": find_pending_fixes(finding),
             "may_restore": may_submit and kind is not None and kind.can_restore,
             "may_adopt": may_submit and kind is not None and kind.can_adopt,
             "may_register": permissions.has(Permission.REGISTER_ARTIFACT),

@@ -15,6 +15,7 @@ from django.urls import reverse
 from catalog.models import User
 from catalog.models.user import UserKind
 from common.db.raw_sql import fetch_rows
+from releases.changes.overtaking import OVERTAKEN_BY_SQL
 from releases.models import ChangeRequest
 from releases.states import ChangeRequestState
 
@@ -27,7 +28,7 @@ _LIST_SQL: Final = """
 SELECT cr.number, cr.state, cr.kind, cr.requested_at, cr.blocking, cr.rules,
     r.version, p.name, p.risk_tier, e.name,
     coalesce(nullif(u.full_name, ''), nullif(btrim(u.first_name || ' ' || u.last_name), ''), u.username),
-    u.kind, cr.held_until, left(cr.reason, 200)
+    u.kind, cr.held_until, left(cr.reason, 200), {overtaken_by}
 FROM unnest({chosen}) WITH ORDINALITY AS chosen (number, place)
 JOIN releases_changerequest cr ON cr.number = chosen.number
 JOIN catalog_project p ON p.id = cr.project_id
@@ -55,6 +56,8 @@ class RequestSummary(NamedTuple):
     account_kind: str
     held_until: datetime | None
     reason: str
+    overtaken_by: int | None = None
+    """Loaded for the inbox only."""
 
     @classmethod
     def of(cls, request: ChangeRequest) -> Self:
@@ -84,13 +87,14 @@ def load_request_summaries(requests: "QuerySet[ChangeRequest]") -> list[RequestS
     except EmptyResultSet:
         return []
     with connection.cursor() as cursor:
-        cursor.execute(_LIST_SQL.format(chosen=f"ARRAY({chosen})"), parameters)
+        cursor.execute(_LIST_SQL.format(chosen=f"ARRAY({chosen})", overtaken_by="NULL"), parameters)
         return _build_summaries(cursor.fetchall())
 
 
 def load_summaries_by_number(numbers: Iterable[int]) -> list[RequestSummary]:
     """Load the change requests with these numbers, in the given order; one query."""
-    return _build_summaries(fetch_rows(_LIST_SQL.format(chosen="%s::bigint[]"), [list(numbers)]))
+    query = _LIST_SQL.format(chosen="%s::bigint[]", overtaken_by=OVERTAKEN_BY_SQL)
+    return _build_summaries(fetch_rows(query, [list(numbers)]))
 
 
 def _build_summaries(rows: Iterable[tuple[Any, ...]]) -> list[RequestSummary]:
@@ -118,6 +122,7 @@ class RequestRow:
     reason: str
     ask: str = ""
     action_label: str = ""
+    overtaken_by: int | None = None
 
 
 def build_request_row(
@@ -150,6 +155,7 @@ def build_request_row(
         reason=summary.reason,
         ask=ask,
         action_label=action_label,
+        overtaken_by=summary.overtaken_by,
     )
 
 
