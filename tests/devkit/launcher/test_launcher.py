@@ -91,7 +91,8 @@ class Launch:
     def pids(self) -> dict[str, int]:
         """Return the PIDs of the running supervised processes by name."""
         transport = SupervisorTransport(None, None, f"unix://{self.layout.sockets}/supervisor.sock")
-        with contextlib.suppress(OSError, HTTPException, Fault):  # supervisord is restarting
+        # The request fails while supervisord restarts.
+        with contextlib.suppress(OSError, HTTPException, Fault), contextlib.closing(transport):
             programs = ServerProxy("http://127.0.0.1", transport).supervisor.getAllProcessInfo()
             return {
                 item["name"]: item["pid"] for item in programs if item["statename"] == "RUNNING"
