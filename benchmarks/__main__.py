@@ -32,7 +32,7 @@ _AUDIT_LOG_BENCHMARKS = (
     "exports",
 )
 """Audit log benchmarks, which need no web server. ``packs`` must run before the log is filled."""
-_PORTFOLIO_BENCHMARKS = ("portfolio", "inventory", "controls")
+_PORTFOLIO_BENCHMARKS = ("dashboard", "search", "inventory", "controls")
 """Benchmarks of pages that span all projects. They work with any number of projects."""
 BENCHMARKS = (
     "verdict", "reads", "writes", "permissions", "pages", "calendar", "carry_out", "worker", "models",

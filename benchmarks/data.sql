@@ -57,6 +57,7 @@ SELECT made.* FROM part CROSS JOIN pattern JOIN releases_changerequest old ON ol
 CROSS JOIN LATERAL jsonb_populate_record(old, jsonb_build_object(
         'number', part.id, 'project_id', part.project, 'environment_id', part.environment, 'release_id', part.id,
         'statement_id', part.id, 'requested_at', part.at, 'state', part.state, 'state_since', part.at,
+        'ticket', 'OPS-' || n, 'reason', 'Weekly release ' || n || ' with fixes for build ' || md5(n::text),
         'expires_at', now() + interval '14 days', 'check_again_at', NULL,
         'waiting_for', CASE WHEN part.state = 'awaiting_approval' THEN to_jsonb(old.waiting_for) ELSE '[]' END,
         'blocking', CASE WHEN part.state = 'blocked'

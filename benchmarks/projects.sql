@@ -32,6 +32,14 @@ SELECT p.id, m.user_id, m.role_id, now(), m.created_by_id
 FROM catalog_project p, catalog_membership m
 WHERE p.id - 1000 IN (SELECT n FROM copies) AND m.project_id = (SELECT id FROM catalog_project WHERE slug = 'pattern');
 
+-- One team for every 20 projects.
+INSERT INTO catalog_team (id, slug, name)
+SELECT DISTINCT 1000 + n / 20, 'team-' || n / 20, 'Team ' || n / 20 FROM copies ON CONFLICT DO NOTHING;
+INSERT INTO catalog_membership (project_id, team_id, role_id, created_at, created_by_id)
+SELECT 1000 + n, 1000 + n / 20, (SELECT id FROM catalog_role WHERE slug = 'developer'), now(),
+       (SELECT id FROM catalog_user WHERE username = 'admin')
+FROM copies;
+
 RESET session_replication_role;
 SELECT setval(pg_get_serial_sequence(t, 'id'), 100000)
 FROM (VALUES ('catalog_project'), ('catalog_environment'), ('catalog_artifact')) AS keys (t);

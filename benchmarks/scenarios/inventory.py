@@ -5,17 +5,10 @@ import json
 import logging
 import time
 from collections.abc import Iterator
-from pathlib import Path
 
-import psycopg
-from django.test import Client
-
-from benchmarks.client import Measurement, Request
 from benchmarks.context import BenchmarkContext
-from benchmarks.machine import DATABASE, SMALL_DATABASE
+from benchmarks.portfolio import load_components, measure_page
 from benchmarks.report import Row
-from benchmarks.rounds import format_latency, measure_interleaved
-from benchmarks.scenarios.pages import count_queries
 from catalog.models import ArtifactVersion, User
 from releases.actions.add_evidence import add_evidence
 from releases.models import ReportComponent
@@ -26,58 +19,16 @@ PATHS = {
     "inventory API for a CVE": "/api/v1/inventory/?vulnerability=CVE-2021-44228&page_size=25",
     "inventory overview": "/inventory/",
 }
-_BASELINE_PATH = "/change-requests/?rows=25"
-_MAX_P95_MS = 200
-_P95_SAMPLES = 100
-_MAX_SCALING = 1.5
 _SBOMS, _COMPONENTS, _MIN_SBOMS_PER_HOUR = 100, 200, 20_000
 
 
 def measure(context: BenchmarkContext) -> Iterator[Row]:
     """Fill both databases, search as a user with a role in every project, then upload SBOMs."""
     logging.disable(logging.WARNING)
-    for database in (DATABASE, SMALL_DATABASE):
-        with psycopg.connect(context.machine.postgres.url("postgres", database)) as superuser:
-            superuser.execute((Path(__file__).parents[1] / "inventory.sql").read_bytes())
-        with context.machine.postgres.superuser(database) as superuser:
-            superuser.execute("VACUUM ANALYZE")
-    components = ReportComponent.objects.count()
+    load_components(context)
     for name, path in PATHS.items():
-        yield from _measure_search(context, name, path, components)
+        yield from measure_page(context, name, path)
     yield _measure_ingest()
-
-
-def _measure_search(
-    context: BenchmarkContext, name: str, path: str, components: int
-) -> Iterator[Row]:
-    client = Client(headers={"host": "localhost"})
-    client.cookies["sessionid"] = context.dataset.sessions["sofia"]
-    count = count_queries(client, path)
-    yield Row(f"{name}: queries", "", str(count), count)
-    request, rounds = Request(path, headers=context.session("sofia")), max(2, context.rounds - 2)
-    ours = context.one_at_a_time(context.ours, request)
-    plain = Request(_BASELINE_PATH, headers=context.baseline_session)
-    pair = measure_interleaved(context.one_at_a_time(context.baseline, plain), ours, rounds)
-    yield Row(
-        f"{name} / 25 rows in a Django template", format_latency(pair.baseline, 50),
-        format_latency(pair.ours, 50), pair.latency_ratio(50),
-    )  # fmt: skip
-    load = Measurement()
-    while len(load.latencies) < _P95_SAMPLES:
-        load.latencies += ours().latencies
-    p95 = load.percentile(95) * 1000
-    yield Row(
-        f"{name}: p95 in ms at {components:,} components",
-        "",
-        f"{p95:.1f} ms",
-        p95,
-        at_most=_MAX_P95_MS,
-    )
-    scaling = measure_interleaved(context.one_at_a_time(context.small, request), ours, rounds)
-    yield Row(
-        f"{name} at ten times the rows", format_latency(scaling.baseline, 50),
-        format_latency(scaling.ours, 50), scaling.latency_ratio(50), at_most=_MAX_SCALING,
-    )  # fmt: skip
 
 
 def _measure_ingest() -> Row:
