@@ -1,5 +1,6 @@
 """Django's command line, shared by ``manage.py`` and ``gatehouse manage``."""
 
+import gc
 import os
 import sys
 from collections.abc import Sequence
@@ -24,6 +25,8 @@ def main(arguments: Sequence[str], *, called: str) -> None:
     if "migrate" in arguments[:1]:
         # Only the owner role can change the schema; the application role cannot.
         os.environ.setdefault("GATEHOUSE_DB_ROLE", "owner")
+        # Migrations create model classes by the thousand, which keeps the default collector busy.
+        gc.set_threshold(50_000, 10, 50)
     execute_from_command_line([called, *arguments])
 
 
