@@ -41,8 +41,9 @@ dev:  ## Install the runtime, test and lint dependencies
 mlflow:  ## Install an MLflow server, which `make run` then starts as well
 	@$(found_python) requirements/install_mlflow.py
 
-run: base  ## Start Gatehouse and its services: make run PORT=8123
-	@exec $(PY) -m devkit.launcher run --port '$(PORT)' $(if $(filter 0 no false,$(DEMO)),--no-demo,$(if $(DEMO),--demo))
+run: base  ## Start Gatehouse and its services: make run PORT=8123 DEMO=company
+	@exec $(PY) -m devkit.launcher run --port '$(PORT)' $(if $(filter 0 no false,$(DEMO)),--no-demo,$(if $(DEMO),--demo)) \
+	  $(if $(filter company,$(DEMO)),--company)
 
 run-mlflow: mlflow run  ## Start Gatehouse with an MLflow server that holds the demo's credit model
 

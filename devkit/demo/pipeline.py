@@ -2,12 +2,13 @@
 
 import hashlib
 import io
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
 from catalog.actions.register_artifact_version import register_artifact_version
 from catalog.models import ArtifactKind, ArtifactVersion, Environment, Project, User
+from deployments.runner.deploy import run_deployment
 from deployments.runner.dry_run import dry_run
 from devkit.demo.commits import build_commits
 from devkit.demo.users import EMAIL_DOMAIN
@@ -120,6 +121,14 @@ def deploy(
         raise RuntimeError(
             f"Cannot load the demo: {request.label} is {request.state}, expected {expected}."
         )
+
+
+def deploy_all(requests: Sequence[ChangeRequest]) -> None:
+    """Start all deployments before waiting for the first, so that their rollouts overlap."""
+    for request in requests[1:]:
+        run_deployment(request.number, worker="worker")
+    for request in requests:
+        deploy(request)
 
 
 def _get_statement_digest(request: ChangeRequest) -> str:

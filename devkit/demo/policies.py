@@ -85,6 +85,8 @@ _RISK = _approval_rule("risk", "Risk and compliance", "risk")
 _PRODUCT = _approval_rule("product", "Product owner", "product-owner")
 _ON_CALL = _approval_rule("on-call", "On-call", "operator", "release-manager")
 _ROLLBACK = {"approvals": [_ON_CALL], "after_failed_verification": True}
+_EMERGENCY = {"approvals": [_ON_CALL], "review_within_hours": 48}
+_RELEASE_MANAGER = _approval_rule("release", "Release manager", "release-manager")
 _SCIENCE = _approval_rule("data-science", "Data science", "data-scientist")
 _VALIDATION = _approval_rule("validation", "Independent validation", "validator")
 
@@ -96,6 +98,7 @@ POLICY_DOCUMENTS: dict[str, tuple[str, dict[str, Any]]] = {
             "description": "Requirements for deploying a service to staging.",
             "gates": [_TESTS, _COVERAGE, _SCAN],
             "approvals": [_ENGINEERING, _SECURITY],
+            "emergency": _EMERGENCY,
             "rollback": _ROLLBACK,
             "separation_of_duties": {"unknown_authors": "allow"},
             "request_ttl_hours": 336,
@@ -112,6 +115,31 @@ POLICY_DOCUMENTS: dict[str, tuple[str, dict[str, Any]]] = {
             "gates": [_TESTS, _COVERAGE, _SCAN],
             "requires": {"verified_in": ["staging"]},
             "approvals": [_ENGINEERING, _SECURITY, _RISK],
+            "emergency": _EMERGENCY,
+            "rollback": _ROLLBACK,
+            "separation_of_duties": {"unknown_authors": "block"},
+            "request_ttl_hours": 336,
+        },
+    ),
+    "continuous-staging": (
+        "Continuous delivery to staging",
+        {
+            "schema": "gatehouse.policy/v1",
+            "description": "Deploys to staging as soon as the tests pass.",
+            "gates": [_TESTS],
+            "approvals": [],
+            "separation_of_duties": {"unknown_authors": "allow"},
+            "request_ttl_hours": 336,
+        },
+    ),
+    "continuous-production": (
+        "Continuous delivery to production",
+        {
+            "schema": "gatehouse.policy/v1",
+            "description": "Requires passing tests and the approval of a release manager.",
+            "gates": [_TESTS],
+            "approvals": [_RELEASE_MANAGER],
+            "emergency": _EMERGENCY,
             "rollback": _ROLLBACK,
             "separation_of_duties": {"unknown_authors": "block"},
             "request_ttl_hours": 336,

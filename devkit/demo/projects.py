@@ -45,20 +45,24 @@ def create_demo_project(
 def set_cluster_targets(
     demo_project: DemoProject, cluster: Cluster, server: str, *, by: User
 ) -> None:
-    """Create a namespace for each environment and set it as the deployment target."""
+    """Set the deployment targets of both environments."""
     for environment in (demo_project.staging, demo_project.production):
-        namespace = f"{demo_project.project.slug}-{environment.name}"
-        _create_namespace(server, namespace)
-        set_target(
-            environment,
-            TargetSpec(
-                executor="kubernetes",
-                cluster=cluster,
-                namespace=namespace,
-                timeout_seconds=ROLLOUT_TIMEOUT_SECONDS,
-            ),
-            by=by,
-        )
+        set_cluster_target(environment, cluster, server, by=by)
+
+
+def set_cluster_target(
+    environment: Environment, cluster: Cluster, server: str, *, by: User
+) -> None:
+    """Create a namespace for the environment and set it as the deployment target."""
+    namespace = f"{environment.project.slug}-{environment.name}"
+    _create_namespace(server, namespace)
+    spec = TargetSpec(
+        executor="kubernetes",
+        cluster=cluster,
+        namespace=namespace,
+        timeout_seconds=ROLLOUT_TIMEOUT_SECONDS,
+    )
+    set_target(environment, spec, by=by)
 
 
 def bind_images(demo_project: DemoProject, replicas: dict[str, int], *, by: User) -> None:

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 from functools import partial
 
 from django.utils import timezone
@@ -22,6 +22,7 @@ from devkit.demo.access_reviews import (
 )
 from devkit.demo.calendar import schedule_restrictions
 from devkit.demo.clock import RealClock
+from devkit.demo.company import Company
 from devkit.demo.model_cards import create_provisional_card, create_reviewed_card
 from devkit.demo.pipeline import DemoCiPipeline, approve_as, deploy, reject_as
 from devkit.demo.policies import publish_policies
@@ -39,6 +40,8 @@ from devkit.demo.projects import (
     create_demo_project,
     set_cluster_targets,
 )
+from devkit.demo.service import SharedSetup
+from devkit.demo.storefront import Storefront
 from devkit.demo.users import assign_roles, create_admin, create_ci_account, create_users
 from models_registry.models import RegisteredModel, Registry, RetrainingRequest
 from releases.actions.activate_policy import activate_policy
@@ -57,6 +60,8 @@ class DemoScenario:
     """The sandbox cluster URL."""
     credentials: str = ""
     """Name of the cluster's kubeconfig, which stays valid if the URL changes."""
+    company: bool = False
+    """Whether to add enough services for 40 projects."""
     users: dict[str, User] = field(default_factory=dict)
     releases: dict[str, Release] = field(default_factory=dict)
 
@@ -67,10 +72,11 @@ class DemoScenario:
     payments_ci: DemoCiPipeline = field(init=False)
     credit_ci: DemoCiPipeline = field(init=False)
     registry: Registry = field(init=False)
+    shared: SharedSetup = field(init=False)
 
     def get_steps(self) -> Iterator[tuple[str, timedelta, Callable[[], None]]]:
         """Yield each step's title, age and function."""
-        yield "users, projects and policies", timedelta(days=34), self.set_up_projects
+        yield "users, projects and policies", timedelta(days=59), self.set_up_projects
         yield "first payments release", timedelta(days=27), self.deploy_first_payments_release
         yield "two users deactivated", timedelta(days=26), self.deactivate_users
         yield "completed access review", timedelta(days=25), self.complete_access_review
@@ -91,6 +97,9 @@ class DemoScenario:
         yield "scheduled change and restrictions", timedelta(hours=1), self.schedule_changes
         for days, auc, brier in model_versions.PRODUCTION_METRICS:
             yield "", timedelta(days=days), partial(self.report_production_metrics, auc, brier)
+        yield from Storefront(lambda: self.shared).get_steps()
+        if self.company:
+            yield from Company(lambda: self.shared).get_steps()
 
     def _approve_and_deploy(
         self, request: ChangeRequest, *approvers: str, comment: str = ""
@@ -141,6 +150,7 @@ class DemoScenario:
         self.registry = model_versions.create_demo_registry(self.credit.project, by=self.admin)
         retraining.create_retraining_trigger(self.credit.project, by=self.admin)
         published = publish_policies(by=self.users["rashid"])
+        self.shared = SharedSetup(self.clock, self.cluster, self.server, self.users, published)
         for demo_project, prefix in ((self.payments, ""), (self.credit, "models-")):
             set_cluster_targets(demo_project, self.cluster, self.server, by=self.admin)
             for environment in (demo_project.staging, demo_project.production):
@@ -471,8 +481,10 @@ class DemoScenario:
 
 def run_scenario(scenario: DemoScenario, progress: Callable[[str], None]) -> None:
     """Run all steps in chronological order, each at its backdated time."""
+    previous_end = datetime.min.replace(tzinfo=UTC)
     for title, ago, step in sorted(scenario.get_steps(), key=lambda entry: entry[1], reverse=True):
         if title:
             progress(title)
-        with scenario.clock.at(timezone.now() - ago):
+        with scenario.clock.at(max(timezone.now() - ago, previous_end)):
             step()
+            previous_end = timezone.now()

@@ -3,11 +3,13 @@
 from dataclasses import dataclass
 
 from catalog.actions.add_identity import add_identity
+from catalog.actions.add_team_member import add_team_member
 from catalog.actions.create_service_account import create_service_account
+from catalog.actions.create_team import create_team
 from catalog.actions.create_user import create_user
 from catalog.actions.grant_membership import grant_membership
 from catalog.actions.set_global_permissions import set_global_permissions
-from catalog.models import IdentityKind, Project, Role, User, get_system_user
+from catalog.models import IdentityKind, Project, Role, Team, User, get_system_user
 
 PASSWORD = "gatehouse-demo"  # noqa: S105 -- printed at start; the demo listens on loopback only
 EMAIL_DOMAIN = "demo.example"
@@ -97,6 +99,14 @@ def assign_roles(payments: Project, credit: Project, users: dict[str, User]) -> 
                 grant_membership(
                     project, role=roles[slug], user=users[demo_user.username], by=users["admin"]
                 )
+
+
+def create_developer_team(slug: str, users: dict[str, User]) -> Team:
+    """Create a team with the demo's two engineers."""
+    team = create_team(slug=slug, name=slug.capitalize(), by=users["admin"])
+    for username in ("tom", "dana"):
+        add_team_member(team, users[username], by=users["admin"])
+    return team
 
 
 def create_ci_account(project: Project, username: str, users: dict[str, User]) -> User:

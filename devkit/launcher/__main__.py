@@ -32,6 +32,7 @@ def _parse_arguments(program: str) -> argparse.Namespace:
     runner = commands.add_parser("run", help="start Gatehouse and keep it running")
     runner.add_argument("--port", type=_parse_port, default=8123)
     runner.add_argument("--demo", action=argparse.BooleanOptionalAction, default=None)
+    runner.add_argument("--company", action="store_true", help="load a demo with 40 projects")
     commands.add_parser("stop", help="stop the running instance")
     commands.add_parser("reset", help="stop Gatehouse and delete its data")
     commands.add_parser("serve-postgres")  # used by the supervisor
@@ -46,7 +47,7 @@ def main(program: str = "python -m devkit.launcher") -> int:
     try:
         match arguments.command:
             case "run":
-                run(layout, arguments.port, demo=arguments.demo)
+                run(layout, arguments.port, demo=arguments.demo, company=arguments.company)
             case "stop":
                 print_status("stopped." if instance.stop_launcher(layout) else "not running.")
             case "reset":

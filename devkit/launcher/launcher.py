@@ -51,11 +51,13 @@ def _raise_stopped(number: int, _frame: FrameType | None) -> None:
     raise StopRequested(signal.Signals(number).name)
 
 
-def run(layout: InstallationPaths, port: int, *, demo: bool | None = None) -> None:
+def run(
+    layout: InstallationPaths, port: int, *, demo: bool | None = None, company: bool = False
+) -> None:
     """Run Gatehouse until it is stopped.
 
     ``demo`` controls whether a new database gets demo data. By default, only the embedded database
-    does.
+    does. With ``company``, the demo has 40 projects.
 
     Raises:
         StartupError: Gatehouse cannot start.
@@ -67,7 +69,7 @@ def run(layout: InstallationPaths, port: int, *, demo: bool | None = None) -> No
         with lock_installation(layout, port):
             _stop_leftovers(layout)
             _require_free_port(port)
-            Launcher(layout, port, demo=demo).run()
+            Launcher(layout, port, demo=demo, company=company).run()
     except StopRequested:
         print_status("stopped.")
 
@@ -108,12 +110,15 @@ def _require_free_port(port: int) -> None:
 class Launcher:
     """Starts, monitors and stops the processes of one run."""
 
-    def __init__(self, layout: InstallationPaths, port: int, *, demo: bool | None) -> None:
+    def __init__(
+        self, layout: InstallationPaths, port: int, *, demo: bool | None, company: bool
+    ) -> None:
         """Choose secrets, ports and URLs, and save them for `manage.py`."""
         self.layout = layout
         self.installation = Installation(layout, os.environ, port)
         self.installation.write()
-        self.demo = self.installation.postgres is not None if demo is None else demo
+        self.demo = company or (self.installation.postgres is not None if demo is None else demo)
+        self.company = company
         self.environment = {
             **os.environ,
             **self.installation.variables,
@@ -157,6 +162,11 @@ class Launcher:
             static.result()
         if self.layout.demo_pending.exists() or self._should_load_external_demo():
             self._load_demo()
+        elif self.company:
+            print_status(
+                "the company is loaded only into a new database. To delete the current data:  "
+                f"{format_command('reset')}"
+            )
         print_status("starting the web server, the worker and the scheduler …")
         self._launch(programs.STAGE_APPLICATION)
         self._wait_until_ready()
@@ -298,7 +308,7 @@ class Launcher:
         if preparation.has_command("load_demo"):
             print_status("loading the demo …")
             self._wait_for_cluster()
-            preparation.load_demo(self.layout, self.environment)
+            preparation.load_demo(self.layout, self.environment, company=self.company)
         self.layout.demo_pending.unlink(missing_ok=True)
 
     def _wait_for_cluster(self) -> None:

@@ -96,14 +96,16 @@ def has_command(name: str) -> bool:
     )
 
 
-def load_demo(layout: InstallationPaths, environment: Mapping[str, str]) -> None:
+def load_demo(
+    layout: InstallationPaths, environment: Mapping[str, str], *, company: bool = False
+) -> None:
     """Load the demo, showing its progress and saving its sign-in instructions.
 
     Raises:
         StartupError: loading failed. The next start tries again.
     """
     result = subprocess.run(
-        [*MANAGE_COMMAND, "load_demo"],
+        [*MANAGE_COMMAND, "load_demo", *(["--company"] if company else [])],
         env={**_DEMO_LOAD_SETTINGS, **environment},
         cwd=ROOT,
         stdin=subprocess.DEVNULL,

@@ -5,7 +5,7 @@ from datetime import timedelta
 from typing import Any, Final
 
 from django.conf import settings
-from django.core.management.base import BaseCommand, CommandError
+from django.core.management.base import BaseCommand, CommandError, CommandParser
 from django.db import transaction
 from django.utils import timezone
 
@@ -26,7 +26,12 @@ NOTIFICATION_WINDOW: Final = timedelta(hours=21)
 class Command(BaseCommand):
     """Requires the sandbox cluster. Workers and beat must be stopped so that the steps run in order."""
 
-    help = "Load two projects, users, several weeks of history and pending work into an empty installation."
+    help = "Load three projects, users, two months of history and pending work into an empty installation."
+
+    def add_arguments(self, parser: CommandParser) -> None:
+        parser.add_argument(
+            "--company", action="store_true", help="Load 40 projects. This takes a few minutes."
+        )
 
     def handle(self, *args: Any, **options: Any) -> None:
         """Load the demo and print the sign-in instructions to standard output.
@@ -50,12 +55,12 @@ class Command(BaseCommand):
             use_fast_hasher(),
             use_request_origin(RequestOrigin("command")),
         ):
-            self._load(BackdatedClock() if owner else RealClock())
+            self._load(BackdatedClock() if owner else RealClock(), company=options["company"])
         self._print_sign_in_details()
 
-    def _load(self, clock: RealClock) -> None:
+    def _load(self, clock: RealClock, *, company: bool) -> None:
         scenario = DemoScenario(
-            clock, settings.SANDBOX_CLUSTER_URL, settings.SANDBOX_CLUSTER_CREDENTIALS
+            clock, settings.SANDBOX_CLUSTER_URL, settings.SANDBOX_CLUSTER_CREDENTIALS, company
         )
         run_scenario(scenario, lambda title: self.stderr.write(f"  · {title}"))
         # Send notifications only for the last day's events, not for the whole history.

@@ -1,5 +1,6 @@
 """The demo loads through the real code paths and leaves the audit log's protection intact."""
 
+import os
 from datetime import timedelta
 from io import StringIO
 
@@ -11,6 +12,7 @@ from django.utils import timezone
 from audit.models import Erasure, Event, LegalHold
 from audit.reading.descriptions import attach_descriptions
 from catalog.models import ArtifactVersion, Environment, User
+from deployments.trains.models import TrainMember
 from devkit.demo.users import DEMO_USERS
 from models_registry.models import RetrainingRequest
 from releases.model_review.comparison.pages import compare_in_environment
@@ -76,8 +78,28 @@ def test_demo_has_weeks_of_history_and_pending_work_for_every_approver(demo):
     retraining_states = RetrainingRequest.objects.values_list("state", flat=True)
     assert sorted(retraining_states) == ["returned", "triggered"]
 
+    emergency = ChangeRequest.objects.get(kind="emergency")
+    assert (emergency.incident, emergency.state) == ("INC-42", "deployed")
+    assert emergency.approvals.get().person.username == "oskar"
+    stages = TrainMember.objects.values_list("stage__position", "change_request__state")
+    assert sorted(stages) == [(position, "awaiting_approval") for position in (1, 2, 2)]
+
     changed = data_changed_since_model_7()
     assert changed == {"8": "3 changed, 2 unchanged", "11": "4 unknown, 1 unchanged"}
 
     with pytest.raises(CommandError, match="already has projects"):
         call_command("load_demo", stdout=StringIO(), stderr=StringIO())
+
+
+@pytest.mark.drill
+@pytest.mark.skipif("GATEHOUSE_TORTURE" not in os.environ, reason="Takes minutes:  make drills")
+@pytest.mark.timeout(1800)
+def test_company_has_forty_projects(transactional_db, sandbox_cluster, settings):
+    settings.SANDBOX_CLUSTER_URL = sandbox_cluster.url
+    call_command("load_demo", "--company", stdout=StringIO(), stderr=StringIO())
+    deployed = ChangeRequest.objects.filter(state="deployed", environment__tier="production")
+    assert deployed.values("project").distinct().count() == 40
+    assert Environment.objects.filter(project__slug="edge-gateway", tier="production").count() == 6
+    times = list(Event.objects.in_log_order().values_list("recorded_at", flat=True))
+    assert times == sorted(times)
+    assert times[-1] <= timezone.now()
