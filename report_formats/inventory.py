@@ -6,7 +6,7 @@ from typing import Final, NamedTuple
 
 VULNERABILITY_ID: Final = re.compile(
     r"(?<![A-Za-z0-9])(?:(?:CVE|GO|PYSEC|RUSTSEC|BDSA|MAL)-[0-9]{4}-[0-9]+|GHSA(?:-[0-9A-Za-z]{4}){3}"
-    r"|SNYK-[A-Z0-9-]{1,100}-[0-9]+)"
+    r"|SNYK-(?!CC-)[A-Z0-9-]{1,100}-[0-9]+)"
 )
 """Matches the IDs of the common vulnerability databases."""
 

@@ -69,7 +69,7 @@ class InventoryView(BaseApiView):
         result = search_inventory(fields["query"], running, self.caller)
         page, size = paging.validated_data["page"], paging.validated_data["page_size"]
         shown = slice((page - 1) * size, page * size)
-        has_next = shown.stop < max(map(len, (result.matches, result.unknown, result.not_found)))
+        has_next = shown.stop < max(len(result.matches), len(result.unknown), len(result.not_found))
         url = request.build_absolute_uri()
         return Response(
             {

@@ -115,8 +115,7 @@ class Match:
     def uncertain(self) -> list[str]:
         """The reasons why this may not be a match."""
         reasons = [
-            f"The version of {package.name} ({package.version or 'not stated'}) cannot be compared "
-            "with the range."
+            f"The version ({package.version or 'not stated'}) cannot be compared with the range."
             for package in self.packages
             if package.uncertain
         ]
@@ -124,7 +123,7 @@ class Match:
             reasons.append(f"CR-{self.item.number} is still deploying this version.")
         if self.is_from_release_report:
             reasons.append("The report describes the whole release, not only this artifact.")
-        return [*reasons, *(doubt.message for doubt in self.item.doubts)]
+        return list(dict.fromkeys([*reasons, *(doubt.message for doubt in self.item.doubts)]))
 
 
 def describe_matches(result: SearchResult, running: Sequence[RunningArtifact]) -> list[Match]:

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from datetime import timedelta
 from typing import Final, NamedTuple
 
+import orjson
 from django.utils import timezone
 
 from catalog.models import Tier
@@ -17,35 +18,36 @@ from deployments.inventory.findings import (
     load_statements,
 )
 from deployments.inventory.matching import fetch_with_custom_plan
-from deployments.inventory.running import RunningArtifact
+from deployments.inventory.running import RunningArtifact, format_array
 from deployments.inventory.search import UnknownArtifact
 from releases.models import Vulnerability
 from report_formats.kind import as_list
 
 RECENT_SCAN_AGE: Final = timedelta(days=7)
 
+# Grouped by ID first, so that names are joined and compared once per vulnerability.
 _VULNERABILITIES_SQL: Final = """
-SELECT name, min(rank), bool_or(is_exploited), bool_or(is_fixable),
-    (SELECT p.name FROM releases_package p WHERE p.id = min(package_id)),
-    min(package_id) <> max(last_package_id),
-    count(*) FILTER (WHERE counts), count(*) FILTER (WHERE counts AND is_production),
-    count(*) FILTER (WHERE NOT counts)
-FROM (
-    SELECT v.name, running.is_production,
-        min(array_position(%(severities)s::text[], f.severity::text)) AS rank,
+WITH found AS (
+    SELECT f.vulnerability_id, min(array_position(%(severities)s::text[], f.severity::text)) AS rank,
         bool_or(f.is_exploited) AS is_exploited, bool_or(f.fixed_in <> '') AS is_fixable,
-        min(f.package_id) AS package_id, max(f.package_id) AS last_package_id,
-        bool_or(NOT f.is_ignored AND suppressed.finding IS NULL) AS counts
-    FROM unnest(%(reports)s::bigint[], %(environments)s::bigint[], %(production)s::boolean[])
-        AS running (report, environment, is_production)
+        min(f.package_id) AS first_package, max(f.package_id) AS last_package,
+        array_agg(running.environment) AS listed_in,
+        array_agg(running.environment) FILTER (WHERE NOT f.is_ignored AND suppressed.finding IS NULL)
+            AS counted_in
+    FROM unnest(%(reports)s::bigint[], %(environments)s::bigint[]) AS running (report, environment)
     JOIN releases_reportfinding f ON f.evidence_id = running.report
-    JOIN releases_vulnerability v ON v.id = f.vulnerability_id AND v.name <> ''
     LEFT JOIN unnest(%(suppressed)s::bigint[], %(suppressed_in)s::bigint[])
         AS suppressed (finding, environment)
         ON suppressed.finding = f.id AND suppressed.environment = running.environment
-    GROUP BY v.name, running.environment, running.is_production
-) found
-GROUP BY name ORDER BY NOT bool_or(counts), 2, 3 DESC, 8 DESC, 7 DESC, 1
+    GROUP BY f.vulnerability_id
+)
+SELECT v.name, min(rank), bool_or(is_exploited), bool_or(is_fixable), min(p.name),
+    min(first_package) <> max(last_package),
+    json_agg(listed_in)::text, coalesce(json_agg(counted_in) FILTER (WHERE counted_in <> '{}'), '[]')::text
+FROM found
+JOIN releases_vulnerability v ON v.id = found.vulnerability_id AND v.name <> ''
+JOIN releases_package p ON p.id = found.first_package
+GROUP BY v.name
 """
 
 
@@ -66,6 +68,14 @@ class RunningVulnerability(NamedTuple):
     @property
     def severity(self) -> str:
         return SEVERITY_ORDER[self.rank - 1]
+
+    @property
+    def sort_key(self) -> tuple[bool, int, bool, int, int, str]:
+        """Fully suppressed vulnerabilities come last."""
+        return (
+            not self.environments, self.rank, not self.is_exploited, -self.production,
+            -self.environments, self.name,
+        )  # fmt: skip
 
 
 @dataclass(frozen=True)
@@ -120,18 +130,23 @@ def build_overview(running: Sequence[RunningArtifact]) -> Overview:
 
 
 def _load_vulnerabilities(running: Sequence[RunningArtifact]) -> list[RunningVulnerability]:
-    reports = [(report.id, item.location) for item in running for report in item.reports]
+    """Return the vulnerabilities, most urgent first."""
+    reports = [(report.id, item.location.id) for item in running for report in item.reports]
     suppressed = list(_iter_suppressed(running))
     parameters = {
         "severities": list(SEVERITY_ORDER),
-        "reports": [pk for pk, _ in reports],
-        "environments": [location.id for _, location in reports],
-        "production": [location.tier == Tier.PRODUCTION for _, location in reports],
-        "suppressed": [finding for finding, _ in suppressed],
-        "suppressed_in": [environment for _, environment in suppressed],
+        "reports": format_array(pk for pk, _ in reports),
+        "environments": format_array(environment for _, environment in reports),
+        "suppressed": format_array(finding for finding, _ in suppressed),
+        "suppressed_in": format_array(environment for _, environment in suppressed),
     }
-    rows = fetch_with_custom_plan(_VULNERABILITIES_SQL, parameters)
-    return list(map(RunningVulnerability._make, rows))
+    production = {item.location.id for item in running if item.location.tier == Tier.PRODUCTION}
+    rows = []
+    for *columns, listed_in, counted_in in fetch_with_custom_plan(_VULNERABILITIES_SQL, parameters):
+        listed, counted = (set[int]().union(*orjson.loads(ids)) for ids in (listed_in, counted_in))
+        counts = len(counted), len(counted & production), len(listed) - len(counted)
+        rows.append(RunningVulnerability._make([*columns, *counts]))
+    return sorted(rows, key=lambda row: row.sort_key)
 
 
 def _iter_suppressed(running: Sequence[RunningArtifact]) -> Iterator[tuple[int, int]]:

@@ -27,7 +27,7 @@ class InventoryQueryForm(forms.Form):
     vulnerability = _build_text_field("Vulnerability ID", "CVE-2021-44228")
     package = _build_text_field("Package name or URL", "log4j")
     versions = _build_text_field("Version range", ">=2.0, <2.17.1")
-    tier = forms.ChoiceField(required=False, choices=[("", "All tiers"), *Tier.choices])
+    tier = forms.ChoiceField(required=False, choices=[("", "All tiers"), *reversed(Tier.choices)])
     project = forms.SlugField(required=False, max_length=63)
 
     def clean_versions(self) -> VersionRange | None:

@@ -8,6 +8,8 @@ from itertools import groupby
 from operator import itemgetter
 from typing import Any, Final, NamedTuple
 
+import orjson
+
 from catalog.models import Tier, User
 from catalog.models.visibility import build_visible_project_ids_sql, get_visibility_parameters
 from common.db.raw_sql import fetch_rows
@@ -189,9 +191,14 @@ def get_running_artifacts(
     return running
 
 
-def format_ids(ids: Iterable[int | None]) -> str:
+def format_array(ids: Iterable[int]) -> str:
     """Return an array literal. For thousands of IDs, this is much faster than adapting a list."""
-    return f"{{{','.join(map(str, set(ids) - {None}))}}}"
+    return f"{{{orjson.dumps(list(ids))[1:-1].decode()}}}"
+
+
+def format_ids(ids: Iterable[int | None]) -> str:
+    """Return an array literal of the distinct IDs, in the order of their index."""
+    return format_array(sorted({pk for pk in ids if pk is not None}))
 
 
 def _group(rows: Sequence[tuple[Any, ...]]) -> Mapping[int, Sequence[tuple[Any, ...]]]:

@@ -43,7 +43,7 @@ def identify_package(package: ListedPackage) -> PackageVersion:
     name, version = purl.name, package.version or purl.version or ""
     if purl.namespace and purl.type not in _DISTRIBUTION_TYPES:
         name = f"{purl.namespace}{':' if purl.type == 'maven' else '/'}{name}"
-    epoch = purl.qualifiers.get("epoch") if isinstance(purl.qualifiers, dict) else None
+    epoch = purl.qualifiers.get("epoch")
     if epoch and version and ":" not in version:
         version = f"{epoch}:{version}"
     return PackageVersion(_clean(purl.type), _clean(name), _clean(version))

@@ -9,7 +9,10 @@ from typing import TYPE_CHECKING, Final
 from django.contrib.postgres.fields import ArrayField
 from django.contrib.postgres.indexes import GinIndex
 from django.db import models
+from django.db.models.lookups import IsNull
 
+from catalog.models.project import in_visible_project
+from catalog.models.visibility import can_view_all_projects
 from releases.models.evidence import Evidence
 
 if TYPE_CHECKING:
@@ -18,10 +21,14 @@ if TYPE_CHECKING:
 INDEXED_KINDS: Final = ("sbom", "vulnerabilities", "sarif")
 
 
-def _is_listed(entries: "type[ReportEntry]", field: str, user: "User") -> models.Exists:
-    reports = Evidence.objects.visible_to(user).filter(replaced_by=None)
-    rows = entries._default_manager.filter(**{field: models.OuterRef("pk")}, evidence__in=reports)
-    return models.Exists(rows)
+def _is_listed(entries: "type[ReportEntry]", field: str, user: "User") -> IsNull:
+    rows = entries._default_manager.filter(
+        **{field: models.OuterRef("pk")}, evidence__replaced_by=None
+    )
+    if not can_view_all_projects(user):
+        rows = rows.filter(in_visible_project(user, "evidence__project"))
+    # PostgreSQL would turn EXISTS into a join over all entries. This is one index lookup per row.
+    return IsNull(models.Subquery(rows.values("evidence")[:1]), False)  # noqa: FBT003 -- the lookup's value
 
 
 class PackageQuerySet(models.QuerySet["Package"]):
