@@ -10,7 +10,7 @@ from catalog.models import User
 from catalog.models.visibility import get_visibility_parameters
 from portal.search.analysis import interpret
 from portal.search.matching import find_rows
-from portal.search.ranking import get_distance, get_match
+from portal.search.ranking import count_incomplete_words, get_distance, get_match
 from portal.search.registry import get_sources
 from portal.search.source import Result, SearchSource
 from portal.search.terms import Parameters
@@ -26,7 +26,7 @@ class Hit:
 
     source: SearchSource
     result: Result
-    rank: tuple[float, int]
+    rank: tuple[float, int, int]
 
 
 @dataclass
@@ -89,7 +89,12 @@ def _find_hits(
             for result in source.build_results(row, words)
         }
         hits = [
-            Hit(source, each, (score(each, query), source.position)) for each in distinct.values()
+            Hit(
+                source,
+                each,
+                (score(each, query), source.position, count_incomplete_words(each, query)),
+            )
+            for each in distinct.values()
         ]
         if hits:
             found[source] = sorted(hits, key=lambda hit: hit.rank), is_approximate

@@ -33,6 +33,11 @@ def get_match(result: Result, query: Sequence[str]) -> Match:
     return Match.TEXT
 
 
+def count_incomplete_words(result: Result, query: Sequence[str]) -> int:
+    """Return a tiebreaker that puts ``log4j-core`` before ``log4js`` for the query "log4j"."""
+    return len(set(query).difference(*map(split_parts, result.names)))
+
+
 def get_distance(result: Result, query: Sequence[str]) -> float:
     """Return how much the closest name differs from a misspelled query, from 0 to 1."""
     text = " ".join(query)

@@ -47,7 +47,9 @@
     option.href = result.url;
     option.tabIndex = -1;
     option.setAttribute("role", "option");
-    for (const [part, text] of [["title", result.title], ["type", result.type_label], ["detail", result.detail]]) {
+    const project = result.project && !result.title.toLowerCase().includes(result.project) ? result.project : "";
+    const detail = [project, result.detail].filter(Boolean).join(" · ");
+    for (const [part, text] of [["title", result.title], ["type", result.type_label], ["detail", detail]]) {
       if (!text) continue;
       const span = document.createElement("span");
       span.className = `gh-suggestion-${part}`;

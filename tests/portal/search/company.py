@@ -40,6 +40,9 @@ def make_company() -> World:
     ]
     version = factories.version(project, "payments-api", "2.4.1", commits=commits)
     add_scan(version, "log4j-core", "CVE-2023-4911")
+    add_scan(
+        factories.version(project, "storefront"), "log4js", "CVE-2022-21704", "GHSA-82v2-mx6x-wq7q"
+    )
     release = create_release(
         project,
         version="2026.10.3",
