@@ -19,6 +19,7 @@ from deployments.trains.audit_events import TrainEvent
 from deployments.trains.models import ReleaseTrain, TrainMember
 from deployments.trains.states import FAILED_MEMBER_STATES, TrainState
 from releases.actions.submit import open_change_request
+from releases.errors import Quarantined
 from releases.history import DeploymentHistory
 from releases.models import ChangeKind, ChangeRequest, Release
 from releases.states import ChangeRequestState
@@ -33,6 +34,8 @@ def continue_rollback(train: ReleaseTrain, members: Sequence[TrainMember], reque
         for member in stage:
             try:
                 is_done &= _roll_back_member(train, member, requester)
+            except Quarantined:  # its message has the quarantine's reason, which is free text
+                failures[member] = "The release to roll back to is quarantined."
             except DomainError as error:
                 failures[member] = error.message
         if failures:

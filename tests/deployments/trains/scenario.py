@@ -44,7 +44,7 @@ class Fleet:
             (lending, [lending.production]),
         ]:
             world.policy(f"{world.project.slug}-security", approvals=ONE_APPROVER)
-            old, new = world.release(), world.release()
+            old, new = (world.release(world.version(f"{world.project.slug}-api")) for _ in range(2))
             for environment in environments:
                 deploy(world.signed(world.request(old, environment), "sofia"))
                 requests.append(world.signed(world.request(new, environment), "sofia"))

@@ -112,11 +112,7 @@ def test_hidden_members_are_only_counted(fleet, client):
     events = Event.objects.filter(type__startswith="trains.").exclude(project="payments")
     review = client.get(f"/release-trains/{train.pk}/review/").text
     for text in (document.text, page, review, blockers_of(own), str([e.facts for e in events])):
-        assert not [
-            word
-            for word in ("Payments", "payments-", "/payments", hidden.label, other.label)
-            if word in text
-        ]
+        assert not [word for word in ("ayments", hidden.label, other.label) if word in text]
     assert create_api_client(fleet.olga).get(TRAINS).json()["results"] == []
 
 

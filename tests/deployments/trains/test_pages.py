@@ -66,6 +66,7 @@ def test_the_train_page_polls_and_offers_the_next_actions(fleet, priya):
     fleet.payments.rejected(second)
     sweep()
     assert f"Retry {second.label}" in priya.get(url).text
+    assert f'href="{url}">Spring</a>' in priya.get(f"/change-requests/{first.label}/").text
     assert "Stopped release trains" in priya.get("/").text
     assert priya.post(f"{url}resume/").status_code == 409
     assert priya.post(f"{url}rollback/").status_code == 422
@@ -87,7 +88,7 @@ def test_the_review_page_approves_only_what_was_shown(fleet, client):
     page = client.get(url).text
     assert "You approved this request" in page
     values = re.findall(r'name="statement_digests"\s+value="([^"]+)"', page)
-    assert "No scans" in client.get(f"/change-requests/{changed.label}/vulnerabilities/").text
+    assert "No scans" in client.get(f"/change-requests/{changed.label}/risks/").text
     assert client.post(url, {"statement_digests": ["1 x"]}).status_code == 422
     world.evidence(changed.release.artifact_versions.get(), FAILED)
     response = client.post(url, {"statement_digests": values})
