@@ -17,11 +17,11 @@ from portal.views import (
     project,
     quarantines,
     restore_recovery,
+    risk_summary,
     search,
     settings_index,
     setup,
     system,
-    vulnerability_summary,
 )
 from releases.views.converters import ChangeRequestConverter
 from releases.views.reschedule import Reschedule
@@ -46,9 +46,9 @@ urlpatterns: list[URLPattern | URLResolver] = [
         name="confirm-what-runs",
     ),
     path(
-        f"{CHANGE_REQUEST_PREFIX}vulnerabilities/",
-        vulnerability_summary.VulnerabilitySummaryFragment.as_view(),
-        name="vulnerability-summary",
+        f"{CHANGE_REQUEST_PREFIX}risks/",
+        risk_summary.RiskSummaryFragment.as_view(),
+        name="risk-summary",
     ),
     path("bars/", quarantines.QuarantineListPage.as_view(), name="bars"),
     path("bars/<int:pk>/", quarantines.QuarantineDetailPage.as_view(), name="bar"),

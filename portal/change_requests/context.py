@@ -66,6 +66,7 @@ def build_page_context(detail: ChangeRequestDetail) -> dict[str, Any]:
         "doubts": detail.unknown_states,
         "taken_back_by": detail.data.rolled_back_by,
         "takes_back": detail.data.rolls_back,
+        "train": detail.data.train,
         "rows": rows,
         "diff_summary": summarize_diff(rows),
         "commits": detail.commits,

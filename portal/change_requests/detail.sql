@@ -9,6 +9,11 @@ SELECT json_build_object(
     'statement', to_json(s),
     'policy_version', to_json(pv),
     'policy', to_json(po),
+    'train', (
+        SELECT json_build_object('id', t.id, 'name', t.name, 'stage', ts.position)
+        FROM trains_trainmember tm JOIN trains_releasetrain t ON t.id = tm.train_id
+        JOIN trains_trainstage ts ON ts.id = tm.stage_id WHERE tm.change_request_id = cr.number
+    ),
     'path', (
         SELECT json_agg(to_json(e) ORDER BY e.position)
         FROM catalog_environment e WHERE e.project_id = cr.project_id AND e.retired_at IS NULL

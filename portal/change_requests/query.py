@@ -81,6 +81,7 @@ class ChangeRequestData:
         repositories: The project's connected Git repositories.
         overrides: The request's overrides of calendar restrictions.
         permissions: The viewer's permissions in the project.
+        train: The ``id``, ``name`` and ``stage`` of the release train that the request is in.
         last_event: The ID of the latest audit event, or 0.
     """
 
@@ -108,6 +109,7 @@ class ChangeRequestData:
     repositories: list[Repository]
     overrides: list[Override]
     permissions: ProjectPermissions
+    train: dict[str, Any] | None
     last_event: int
 
 
@@ -157,6 +159,7 @@ def _build_data(data: dict[str, Any], user: User) -> ChangeRequestData:
             for row in data["overrides"] or ()
         ],
         permissions=parse_permissions(data["permissions"], user),
+        train=data["train"],
         last_event=data["last_event"] or 0,
     )
 

@@ -120,6 +120,10 @@ EXCLUDED = {
         releases.actions.calendar_feed.create_calendar_feed
         releases.actions.calendar_feed.revoke_calendar_feed
     """,
+    "Train templates, which only prefill a new train.": """
+        deployments.trains.actions.templates.delete_template
+        deployments.trains.actions.templates.save_template
+    """,
     "Comments and reviews after the fact, which approve nothing.": """
         releases.actions.comment.add_comment releases.actions.review_emergency
     """,

@@ -4,7 +4,7 @@ The oracle reads only this. Nothing here imports or queries Gatehouse.
 """
 
 from dataclasses import dataclass, field
-from datetime import datetime
+from datetime import datetime, timedelta
 
 Rules = tuple[tuple[str, int], ...]
 """Approval rules: a role, and the number of users with that role who must approve."""
@@ -76,6 +76,17 @@ class Alert:
 
 
 @dataclass
+class Train:
+    """A release train. ``stages`` has the numbers of its requests."""
+
+    stages: list[list[int]]
+    bake_time: timedelta
+    is_held: bool = False
+    starts_at: datetime | None = None
+    skipped: frozenset[int] = frozenset()
+
+
+@dataclass
 class Request:
     build: Build
     label: str
@@ -93,6 +104,7 @@ class Request:
     run_cleared_at: datetime | None = None
     is_closed: bool = False
     deployed_at: datetime | None = None
+    train: Train | None = None
 
 
 @dataclass

@@ -15,9 +15,10 @@ from tests.guarantees.rules.base import STEPS, step
 from tests.guarantees.rules.delegation import DelegationRules
 from tests.guarantees.rules.promotion import PromotionRules
 from tests.guarantees.rules.protected_edits import ProtectedEditRules
+from tests.guarantees.rules.trains import TrainRules
 
 
-class GuaranteeMachine(AlertRules, PromotionRules, DelegationRules, ProtectedEditRules):
+class GuaranteeMachine(TrainRules, AlertRules, PromotionRules, DelegationRules, ProtectedEditRules):
     @initialize(
         policy=st.sampled_from(["two-from-security", "patches"]),
         is_protected=st.booleans(),
@@ -106,6 +107,7 @@ class GuaranteeMachine(AlertRules, PromotionRules, DelegationRules, ProtectedEdi
             "delegated": any(approval.delegated_roles for approval in request.approvals),
             "automatic": request.alert,
             "auto-promoted": request.is_auto_promoted,
+            "train": request.train,
             "baseline": len(ledger.policies) > 1,
             "protected": ledger.is_protected,
         }

@@ -27,7 +27,7 @@ def find_violations(ledger: Ledger, number: int) -> list[str]:
 
 
 def find_calendar_violations(ledger: Ledger, number: int) -> list[str]:
-    return list(_check_calendar(ledger, ledger.requests[number]))
+    return [*_check_calendar(ledger, ledger.requests[number]), *_check_train(ledger, number)]
 
 
 def find_approval_violations(ledger: Ledger, number: int) -> list[str]:
@@ -148,6 +148,20 @@ def _check_calendar(ledger: Ledger, request: Request) -> Iterator[str]:
         yield "G1: the environment is pinned"
     if request.build in ledger.quarantined:
         yield "G1: the content is quarantined"
+
+
+def _check_train(ledger: Ledger, number: int) -> Iterator[str]:
+    """A member starts only in a running train, after the earlier stages have deployed and baked."""
+    train = ledger.requests[number].train
+    if train is None or ledger.in_progress == number:
+        return
+    if train.is_held or (train.starts_at and ledger.now < train.starts_at):
+        yield "G1: the train is paused, has ended or has not started"
+    position = next(index for index, stage in enumerate(train.stages) if number in stage)
+    for earlier in {other for stage in train.stages[:position] for other in stage} - train.skipped:
+        deployed_at = ledger.requests[earlier].deployed_at
+        if deployed_at is None or ledger.now < deployed_at + train.bake_time:
+            yield f"G1: CR-{earlier} is in an earlier stage and has not deployed and baked"
 
 
 def _check_gates(ledger: Ledger, request: Request, policy: Policy) -> Iterator[str]:

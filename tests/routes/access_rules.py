@@ -278,7 +278,7 @@ api/v1/release-trains/<int:pk>/retry/
 api/v1/release-trains/<int:pk>/rollback/
 api/v1/release-trains/<int:pk>/save-template/
 api/v1/release-trains/<int:pk>/skip/
-change-requests/<change_request:number>/vulnerabilities/
+change-requests/<change_request:number>/risks/
 release-train-templates/<int:pk>/delete/
 release-trains/<int:pk>/
 release-trains/<int:pk>/cancel/
