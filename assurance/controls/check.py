@@ -2,6 +2,10 @@
 
 A check returns one row per record, with a flag for whether the record passes. The counts give the
 status, failing rows are the exceptions, and evidence packs include the rows unchanged.
+
+A check over many records finds its exceptions as a set and attaches them with FULL JOIN. They are a
+subset of the records, so this equals a LEFT JOIN. However, PostgreSQL never runs it as a nested loop,
+which would take quadratic time if it underestimated the exceptions.
 """
 
 from collections.abc import Mapping, Sequence

@@ -17,6 +17,8 @@ DEFAULT_EXCEPTION_LIMIT: Final = 5
 """Exceptions per check on the overview page."""
 MAX_EXCEPTIONS_SHOWN: Final = 200
 """Exceptions per check on a control's page. Evidence packs include all of them."""
+WORK_MEMORY: Final = "32MB"
+"""Holds the records of one check at 100,000 changes."""
 
 
 class ControlStatus(StrEnum):
@@ -164,7 +166,8 @@ def query_check_rows(
         return []
     with transaction.atomic(), connection.cursor() as cursor:
         # JIT compilation only slows this query down, because it consists of many short subqueries.
-        cursor.execute("SET LOCAL jit = off")
+        # With the default work_mem, its shared results and hash tables would spill to disk.
+        cursor.execute(f"SET LOCAL jit = off; SET LOCAL work_mem = '{WORK_MEMORY}'")
         if within:
             cursor.execute("SELECT set_config('statement_timeout', %s, true)", [within])
         cursor.execute(build_checks_sql(checks), {**parameters, "shown": shown})
@@ -201,7 +204,8 @@ SELECT {n}, coalesce({total}, 0)::bigint, coalesce(sum(cases) FILTER (WHERE NOT 
     (SELECT coalesce(json_agg(e), '[]') FROM (
         SELECT about, id, label, coalesce(to_char(at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS"Z"'), '')
             AS at, why
-        FROM cases_{n} WHERE {reported} ORDER BY cases_{n}.at DESC NULLS LAST, id LIMIT %(shown)s) e)::text
+        FROM (SELECT * FROM cases_{n} WHERE {reported} ORDER BY at DESC NULLS LAST, id LIMIT %(shown)s) latest
+        ORDER BY latest.at DESC NULLS LAST, id) e)::text
 FROM cases_{n}
 """
 

@@ -45,11 +45,12 @@ APPROVED_BEFORE_DEPLOYMENT_CHECK: Final = ControlCheck(
 SELECT 'change-request' AS about, c.number::text AS id, 'CR-' || c.number AS label, c.started_at AS at,
     coalesce(b.holds, false) AS holds,
     'The change was deployed before all approval rules of its policy were met.' AS why, 1::bigint AS cases
-FROM carried c LEFT JOIN LATERAL (
-    SELECT {RULES_MET_SQL.format("began")} AS holds FROM audit_event began
-    WHERE began.stream = c.stream AND began.type = '{DEPLOYMENT_STARTED_EVENT}'
-        AND began.facts #>> '{{object,id}}' = c.deployment::text
-    LIMIT 1
-) b ON true
+FROM carried c FULL JOIN (
+    SELECT DISTINCT ON (started.deployment) started.deployment, {RULES_MET_SQL.format("began")} AS holds
+    FROM carried started JOIN audit_event began ON began.stream = 'change-request/' || started.number
+        AND began.type = '{DEPLOYMENT_STARTED_EVENT}'
+        AND began.facts #>> '{{object,id}}' = started.deployment::text
+    ORDER BY started.deployment, began.stream_seq
+) b ON b.deployment = c.deployment
 """,
 )

@@ -38,12 +38,13 @@ REQUESTER_CHECK: Final = ControlCheck(
     title="No requester approved their own change",
     cases="deployed changes",
     source=_TABLES,
-    needs=("carried", "changes", "standing"),
+    needs=("carried", "changes", "standing", "approved_changes"),
     sql="""
-SELECT 'change-request' AS about, s.number::text AS id, s.label, s.at,
-    NOT bool_or(s.person_id = s.requested_by_id) AS holds,
+SELECT about, id, label, at, own.number IS NULL AS holds,
     'The requester also approved the change.' AS why, 1::bigint AS cases
-FROM standing s GROUP BY s.number, s.label, s.at
+FROM approved_changes c
+    FULL JOIN (SELECT DISTINCT number FROM standing WHERE person_id = requested_by_id) own
+        ON own.number = c.number
 """,
 )
 
@@ -56,35 +57,38 @@ CONTRIBUTOR_CHECK: Final = ControlCheck(
     title="No approver created the release, or wrote or registered its content",
     cases="deployed changes",
     source=(*_TABLES, "releases_contributor", "catalog_artifactversion", "catalog_identity"),
-    needs=("carried", "changes", "standing"),
+    needs=("carried", "changes", "standing", "approved_changes"),
     sql="""
 WITH names AS (
     SELECT id AS person_id, 'email' AS kind, lower(email) AS name, false AS linked
     FROM catalog_user WHERE email <> ''
     UNION SELECT user_id, kind, lower(value), true FROM catalog_identity
+), approved_versions AS MATERIALIZED (
+    SELECT s.number, s.person_id, v.authors, v.artifact_id, v.registered_by_id
+    FROM standing s JOIN releases_releaseitem i ON i.release_id = s.release_id
+        JOIN catalog_artifactversion v ON v.id = i.artifact_version_id
 ), authors AS (
-    SELECT DISTINCT c.number, author, n.kind, lower(n.name) AS name, n.rank
-    FROM changes c JOIN releases_releaseitem i ON i.release_id = c.release_id
-        JOIN catalog_artifactversion v ON v.id = i.artifact_version_id
-        CROSS JOIN LATERAL jsonb_array_elements(v.authors) author
+    SELECT DISTINCT ON (list.authors, author) list.authors, n.person_id
+    FROM (SELECT DISTINCT authors FROM approved_versions) list
+        CROSS JOIN LATERAL jsonb_array_elements(list.authors) author
         CROSS JOIN LATERAL (VALUES ('email', author ->> 'email', 1), ('scm_login', author ->> 'login', 2),
-            ('mlflow', author ->> 'mlflow', 3)) n (kind, name, rank)
-), makers AS (
-    SELECT c.number, k.person_id FROM changes c JOIN releases_contributor k ON k.change_request_id = c.number
-    UNION (SELECT DISTINCT ON (a.number, a.author) a.number, n.person_id
-        FROM authors a JOIN names n ON n.kind = a.kind AND n.name = a.name
-        ORDER BY a.number, a.author, a.rank, n.linked DESC)
-    UNION SELECT number, sealed_by_id FROM changes
-    UNION SELECT c.number, v.registered_by_id FROM changes c
-        JOIN releases_releaseitem i ON i.release_id = c.release_id
-        JOIN catalog_artifactversion v ON v.id = i.artifact_version_id
+            ('mlflow', author ->> 'mlflow', 3)) a (kind, name, rank)
+        JOIN names n ON n.kind = a.kind AND n.name = lower(a.name)
+    ORDER BY list.authors, author, a.rank, n.linked DESC
+), conflicts AS MATERIALIZED (
+    SELECT s.number FROM standing s
+        JOIN releases_contributor k ON k.change_request_id = s.number AND k.person_id = s.person_id
+    UNION SELECT s.number FROM standing s
+        JOIN releases_release r ON r.id = s.release_id AND r.sealed_by_id = s.person_id
+    UNION SELECT v.number FROM approved_versions v
+        JOIN authors a ON a.authors = v.authors AND a.person_id = v.person_id
+    UNION SELECT v.number FROM approved_versions v
         JOIN catalog_artifact a ON a.id = v.artifact_id AND a.kind = 'model'
+        WHERE v.registered_by_id = v.person_id
 )
-SELECT 'change-request' AS about, s.number::text AS id, s.label, s.at,
-    NOT bool_or(m.person_id IS NOT NULL) AS holds,
+SELECT about, id, label, at, conflicts.number IS NULL AS holds,
     'An approver also contributed to the change, for example as an author or the release creator.' AS why,
     1::bigint AS cases
-FROM standing s LEFT JOIN makers m ON m.number = s.number AND m.person_id = s.person_id
-GROUP BY s.number, s.label, s.at
+FROM approved_changes c FULL JOIN conflicts ON conflicts.number = c.number
 """,
 )

@@ -10,12 +10,13 @@ from assurance.controls.check import ControlCheck
 _TABLES: Final = ("deployments_deployment", "releases_changerequest", "releases_statement")
 
 _PRODUCTION_CHANGES: Final = """
-SELECT c.*, EXISTS (SELECT FROM standing s WHERE s.number = c.number) AS approved,
+SELECT c.about, c.key, c.label, c.at, c.kind,
+    EXISTS (SELECT FROM standing s WHERE s.number = c.number) AS approved,
     coalesce(st.document #> '{standard,result}' = 'true', false) AS standard,
     coalesce((st.document #>> '{policy,name}') || ' v' || (st.document #>> '{policy,version}'), '(none)')
         AS policy
 FROM changes c LEFT JOIN releases_statement st ON st.id = c.statement_id
-WHERE c.tier = 'production'
+WHERE c.is_production
 """
 
 SHARED_CTES: Final = {"production_changes": _PRODUCTION_CHANGES}

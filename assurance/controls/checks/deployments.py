@@ -22,18 +22,16 @@ from releases.states import GateVerdict
 
 # Editing the tier before or after a deployment must not take it out of the production checks.
 _DEPLOYMENTS_SQL: Final = f"""
-SELECT d.id AS deployment, d.state, d.started_at, d.finished_at, cr.number,
-    'change-request/' || cr.number AS stream, cr.kind, cr.release_id, cr.requested_by_id,
-    cr.policy_version_id, cr.statement_id, r.sealed_by_id, en.id AS environment_id,
-    CASE WHEN st.document #>> '{{environment,tier}}' = 'production'
-        THEN 'production' ELSE en.tier END AS tier,
+SELECT d.id AS deployment, d.state, d.started_at, cr.number, cr.kind, cr.release_id, cr.requested_by_id,
+    cr.policy_version_id, cr.statement_id,
+    en.tier = 'production' OR EXISTS (SELECT FROM releases_statement st
+        WHERE st.id = cr.statement_id
+            AND st.document #>> '{{environment,tier}}' = 'production') AS is_production,
     en.position, cr.project_id
 FROM deployments_deployment d
     JOIN releases_changerequest cr ON cr.number = d.change_request_id
-    JOIN releases_release r ON r.id = cr.release_id
     JOIN catalog_environment en ON en.id = d.environment_id
     JOIN catalog_project p ON p.id = cr.project_id
-    LEFT JOIN releases_statement st ON st.id = cr.statement_id
 WHERE {IN_PERIOD_SQL.format("d.started_at")} AND {IN_PROJECTS_SQL.format("p.slug")}
     AND {IN_ENVIRONMENT_SQL}
 """
@@ -45,15 +43,20 @@ FROM carried ORDER BY number, started_at
 """
 
 _VALID_APPROVALS_SQL: Final = f"""
-SELECT c.number, c.requested_by_id, c.sealed_by_id, c.label, c.at, a.person_id, a.given_at, a.roles
+SELECT c.number, c.requested_by_id, c.release_id, c.at, a.person_id, a.given_at, a.roles
 FROM changes c JOIN releases_approval a ON a.change_request_id = c.number
 WHERE {no_self_approval.VALID_APPROVAL_SQL.format("a")}
 """
 
+_APPROVED_CHANGES_SQL: Final = """
+SELECT about, key AS id, label, at, number FROM changes WHERE number IN (SELECT number FROM standing)
+"""
+
 _APPROVED_FIRST_SQL: Final = """
-SELECT 'change-request' AS about, s.number::text AS id, s.label, s.at, max(s.given_at) <= s.at AS holds,
+SELECT about, id, label, at, late.number IS NULL AS holds,
     'An approval was given after deployment started.' AS why, 1::bigint AS cases
-FROM standing s GROUP BY s.number, s.label, s.at
+FROM approved_changes c
+    FULL JOIN (SELECT DISTINCT number FROM standing WHERE given_at > at) late ON late.number = c.number
 """
 
 _PASSING_OUTCOMES: Final = ", ".join(
@@ -61,28 +64,43 @@ _PASSING_OUTCOMES: Final = ", ".join(
 )
 
 _GATES_PASSED_SQL: Final = f"""
-SELECT c.about, c.key AS id, c.label, c.at, bool_and(g.outcome IN ({_PASSING_OUTCOMES})) AS holds,
-    'A gate did not pass: ' || coalesce(min(g.name)
-        FILTER (WHERE g.outcome NOT IN ({_PASSING_OUTCOMES})), '') AS why, 1::bigint AS cases
-FROM changes c JOIN releases_gateresult g ON g.change_request_id = c.number
-GROUP BY c.about, c.key, c.label, c.at
+SELECT c.about, c.key AS id, c.label, c.at, failed.gate IS NULL AS holds,
+    'A gate did not pass: ' || coalesce(failed.gate, '') AS why, 1::bigint AS cases
+FROM (
+    SELECT * FROM changes WHERE EXISTS (SELECT FROM releases_gateresult g WHERE g.change_request_id = number)
+) c FULL JOIN (
+    SELECT g.change_request_id AS number, min(g.name) AS gate FROM releases_gateresult g
+    WHERE g.outcome NOT IN ({_PASSING_OUTCOMES}) AND g.change_request_id IN (SELECT number FROM changes)
+    GROUP BY g.change_request_id
+) failed ON failed.number = c.number
 """
 
+# Looking up the other labels of a digest is slow, so only versions without their own evidence need it.
 _HAS_EVIDENCE_SQL: Final = f"""
-SELECT c.about, c.key AS id, c.label, c.at, bool_and(e.found) AS holds,
-    'No evidence was uploaded for ' || coalesce(min(a.name) FILTER (WHERE NOT e.found), '') AS why,
-    1::bigint AS cases
-FROM changes c
-    JOIN releases_releaseitem i ON i.release_id = c.release_id
-    JOIN catalog_artifactversion v ON v.id = i.artifact_version_id
-    JOIN catalog_artifact a ON a.id = v.artifact_id
-    CROSS JOIN LATERAL (SELECT EXISTS (SELECT FROM releases_evidence r
-        WHERE (r.artifact_version_id = ANY ({build_labels_sql("v.id")}) OR r.release_id = c.release_id)
-            AND r.added_at <= c.at)) e (found)
-WHERE c.tier = 'production' OR EXISTS (
-    SELECT FROM releases_gateresult g WHERE g.change_request_id = c.number
-        AND g.name <> '{KNOWN_AUTHORS_GATE}')
-GROUP BY c.about, c.key, c.label, c.at
+WITH gated AS MATERIALIZED (
+    SELECT c.about, c.key, c.label, c.at, c.number, c.release_id FROM changes c
+    WHERE EXISTS (SELECT FROM releases_releaseitem i WHERE i.release_id = c.release_id)
+        AND (c.is_production OR EXISTS (SELECT FROM releases_gateresult g
+            WHERE g.change_request_id = c.number AND g.name <> '{KNOWN_AUTHORS_GATE}'))
+), unmatched AS MATERIALIZED (
+    SELECT c.number, c.at, i.artifact_version_id
+    FROM gated c JOIN releases_releaseitem i ON i.release_id = c.release_id
+    WHERE NOT EXISTS (SELECT FROM releases_evidence r
+            WHERE r.artifact_version_id = i.artifact_version_id AND r.added_at <= c.at)
+        AND NOT EXISTS (SELECT FROM releases_evidence r
+            WHERE r.release_id = c.release_id AND r.added_at <= c.at)
+), missing AS MATERIALIZED (
+    SELECT u.number, min(a.name) AS artifact
+    FROM unmatched u
+        JOIN catalog_artifactversion v ON v.id = u.artifact_version_id
+        JOIN catalog_artifact a ON a.id = v.artifact_id
+    WHERE NOT EXISTS (SELECT FROM releases_evidence r
+        WHERE r.artifact_version_id = ANY ({build_labels_sql("v.id")}) AND r.added_at <= u.at)
+    GROUP BY u.number
+)
+SELECT c.about, c.key AS id, c.label, c.at, m.artifact IS NULL AS holds,
+    'No evidence was uploaded for ' || coalesce(m.artifact, '') AS why, 1::bigint AS cases
+FROM gated c FULL JOIN missing m ON m.number = c.number
 """
 
 _HAS_STATEMENT_SQL: Final = """
@@ -100,12 +118,12 @@ SELECT c.about, c.key AS id, c.label, c.at,
         WHERE cr.release_id = c.release_id AND en.project_id = c.project_id
             AND en.position < c.position AND d.state = 'succeeded' AND d.finished_at <= c.at) AS holds,
     'The release was not deployed to an earlier environment first.' AS why, 1::bigint AS cases
-FROM changes c WHERE c.tier = 'production' AND c.kind = 'promotion'
+FROM changes c WHERE c.is_production AND c.kind = 'promotion'
 """
 
 _OUTCOME_RECORDED_SQL: Final = """
 SELECT 'change-request' AS about, c.number::text AS id, 'CR-' || c.number AS label, c.started_at AS at,
-    EXISTS (SELECT FROM audit_event e WHERE e.stream = c.stream
+    EXISTS (SELECT FROM audit_event e WHERE e.stream = 'change-request/' || c.number
         AND e.type IN (
             'releases.deployed', 'releases.failed', 'releases.errored', 'releases.aborted_by_freeze'
         )) AS holds,
@@ -137,7 +155,7 @@ FROM changes c
     JOIN releases_releaseitem i ON i.release_id = c.release_id
     JOIN catalog_artifactversion v ON v.id = i.artifact_version_id
     JOIN catalog_artifact a ON a.id = v.artifact_id
-WHERE a.kind = 'model' AND c.tier = 'production'
+WHERE a.kind = 'model' AND c.is_production
 """
 
 _MODEL_VALIDATED_SQL: Final = """
@@ -188,6 +206,7 @@ SOURCE: Final = ControlCheckGroup(
         "carried": _DEPLOYMENTS_SQL,
         "changes": _CHANGES_SQL,
         "standing": _VALID_APPROVALS_SQL,
+        "approved_changes": _APPROVED_CHANGES_SQL,
         "models": _MODELS_SQL,
         **production_approved.SHARED_CTES,
     },
@@ -201,7 +220,7 @@ SOURCE: Final = ControlCheckGroup(
             cases="deployed changes",
             source=(*_TABLES, "releases_approval"),
             sql=_APPROVED_FIRST_SQL,
-            needs=("carried", "changes", "standing"),
+            needs=("carried", "changes", "standing", "approved_changes"),
         ),
         no_self_approval.REQUESTER_CHECK,
         no_self_approval.CONTRIBUTOR_CHECK,

@@ -5,29 +5,30 @@ from typing import Final
 from assurance.controls.check import ControlCheck, ControlCheckGroup
 
 IN_PERIOD_SQL: Final = (
-    "{0} >= coalesce(%(since)s::timestamptz, '-infinity')"
-    " AND {0} < coalesce(%(until)s::timestamptz, 'infinity')"
+    "{0} IS NOT NULL AND (%(since)s::timestamptz IS NULL OR {0} >= %(since)s::timestamptz)"
+    " AND (%(until)s::timestamptz IS NULL OR {0} < %(until)s::timestamptz)"
 )
-"""SQL condition for the period. Format it with a timestamp column."""
+"""SQL condition for the period. Format it with a timestamp column. The planner drops open bounds."""
 
 IN_PROJECTS_SQL: Final = "(%(projects)s::text[] IS NULL OR {0} = ANY(%(projects)s::text[]))"
 """SQL condition for the projects. Format it with a slug column."""
 
 _SEALED_SQL: Final = f"""
+WITH pending AS MATERIALIZED (
+    SELECT e.id, e.type, e.recorded_at FROM audit_pending w JOIN audit_event e ON e.id = w.event_id
+    WHERE {IN_PROJECTS_SQL.format("e.project")} AND {IN_PERIOD_SQL.format("e.recorded_at")}
+)
 SELECT 'log' AS about, '' AS id, 'Sealed entries' AS label, NULL::timestamptz AS at,
     true AS holds, '' AS why,
     (SELECT count(*) FROM audit_event e
         WHERE {IN_PROJECTS_SQL.format("e.project")} AND {IN_PERIOD_SQL.format("e.recorded_at")})
-    - (SELECT count(*) FROM audit_pending w JOIN audit_event e ON e.id = w.event_id
-        WHERE {IN_PROJECTS_SQL.format("e.project")} AND {IN_PERIOD_SQL.format("e.recorded_at")})
+    - (SELECT count(*) FROM pending)
     - (SELECT count(*) FROM audit_refusedentry r JOIN audit_event e ON e.id = r.event_id
         WHERE {IN_PROJECTS_SQL.format("e.project")} AND {IN_PERIOD_SQL.format("e.recorded_at")}) AS cases
 UNION ALL
 SELECT 'event', e.id::text, e.type, e.recorded_at, false,
     'The event is not sealed yet because the sequencer is behind.', 1
-FROM audit_pending w JOIN audit_event e ON e.id = w.event_id
-WHERE e.recorded_at < clock_timestamp() - interval '1 minute'
-    AND {IN_PROJECTS_SQL.format("e.project")} AND {IN_PERIOD_SQL.format("e.recorded_at")}
+FROM pending e WHERE e.recorded_at < (SELECT clock_timestamp() - interval '1 minute')
 UNION ALL
 SELECT 'event', e.id::text, e.type, e.recorded_at, false, 'The sequencer rejected the event. ' || r.reason, 1
 FROM audit_refusedentry r JOIN audit_event e ON e.id = r.event_id
@@ -76,12 +77,13 @@ SELECT 'log' AS about, '' AS id, a.sentence AS label, a.raised_at AS at, a.lifte
 FROM audit_alarm a WHERE {IN_PERIOD_SQL.format("a.raised_at")}
 """
 
+# The outcome is compared as JSON, so that the index audit_by_bad_outcome applies.
 _DENIALS_SQL: Final = f"""
 SELECT 'event' AS about, e.id::text AS id, e.type AS label, e.recorded_at AS at,
     e.actor <> '' AND e.facts ? 'source' AS holds,
     'The event has no actor or no source.' AS why, 1::bigint AS cases
 FROM audit_event e
-WHERE e.facts ->> 'outcome' IN ('failure', 'denied', 'error')
+WHERE e.facts -> 'outcome' IN ('"failure"', '"denied"', '"error"')
     AND {IN_PROJECTS_SQL.format("e.project")} AND {IN_PERIOD_SQL.format("e.recorded_at")}
 """
 

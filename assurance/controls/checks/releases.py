@@ -73,7 +73,7 @@ WHERE en.tier = 'production' AND NOT en.protected AND en.retired_at IS NULL AND 
 
 _APPROVALS_SQL: Final = f"""
 SELECT a.id, a.change_request_id AS number, a.given_at, a.person_name, a.decision, u.pseudonym, u.kind,
-    st.digest, 'change-request/' || a.change_request_id AS stream
+    st.digest
 FROM releases_approval a
     JOIN releases_changerequest cr ON cr.number = a.change_request_id
     JOIN releases_statement st ON st.id = a.statement_id
@@ -87,7 +87,8 @@ WHERE {IN_PERIOD_SQL.format("a.given_at")} AND {IN_PROJECTS_SQL.format("p.slug")
 _APPROVAL_RECORDED_SQL: Final = """
 SELECT 'change-request' AS about, s.number::text AS id, 'CR-' || s.number AS label, s.given_at AS at,
     s.person_name <> '' AND EXISTS (SELECT FROM audit_event e
-        WHERE e.stream = s.stream AND e.type IN ('releases.approved', 'releases.rejected')
+        WHERE e.stream = 'change-request/' || s.number
+            AND e.type IN ('releases.approved', 'releases.rejected')
             AND e.facts #>> '{data,approval}' = s.id::text
             AND e.facts #>> '{data,statement_digest}' = s.digest
             AND e.actor = s.pseudonym) AS holds,
