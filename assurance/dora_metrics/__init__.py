@@ -1,1 +1,1 @@
-"""DORA metrics and a breakdown of waiting time."""
+"""DORA metrics, their trends and a breakdown of waiting time."""

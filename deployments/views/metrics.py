@@ -6,7 +6,7 @@ from django.http import Http404
 from django.utils import timezone
 
 from catalog.views.projects import BaseEnvironmentPage
-from deployments.metrics.charts import CHART_HEIGHT, CHART_WIDTH, build_charts
+from deployments.metrics.charts import build_charts
 from deployments.metrics.series import get_deployed_periods, get_metric_series
 
 
@@ -28,6 +28,4 @@ class MetricHistoryPage(BaseEnvironmentPage):
             "charts": build_charts(
                 get_metric_series(self.environment, periods), periods, timezone.now()
             ),
-            "width": CHART_WIDTH,
-            "height": CHART_HEIGHT,
         }

@@ -41,7 +41,7 @@ def test_dora_metrics_are_computed(delivered):
     assert vera.get(PATH, {"tier": "production"}).json()["all"]["deployments"] == 0
     browser = Client()
     browser.force_login(factories.person("vera"))
-    assert "50 %" in browser.get("/delivery/").content.decode()
+    assert ">50%<" in browser.get("/delivery/?tier=").content.decode()
     metrics = Client().get("/metrics").content.decode()
     assert 'gatehouse_deployments{state="succeeded"} 3' in metrics
 
@@ -56,8 +56,8 @@ def test_team_filter_selects_projects_where_team_has_a_role(delivered, client):
         assert (
             create_api_client(admin).get(PATH, params).json()["all"]["deployments"] == deployments
         )
-        rows = client.get("/delivery/", params).context["of_projects"]
-        assert [row["failures"] for _, row in rows] == (["50 %"] if deployments else [])
+        rows = client.get("/delivery/", {**params, "tier": ""}).context["of_projects"]
+        assert [cells[2][0] for _, cells in rows] == (["50%"] if deployments else [])
     assert create_api_client(admin).get(PATH, {"team": "nobody"}).status_code == 404
 
 
@@ -68,7 +68,13 @@ def test_inaccessible_projects_are_not_counted(delivered):
 
 
 @pytest.mark.parametrize(
-    "params", [{"from": "yesterday"}, {"tier": "moon"}, {"from": "2030-01-01", "to": "2029-01-01"}]
+    "params",
+    [
+        {"from": "yesterday"},
+        {"tier": "moon"},
+        {"from": "2030-01-01", "to": "2029-01-01"},
+        {"to": "0001-01-02"},
+    ],
 )
 def test_invalid_filter_is_rejected(db, params):
     assert create_api_client(factories.admin()).get(PATH, params).status_code == 400

@@ -1,5 +1,8 @@
 """Metrics of a deployed version, from CI before deployment and from monitors afterward."""
 
+import html
+import json
+import re
 from datetime import timedelta
 
 import pytest
@@ -55,7 +58,10 @@ def test_page_and_api_show_same_series(world, two_versions, client):
     client.force_login(world.tom)
     path = f"projects/payments/environments/staging/metrics/{API}/"
     page = client.get(f"/{path}").content.decode()
-    assert page.count("gh-course-mark") == 2
+    [chart] = re.findall(r'data-chart="([^"]+)"', page)
+    chart = json.loads(html.unescape(chart))
+    assert [marker["label"] for marker in chart["markers"]] == [v.version for v in two_versions]
+    assert [point["value"] for point in chart["points"]] == [0.80, 0.78, 0.83]
     assert "0.83 now, range 0.78 to 0.83" in " ".join(page.split())
     data = client.get(f"/api/v1/{path}").json()
     assert [point["value"] for point in data["metrics"][0]["points"]] == [0.80, 0.78, 0.83]

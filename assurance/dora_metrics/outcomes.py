@@ -1,0 +1,136 @@
+"""Classify finished deployments. Every DORA metric and its drill-down is derived from these rows.
+
+A deployment fails if it ends as failed or errored, is rolled back, or is fixed by an emergency
+change. It counts once, even if several of these apply.
+"""
+
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Final
+
+from assurance.dora_metrics.scope import IN_SCOPE_SQL, ReportScope
+from common.db.raw_sql import fetch_rows
+
+MAX_FIX_CANDIDATES: Final = 20
+"""An emergency change is matched against this many earlier deployments of its environment."""
+
+# A fix belongs to the latest earlier deployment, preferably one of the same artifact. Failed attempts
+# at a fix and earlier fixes for the same incident are skipped, so that an incident has one cause.
+# A rollback of a successful deployment needs no matching, because it changes that request's state.
+_FIXES_SQL: Final = f"""
+SELECT DISTINCT ON (cause.id) cause.id AS deployment, d.finished_at, cr.number, cr.incident
+FROM deployments_deployment d
+    JOIN releases_changerequest cr ON cr.number = d.change_request_id
+    JOIN catalog_environment en ON en.id = d.environment_id
+    CROSS JOIN LATERAL (
+        SELECT * FROM (
+            SELECT earlier.id, earlier.state, request.release_id
+            FROM deployments_deployment earlier
+                JOIN releases_changerequest request ON request.number = earlier.change_request_id
+            WHERE earlier.environment_id = d.environment_id AND earlier.id < d.id
+                AND (request.kind = 'promotion' OR earlier.state = 'succeeded')
+                AND NOT (request.kind = 'emergency' AND cr.incident <> '' AND request.incident = cr.incident)
+            ORDER BY earlier.id DESC LIMIT {MAX_FIX_CANDIDATES}
+        ) candidate
+        ORDER BY EXISTS (
+            SELECT FROM releases_releaseitem i
+                JOIN catalog_artifactversion v ON v.id = i.artifact_version_id
+            WHERE i.release_id IN (candidate.release_id, cr.release_id)
+            GROUP BY v.artifact_id HAVING count(DISTINCT i.release_id) = 2
+        ) OR candidate.release_id = cr.release_id DESC, candidate.id DESC LIMIT 1
+    ) cause
+WHERE d.state = 'succeeded' AND d.finished_at >= %(start)s AND cr.kind <> 'promotion' AND {IN_SCOPE_SQL}
+    AND (cr.kind = 'emergency' OR cause.state <> 'succeeded')
+ORDER BY cause.id, cr.kind = 'rollback' DESC, d.id DESC
+"""  # noqa: S608 -- interpolates only constants
+
+OUTCOMES_SQL: Final = f"""
+WITH fixes AS MATERIALIZED ({_FIXES_SQL})
+SELECT d.id, d.finished_at, d.environment_id, cr.number, cr.project_id, cr.release_id, cr.kind,
+    content.has_model, d.state = 'succeeded' AS succeeded,
+    CASE WHEN d.state <> 'succeeded' THEN d.state
+        WHEN cr.state = 'rolled_back' THEN 'rolled_back'
+        WHEN fix.number IS NOT NULL THEN 'emergency_fix'
+        ELSE 'succeeded' END AS outcome,
+    CASE WHEN d.state = 'succeeded' THEN date_part('epoch', d.finished_at - content.built_at) END AS lead,
+    date_part('epoch', CASE WHEN cr.state = 'rolled_back' AND d.state = 'succeeded'
+        THEN cr.state_since - cr.deployed_at ELSE fix.finished_at - d.finished_at END) AS restore,
+    fix.number AS fixed_by, fix.incident
+FROM deployments_deployment d
+    JOIN releases_changerequest cr ON cr.number = d.change_request_id
+    JOIN catalog_environment en ON en.id = d.environment_id
+    LEFT JOIN fixes fix ON fix.deployment = d.id AND cr.state <> 'rolled_back'
+    CROSS JOIN LATERAL (
+        SELECT max(v.registered_at) AS built_at, coalesce(bool_or(a.kind = 'model'), false) AS has_model
+        FROM releases_releaseitem i
+            JOIN catalog_artifactversion v ON v.id = i.artifact_version_id
+            JOIN catalog_artifact a ON a.id = v.artifact_id
+        WHERE i.release_id = cr.release_id
+    ) content
+WHERE d.finished_at >= %(start)s AND d.finished_at < %(end)s AND {IN_SCOPE_SQL}
+"""  # noqa: S608 -- interpolates only constants
+"""One row per deployment that finished in the period, including rollbacks."""
+
+SELECTIONS: Final = {
+    "all": "true",
+    "successful": "succeeded",
+    "failures": "outcome <> 'succeeded'",
+    "restored": "restore IS NOT NULL",
+}
+"""SQL conditions for the deployments behind each metric."""
+
+_LIST_SQL: Final = """
+SELECT count(*) OVER (), o.number, o.finished_at, p.slug, p.name, en.name, r.version, o.kind, o.outcome,
+    o.lead, o.restore, o.fixed_by, coalesce(o.incident, '')
+FROM ({outcomes}) o
+    JOIN catalog_project p ON p.id = o.project_id
+    JOIN catalog_environment en ON en.id = o.environment_id
+    JOIN releases_release r ON r.id = o.release_id
+WHERE o.kind <> 'rollback' AND {selection} AND (%(models)s::boolean IS NULL OR o.has_model = %(models)s)
+ORDER BY o.finished_at DESC, o.id DESC LIMIT %(limit)s::bigint OFFSET %(offset)s::bigint
+"""
+
+
+@dataclass(frozen=True)
+class DeploymentOutcome:
+    """A deployment's contribution to the metrics.
+
+    Attributes:
+        outcome: ``succeeded``, ``failed``, ``errored``, ``rolled_back`` or ``emergency_fix``.
+        fixed_by: The number of the change request that fixed it.
+        incident: The incident that this fix names.
+    """
+
+    number: int
+    finished_at: datetime
+    project: str
+    project_name: str
+    environment: str
+    release: str
+    kind: str
+    outcome: str
+    lead_seconds: float | None
+    restore_seconds: float | None
+    fixed_by: int | None
+    incident: str
+
+
+def list_outcomes(
+    scope: ReportScope,
+    selection: str = "all",
+    *,
+    models: bool | None = None,
+    limit: int | None = None,
+    offset: int = 0,
+) -> tuple[int, list[DeploymentOutcome]]:
+    """Return the number of matching deployments and a slice of them, newest first. Runs one query.
+
+    Args:
+        selection: A key of ``SELECTIONS``.
+        models: Whether to list only releases with models (True) or without (False).
+    """
+    rows = fetch_rows(
+        _LIST_SQL.format(outcomes=OUTCOMES_SQL, selection=SELECTIONS[selection]),
+        {**scope.parameters, "models": models, "limit": limit, "offset": offset},
+    )
+    return (rows[0][0] if rows else 0), [DeploymentOutcome(*row[1:]) for row in rows]

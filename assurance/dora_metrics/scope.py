@@ -1,0 +1,68 @@
+"""The projects, tier and period that a report covers."""
+
+import math
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from datetime import UTC, datetime, timedelta
+from typing import Any, Final
+
+MAX_DAILY_BUCKETS: Final = 45
+MAX_WEEKLY_BUCKETS: Final = 60
+EARLIEST_START: Final = datetime(1, 1, 3, tzinfo=UTC)
+"""The earliest time that every time zone can represent."""
+
+IN_SCOPE_SQL: Final = (
+    "cr.project_id = ANY(%(projects)s::bigint[]) AND (%(tier)s::text IS NULL OR en.tier = %(tier)s)"
+)
+"""SQL condition on ``releases_changerequest cr`` and ``catalog_environment en``."""
+
+
+@dataclass(frozen=True)
+class ReportScope:
+    """The records that a report covers.
+
+    Attributes:
+        projects: The IDs of projects that the user can view.
+        end: The end of the period, exclusive.
+        tier: An environment tier, or None for all.
+    """
+
+    projects: Sequence[int]
+    start: datetime
+    end: datetime
+    tier: str | None = None
+
+    @property
+    def days(self) -> float:
+        return (self.end - self.start) / timedelta(days=1)
+
+    @property
+    def previous(self) -> "ReportScope":
+        """The period of the same length that ends where this one starts."""
+        length = min(self.end - self.start, max(self.start - EARLIEST_START, timedelta(0)))
+        return replace(self, start=self.start - length, end=self.start)
+
+    @property
+    def bucket_days(self) -> int:
+        """The length of a trend bucket: a day, or whole weeks for a long period."""
+        if self.days <= MAX_DAILY_BUCKETS:
+            return 1
+        return 7 * math.ceil(self.days / 7 / MAX_WEEKLY_BUCKETS)
+
+    @property
+    def buckets(self) -> list["ReportScope"]:
+        """The trend buckets, oldest first. Only the oldest can be shorter than the others."""
+        step = timedelta(days=self.bucket_days)
+        count = math.ceil((self.end - self.start) / step)
+        edges = [self.start, *(self.end - step * back for back in reversed(range(count)))]
+        return [replace(self, start=edges[n], end=edges[n + 1]) for n in range(count)]
+
+    @property
+    def parameters(self) -> dict[str, Any]:
+        """The SQL parameters."""
+        return {
+            "projects": list(self.projects),
+            "start": self.start,
+            "end": self.end,
+            "tier": self.tier,
+        }
