@@ -6,7 +6,8 @@ from assurance.access import pages as access
 from assurance.controls import pages as controls
 from assurance.converters import ExportFormatConverter, StreamConverter
 from assurance.destinations import pages as streaming
-from assurance.dora_metrics.pages import DoraMetricsPage
+from assurance.dora_metrics.exports import DeploymentsCsvExport, MetricsCsvExport
+from assurance.dora_metrics.pages import DeploymentListPage, DoraMetricsPage
 from assurance.exports import page as export_page
 from assurance.integrity import pages as health
 from assurance.log import pages as views
@@ -54,6 +55,13 @@ urlpatterns: list[URLPattern | URLResolver] = [
     ),
     path("audit/at/", moment.PointInTimeSelectPage.as_view(), name="moments"),
     path("delivery/", DoraMetricsPage.as_view(), name="delivery"),
+    path("delivery/export.csv", MetricsCsvExport.as_view(), name="delivery-export"),
+    path("delivery/deployments/", DeploymentListPage.as_view(), name="delivery-deployments"),
+    path(
+        "delivery/deployments/export.csv",
+        DeploymentsCsvExport.as_view(),
+        name="delivery-deployments-export",
+    ),
     path("audit/", views.event_list, name="events"),
     path("audit/health/", health.log_integrity, name="health"),
     path("audit/health/verify/", health.start_verification, name="verify"),

@@ -93,6 +93,7 @@ HELP_TOPICS: Final = {
     "audit:compliance": "guides/compliance",
     "audit:control": "guides/compliance",
     "audit:delivery": "guides/dora-metrics",
+    "audit:delivery-deployments": "guides/dora-metrics",
     "audit:destination": "integrations/siem",
     "audit:health": "guides/verifying-the-log",
     "audit:moment": "guides/audit-log#point-in-time-view",

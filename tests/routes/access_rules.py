@@ -515,6 +515,9 @@ data/
 inventory/
 inventory/export.csv
 delivery/
+delivery/deployments/
+delivery/deployments/export.csv
+delivery/export.csv
 findings/
 findings/export.csv
 help/
