@@ -69,6 +69,7 @@ MAIN_MENU: Final = (
         "git-pull-request",
         tabs=(
             MenuEntry("portal:changes", "Change requests"),
+            MenuEntry("deployments:trains", "Release trains"),
             MenuEntry("releases:waivers", "Waivers"),
             MenuEntry("catalog:config-changes", "Configuration changes"),
         ),

@@ -18,6 +18,7 @@ from portal.api.pagination import DEFAULT_PAGE_SIZE, MAX_PAGE_SIZE, CursorPagina
 from portal.dashboard.forms import DashboardFilterForm
 from portal.dashboard.grid import MAX_PENDING_CHANGES, Cell, Row, load_rows
 from portal.dashboard.selection import ProjectKind, ProjectSummary, select_projects
+from portal.dashboard.trains import load_active_trains
 
 
 class DashboardArtifact(serializers.Serializer[Any]):
@@ -45,6 +46,7 @@ class DashboardChange(serializers.Serializer[Any]):
     state = serializers.CharField()
     kind = serializers.CharField()
     release = serializers.CharField()
+    train = serializers.IntegerField(allow_null=True, help_text="The ID of its release train.")
 
 
 class DashboardPromotion(serializers.Serializer[Any]):
@@ -95,6 +97,16 @@ class DashboardTotals(serializers.Serializer[Any]):
     pending_changes = serializers.IntegerField()
 
 
+class DashboardTrain(serializers.Serializer[Any]):
+    """An unfinished release train with a member in a matching project."""
+
+    id = serializers.IntegerField()
+    name = serializers.CharField()
+    state = serializers.CharField()
+    stages = serializers.IntegerField()
+    passed_stages = serializers.IntegerField()
+
+
 class Dashboard(serializers.Serializer[Any]):
     """One page of the grid."""
 
@@ -102,6 +114,7 @@ class Dashboard(serializers.Serializer[Any]):
     previous = serializers.URLField(allow_null=True)
     results = DashboardProject(many=True)
     totals = DashboardTotals()
+    trains = DashboardTrain(many=True)
 
 
 class DashboardView(BaseApiView):
@@ -131,12 +144,17 @@ class DashboardView(BaseApiView):
         """Returns the state of each environment of your active projects, newest project first."""
         form = DashboardFilterForm(request.query_params)
         if not form.is_valid():
-            raise ValidationError({name: list(errors) for name, errors in form.errors.items()})
+            raise ValidationError(
+                {name: list(map(str, errors)) for name, errors in form.errors.items()}
+            )
         selection = select_projects(self.caller, form.get_filter())
         paginator = CursorPagination()
         projects = paginator.paginate_fetched(partial(_fetch_page, selection.projects), request)
         results = [_serialize_row(row) for row in load_rows(projects, self.caller)]
-        return Response({**paginator.page(results), "totals": asdict(selection.totals)})
+        trains = DashboardTrain(load_active_trains(selection.projects), many=True).data
+        return Response(
+            {**paginator.page(results), "totals": asdict(selection.totals), "trains": trains}
+        )
 
 
 def _fetch_page(

@@ -30,7 +30,13 @@ _PENDING_CHANGES: Final = JSONObject(
         _PENDING.alias(is_started=Q(state__in=STARTED_STATES))
         .order_by("-is_started", "-number")
         .values(
-            json=JSONObject(number="number", state="state", kind="kind", release="release__version")
+            json=JSONObject(
+                number="number",
+                state="state",
+                kind="kind",
+                release="release__version",
+                train="train_member__train",
+            )
         )[:MAX_PENDING_CHANGES]
     ),
     releases=ArraySubquery(_PENDING.order_by().values("release")),
@@ -45,6 +51,7 @@ class PendingChange:
     state: str
     kind: str
     release: str
+    train: int | None
 
 
 @dataclass(frozen=True)

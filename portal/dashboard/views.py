@@ -16,6 +16,7 @@ from portal.dashboard.forms import DashboardPageForm
 from portal.dashboard.grid import load_rows
 from portal.dashboard.layout import build_columns, build_groups, order_by_team
 from portal.dashboard.selection import select_projects
+from portal.dashboard.trains import load_active_trains
 
 PAGE_SIZE: Final = 50
 
@@ -39,6 +40,7 @@ class DashboardPage(Page):
         columns = build_columns(rows)
         content = {
             "totals": selection.totals,
+            "trains": load_active_trains(selection.projects),
             "columns": columns,
             "groups": build_groups(rows, columns, by_team=by_team),
             "shown": len(rows),

@@ -15,6 +15,8 @@ from catalog.actions.grant_membership import grant_membership
 from catalog.models import Environment, Project, Role
 from deployments.findings.transitions import close_finding, open_finding
 from deployments.models import Deployment, DeploymentStep
+from deployments.trains.actions.create_train import StageSpec, create_train
+from deployments.trains.models import ReleaseTrain
 from models_registry.models import Finding
 from portal.dashboard.layout import format_age
 from portal.dashboard.views import PAGE_SIZE
@@ -182,6 +184,22 @@ def test_promotion_reaches_every_region_but_does_not_skip_a_tier(world):
     assert get_cells(world.priya)["us-east"]["promotion"]["source_environment"] == "staging"
     create_environment(world.project, name="qa", tier="testing", position=9, by=admin)
     assert get_cells(world.priya)["qa"]["promotion"] is None
+
+
+def test_active_trains_are_listed_and_mark_their_members(world, as_):
+    release = world.release()
+    requests = [world.request(release, target) for target in (world.staging, world.production)]
+    stages = [StageSpec(change_requests=[request.number]) for request in requests]
+    train = create_train(name="Spring", stages=stages, by=world.priya)
+    assert get_grid(world.vera)["trains"] == [
+        {"id": train.pk, "name": "Spring", "state": "running", "stages": 2, "passed_stages": 0}
+    ]
+    assert get_cells(world.vera)["staging"]["pending_changes"][0]["train"] == train.pk
+    page = as_("vera").get("/dashboard/").content.decode()
+    assert page.count(f'href="{train.get_absolute_url()}"') == 3
+    assert get_grid(factories.person("olga"))["trains"] == []
+    ReleaseTrain.objects.update(state="canceled")
+    assert get_grid(world.vera)["trains"] == []
 
 
 def test_filters_and_grouping(world, as_):

@@ -111,7 +111,7 @@ def test_navigation_marks_the_current_page_and_markers_are_hidden(world, as_):
 @pytest.mark.django_db
 def test_help_pages_keep_the_main_and_account_menus(world, as_):
     html = as_("tom").get("/help/").content.decode()
-    assert 'href="/projects/"' in html
+    assert 'href="/dashboard/"' in html
     assert 'action="/accounts/logout/"' in html
 
 
