@@ -19,7 +19,8 @@ from portal.search.terms import Condition, Parameters, Terms
 _SCANNED_ROWS_PER_RESULT: Final = 40
 _MIN_SCANNED_ROWS: Final = 400
 
-# IS TRUE and OFFSET 0 fix the order of evaluation, so that checking stops at the limit.
+# IS TRUE and OFFSET 0 fix the order of evaluation, so that checking stops at the limit, and
+# PostgreSQL never reads a whole table in result order to find a rare word.
 _SCAN_SQL: Final = """(
     WITH scanned AS MATERIALIZED (
         SELECT t.* FROM {table} t {joins} WHERE {in_projects} ORDER BY {order} LIMIT {size}
@@ -31,7 +32,7 @@ _SCANNED_KEYS_SQL: Final = """ARRAY(
 )"""
 _INDEXED_KEYS_SQL: Final = """(
     SELECT {key} FROM (
-        SELECT t.*, {score} AS score FROM {table} t WHERE {candidates}
+        SELECT t.*, {score} AS score FROM (SELECT * FROM {table} t WHERE {candidates} OFFSET 0) t
         ORDER BY score DESC, {order} OFFSET 0
     ) t WHERE (
         EXISTS (SELECT FROM (SELECT) one {joins} WHERE {in_projects} OFFSET 0)

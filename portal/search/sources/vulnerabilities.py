@@ -8,7 +8,7 @@ from django.urls import reverse
 from portal.search.reports import build_is_listed_sql
 from portal.search.source import ProjectFilter, Result, Row, SearchSource, build_excerpt
 from portal.search.terms import Condition, Terms, all_of, escape_like
-from portal.search.words import Word
+from portal.search.words import TRIGRAM_LENGTH, Word, split_parts
 
 
 class Vulnerabilities(SearchSource):
@@ -23,9 +23,9 @@ class Vulnerabilities(SearchSource):
     def build_conditions(self, terms: Terms) -> Iterator[Condition]:
         # No typo tolerance: a similar ID is a different vulnerability.
         upper = [word.text.upper() for word in terms.words]
-        yield Condition(
-            all_of(f"t.name LIKE {terms.bind(f'%{escape_like(text)}%')}" for text in upper)
-        )
+        if max(map(len, split_parts(terms.text))) >= TRIGRAM_LENGTH:
+            patterns = (terms.bind(f"%{escape_like(text)}%") for text in upper)
+            yield Condition(all_of(f"t.name LIKE {pattern}" for pattern in patterns))
         yield Condition(f"t.identifiers @> {terms.bind(upper)}::text[]")
 
     def build_access_condition(self, in_projects: ProjectFilter) -> str:

@@ -8,6 +8,7 @@ from django.db import transaction
 from audit.recording.record import record
 from catalog.models import get_system_user
 from deployments.audit_events import DeploymentEvent
+from deployments.trains.actions.create_train import StageSpec, create_train
 from integrations.notifications.actions.subscribe import subscribe
 from integrations.tickets.models import DecidingSystem, Ticket
 from models_registry.actions.create_registry import RegistrySpec, create_registry
@@ -56,7 +57,10 @@ def make_company() -> World:
         incident="https://status.example.com/incidents/INC-42",
         reason="Checkout retries exhaust the DB connection pool.",
     )
-    world.request(ticket="PAY-1207", reason="Upgrade log4j in payments production, see INC-420.")
+    second = world.request(
+        ticket="PAY-1207", reason="Upgrade log4j in payments production, see INC-420."
+    )
+    create_train(name="Autumn launch", stages=[StageSpec(change_requests=[second.pk])], by=admin)
     subscription = subscribe(
         channel="email", address="cab@example.com", events=["finding"], project=project, by=admin
     )

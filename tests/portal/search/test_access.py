@@ -35,6 +35,7 @@ def test_member_of_another_project_finds_only_that_project(more_projects, world)
     add_empty_projects(outsider, more_projects)
     hits = [hit for text, *_ in EVERYDAY_QUERIES for hit in search(text, outsider).hits]
     assert {hit.result.project for hit in hits} == {"payments-eu"}
+    assert not search("autumn", outsider).matching
     for text in OTHER_PROJECT_QUERIES:
         assert search(text, outsider).hits, text
         assert not search(text, world.vera).matching, text
