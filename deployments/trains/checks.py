@@ -16,7 +16,7 @@ from deployments.findings.kinds.gate_regression import KIND as GATE_REGRESSION
 from deployments.findings.kinds.unbound_workload import KIND as UNBOUND_WORKLOAD
 from deployments.live_state.deployed_versions import get_deployed_states
 from deployments.models import Snapshot
-from deployments.status.live_status import get_live_status, with_live_status
+from deployments.status.live_status import NOT_WATCHED_MESSAGE, get_live_status, with_live_status
 from deployments.trains.models import ReleaseTrain, TrainMember, TrainStage
 from deployments.trains.states import FAILED_MEMBER_STATES
 from models_registry.models import Finding, FindingState
@@ -140,9 +140,9 @@ def _find_replaced(members: Sequence[TrainMember]) -> Iterator[Problem]:
 def _find_unobserved(members: Sequence[TrainMember]) -> Iterator[Problem]:
     """Targets that cannot be watched have no live state, and are judged by their alerts."""
     ids = [member.change_request.environment_id for member in members]
-    environments = with_live_status(Environment.objects.filter(pk__in=ids).select_related("target"))
+    environments = with_live_status(Environment.objects.filter(pk__in=ids))
     statuses = {environment.pk: get_live_status(environment) for environment in environments}
     for member in members:
         status = statuses[member.change_request.environment_id]
-        if status is not None and status.why_not:
+        if status.why_not not in {"", NOT_WATCHED_MESSAGE}:
             yield member, f"The live state is unknown. {status.why_not}"

@@ -86,7 +86,7 @@ def load_overviews(trains: Sequence[ReleaseTrain], user: User) -> list[TrainOver
     grouped: dict[int, dict[TrainStage, list[TrainMember | None]]] = defaultdict(dict)
     for member in members.annotate(is_visible=Exists(visible)).order_by("stage__position", "pk"):
         stage_members = grouped[member.train_id].setdefault(member.stage, [])
-        stage_members.append(member if member.is_visible else None)
+        stage_members.append(member if vars(member)["is_visible"] else None)
     return [_build_overview(train, grouped[train.pk]) for train in trains]
 
 

@@ -4,7 +4,7 @@ from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from django.db import transaction
 from django.utils import timezone
@@ -126,15 +126,13 @@ def _check_visible(numbers: Sequence[int], user: User) -> None:
         )
 
 
-def _find_or_submit(new: NewRequest, fields: dict[str, str], user: User) -> int:
+def _find_or_submit(new: NewRequest, fields: dict[str, Any], user: User) -> int:
     release, environment = new
     existing = ChangeRequest.objects.visible_to(user).open()
     if request := existing.filter(release=release, environment=environment).first():
         return request.number
     try:
-        return open_change_request(
-            release, environment, when="", takes_back=None, by=user, **fields
-        ).number
+        return open_change_request(release, environment, by=user, **fields).number
     except NotPermitted:
         raise
     except DomainError as error:
