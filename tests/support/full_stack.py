@@ -263,6 +263,7 @@ class FullStack:
         """Queue the periodic sweeps without waiting for Celery beat."""
         self.send("releases.sweep")
         self.send("deployments.sweep")
+        self.send("trains.sweep")
 
     def close(self) -> None:
         """Stop all processes, the database and broker last."""
