@@ -14,6 +14,7 @@ from portal.configuration.source import Message, Source
 from portal.configuration.steps.policies import apply_policy
 from portal.configuration.steps.projects import apply_projects
 from portal.configuration.steps.shared import apply_cluster, apply_role, apply_team
+from portal.configuration.steps.train_templates import apply_train_templates
 
 MAX_REPORTED_ERRORS: Final = 200
 
@@ -43,7 +44,7 @@ def apply_configuration(
     for file in files:
         source.add_file(file["name"], file["content"])
     run = Run(source, read_entries(source), by, prune=prune, is_plan=is_plan)
-    if not source.is_readable:
+    if not source.is_readable or len(source.errors) > MAX_REPORTED_ERRORS:
         raise _build_error(source.errors)
     with transaction.atomic():
         if not is_plan:
@@ -52,6 +53,7 @@ def apply_configuration(
             for entry in run.root.get_children(section):
                 step(run, entry)
         apply_projects(run)
+        apply_train_templates(run)
         run.propose()
         if source.errors:
             raise _build_error(source.errors)

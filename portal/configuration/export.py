@@ -23,6 +23,7 @@ from portal.configuration.state import (
     describe_membership,
     describe_role,
     load_projects,
+    load_train_templates,
     without_empty,
 )
 from releases.models import Policy, PolicyVersion
@@ -49,6 +50,11 @@ def export_configuration(user: User, slug: str = "") -> str:
         "clusters": _export_clusters(states, user),
         "policies": [_export_policy(policy) for policy in policies],
         "projects": [_export_project(state) for state in states],
+        "train_templates": [
+            description
+            for template, description in load_train_templates(user).items()
+            if not slug or template.project_ids == [states[0].project.pk]
+        ],
     }
     return yaml.dump(
         without_empty(document), Dumper=_Dumper, sort_keys=False, allow_unicode=True, width=2**20

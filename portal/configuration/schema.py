@@ -17,6 +17,7 @@ from catalog.models import ArtifactKind
 from deployments.api.clusters import NewClusterSerializer
 from deployments.api.environments import EnvironmentChangesSerializer
 from deployments.api.targets import MAX_INT32, NewBindingSerializer, WantedTargetSerializer
+from deployments.trains.models import MAX_BAKE_SECONDS, MAX_NAME_LENGTH
 from portal.configuration.credentials import is_secret_name
 from portal.configuration.source import Path, Source
 from releases.api.policies import NewPolicySerializer
@@ -33,7 +34,7 @@ class Section:
 
     Attributes:
         fields: its values.
-        identity: the fields that no two entries of a list may share.
+        identity: the fields that no two entries of a list may share, if any.
         lists: its keys that hold a list of entries.
         mappings: its keys that hold one entry.
     """
@@ -88,6 +89,14 @@ def _get_root_section() -> Section:
         {"version": StrictIntegerField(max_value=MAX_INT32), "document": serializers.DictField()},
         ("version",),
     )
+    stage = Section(
+        {
+            "environments": serializers.ListField(child=StrictCharField(max_length=127)),
+            "bake_seconds": StrictIntegerField(
+                min_value=0, max_value=MAX_BAKE_SECONDS, required=False
+            ),
+        }
+    )
     team = {**NewTeamSerializer().fields, "members": _names()}
     return Section(
         {"schema": StrictChoiceField([SCHEMA], required=False)},
@@ -99,12 +108,15 @@ def _get_root_section() -> Section:
                 dict(NewPolicySerializer().fields), ("name",), {"versions": version}
             ),
             "projects": _build_project_section(),
+            "train_templates": Section(
+                {"name": StrictCharField(max_length=MAX_NAME_LENGTH)}, lists={"stages": stage}
+            ),
         },
     )
 
 
 def _build_project_section() -> Section:
-    artifact = {
+    artifact: dict[str, Field] = {
         "name": StrictCharField(max_length=200),
         "kind": StrictChoiceField(ArtifactKind.choices),
     }
@@ -140,7 +152,7 @@ def _build_environment_section() -> Section:
         **WantedTargetSerializer().fields,
         "cluster": StrictCharField(max_length=63, required=False),
     }
-    policy = {
+    policy: dict[str, Field] = {
         "name": StrictCharField(max_length=63),
         "version": StrictIntegerField(max_value=MAX_INT32),
     }
@@ -208,6 +220,8 @@ def _read_list(source: Source, section: Section, data: Any, path: Path) -> list[
 def _read_field(source: Source, definition: Field, value: Any, path: Path) -> Any:
     if value is None and not definition.allow_null:
         raise serializers.ValidationError("The value is missing. Enter one, or remove the key.")
+    if isinstance(definition, StrictIntegerField) and isinstance(value, str):
+        raise serializers.ValidationError("Expected an integer, without quotes or leading zeros.")
     if isinstance(definition, serializers.CharField | serializers.ChoiceField):
         if isinstance(value, dict | list):
             raise serializers.ValidationError("Expected text, but got a list or mapping.")
@@ -231,7 +245,7 @@ def _reject_duplicates(source: Source, section: Section, entries: list[Entry]) -
     first_by_identity: dict[tuple[Any, ...], Entry] = {}
     for entry in entries:
         identity = tuple(entry.values.get(key) or None for key in section.identity)
-        if not entry.is_usable:
+        if not (identity and entry.is_usable):
             continue
         first = first_by_identity.setdefault(identity, entry)
         if first is not entry:

@@ -199,6 +199,10 @@ def _describe_syntax_error(error: yaml.MarkedYAMLError, text: str, line: int) ->
     content = "".join(text.splitlines()[line - 1 : line])
     if re.match(r" *\t", content):
         return "Invalid YAML: the line is indented with a tab. Use spaces."
+    if "\xa0" in content:
+        return "Invalid YAML: the line contains a no-break space (U+00A0). Use an ordinary space."
+    if content.startswith("```"):
+        return "Invalid YAML: remove the Markdown code fence."
     if content.startswith(("<<<<<<<", "=======", ">>>>>>>")):
         return "Invalid YAML: the file contains an unresolved merge conflict."
     start = error.context_mark

@@ -7,10 +7,11 @@ from typing import Any, Final
 
 from django.db.models import Q
 
-from catalog.models import Artifact, Environment, Membership, Project, Role, ServiceAccount
+from catalog.models import Artifact, Environment, Membership, Project, Role, ServiceAccount, User
 from deployments.actions.add_binding import BindingSpec
 from deployments.executors.kubernetes.workloads import WORKLOADS
 from deployments.models import Target, WorkloadBinding
+from deployments.trains.models import TrainTemplate
 from releases.models import PolicyActivation, PolicyVersion
 
 PROJECT_SETTINGS: Final = ("name", "description", "risk_tier")
@@ -72,6 +73,29 @@ def load_memberships(project_ids: Iterable[int]) -> list[Membership]:
         .order_by("role__slug", "team__slug", "user__username")
     )
     return [row for row in rows if not row.environments.all() or _get_environment_names(row)]
+
+
+def load_train_templates(user: User) -> dict[TrainTemplate, dict[str, Any]]:
+    """Return the visible templates with their descriptions, except those with a retired environment."""
+    templates = list(TrainTemplate.objects.visible_to(user).order_by("name", "pk"))
+    ids = {pk for template in templates for pk in template.environment_ids}
+    in_use = Environment.objects.in_use().select_related("project").in_bulk(ids)
+    return {
+        template: {
+            "name": template.name,
+            "stages": [
+                describe_stage([in_use[pk] for pk in stage["environments"]], stage["bake_seconds"])
+                for stage in template.stages
+            ],
+        }
+        for template in templates
+        if in_use.keys() >= set(template.environment_ids)
+    }
+
+
+def describe_stage(environments: Iterable[Environment], bake_seconds: int) -> dict[str, Any]:
+    names = sorted(f"{environment.project.slug}/{environment.name}" for environment in environments)
+    return {"environments": names, "bake_seconds": bake_seconds}
 
 
 def describe(row: object, names: Iterable[str]) -> dict[str, Any]:

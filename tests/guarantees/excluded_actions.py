@@ -121,6 +121,7 @@ EXCLUDED = {
         releases.actions.calendar_feed.revoke_calendar_feed
     """,
     "Train templates, which only prefill a new train.": """
+        deployments.trains.actions.create_template
         deployments.trains.actions.templates.delete_template
         deployments.trains.actions.templates.save_template
     """,

@@ -12,7 +12,7 @@ from integrations.cli.src.api_client import ApiClient
 from integrations.cli.src.arguments import require_non_empty
 from integrations.cli.src.errors import EXIT_PENDING, EXIT_SUCCESS, EXIT_USAGE, CommandError
 from integrations.cli.src.files import expand_file_patterns, read_bytes
-from integrations.cli.src.output import Console
+from integrations.cli.src.output import Console, sanitize_log_line
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -146,19 +146,22 @@ def print_config_change(console: Console, change: Mapping[str, Any]) -> None:
     )
     console.info(f"{CHANGE_SYMBOLS[change['action']]} {change['type']} {change['name']}{status}")
     for row in change["diff"]:
-        before, after = row["before"], row["after"]
-        if before is None:
-            console.info(f"+ {row['field']}: {after}", indent=4)
-        elif after is None:
-            console.info(f"- {row['field']}: {before}", indent=4)
-        else:
-            console.info(
-                f"~ {row['field']}: {before or '(empty)'} -> {after or '(empty)'}", indent=4
-            )
+        console.info(format_config_field(row["field"], row["before"], row["after"]), indent=4)
     if change["note"]:
         console.info(change["note"], indent=4)
     if change["url"]:
         console.info(f"Review: {change['url']}", indent=4)
+
+
+def format_config_field(field: str, before: str | None, after: str | None) -> str:
+    """Format one row of a diff. Values that differ only in invisible characters are escaped."""
+    if before is None:
+        return f"+ {field}: {after}"
+    if after is None:
+        return f"- {field}: {before}"
+    if not (before and after) or sanitize_log_line(before) == sanitize_log_line(after):
+        before, after = json.dumps(before), json.dumps(after)
+    return f"~ {field}: {before} -> {after}"
 
 
 def print_config_summary(

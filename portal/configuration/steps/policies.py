@@ -61,8 +61,14 @@ def apply_activation(run: Run, state: ProjectState, environment: Environment, en
         )
         return
     name = f"{state.project.slug}/{environment.name}"
-    action = "update" if active else "create"
-    change = Change(action, "policy activation", name, entry.path, before, entry.values)
+    change = Change(
+        "update" if active else "create",
+        "policy activation",
+        name,
+        entry.path,
+        before,
+        entry.values,
+    )
     run.perform(change, partial(activate_policy, environment, version, by=run.user))
 
 

@@ -12,6 +12,7 @@ from catalog.models import Role, Team, User
 from catalog.permissions import is_administrator
 from deployments.actions.create_cluster import create_cluster
 from deployments.models import Cluster
+from portal.configuration.credentials import REDACTED, is_redacted
 from portal.configuration.run import Change, Run, find_differences
 from portal.configuration.schema import Entry
 from portal.configuration.state import describe, describe_role
@@ -58,13 +59,15 @@ def apply_team(run: Run, entry: Entry) -> None:
 def _add_members(run: Run, team: Team, entry: Entry) -> None:
     slug = team.slug
     members = {member.username: member for member in team.members.all()}
+    users = {user.username: user for user in User.objects.filter(username__in=entry["members"])}
+    first_index: dict[str, int] = {}
     for index, username in enumerate(entry["members"]):
         path = (*entry.path, "members", index)
-        if username in entry["members"][:index]:
+        if first_index.setdefault(username, index) != index:
             run.source.reject(path, f"The user {username} is listed twice.")
         elif username in members:
             continue
-        elif person := User.objects.filter(username=username).first():
+        elif person := users.get(username):
             change = Change("create", "team member", f"{slug}/{username}", path)
             run.perform(change, partial(add_team_member, team, person, by=run.user))
         else:
@@ -84,6 +87,10 @@ def apply_cluster(run: Run, entry: Entry) -> None:
     if cluster := Cluster.objects.filter(name=name).first():
         visible = ["server", *(["credentials"] if is_administrator(run.user) else [])]
         run.require_unchanged(entry, f"the cluster {name}", describe(cluster, visible))
+    elif is_redacted(entry.values):
+        run.source.reject(
+            entry.path, f"Replace {REDACTED}, or register the cluster in the UI first."
+        )
     else:
         after = entry.pick("server", "credentials")
         change = Change("create", "cluster", name, entry.path, after=after)

@@ -277,6 +277,36 @@ def test_stored_credentials_are_neither_exported_nor_lost(admin, oskar):
     assert Target.objects.get(executor="webhook").webhook_url == url
 
 
+def test_train_templates(admin, oskar):
+    factories.project("lending")
+    template = """train_templates:
+  - name: Weekly
+    stages:
+      - environments:
+          - lending/staging
+          - shop/staging
+        bake_seconds: 600
+      - environments:
+          - shop/production
+        bake_seconds: 0
+"""
+    assert summarize(admin.apply(template)) == [("create", "train template", "Weekly", "immediate")]
+    assert admin.export().endswith(template)
+    assert admin.apply(template)["changes"] == []
+    (change,) = admin.apply(edit(("600", "60"), text=template))["changes"]
+    assert change["diff"] == [{"field": "stage 1 / bake_seconds", "before": "600", "after": "60"}]
+    assert admin.export().count("Weekly") == 1
+
+    assert "Weekly" not in oskar.export() + admin.export(project="shop")
+    (hidden,) = oskar.problems(template)
+    assert "There is no environment 'lending/staging'" in hidden["message"]
+    own = edit(("          - lending/staging\n", ""), text=template)
+    factories.member("vera", Project.objects.get(slug="shop"))
+    Caller("vera").problems(own, status=403)
+    (twice,) = admin.problems(edit(("shop/production", "shop/staging"), text=own))
+    assert "only once" in twice["message"]
+
+
 def test_query_count_does_not_depend_on_unchanged_projects(admin, oskar):
     def count_queries():
         with CaptureQueriesContext(connection) as queries:

@@ -24,7 +24,7 @@ def test_all_errors_are_reported_at_once(admin):
         "junitt": "did you mean junit?",
         "risk_tier: low": "Duplicate key 'risk_tier'",
         "maybe": "Must be a valid boolean",
-        "soon": "A valid integer is required",
+        "soon": "Expected an integer",
         "kube-system": "reserved for Kubernetes",
         "sidecar:": "did you mean sidecars?",
         "oncall": "No role is named 'oncall'",
