@@ -72,7 +72,7 @@ def find_failing_gates(environment: Environment, at: datetime) -> Iterator[Faili
     for version in get_deployed_state(environment.pk).by_artifact.values():
         running[version.number].add(version.version_id)
     requests = ChangeRequest.objects.filter(number__in=running).select_related(
-        "project", "environment", "release", "policy_version", "statement"
+        "project", "environment", "release", "policy_version", "statement", "requested_by"
     )
     for request in requests.order_by("number"):
         yield from _recheck_request(request, running[request.number], at)

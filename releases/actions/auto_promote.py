@@ -71,6 +71,8 @@ def _check_settings(promotion: AutoPromotion, environment: Environment) -> str:
         return "Auto-promotion was turned off."
     if get_following_environment(previous) != environment:
         return f"{environment.name} no longer follows {previous.name} in the promotion order."
+    if not promotion.initiator.is_active:
+        return "The account of the original requester is deactivated."
     if Pin.objects.active().filter(environment=environment).exists():
         return f"{environment.name} is pinned after a rollback."
     # Otherwise one administrator could insert an environment before it and deploy through that.

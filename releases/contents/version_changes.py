@@ -35,6 +35,12 @@ class VersionChange:
         return [deployed for deployed in self.present if deployed.version.digest != self.to.digest]
 
     @property
+    def changes_content(self) -> bool:
+        """Whether the requested digest is not known to be deployed already."""
+        is_certain = bool(self.present) and all(present.is_certain for present in self.present)
+        return bool(self.replaced) or not is_certain
+
+    @property
     def undone(self) -> list[DeployedVersion]:
         """The replaced versions that are newer or were built later than the requested one."""
         return [

@@ -34,7 +34,7 @@ def classify_standard_change(
             requests.
     """
     history = history or VersionOutcomes(change_request.environment_id, [step.to for step in steps])
-    changed = [step for step in steps if _changes_content(step)]
+    changed = [step for step in steps if step.changes_content]
     inputs = {
         "kind": change_request.kind,
         "risk_tier": change_request.project.risk_tier,
@@ -52,11 +52,6 @@ def classify_standard_change(
     for step in steps:
         against += _check_labels(standard, step, history)
     return StandardChangeResult(inputs, tuple(against))
-
-
-def _changes_content(step: VersionChange) -> bool:
-    is_certain = bool(step.present) and all(present.is_certain for present in step.present)
-    return bool(step.replaced) or not is_certain
 
 
 def _serialize_change(step: VersionChange) -> dict[str, Any]:

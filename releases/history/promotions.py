@@ -25,7 +25,7 @@ def load_version_changes(release: Release, environment: Environment) -> list[Ver
     versions = list(release.artifact_versions.select_related("artifact"))
     present = present_in([environment.pk], [version.artifact_id for version in versions])
     changes = build_version_changes(versions, present)
-    return [change for change in changes if change.replaced or not change.present]
+    return [change for change in changes if change.changes_content]
 
 
 def find_promotion_conflict(

@@ -6,6 +6,7 @@ import pytest
 from django.db import connection
 
 from catalog.actions.create_environment import create_environment
+from catalog.actions.deactivate_user import deactivate_user
 from catalog.actions.decide_config_change import approve_config_change
 from catalog.actions.update_environment import update_environment
 from catalog.models import ConfigChange, Environment, get_system_user
@@ -80,6 +81,12 @@ def test_failure_and_disabled_setting_promote_nothing(world):
     assert get_skip_reason() == "Auto-promotion was turned off."
     world.deployed()
     assert AutoPromotion.objects.count() == 1
+
+
+def test_work_of_a_deactivated_requester_is_not_promoted(world):
+    world.deployed()
+    deactivate_user(world.priya, by=factories.admin())
+    assert get_skip_reason() == "The account of the original requester is deactivated."
 
 
 def test_first_requester_cannot_approve_anywhere_in_the_chain(world):
