@@ -16,7 +16,8 @@ from deployments.findings.kinds.gate_regression import KIND as GATE_REGRESSION
 from deployments.findings.kinds.unbound_workload import KIND as UNBOUND_WORKLOAD
 from deployments.live_state.deployed_versions import get_deployed_states
 from deployments.models import Snapshot
-from deployments.status.live_status import NOT_WATCHED_MESSAGE, get_live_status, with_live_status
+from deployments.observation.location import NOT_WATCHED_MESSAGE
+from deployments.status.live_status import get_live_status, with_live_status
 from deployments.trains.models import ReleaseTrain, TrainMember, TrainStage
 from deployments.trains.states import FAILED_MEMBER_STATES
 from models_registry.models import Finding, FindingState

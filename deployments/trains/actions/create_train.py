@@ -137,7 +137,8 @@ def _find_or_submit(new: NewRequest, fields: dict[str, Any], user: User) -> int:
         raise
     except DomainError as error:
         raise type(error)(
-            f"Cannot submit {release} to {environment}. {error.message}", extra=error.extra
+            f"Cannot submit {environment.project.slug} {release} to {environment}. {error.message}",
+            extra=error.extra,
         ) from error
 
 

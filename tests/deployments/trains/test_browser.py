@@ -74,7 +74,10 @@ class Session:
 
 def list_stages(train):
     return [
-        {str(member.change_request.environment) for member in stage.members.all()}
+        {
+            f"{m.change_request.project.slug}/{m.change_request.environment}"
+            for m in stage.members.all()
+        }
         for stage in train.stages.all()
     ]
 
