@@ -103,9 +103,8 @@ class Sorting:
     def order(self, queryset: QuerySet[Any]) -> QuerySet[Any]:
         if self._value is None:
             return queryset.order_by("-pk" if self._is_descending else "pk")
-        return queryset.annotate(sort_value=self._value).order_by(
-            "-sort_value" if self._is_descending else "sort_value", "-pk"
-        )
+        annotated: QuerySet[Any] = queryset.annotate(sort_value=self._value)
+        return annotated.order_by("-sort_value" if self._is_descending else "sort_value", "-pk")
 
     def iter_batches(self, queryset: QuerySet[Any]) -> Iterator[QuerySet[Any]]:
         """Yield all rows in order. The IDs are read first, so an edit cannot repeat or drop a row."""

@@ -85,6 +85,7 @@ def open_change_request(
     if promotion is not None:
         promotion.change_request = change_request
         promotion.save()
+    origin: dict[str, Any] = {"promoted_from": promotion.source_id} if promotion else {}
     record(
         ReleaseEvent.SUBMITTED,
         subject=change_request,
@@ -93,7 +94,7 @@ def open_change_request(
         after=str(ChangeRequestState.SUBMITTED),
         kind=change_request.kind,
         **({"incident": change_request.incident} if change_request.incident else {}),
-        **({"promoted_from": promotion.source_id} if promotion else {}),
+        **origin,
         release=release.version,
         content_digest=release.content_digest,
         environment=locked.name,

@@ -11,7 +11,6 @@ from catalog.models import Project, ProjectUserObjectPermission, User
 from catalog.permissions import (
     GlobalPermission,
     Permission,
-    has_global_permission,
     is_administrator,
 )
 from releases.calendar.environment_calendar import (
@@ -20,6 +19,8 @@ from releases.calendar.environment_calendar import (
     EnvironmentCalendar,
 )
 from releases.models import Period
+
+_MODEL_BACKEND = "django.contrib.auth.backends.ModelBackend"
 
 
 @dataclass(frozen=True)
@@ -32,7 +33,13 @@ class CalendarAccess:
     @cached_property
     def can_manage_all(self) -> bool:
         """Whether the user can manage periods that apply to all projects."""
-        return has_global_permission(self.user, GlobalPermission.MANAGE_GLOBAL_CALENDAR)
+        if is_administrator(self.user):
+            return True
+        # One query, where ``has_global_permission`` loads all permissions with two.
+        holders = User.objects.with_perm(
+            GlobalPermission.MANAGE_GLOBAL_CALENDAR.value, backend=_MODEL_BACKEND
+        )
+        return holders.filter(pk=self.user.pk).exists()
 
     @cached_property
     def can_manage_any(self) -> bool:

@@ -70,7 +70,7 @@ class WaiverRequest(models.Model):
 
     objects = WaiverRequestQuerySet.as_manager()
 
-    is_blocking: bool = True
+    is_blocking = True
     """Whether the gate still blocks the change request, where the query selected it."""
 
     class Meta:
