@@ -66,14 +66,30 @@ class Entry:
         """Return those of the values that the file sets."""
         return {key: self.values[key] for key in keys if key in self.values}
 
+    @property
+    def content(self) -> tuple[Any, ...]:
+        """What the entry says, regardless of where it is."""
+        children = {key: [row.content for row in rows] for key, rows in self.children.items()}
+        return self.values, children
+
 
 def read_entries(source: Source) -> Entry:
-    """Validate the documents and merge them into one entry. Errors are recorded in ``source``."""
+    """Validate the documents and merge them into one entry. Errors are recorded in ``source``.
+
+    A document may repeat an entry of an earlier one exactly, as the exports of two projects do.
+    """
     section, merged = _get_root_section(), Entry(())
+    seen: set[tuple[str, str]] = set()
     for index, document in enumerate(source.documents):
         if document is not None:
             for key, entries in _read_entry(source, section, document, (index,)).children.items():
-                merged.children.setdefault(key, []).extend(entries)
+                contents = [(key, repr(entry.content)) for entry in entries]
+                merged.children.setdefault(key, []).extend(
+                    entry
+                    for entry, content in zip(entries, contents, strict=True)
+                    if content not in seen
+                )
+                seen.update(contents)
     for key, entries in merged.children.items():
         _reject_duplicates(source, section.lists[key], entries)
     return merged

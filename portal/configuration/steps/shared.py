@@ -88,9 +88,10 @@ def apply_cluster(run: Run, entry: Entry) -> None:
         visible = ["server", *(["credentials"] if is_administrator(run.user) else [])]
         run.require_unchanged(entry, f"the cluster {name}", describe(cluster, visible))
     elif is_redacted(entry.values):
-        run.source.reject(
-            entry.path, f"Replace {REDACTED}, or register the cluster in the UI first."
-        )
+        if not run.source.has_errors_in(entry.path):  # a rejected credential is redacted too
+            run.source.reject(
+                entry.path, f"Replace {REDACTED}, or register the cluster in the UI first."
+            )
     else:
         after = entry.pick("server", "credentials")
         change = Change("create", "cluster", name, entry.path, after=after)
