@@ -145,7 +145,9 @@ class NewTrainForm(forms.Form):
         unnumbered = [env for env in included if not data.get(f"stage_{env.pk}")]
         for environment in included:
             if not data.get(f"release_{environment.pk}"):
-                raise forms.ValidationError(f"Select a release for {environment}.")
+                raise forms.ValidationError(
+                    f"Select a release for {environment.project.name} {environment}."
+                )
             position = data.get(f"stage_{environment.pk}") or (
                 MAX_STAGES + 1 + unnumbered.index(environment) // (data.get("stage_size") or 1)
             )

@@ -149,9 +149,10 @@ def _lock_requests(numbers: Sequence[int], user: User) -> dict[int, ChangeReques
         raise InvalidInput.for_field("stages", f"CR-{number} is listed more than once.")
     requests = {number: lock_change_request(number) for number in sorted(numbers)}
     if forbidden := find_forbidden_requests(user, requests.values()):
+        request = forbidden[0]
         raise NotPermitted(
-            f"To add {forbidden[0].label} to a release train, you must have submitted it or have "
-            f"deploy permission in {forbidden[0].environment}.",
+            f"To add {request.label} to a release train, you must have submitted it or have "
+            f"deploy permission in {request.project.slug} {request.environment}.",
             extra={"permission": Permission.DEPLOY.codename},
         )
     for request in requests.values():

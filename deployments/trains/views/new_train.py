@@ -69,7 +69,7 @@ class NewTrainPage(FormPage):
         initial: dict[str, Any] = {"name": self.template.name} if self.template else {}
         for position, stage in enumerate(self.template.stages if self.template else (), start=1):
             for pk in stage["environments"]:
-                minutes = ceil(stage["bake_seconds"] / 60)
+                minutes = ceil(stage["bake_seconds"] / 60) or None  # empty uses the default
                 initial |= {f"include_{pk}": True, f"stage_{pk}": position, f"bake_{pk}": minutes}
         choices = load_release_choices(self.environments)
         return NewTrainForm(data, environments=self.environments, choices=choices, initial=initial)

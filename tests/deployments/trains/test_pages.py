@@ -54,6 +54,12 @@ def test_a_template_prefills_the_form_and_can_be_deleted(fleet, priya):
     assert not TrainTemplate.objects.exists()
 
 
+def test_a_template_without_bake_times_leaves_them_to_the_default(fleet, priya):
+    priya.post(f"{fleet.create().get_absolute_url()}save-template/", {"name": "Weekly"})
+    rows = priya.get(f"{NEW}?template={TrainTemplate.objects.get().pk}").context["form"].rows
+    assert {row.bake.value() for row in rows} == {None}
+
+
 def test_the_train_page_polls_and_offers_the_next_actions(fleet, priya):
     first, second, _ = fleet.requests
     train = fleet.create(bake_seconds=60)
