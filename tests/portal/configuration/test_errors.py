@@ -56,6 +56,14 @@ def test_inline_credentials_are_rejected_and_not_echoed(admin):
         assert "hunter2" not in str(response)
 
 
+def test_files_may_repeat_a_shared_object_exactly(admin):
+    shared = SAMPLE.partition("projects:\n")[0]
+    files = [{"name": "shop.yaml", "content": SAMPLE}, {"name": "other.yaml", "content": shared}]
+    response = admin.client.post("/api/v1/config/plan/", {"files": files})
+    assert response.status_code == 200
+    assert [row["type"] for row in response.json()["changes"]].count("team") == 1
+
+
 def test_several_files_form_one_configuration(admin):
     shared, _, projects = SAMPLE.partition("projects:\n")
     files = [
