@@ -6,6 +6,9 @@ status, failing rows are the exceptions, and evidence packs include the rows unc
 A check over many records finds its exceptions as a set and attaches them with FULL JOIN. They are a
 subset of the records, so this equals a LEFT JOIN. However, PostgreSQL never runs it as a nested loop,
 which would take quadratic time if it underestimated the exceptions.
+
+Tables that only the scope filters read are attached with LEFT JOIN, so that PostgreSQL skips them when
+the filter is not set.
 """
 
 from collections.abc import Mapping, Sequence
@@ -17,6 +20,11 @@ CHECK_SQL_PARAMETERS: Final = ("projects", "environment", "since", "until")
 
 CHECK_RESULT_COLUMNS: Final = ("about", "id", "label", "at", "holds", "why", "cases")
 """The result columns: object type, key, label, time, pass flag, failure reason and case count."""
+
+CHANGE_COLUMNS_SQL: Final = (
+    "'change-request' AS about, c.number::text AS id, 'CR-' || c.number AS label"
+)
+"""The first three result columns for the change request with alias ``c``."""
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -6,7 +6,7 @@ This includes emergency changes. Their policy can define fewer approval rules, a
 
 from typing import Final
 
-from assurance.controls.check import ControlCheck
+from assurance.controls.check import CHANGE_COLUMNS_SQL, ControlCheck
 from deployments.audit_events import DeploymentEvent
 from releases.audit_events import ReleaseEvent
 
@@ -42,7 +42,7 @@ APPROVED_BEFORE_DEPLOYMENT_CHECK: Final = ControlCheck(
     source=("deployments_deployment", "releases_changerequest", "audit_event"),
     needs=("carried",),
     sql=f"""
-SELECT 'change-request' AS about, c.number::text AS id, 'CR-' || c.number AS label, c.started_at AS at,
+SELECT {CHANGE_COLUMNS_SQL}, c.at,
     coalesce(b.holds, false) AS holds,
     'The change was deployed before all approval rules of its policy were met.' AS why, 1::bigint AS cases
 FROM carried c FULL JOIN (

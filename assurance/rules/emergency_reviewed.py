@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from assurance.controls.check import ControlCheck
+from assurance.controls.check import CHANGE_COLUMNS_SQL, ControlCheck
 from releases.audit_events import ReleaseEvent
 from releases.models import ChangeKind
 
@@ -18,7 +18,7 @@ EMERGENCY_REVIEWED_CHECK: Final = ControlCheck(
     source=("deployments_deployment", "releases_changerequest", "releases_review"),
     needs=("carried", "changes"),
     sql=f"""
-SELECT c.about, c.key AS id, c.label, c.at,
+SELECT {CHANGE_COLUMNS_SQL}, c.at,
     coalesce(r.reviewed_at IS NOT NULL OR r.due_at > clock_timestamp(), c.deployment_runs) AS holds,
     CASE WHEN r.id IS NULL THEN 'No review was opened for this emergency change.'
         ELSE 'The review of this emergency change is overdue.' END AS why, 1::bigint AS cases

@@ -3,7 +3,7 @@
 from collections.abc import Collection
 from typing import Final
 
-from assurance.controls.check import ControlCheck
+from assurance.controls.check import CHANGE_COLUMNS_SQL, ControlCheck
 
 TITLE: Final = "No user approved a change they requested or a release they created"
 
@@ -39,8 +39,8 @@ REQUESTER_CHECK: Final = ControlCheck(
     cases="deployed changes",
     source=_TABLES,
     needs=("carried", "changes", "standing", "approved_changes"),
-    sql="""
-SELECT about, id, label, at, own.number IS NULL AS holds,
+    sql=f"""
+SELECT {CHANGE_COLUMNS_SQL}, c.at, own.number IS NULL AS holds,
     'The requester also approved the change.' AS why, 1::bigint AS cases
 FROM approved_changes c
     FULL JOIN (SELECT DISTINCT number FROM standing WHERE person_id = requested_by_id) own
@@ -58,7 +58,7 @@ CONTRIBUTOR_CHECK: Final = ControlCheck(
     cases="deployed changes",
     source=(*_TABLES, "releases_contributor", "catalog_artifactversion", "catalog_identity"),
     needs=("carried", "changes", "standing", "approved_changes"),
-    sql="""
+    sql=f"""
 WITH names AS (
     SELECT id AS person_id, 'email' AS kind, lower(email) AS name, false AS linked
     FROM catalog_user WHERE email <> ''
@@ -86,7 +86,7 @@ WITH names AS (
         JOIN catalog_artifact a ON a.id = v.artifact_id AND a.kind = 'model'
         WHERE v.registered_by_id = v.person_id
 )
-SELECT about, id, label, at, conflicts.number IS NULL AS holds,
+SELECT {CHANGE_COLUMNS_SQL}, c.at, conflicts.number IS NULL AS holds,
     'An approver also contributed to the change, for example as an author or the release creator.' AS why,
     1::bigint AS cases
 FROM approved_changes c FULL JOIN conflicts ON conflicts.number = c.number

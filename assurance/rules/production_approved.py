@@ -5,12 +5,12 @@
 
 from typing import Final
 
-from assurance.controls.check import ControlCheck
+from assurance.controls.check import CHANGE_COLUMNS_SQL, ControlCheck
 
 _TABLES: Final = ("deployments_deployment", "releases_changerequest", "releases_statement")
 
 _PRODUCTION_CHANGES: Final = """
-SELECT c.about, c.key, c.label, c.at, c.kind,
+SELECT c.number, c.at, c.kind,
     EXISTS (SELECT FROM standing s WHERE s.number = c.number) AS approved,
     coalesce(st.document #> '{standard,result}' = 'true', false) AS standard,
     coalesce((st.document #>> '{policy,name}') || ' v' || (st.document #>> '{policy,version}'), '(none)')
@@ -28,11 +28,11 @@ PRODUCTION_APPROVED_CHECK: Final = ControlCheck(
     cases="production changes",
     source=(*_TABLES, "releases_approval"),
     needs=_NEEDS,
-    sql="""
-SELECT about, key AS id, label, at, approved OR standard AS holds,
+    sql=f"""
+SELECT {CHANGE_COLUMNS_SQL}, at, approved OR standard AS holds,
     'This ' || kind || ' was deployed without approval under the policy ' || policy
         || ' and was not a standard change.' AS why, 1::bigint AS cases
-FROM production_changes
+FROM production_changes c
 """,
 )
 
@@ -43,9 +43,9 @@ STANDARD_CHANGES_CHECK: Final = ControlCheck(
     source=_TABLES,
     needs=_NEEDS,
     informational=True,
-    sql="""
-SELECT about, key AS id, label, at, true AS holds,
+    sql=f"""
+SELECT {CHANGE_COLUMNS_SQL}, at, true AS holds,
     'Standard change under the policy ' || policy || '.' AS why, 0::bigint AS cases
-FROM production_changes WHERE standard AND NOT approved
+FROM production_changes c WHERE standard AND NOT approved
 """,
 )

@@ -6,7 +6,7 @@ changes rather than requested ones.
 
 from typing import Final
 
-from assurance.controls.check import ControlCheck, ControlCheckGroup
+from assurance.controls.check import CHANGE_COLUMNS_SQL, ControlCheck, ControlCheckGroup
 from assurance.controls.checks.log import IN_PERIOD_SQL, IN_PROJECTS_SQL
 from assurance.rules import (
     approved_before_deployment,
@@ -22,7 +22,7 @@ from releases.states import GateVerdict
 
 # Editing the tier before or after a deployment must not take it out of the production checks.
 _DEPLOYMENTS_SQL: Final = f"""
-SELECT d.id AS deployment, d.state, d.started_at, cr.number, cr.kind, cr.release_id, cr.requested_by_id,
+SELECT d.id AS deployment, d.state, d.started_at AS at, cr.number, cr.kind, cr.release_id, cr.requested_by_id,
     cr.policy_version_id, cr.statement_id,
     en.tier = 'production' OR EXISTS (SELECT FROM releases_statement st
         WHERE st.id = cr.statement_id
@@ -31,16 +31,12 @@ SELECT d.id AS deployment, d.state, d.started_at, cr.number, cr.kind, cr.release
 FROM deployments_deployment d
     JOIN releases_changerequest cr ON cr.number = d.change_request_id
     JOIN catalog_environment en ON en.id = d.environment_id
-    JOIN catalog_project p ON p.id = cr.project_id
+    LEFT JOIN catalog_project p ON p.id = cr.project_id
 WHERE {IN_PERIOD_SQL.format("d.started_at")} AND {IN_PROJECTS_SQL.format("p.slug")}
     AND {IN_ENVIRONMENT_SQL}
 """
 
-_CHANGES_SQL: Final = """
-SELECT DISTINCT ON (number) *, 'change-request'::text AS about, number::text AS key,
-    'CR-' || number AS label, started_at AS at
-FROM carried ORDER BY number, started_at
-"""
+_CHANGES_SQL: Final = "SELECT DISTINCT ON (number) * FROM carried ORDER BY number, at"
 
 _VALID_APPROVALS_SQL: Final = f"""
 SELECT c.number, c.requested_by_id, c.release_id, c.at, a.person_id, a.given_at, a.roles
@@ -48,12 +44,10 @@ FROM changes c JOIN releases_approval a ON a.change_request_id = c.number
 WHERE {no_self_approval.VALID_APPROVAL_SQL.format("a")}
 """
 
-_APPROVED_CHANGES_SQL: Final = """
-SELECT about, key AS id, label, at, number FROM changes WHERE number IN (SELECT number FROM standing)
-"""
+_APPROVED_CHANGES_SQL: Final = "SELECT DISTINCT number, at FROM standing"
 
-_APPROVED_FIRST_SQL: Final = """
-SELECT about, id, label, at, late.number IS NULL AS holds,
+_APPROVED_FIRST_SQL: Final = f"""
+SELECT {CHANGE_COLUMNS_SQL}, c.at, late.number IS NULL AS holds,
     'An approval was given after deployment started.' AS why, 1::bigint AS cases
 FROM approved_changes c
     FULL JOIN (SELECT DISTINCT number FROM standing WHERE given_at > at) late ON late.number = c.number
@@ -64,7 +58,7 @@ _PASSING_OUTCOMES: Final = ", ".join(
 )
 
 _GATES_PASSED_SQL: Final = f"""
-SELECT c.about, c.key AS id, c.label, c.at, failed.gate IS NULL AS holds,
+SELECT {CHANGE_COLUMNS_SQL}, c.at, failed.gate IS NULL AS holds,
     'A gate did not pass: ' || coalesce(failed.gate, '') AS why, 1::bigint AS cases
 FROM (
     SELECT * FROM changes WHERE EXISTS (SELECT FROM releases_gateresult g WHERE g.change_request_id = number)
@@ -76,9 +70,10 @@ FROM (
 """
 
 # Looking up the other labels of a digest is slow, so only versions without their own evidence need it.
+# Few reports are about a release, and IS NOT NULL lets PostgreSQL find them by index.
 _HAS_EVIDENCE_SQL: Final = f"""
 WITH gated AS MATERIALIZED (
-    SELECT c.about, c.key, c.label, c.at, c.number, c.release_id FROM changes c
+    SELECT c.at, c.number, c.release_id FROM changes c
     WHERE EXISTS (SELECT FROM releases_releaseitem i WHERE i.release_id = c.release_id)
         AND (c.is_production OR EXISTS (SELECT FROM releases_gateresult g
             WHERE g.change_request_id = c.number AND g.name <> '{KNOWN_AUTHORS_GATE}'))
@@ -88,7 +83,7 @@ WITH gated AS MATERIALIZED (
     WHERE NOT EXISTS (SELECT FROM releases_evidence r
             WHERE r.artifact_version_id = i.artifact_version_id AND r.added_at <= c.at)
         AND NOT EXISTS (SELECT FROM releases_evidence r
-            WHERE r.release_id = c.release_id AND r.added_at <= c.at)
+            WHERE r.release_id = c.release_id AND r.release_id IS NOT NULL AND r.added_at <= c.at)
 ), missing AS MATERIALIZED (
     SELECT u.number, min(a.name) AS artifact
     FROM unmatched u
@@ -98,20 +93,20 @@ WITH gated AS MATERIALIZED (
         WHERE r.artifact_version_id = ANY ({build_labels_sql("v.id")}) AND r.added_at <= u.at)
     GROUP BY u.number
 )
-SELECT c.about, c.key AS id, c.label, c.at, m.artifact IS NULL AS holds,
+SELECT {CHANGE_COLUMNS_SQL}, c.at, m.artifact IS NULL AS holds,
     'No evidence was uploaded for ' || coalesce(m.artifact, '') AS why, 1::bigint AS cases
 FROM gated c FULL JOIN missing m ON m.number = c.number
 """
 
-_HAS_STATEMENT_SQL: Final = """
-SELECT c.about, c.key AS id, c.label, c.at,
+_HAS_STATEMENT_SQL: Final = f"""
+SELECT {CHANGE_COLUMNS_SQL}, c.at,
     c.policy_version_id IS NOT NULL AND c.statement_id IS NOT NULL AS holds,
     'The change has no policy version or no approval statement.' AS why, 1::bigint AS cases
 FROM changes c
 """
 
-_TESTED_EARLIER_SQL: Final = """
-SELECT c.about, c.key AS id, c.label, c.at,
+_TESTED_EARLIER_SQL: Final = f"""
+SELECT {CHANGE_COLUMNS_SQL}, c.at,
     EXISTS (SELECT FROM deployments_deployment d
         JOIN releases_changerequest cr ON cr.number = d.change_request_id
         JOIN catalog_environment en ON en.id = d.environment_id
@@ -121,8 +116,8 @@ SELECT c.about, c.key AS id, c.label, c.at,
 FROM changes c WHERE c.is_production AND c.kind = 'promotion'
 """
 
-_OUTCOME_RECORDED_SQL: Final = """
-SELECT 'change-request' AS about, c.number::text AS id, 'CR-' || c.number AS label, c.started_at AS at,
+_OUTCOME_RECORDED_SQL: Final = f"""
+SELECT {CHANGE_COLUMNS_SQL}, c.at,
     EXISTS (SELECT FROM audit_event e WHERE e.stream = 'change-request/' || c.number
         AND e.type IN (
             'releases.deployed', 'releases.failed', 'releases.errored', 'releases.aborted_by_freeze'
@@ -132,7 +127,7 @@ FROM carried c WHERE c.state IN ('succeeded', 'failed', 'errored')
 """
 
 _DIGESTS_VERIFIED_SQL: Final = f"""
-SELECT 'change-request' AS about, c.number::text AS id, 'CR-' || c.number AS label, c.started_at AS at,
+SELECT {CHANGE_COLUMNS_SQL}, c.at,
     bool_or(s.state = 'done') AND NOT EXISTS (
         SELECT FROM deployments_deployment d
         JOIN deployments_deploymentstep step ON step.deployment_id = d.id AND step.verb = 'verify'
@@ -145,11 +140,11 @@ SELECT 'change-request' AS about, c.number::text AS id, 'CR-' || c.number AS lab
     'The live state was not verified against the approved release.' AS why, 1::bigint AS cases
 FROM carried c JOIN deployments_deploymentstep s ON s.deployment_id = c.deployment AND s.verb = 'verify'
 WHERE c.state = 'succeeded'
-GROUP BY c.deployment, c.number, c.started_at
+GROUP BY c.deployment, c.number, c.at
 """
 
-_MODELS_SQL: Final = """
-SELECT c.about, c.key, c.label, c.at, c.number, c.release_id, v.id AS version_id,
+_MODELS_SQL: Final = f"""
+SELECT {CHANGE_COLUMNS_SQL}, c.at, c.number, c.release_id, v.id AS version_id,
     a.name || ' ' || v.version AS model
 FROM changes c
     JOIN releases_releaseitem i ON i.release_id = c.release_id
@@ -159,14 +154,14 @@ WHERE a.kind = 'model' AND c.is_production
 """
 
 _MODEL_VALIDATED_SQL: Final = """
-SELECT m.about, m.key AS id, m.label, m.at,
+SELECT m.about, m.id, m.label, m.at,
     EXISTS (SELECT FROM standing s WHERE s.number = m.number AND 'validator' = ANY(s.roles)) AS holds,
     'No validator approved ' || m.model || '.' AS why, 1::bigint AS cases
 FROM models m
 """
 
 _MODEL_METRICS_SQL: Final = f"""
-SELECT m.about, m.key AS id, m.label, m.at,
+SELECT m.about, m.id, m.label, m.at,
     EXISTS (SELECT FROM releases_evidence e
         WHERE e.artifact_version_id = ANY ({build_labels_sql("m.version_id")})
         AND e.kind = 'metrics' AND e.outcome = 'pass' AND e.added_at <= m.at) AS holds,
@@ -175,7 +170,7 @@ FROM models m
 """
 
 _MODEL_CARD_SQL: Final = """
-SELECT m.about, m.key AS id, m.label, m.at,
+SELECT m.about, m.id, m.label, m.at,
     EXISTS (SELECT FROM releases_cardreview r
         JOIN releases_cardrevision v ON v.id = r.revision_id AND v.is_complete
             AND v.saved_by_id <> r.reviewed_by_id
@@ -187,7 +182,7 @@ FROM models m
 """
 
 _TRAINING_DATA_SQL: Final = f"""
-SELECT m.about, m.key AS id, m.label, m.at,
+SELECT m.about, m.id, m.label, m.at,
     EXISTS (SELECT FROM models_registry_modelversion v WHERE v.artifact_version_id = m.version_id
         AND jsonb_array_length(v.datasets) > 0)
     OR EXISTS (SELECT FROM releases_evidence e

@@ -14,7 +14,7 @@ MAX_ACCESS_REVIEW_AGE_DAYS: Final = 92
 _ACTIVATIONS_SQL: Final = f"""
 SELECT a.id, a.activated_at, a.activated_by_id, p.slug || '/' || en.name AS place,
     'environment/' || en.id AS stream, pol.name || ' v' || pv.number AS policy,
-    pv.created_by_id, pv.published_by_id, pv.digest, pv.document
+    pv.created_by_id, pv.published_by_id, pv.digest, a.policy_version_id
 FROM releases_policyactivation a
     JOIN releases_policyversion pv ON pv.id = a.policy_version_id
     JOIN releases_policy pol ON pol.id = pv.policy_id
@@ -44,10 +44,16 @@ _WITHOUT_WORDING: Final = (
 )
 
 _ACTIVATED_BY_OTHERS_SQL: Final = f"""
-SELECT 'environment' AS about, a.place AS id, a.policy || ' in ' || a.place AS label, a.activated_at AS at,
-    a.activated_by_id <> a.created_by_id OR {_WITHOUT_WORDING.format("a.document - 'requires'")} IN (
+WITH versions AS MATERIALIZED (
+    SELECT id, document FROM releases_policyversion
+    WHERE id IN (SELECT policy_version_id FROM activations WHERE activated_by_id = created_by_id)
+), presets AS (
+    SELECT id FROM versions WHERE {_WITHOUT_WORDING.format("document - 'requires'")} IN (
         SELECT {_WITHOUT_WORDING.format("preset")}
-        FROM jsonb_array_elements(convert_from(decode('{_PRESETS}', 'hex'), 'UTF8')::jsonb) preset) AS holds,
+        FROM jsonb_array_elements(convert_from(decode('{_PRESETS}', 'hex'), 'UTF8')::jsonb) preset)
+)
+SELECT 'environment' AS about, a.place AS id, a.policy || ' in ' || a.place AS label, a.activated_at AS at,
+    a.activated_by_id <> a.created_by_id OR a.policy_version_id IN (SELECT id FROM presets) AS holds,
     'The author of this policy version also activated it.' AS why, 1::bigint AS cases
 FROM activations a
 """
@@ -75,11 +81,11 @@ _APPROVALS_SQL: Final = f"""
 SELECT a.id, a.change_request_id AS number, a.given_at, a.person_name, a.decision, u.pseudonym, u.kind,
     st.digest
 FROM releases_approval a
-    JOIN releases_changerequest cr ON cr.number = a.change_request_id
     JOIN releases_statement st ON st.id = a.statement_id
-    JOIN catalog_environment en ON en.id = cr.environment_id
-    JOIN catalog_project p ON p.id = cr.project_id
     JOIN catalog_user u ON u.id = a.person_id
+    LEFT JOIN releases_changerequest cr ON cr.number = a.change_request_id
+    LEFT JOIN catalog_environment en ON en.id = cr.environment_id
+    LEFT JOIN catalog_project p ON p.id = cr.project_id
 WHERE {IN_PERIOD_SQL.format("a.given_at")} AND {IN_PROJECTS_SQL.format("p.slug")}
     AND {IN_ENVIRONMENT_SQL}
 """
@@ -108,8 +114,8 @@ SELECT 'change-request' AS about, cr.number::text AS id, 'CR-' || cr.number AS l
     cr.requested_at AS at, btrim(cr.reason) <> '' AS holds,
     'The change request has no reason.' AS why, 1::bigint AS cases
 FROM releases_changerequest cr
-    JOIN catalog_project p ON p.id = cr.project_id
-    JOIN catalog_environment en ON en.id = cr.environment_id
+    LEFT JOIN catalog_project p ON p.id = cr.project_id
+    LEFT JOIN catalog_environment en ON en.id = cr.environment_id
 WHERE {IN_PERIOD_SQL.format("cr.requested_at")} AND {IN_PROJECTS_SQL.format("p.slug")}
     AND {IN_ENVIRONMENT_SQL}
 """
