@@ -26,6 +26,7 @@ from report_formats.kind import as_list
 RECENT_SCAN_AGE: Final = timedelta(days=7)
 
 # Grouped by ID first, so that names are joined and compared once per vulnerability.
+# OFFSET 0 keeps the lookup on its index, so that the findings of earlier versions are not read.
 _VULNERABILITIES_SQL: Final = """
 WITH found AS (
     SELECT f.vulnerability_id, min(array_position(%(severities)s::text[], f.severity::text)) AS rank,
@@ -35,7 +36,7 @@ WITH found AS (
         array_agg(running.environment) FILTER (WHERE NOT f.is_ignored AND suppressed.finding IS NULL)
             AS counted_in
     FROM unnest(%(reports)s::bigint[], %(environments)s::bigint[]) AS running (report, environment)
-    JOIN releases_reportfinding f ON f.evidence_id = running.report
+    CROSS JOIN LATERAL (SELECT * FROM releases_reportfinding WHERE evidence_id = running.report OFFSET 0) f
     LEFT JOIN unnest(%(suppressed)s::bigint[], %(suppressed_in)s::bigint[])
         AS suppressed (finding, environment)
         ON suppressed.finding = f.id AND suppressed.environment = running.environment
@@ -131,7 +132,12 @@ def build_overview(running: Sequence[RunningArtifact]) -> Overview:
 
 def _load_vulnerabilities(running: Sequence[RunningArtifact]) -> list[RunningVulnerability]:
     """Return the vulnerabilities, most urgent first."""
-    reports = [(report.id, item.location.id) for item in running for report in item.reports]
+    reports = [
+        (report.id, item.location.id)
+        for item in running
+        for report in item.reports
+        if report.kind != SBOM
+    ]
     suppressed = list(_iter_suppressed(running))
     parameters = {
         "severities": list(SEVERITY_ORDER),

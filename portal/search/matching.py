@@ -18,6 +18,8 @@ from portal.search.terms import Condition, Parameters, Terms
 
 _SCANNED_ROWS_PER_RESULT: Final = 40
 _MIN_SCANNED_ROWS: Final = 400
+_ESTIMATED_ARRAY_LENGTH: Final = 10
+"""The length that PostgreSQL assumes for an array that it cannot see."""
 
 # IS TRUE and OFFSET 0 fix the order of evaluation, so that checking stops at the limit, and
 # PostgreSQL never reads a whole table in result order to find a rare word.
@@ -139,7 +141,12 @@ class _Lookup:
     def _in_projects(self, column: str) -> str:
         if self.project_ids is None:
             return IS_VISIBLE_SQL.format(column=column)
-        return f"{column} = ANY({self.terms.bind(list(self.project_ids))}::bigint[])"
+        ids = f"{self.terms.bind(list(self.project_ids))}::bigint[]"
+        if len(self.project_ids) > _ESTIMATED_ARRAY_LENGTH:
+            # For a long list, PostgreSQL would read a table newest first until it has enough rows,
+            # which is the whole table if the projects are inactive. A subquery hides the length.
+            ids = f"(SELECT {ids})::bigint[]"
+        return f"{column} = ANY({ids})"
 
     def _format(self, template: str, **values: Any) -> str:
         source, column = self.source, self.source.project_id
