@@ -14,8 +14,8 @@ from deployments.clients.cluster import ClusterRejected
 CONNECT_TIMEOUT_SECONDS = 3.0
 READ_TIMEOUT_SECONDS = 10.0
 """The read timeout. The official client has none by default."""
-POOL_SIZE = 8
-"""The connection pool size per process and cluster."""
+POOL_SIZE = 512
+"""The connections kept per process and cluster. The watcher needs at least two for each namespace."""
 
 
 @dataclass(frozen=True)

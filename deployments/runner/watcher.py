@@ -128,10 +128,16 @@ class WatcherProcess:
             self.stop_watches()
             return
         self._sync_targets()
-        for watched in self._watched.values():
+        for pk, watched in list(self._watched.items()):
             watched.resume_deployment()
             result = watched.watch.cache.read()
             if result is not None and watched.is_due(result):
+                # Recording many targets can take longer than the lease lasts.
+                if not acquire_leadership(self._name):
+                    self.stop_watches()
+                    return
+                # Move it to the end, so that the others go first if recording it fails.
+                self._watched[pk] = self._watched.pop(pk)
                 record_live_state(watched.target, result, watched.pending)
                 watched.last_recorded = result
 

@@ -3,6 +3,7 @@
 from datetime import timedelta
 
 import pytest
+from django.db import OperationalError, connection
 from django.utils import timezone
 
 from audit.models import Event
@@ -133,6 +134,43 @@ def test_only_one_watcher_holds_leadership(db):
     Watcher.objects.update(lease_until=timezone.now() - timedelta(seconds=1))
     assert acquire_leadership("two")
     assert not acquire_leadership("one")
+
+
+@pytest.fixture
+def two_due_targets(payments, api, watcher):
+    """The watcher has observed two environments and recorded neither."""
+    payments.on_cluster(api.url, payments.production, namespace="other")
+    watcher._sync_targets()
+    wait_for(lambda: all(each.watch.cache.read() for each in watcher._watched.values()))
+    return [each.target.environment_id for each in watcher._watched.values()]
+
+
+def test_lease_is_renewed_between_targets(two_due_targets, watcher):
+    def expire_lease_in_first_target(execute, sql, *arguments):
+        if sql.startswith('INSERT INTO "deployments_snapshot"') and not Snapshot.objects.exists():
+            Watcher.objects.update(lease_until=timezone.now())
+        return execute(sql, *arguments)
+
+    with connection.execute_wrapper(expire_lease_in_first_target):
+        watcher.run_once()
+
+    assert Snapshot.objects.count() == 2
+    assert Watcher.objects.get().lease_until > timezone.now()
+
+
+def test_target_that_cannot_be_recorded_does_not_block_others(two_due_targets, watcher):
+    first, second = two_due_targets
+
+    def fail_first_target(execute, sql, params, *arguments):
+        if sql.startswith('INSERT INTO "deployments_snapshot"') and params[0] == first:
+            raise OperationalError("canceling statement due to lock timeout")
+        return execute(sql, params, *arguments)
+
+    for _ in range(2):
+        with connection.execute_wrapper(fail_first_target), pytest.raises(OperationalError):
+            watcher.run_once()
+
+    assert Snapshot.objects.get().environment_id == second
 
 
 def test_gap_between_watchers_is_recorded_as_unknown(payments, api, watcher):
