@@ -42,7 +42,8 @@ WITH waits AS MATERIALIZED (
 )
 SELECT coalesce(held.slug, ''), count(*),
     percentile_cont(0.5) WITHIN GROUP (ORDER BY seconds) AS median,
-    percentile_cont(0.9) WITHIN GROUP (ORDER BY seconds)
+    percentile_cont(0.9) WITHIN GROUP (ORDER BY seconds),
+    coalesce((SELECT title FROM catalog_role WHERE slug = held.slug), held.slug, '')
 FROM waits
     LEFT JOIN LATERAL unnest(waits.roles) held (slug) ON true
 GROUP BY held.slug ORDER BY median DESC, held.slug
@@ -90,6 +91,7 @@ class ApprovalWait:
     approvals: int
     median_seconds: float
     p90_seconds: float
+    role_title: str
 
 
 @dataclass(frozen=True)
