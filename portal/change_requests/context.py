@@ -37,6 +37,7 @@ from releases.calendar.permissions import get_calendar_access
 from releases.changes.list_rows import get_avatar_kind
 from releases.contents.bundles import describe_bundle
 from releases.evaluation.gate_results import KNOWN_AUTHORS_GATE
+from releases.evaluation.warnings import AUTO_ROLLBACK_NOTICE
 from releases.forms.calendar import OverrideForm
 from releases.forms.changes import CommentForm, ReviewForm, WithdrawForm
 from releases.models import ChangeRequest
@@ -89,7 +90,9 @@ def build_page_context(detail: ChangeRequestDetail) -> dict[str, Any]:
 def build_live_context(detail: ChangeRequestDetail) -> dict[str, Any]:
     """Return the context of the sections that polling updates."""
     request, risks, gates = detail.change_request, collect_risks(detail), get_gate_rows(detail)
-    decision = build_decision_panel(detail, has_risks=bool(risks))
+    # Every request under such a policy has the rollback notice, so it is no reason for a warning.
+    has_risks = any(risk.message != AUTO_ROLLBACK_NOTICE for risk in risks)
+    decision = build_decision_panel(detail, has_risks=has_risks)
     return {
         "change_request": request,
         "project": request.project,

@@ -16,6 +16,10 @@ FREEZE_WARNING_PERIOD: Final = timedelta(days=3)
 """How far ahead to warn about an upcoming freeze."""
 ABSENCE_WARNING_PERIOD = timedelta(days=14)
 """How far ahead to warn that absences will leave too few approvers."""
+AUTO_ROLLBACK_NOTICE: Final = (
+    "If this change fails verification after deployment to a cluster, Gatehouse "
+    "restores the previous state and submits a rollback request for the previous release."
+)
 
 
 def collect_warnings(evaluation: ChangeRequestEvaluation, expires_at: datetime | None) -> list[str]:
@@ -132,10 +136,7 @@ def _describe_version_change(step: VersionChange, present: DeployedVersion) -> s
 def _warn_auto_rollback(evaluation: ChangeRequestEvaluation) -> Iterator[str]:
     """Announce an automatic rollback."""
     if evaluation.policy is not None and evaluation.policy.rolls_back_automatically:
-        yield (
-            "If this change fails verification after deployment to a cluster, Gatehouse "
-            "restores the previous state and submits a rollback request for the previous release."
-        )
+        yield AUTO_ROLLBACK_NOTICE
 
 
 def _warn_removed_quarantines(evaluation: ChangeRequestEvaluation) -> Iterator[str]:
