@@ -6,6 +6,7 @@ from datetime import datetime
 from typing import Final
 
 from common.db.raw_sql import fetch_rows
+from deployments.inventory.coverage import SCAN
 from deployments.inventory.findings import (
     SEVERITY_ORDER,
     IndexedFinding,
@@ -16,7 +17,7 @@ from deployments.inventory.findings import (
     waiver_covers,
 )
 from deployments.inventory.matching import PackageMatch
-from deployments.inventory.running import RunningArtifact
+from deployments.inventory.running import Report, RunningArtifact
 from deployments.inventory.search import SearchResult
 from deployments.models import UNFINISHED
 from releases.models import Waiver
@@ -92,6 +93,8 @@ class Match:
     packages: list[FoundPackage] = field(default_factory=list)
     vex: list[Facts] = field(default_factory=list)
     waivers: list[Waiver] = field(default_factory=list)
+    scans: list[Report] = field(default_factory=list)
+    """Its vulnerability scans, and the SARIF reports that list the match."""
     is_from_release_report: bool = False
 
     @property
@@ -139,6 +142,8 @@ def describe_matches(result: SearchResult, running: Sequence[RunningArtifact]) -
         item = match.item
         reports = [report for report in item.reports if report.id in result.by_report]
         match.is_from_release_report = all(report.is_about_release for report in reports)
+        match.scans = [report for report in item.reports if report.kind == SCAN]
+        match.scans += [report for report in reports if report.kind == "sarif"]
         packages_by_key = _merge_packages(
             package for report in reports for package in result.by_report[report.id]
         )

@@ -50,6 +50,14 @@ class Vulnerability(NamedTuple):
     package: str
     score: str
 
+    def describe(self, severity: str) -> str:
+        """Return the message that Trivy writes, from which the inventory reads the package."""
+        name, version = self.package.split()
+        return (
+            f"Package: {name}\nInstalled Version: {version}\nVulnerability {self.id}\n"
+            f"Severity: {severity}\nFixed Version:"
+        )
+
 
 _CRITICAL = (
     Vulnerability("CVE-2023-45853", "zlib: heap overflow in MiniZip", "zlib1g 1.2.13", "9.8"),
@@ -68,7 +76,9 @@ def build_sarif(*, critical: int = 0, high: int = 0) -> bytes:
             "ruleId": vulnerability.id,
             "ruleIndex": position,
             "level": "error",
-            "message": {"text": vulnerability.title},
+            "message": {
+                "text": vulnerability.describe("CRITICAL" if vulnerability in _CRITICAL else "HIGH")
+            },
             "locations": [
                 {"physicalLocation": {"artifactLocation": {"uri": vulnerability.package}}}
             ],

@@ -169,7 +169,9 @@ def test_wait_times_include_gates_that_passed_later(world, client):
     assert waits == [("security", 3), ("developer", 1)]
     [gate] = body["blocking_gates"]
     assert (gate["gate"], gate["change_requests"], gate["still_blocked"]) == ("tests", 2, 1)
-    assert f"CR-{requests[0].number}<" in client.get(URLS[0], {"tier": ""}).content.decode()
+    page = client.get(URLS[0], {"tier": "", "to": params["to"][:10]}).content.decode()
+    assert f"CR-{requests[0].number}<" in page
+    assert '<th scope="row">Security</th>' in page
     for user, filters in ((factories.person("olga"), {}), (world.tom, {"tier": "production"})):
         body = create_api_client(user).get(API, params | filters).json()
         assert body["approval_waits"] == body["blocking_gates"] == []

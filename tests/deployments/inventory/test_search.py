@@ -13,6 +13,7 @@ from audit.recording.record import record
 from catalog.models import get_system_user
 from deployments.audit_events import DeploymentEvent
 from deployments.models import Deployment, DeploymentStep, Snapshot, Target, Watcher
+from devkit.demo.reports import build_sarif
 from models_registry.models import Finding
 from releases.actions.waive import waive_gate
 from releases.models import Evidence, Package, Vulnerability
@@ -58,6 +59,16 @@ def test_vulnerability_is_found_with_approvers_and_scan_time(world, find):
     assert (first["count"], len(first["results"])) == (3, 1)
     assert find(package="log4j", page_size=1, page=3)["next"] is None
     assert "page=2" in first["next"]
+
+
+def test_match_shows_the_age_of_the_sarif_report_that_lists_it(world, find, client):
+    deploy(world, build_sarif(high=1), artifact="image-scanned")
+
+    page = client.get("/inventory/?vulnerability=CVE-2023-4911").text
+
+    row = page[page.index("gh-inventory-matches") :].partition("</table>")[0]
+    assert "libc6" in row
+    assert row.count("<time") == 2  # Since when it runs, and the age of the report.
 
 
 def test_result_follows_deployments_and_reruns(world, find):

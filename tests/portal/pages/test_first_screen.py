@@ -15,6 +15,8 @@ from deployments.findings.fixes import find_pending_fixes
 from deployments.findings.kinds.gate_regression import KIND as GATE_REGRESSION
 from deployments.findings.transitions import open_finding
 from models_registry.models import Finding
+from releases.evaluation.warnings import AUTO_ROLLBACK_NOTICE
+from releases.models import GateResult
 from tests import factories
 
 
@@ -37,6 +39,17 @@ def test_request_is_overtaken_by_a_deployed_release(world, as_):
     newer = world.deployed()
     world.request(earlier_release)
     assert as_("tom").get("/").text.count(f"Overtaken by {newer.label}") == 2
+
+
+def test_automatic_rollback_is_announced_without_a_warning(world, as_):
+    request = world.request()
+    GateResult.objects.update(outcome="pass", manual_uploaders=[])
+    for notices, warns in (([AUTO_ROLLBACK_NOTICE], False), (["A freeze starts soon."], True)):
+        request.notices = notices
+        request.save(update_fields=["notices"])
+        page = as_("tom").get(f"/change-requests/{request.label}/").text
+        assert notices[0] in page
+        assert ("This change has risks." in page) is warns
 
 
 def test_finding_links_to_the_requests_that_resolve_it(world, as_):
