@@ -40,6 +40,8 @@ class MemberReview(NamedTuple):
     """The gates that did not simply pass."""
     can_approve: bool
     note: str
+    notices: list[str]
+    """The warnings that not every member has."""
 
 
 class ReviewTrainPage(FormPage, BaseTrainPage):
@@ -56,14 +58,16 @@ class ReviewTrainPage(FormPage, BaseTrainPage):
             "gate_results",
             Prefetch("release__items", items),
         )
+        shared = _find_shared_notices([member.change_request for member in overview.members])
         stages = [
-            (stage, [_build_review(member, self.caller) for member in stage.members])
+            (stage, [_build_review(member, self.caller, shared) for member in stage.members])
             for stage in overview.stages
         ]
         return {
             "train": self.train,
             "overview": overview,
             "stages": stages,
+            "shared_notices": shared,
             "approvable_count": sum(row.can_approve for _, rows in stages for row in rows),
             "crumbs": [
                 ("Release trains", reverse("deployments:trains")),
@@ -93,7 +97,14 @@ class ReviewTrainPage(FormPage, BaseTrainPage):
         return redirect(self.get_success_url())
 
 
-def _build_review(member: TrainMember, user: User) -> MemberReview:
+def _find_shared_notices(requests: list[ChangeRequest]) -> list[str]:
+    """Return the warnings that every request has. Repeated on each, they would hide the others."""
+    if not requests[1:]:
+        return []
+    return [text for text in requests[0].notices if all(text in r.notices for r in requests)]
+
+
+def _build_review(member: TrainMember, user: User, shared_notices: list[str]) -> MemberReview:
     request = member.change_request
     gates = list(request.gate_results.all())
     notable = [gate for gate in gates if gate.outcome != GateVerdict.PASS]
@@ -104,9 +115,9 @@ def _build_review(member: TrainMember, user: User) -> MemberReview:
         note = f"Your approval counts toward {rules}." if rules else ""
     else:
         note = _explain_not_approvable(request, user)
-    return MemberReview(
-        member, _compare_versions(request), len(gates) - len(notable), notable, can_approve, note
-    )
+    changes, passed_count = _compare_versions(request), len(gates) - len(notable)
+    notices = [text for text in request.notices if text not in shared_notices]
+    return MemberReview(member, changes, passed_count, notable, can_approve, note, notices)
 
 
 def _explain_not_approvable(request: ChangeRequest, user: User) -> str:

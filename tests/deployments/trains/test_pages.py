@@ -6,6 +6,7 @@ import pytest
 
 from deployments.trains.models import ReleaseTrain, TrainTemplate
 from deployments.trains.tasks import sweep
+from releases.models import ChangeRequest
 from tests.deployments.trains.scenario import deploy, deploy_and_sweep, newest_release, state_of
 from tests.portal.pages.sample_project import FAILED
 from tests.portal.pages.test_query_counts import count_page_queries
@@ -58,6 +59,16 @@ def test_a_template_without_bake_times_leaves_them_to_the_default(fleet, priya):
     priya.post(f"{fleet.create().get_absolute_url()}save-template/", {"name": "Weekly"})
     rows = priya.get(f"{NEW}?template={TrainTemplate.objects.get().pk}").context["form"].rows
     assert {row.bake.value() for row in rows} == {None}
+
+
+def test_the_review_shows_a_warning_that_all_members_have_once(fleet, priya):
+    url = f"{fleet.create().get_absolute_url()}review/"
+    ChangeRequest.objects.update(notices=["Common warning."])
+    ChangeRequest.objects.filter(pk=fleet.requests[1].pk).update(
+        notices=["Common warning.", "Own warning."]
+    )
+    page = priya.get(url).text
+    assert (page.count("Common warning."), page.count("Own warning.")) == (1, 1)
 
 
 def test_the_train_page_polls_and_offers_the_next_actions(fleet, priya):
