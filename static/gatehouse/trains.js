@@ -1,4 +1,4 @@
-// Numbers the stages of a new release train in the order in which environments are selected.
+// Numbers the stages of a new release train in the order in which environments are selected, and filters them.
 (function () {
   "use strict";
   const table = document.querySelector("[data-train-picker]");
@@ -32,6 +32,22 @@
       stageOf(row).value = "";
     }
     update();
+  });
+  // Filter in place where the table has every match, because a reload would clear the selection.
+  const query = document.getElementById("id_q");
+  const loadedQuery = query.value.toLowerCase();
+  const loadedTier = query.form.elements.tier.value;
+  const canFilter = () => !("truncated" in table.dataset) && query.value.toLowerCase().includes(loadedQuery);
+  query.addEventListener("input", () => {
+    const words = query.value.toLowerCase().split(/\s+/);
+    const kept = new Set(selected());
+    for (const row of table.tBodies[0].rows) {
+      const name = row.cells[0].textContent.toLowerCase();
+      row.hidden = !kept.has(row) && !words.every((word) => name.includes(word));
+    }
+  });
+  query.form.addEventListener("submit", (event) => {
+    if (canFilter() && query.form.elements.tier.value === loadedTier) event.preventDefault();
   });
   size.addEventListener("input", update);
   update();
