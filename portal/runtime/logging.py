@@ -62,12 +62,7 @@ def configure_logging(*, as_json: bool, level: str) -> None:
             "handlers": {"stderr": {"class": "logging.StreamHandler", "formatter": "line"}},
             "root": {"handlers": ["stderr"], "level": level},
             # httpx logs every URL at INFO level, and webhook URLs can contain secrets.
-            "loggers": {
-                "httpx": {"level": "WARNING"},
-                # Each cluster watch has its own connection, and urllib3 warns about every one
-                # that does not fit into the pool when it closes.
-                "urllib3.connectionpool": {"level": "ERROR"},
-            },
+            "loggers": {"httpx": {"level": "WARNING"}},
         }
     )
     structlog.configure(
