@@ -70,9 +70,6 @@ class WaiverRequest(models.Model):
 
     objects = WaiverRequestQuerySet.as_manager()
 
-    is_blocking = True
-    """Whether the gate still blocks the change request, where the query selected it."""
-
     class Meta:
         ordering = ["-id"]
         constraints = [
@@ -93,5 +90,6 @@ class WaiverRequest(models.Model):
     @property
     def status(self) -> str:
         """The state, or ``obsolete`` for a pending request whose gate no longer blocks."""
-        is_obsolete = self.state == WaiverRequestState.PENDING and not self.is_blocking
+        is_blocking = getattr(self, "is_blocking", True)  # annotated by ``with_gate_status``
+        is_obsolete = self.state == WaiverRequestState.PENDING and not is_blocking
         return "obsolete" if is_obsolete else self.state
