@@ -11,6 +11,7 @@ The test reads its steps from the page:
 import os
 import re
 import subprocess
+import sys
 import tempfile
 from pathlib import Path
 
@@ -52,6 +53,8 @@ class Reader:
             "NO_PROXY": "localhost,127.0.0.1",
             "GATEHOUSE_HOME": str(self.layout.home),
             "PORT": str(port),
+            # With another Python version, make would recreate the .venv that runs the tests.
+            "PYTHON": sys.executable,
             "MLFLOW_PYTHON": str(directory / "not-installed"),
         }
         self.terminals: dict[str, subprocess.Popen] = {}
