@@ -45,7 +45,7 @@ def skip_member(train: ReleaseTrain, *, change_request: int, by: User) -> Releas
         transitions.withdraw_waiting([member], comment=comment, by=by)
     if not is_allowed or not member.change_request.is_final:  # it may have started just now
         raise InvalidState(
-            f"Cannot skip {member}. Only a change request that is waiting or holds up the train can "
+            f"Cannot skip {member}. Only a change request that is waiting or blocks the train can "
             "be skipped."
         )
     _mark_skipped(train, member, by)
