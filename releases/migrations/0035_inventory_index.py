@@ -3,6 +3,14 @@ import django.contrib.postgres.indexes
 import django.db.models.deletion
 from django.db import migrations, models
 
+# The extension stays if an administrator installed it or something else uses it.
+DROP_EXTENSION = """
+DO $$ BEGIN
+    DROP EXTENSION IF EXISTS pg_trgm;
+EXCEPTION WHEN insufficient_privilege OR dependent_objects_still_exist THEN NULL;
+END $$
+"""
+
 
 class Migration(migrations.Migration):
 
@@ -11,8 +19,7 @@ class Migration(migrations.Migration):
     ]
 
     operations = [
-        # Not dropped on reversal, because other indexes may use it.
-        migrations.RunSQL('CREATE EXTENSION IF NOT EXISTS pg_trgm', migrations.RunSQL.noop),
+        migrations.RunSQL('CREATE EXTENSION IF NOT EXISTS pg_trgm', [DROP_EXTENSION]),
         migrations.CreateModel(
             name='IndexedReport',
             fields=[
