@@ -19,7 +19,7 @@ class Migration(migrations.Migration):
     ]
 
     operations = [
-        migrations.RunSQL('CREATE EXTENSION IF NOT EXISTS pg_trgm', [DROP_EXTENSION]),
+        migrations.RunSQL('CREATE EXTENSION IF NOT EXISTS pg_trgm', DROP_EXTENSION),
         migrations.CreateModel(
             name='IndexedReport',
             fields=[

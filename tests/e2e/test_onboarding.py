@@ -52,6 +52,7 @@ def test_new_team_deploys_a_release_within_twelve_clicks(
         page.get_by_role(role, name=name, **kwargs).last.click()
 
     page.goto("/")
+    press("Dashboard", "link", exact=True)
     press("Projects", "link", exact=True)
     press("New project", "link")
     page.get_by_label("Name", exact=True).fill("Order Desk")

@@ -85,7 +85,8 @@ def test_every_app_migrates_back_before_first_sql_and_forward(django_db_setup, d
     graph = MigrationLoader(None).graph
     first = dict(reversed([key for key, _ in get_sql_operations()]))
     targets = [
-        next(dependency for dependency in graph.nodes[key].dependencies if dependency[0] == key[0])
+        # Without an earlier migration, the target is the app's empty state.
+        next((item for item in graph.nodes[key].dependencies if item[0] == key[0]), (key[0], None))
         for key in first.items()
     ]
     with django_db_blocker.unblock(), temporary_database():
