@@ -83,14 +83,12 @@ def temporary_database(*, is_empty=False):
 @pytest.mark.timeout(900)
 def test_every_app_migrates_back_before_first_sql_and_forward(django_db_setup, django_db_blocker):
     graph = MigrationLoader(None).graph
-    first = dict(reversed([key for key, _ in get_sql_operations()]))
-    targets = [
-        # Without an earlier migration, the target is the app's empty state.
-        next((item for item in graph.nodes[key].dependencies if item[0] == key[0]), (key[0], None))
-        for key in first.items()
-    ]
+    # Every migration with SQL, and everything that depends on one.
+    reverted = {later for key, _ in get_sql_operations() for later in graph.backwards_plan(key)}
+    forwards = graph._generate_plan(graph.leaf_nodes(), at_end=True)
+    plan = [(graph.nodes[key], True) for key in reversed(forwards) if key in reverted]
     with django_db_blocker.unblock(), temporary_database():
-        MigrationExecutor(connection).migrate(targets)
+        MigrationExecutor(connection).migrate(None, plan=plan)
         MigrationExecutor(connection).migrate(graph.leaf_nodes())
         with connection.cursor() as cursor:
             cursor.execute(SCHEMA_OBJECTS)

@@ -30,6 +30,7 @@ OBJECTS = [
     ("model-card", 4, "card of credit-model 11", "releases:card"),
     ("bar", 3, "bar 3", "portal:bar"),
     ("retraining-request", 5, "training 5", "models_registry:retraining"),
+    ("release-train", 2, "RT-2", "deployments:train"),
 ]
 
 
