@@ -145,7 +145,7 @@ def test_long_list_is_cut_with_a_warning_and_summarized_in_constant_queries(worl
 
 @pytest.mark.browser
 @pytest.mark.slow
-def test_tables_are_dense_and_work_with_the_keyboard(shared_world, sign_in):  # noqa: F811
+def test_tables_are_dense_and_work_with_the_keyboard(shared_world, sign_in):  # noqa: F811 -- imported fixtures
     create_history(shared_world, 40)
     create_findings(shared_world, 20)
     older, newer = shared_world.request(), shared_world.request()
