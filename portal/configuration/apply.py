@@ -4,8 +4,9 @@ from collections.abc import Iterable, Mapping
 from dataclasses import asdict
 from typing import Final
 
-from django.db import connection, transaction
+from django.db import transaction
 
+from catalog.db.lock_waiters import abort_for_waiters
 from catalog.errors import DomainError, InvalidInput, NotPermitted
 from catalog.models import User
 from portal.configuration.run import Run
@@ -18,6 +19,10 @@ from portal.configuration.steps.train_templates import apply_train_templates
 
 MAX_REPORTED_ERRORS: Final = 200
 
+_INTERRUPTED: Final = (
+    "A deployment, sign-in or other change needed an object in these files. Nothing was changed. "
+    "Try again, or use fewer projects at once."
+)
 _SHARED_STEPS: Final = {
     "roles": apply_role,
     "teams": apply_team,
@@ -39,18 +44,24 @@ def apply_configuration(
     Raises:
         NotPermitted: the files are valid, but ``by`` may not make all of the changes.
         InvalidInput: there are other errors. In both cases, nothing is changed.
+        Unavailable: the run was rolled back, because other work needed one of its locks.
     """
     source = Source()
     for file in files:
         source.add_file(file["name"], file["content"])
-    run = Run(source, read_entries(source), by, prune=prune, is_plan=is_plan)
+    root = read_entries(source)
     if not source.is_readable or len(source.errors) > MAX_REPORTED_ERRORS:
         raise _build_error(source.errors)
-    with transaction.atomic():
-        if not is_plan:
-            _wait_for_other_runs()
+    # Without the queue, two pipelines could both find an object missing, or deadlock on their projects.
+    with (
+        transaction.atomic(),
+        abort_for_waiters(
+            _INTERRUPTED, at_once=is_plan, queue="" if is_plan else "configuration"
+        ) as check_waiters,
+    ):
+        run = Run(source, root, by, prune=prune, is_plan=is_plan, check_waiters=check_waiters)
         for section, step in _SHARED_STEPS.items():
-            for entry in run.root.get_children(section):
+            for entry in run.iterate(root.get_children(section)):
                 step(run, entry)
         apply_projects(run)
         apply_train_templates(run)
@@ -59,12 +70,6 @@ def apply_configuration(
             raise _build_error(source.errors)
         transaction.set_rollback(is_plan)
     return run
-
-
-def _wait_for_other_runs() -> None:
-    """Otherwise two pipelines could both find an object missing, or deadlock on their projects."""
-    with connection.cursor() as cursor:
-        cursor.execute("SELECT pg_advisory_xact_lock(hashtextextended('configuration', 0))")
 
 
 def _build_error(errors: list[Message]) -> DomainError:

@@ -1,6 +1,6 @@
 """One pass over a configuration file: calls actions, and collects their outcomes."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Literal, TypeVar
 
@@ -63,12 +63,21 @@ class Run:
     user: User
     prune: bool
     is_plan: bool
+    check_waiters: Callable[[], None]
     changes: list[Change] = field(default_factory=list)
     warnings: list[Message] = field(default_factory=list)
     _proposals: list[tuple[Change, Callable[[], object]]] = field(default_factory=list)
 
+    def iterate(self, items: Iterable[T]) -> Iterator[T]:
+        """Yield the items. Once the run holds locks, it checks for waiters before each."""
+        for item in items:
+            if self.changes:
+                self.check_waiters()
+            yield item
+
     def perform(self, change: Change, action: Callable[[], T]) -> T | None:
         """Call the action, and return its result unless it was rejected or needs a second person."""
+        self.check_waiters()
         try:
             # The savepoint also discards a proposal, which ``propose`` makes again at the end.
             with transaction.atomic():
@@ -91,7 +100,7 @@ class Run:
         file could outdate it, and the next run would propose it again.
         """
         newest = ConfigChange.objects.aggregate(newest=Max("pk"))["newest"] or 0
-        for change, action in self._proposals:
+        for change, action in self.iterate(self._proposals):
             try:
                 call_nested(action)
             except ApprovalRequired as required:

@@ -1,15 +1,16 @@
 """Create a release train from existing change requests, new ones, or both."""
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from django.db import transaction
 from django.utils import timezone
 
 from audit.recording.record import record
+from catalog.db.lock_waiters import abort_for_waiters
 from catalog.db.validation import check_fields
 from catalog.errors import AlreadyExists, DomainError, InvalidInput, InvalidState, NotPermitted
 from catalog.models import Environment, User
@@ -30,6 +31,11 @@ from releases.actions.submit import open_change_request
 from releases.changes.locking import lock_change_request
 from releases.models import ChangeKind, ChangeRequest, Release
 from releases.states import OPEN_STATES
+
+_INTERRUPTED: Final = (
+    "A deployment or other change needed one of the train's environments, so the train was not created. "
+    "Try again, or use fewer change requests."
+)
 
 
 class NewRequest(NamedTuple):
@@ -70,6 +76,7 @@ def create_train(
         NotPermitted: the user neither submitted a request nor may deploy it.
         InvalidState: a request has started or ended, or is not a promotion.
         AlreadyExists: a request is in another train.
+        Unavailable: other work needed one of the environments or requests meanwhile.
         DomainError: a new request cannot be submitted.
     """
     now = timezone.now()
@@ -79,15 +86,25 @@ def create_train(
     check_fields(train, "name")
     _check_size(stages)
     _check_visible([number for stage in stages for number in stage.change_requests], by)
-    transitions.lock_environments(new.environment.pk for s in stages for new in s.new_requests)
     fields = {"reason": reason.strip() or train.name, "ticket": ticket}
-    entries = [
-        [
-            *((number, True) for number in stage.change_requests),
-            *(_find_or_submit(new, fields, by) for new in stage.new_requests),
-        ]
-        for stage in stages
-    ]
+    with abort_for_waiters(_INTERRUPTED) as check_waiters:
+        _save(train, stages, fields, check_waiters)
+    return train
+
+
+def _save(
+    train: ReleaseTrain,
+    stages: Sequence[StageSpec],
+    fields: dict[str, Any],
+    check_waiters: Callable[[], None],
+) -> None:
+    by, starts_at = train.created_by, train.starts_at
+    transitions.lock_environments(new.environment.pk for s in stages for new in s.new_requests)
+    entries = [[(number, True) for number in spec.change_requests] for spec in stages]
+    for spec, stage_entries in zip(stages, entries, strict=True):
+        for new in spec.new_requests:
+            check_waiters()
+            stage_entries.append(_find_or_submit(new, fields, by))
     requests = _lock_requests([number for stage in entries for number, _ in stage], by)
     transitions.check_start_time(starts_at, requests.values())
     train.save()
@@ -104,8 +121,8 @@ def create_train(
             train=train, position=position, bake_seconds=spec.bake_seconds
         )
         for number, is_adopted in stage_entries:
+            check_waiters()
             transitions.add_member(stage, requests[number], is_adopted=is_adopted, by=by)
-    return train
 
 
 def _check_size(stages: Sequence[StageSpec]) -> None:

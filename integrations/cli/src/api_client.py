@@ -128,6 +128,9 @@ class ApiClient:
             if not is_retryable(response):
                 return response
             last_error = f"HTTP {response.status}"
+            problem = response.json()
+            if isinstance(problem, dict) and problem.get("code") == "unavailable":
+                last_error += f": {str(problem.get('detail')).rstrip('.')}"
             delay = min(
                 max(delay, parse_retry_after(response.headers.get("retry-after"))),
                 MAX_BACKOFF_SECONDS,

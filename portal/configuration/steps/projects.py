@@ -33,7 +33,7 @@ def apply_projects(run: Run) -> None:
     entries = run.root.get_children("projects")
     slugs = [entry["slug"] for entry in entries]
     states = load_projects(Project.objects.visible_to(run.user).filter(slug__in=slugs))
-    for entry in entries:
+    for entry in run.iterate(entries):
         state = states.get(entry["slug"])
         if state and state.project.archived_at:
             message = (
