@@ -30,7 +30,7 @@ from deployments.protection.repositories import identify_older_targets
 from deployments.runner.auto_rollback import submit_auto_rollback
 from deployments.runner.deploy import run_deployment as carry_out_change_request
 from deployments.runner.dry_run import dry_run as dry_run_of_change_request
-from deployments.runner.endpoints import get_deployment_endpoint, get_target_endpoint
+from deployments.runner.endpoints import get_deployment_endpoint, get_target_endpoint, may_run_hooks
 from deployments.runner.model_checks import CHECK_MODELS_TASK, enqueue_model_checks, run_check_batch
 from deployments.runner.polling import poll_target
 from deployments.targets.connection_test import CONNECTION_TEST_TASK, run_pending_test
@@ -51,7 +51,8 @@ from releases.models import Condition, Validation
 def deploy(self: Any, number: int) -> None:
     """Start or continue a change request's deployment. Duplicate and late messages are harmless."""
     turn = partial(carry_out_change_request, worker=self.request.hostname or "worker")
-    run_external_call(get_deployment_endpoint(number), turn, number)
+    endpoint = get_deployment_endpoint(number)
+    run_external_call(endpoint, turn, number, is_long=may_run_hooks(endpoint, number))
 
 
 @shared_task(name=DRY_RUN_TASK, soft_time_limit=90)

@@ -10,7 +10,7 @@ from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor, wait
 from contextvars import copy_context
 from datetime import timedelta
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 import structlog
 from celery import current_task
@@ -25,6 +25,8 @@ from catalog.workers.enqueue import enqueue_task_at
 FOREGROUND_WAIT_SECONDS: Final = 0.5
 MAX_BACKGROUND_JOBS: Final = 8
 """Per worker process. Each holds a database connection; further jobs occupy the process."""
+MAX_LONG_JOBS: Final = 8
+"""Per worker process, in addition. Further long jobs are postponed, so they never occupy the process."""
 MAX_BACKGROUND_JOBS_PER_ENDPOINT: Final = 2
 """Per worker process. Further tasks for that endpoint are postponed."""
 POSTPONE_DELAY_SECONDS: Final = 1
@@ -33,26 +35,33 @@ SHUTDOWN_TIMEOUT_SECONDS: Final = 5
 log = structlog.get_logger(__name__)
 
 
+class _Call(NamedTuple):
+    endpoint: str
+    is_long: bool
+
+
 class _Jobs(threading.local):
     """The threads of one worker process."""
 
     def __init__(self) -> None:
         self.foreground = ThreadPoolExecutor(1)
         """Reused, with its database connection, until one of its jobs moves to the background."""
-        self.running: dict[Future[None], str] = {}
-        """The endpoint of each job."""
+        self.running: dict[Future[None], _Call] = {}
 
 
 _jobs: Final = _Jobs()
 
 
-def run_external_call(endpoint: str, job: Callable[[int], object], key: int) -> None:
+def run_external_call(
+    endpoint: str, job: Callable[[int], object], key: int, *, is_long: bool = False
+) -> None:
     """Run ``job(key)`` for the current Celery task without waiting long for it.
 
     Args:
         endpoint: identifies the outside system that the job calls.
         job: idempotent, or resumable under a lease. Each of its outside calls must have a timeout.
         key: the task's only argument.
+        is_long: whether the job can take minutes although the system responds.
     """
     request = current_task.request
     origin = RequestOrigin("worker", request_id=request.id or "")
@@ -61,23 +70,22 @@ def run_external_call(endpoint: str, job: Callable[[int], object], key: int) -> 
         with use_request_origin(origin):
             job(key)
 
-    _jobs.running = {
-        future: job_endpoint for future, job_endpoint in _jobs.running.items() if not future.done()
-    }
-    busy = list(_jobs.running.values())
-    if busy.count(endpoint) >= MAX_BACKGROUND_JOBS_PER_ENDPOINT:
+    _jobs.running = {future: call for future, call in _jobs.running.items() if not future.done()}
+    busy = [call.endpoint for call in _jobs.running.values() if call.is_long == is_long]
+    is_full = len(busy) >= (MAX_LONG_JOBS if is_long else MAX_BACKGROUND_JOBS)
+    if busy.count(endpoint) >= MAX_BACKGROUND_JOBS_PER_ENDPOINT or (is_long and is_full):
         _postpone(current_task.name, key)
-    elif request.called_directly or len(busy) >= MAX_BACKGROUND_JOBS:
+    elif request.called_directly or is_full:
         run()
     else:
-        _run_in_thread(run, endpoint)
+        _run_in_thread(run, _Call(endpoint, is_long))
 
 
-def _run_in_thread(run: Callable[[], None], endpoint: str) -> None:
+def _run_in_thread(run: Callable[[], None], call: _Call) -> None:
     thread = _jobs.foreground
     thread.submit(close_old_connections)
     future = thread.submit(copy_context().run, run)
-    _jobs.running[future] = endpoint
+    _jobs.running[future] = call
     if wait([future], FOREGROUND_WAIT_SECONDS).done:
         future.result()
         return

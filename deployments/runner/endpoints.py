@@ -7,7 +7,8 @@ from django.db.models import Q
 from deployments.checks.base import CHECK_KEY
 from deployments.executors.registry import get_executor
 from deployments.lifecycle.queue import get_models_to_deploy
-from deployments.models import DeploymentStep, StepState, Target
+from deployments.models import DeploymentStep, StepState, StepType, Target
+from releases.models import ChangeKind, ChangeRequest
 
 
 def get_target_endpoint(condition: Q) -> str:
@@ -29,3 +30,17 @@ def get_deployment_endpoint(number: int) -> str:
     elif address := record.get(CHECK_KEY, {}).get("address"):
         return str(urlsplit(address).netloc)
     return get_target_endpoint(Q(environment__change_requests=number))
+
+
+def may_run_hooks(endpoint: str, number: int) -> bool:
+    """Return whether the next turn is the Helm upgrade of a promotion, which can wait for a free thread.
+
+    A rollback runs no hooks, and an emergency change must not wait for those of other environments.
+    """
+    if not endpoint.startswith("helm:"):
+        return False
+    started = DeploymentStep.objects.filter(
+        deployment__change_request=number, verb=StepType.APPLY
+    ).exclude(state=StepState.PENDING)
+    promotions = ChangeRequest.objects.filter(pk=number, kind=ChangeKind.PROMOTION)
+    return promotions.exists() and not started.exists()
