@@ -87,7 +87,7 @@ def insert_user(person: User, password: str | None, by: User) -> None:
 
 
 def _check_email_available(person: User) -> None:
-    # Written to match the unique index, which ``iexact`` would not use.
+    # Compared as in the unique constraint.
     addresses = User.objects.exclude(email="").alias(address=Lower("email"))
     if person.email and addresses.filter(address=Lower(Value(person.email))).exists():
         raise InvalidInput.for_field("email", "Another user already has this email address.")

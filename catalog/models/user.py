@@ -6,7 +6,7 @@ from typing import Any
 
 from django.contrib.auth.models import AbstractUser
 from django.db import models
-from django.db.models.functions import Lower
+from django.db.models.functions import Lower, Upper
 
 from audit.recording.log_subject import SYSTEM_USERNAME
 from catalog.zones import MAX_ZONE_NAME_LENGTH, check_zone
@@ -63,6 +63,13 @@ class User(AbstractUser):
             models.CheckConstraint(
                 condition=models.Q(kind__in=UserKind.values), name="user_kind_is_known"
             ),
+        ]
+        # ``iexact`` compares in upper case. django-allauth also looks up the exact address.
+        indexes = [
+            models.Index(Upper("username"), name="user_by_upper_username"),
+            models.Index(Upper("email"), name="user_by_upper_email"),
+            models.Index(Upper("full_name"), name="user_by_upper_full_name"),
+            models.Index(fields=["email"], name="user_by_email"),
         ]
         permissions = [
             ("manage_people", "Manage users, teams and roles"),
@@ -126,6 +133,7 @@ class Identity(models.Model):
 
     class Meta:
         verbose_name_plural = "identities"
+        indexes = [models.Index(Upper("value"), name="identity_by_upper_value")]
         constraints = [
             models.UniqueConstraint(
                 "kind",

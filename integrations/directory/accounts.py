@@ -39,7 +39,7 @@ SELECT
     ARRAY(SELECT user_id FROM sso_externalidentity
         WHERE provider_id = %(provider)s AND issuer = %(issuer)s AND subject IN (%(name)s, %(external_id)s)),
     ARRAY(SELECT (SELECT provider_id FROM directory_directoryuser WHERE user_id = account.id)
-        FROM catalog_user account WHERE lower(account.username) = lower(%(username)s))
+        FROM catalog_user account WHERE upper(account.username) = upper(%(username)s))
 """
 
 

@@ -102,13 +102,13 @@ def _may_have_account(provider: IdentityProvider, profile: Profile, username: st
         Q(email__iexact=profile.email)
         | Q(username__iexact=username)
         | Q(username__iexact=profile.email)
-        | Q(pk__in=Identity.objects.filter(names).values("user"))
     )
     if profile.full_name:
         # A namesake whom this provider knows by another subject is a different person.
         namesakes = ExternalIdentity.objects.usable().filter(provider=provider).values("user")
         same |= Q(full_name__iexact=profile.full_name, is_active=True) & ~Q(pk__in=namesakes)
-    return User.objects.filter(same).exists()
+    # Two queries, because a subquery among the alternatives would prevent the use of indexes.
+    return User.objects.filter(same).exists() or Identity.objects.filter(names).exists()
 
 
 def _remove_temporary_password(person: User) -> None:

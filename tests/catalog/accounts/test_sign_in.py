@@ -1,6 +1,8 @@
 """Sign-ins, sign-outs and failed attempts are recorded in the audit log, without passwords."""
 
 import pytest
+from django.db import connection
+from django.test.utils import CaptureQueriesContext
 from django.urls import reverse
 
 from audit.models import Event
@@ -170,3 +172,16 @@ def test_password_set_by_admin_must_be_changed_first(client, tom, admin):
     response = client.post(page, {"oldpassword": PASSWORD, "password1": new, "password2": new})
     assert response.url == "/"
     assert client.get("/").status_code == 200
+
+
+@pytest.mark.parametrize("login", ["TOM", "TOM@example.com", "nobody"])
+def test_accounts_are_looked_up_by_index(client, tom, login):
+    with CaptureQueriesContext(connection) as queries:
+        sign_in(client, login, "wrong")
+    lookups = [row["sql"] for row in queries if 'FROM "catalog_user"' in row["sql"]]
+    assert lookups
+    with connection.cursor() as cursor:
+        cursor.execute("SET LOCAL enable_seqscan = off")
+        for sql in lookups:
+            cursor.execute(f"EXPLAIN {sql.partition(' ORDER BY ')[0]}")
+            assert "Index Cond" in str(cursor.fetchall()), sql
