@@ -138,7 +138,8 @@ services:
   web:
     <<: *gatehouse
     command: >-
-      gunicorn portal.wsgi --bind 0.0.0.0:8000 --worker-class gthread --workers 2
+      gunicorn portal.wsgi --bind 0.0.0.0:8000 --workers 2
+      --worker-class portal.server.worker.LongPollWorker
       --threads ${WEB_THREADS:-8} --preload --worker-tmp-dir /dev/shm --no-control-socket
     environment:
       <<: *environment

@@ -17,6 +17,7 @@ from catalog.accounts.in_progress import (
 from catalog.audit_events import CatalogEvent
 from catalog.db.locking import lock_row
 from catalog.models import ApiToken, User
+from common.long_polls.channels import get_account_channel, publish_on_commit
 
 
 def apply_token_revocation(token: ApiToken, *, keep_pending_work: bool, by: User) -> None:
@@ -26,6 +27,7 @@ def apply_token_revocation(token: ApiToken, *, keep_pending_work: bool, by: User
     """
     if token.revoked_at is None:
         token.revoked_at = timezone.now()
+        publish_on_commit(get_account_channel(token.user_id))
         record(
             CatalogEvent.TOKEN_REVOKED,
             subject=token,

@@ -11,6 +11,7 @@ from catalog.grants import sync_grants
 from catalog.models import ServiceAccount, User
 from catalog.permissions import Permission, require_permission
 from common.governance import Safeguard, governed
+from common.long_polls.channels import get_account_channel, publish_on_commit
 
 
 @governed(Safeguard.ONLY_TIGHTENS)
@@ -31,6 +32,7 @@ def deactivate_service_account(
     if user.is_active:
         user.is_active = False
         user.save(update_fields=["is_active"])
+        publish_on_commit(get_account_channel(user.pk))
         revoked = user.api_tokens.filter(revoked_at=None).update(
             revoked_at=timezone.now(), work_is_stopped=not keep_pending_work
         )

@@ -19,6 +19,7 @@ from catalog.grants import handle_access_removed, sync_grants
 from catalog.models import Absence, Project, User
 from catalog.permissions import GlobalPermission, require_global_permission
 from common.governance import Safeguard, governed
+from common.long_polls.channels import get_account_channel, publish_on_commit
 
 
 @governed(Safeguard.ONLY_TIGHTENS)
@@ -62,6 +63,7 @@ def _check_not_last_superuser(person: User, superusers: Iterable[User]) -> None:
 def _deactivate(person: User, *, keep_pending_work: bool, by: User) -> None:
     person.is_active = False
     person.save(update_fields=["is_active"])
+    publish_on_commit(get_account_channel(person.pk))
     delete_sessions(person)  # or they would work again after a reactivation
     revoked = person.api_tokens.filter(revoked_at=None).update(
         revoked_at=timezone.now(), work_is_stopped=not keep_pending_work

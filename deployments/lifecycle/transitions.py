@@ -11,6 +11,7 @@ from django.utils import timezone
 
 from audit.recording.record import record
 from catalog.models import get_system_user
+from common.long_polls.channels import get_request_channel, publish_on_commit
 from deployments.audit_events import DeploymentEvent
 from deployments.executors.work import sanitize_message
 from deployments.findings.kinds.rollback_unavailable import KIND as NOT_TAKEN_BACK
@@ -104,6 +105,7 @@ def prepare_rollback(deployment: Deployment, *, why: str) -> None:
     """
     applied = _applied_steps(deployment)
     deployment.reason = sanitize_message(why)
+    publish_on_commit(get_request_channel(deployment.change_request_id))  # the verdict shows it
     deployment.tries = 0
     deployment.give_up_at = max(deployment.give_up_at, timezone.now() + ROLLBACK_TIMEOUT)
     close_open_steps(deployment, why)

@@ -11,6 +11,7 @@ STAGE_DATABASES, STAGE_CLUSTER, STAGE_APPLICATION, STAGE_BACKGROUND, STAGE_DEMO 
 """Startup stages. Processes stop in the reverse order."""
 
 QUEUES = "default,carry_out"
+WEB_WORKER_CLASS = "portal.server.worker.LongPollWorker"
 WEB_THREADS = str(max(8, 2 * (os.cpu_count() or 1)))
 
 
@@ -80,7 +81,15 @@ def get_application_programs(installation: Installation) -> list[SupervisedProgr
     cluster_options += ["--start-delay", "0.05"]  # the demo waits for dozens of pods in a row
     listen = ["--bind", f"127.0.0.1:{installation.port}", "--no-control-socket"]
     listen += ["--log-level", "warning"]
-    scale = ["--worker-class", "gthread", "--workers", "1", "--threads", WEB_THREADS, "--preload"]
+    scale = [
+        "--worker-class",
+        WEB_WORKER_CLASS,
+        "--workers",
+        "1",
+        "--threads",
+        WEB_THREADS,
+        "--preload",
+    ]
     preloader = [*python, "devkit.launcher.preloader", str(installation.layout.preloader_socket)]
     return [
         SupervisedProgram("preloader", preloader, stage=STAGE_CLUSTER),

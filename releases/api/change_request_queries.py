@@ -49,7 +49,8 @@ SELECT cr.state, cr.blocking, cr.rules, cr.held_by,
         WHERE d.change_request_id = cr.number ORDER BY d.id DESC LIMIT 1
     ) WHEN cr.state = 'deployed' THEN cr.notices ->> 0 END,
     CASE WHEN cr.state IN ('queued', 'deploying') THEN cr.check_again_at END,
-    CASE WHEN cr.state = 'queued' THEN {BLOCKING_REQUEST_SQL} END
+    CASE WHEN cr.state = 'queued' THEN {BLOCKING_REQUEST_SQL} END,
+    cr.environment_id
 FROM releases_changerequest cr
 WHERE cr.number = %(number)s AND {build_project_is_visible_sql("cr.project_id")}
 """  # noqa: S608 -- composed of constants
@@ -67,6 +68,7 @@ class RequestStatusRow(NamedTuple):
     """The deployment's progress or failure, or the part of a deployed request that was rolled back."""
     check_again_at: datetime | None = None
     blocked_by: int | None = None
+    environment_id: int = 0
 
 
 def fetch_change_request_json(number: int, *, caller: User) -> str:

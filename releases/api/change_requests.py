@@ -15,6 +15,7 @@ from catalog.api.openapi import api_operation, query_parameter
 from catalog.errors import InvalidInput, NotFound
 from catalog.models import Project
 from catalog.models import TokenScope as Scope
+from common.long_polls.hold import ENVIRON_KEY
 from releases.actions.approve import approve
 from releases.actions.override import override_restrictions
 from releases.actions.reject import reject
@@ -39,6 +40,7 @@ from releases.api.change_request_serializers import (
 from releases.api.verdict import (
     MAX_WAIT_SECONDS,
     RETRY_AFTER_SECONDS,
+    hold_verdict,
     poll_verdict,
     wait_for_dry_run,
 )
@@ -283,6 +285,12 @@ class OverrideView(ChangeRequestEndpoint):
 class VerdictView(ChangeRequestEndpoint):
     """``change-requests/{number}/verdict/``."""
 
+    def check_throttles(self, request: Request) -> None:
+        """Count a long poll once, however often it is woken."""
+        hold = request.META.get(ENVIRON_KEY)
+        if hold is None or not hold.version:
+            super().check_throttles(request)
+
     @api_operation(
         "change requests",
         "Get the verdict",
@@ -303,13 +311,23 @@ class VerdictView(ChangeRequestEndpoint):
         """
         wait = _parse_wait(request.query_params.get("wait"))
         known_etags = request.headers.get("If-None-Match", "")
-        verdict, could_wait = poll_verdict(
-            number,
-            caller=self.caller,
-            known_etags=known_etags,
-            wait=wait,
-            check_access=partial(recheck_token, request),
-        )
+        if hold := request.META.get(ENVIRON_KEY):
+            verdict, could_wait = hold_verdict(
+                number,
+                hold,
+                caller=self.caller,
+                known_etags=known_etags,
+                wait=wait,
+                access_ends_at=getattr(request.auth, "expires_at", None),
+            )
+        else:
+            verdict, could_wait = poll_verdict(
+                number,
+                caller=self.caller,
+                known_etags=known_etags,
+                wait=wait,
+                check_access=partial(recheck_token, request),
+            )
         headers = {"ETag": verdict.etag, "Cache-Control": "no-cache"}
         if not could_wait:
             headers["Retry-After"] = str(RETRY_AFTER_SECONDS)

@@ -5,6 +5,7 @@ import json
 import threading
 import time
 from collections.abc import Callable, Iterator
+from datetime import datetime
 from typing import Any, Final
 
 import orjson
@@ -12,6 +13,8 @@ from django.conf import settings
 from django.utils import timezone
 
 from catalog.models import User
+from common.long_polls.channels import get_account_channel, get_queue_channel, get_request_channel
+from common.long_polls.hold import Hold
 from releases.api.change_request_queries import RequestStatusRow, fetch_request_status
 from releases.clearance.queue_order import describe_request_ahead_in_queue
 from releases.states import FINAL_STATES, ChangeRequestState
@@ -20,7 +23,7 @@ MAX_WAIT_SECONDS: Final = 25.0
 DRY_RUN_WAIT_SECONDS: Final = 5.0
 """How long an approval waits for the target's dry run to finish."""
 POLL_INTERVAL_SECONDS: Final = 0.5
-"""The interval between database checks during long polling."""
+"""The interval between database checks of a long poll that occupies a thread."""
 RETRY_AFTER_SECONDS: Final = 3
 """The polling interval without long polling. A pipeline should learn of a decision within 5 seconds."""
 
@@ -46,7 +49,7 @@ DECISION_BY_STATE: Final[dict[ChangeRequestState, str]] = {
     _State.ROLLED_BACK: "failed",
 }
 
-# Each long poll occupies a web server thread, so their number is limited.
+# Unless the server holds it, a long poll occupies a thread, so their number is limited.
 _long_poll_slots: Final = threading.BoundedSemaphore(settings.VERDICT_WAITERS)
 
 
@@ -67,6 +70,42 @@ class Verdict:
             }
         )
         self.etag = f'"{hashlib.blake2b(self.body, digest_size=12).hexdigest()}"'
+
+
+def hold_verdict(
+    number: int,
+    hold: Hold,
+    *,
+    caller: User,
+    known_etags: str,
+    wait: float,
+    access_ends_at: datetime | None,
+) -> tuple[Verdict, bool]:
+    """Like ``poll_verdict``, but return at once, and ask the server to do the waiting.
+
+    Args:
+        access_ends_at: When the caller's token expires.
+
+    Raises:
+        NotFound: The caller cannot view the change request.
+    """
+    now = timezone.now()
+    status = fetch_request_status(number, caller=caller)
+    verdict = Verdict(status)
+    hold.version = hold.version or verdict.etag
+    has_changed = verdict.etag != hold.version or verdict.etag not in (known_etags or hold.version)
+    remaining = wait - hold.elapsed_seconds
+    if remaining <= 0 or verdict.done or has_changed:
+        return verdict, True
+    if not hold.is_allowed:
+        return verdict, False
+    channels = [get_request_channel(number), get_account_channel(caller.pk)]
+    if status.state == _State.QUEUED:
+        channels.append(get_queue_channel(status.environment_id))
+    # These times change the response without a write.
+    ends = [end for end in (status.check_again_at, access_ends_at) if end and end > now]
+    hold.wait_on(channels, seconds=min([remaining, *((end - now).total_seconds() for end in ends)]))
+    return verdict, True
 
 
 def poll_verdict(

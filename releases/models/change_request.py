@@ -9,6 +9,7 @@ from django.db import models
 
 from catalog.models import DIGEST, Confirmable, Environment, Project
 from catalog.models.project import in_visible_project
+from common.long_polls.channels import get_queue_channel, get_request_channel, publish_on_commit
 from releases.errors import IllegalTransition
 from releases.models.evidence import Evidence
 from releases.models.policy import PolicyVersion
@@ -258,6 +259,11 @@ class ChangeRequest(Confirmable):
 
     def __str__(self) -> str:
         return self.label
+
+    def save(self, *args: Any, **kwargs: Any) -> None:
+        """Save, and after the commit wake the long polls for this request and for its queue."""
+        super().save(*args, **kwargs)
+        publish_on_commit(get_request_channel(self.number), get_queue_channel(self.environment_id))
 
     @classmethod
     def get_requester_fields(cls) -> "dict[str, models.Field[Any, Any]]":

@@ -10,6 +10,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections import defaultdict
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
@@ -22,6 +23,7 @@ import redis
 
 from devkit.launcher.ports import free_port
 from devkit.launcher.postgres import PostgresServer
+from devkit.launcher.programs import WEB_WORKER_CLASS
 from devkit.launcher.unprivileged import postgres_identity
 from devkit.launcher.valkey import ValkeyServer
 from tests.support import migration_cache, plain_http
@@ -40,7 +42,10 @@ _QUIET = ["-W", "ignore:You're running the worker with superuser privileges"]
 
 @dataclass
 class FullStack:
-    """``kill(name)``, ``start(name)``: postgres, valkey, cluster, web, worker, another, beat."""
+    """``kill(name)``, ``start(name)``: postgres, valkey, cluster, web, worker, another, beat.
+
+    ``holder`` and ``second-holder`` are further web servers, which hold long polls as the image's does.
+    """
 
     home: Path
     postgres: PostgresServer
@@ -49,6 +54,7 @@ class FullStack:
     cluster_port: int
     processes: dict[str, subprocess.Popen] = field(default_factory=dict)
     pipes: list[subprocess.Popen] = field(default_factory=list)
+    holder_ports: dict[str, int] = field(default_factory=lambda: defaultdict(free_port))
     log_offsets: dict[str, int] = field(default_factory=dict)
     """The length of each process's log when the process was started."""
 
@@ -99,6 +105,9 @@ class FullStack:
     @property
     def url(self) -> str:
         return f"http://127.0.0.1:{self.port}"
+
+    def get_web_port(self, name: str) -> int:
+        return self.port if name == "web" else self.holder_ports[name]
 
     @property
     def cluster(self) -> str:
@@ -158,9 +167,10 @@ class FullStack:
             case "cluster":
                 where = ["--port", str(self.cluster_port), "--state", str(self.home / "cluster")]
                 return [sys.executable, "-m", "devkit.sandbox_cluster", *where]
-            case "web":
-                listen = ["--bind", f"127.0.0.1:{self.port}", "--worker-class", "gthread"]
-                scale = ["--workers", "1", "--threads", "8", "--no-control-socket"]
+            case "web" | "holder" | "second-holder":
+                listen = ["--bind", f"127.0.0.1:{self.get_web_port(name)}", "--no-control-socket"]
+                kind, threads = ("gthread", "8") if name == "web" else (WEB_WORKER_CLASS, "1")
+                scale = ["--worker-class", kind, "--workers", "1", "--threads", threads]
                 return [sys.executable, "-m", "gunicorn", "portal.wsgi", *listen, *scale]
             case "beat":
                 schedule = str(self.home / "beat-schedule")
@@ -213,8 +223,8 @@ class FullStack:
                 return _pings(self.broker)
             case "cluster":
                 return _responds(f"{self.cluster}/version")
-            case "web":
-                return _responds(f"{self.url}/livez")
+            case "web" | "holder" | "second-holder":
+                return _responds(f"http://127.0.0.1:{self.get_web_port(name)}/livez")
             case "beat":
                 return True
             case _:

@@ -1,6 +1,7 @@
 {{- $web := .Values.web }}
 {{- /* Idle connections outlast those of the ingress controller, which would otherwise return 502. */}}
-{{- $command := list "gunicorn" "portal.wsgi" "--bind=0.0.0.0:8000" "--worker-class=gthread"
+{{- $command := list "gunicorn" "portal.wsgi" "--bind=0.0.0.0:8000"
+  "--worker-class=portal.server.worker.LongPollWorker"
   (printf "--workers=%d" (int $web.processes)) (printf "--threads=%d" (int $web.threads))
   "--preload" "--keep-alive=75" "--worker-tmp-dir=/run/gatehouse" "--no-control-socket" }}
 {{- $workload := dict "root" . "name" "web" "component" "web" "own" $web "command" $command

@@ -1,0 +1,1 @@
+"""The gunicorn worker that holds long polls. gunicorn imports it before Django is set up."""

@@ -1,0 +1,156 @@
+"""Long polls on servers that hold them. Each server has one thread, which no wait may occupy.
+
+A poll asks for 25 seconds and its client gives up sooner, so only a poll that is woken gets an answer.
+"""
+
+import json
+import signal
+from contextlib import ExitStack, closing
+from datetime import UTC, datetime, timedelta
+from http.client import HTTPConnection
+from itertools import count
+
+import psutil
+import pytest
+
+from common.long_polls.channels import PREFIX
+from tests.support import plain_http
+
+pytestmark = pytest.mark.slow
+
+HOLDERS = ("holder", "second-holder")
+_versions = count()
+
+
+class Polls:
+    """Long polls for a new change request that awaits approval."""
+
+    def __init__(self, house, firm, stack):
+        self.house, self.firm, self.stack = house, firm, stack
+        self.number = firm.ask(firm.release(f"47.0.{next(_versions)}"), "staging")["number"]
+        house.sweep()  # the web process enqueues nothing while it considers the broker unavailable
+        firm.wait_for_checks(self.number)
+        self.path = f"change-requests/{self.number}/"
+
+    def start(self, server="holder", *, wait=25, token="", **headers):
+        """Send a poll, and return its connection once the server's only thread is free again."""
+        self.house.start(server)
+        port = self.house.holder_ports[server]
+        connection = self.stack.enter_context(
+            closing(HTTPConnection("127.0.0.1", port, timeout=20))
+        )
+        headers["Authorization"] = (
+            f"Bearer {token}" if token else self.firm.ci.http.headers["Authorization"]
+        )
+        connection.request("GET", f"/api/v1/{self.path}verdict/?wait={wait}", headers=headers)
+        plain_http.get(f"http://127.0.0.1:{port}/livez", timeout=20).raise_for_status()
+        return connection
+
+    def wait_for_subscribers(self, number):
+        with self.house.broker as broker:
+            self.firm.until(lambda: broker.publish(f"{PREFIX}unused", "") >= number)
+
+    def withdraw(self, server="holder"):
+        url = f"http://127.0.0.1:{self.house.holder_ports[server]}/api/v1/{self.path}withdraw/"
+        headers = {"Authorization": self.firm.ci.http.headers["Authorization"]}
+        plain_http.request("POST", url, json={}, headers=headers, timeout=20).raise_for_status()
+
+
+def read(connection):
+    response = connection.getresponse()
+    return response, json.loads(response.read() or "null")
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _stop_holders(_house):
+    yield
+    _house.kill(*filter(_house.alive, HOLDERS))
+
+
+@pytest.fixture
+def polls(house, firm):
+    with ExitStack() as stack:
+        yield Polls(house, firm, stack)
+
+
+def issue_token(firm, name, lifetime):
+    expires_at = (datetime.now(UTC) + lifetime).isoformat()
+    body = {"name": name, "scopes": ["read"], "expires_at": expires_at}
+    return firm.admin.post("service-accounts/ci-payments/tokens/", body)
+
+
+def test_change_wakes_polls_on_every_replica(house, polls):
+    house.start(*HOLDERS)
+    waiting = [polls.start(server) for server in HOLDERS for _ in range(10)]
+    polls.wait_for_subscribers(2)
+    polls.withdraw()
+    for connection in waiting:
+        response, verdict = read(connection)
+        assert (response.status, verdict["state"]) == (200, "withdrawn")
+        assert response.getheader("Retry-After") is None
+
+
+def test_unchanged_verdict_times_out_and_keeps_the_connection(polls):
+    etag = read(polls.start(wait=0))[0].getheader("ETag")
+    connection = polls.start(wait=0.3, **{"If-None-Match": etag})
+    response, _ = read(connection)
+    assert (response.status, response.getheader("Retry-After")) == (304, None)
+    connection.request("GET", "/livez")
+    assert connection.getresponse().status == 200
+
+
+def test_poll_ends_when_its_token_is_revoked_or_expires(house, firm, polls):
+    revoked, expiring = (issue_token(firm, name, timedelta(hours=1)) for name in ("one", "two"))
+    first = polls.start(token=revoked["token"])
+    house.rows.one(
+        "UPDATE catalog_apitoken SET expires_at = now() + interval '1 second' WHERE id = %s RETURNING id",
+        expiring["id"],
+    )
+    assert read(polls.start(token=expiring["token"]))[0].status == 401
+    url = f"http://127.0.0.1:{house.holder_ports['holder']}/api/v1/tokens/{revoked['id']}/revoke/"
+    headers = {"Authorization": firm.admin.http.headers["Authorization"]}
+    plain_http.request("POST", url, json={}, headers=headers, timeout=20).raise_for_status()
+    assert read(first)[0].status == 401
+
+
+def test_disconnected_client_frees_its_wait(house, firm, polls):
+    connection = polls.start()
+    address = connection.sock.getsockname()
+    (worker,) = psutil.Process(house.processes["holder"].pid).children()
+
+    def is_connected():
+        return any(each.raddr == address for each in worker.net_connections())
+
+    assert is_connected()
+    connection.close()
+    firm.until(lambda: not is_connected(), 20)
+
+
+def test_stopping_server_answers_its_polls(house, polls):
+    connection = polls.start("second-holder")
+    house.processes["second-holder"].send_signal(signal.SIGTERM)
+    response, verdict = read(connection)
+    assert (verdict["decision"], response.getheader("Retry-After")) == ("pending", "3")
+    connection.close()
+    house.stop("second-holder")
+    assert "Traceback" not in house.log("second-holder")
+
+
+def test_killed_replica_loses_no_decision(house, polls):
+    lost, other = polls.start("second-holder"), polls.start()
+    house.kill("second-holder")
+    with pytest.raises(ConnectionError):
+        lost.getresponse()
+    polls.withdraw()
+    assert read(other)[1]["state"] == read(polls.start())[1]["state"] == "withdrawn"
+
+
+def test_broker_outage_only_delays_the_answer(house, polls):
+    connection = polls.start()
+    polls.wait_for_subscribers(1)
+    house.kill("valkey")
+    polls.withdraw()
+    assert read(connection)[1]["state"] == "withdrawn"
+    house.start("valkey")
+    polls.wait_for_subscribers(1)
+    house.kill("holder")  # it would not publish for a few more seconds
