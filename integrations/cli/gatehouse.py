@@ -2107,6 +2107,8 @@ GATE_RECHECK_SECONDS = 60.0
 """Seconds between two calls to the gate while the verdict does not change."""
 SHORT_GATE_RECHECK_SECONDS = 3.0
 """The same, if the verdict does not show what the gate is waiting for."""
+LONG_GATE_RECHECK_SECONDS = 900.0
+"""The same, before the approval. The run has no place in the queue to keep yet."""
 
 
 class VerdictPoller:
@@ -2189,9 +2191,16 @@ def wait_for_clearance(client: ApiClient, number: int, args: argparse.Namespace)
             return EXIT_FAILURE
         if time.monotonic() >= deadline:
             return EXIT_PENDING
-        looks_clear = verdict.get("may_deploy") or verdict["done"]
-        interval = SHORT_GATE_RECHECK_SECONDS if looks_clear else GATE_RECHECK_SECONDS
-        next_call = 0.0 if changed_during_call else time.monotonic() + interval
+        next_call = 0.0 if changed_during_call else time.monotonic() + get_gate_interval(verdict)
+
+
+def get_gate_interval(verdict: Mapping[str, Any]) -> float:
+    """Return the seconds until the next call to the gate, unless the verdict changes earlier."""
+    if verdict.get("may_deploy") or verdict["done"]:
+        return SHORT_GATE_RECHECK_SECONDS
+    if verdict["state"] == "awaiting_approval":
+        return LONG_GATE_RECHECK_SECONDS
+    return GATE_RECHECK_SECONDS
 
 
 def is_built_by_earlier_runs(client: ApiClient, release: Mapping[str, Any]) -> bool:
