@@ -97,6 +97,9 @@ class _CompiledQuery(Generic[P, M]):
             parent, _, name = path.rpartition("__")
             if path and instances[parent] is not None:
                 setattr(instances[parent], name, instances[path])
+                # Assigning None to a reverse one-to-one relation does not record that it is empty.
+                relation = instances[parent]._meta.get_field(name)
+                relation.set_cached_value(instances[parent], instances[path])
         result: M = instances[""]
         vars(result).update(zip(self._queryset.query.annotation_select, values, strict=True))
         return result

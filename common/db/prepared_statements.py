@@ -1,12 +1,15 @@
 """Run frequent queries as prepared statements."""
 
+import re
 from collections.abc import Mapping, Sequence
-from typing import Any
+from functools import lru_cache
+from typing import Any, Final
 
 import psycopg
 from django.db import DEFAULT_DB_ALIAS, connections
 
 QueryParameters = Mapping[str, Any] | Sequence[Any]
+_PLACEHOLDER: Final = re.compile(r"%%|%(?:\((?P<name>\w+)\))?s")
 
 
 def run_prepared_statement(
@@ -32,6 +35,24 @@ def run_prepared_statement(
             return list(cursor.fetchall())
     connection.ensure_connection()
     connection.validate_no_broken_transaction()
-    with connection.wrap_database_errors, psycopg.Cursor(connection.connection) as raw_cursor:
-        raw_cursor.execute(query, parameters, prepare=True, binary=binary)
+    sql, keys = _number_placeholders(query)
+    values: Any = parameters
+    with connection.wrap_database_errors, psycopg.RawCursor(connection.connection) as raw_cursor:
+        raw_cursor.execute(sql, [values[key] for key in keys], prepare=True, binary=binary)
         return raw_cursor.fetchall()
+
+
+@lru_cache(maxsize=512)
+def _number_placeholders(query: str) -> tuple[bytes, tuple[str | int, ...]]:
+    """Return the query with ``$1``, ``$2`` and so on, and the name or index of each one's value.
+
+    psycopg does the same, but on every call for queries longer than 4 kB.
+    """
+    numbers: dict[str | int, int] = {}
+
+    def replace(match: re.Match[str]) -> str:
+        if match[0] == "%%":
+            return "%"
+        return f"${numbers.setdefault(match['name'] or len(numbers), len(numbers) + 1)}"
+
+    return _PLACEHOLDER.sub(replace, query).encode(), tuple(numbers)

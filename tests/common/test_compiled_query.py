@@ -4,7 +4,7 @@ import pytest
 from django.db.models import F
 from django.utils import timezone
 
-from catalog.models import ArtifactVersion, Membership, User
+from catalog.models import ArtifactVersion, Environment, Membership, User
 from common.db.compiled_query import compiled_query
 from tests import factories
 
@@ -43,3 +43,13 @@ def test_current_time_cannot_be_compiled_in(db):
     load = compiled_query()(lambda: User.objects.filter(date_joined__lt=timezone.now()))
     with pytest.raises(TypeError, match="must take the current time as an argument"):
         load()
+
+
+def test_missing_reverse_one_to_one_relation_needs_no_query(
+    kept_payments, django_assert_num_queries
+):
+    load = compiled_query("target")(lambda pk: Environment.objects.filter(project=pk))
+    with django_assert_num_queries(1):
+        found = {row.pk: hasattr(row, "target") for row in load(kept_payments.pk)}
+    assert found == {row.pk: hasattr(row, "target") for row in kept_payments.environments.all()}
+    assert False in found.values()

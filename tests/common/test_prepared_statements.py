@@ -40,3 +40,9 @@ def test_database_error_discards_prepared_statements(outer):
             run_prepared_statement(QUERY, [0])
         assert run_prepared_statement("SELECT 1", []) == [(1,)]
         assert count_prepared() == 0
+
+
+def test_placeholders_may_repeat_and_percent_signs_are_escaped(outer):
+    query = "SELECT %(a)s::int + %(b)s::int * %(a)s::int, '100%%s'"
+    assert run_prepared_statement(query, {"b": 3, "a": 2, "unused": 0}) == [(8, "100%s")]
+    assert run_prepared_statement("SELECT %s::int - %s::int", [5, 2]) == [(3,)]
