@@ -25,6 +25,7 @@ from catalog.models import (
     get_system_user,
 )
 from catalog.protection.erasure import erase_from_config_changes
+from common.long_polls.channels import get_account_channel, publish_on_commit
 
 _AUTHOR_FIELDS: Final = ("name", "email", "login", MLFLOW)
 
@@ -38,6 +39,7 @@ def erase(person: User) -> ErasureResult:
     erased = _erase_authorship(person, author_names)
     tokens = ApiToken.objects.filter(user=person)
     tokens.filter(revoked_at=None).update(revoked_at=timezone.now())
+    publish_on_commit(get_account_channel(person.pk))
     if person.is_active:  # not deactivated earlier, so the user's pending work must be stopped here
         stop_pending_work(WorkInitiator(person), subject=person, by=get_system_user())
     Absence.objects.filter(person=person).delete()

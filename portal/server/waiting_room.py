@@ -89,6 +89,11 @@ class WaitingRoom(Generic[KeyT]):
         self._subscribed_at = time.monotonic() if is_subscribed else None
 
     @property
+    def is_subscribed(self) -> bool:
+        """Whether messages are arriving."""
+        return self._subscribed_at is not None
+
+    @property
     def seconds_until_due(self) -> float:
         """How long ``pop_due`` is certain to return nothing."""
         return max(0.0, self._timers[0][0] - time.monotonic()) if self._timers else math.inf

@@ -36,11 +36,16 @@ class _HeldError(Exception):
 
 @dataclass(slots=True)
 class _Attempt:
-    """One pass of a request through Django."""
+    """The latest pass of a request through Django.
+
+    Attributes:
+        unchanged: the status and headers of a 304 response, to be sent if no message arrives.
+    """
 
     request: Request
     hold: Hold
-    started_at: float
+    started_at: float = 0.0
+    unchanged: tuple[str, list[tuple[str, str]]] | None = None
 
 
 class LongPollWorker(ThreadWorker):  # type: ignore[misc]  # gunicorn has no types
@@ -50,6 +55,8 @@ class LongPollWorker(ThreadWorker):  # type: ignore[misc]  # gunicorn has no typ
         super().__init__(*args, **kwargs)
         self._attempts: dict[Any, _Attempt] = {}
         """The request that is being answered or held on each socket."""
+        self._fully_read: set[TConn] = set()
+        """Connections whose last request was answered and has no unread data."""
         self._room: WaitingRoom[TConn] = WaitingRoom()
         self._capacity = 0
         self._listener: threading.Thread | None = None
@@ -84,19 +91,23 @@ class LongPollWorker(ThreadWorker):  # type: ignore[misc]  # gunicorn has no typ
 
     def handle_request(self, req: Request, conn: TConn) -> bool:
         """Make one attempt. It stays in ``_attempts`` if the request is to be held."""
-        previous = self._attempts.get(conn.sock)
-        hold = previous.hold if previous else Hold(is_allowed=len(self._room) < self._capacity)
-        hold.channels = frozenset()
-        self._attempts[conn.sock] = _Attempt(req, hold, time.monotonic())
+        if conn.sock not in self._attempts:
+            hold = Hold(is_allowed=len(self._room) < self._capacity)
+            self._attempts[conn.sock] = _Attempt(req, hold)
+        attempt = self._attempts[conn.sock]
+        attempt.hold.channels, attempt.started_at = frozenset(), time.monotonic()
         is_held = False
         try:
-            return bool(super().handle_request(req, conn))
+            keep_alive = bool(super().handle_request(req, conn))
         except _HeldError:
             is_held = True
             return False
         finally:
             if not is_held:
                 del self._attempts[conn.sock]
+        if not keep_alive and getattr(req.body.reader, "length", None) == 0:
+            self._fully_read.add(conn)
+        return keep_alive
 
     def _call_application(
         self, application: Callable[..., Any], environ: dict[str, Any], start_response: Any
@@ -104,8 +115,17 @@ class LongPollWorker(ThreadWorker):  # type: ignore[misc]  # gunicorn has no typ
         attempt = self._attempts.get(environ["gunicorn.socket"])
         if attempt is None:  # HTTP/2, where requests share a socket
             return application(environ, start_response)
+        if attempt.unchanged:
+            start_response(*attempt.unchanged)
+            return []
+
+        def start_or_keep(status: str, headers: list[tuple[str, str]]) -> Any:
+            if attempt.hold.channels and attempt.hold.is_last_wait and status.startswith("304"):
+                attempt.unchanged = status, headers
+            return start_response(status, headers)
+
         environ[ENVIRON_KEY] = attempt.hold
-        response = application(environ, start_response)
+        response = application(environ, start_or_keep)
         if attempt.hold.channels:
             response.close()
             raise _HeldError
@@ -116,18 +136,24 @@ class LongPollWorker(ThreadWorker):  # type: ignore[misc]  # gunicorn has no typ
     def finish_request(self, conn: TConn, fs: Future[Any]) -> None:
         """Take back a connection from the thread pool."""
         attempt = self._attempts.get(conn.sock)
-        if attempt is None or fs.cancelled():
+        if conn in self._fully_read:
+            # gunicorn would block the event loop until the client closes too, for up to two seconds.
+            self._fully_read.remove(conn)
+            self.nr_conns -= 1
+            conn.close()
+        elif attempt is None or fs.cancelled():
             super().finish_request(conn, fs)
         elif self._room.add(conn, attempt.hold, attempted_at=attempt.started_at):
             self.poller.register(conn.sock, selectors.EVENT_READ, partial(self._on_readable, conn))
             self._start_listener()
         else:
+            attempt.unchanged = None
             self.enqueue_req(conn)
 
     def wait_for_and_dispatch_events(self, timeout: float) -> None:
         """Run one round of the event loop, and resume the requests that are due."""
         super().wait_for_and_dispatch_events(min(timeout, self._room.seconds_until_due))
-        self._resume(self._room.pop_due())
+        self._resume(self._room.pop_due(), is_unchanged=self._room.is_subscribed)
         if self._room and not (self.alive and self.ppid == os.getppid()):
             self._resume(self._room.pop_all(), may_wait=False)
 
@@ -144,10 +170,15 @@ class LongPollWorker(ThreadWorker):  # type: ignore[misc]  # gunicorn has no typ
         self._room.set_subscribed(is_subscribed=is_subscribed)
         self._resume(self._room.pop_all())
 
-    def _resume(self, connections: list[TConn], *, may_wait: bool = True) -> None:
+    def _resume(
+        self, connections: list[TConn], *, may_wait: bool = True, is_unchanged: bool = False
+    ) -> None:
         for conn in connections:
             self.poller.unregister(conn.sock)
-            self._attempts[conn.sock].hold.is_allowed = may_wait
+            attempt = self._attempts[conn.sock]
+            attempt.hold.is_allowed = may_wait
+            if not is_unchanged:
+                attempt.unchanged = None
             self.enqueue_req(conn)
 
     def _start_listener(self) -> None:

@@ -104,7 +104,10 @@ def hold_verdict(
         channels.append(get_queue_channel(status.environment_id))
     # These times change the response without a write.
     ends = [end for end in (status.check_again_at, access_ends_at) if end and end > now]
-    hold.wait_on(channels, seconds=min([remaining, *((end - now).total_seconds() for end in ends)]))
+    seconds = min([remaining, *((end - now).total_seconds() for end in ends)])
+    # After a lost message, an outdated "pending" only delays the client. An approval is read again.
+    is_pending = DECISION_BY_STATE[_State(status.state)] in {"pending", "blocked"}
+    hold.wait_on(channels, seconds=seconds, is_last=is_pending and seconds == remaining)
     return verdict, True
 
 

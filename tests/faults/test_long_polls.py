@@ -3,8 +3,13 @@
 A poll asks for 25 seconds and its client gives up sooner, so only a poll that is woken gets an answer.
 """
 
+import argparse
 import json
+import os
+import random
 import signal
+import socket
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing
 from datetime import UTC, datetime, timedelta
 from http.client import HTTPConnection
@@ -14,7 +19,11 @@ import psutil
 import pytest
 
 from common.long_polls.channels import PREFIX
+from integrations.cli.src.api_client import ApiClient
+from integrations.cli.src.output import Console
+from integrations.cli.src.verdicts import wait_for_verdict
 from tests.support import plain_http
+from tests.support.suites import sample
 
 pytestmark = pytest.mark.slow
 
@@ -113,6 +122,32 @@ def test_poll_ends_when_its_token_is_revoked_or_expires(house, firm, polls):
     assert read(first)[0].status == 401
 
 
+def test_wait_without_a_message_reads_nothing_and_the_next_poll_catches_up(house, firm, polls):
+    token = issue_token(firm, "three", timedelta(hours=1))
+    house.kill(*filter(house.alive, ["second-holder"]))
+    known = {"If-None-Match": read(polls.start(wait=0.1))[0].getheader("ETag")}
+    polls.wait_for_subscribers(1)
+    read(polls.start(wait=0.1))  # the worker has learned of its subscription
+    connection = polls.start(wait=1, token=token["token"], **known)
+    house.rows.one(
+        "UPDATE catalog_apitoken SET expires_at = now() WHERE id = %s RETURNING id", token["id"]
+    )
+    assert read(connection)[0].status == 304
+    assert read(polls.start(token=token["token"], **known))[0].status == 401
+
+
+def test_clients_that_are_slow_to_close_delay_nobody(house):
+    """gunicorn's own worker would wait two seconds for each."""
+    house.start("holder")
+    port = house.holder_ports["holder"]
+    with ExitStack() as stack:
+        for _ in range(30):
+            client = stack.enter_context(socket.create_connection(("127.0.0.1", port)))
+            client.sendall(b"GET /livez HTTP/1.0\r\nHost: 127.0.0.1\r\n\r\n")
+        for _ in range(10):
+            plain_http.get(f"http://127.0.0.1:{port}/livez", timeout=5).raise_for_status()
+
+
 def test_disconnected_client_frees_its_wait(house, firm, polls):
     connection = polls.start()
     address = connection.sock.getsockname()
@@ -154,3 +189,34 @@ def test_broker_outage_only_delays_the_answer(house, polls):
     house.start("valkey")
     polls.wait_for_subscribers(1)
     house.kill("holder")  # it would not publish for a few more seconds
+
+
+def wait_like_the_cli(port, token, number):
+    args = argparse.Namespace(
+        url=f"http://127.0.0.1:{port}", ca_file="", project="", token_file="", no_oidc=True,
+        wait_for="approved", timeout=1800, through_blocks=False,
+    )  # fmt: skip
+    client = ApiClient(args, Console(as_json=False, quiet=True))
+    client.authenticator.static_token = token
+    wait_for_verdict(client, number, args)
+    return client.console.result["state"]
+
+
+@pytest.mark.parametrize("pipelines", sample([200], in_ci=[]))
+def test_pipelines_outlast_kills_restarts_and_broker_outages(house, firm, polls, pipelines):
+    house.start(*HOLDERS)
+    token = issue_token(firm, "drill", timedelta(hours=1))["token"]
+    ports = [house.holder_ports[server] for server in HOLDERS] * (pipelines // 2)
+    with ThreadPoolExecutor(pipelines) as jobs:
+        exits = [jobs.submit(wait_like_the_cli, port, token, polls.number) for port in ports]
+        try:
+            for _ in range(1 + int(os.environ["GATEHOUSE_TORTURE"]) // 20):
+                killed, reloaded = random.sample(HOLDERS, 2)
+                polls.wait_for_subscribers(2)
+                house.kill(killed, "valkey")
+                house.processes[reloaded].send_signal(signal.SIGHUP)
+                house.start("valkey", killed)
+            assert not any(each.done() for each in exits)
+        finally:
+            polls.withdraw()
+    assert {each.result() for each in exits} == {"withdrawn"}

@@ -48,6 +48,7 @@ def test_wait_ends_only_when_the_verdict_changes(world, ready, monkeypatch):
     for _ in range(2):
         attempt(world, ready, hold)
         assert hold.channels
+        assert hold.is_last_wait
     with capture_messages(hold) as messages:
         decide(world.as_("priya"), ready)
     assert f"change-request:{ready['number']}" in messages
@@ -74,4 +75,5 @@ def test_queued_request_waits_for_its_queue_and_its_next_check(world, ready):
     request, hold = ChangeRequest.objects.get(state="queued"), Hold()
     attempt(world, ready, hold)
     assert f"queue:{request.environment_id}" in hold.channels
+    assert not hold.is_last_wait
     assert hold.due_at < hold.received_at + 21
