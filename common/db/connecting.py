@@ -18,6 +18,8 @@ _DEFAULTS: Final = {
     "keepalives_count": 3,
     "tcp_user_timeout": 30_000,
 }
+_MAX_PREPARED_STATEMENTS: Final = 500
+"""More than a process uses. With psycopg's default of 100, frequent statements displace each other."""
 _rejects_options: set[tuple[str, str]] = set()
 """The hosts and ports of poolers that rejected startup options."""
 
@@ -60,6 +62,7 @@ def connect(url: str = "", *, fallback_password: str = "", **parameters: Any) ->
     if row != (connection.info.backend_pid,):
         connection.is_pooled = True
         connection.prepare_threshold = None
+    connection.prepared_max = _MAX_PREPARED_STATEMENTS
     return connection
 
 

@@ -5,7 +5,7 @@ from django.db.models import F
 from django.utils import timezone
 
 from catalog.models import ArtifactVersion, Environment, Membership, User
-from common.db.compiled_query import compiled_query
+from common.db.compiled_query import compiled_query, compiled_values
 from tests import factories
 
 
@@ -37,6 +37,16 @@ def test_json_columns_and_percent_signs_in_constants(kept_payments):
     [row] = load(version.pk)
     assert describe(row) == describe(ArtifactVersion.objects.get(pk=version.pk))
     assert row.authors[0]["email"] == "wanda@example.com"
+
+
+def test_values_equal_those_of_the_queryset(kept_payments):
+    def find(project, usernames):
+        rows = Membership.objects.filter(project=project, user__username__in=usernames)
+        return rows.order_by("pk").values_list("user__username", "role__permissions", "created_at")
+
+    rows = compiled_values(find)(kept_payments.pk, usernames=["tom", "sofia"])
+    assert len(rows) == 2
+    assert rows == list(find(kept_payments.pk, ["tom", "sofia"]))
 
 
 def test_current_time_cannot_be_compiled_in(db):
