@@ -8,6 +8,7 @@ All other models are filtered by project in a subquery (docs/adr/0007). A grant 
 from enum import StrEnum
 from typing import Any
 
+from django.contrib.auth.models import Group
 from django.contrib.auth.models import Permission as PermissionRow
 from django.db.models import QuerySet
 from django.utils import timezone
@@ -20,6 +21,7 @@ from catalog.models.project import (
     ProjectUserObjectPermission,
 )
 from catalog.models.user import User, UserKind
+from common.db.compiled_query import compiled_query
 from common.db.raw_sql import fetch_rows
 
 
@@ -198,7 +200,22 @@ def require_global_permission(permission: GlobalPermission, user: User) -> None:
 
 
 def has_global_permission(user: User, permission: GlobalPermission) -> bool:
-    return is_administrator(user) or (user.is_active and user.has_perm(permission.value))
+    """A faster ``user.has_perm``. As there, the permissions are loaded once for each instance."""
+    if is_administrator(user) or not user.is_active:
+        return user.is_active
+    if user.global_codenames is None:
+        user.global_codenames = {row.codename for row in _load_global_permissions(user.pk)}
+    return permission.value.partition(".")[2] in user.global_codenames
+
+
+@compiled_query()
+def _load_global_permissions(user_id: int) -> QuerySet[PermissionRow]:
+    own = User.user_permissions.through.objects.filter(user=user_id)
+    of_groups = Group.permissions.through.objects.filter(group__user=user_id)
+    granted = own.values("permission").union(of_groups.values("permission"), all=True)
+    return PermissionRow.objects.filter(
+        pk__in=granted, content_type__app_label="catalog"
+    ).order_by()
 
 
 def get_permitted_environment_ids(user: User, permission: Permission) -> QuerySet[Any, int]:

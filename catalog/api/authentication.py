@@ -4,7 +4,7 @@ from datetime import datetime, timedelta
 from functools import cache
 from typing import TYPE_CHECKING, Final
 
-from django.db import DEFAULT_DB_ALIAS, connection
+from django.db import DEFAULT_DB_ALIAS
 from django.db.models import Model
 from django.http import HttpRequest
 from django.utils import timezone
@@ -18,6 +18,7 @@ from catalog.accounts.tokens import TOKEN_PATTERN, hash_token
 from catalog.errors import NotPermitted
 from catalog.models import ApiToken, User
 from catalog.models import TokenScope as Scope
+from common.db.prepared_statements import run_prepared_statement
 from common.db.raw_sql import fetch_rows
 
 if TYPE_CHECKING:
@@ -36,7 +37,7 @@ LAST_USED_UPDATE_INTERVAL: Final = timedelta(minutes=1)
 _UPDATE_LAST_USED_SQL = """
 UPDATE catalog_apitoken SET last_used_at = %s WHERE id IN (
     SELECT id FROM catalog_apitoken WHERE id = %s FOR UPDATE SKIP LOCKED
-)
+) RETURNING id
 """
 
 
@@ -122,8 +123,7 @@ def recheck_token(request: Request) -> None:
 
 def _update_last_used(token: ApiToken, now: datetime) -> None:
     if token.last_used_at is None or now - token.last_used_at >= LAST_USED_UPDATE_INTERVAL:
-        with connection.cursor() as cursor:
-            cursor.execute(_UPDATE_LAST_USED_SQL, [now, token.pk])
+        run_prepared_statement(_UPDATE_LAST_USED_SQL, [now, token.pk])
 
 
 class HasTokenScope(BasePermission):

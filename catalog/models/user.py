@@ -51,6 +51,8 @@ class User(AbstractUser):
 
     confirmation_ids: Sequence[int] = ()
     """Set by token authentication: the confirmations that the token and the account's roles lack."""
+    global_codenames: set[str] | None = None
+    """Cached by ``has_global_permission``."""
 
     class Meta(AbstractUser.Meta):
         constraints = [

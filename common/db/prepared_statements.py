@@ -39,6 +39,7 @@ def run_prepared_statement(
     values: Any = parameters
     with connection.wrap_database_errors, psycopg.RawCursor(connection.connection) as raw_cursor:
         raw_cursor.execute(sql, [values[key] for key in keys], prepare=True, binary=binary)
+        connection.skip_health_check()  # type: ignore[attr-defined]  # common.db.backend
         return raw_cursor.fetchall()
 
 

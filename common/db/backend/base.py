@@ -31,6 +31,10 @@ class DatabaseWrapper(base.DatabaseWrapper):
         self.ensure_connection()
         return bool(self.connection.is_pooled)
 
+    def skip_health_check(self) -> None:
+        """Spare this request or task Django's ``SELECT 1``, because a query has just succeeded."""
+        self.health_check_done = True
+
     def chunked_cursor(self) -> Any:
         """Use a server-side cursor only if the next fetch reaches the same server process."""
         if self.is_pooled and not self.in_atomic_block:
