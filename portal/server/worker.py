@@ -1,4 +1,4 @@
-"""`gunicorn portal.wsgi --worker-class portal.server.worker.LongPollWorker` (docs/adr/0012).
+"""`gunicorn portal.wsgi --worker-class portal.server.worker.LongPollWorker` (docs/adr/0040).
 
 gunicorn's threaded worker keeps idle connections on the event loop of its main thread. This subclass
 keeps long polls there too. It overrides methods of that worker, so requirements/base.in limits

@@ -161,7 +161,7 @@ REST_FRAMEWORK = {
     "TEST_REQUEST_DEFAULT_FORMAT": "json",
     "UNAUTHENTICATED_USER": "django.contrib.auth.models.AnonymousUser",
 }
-# The thread count of each web process. At most half of the threads serve long-polling requests.
+# The thread count of each web process. At most half wait in long polls that the server does not hold.
 WEB_THREADS = env_int("WEB_THREADS", default=4)
 VERDICT_WAITERS = max(1, WEB_THREADS // 2)
 SPECTACULAR_SETTINGS = {
