@@ -14,11 +14,15 @@ concurrency:
 
 jobs:
   test:
-    name: ${{ matrix.target }}
+    name: ${{ matrix.target }} (Python ${{ matrix.python }})
     runs-on: ubuntu-24.04
     strategy:
       fail-fast: false
       matrix:
+        python: ["3.11", "3.13"]  # the oldest supported version, and the image's
+        target: [lint, test, test-slow, test-mlflow, test-cluster]
+        exclude:
+          - { target: lint, python: "3.13" }
         include:
           - { target: lint, minutes: 15 }
           - { target: test, minutes: 45 }
@@ -32,7 +36,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-python@v5
         with:
-          python-version: "3.11"
+          python-version: ${{ matrix.python }}
       # .ci/run installs the Kubernetes binaries with micromamba.
       - uses: mamba-org/setup-micromamba@v2
         with:

@@ -13,6 +13,17 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
 
 _COUNT = re.compile(rb"([1-9][0-9]*) ")
+_SIGNS_CERTIFICATES = x509.KeyUsage(
+    digital_signature=True,
+    key_cert_sign=True,
+    crl_sign=False,
+    content_commitment=False,
+    key_encipherment=False,
+    data_encipherment=False,
+    key_agreement=False,
+    encipher_only=False,
+    decipher_only=False,
+)
 
 
 class Authority:
@@ -42,6 +53,8 @@ class Authority:
                 critical=False,
             )
         )
+        if is_authority:  # Python 3.13 rejects a CA without key usage
+            builder = builder.add_extension(_SIGNS_CERTIFICATES, critical=True)
         if address:
             names = [
                 x509.DNSName(address)
