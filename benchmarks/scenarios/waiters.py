@@ -1,12 +1,15 @@
-"""500 pipelines in ``gatehouse wait``: how soon each learns of its approval, and the cost for pages."""
+"""500, then 2,000 pipelines in ``gatehouse wait``: their delay after the approval, and their cost."""
 
 import argparse
 import random
+import resource
 import time
+from collections import defaultdict
 from collections.abc import Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
+from itertools import cycle, islice
 from typing import Final
 
 from benchmarks.client import Measurement
@@ -24,15 +27,16 @@ from benchmarks.machine import DATABASE, Machine
 from benchmarks.report import Row
 from integrations.cli.src.api_client import ApiClient
 from integrations.cli.src.output import Console
-from integrations.cli.src.verdicts import wait_for_verdict
+from integrations.cli.src.verdicts import LONG_POLL_SECONDS, wait_for_verdict
 from releases.actions.create_policy import create_policy
 from releases.actions.publish_policy import publish_policy
 from releases.actions.save_policy_version import save_policy_version
 from tests import factories
 
-_WAITERS, _MAX_DELAY_SECONDS, _MAX_SLOWDOWN = 500, 5, 1.5
+_WAITERS, _CROWD_FACTOR, _OPEN_FILES, _SETTLE_SECONDS = 500, 4, 8192, 3
+_MAX_DELAY_SECONDS, _MAX_CROWDED_DELAY_SECONDS, _MAX_SLOWDOWN, _MAX_CORES = 2, 5, 1.5, 0.1
 _MODES: Final = ("approved", "clearance")
-_STARTS_PER_SECOND, _APPROVALS_PER_SECOND, _PAGES_PER_SECOND = 50, 6, 20
+_APPROVALS_PER_SECOND, _PAGES_PER_SECOND = 6, 20
 _POLICY: Final = {
     "schema": "gatehouse.policy/v1",
     "gates": [],
@@ -49,38 +53,78 @@ class _Pipeline:
     statement_digest: str
 
 
+_Exit = tuple[_Pipeline, Future[float]]
+
+
 def measure(context: BenchmarkContext) -> Iterator[Row]:
-    """Half of the pipelines wait for the approval and half for clearance, each in its own project."""
+    """Half of the pipelines wait for the approval and half for clearance, each in its own project.
+
+    After some are approved, further jobs wait for the other requests, until four times as many wait.
+    """
+    _, hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (min(_OPEN_FILES, hard_limit), hard_limit))
     company, port = start_company(context.machine)
     pipelines = _submit_changes(context.machine, company.services[:_WAITERS], port)
     wait_for_worker(context.machine)
     traffic = Traffic(company, port)
     _measure_pages(traffic, 3 * context.seconds)  # warm up
     idle = _measure_pages(traffic, 15 * context.seconds)
-    with ThreadPoolExecutor(len(pipelines)) as jobs, ThreadPoolExecutor(8) as approvers:
-        exits = [jobs.submit(_wait, each, port) for each in _pace(pipelines, _STARTS_PER_SECOND)]
-        time.sleep(_MAX_DELAY_SECONDS)
+    random.shuffle(pipelines)
+    split, crowd = len(pipelines) * 2 // 5, len(pipelines) * _CROWD_FACTOR
+    early, late = pipelines[:split], pipelines[split:]
+    further = [replace(each, mode="approved") for each in islice(cycle(late), crowd - len(late))]
+    with ThreadPoolExecutor(crowd) as jobs:
+        exits = _start(jobs, pipelines, port)
+        time.sleep(_SETTLE_SECONDS)
         cpu_before = get_cpu_seconds()
-        time.sleep(_MAX_DELAY_SECONDS)
-        cores = (get_cpu_seconds() - cpu_before) / _MAX_DELAY_SECONDS
+        time.sleep(LONG_POLL_SECONDS)  # every pipeline renews its poll once
+        cores = (get_cpu_seconds() - cpu_before) / LONG_POLL_SECONDS
         busy = _measure_pages(traffic, 15 * context.seconds)
-        approvals: dict[int, Future[float]] = {
-            each.number: approvers.submit(_approve, each, port)
-            for each in _pace(random.sample(pipelines, len(pipelines)), _APPROVALS_PER_SECOND)
-        }
+        first = _measure_delays(early, exits[:split], port)
+        exits += _start(jobs, further, port)
+        crowded = _measure_pages(traffic, 15 * context.seconds)
+        second = _measure_delays(late, exits[split:], port)
     label = f"{len(pipelines)} waiting pipelines"
-    for mode in _MODES:
-        delays = Measurement(
-            latencies=[
-                exit_time.result() - approvals[each.number].result()
-                for each, exit_time in zip(pipelines, exits, strict=True)
-                if each.mode == mode
-            ]
-        )
+    yield from _report(label, first, idle, busy, max_delay=_MAX_DELAY_SECONDS)
+    yield Row(f"{label}: cores in use", "", f"{cores:.2f}", cores, at_most=_MAX_CORES)
+    label = f"{crowd:,} waiting pipelines"
+    yield from _report(label, second, idle, crowded, max_delay=_MAX_CROWDED_DELAY_SECONDS)
+
+
+def _start(jobs: ThreadPoolExecutor, pipelines: list[_Pipeline], port: int) -> list[_Exit]:
+    """Start the pipelines over the length of one poll, so that they renew their polls evenly."""
+    per_second = len(pipelines) / LONG_POLL_SECONDS
+    return [(each, jobs.submit(_wait, each, port)) for each in _pace(pipelines, per_second)]
+
+
+def _measure_delays(
+    pipelines: list[_Pipeline], exits: list[_Exit], port: int
+) -> dict[str, Measurement]:
+    """Approve the requests, and return the times from approval to exit by mode."""
+    with ThreadPoolExecutor(8) as approvers:
+        approvals = {
+            each.number: approvers.submit(_approve, each, port)
+            for each in _pace(pipelines, _APPROVALS_PER_SECOND)
+        }
+    delays: dict[str, Measurement] = defaultdict(Measurement)
+    for each, exit_time in exits:
+        delays[each.mode].latencies.append(exit_time.result() - approvals[each.number].result())
+    return delays
+
+
+def _report(
+    label: str,
+    delays: dict[str, Measurement],
+    idle: Measurement,
+    busy: Measurement,
+    *,
+    max_delay: float,
+) -> Iterator[Row]:
+    for mode, delay in sorted(delays.items()):
         yield Row(
             f"{label}: approval → exit of --for {mode}, slowest in seconds", "",
-            f"p50 {delays.percentile(50):.1f} s, max {delays.percentile(100):.1f} s",
-            delays.percentile(100), at_most=_MAX_DELAY_SECONDS,
+            f"p50 {delay.percentile(50):.1f} s, max {delay.percentile(100):.1f} s",
+            delay.percentile(100), at_most=max_delay,
         )  # fmt: skip
     for percent in (50, 95):
         before, during = idle.percentile(percent), busy.percentile(percent)
@@ -88,7 +132,6 @@ def measure(context: BenchmarkContext) -> Iterator[Row]:
             f"{label}: page p{percent} / idle", f"{before * 1000:.1f} ms", f"{during * 1000:.1f} ms",
             during / before, at_most=_MAX_SLOWDOWN,
         )  # fmt: skip
-    yield Row(f"{label}: cores in use", "", f"{cores:.2f}", cores)
 
 
 def _submit_changes(machine: Machine, services: list[Service], port: int) -> list[_Pipeline]:
