@@ -1,7 +1,7 @@
 """One pass over a configuration file: calls actions, and collects their outcomes."""
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
-from dataclasses import dataclass, field
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping
+from dataclasses import dataclass, field, replace
 from typing import Any, Literal, TypeVar
 
 from django.db import transaction
@@ -63,10 +63,24 @@ class Run:
     user: User
     prune: bool
     is_plan: bool
-    check_waiters: Callable[[], None]
+    check_waiters: Callable[[], None] = field(default=lambda: None)
     changes: list[Change] = field(default_factory=list)
     warnings: list[Message] = field(default_factory=list)
-    _proposals: list[tuple[Change, Callable[[], object]]] = field(default_factory=list)
+    proposals: list[tuple[Change, Callable[[], object]]] = field(default_factory=list)
+
+    def repeat(self) -> "Run":
+        """Return a run that makes changes again after a rollback, without reporting them twice."""
+        return replace(self, source=self.source.copy(), changes=[], warnings=[], proposals=[])
+
+    def get_changed_entries(self, section: str, *, types: Container[str] = ()) -> list[Entry]:
+        """Return the entries of a top-level section that have changes, optionally of given types."""
+        paths = {
+            change.path[:length]
+            for change in self.changes
+            if not types or change.type in types
+            for length in range(len(change.path) + 1)
+        }
+        return [entry for entry in self.root.get_children(section) if entry.path in paths]
 
     def iterate(self, items: Iterable[T]) -> Iterator[T]:
         """Yield the items. Once the run holds locks, it checks for waiters before each."""
@@ -84,7 +98,7 @@ class Run:
                 result = call_nested(action)
         except ApprovalRequired:
             change.status = "needs_approval"
-            self._proposals.append((change, action))
+            self.proposals.append((change, action))
             self.changes.append(change)
         except (DomainError, InvalidAuditEvent) as error:
             self._reject(change, error)
@@ -93,14 +107,17 @@ class Run:
             return result
         return None
 
-    def propose(self) -> None:
-        """Store the changes that need a second person.
+    def propose(self, *, skip: int = 0) -> None:
+        """Store the changes that need a second person, except for the first ``skip``.
 
         A proposal is bound to the state that it starts from. Made any earlier, the rest of the
         file could outdate it, and the next run would propose it again.
         """
+        proposals, self.proposals = self.proposals[skip:], self.proposals[:skip]
+        if not proposals:
+            return
         newest = ConfigChange.objects.aggregate(newest=Max("pk"))["newest"] or 0
-        for change, action in self.iterate(self._proposals):
+        for change, action in self.iterate(proposals):
             try:
                 call_nested(action)
             except ApprovalRequired as required:

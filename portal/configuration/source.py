@@ -7,7 +7,7 @@ the result is never larger than the file.
 import math
 import re
 from collections.abc import Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
 import yaml
@@ -77,6 +77,10 @@ class Source:
         except _Unreadable as error:
             self.is_readable = False
             self.errors.append(Message(name, error.line, "", error.message))
+
+    def copy(self) -> "Source":
+        """Return the same files with their own list of errors."""
+        return replace(self, errors=list(self.errors), _invalid=set(self._invalid))
 
     def locate(self, path: Path) -> tuple[str, int]:
         """Return the file and line of a value, or of its nearest ancestor if it is missing."""

@@ -14,6 +14,7 @@ from catalog.permissions import Permission, require_permission
 from common.governance import Safeguard, governed
 from releases.audit_events import ReleaseEvent
 from releases.calendar.start_times import get_request_expiry, resolve_start_time
+from releases.changes.lock_waiters import mark_as_urgent
 from releases.contents.values import changes_values, store_values
 from releases.history import check_rollback, find_rollback_values, has_failed_since_last_success
 from releases.models import AutoPromotion, ChangeKind, ChangeRequest, HelmValues, Release
@@ -80,6 +81,8 @@ def open_change_request(  # noqa: PLR0913 -- the origins of a request
             values that the release last ran with.
         imported: the live state, for a request that approves it without deploying anything.
     """
+    if fields.get("kind") in (ChangeKind.ROLLBACK, ChangeKind.EMERGENCY):
+        mark_as_urgent()
     # Locking the environment serializes concurrent requests for the same release.
     locked = (
         Environment.objects.select_for_update(of=("self",), no_key=True)

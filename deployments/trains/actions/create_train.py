@@ -10,7 +10,6 @@ from django.db import transaction
 from django.utils import timezone
 
 from audit.recording.record import record
-from catalog.db.lock_waiters import abort_for_waiters
 from catalog.db.validation import check_fields
 from catalog.errors import AlreadyExists, DomainError, InvalidInput, InvalidState, NotPermitted
 from catalog.models import Environment, User
@@ -28,12 +27,13 @@ from deployments.trains.models import (
 )
 from deployments.trains.permissions import find_forbidden_requests
 from releases.actions.submit import open_change_request
+from releases.changes.lock_waiters import abort_for_waiters
 from releases.changes.locking import lock_change_request
 from releases.models import ChangeKind, ChangeRequest, Release
 from releases.states import OPEN_STATES
 
 _INTERRUPTED: Final = (
-    "A deployment or other change needed one of the train's environments, so the train was not created. "
+    "A rollback or other change needed one of the train's environments, so the train was not created. "
     "Try again, or use fewer change requests."
 )
 

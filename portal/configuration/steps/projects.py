@@ -1,5 +1,6 @@
 """Projects, and the order in which their parts are applied."""
 
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from functools import partial
 
@@ -28,22 +29,30 @@ from portal.configuration.steps.registries import apply_registries
 from portal.configuration.steps.targets import apply_target
 
 
-def apply_projects(run: Run) -> None:
-    """Apply each project. A hidden project is treated like one that does not exist."""
-    entries = run.root.get_children("projects")
+def load_states(run: Run, entries: Iterable[Entry]) -> dict[str, ProjectState]:
+    """Return the stored projects by slug. A hidden project is treated like one that does not exist."""
     slugs = [entry["slug"] for entry in entries]
-    states = load_projects(Project.objects.visible_to(run.user).filter(slug__in=slugs))
+    return load_projects(Project.objects.visible_to(run.user).filter(slug__in=slugs))
+
+
+def apply_projects(run: Run, entries: Sequence[Entry]) -> None:
+    """Apply each project."""
+    states = load_states(run, entries)
     for entry in run.iterate(entries):
-        state = states.get(entry["slug"])
-        if state and state.project.archived_at:
-            message = (
-                f"The project {entry['slug']} is archived. Restore it, or remove it from the file."
-            )
-            run.source.reject(entry.path, message)
-        elif state:
-            _apply_contents(run, state, entry, is_new=False)
-        elif run.can_create(entry) and (state := _create(run, entry)):
-            _apply_contents(run, state, entry, is_new=True)
+        apply_project(run, entry, states.get(entry["slug"]))
+
+
+def apply_project(run: Run, entry: Entry, state: ProjectState | None) -> None:
+    """Update the project, or create it if it has no state."""
+    if state and state.project.archived_at:
+        message = (
+            f"The project {entry['slug']} is archived. Restore it, or remove it from the file."
+        )
+        run.source.reject(entry.path, message)
+    elif state:
+        _apply_contents(run, state, entry, is_new=False)
+    elif run.can_create(entry) and (state := _create(run, entry)):
+        _apply_contents(run, state, entry, is_new=True)
 
 
 def _create(run: Run, entry: Entry) -> ProjectState | None:

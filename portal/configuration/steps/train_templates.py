@@ -45,6 +45,16 @@ def apply_train_templates(run: Run) -> None:
         run.perform(change, partial(_save, old, entry["name"], stages, run.user))
 
 
+def get_named_projects(run: Run) -> set[str]:
+    """Return the slugs of the projects that the listed templates deploy."""
+    return {
+        name.partition("/")[0]
+        for entry in run.root.get_children("train_templates")
+        for stage in entry.get_children("stages")
+        for name in stage["environments"]
+    }
+
+
 def _read_stage(run: Run, stage: Entry, environments: dict[str, Environment]) -> TemplateStage:
     names = stage["environments"]
     for index, name in enumerate(names):
