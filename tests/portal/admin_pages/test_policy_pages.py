@@ -81,7 +81,8 @@ def test_validation_errors_show_json_path_and_save_nothing(policy, browse):
         ("[]", "A policy must be a JSON object"),
         ('{"schema": "other/v9"}', "gatehouse.policy/v1"),
         ("", "required"),
-        ("[" * 5000, "nested"),
+        pytest.param("[" * 100_000, "nested", id="unclosed"),
+        pytest.param(f'{{"gates": {"[" * 5000}{"]" * 5000}}}', "nested", id="deep"),
         ('"' + "a" * 200_001 + '"', "at most"),
     ],
 )
