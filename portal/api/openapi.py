@@ -133,7 +133,7 @@ def add_common_responses(result: dict[str, Any], **_hook_arguments: object) -> d
     components = result.setdefault("components", {})
     components.setdefault("schemas", {})["Problem"] = PROBLEM_SCHEMA
     components["responses"] = {
-        status.name: _build_error_response(description)
+        _get_response_name(status): _build_error_response(description)
         for status, description in _get_error_responses("post").items()
     }
     for method, operation in _iter_operations(result):
@@ -142,9 +142,14 @@ def add_common_responses(result: dict[str, Any], **_hook_arguments: object) -> d
         if operation["operationId"] in REVIEWED_OPERATIONS:
             operation["responses"]["202"] = APPROVAL_REQUIRED_RESPONSE
         for status in _get_error_responses(method):
-            shared = {"$ref": f"#/components/responses/{status.name}"}
+            shared = {"$ref": f"#/components/responses/{_get_response_name(status)}"}
             operation["responses"].setdefault(str(int(status)), shared)
     return result
+
+
+def _get_response_name(status: HTTPStatus) -> str:
+    """Return the name of a shared response. Python 3.13 renamed two statuses."""
+    return {413: "REQUEST_ENTITY_TOO_LARGE", 422: "UNPROCESSABLE_ENTITY"}.get(status, status.name)
 
 
 def _iter_operations(result: dict[str, Any]) -> Iterator[tuple[str, dict[str, Any]]]:
