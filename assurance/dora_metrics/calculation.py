@@ -10,26 +10,36 @@ from typing import Final
 
 from assurance.dora_metrics.outcomes import OUTCOMES_SQL
 from assurance.dora_metrics.scope import ReportScope
-from common.db.raw_sql import fetch_rows
+from common.db.raw_sql import fetch_with_custom_plan
 
 MAX_CHANGE_REQUESTS: Final = 2000
 """Waiting time is computed from at most this many of the latest change requests."""
 RELEASE_KINDS: Final = ("software", "models")
 
-# Bucket 0 is the previous period.
-_METRICS_SQL: Final = f"""
-SELECT bucket > 0, bucket, project_id, has_model,
+_VALUES_SQL: Final = """
     count(*) FILTER (WHERE is_change AND succeeded),
     count(*) FILTER (WHERE is_change),
-    count(*) FILTER (WHERE is_change AND outcome <> 'succeeded'),
+    count(*) FILTER (WHERE is_change AND has_failed),
     percentile_cont(0.5) WITHIN GROUP (ORDER BY lead) FILTER (WHERE is_change),
-    percentile_cont(0.5) WITHIN GROUP (ORDER BY restore) FILTER (WHERE is_change),
-    coalesce((array_agg(number ORDER BY number DESC) FILTER (WHERE succeeded))[1:%(most)s], '{{}}')
-FROM (
-    SELECT *, kind <> 'rollback' AS is_change, width_bucket(finished_at, %(edges)s::timestamptz[]) AS bucket
+    percentile_cont(0.5) WITHIN GROUP (ORDER BY restore) FILTER (WHERE is_change)
+"""
+# Bucket 0 is the previous period, which is not grouped by bucket or project.
+_METRICS_SQL: Final = f"""
+WITH deployments AS MATERIALIZED (
+    SELECT number, project_id, has_model, succeeded, lead, restore, outcome <> 'succeeded' AS has_failed,
+        kind <> 'rollback' AS is_change, width_bucket(finished_at, %(edges)s::timestamptz[]) AS bucket
     FROM ({OUTCOMES_SQL}) outcomes
-) deployments
-GROUP BY bucket > 0, GROUPING SETS ((bucket), (project_id), (has_model), ())
+)
+SELECT true, bucket, project_id, has_model, {_VALUES_SQL},
+    CASE WHEN bucket IS NULL AND project_id IS NULL THEN ARRAY(
+        SELECT number FROM deployments latest
+        WHERE bucket > 0 AND succeeded AND has_model = coalesce(deployments.has_model, has_model)
+        ORDER BY number DESC LIMIT %(most)s
+    ) ELSE '{{}}' END
+FROM deployments WHERE bucket > 0 GROUP BY GROUPING SETS ((bucket), (project_id), (has_model), ())
+UNION ALL
+SELECT false, NULL, NULL, has_model, {_VALUES_SQL}, '{{}}'
+FROM deployments WHERE bucket = 0 GROUP BY ROLLUP (has_model)
 """  # noqa: S608 -- interpolates only constants
 
 
@@ -45,6 +55,7 @@ class DoraMetrics:
         lead_seconds: The median time from build to deployment.
         restore_seconds: The median time from a failure's deployment to its rollback or fix.
         change_requests: The numbers of the latest deployed change requests, including rollbacks.
+            Only in ``DoraReport.by_kind``.
     """
 
     days: float
@@ -94,13 +105,14 @@ def compute_dora_report(scope: ReportScope) -> DoraReport:
     previous = dict(by_kind)
     by_project = {}
     trend = [(bucket, DoraMetrics(bucket.days)) for bucket in buckets]
-    for is_current, position, project, has_model, *values in fetch_rows(_METRICS_SQL, parameters):
+    rows = fetch_with_custom_plan(_METRICS_SQL, parameters)
+    for is_current, position, project, has_model, *values in rows:
         if position is None and project is None:
             kind = "all" if has_model is None else RELEASE_KINDS[has_model]
             (by_kind if is_current else previous)[kind] = DoraMetrics(scope.days, *values)
-        elif is_current and project is not None:
+        elif project is not None:
             by_project[project] = DoraMetrics(scope.days, *values)
-        elif is_current:
+        else:
             bucket = buckets[position - 1]
             trend[position - 1] = (bucket, DoraMetrics(bucket.days, *values))
     return DoraReport(by_kind, previous, by_project, trend)

@@ -10,7 +10,7 @@ from django.utils import timezone
 from django.utils.http import urlencode
 
 from assurance.dora_metrics.scope import ReportScope
-from catalog.models import Project, Team, Tier, User
+from catalog.models import Membership, Project, Team, Tier, User
 
 PERIOD_CHOICES: Final = {
     "7": "7 days",
@@ -51,9 +51,10 @@ class ReportFilterForm(forms.Form):
     def __init__(self, query: QueryDict, user: User) -> None:
         super().__init__({**DEFAULTS, **query.dict()})
         visible = Project.objects.visible_to(user)
-        self.projects = list(visible.order_by("slug"))
-        teams = Team.objects.filter(memberships__project__in=visible, memberships__ended_at=None)
-        self.teams = list(teams.distinct().order_by("name"))
+        self.projects = list(visible.order_by("slug").values_list("pk", "slug", "name", named=True))
+        roles = Membership.objects.filter(project__in=visible, ended_at=None)
+        teams = Team.objects.filter(pk__in=roles.values("team")).order_by("name")
+        self.teams = list(teams.values_list("pk", "slug", "name", named=True))
         self.fields["project"] = _choice_field(
             "Project", [("", "All projects"), *((row.slug, row.name) for row in self.projects)]
         )

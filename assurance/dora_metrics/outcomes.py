@@ -9,7 +9,7 @@ from datetime import datetime
 from typing import Final
 
 from assurance.dora_metrics.scope import IN_SCOPE_SQL, ReportScope
-from common.db.raw_sql import fetch_rows
+from common.db.raw_sql import fetch_with_custom_plan
 
 MAX_FIX_CANDIDATES: Final = 20
 """An emergency change is matched against this many earlier deployments of its environment."""
@@ -45,29 +45,31 @@ ORDER BY cause.id, cr.kind = 'rollback' DESC, d.id DESC
 """  # noqa: S608 -- interpolates only constants
 
 OUTCOMES_SQL: Final = f"""
-WITH fixes AS MATERIALIZED ({_FIXES_SQL})
-SELECT d.id, d.finished_at, d.environment_id, cr.number, cr.project_id, cr.release_id, cr.kind,
-    content.has_model, d.state = 'succeeded' AS succeeded,
+WITH fixes AS MATERIALIZED ({_FIXES_SQL}), finished AS MATERIALIZED (
+    SELECT d.id, d.finished_at, d.state, cr.number, cr.project_id, cr.release_id, cr.kind, d.environment_id,
+        cr.state AS request_state, cr.notices <> '[]' AS has_notices,
+        cr.state_since - cr.deployed_at AS lasted, max(v.registered_at) AS built_at,
+        bool_or(coalesce(v.artifact_id, 0) IN (SELECT id FROM catalog_artifact WHERE kind = 'model'))
+            AS has_model
+    FROM deployments_deployment d
+        JOIN releases_changerequest cr ON cr.number = d.change_request_id
+        JOIN catalog_environment en ON en.id = d.environment_id
+        LEFT JOIN releases_releaseitem i ON i.release_id = cr.release_id
+        LEFT JOIN catalog_artifactversion v ON v.id = i.artifact_version_id
+    WHERE d.finished_at >= %(start)s AND d.finished_at < %(end)s AND cr.imported IS NULL AND {IN_SCOPE_SQL}
+    GROUP BY d.id, cr.number
+)
+SELECT d.id, d.finished_at, d.environment_id, d.number, d.project_id, d.release_id, d.kind,
+    d.has_model, d.state = 'succeeded' AS succeeded,
     CASE WHEN d.state <> 'succeeded' THEN d.state
-        WHEN cr.state = 'rolled_back' OR cr.notices <> '[]' AND cr.state = 'deployed' THEN 'rolled_back'
+        WHEN request_state = 'rolled_back' OR has_notices AND request_state = 'deployed' THEN 'rolled_back'
         WHEN fix.number IS NOT NULL THEN 'emergency_fix'
         ELSE 'succeeded' END AS outcome,
-    CASE WHEN d.state = 'succeeded' THEN date_part('epoch', d.finished_at - content.built_at) END AS lead,
-    date_part('epoch', CASE WHEN cr.state = 'rolled_back' AND d.state = 'succeeded'
-        THEN cr.state_since - cr.deployed_at ELSE fix.finished_at - d.finished_at END) AS restore,
+    CASE WHEN d.state = 'succeeded' THEN date_part('epoch', d.finished_at - built_at) END AS lead,
+    date_part('epoch', CASE WHEN request_state = 'rolled_back' AND d.state = 'succeeded'
+        THEN lasted ELSE fix.finished_at - d.finished_at END) AS restore,
     fix.number AS fixed_by, fix.incident
-FROM deployments_deployment d
-    JOIN releases_changerequest cr ON cr.number = d.change_request_id
-    JOIN catalog_environment en ON en.id = d.environment_id
-    LEFT JOIN fixes fix ON fix.deployment = d.id AND cr.state <> 'rolled_back'
-    CROSS JOIN LATERAL (
-        SELECT max(v.registered_at) AS built_at, coalesce(bool_or(a.kind = 'model'), false) AS has_model
-        FROM releases_releaseitem i
-            JOIN catalog_artifactversion v ON v.id = i.artifact_version_id
-            JOIN catalog_artifact a ON a.id = v.artifact_id
-        WHERE i.release_id = cr.release_id
-    ) content
-WHERE d.finished_at >= %(start)s AND d.finished_at < %(end)s AND cr.imported IS NULL AND {IN_SCOPE_SQL}
+FROM finished d LEFT JOIN fixes fix ON fix.deployment = d.id AND request_state <> 'rolled_back'
 """  # noqa: S608 -- interpolates only constants
 """One row per deployment that finished in the period, including rollbacks."""
 
@@ -129,7 +131,7 @@ def list_outcomes(
         selection: A key of ``SELECTIONS``.
         models: Whether to list only releases with models (True) or without (False).
     """
-    rows = fetch_rows(
+    rows = fetch_with_custom_plan(
         _LIST_SQL.format(outcomes=OUTCOMES_SQL, selection=SELECTIONS[selection]),
         {**scope.parameters, "models": models, "limit": limit, "offset": offset},
     )

@@ -4,9 +4,11 @@ from dataclasses import replace
 from functools import cached_property, partial
 from typing import Any, Final
 
+from django.core.paginator import Paginator
 from django.http import Http404
 from django.urls import reverse
 from django.utils.text import slugify
+from rest_framework.utils.urls import remove_query_param
 
 from assurance.dora_metrics.calculation import DoraMetrics, DoraReport, compute_dora_report
 from assurance.dora_metrics.forms import ReportFilterForm
@@ -25,7 +27,7 @@ from assurance.dora_metrics.waiting import (
     find_blocking_gates,
 )
 from catalog.views.page import Page
-from catalog.views.sorting import SortColumn, Sorting
+from catalog.views.sorting import SortColumn, Sorting, build_list_url
 
 PAGE_SIZE: Final = 50
 _MAX_PAGE_DIGITS: Final = 6
@@ -114,7 +116,7 @@ class DoraMetricsPage(ReportPage):
         }
 
     def _build_project_table(self, report: DoraReport) -> dict[str, Any]:
-        """Return the sorted rows and their headers. Projects without a value come last."""
+        """Return a page of the sorted rows and their headers. Projects without a value come last."""
         metrics = {slugify(metric.title): metric for metric in METRICS}
         columns = {
             key: SortColumn(row.title, descending_first=True) for key, row in metrics.items()
@@ -130,14 +132,23 @@ class DoraMetricsPage(ReportPage):
         else:
             projects = projects[::sign]
         all_tiers = "" if self.scope.tier else "&tier="  # The links omit empty parameters.
+        page = Paginator(projects, PAGE_SIZE).get_page(self.request.GET.get("page"))
+
+        def get_page_url(number: int) -> str:
+            return f"{build_list_url(self.request, page=str(number))}{all_tiers}#by-project"
+
         return {
             "project_headers": [
-                replace(header, url=f"{header.url}{all_tiers}#by-project")
+                replace(
+                    header, url=f"{remove_query_param(header.url, 'page')}{all_tiers}#by-project"
+                )
                 for header in sorting.headers.values()
             ],
+            "previous_projects_url": page.has_previous() and get_page_url(page.number - 1),
+            "next_projects_url": page.has_next() and get_page_url(page.number + 1),
             "of_projects": [
                 (row.name, self._build_cells(report.by_project[row.pk], project=row.slug))
-                for row in projects
+                for row in page
             ],
         }
 

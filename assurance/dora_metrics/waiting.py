@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from assurance.dora_metrics.scope import IN_SCOPE_SQL, ReportScope
-from common.db.raw_sql import fetch_rows
+from common.db.raw_sql import fetch_rows, fetch_with_custom_plan
 from releases.audit_events import ReleaseEvent
 from releases.states import ChangeRequestState as State
 from releases.states import GateVerdict
@@ -30,15 +30,15 @@ SELECT state, sum(extract(epoch FROM until - recorded_at)) FROM (
 
 _APPROVAL_WAITS_SQL: Final = f"""
 WITH waits AS MATERIALIZED (
-    SELECT a.roles, greatest(0, date_part('epoch', a.given_at - coalesce((
-        SELECT max(e.recorded_at) FROM audit_event e
-        WHERE e.stream = 'change-request/' || cr.number AND e.type = '{ReleaseEvent.AWAITING_APPROVAL}'
-            AND e.recorded_at <= a.given_at
-    ), cr.requested_at))) AS seconds
+    SELECT a.roles,
+        greatest(0, date_part('epoch', a.given_at - coalesce(max(e.recorded_at), cr.requested_at))) AS seconds
     FROM releases_approval a
         JOIN releases_changerequest cr ON cr.number = a.change_request_id
         JOIN catalog_environment en ON en.id = cr.environment_id
+        LEFT JOIN audit_event e ON e.stream = 'change-request/' || cr.number
+            AND e.type = '{ReleaseEvent.AWAITING_APPROVAL}' AND e.recorded_at <= a.given_at
     WHERE a.decision = 'approved' AND a.given_at >= %(start)s AND a.given_at < %(end)s AND {IN_SCOPE_SQL}
+    GROUP BY a.id, cr.number
 )
 SELECT coalesce(held.slug, ''), count(*),
     percentile_cont(0.5) WITHIN GROUP (ORDER BY seconds) AS median,
@@ -125,7 +125,8 @@ def compute_phase_waits(numbers: Collection[int]) -> dict[str, float]:
 
 def compute_approval_waits(scope: ReportScope) -> list[ApprovalWait]:
     """Return the waits for approvals given in the period, slowest role first."""
-    return [ApprovalWait(*row) for row in fetch_rows(_APPROVAL_WAITS_SQL, scope.parameters)]
+    rows = fetch_with_custom_plan(_APPROVAL_WAITS_SQL, scope.parameters)
+    return [ApprovalWait(*row) for row in rows]
 
 
 def find_blocking_gates(scope: ReportScope) -> list[BlockingGate]:

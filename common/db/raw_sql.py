@@ -30,5 +30,12 @@ def fetch_rows(
         return run_prepared_statement(sql, parameters, binary=binary)
 
 
+def fetch_with_custom_plan(sql: str, parameters: Any) -> list[tuple[Any, ...]]:
+    """Run a query without preparing it, because its best plan depends on its values."""
+    with connection.cursor() as cursor:
+        cursor.execute(sql, parameters)
+        return list(cursor.fetchall())
+
+
 def _is_connection_lost() -> bool:
     return connection.connection is not None and bool(connection.connection.closed)

@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 from django.db.models import Exists, OuterRef
 from django.utils import timezone
 
-from deployments.inventory.matching import fetch_with_custom_plan
+from common.db.raw_sql import fetch_with_custom_plan
 from deployments.inventory.running import RunningArtifact, format_ids
 from releases.gates.gate import GateItem
 from releases.gates.vex import find_applicable_statements, find_suppressing_statement

@@ -4,13 +4,14 @@ import re
 from collections.abc import Iterable, Sequence
 from functools import reduce
 from operator import or_
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
-from django.db import connection, transaction
+from django.db import transaction
 from django.db.models import BooleanField, ExpressionWrapper, Q
 
 from catalog.errors import InvalidInput
 from catalog.models import User
+from common.db.raw_sql import fetch_with_custom_plan
 from deployments.inventory.query import PackageQuery
 from deployments.inventory.running import format_ids
 from releases.models import Package, Vulnerability
@@ -152,13 +153,6 @@ def find_similar_packages(queries: Sequence[PackageQuery], reports: Iterable[int
             _SIMILAR_SQL, [terms, format_ids(reports), MAX_SIMILAR_PACKAGES]
         )
     return [name for (name,) in rows]
-
-
-def fetch_with_custom_plan(sql: str, parameters: Any) -> list[tuple[Any, ...]]:
-    """Run a query without preparing it, because its best plan depends on the length of its arrays."""
-    with connection.cursor() as cursor:
-        cursor.execute(sql, parameters)
-        return list(cursor.fetchall())
 
 
 def _is_in_range(match: PackageMatch, query: PackageQuery) -> bool | None:

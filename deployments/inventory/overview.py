@@ -10,6 +10,7 @@ import orjson
 from django.utils import timezone
 
 from catalog.models import Tier
+from common.db.raw_sql import fetch_with_custom_plan
 from deployments.inventory.coverage import SBOM, SCAN, find_gaps, find_unindexed
 from deployments.inventory.findings import (
     SEVERITY_ORDER,
@@ -17,7 +18,6 @@ from deployments.inventory.findings import (
     load_findings,
     load_statements,
 )
-from deployments.inventory.matching import fetch_with_custom_plan
 from deployments.inventory.running import RunningArtifact, format_array
 from deployments.inventory.search import UnknownArtifact
 from releases.models import Vulnerability

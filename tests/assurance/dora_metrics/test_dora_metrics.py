@@ -6,10 +6,12 @@ import pytest
 from django.test import Client
 from django.utils import timezone
 
+from assurance.dora_metrics import pages
 from catalog.actions.create_team import create_team
 from catalog.actions.grant_membership import grant_membership
 from catalog.models import ArtifactVersion, Role
 from deployments.live_state.rollback import roll_back
+from releases.models import ChangeRequest
 from tests import factories
 from tests.deployments.scenario import run
 from tests.support.api_clients import create_api_client
@@ -89,3 +91,15 @@ def test_inaccessible_projects_are_not_counted(delivered):
 )
 def test_invalid_filter_is_rejected(db, params):
     assert create_api_client(factories.admin()).get(PATH, params).status_code == 400
+
+
+def test_project_table_has_pages(delivered, client, monkeypatch):
+    monkeypatch.setattr(pages, "PAGE_SIZE", 1)
+    first_request = ChangeRequest.objects.earliest("pk")
+    ChangeRequest.objects.filter(pk=first_request.pk).update(project=factories.project("ledger"))
+    client.force_login(factories.admin())
+    first = client.get("/delivery/", {"tier": ""}).context
+    second = client.get(first["next_projects_url"].partition("#")[0]).context
+    assert len({name for page in (first, second) for name, _ in page["of_projects"]}) == 2
+    assert not second["next_projects_url"]
+    assert all("page=" not in header.url for header in second["project_headers"])
