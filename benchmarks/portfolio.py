@@ -35,7 +35,12 @@ def load_components(context: BenchmarkContext) -> None:
 
 
 def measure_page(
-    context: BenchmarkContext, name: str, path: str, *, max_scaling: float | None = _MAX_SCALING
+    context: BenchmarkContext,
+    name: str,
+    path: str,
+    *,
+    max_scaling: float | None = _MAX_SCALING,
+    max_p95_ms: int = _MAX_P95_MS,
 ) -> Iterator[Row]:
     """Request the page as a user with a role in every project."""
     client = Client(headers={"host": "localhost"})
@@ -54,7 +59,7 @@ def measure_page(
     while len(load.latencies) < _P95_SAMPLES:
         load.latencies += ours().latencies
     p95 = load.percentile(95) * 1000
-    yield Row(f"{name}: p95 in ms", "", f"{p95:.1f} ms", p95, at_most=_MAX_P95_MS)
+    yield Row(f"{name}: p95 in ms", "", f"{p95:.1f} ms", p95, at_most=max_p95_ms)
     scaling = measure_interleaved(context.one_at_a_time(context.small, request), ours, rounds)
     yield Row(
         f"{name} at ten times the rows", format_latency(scaling.baseline, 50),

@@ -1,4 +1,7 @@
-"""The time to evaluate all compliance controls through the API, which never uses cached results."""
+"""Reports that read every project's history: the compliance controls through the API, and Insights.
+
+Neither uses cached results.
+"""
 
 from collections.abc import Iterator
 
@@ -6,14 +9,22 @@ from benchmarks.client import Measurement, Request, generate_load, repeat_reques
 from benchmarks.context import BenchmarkContext
 from benchmarks.report import Row
 
-_MAX_SECONDS = 1
-_SCOPES = {"all projects": "", "one project": "?project=service-7"}
+_CONTROLS = "/api/v1/audit/controls/"
+_REPORTS = {
+    "controls of all projects": (_CONTROLS, 1),
+    "controls of one project": (f"{_CONTROLS}?project=service-7", 1),
+    "Insights of all projects": ("/delivery/", 0.3),
+    "Insights of one project": ("/delivery/?project=service-7", 0.3),
+}
 
 
 def measure(context: BenchmarkContext) -> Iterator[Row]:
-    """Request ``audit/controls/`` for the whole history as an administrator."""
-    for scope, query in _SCOPES.items():
-        request = Request(f"/api/v1/audit/controls/{query}", headers=context.token("admin"))
+    """Request the controls as an administrator, and Insights as a user with a role in every project."""
+    for name, (path, max_seconds) in _REPORTS.items():
+        is_api = path.startswith(_CONTROLS)
+        request = Request(
+            path, headers=context.token("admin") if is_api else context.session("sofia")
+        )
         load = Measurement()
         # One request at a time and no warm-up, because each can take seconds.
         while len(load.latencies) < context.rounds:
@@ -21,6 +32,6 @@ def measure(context: BenchmarkContext) -> Iterator[Row]:
             load.latencies += burst.latencies
         seconds = load.percentile(50)
         yield Row(
-            f"controls of {scope} at {context.dataset.size:,} changes: seconds",
-            "", f"{seconds:.2f} s", seconds, at_most=_MAX_SECONDS,
+            f"{name} at {context.dataset.size:,} changes: seconds",
+            "", f"{seconds:.2f} s", seconds, at_most=max_seconds,
         )  # fmt: skip

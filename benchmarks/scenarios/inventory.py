@@ -19,6 +19,7 @@ PATHS = {
     "inventory API for a CVE": "/api/v1/inventory/?vulnerability=CVE-2021-44228&page_size=25",
     "inventory overview": "/inventory/",
 }
+_MAX_P95_MS = 100
 _SBOMS, _COMPONENTS, _MIN_SBOMS_PER_HOUR = 100, 200, 20_000
 
 
@@ -27,7 +28,7 @@ def measure(context: BenchmarkContext) -> Iterator[Row]:
     logging.disable(logging.WARNING)
     load_components(context)
     for name, path in PATHS.items():
-        yield from measure_page(context, name, path)
+        yield from measure_page(context, name, path, max_p95_ms=_MAX_P95_MS)
     yield _measure_ingest()
 
 
