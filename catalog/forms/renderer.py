@@ -5,6 +5,7 @@ projects took longer to render than the rest of the page.
 """
 
 from collections.abc import Callable, Mapping
+from html import escape
 from typing import Any, Final
 
 from django.forms.renderers import DjangoTemplates
@@ -31,28 +32,28 @@ class Renderer(DjangoTemplates):
 
 
 def _render_input(widget: WidgetContext) -> SafeString:
-    value = "" if widget["value"] is None else f' value="{conditional_escape(widget["value"])}"'
+    value = "" if widget["value"] is None else f' value="{_escape(widget["value"])}"'
     return mark_safe(  # noqa: S308 -- every value is escaped
-        f'<input type="{conditional_escape(widget["type"])}" name="{conditional_escape(widget["name"])}"'
+        f'<input type="{_escape(widget["type"])}" name="{_escape(widget["name"])}"'
         f"{value}{_render_attributes(widget)}>"
     )
 
 
 def _render_textarea(widget: WidgetContext) -> SafeString:
     return mark_safe(  # noqa: S308 -- as above
-        f'<textarea name="{conditional_escape(widget["name"])}"{_render_attributes(widget)}>\n'
-        f"{conditional_escape(widget['value'] or '')}</textarea>"
+        f'<textarea name="{_escape(widget["name"])}"{_render_attributes(widget)}>\n'
+        f"{_escape(widget['value'] or '')}</textarea>"
     )
 
 
 def _render_select(widget: WidgetContext) -> SafeString:
-    parts = [f'<select name="{conditional_escape(widget["name"])}"{_render_attributes(widget)}>']
+    parts = [f'<select name="{_escape(widget["name"])}"{_render_attributes(widget)}>']
     for group, options, _ in widget["optgroups"]:
         if group:
-            parts.append(f'\n  <optgroup label="{conditional_escape(group)}">')
+            parts.append(f'\n  <optgroup label="{_escape(group)}">')
         parts += [
-            f'\n  <option value="{conditional_escape(option["value"])}"{_render_attributes(option)}>'
-            f"{conditional_escape(option['label'])}</option>\n"
+            f'\n  <option value="{_escape(option["value"])}"{_render_attributes(option)}>'
+            f"{_escape(option['label'])}</option>\n"
             for option in options
         ]
         if group:
@@ -62,12 +63,15 @@ def _render_select(widget: WidgetContext) -> SafeString:
 
 def _render_attributes(widget: WidgetContext) -> str:
     return "".join(
-        f" {conditional_escape(name)}"
-        if value is True
-        else f' {conditional_escape(name)}="{conditional_escape(value)}"'
+        f" {_escape(name)}" if value is True else f' {_escape(name)}="{_escape(value)}"'
         for name, value in widget["attrs"].items()
         if value is not False
     )
+
+
+def _escape(value: Any) -> str:
+    """Like ``conditional_escape``, without its overhead for plain strings."""
+    return escape(value) if type(value) is str else conditional_escape(value)
 
 
 _ERROR_LIST_TEMPLATE: Final = "django/forms/errors/list/default.html"

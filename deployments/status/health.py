@@ -118,11 +118,18 @@ def find_restrictions(
     environment: Environment, calendar: EnvironmentCalendar, at: datetime
 ) -> list[Condition]:
     """Return the freezes, locks, closed change windows and the pin that block promotions."""
+    return describe_restrictions(environment, calendar, get_live_status(environment).pinned_by, at)
+
+
+def describe_restrictions(
+    environment: Environment, calendar: EnvironmentCalendar, rollback: int | None, at: datetime
+) -> list[Condition]:
+    """Like ``find_restrictions``, given the number of the rollback that pinned the environment."""
     restrictions = [
         Condition(blocker.name, _RESTRICTION_STYLES[blocker.name], blocker.message)
         for blocker in find_calendar_blockers(calendar, at)
     ]
-    if rollback := get_live_status(environment).pinned_by:
+    if rollback:
         message = (
             f"{environment.name} is pinned by the rollback CR-{rollback}. Only rollbacks and "
             "emergency changes can be deployed."

@@ -3,24 +3,34 @@
 from collections.abc import Sequence
 from dataclasses import replace
 
+from django.db.models import OuterRef, QuerySet, Subquery
 from django.utils import timezone
 
 from catalog.models import Environment
 from catalog.templatetags.status_styles import StatusStyle, get_status_style
-from deployments.status.health import Condition, find_restrictions
+from deployments.status.health import Condition, describe_restrictions
 from deployments.trains.suggestions import ReleaseChoices
 from releases.calendar.environment_calendar import load_environment_calendars
-from releases.models import Release
+from releases.models import Pin, Release
+
+
+def with_pin(environments: QuerySet[Environment]) -> QuerySet[Environment]:
+    """Add the annotation that ``load_restrictions`` reads."""
+    pins = Pin.objects.active().filter(environment=OuterRef("pk"))
+    return environments.annotate(pinned_by=Subquery(pins.values("change_request")))
 
 
 def load_restrictions(environments: Sequence[Environment]) -> dict[int, list[Condition]]:
     """Return one freeze, lock, closed window and pin at most for each environment. Runs one query.
 
-    The environments come from ``with_live_status``.
+    The environments come from ``with_pin``.
     """
     now = timezone.now()
     calendars = load_environment_calendars(environments, at=now)
-    found = {row.pk: find_restrictions(row, calendars[row.pk], now) for row in environments}
+    found = {
+        row.pk: describe_restrictions(row, calendars[row.pk], vars(row)["pinned_by"], now)
+        for row in environments
+    }
     return {pk: list({item.kind: item for item in items}.values()) for pk, items in found.items()}
 
 

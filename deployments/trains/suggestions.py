@@ -3,13 +3,15 @@
 from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass, field
-from typing import Final
+from typing import Any, Final, NamedTuple
 
-from django.db.models import F, Window
+from django.db.models import F, Q, QuerySet, Window
 from django.db.models.functions import RowNumber
 
 from catalog.models import Environment
+from common.db.compiled_query import compiled_values
 from releases.models import ChangeKind, ChangeRequest, Release
+from releases.states import ChangeRequestState
 
 MAX_RELEASES_PER_PROJECT: Final = 10
 
@@ -44,22 +46,27 @@ class ReleaseChoices:
 
 
 def load_release_choices(environments: Sequence[Environment]) -> dict[int, ReleaseChoices]:
-    """Return the choices by environment ID; three queries."""
-    project_ids = {environment.project_id for environment in environments}
+    """Return the choices by environment ID; two queries."""
+    project_ids = list({environment.project_id for environment in environments})
+    requests = list(map(_Request._make, _load_requests(project_ids)))
+    releases = _load_releases(project_ids, [row.release for row in requests])
+    by_id = {release.pk: release for release in releases}
     recent: dict[int, list[Release]] = defaultdict(list)
-    rank = Window(RowNumber(), partition_by=F("project"), order_by="-id")
-    releases = Release.objects.filter(project__in=project_ids).defer("notes").annotate(rank=rank)
-    for release in releases.filter(rank__lte=MAX_RELEASES_PER_PROJECT):
-        recent[release.project_id].append(release)
-    requests = ChangeRequest.objects.filter(project__in=project_ids).select_related("release")
+    for release in releases:
+        if len(recent[release.project_id]) < MAX_RELEASES_PER_PROJECT:
+            recent[release.project_id].append(release)
     deployed: dict[int, dict[Environment, Release]] = defaultdict(dict)
-    for request in requests.running().select_related("environment"):
-        deployed[request.project_id][request.environment] = request.release
     waiting: dict[int, dict[int, ChangeRequest]] = defaultdict(dict)
     in_trains: dict[int, dict[int, ChangeRequest]] = defaultdict(dict)
-    for request in requests.open().filter(kind=ChangeKind.PROMOTION).select_related("train_member"):
-        group = in_trains if hasattr(request, "train_member") else waiting
-        group[request.environment_id][request.release_id] = request
+    for row in requests:
+        release = by_id[row.release]
+        if row.state == ChangeRequestState.DEPLOYED:
+            place = Environment(pk=row.environment, name=row.name, position=row.position)
+            deployed[release.project_id][place] = release
+        else:
+            group = in_trains if row.train_member else waiting
+            request = ChangeRequest(number=row.number, state=row.state, release=release)
+            group[row.environment][release.pk] = request
     return {
         environment.pk: _build_choices(
             environment,
@@ -70,6 +77,33 @@ def load_release_choices(environments: Sequence[Environment]) -> dict[int, Relea
         )
         for environment in environments
     }
+
+
+class _Request(NamedTuple):
+    number: int
+    state: str
+    release: int
+    train_member: int | None
+    environment: int
+    name: str
+    position: int
+
+
+@compiled_values
+def _load_requests(projects: list[int]) -> QuerySet[Any, Any]:
+    """Return the running request of each environment, and the open promotions."""
+    requests = ChangeRequest.objects.filter(project__in=projects)
+    columns = (*_Request._fields[:-2], "environment__name", "environment__position")
+    promotions = requests.open().filter(kind=ChangeKind.PROMOTION).order_by().values_list(*columns)
+    return promotions.union(requests.running().values_list(*columns), all=True)
+
+
+def _load_releases(projects: list[int], ids: list[int]) -> list[Release]:
+    """Return the recent releases of the projects and those with the IDs, newest first."""
+    rank = Window(RowNumber(), partition_by=F("project"), order_by="-id")
+    ranked = Release.objects.filter(project__in=projects).annotate(rank=rank).values("pk")
+    wanted = ranked.filter(Q(rank__lte=MAX_RELEASES_PER_PROJECT) | Q(pk__in=ids))
+    return list(Release.objects.filter(pk__in=wanted).defer("notes").order_by("-pk"))
 
 
 def _build_choices(

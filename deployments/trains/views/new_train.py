@@ -14,10 +14,10 @@ from django.utils.functional import cached_property
 from catalog.models import Environment, Tier
 from catalog.permissions import Permission, get_permitted_environment_ids, is_administrator
 from catalog.views.page import FormPage
-from deployments.status.live_status import with_live_status
 from deployments.trains.actions.create_train import StageSpec, create_train
 from deployments.trains.forms import EnvironmentFilter, NewTrainForm
 from deployments.trains.models import MAX_MEMBERS, TrainTemplate
+from deployments.trains.readiness import with_pin
 from deployments.trains.suggestions import load_release_choices
 from releases.models import Release
 from releases.simulation.missing_approvers import describe_missing_approvers
@@ -63,7 +63,7 @@ class NewTrainPage(FormPage):
             permitted = get_permitted_environment_ids(self.caller, Permission.SUBMIT_CHANGE)
             environments = environments.filter(pk__in=permitted)
         ordered = (
-            with_live_status(environments)
+            with_pin(environments)
             .annotate(is_other=~Q(pk__in=preset or [0]))
             .select_related("project")
         )
