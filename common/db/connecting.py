@@ -5,6 +5,7 @@ rejects or drops those, and ``SET`` does not outlive a transaction there, so aud
 gives the roles the same settings. This module does not import Django.
 """
 
+from functools import cached_property
 from typing import Any, Final
 
 import psycopg
@@ -28,6 +29,19 @@ class Connection(psycopg.Connection[tuple[Any, ...]]):
     """A connection that knows whether it goes through a pooler."""
 
     is_pooled = False
+
+    @cached_property
+    def _statement_cursors(self) -> dict[bytes, psycopg.RawCursor[tuple[Any, ...]]]:
+        return {}
+
+    def get_statement_cursor(self, sql: bytes) -> psycopg.RawCursor[tuple[Any, ...]]:
+        """Return the cursor for a statement. A cursor that repeats its statement reuses its adapters."""
+        cursors = self._statement_cursors
+        if sql not in cursors:
+            if len(cursors) >= _MAX_PREPARED_STATEMENTS:
+                cursors.clear()
+            cursors[sql] = psycopg.RawCursor(self)
+        return cursors[sql]
 
 
 def add_defaults(parameters: dict[str, Any]) -> dict[str, Any]:

@@ -5,7 +5,6 @@ from collections.abc import Mapping, Sequence
 from functools import lru_cache
 from typing import Any, Final
 
-import psycopg
 from django.db import DEFAULT_DB_ALIAS, connections
 
 QueryParameters = Mapping[str, Any] | Sequence[Any]
@@ -37,10 +36,13 @@ def run_prepared_statement(
     connection.validate_no_broken_transaction()
     sql, keys = _number_placeholders(query)
     values: Any = parameters
-    with connection.wrap_database_errors, psycopg.RawCursor(connection.connection) as raw_cursor:
+    with connection.wrap_database_errors:
+        raw_cursor = connection.connection.get_statement_cursor(sql)
         raw_cursor.execute(sql, [values[key] for key in keys], prepare=True, binary=binary)
         connection.skip_health_check()  # type: ignore[attr-defined]  # common.db.backend
-        return raw_cursor.fetchall()
+        rows: list[tuple[Any, ...]] = raw_cursor.fetchall()
+    raw_cursor.pgresult.clear()  # an idle cursor must not keep a large result
+    return rows
 
 
 @lru_cache(maxsize=512)
